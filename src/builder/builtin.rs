@@ -8,7 +8,7 @@ use super::output;
 use crate::failure::{Failure, external, refused};
 use crate::kustomize::{self, BuildError, Cache, Limits, Options, Version};
 use crate::model::object::Object;
-use crate::suggestion::Hint;
+use crate::suggestion::{Flag, Hint};
 
 /// The name in reports. Section 1.6 of `docs/kustomize.md` explains the range of versions.
 pub(super) const NAME: &str = "the built-in builder (kustomize 5.5 to 5.8)";
@@ -60,7 +60,7 @@ pub(super) fn to_failure(error: &BuildError) -> Failure {
             } else if is_chart(error) {
                 Hint::from("vendor the rendered chart into the repository as a folder")
             } else {
-                Hint::flag("--builder", "binary")
+                Hint::flag(Flag::BUILDER, "binary")
             };
             refused(format!("unsupported: {error}")).hint(hint)
         }

@@ -17,7 +17,7 @@ use crate::kustomize::files::Files;
 use crate::kustomize::restrict::Restrictor;
 use crate::kustomize::{BuildError, Cache, Version};
 use crate::model::path::RepoPath;
-use crate::suggestion::Hint;
+use crate::suggestion::{Flag, Hint};
 
 mod built;
 mod builtin;
@@ -316,7 +316,7 @@ impl Builder {
         };
 
         Err(refused(format!("the two builders differ: {difference}"))
-            .hint(Hint::flag("--builder", "binary"))
+            .hint(Hint::flag(Flag::BUILDER, "binary"))
             .into())
     }
 

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use crate::failure::external;
 use crate::process::{self, ExitReason, ProcessOutput};
-use crate::suggestion::Hint;
+use crate::suggestion::{Flag, Hint};
 
 const MAX_OUTPUT_BYTES: u64 = 256 << 20;
 
@@ -31,7 +31,7 @@ pub(super) fn run(
         }
         ExitReason::TimedOut => {
             external(format!("did not finish within {} s", timeout.as_secs_f32()))
-                .hint(Hint::flag("--timeout", 2 * timeout.as_secs().max(1)))
+                .hint(Hint::flag(Flag::TIMEOUT, 2 * timeout.as_secs().max(1)))
         }
     };
 

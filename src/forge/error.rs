@@ -10,7 +10,7 @@ use super::http::ForgeResponse;
 use super::kind::ForgeKind;
 use crate::failure::{Failure, external};
 use crate::redact::Redactor;
-use crate::suggestion::{Hint, SuggestedCommand, placeholder};
+use crate::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
 
 const MAX_MESSAGE_CHARS: usize = 400;
 
@@ -249,7 +249,7 @@ pub(super) fn default_hint(
                 project.kind.profile().permissions
             )
         }
-        ApiErrorKind::TimedOut => return Some(Hint::flag("--timeout", 120)),
+        ApiErrorKind::TimedOut => return Some(Hint::flag(Flag::TIMEOUT, 120)),
         ApiErrorKind::Unreachable | ApiErrorKind::Server => {
             format!("curl -sSI {}", project.api_url)
         }

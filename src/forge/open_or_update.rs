@@ -15,7 +15,7 @@ use super::types::{
     ReopenPolicy,
 };
 use crate::failure::{Failure, refused};
-use crate::suggestion::{Hint, placeholder};
+use crate::suggestion::{Flag, Hint, placeholder};
 
 /// A title length that every forge accepts, even with a draft prefix added.
 const MAX_TITLE_CHARS: usize = 240;
@@ -309,7 +309,7 @@ fn check_same_base(pull: &PullRequest, base: &str) -> Result<(), Failure> {
         "pull request {} of this branch is open and goes to `{}`, not to `{base}`",
         pull.number, pull.base
     );
-    Err(refused(message).hint(Hint::flag("--incident", placeholder("ID"))))
+    Err(refused(message).hint(Hint::flag(Flag::INCIDENT, placeholder("ID"))))
 }
 
 /// Collapses a title into one line, and truncates it if it is too long.

@@ -13,7 +13,7 @@ use super::backoff::retry_delay;
 use super::remote::{Remote, RemoteError, RemoteErrorKind, RemoteRefs};
 use super::revision::{Base, Commit};
 use crate::failure::{Failure, external, refused};
-use crate::suggestion::{Hint, SuggestedCommand};
+use crate::suggestion::{Flag, Hint, SuggestedCommand};
 
 /// The number of attempts for a fetch that collides with another process.
 const FETCH_ATTEMPTS: u32 = 5;
@@ -151,7 +151,7 @@ impl Remote<'_> {
 
     fn unpublished_base_error(&self, requested: &str) -> Failure {
         let hint = match self.repository.remote_base(&self.name) {
-            Ok(default) => Hint::flag("--base", default.name),
+            Ok(default) => Hint::flag(Flag::BASE, default.name),
             Err(_) => SuggestedCommand::git("fetch").operand(&self.name).into(),
         };
         let requested = requested.escape_debug();

@@ -1,13 +1,13 @@
 //! Hints that several Git errors share.
 
-use crate::suggestion::{Hint, SuggestedCommand, placeholder};
+use crate::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
 
 pub(super) fn choose_base() -> Hint {
-    Hint::flag("--base", placeholder("REV"))
+    Hint::flag(Flag::BASE, placeholder("REV"))
 }
 
 pub(super) fn choose_target_branch() -> Hint {
-    Hint::flag("--push-to", placeholder("BRANCH"))
+    Hint::flag(Flag::PUSH_TO, placeholder("BRANCH"))
 }
 
 pub(super) fn fetch_full_history() -> Hint {

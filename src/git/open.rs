@@ -17,7 +17,7 @@ use super::error::git_error;
 use super::folder::FolderCache;
 use super::hints;
 use crate::failure::{Failure, refused};
-use crate::suggestion::{Hint, SuggestedCommand, placeholder};
+use crate::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
 
 /// Lets the search for a repository go all the way up to the root folder.
 const NO_CEILING_DIRS: [&str; 0] = [];
@@ -178,10 +178,10 @@ fn safe_directory(git_dir: &Path) -> &Path {
 fn discovery_error(dir: &Path, error: git2::Error) -> Failure {
     match error.code() {
         ErrorCode::NotFound if !dir.exists() => {
-            refused("no such folder").hint(Hint::flag("--repo", placeholder("DIR")))
+            refused("no such folder").hint(Hint::flag(Flag::REPO, placeholder("DIR")))
         }
         ErrorCode::NotFound => {
-            refused("not inside a git repository").hint(Hint::flag("--repo", placeholder("DIR")))
+            refused("not inside a git repository").hint(Hint::flag(Flag::REPO, placeholder("DIR")))
         }
         _ => git_error(error),
     }

@@ -29,7 +29,7 @@ use super::write::TreeChanges;
 use crate::failure::{Failure, refused};
 use crate::kustomize::files::Files;
 use crate::model::path::RepoPath;
-use crate::suggestion::{Hint, placeholder};
+use crate::suggestion::{Flag, Hint, placeholder};
 
 /// The changes to commit.
 #[derive(Debug, Clone, Copy)]
@@ -424,7 +424,7 @@ fn other_base_error(request: &CommitRequest<'_>) -> Failure {
         "branch `{}` starts from a commit that the base does not have",
         request.branch
     ))
-    .hint(Hint::flag("--incident", placeholder("ID")))
+    .hint(Hint::flag(Flag::INCIDENT, placeholder("ID")))
 }
 
 /// Returns a plan that creates no commit, because `commit` already has the changes.

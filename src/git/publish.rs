@@ -15,7 +15,7 @@ use super::push::{Attempt, PushOutcome};
 use super::remote::{Remote, RemoteError};
 use super::revision::Commit;
 use crate::failure::{Failure, refused};
-use crate::suggestion::{Hint, SuggestedCommand};
+use crate::suggestion::{Flag, Hint, SuggestedCommand};
 
 /// The default number of attempts for a push that loses a race.
 pub const PUSH_ATTEMPTS: u32 = 5;
@@ -170,7 +170,7 @@ impl Remote<'_> {
                     self.name
                 );
                 Err(refused(message)
-                    .hint(Hint::flag("--base", format!("{}/{branch}", self.name)))
+                    .hint(Hint::flag(Flag::BASE, format!("{}/{branch}", self.name)))
                     .into())
             }
             tip => self.push(Some(id), branch, tip, attempt_kind),

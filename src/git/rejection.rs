@@ -4,7 +4,7 @@
 
 use super::branch::is_proposal_branch;
 use super::hints;
-use crate::suggestion::{Arguments, Hint, SuggestedCommand, placeholder};
+use crate::suggestion::{Arguments, Flag, Hint, SuggestedCommand, placeholder};
 
 /// The reason why a server rejected a push.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -107,10 +107,10 @@ impl PushRejection {
         match self {
             // A direct push to a branch such as `main` failed, so suggest a pull request.
             Self::Protected if !is_proposal_branch(branch) => {
-                Some(Arguments::new().switch("--push").switch("--pr").into())
+                Some(Arguments::new().switch(Flag::PUSH).switch(Flag::PR).into())
             }
             Self::Protected | Self::BranchName => Some(hints::choose_target_branch()),
-            Self::Unsigned => Some(Hint::switch("--sign")),
+            Self::Unsigned => Some(Hint::switch(Flag::SIGN)),
             Self::Author => Some(
                 SuggestedCommand::git("config")
                     .operand("user.email")

@@ -20,7 +20,7 @@ use crate::model::percent::percent_decode;
 use crate::model::url::without_user;
 use crate::process::{ExitReason, ProcessOutput};
 use crate::redact::{FORGE_TOKENS, Redactor};
-use crate::suggestion::{Hint, SuggestedCommand, placeholder};
+use crate::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
 
 /// A remote to fetch from and push to.
 pub struct Remote<'repo> {
@@ -198,7 +198,7 @@ impl Repository {
             let suggestion = closest_name(name, names.iter().map(String::as_str))
                 .or(names.first().map(String::as_str));
             return Err(match suggestion {
-                Some(nearest) => refused(message).hint(Hint::flag("--remote", nearest)),
+                Some(nearest) => refused(message).hint(Hint::flag(Flag::REMOTE, nearest)),
                 None => refused(message).hint(
                     SuggestedCommand::git("remote")
                         .operand("add")
@@ -210,7 +210,7 @@ impl Repository {
         }
 
         let hint = || match names.first() {
-            Some(first) => Hint::flag("--remote", first),
+            Some(first) => Hint::flag(Flag::REMOTE, first),
             None => SuggestedCommand::git("remote")
                 .operand("add")
                 .operand("origin")
@@ -407,5 +407,5 @@ fn read_urls(program: &GitProgram, args: &[&str]) -> anyhow::Result<Vec<String>>
 fn multiple_push_urls_error(name: &str, count: usize) -> Failure {
     let message =
         format!("remote `{name}` has {count} push addresses, which cannot be updated together");
-    refused(message).hint(Hint::flag("--remote", placeholder("NAME")))
+    refused(message).hint(Hint::flag(Flag::REMOTE, placeholder("NAME")))
 }

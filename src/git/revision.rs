@@ -11,7 +11,7 @@ use super::error::git_error;
 use super::hints;
 use super::open::Repository;
 use crate::failure::{Failure, refused};
-use crate::suggestion::{Hint, SuggestedCommand, placeholder};
+use crate::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Commit {
@@ -80,7 +80,7 @@ impl Repository {
             .resolve_local(name)
             .map_err(|error| match error.downcast::<Failure>() {
                 Ok(failure) => failure
-                    .hint(Hint::flag("--head", placeholder("REV")))
+                    .hint(Hint::flag(Flag::HEAD, placeholder("REV")))
                     .into(),
                 Err(error) => error,
             });
@@ -170,7 +170,7 @@ impl Repository {
     fn base_hint(&self) -> Hint {
         self.default_base().map_or_else(
             |_| hints::choose_base(),
-            |base| Hint::flag("--base", base.name),
+            |base| Hint::flag(Flag::BASE, base.name),
         )
     }
 
@@ -199,7 +199,7 @@ impl Repository {
             (None, None, [first, ..]) => {
                 let message = format!("no remote of `{}` is the default", names.join("`, `"));
                 return Err(refused(message)
-                    .hint(Hint::flag("--base", format!("{first}/main")))
+                    .hint(Hint::flag(Flag::BASE, format!("{first}/main")))
                     .into());
             }
         };
@@ -285,7 +285,7 @@ impl Repository {
                     "remote `{remote}` has both `main` and `master`, and no default branch"
                 );
                 Err(refused(message)
-                    .hint(Hint::flag("--base", format!("{remote}/main")))
+                    .hint(Hint::flag(Flag::BASE, format!("{remote}/main")))
                     .into())
             }
             (None, None) if self.reference_names(&format!("{prefix}*"))?.is_empty() => Err(

@@ -11,7 +11,7 @@ use super::prepare::PreparedCommit;
 use super::program::{GitProgram, LOCAL_TIMEOUT};
 use crate::failure::{external, refused};
 use crate::redact::FORGE_TOKENS;
-use crate::suggestion::Hint;
+use crate::suggestion::{Flag, Hint};
 
 /// Whether the commit is signed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -99,6 +99,6 @@ impl Repository {
             .lines()
             .collect::<Vec<_>>()
             .join("; ");
-        Err(external(stderr).hint(Hint::switch("--no-sign"))).context("failed to sign the commit")
+        Err(external(stderr).hint(Hint::switch(Flag::NO_SIGN))).context("failed to sign the commit")
     }
 }

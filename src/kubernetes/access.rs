@@ -19,7 +19,7 @@ use super::kubeconfig::{self, LoadedKubeconfig, SelectedContext};
 use super::transport::{Transport, double_timeout_hint};
 use super::{config_error, proxy};
 use crate::failure::{external, refused};
-use crate::suggestion::{Arguments, Hint, placeholder};
+use crate::suggestion::{Arguments, Flag, Hint, placeholder};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// Set in every pod.
@@ -67,9 +67,9 @@ impl KubeOptions {
     /// Returns `--context` and `--kubeconfig` for a suggested command.
     pub fn to_flags(&self) -> Arguments {
         Arguments::new()
-            .optional_flag("--context", self.context.as_ref())
+            .optional_flag(Flag::CONTEXT, self.context.as_ref())
             .optional_flag(
-                "--kubeconfig",
+                Flag::KUBECONFIG,
                 self.kubeconfig.as_ref().map(|path| path.display()),
             )
     }
@@ -233,14 +233,14 @@ fn find_config_source(options: &KubeOptions) -> anyhow::Result<ConfigSource> {
     }
 
     Err(refused("there is no kubeconfig, and this is not a pod")
-        .hint(Hint::flag("--kubeconfig", placeholder("FILE")))
+        .hint(Hint::flag(Flag::KUBECONFIG, placeholder("FILE")))
         .into())
 }
 
 fn in_cluster_config() -> anyhow::Result<Config> {
     let unusable_account = |error: kube::config::InClusterError| {
         refused(format!("the pod's service account cannot be used: {error}"))
-            .hint(Hint::flag("--kubeconfig", placeholder("FILE")))
+            .hint(Hint::flag(Flag::KUBECONFIG, placeholder("FILE")))
     };
     Config::incluster()
         .map_err(unusable_account)

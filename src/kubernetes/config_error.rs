@@ -12,7 +12,7 @@ use kube::client::AuthError;
 use kube::config::{KubeconfigError, LoadDataError};
 
 use crate::failure::{Failure, external, refused};
-use crate::suggestion::{SuggestedCommand, placeholder};
+use crate::suggestion::{Flag, SuggestedCommand, placeholder};
 
 pub(super) fn from_kubeconfig_error(error: &KubeconfigError) -> Failure {
     match error {
@@ -22,7 +22,7 @@ pub(super) fn from_kubeconfig_error(error: &KubeconfigError) -> Failure {
                 .map(|position| format!("line {}: ", position.line()))
                 .unwrap_or_default();
             refused(format!("{line}this is not a kubeconfig"))
-                .hint(view_config().flag("--kubeconfig", placeholder("FILE")))
+                .hint(view_config().flag(Flag::KUBECONFIG, placeholder("FILE")))
         }
         KubeconfigError::LoadCertificateAuthority(error) => {
             from_data_error("certificate-authority", error)

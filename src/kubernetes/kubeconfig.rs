@@ -11,7 +11,7 @@ use super::config_error;
 use crate::failure::{Failure, refused};
 use crate::model::name::closest_name;
 use crate::redact::FORGE_TOKENS;
-use crate::suggestion::{Hint, placeholder};
+use crate::suggestion::{Flag, Hint, placeholder};
 
 pub(super) struct LoadedKubeconfig {
     pub(super) content: Kubeconfig,
@@ -40,7 +40,7 @@ pub(super) fn read(paths: &[PathBuf]) -> anyhow::Result<LoadedKubeconfig> {
             format_paths(&paths.iter().collect::<Vec<_>>())
         );
         return Err(refused(message)
-            .hint(Hint::flag("--kubeconfig", placeholder("FILE")))
+            .hint(Hint::flag(Flag::KUBECONFIG, placeholder("FILE")))
             .into());
     }
 
@@ -64,10 +64,10 @@ pub(super) fn read(paths: &[PathBuf]) -> anyhow::Result<LoadedKubeconfig> {
 fn read_file(path: &Path) -> Result<Kubeconfig, Failure> {
     let mut content = Kubeconfig::read_from(path).map_err(|error| match error {
         KubeconfigError::ReadConfig(error, _) if error.kind() == std::io::ErrorKind::NotFound => {
-            refused("no such file").hint(Hint::flag("--kubeconfig", placeholder("FILE")))
+            refused("no such file").hint(Hint::flag(Flag::KUBECONFIG, placeholder("FILE")))
         }
         KubeconfigError::ReadConfig(error, _) => refused(config_error::describe_io_error(&error))
-            .hint(Hint::flag("--kubeconfig", placeholder("FILE"))),
+            .hint(Hint::flag(Flag::KUBECONFIG, placeholder("FILE"))),
         error => config_error::from_kubeconfig_error(&error),
     })?;
 
@@ -201,13 +201,13 @@ impl LoadedKubeconfig {
             .collect();
         if names.is_empty() {
             return refused(format!("{message}; it has no contexts"))
-                .hint(Hint::flag("--kubeconfig", placeholder("FILE")));
+                .hint(Hint::flag(Flag::KUBECONFIG, placeholder("FILE")));
         }
 
         let mut others = names.iter().copied().filter(|other| *other != name);
         let hint = match closest_name(name, others.clone()).or(others.next()) {
-            Some(other) => Hint::flag("--context", other),
-            None => Hint::flag("--kubeconfig", placeholder("FILE")),
+            Some(other) => Hint::flag(Flag::CONTEXT, other),
+            None => Hint::flag(Flag::KUBECONFIG, placeholder("FILE")),
         };
         refused(format!("{message}; it has `{}`", names.join("`, `"))).hint(hint)
     }

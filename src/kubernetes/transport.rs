@@ -17,7 +17,7 @@ use super::access::KubeOptions;
 use super::response::{self, ApiResponse, RequestLabel};
 use super::send_error::{self, SendError};
 use crate::model::live::{ErrorReason, RequestError};
-use crate::suggestion::Hint;
+use crate::suggestion::{Flag, Hint};
 
 pub(super) const MAX_IN_FLIGHT: usize = 32;
 const MAX_RETRIES: u32 = 4;
@@ -342,7 +342,7 @@ impl Transport {
 
 /// Suggests a `--timeout` of twice the limit that was exceeded.
 pub(super) fn double_timeout_hint(time_limit: Duration) -> Hint {
-    Hint::flag("--timeout", 2 * time_limit.as_secs().max(1))
+    Hint::flag(Flag::TIMEOUT, 2 * time_limit.as_secs().max(1))
 }
 
 fn too_large_error() -> SendError {

@@ -11,7 +11,7 @@ use super::send::build_client;
 use super::{S3Credentials, S3Location, StalledServers, TlsTrust, new_runtime};
 use crate::failure::Failure;
 use crate::model::live::{ErrorReason, RequestError};
-use crate::suggestion::{Hint, placeholder};
+use crate::suggestion::{Flag, Hint, placeholder};
 
 /// A bucket with the credentials to read it. The location's prefix is ignored: all keys are
 /// complete.
@@ -60,13 +60,13 @@ impl Bucket {
             let message =
                 format!("the certificates in key `{key}` of Secret `{secret}` were not read");
             return Err(RequestError::new(ErrorReason::NotRequested, message)
-                .hint(Hint::flag("--ca-file", placeholder("FILE"))));
+                .hint(Hint::flag(Flag::CA_FILE, placeholder("FILE"))));
         }
 
         if credentials.would_expose_token(location) {
             let message = "leeward does not send the environment's session token over plain http";
             return Err(RequestError::new(ErrorReason::NotRequested, message)
-                .hint(Hint::flag("--credentials", placeholder("FILE"))));
+                .hint(Hint::flag(Flag::CREDENTIALS, placeholder("FILE"))));
         }
 
         let signer = RequestSigner::new(location, Some(credentials), now).map_err(setup_error)?;

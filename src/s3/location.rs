@@ -8,7 +8,7 @@ use crate::model::backup::Storage;
 use crate::model::location::{Endpoint, EndpointError, mask_user_info, region_from_url};
 use crate::model::percent::percent_decode;
 use crate::model::target;
-use crate::suggestion::{Hint, placeholder};
+use crate::suggestion::{Flag, Hint, placeholder};
 
 /// The region that the operator's backup scripts use if a storage sets none (docs/operator.md 1).
 const DEFAULT_REGION: &str = "us-west-2";
@@ -66,7 +66,7 @@ impl S3Location {
     /// # Errors
     /// Fails if the endpoint or the bucket is missing or invalid.
     pub fn parse(url: &str, region: &str, trust: TlsTrust) -> Result<Self, Failure> {
-        let hint = &Hint::flag("--probe", placeholder("https://HOST:PORT/BUCKET"));
+        let hint = &Hint::flag(Flag::PROBE, placeholder("https://HOST:PORT/BUCKET"));
         let (scheme, rest) = url.split_once("://").unwrap_or_default();
         let (authority, path) = rest.split_once('/').unwrap_or((rest, ""));
         let (bucket, prefix) = path.split_once('/').unwrap_or((path, ""));

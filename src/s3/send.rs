@@ -12,7 +12,7 @@ use super::response::S3Response;
 use super::{S3Location, TlsTrust};
 use crate::failure::{Failure, external, refused};
 use crate::http_client;
-use crate::suggestion::{Hint, placeholder};
+use crate::suggestion::{Flag, Hint, placeholder};
 
 /// Only this much of a body is searched for an error.
 const MAX_BODY_BYTES: usize = 64 * 1024;
@@ -32,7 +32,7 @@ pub(super) fn build_client(location: &S3Location) -> Result<Client, Failure> {
         TlsTrust::Bundle(pem) => {
             let no_certificates = || {
                 refused("the CA bundle holds no certificate in PEM")
-                    .hint(Hint::flag("--ca-file", placeholder("FILE")))
+                    .hint(Hint::flag(Flag::CA_FILE, placeholder("FILE")))
             };
             let certificates = Certificate::from_pem_bundle(pem).map_err(|_| no_certificates())?;
             if certificates.is_empty() {
@@ -44,7 +44,7 @@ pub(super) fn build_client(location: &S3Location) -> Result<Client, Failure> {
 
     builder.build().map_err(|_| {
         external("no certificates of authorities are on this machine, so no server can be trusted")
-            .hint(Hint::flag("--ca-file", placeholder("FILE")))
+            .hint(Hint::flag(Flag::CA_FILE, placeholder("FILE")))
     })
 }
 

@@ -17,7 +17,7 @@ use crate::git::Repository;
 use crate::kustomize::files::Files;
 use crate::kustomize::restrict::Restrictor;
 use crate::model::path::RepoPath;
-use crate::suggestion::{Hint, Subcommand, SuggestedCommand};
+use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand};
 
 pub(crate) struct BuildRequest<'a> {
     /// The folder to build: a path in the repository if `repository.base` is set, and otherwise on
@@ -68,7 +68,7 @@ fn suggest_restrictor(
     if !needs_outside_files(files, root, request.restrictor, builder) {
         return error;
     }
-    with_hint(&error, Hint::flag("--load-restrictor", "none"))
+    with_hint(&error, Hint::flag(Flag::LOAD_RESTRICTOR, "none"))
 }
 
 fn build_local_folder(request: &BuildRequest<'_>) -> anyhow::Result<BuildReport> {

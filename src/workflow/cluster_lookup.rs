@@ -9,7 +9,7 @@ use crate::model::live::{ReadResult, RequestError};
 use crate::model::object::{BACKUP_KIND, ObjectId, PXC_GROUP, PXC_KIND};
 use crate::model::observed::{BackupObject, ClusterState};
 use crate::model::selector::Selector;
-use crate::suggestion::{Hint, SuggestedCommand, placeholder};
+use crate::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
 
 #[derive(Clone)]
 pub(crate) struct NamespacedName {
@@ -130,7 +130,7 @@ pub(crate) fn full_backup_command(
 }
 
 fn cluster_hint() -> Hint {
-    Hint::flag("--cluster", placeholder("NAMESPACE/NAME"))
+    Hint::flag(Flag::CLUSTER, placeholder("NAMESPACE/NAME"))
 }
 
 pub(crate) fn list_clusters(client: &KubeClient) -> Result<Vec<NamespacedName>, RequestError> {

@@ -8,7 +8,7 @@ use crate::failure::external;
 use crate::forge::{CommentCounts, Forge, ForgeEnvironment, ForgeKind, Marker, comment_name};
 use crate::git::{Remote, Repository};
 use crate::report::Report;
-use crate::suggestion::{Hint, placeholder};
+use crate::suggestion::{Flag, Hint, placeholder};
 
 pub(crate) struct CommentRequest<'a> {
     /// `None` selects the default remote.
@@ -100,6 +100,6 @@ fn find_pull_request(
     };
     let message = format!("there is no {state} pull request of `{branch}`");
     Err(external(message)
-        .hint(Hint::flag("--pull-request", placeholder("NUMBER")))
+        .hint(Hint::flag(Flag::PULL_REQUEST, placeholder("NUMBER")))
         .into())
 }

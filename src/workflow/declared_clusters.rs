@@ -15,7 +15,7 @@ use crate::model::config::Config;
 use crate::model::incident::Incident;
 use crate::model::selector::Selector;
 use crate::model::target_entry::TargetEntry;
-use crate::suggestion::Hint;
+use crate::suggestion::{Flag, Hint};
 use crate::workflow::BuildOptions;
 use crate::workflow::errors::to_external_failure;
 use crate::workflow::recovery::{read_committed_config, select_one_cluster};
@@ -149,7 +149,7 @@ impl DeclaredClusters {
         match names {
             [] | [_] => select_one_cluster(&self.clusters, names.first().map(String::as_str)),
             [first, ..] => Err(usage("only one cluster can be probed at a time")
-                .hint(Hint::flag("--cluster", first))),
+                .hint(Hint::flag(Flag::CLUSTER, first))),
         }
     }
 

@@ -13,7 +13,7 @@ use serde_json::Value;
 use crate::failure::{Failure, refused};
 use crate::kustomize::encoding;
 use crate::s3::S3Credentials;
-use crate::suggestion::{Hint, placeholder};
+use crate::suggestion::{Flag, Hint, placeholder};
 
 const MIB: u64 = 1024 * 1024;
 
@@ -61,7 +61,7 @@ pub(crate) fn read_keys(file: &Path) -> anyhow::Result<S3Credentials> {
     read_text(
         file,
         MAX_CREDENTIALS_BYTES,
-        Hint::flag("--credentials", placeholder("FILE")),
+        Hint::flag(Flag::CREDENTIALS, placeholder("FILE")),
     )
     .and_then(|content| {
         S3Credentials::from_file(
@@ -119,7 +119,7 @@ pub(crate) fn read_ca_file(file: Option<&Path>) -> anyhow::Result<Option<Vec<u8>
     read(
         file,
         MAX_CREDENTIALS_BYTES,
-        Hint::flag("--ca-file", placeholder("FILE")),
+        Hint::flag(Flag::CA_FILE, placeholder("FILE")),
     )
     .map(Some)
     .with_context(|| format!("failed to read CA `{}`", file.display()))

@@ -13,7 +13,7 @@ use crate::forge::{
 };
 use crate::git::{Remote, Repository};
 use crate::report::PullRequestResult;
-use crate::suggestion::{Hint, placeholder};
+use crate::suggestion::{Flag, Hint, placeholder};
 use crate::workflow::recovery::read_committed_config;
 use crate::workflow::settings::Settings;
 
@@ -63,7 +63,7 @@ pub(crate) fn require_configured_context(
 
     let message = format!("`{flag}` needs `--context`, or a `context` in leeward.yaml");
     Err(usage(message)
-        .hint(Hint::flag("--context", placeholder("NAME")))
+        .hint(Hint::flag(Flag::CONTEXT, placeholder("NAME")))
         .into())
 }
 

@@ -19,7 +19,7 @@ use crate::model::config::Config;
 use crate::model::name::closest_cluster_name;
 use crate::model::observed::ClusterState;
 use crate::model::selector::Selector;
-use crate::suggestion::{ArgumentValue, Hint};
+use crate::suggestion::{ArgumentValue, Flag, Hint};
 use crate::workflow::cluster_lookup::{self, NamespacedName};
 use crate::workflow::errors::to_failure;
 use crate::workflow::recovery::{SurveyedFleet, load_fleet, read_committed_config, survey_fleet};
@@ -172,7 +172,7 @@ impl ClusterSelector<'_> {
             "the base builds no cluster `{}`",
             name.escape_debug()
         ))
-        .hint(Hint::flag("--cluster", suggestion))
+        .hint(Hint::flag(Flag::CLUSTER, suggestion))
     }
 
     /// Chooses the API server: the requested context if a candidate may run there, or else the
@@ -201,7 +201,7 @@ impl ClusterSelector<'_> {
                 "clusters in several contexts match: `{}`",
                 names.join("`, `")
             );
-            return Err(refused(message).hint(Hint::flag("--cluster", &names[0])));
+            return Err(refused(message).hint(Hint::flag(Flag::CLUSTER, &names[0])));
         }
 
         // This uses the configured context, and refuses a `--context` that contradicts it.

@@ -11,7 +11,7 @@ use serde_json::Value;
 use crate::atomic_file::{PendingFile, WriteMode};
 use crate::failure::{external, refused};
 use crate::report::{Report as _, VerdictListReport, VerdictReport};
-use crate::suggestion::{Hint, placeholder};
+use crate::suggestion::{Flag, Hint, placeholder};
 
 /// The size limit for a saved verdict, which takes about 4 KiB for each cluster. No more than this
 /// is read of an existing file to recognize earlier output.
@@ -27,8 +27,8 @@ impl OutputKind {
     /// Suggests choosing another file.
     fn hint(self) -> Hint {
         match self {
-            Self::Verdict => Hint::flag("--verdict-out", placeholder("FILE")),
-            Self::Restores => Hint::flag("--restore-manifest", placeholder("FILE")),
+            Self::Verdict => Hint::flag(Flag::VERDICT_OUT, placeholder("FILE")),
+            Self::Restores => Hint::flag(Flag::RESTORE_MANIFEST, placeholder("FILE")),
         }
     }
 

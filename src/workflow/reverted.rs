@@ -7,7 +7,7 @@ use crate::lifecycle::{self, IncidentState, NextStep, Rollout};
 use crate::model::finding::Finding;
 use crate::model::incident::Incident;
 use crate::report::abbreviate_list;
-use crate::suggestion::{Subcommand, SuggestedCommand};
+use crate::suggestion::{Flag, Subcommand, SuggestedCommand};
 
 /// A revert that breaks the backups of one cluster.
 pub(crate) struct HarmfulRevert<'a> {
@@ -49,7 +49,7 @@ pub(crate) fn revert_warnings(reverts: &[HarmfulRevert<'_>]) -> Vec<Finding> {
 
 fn suggest_command(revert: &HarmfulRevert<'_>) -> SuggestedCommand {
     let incident = revert.incident;
-    let status = SuggestedCommand::leeward(Subcommand::Status).flag("--incident", &incident.id);
+    let status = SuggestedCommand::leeward(Subcommand::Status).flag(Flag::INCIDENT, &incident.id);
     if revert.keeps_earlier_stage {
         // The incident is still open, and `status` prints the next step of the remaining stage.
         return status;
@@ -59,7 +59,7 @@ fn suggest_command(revert: &HarmfulRevert<'_>) -> SuggestedCommand {
     let state = IncidentState::new(incident, incident.pitr.was_enabled);
     match lifecycle::next_step(state, Rollout::Reverted) {
         NextStep::Diagnose => {
-            SuggestedCommand::leeward(Subcommand::Diagnose).flag("--cluster", &revert.cluster)
+            SuggestedCommand::leeward(Subcommand::Diagnose).flag(Flag::CLUSTER, &revert.cluster)
         }
         _ => status,
     }

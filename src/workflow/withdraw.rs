@@ -21,7 +21,7 @@ use crate::model::name::{IncidentId, closest_name};
 use crate::plan::new_incident_command;
 use crate::redact;
 use crate::report::{RemoteRemoval, Removal, WithdrawalReport};
-use crate::suggestion::{Arguments, Hint, Subcommand, SuggestedCommand};
+use crate::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand};
 
 pub(crate) struct WithdrawRequest {
     pub(crate) repository: RepositoryOptions,
@@ -227,7 +227,7 @@ impl Withdrawal<'_> {
             }
             (None, [.., latest]) => {
                 let message = format!("several stages of `{}` are proposed", self.incident);
-                Err(refused(message).hint(Hint::flag("--stage", latest.as_str())))
+                Err(refused(message).hint(Hint::flag(Flag::STAGE, latest.as_str())))
             }
         }
     }
@@ -252,8 +252,8 @@ impl Withdrawal<'_> {
             Undo::Failback(_) => {
                 let id = &self.stages.incident_to_undo;
                 let mut failback = SuggestedCommand::leeward(Subcommand::Propose)
-                    .flag("--incident", id)
-                    .flag("--stage", Stage::Failback.as_str());
+                    .flag(Flag::INCIDENT, id)
+                    .flag(Flag::STAGE, Stage::Failback.as_str());
                 // An earlier incident can have more clusters than this one.
                 if *id != incident.id {
                     failback = failback.append(&select_clusters(&self.stages.merged));
@@ -355,10 +355,10 @@ impl Withdrawal<'_> {
         let command = match (similar_id, &self.stages.failed_storage) {
             (Some(id), _) => SuggestedCommand::leeward(Subcommand::Withdraw)
                 .operand(id)
-                .optional_flag("--remote", self.request.remote.as_ref()),
+                .optional_flag(Flag::REMOTE, self.request.remote.as_ref()),
             // Backups still go to the failed storage.
             (None, Some(storage)) if needs_new_plan => {
-                SuggestedCommand::leeward(Subcommand::Plan).flag("--storage", storage)
+                SuggestedCommand::leeward(Subcommand::Plan).flag(Flag::STORAGE, storage)
             }
             (None, _) => SuggestedCommand::leeward(Subcommand::Status),
         };
@@ -368,7 +368,7 @@ impl Withdrawal<'_> {
     }
 
     fn command_for_incident(&self, subcommand: Subcommand) -> SuggestedCommand {
-        SuggestedCommand::leeward(subcommand).flag("--incident", &self.incident)
+        SuggestedCommand::leeward(subcommand).flag(Flag::INCIDENT, &self.incident)
     }
 }
 
@@ -376,7 +376,7 @@ impl Withdrawal<'_> {
 fn select_clusters<'a>(incidents: impl IntoIterator<Item = &'a Incident>) -> Arguments {
     let mut flags = Arguments::new();
     for incident in incidents {
-        flags = flags.flag("--cluster", incident.cluster.to_selector());
+        flags = flags.flag(Flag::CLUSTER, incident.cluster.to_selector());
     }
     flags
 }

@@ -17,7 +17,7 @@ use crate::s3::request_kind::RequestKind;
 use crate::s3::send::{build_client, send_and_read};
 use crate::s3::sign::canonical_query;
 use crate::s3::{S3Credentials, S3Location, block_on};
-use crate::suggestion::{Hint, placeholder};
+use crate::suggestion::{Flag, Hint, placeholder};
 
 const MAX_RESPONSE_BYTES: usize = 1024 * 1024;
 
@@ -151,7 +151,7 @@ impl AdminResponse {
             (_, "XMinioIAMServiceAccountSessionPolicyTooLarge") => {
                 let message = format!("MinIO takes no policy for so many folders ({code})");
                 Err(RequestError::new(ErrorReason::Rejected, message)
-                    .hint(Hint::flag("--cluster", placeholder("NAME"))))
+                    .hint(Hint::flag(Flag::CLUSTER, placeholder("NAME"))))
             }
             (400..=499, _) => error(ErrorReason::Rejected, "the storage refuses the request"),
             _ => error(ErrorReason::CannotTell, "the storage failed"),

@@ -21,7 +21,7 @@ use super::request::{RequestSigner, S3Request};
 use super::request_kind::RequestKind;
 use super::{S3Credentials, S3Location};
 use crate::model::live::{ErrorReason, RequestError};
-use crate::suggestion::{Hint, placeholder};
+use crate::suggestion::{Flag, Hint, placeholder};
 use api::{AdminApi, unreadable_response};
 pub use key_status::is_access_key_rejected;
 
@@ -186,7 +186,7 @@ impl<'a> MinioAdmin<'a> {
             let message =
                 "the old key is that of the admin credentials, which cannot disable themselves";
             return Err(RequestError::new(ErrorReason::Rejected, message)
-                .hint(Hint::flag("--admin-credentials", placeholder("FILE"))));
+                .hint(Hint::flag(Flag::ADMIN_CREDENTIALS, placeholder("FILE"))));
         }
 
         let listing = self.api.decrypt(self.api.call(
@@ -205,7 +205,7 @@ impl<'a> MinioAdmin<'a> {
             let message =
                 "the new key belongs to the user that has the old one, and would stop with it";
             return Err(RequestError::new(ErrorReason::Rejected, message)
-                .hint(Hint::flag("--admin-credentials", placeholder("FILE"))));
+                .hint(Hint::flag(Flag::ADMIN_CREDENTIALS, placeholder("FILE"))));
         }
 
         Ok(Account::User { active_keys })

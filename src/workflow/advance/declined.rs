@@ -13,7 +13,7 @@ use crate::model::incident::Stage;
 use crate::model::name::IncidentId;
 use crate::plan::generate_incident_id;
 use crate::report::PullRequestStatus;
-use crate::suggestion::{Subcommand, SuggestedCommand};
+use crate::suggestion::{Flag, Subcommand, SuggestedCommand};
 use crate::workflow::forges::state_name;
 use crate::workflow::incidents::{branch_name, incident_id_of};
 use crate::workflow::status::OpenIncident;
@@ -148,7 +148,7 @@ impl Snapshot<'_> {
         let taken = self.taken_incident_ids()?;
         for day in days_since(outage.last_good_backup, self.now) {
             if let Some((id, pull)) = self.find_closed_rescue(outage.storage, day, taken.clone())? {
-                let propose = propose.clone().flag("--incident", &id);
+                let propose = propose.clone().flag(Flag::INCIDENT, &id);
                 let declined = report_closed(to_status(pull), Stage::Protect, &propose);
                 return Ok(EarlierRescue::Declined(Box::new(declined)));
             }
@@ -175,7 +175,7 @@ impl Snapshot<'_> {
         match open.rollout {
             Rollout::Reverted => {
                 let message = format!("backups fail, and incident `{id}` was reverted");
-                let status = self.command(Subcommand::Status).flag("--incident", id);
+                let status = self.command(Subcommand::Status).flag(Flag::INCIDENT, id);
                 Some(Declined {
                     progress: Progress::new(Reason::Declined, message).hint(status),
                     pull_request: None,
@@ -183,7 +183,7 @@ impl Snapshot<'_> {
             }
             Rollout::Proposed => {
                 let pull = open.proposal.as_ref()?.pull_request.clone()?;
-                let propose = propose.clone().flag("--incident", id);
+                let propose = propose.clone().flag(Flag::INCIDENT, id);
                 (pull.is_closed()).then(|| report_closed(pull, Stage::Protect, &propose))
             }
             _ => None,
@@ -214,7 +214,8 @@ pub(super) fn report_closed(
         ),
     };
     Declined {
-        progress: Progress::new(Reason::Declined, message).hint(propose.clone().switch("--reopen")),
+        progress: Progress::new(Reason::Declined, message)
+            .hint(propose.clone().switch(Flag::REOPEN)),
         pull_request: Some(pull),
     }
 }

@@ -12,7 +12,7 @@ use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::duration::format_time;
 use crate::model::observed::BackupObject;
 use crate::report::{AdvanceStep, DiagnosisReport, StepKind};
-use crate::suggestion::Arguments;
+use crate::suggestion::{Arguments, Flag};
 use crate::workflow::diagnose::{
     self, DiagnoseRequest, DiagnosisSubject, ProbeOptions, ProbeScope, SharedReads,
 };
@@ -124,7 +124,7 @@ fn build_request(snapshot: &Snapshot<'_>, job: &DiagnosisJob<'_>) -> DiagnoseReq
         },
         repository: snapshot.fetched.clone(),
         access_flags: access.to_flags(),
-        probe_flags: Arguments::new().switch_if("--read-secrets", snapshot.needs_secrets_flag()),
+        probe_flags: Arguments::new().switch_if(Flag::READ_SECRETS, snapshot.needs_secrets_flag()),
         live: Some(access),
     }
 }

@@ -22,7 +22,7 @@ use crate::model::incident::{Action, Stage};
 use crate::readiness::{RehearsalError, check_target_choice};
 use crate::report::DiagnosisReport;
 use crate::s3::{S3Location, StalledServers};
-use crate::suggestion::{ArgumentValue, Arguments, Hint, placeholder};
+use crate::suggestion::{ArgumentValue, Arguments, Flag, Hint, placeholder};
 use crate::workflow::recovery::{
     ClusterFindings, KeyOptions, RehearsedCluster, ServerFailure, ServerFailures, rehearse_failures,
 };
@@ -116,11 +116,11 @@ struct LeftOut {
 impl LeftOut {
     fn report(self, group: &RescueGroup<'_>, ids: &mut IncidentIds<'_>, tasks: &mut [Task<'_>]) {
         // The action follows from the target that the person chooses.
-        let mut command = group.command(tasks, &self.members).without(&["--action"]);
+        let mut command = group.command(tasks, &self.members).without(&[Flag::ACTION]);
         // `propose` refuses to replace the other clusters on their branch.
         if self.members.len() < group.members.len() {
             command = command.flag(
-                "--incident",
+                Flag::INCIDENT,
                 ArgumentValue::known_or(ids.reserve(group).ok(), "ID"),
             );
         }
@@ -191,7 +191,7 @@ impl Rehearsal<'_> {
             return Err(Obstacle::PlanFailed(failure.hint(buffer_flags())));
         };
         if let Some(choice) = check_target_choice(outages) {
-            let hint = Hint::flag("--to", &outage.target);
+            let hint = Hint::flag(Flag::TO, &outage.target);
             return Err(Obstacle::PlanFailed(refused(choice.message).hint(hint)));
         }
 
@@ -242,8 +242,8 @@ impl Rehearsal<'_> {
 /// Returns the flags for the one rescue that needs no second server.
 fn buffer_flags() -> Arguments {
     Arguments::new()
-        .flag("--action", Action::Buffer.as_str())
-        .flag("--size", placeholder("QUANTITY"))
+        .flag(Flag::ACTION, Action::Buffer.as_str())
+        .flag(Flag::SIZE, placeholder("QUANTITY"))
 }
 
 impl Batch {

@@ -14,7 +14,7 @@ use crate::lifecycle::{NextStep, Rollout};
 use crate::model::cluster::Cluster;
 use crate::model::incident::Stage;
 use crate::report::{ProposalStatus, PullRequestStatus};
-use crate::suggestion::Subcommand;
+use crate::suggestion::{Flag, Subcommand};
 use crate::workflow::status::OpenIncident;
 
 /// Returns at least one task for each cluster. Only failed probes are written here.
@@ -226,7 +226,7 @@ impl<'a> ClusterIncident<'a> {
             _ => {
                 let status = self.snapshot.command(Subcommand::Status);
                 Progress::new(Reason::Overlay, &self.open.description)
-                    .hint(status.flag("--incident", self.id()))
+                    .hint(status.flag(Flag::INCIDENT, self.id()))
             }
         }
     }

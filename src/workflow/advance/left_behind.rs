@@ -13,6 +13,7 @@ use crate::advance::{Outage, Progress, Reason};
 use crate::lifecycle::Rollout;
 use crate::model::cluster::Cluster;
 use crate::model::incident::{Incident, Stage};
+use crate::suggestion::Flag;
 use crate::workflow::recovery::storages_in_use;
 use crate::workflow::status::OpenIncident;
 
@@ -96,13 +97,13 @@ impl LeftBehind<'_> {
 
         let mut command = snapshot
             .propose_command(id, Stage::Protect)
-            .flag("--cluster", &cluster.id);
+            .flag(Flag::CLUSTER, &cluster.id);
         for open in snapshot.incidents.values().flatten() {
             if open.incident.id == *id && open.rollout == Rollout::Proposed {
-                command = command.flag("--cluster", &open.cluster);
+                command = command.flag(Flag::CLUSTER, &open.cluster);
             }
         }
-        Progress::new(Reason::Diagnosis, message).hint(command.flag("--storage", self.storage))
+        Progress::new(Reason::Diagnosis, message).hint(command.flag(Flag::STORAGE, self.storage))
     }
 
     /// Returns whether the cluster's next backup has to be expected to fail.

@@ -18,7 +18,7 @@ use crate::model::incident::{Action, Incident, Stage};
 use crate::model::object::{BACKUP_KIND, ObjectId, PXC_GROUP};
 use crate::model::observed::{BackupObject, STORAGE_FAILED_ANNOTATION};
 use crate::report::{DiagnosisReport, PullRequestStatus};
-use crate::suggestion::{Subcommand, SuggestedCommand};
+use crate::suggestion::{Flag, Subcommand, SuggestedCommand};
 
 /// The result of probing an original storage.
 #[derive(Clone)]
@@ -51,7 +51,7 @@ impl<'a> OriginalStorages<'a> {
         for ((subject, job), report) in subjects.iter().zip(&jobs).zip(reports) {
             let command = snapshot
                 .diagnose_command(job.cluster)
-                .optional_flag("--storage", job.storage.as_ref());
+                .optional_flag(Flag::STORAGE, job.storage.as_ref());
             let result = match report {
                 Ok(report) => interpret_probes(&subject.open.first_in_chain, &report, &command),
                 Err(error) => ProbeResult::Unknown(report_error(&error, &command)),
@@ -138,8 +138,8 @@ impl<'a> OriginalStorages<'a> {
         storages: &[String],
     ) -> SuggestedCommand {
         (self.snapshot.verify_command(subject.cluster, subject.id()))
-            .switch("--test-backup")
-            .optional_flag("--storage", storages.first())
+            .switch(Flag::TEST_BACKUP)
+            .optional_flag(Flag::STORAGE, storages.first())
     }
 
     fn describe<'b>(
@@ -253,7 +253,7 @@ pub(super) fn suggest_staying(snapshot: &Snapshot<'_>, tasks: &mut [Task<'_>]) {
         let mut command = snapshot.propose_command(id, Stage::Cleanup);
         if members.len() < total {
             for &index in &members {
-                command = command.flag("--cluster", &tasks[index].cluster.id);
+                command = command.flag(Flag::CLUSTER, &tasks[index].cluster.id);
             }
         }
 

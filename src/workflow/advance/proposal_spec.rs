@@ -6,7 +6,7 @@ use crate::model::incident::{Action, Stage};
 use crate::plan::StorageScope;
 use crate::render::overlay::ActivationMethod;
 use crate::report::{DiagnosisReport, Report as _};
-use crate::suggestion::{Arguments, Subcommand, SuggestedCommand};
+use crate::suggestion::{Arguments, Flag, Subcommand, SuggestedCommand};
 use crate::workflow::propose::{PullRequestOptions, PushOptions, publish};
 use crate::workflow::recovery::{
     ClusterFindings, IncidentOptions, KeyOptions, RecoveryFlags, RecoveryOutcome, RecoveryRequest,
@@ -54,7 +54,7 @@ impl ProposalSpec<'_> {
             .append(&flags.settings)
             .append(&flags.clusters)
             .append(&flags.stage)
-            .switch("--pr")
+            .switch(Flag::PR)
     }
 
     fn flags<'a>(
@@ -62,7 +62,7 @@ impl ProposalSpec<'_> {
         snapshot: &Snapshot<'_>,
         clusters: impl IntoIterator<Item = &'a Cluster>,
     ) -> RecoveryFlags {
-        let mut settings = Arguments::new().optional_flag("--incident", self.incident.as_ref());
+        let mut settings = Arguments::new().optional_flag(Flag::INCIDENT, self.incident.as_ref());
         if let Some(RescueSpec {
             action,
             storage,
@@ -71,9 +71,9 @@ impl ProposalSpec<'_> {
         }) = self.rescue
         {
             settings = settings
-                .flag("--action", action.as_str())
-                .flag("--storage", storage)
-                .optional_flag("--to", target.map(|target| &target.name));
+                .flag(Flag::ACTION, action.as_str())
+                .flag(Flag::STORAGE, storage)
+                .optional_flag(Flag::TO, target.map(|target| &target.name));
             if let Some(repair) = diagnosis
                 .repair
                 .as_ref()
@@ -87,10 +87,10 @@ impl ProposalSpec<'_> {
         RecoveryFlags {
             settings,
             clusters: (clusters.into_iter()).fold(Arguments::new(), |flags, cluster| {
-                flags.flag("--cluster", &cluster.id)
+                flags.flag(Flag::CLUSTER, &cluster.id)
             }),
             stage: Arguments::new()
-                .optional_flag("--stage", later_stage)
+                .optional_flag(Flag::STAGE, later_stage)
                 .append(&snapshot.access_flags()),
             ..RecoveryFlags::default()
         }

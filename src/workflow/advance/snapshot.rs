@@ -19,7 +19,7 @@ use crate::model::config::Config;
 use crate::model::finding::Finding;
 use crate::model::observed::{BackupObject, ClusterState};
 use crate::report::FindingReport;
-use crate::suggestion::{Hint, SuggestedCommand, placeholder};
+use crate::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
 use crate::workflow::RepositoryOptions;
 use crate::workflow::declared_clusters::DeclaredClusters;
 use crate::workflow::recovery::load_fleet;
@@ -97,7 +97,7 @@ impl<'a> Snapshot<'a> {
         if declared.clusters.is_empty() && !is_incomplete {
             let message = format!("no kustomization in `{base_name}` has a `PerconaXtraDBCluster`");
             return Err(refused(message)
-                .hint(Hint::flag("--repo", placeholder("DIR")))
+                .hint(Hint::flag(Flag::REPO, placeholder("DIR")))
                 .into());
         }
 
@@ -150,7 +150,7 @@ impl<'a> Snapshot<'a> {
         let context = configured.map_or(placeholder("NAME"), Into::into);
         Err(
             refused(format!("no cluster of the repository runs in {site}"))
-                .hint(Hint::flag("--context", context)),
+                .hint(Hint::flag(Flag::CONTEXT, context)),
         )
     }
 

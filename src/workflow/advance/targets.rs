@@ -9,7 +9,7 @@ use crate::model::backup::Storage;
 use crate::model::cluster::Cluster;
 use crate::model::finding::Finding;
 use crate::readiness::{judge_target, unchecked_target};
-use crate::suggestion::Hint;
+use crate::suggestion::{Flag, Hint};
 use crate::workflow::errors::to_failure;
 use crate::workflow::integrity::{ClusterStorages, StorageKeys};
 use crate::workflow::probes::{Prober, map_by_server};
@@ -47,7 +47,8 @@ pub(super) fn probe_all<'a>(
         }
     }
 
-    let keys = StorageKeys::from_secrets(snapshot.reads_secrets(), Hint::switch("--read-secrets"));
+    let keys =
+        StorageKeys::from_secrets(snapshot.reads_secrets(), Hint::switch(Flag::READ_SECRETS));
     let timeout = snapshot.request.build.timeout;
     let prober = Prober::new(
         keys,

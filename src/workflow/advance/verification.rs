@@ -18,7 +18,7 @@ use crate::lifecycle::Rollout;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::incident::IncidentCluster;
 use crate::report::{AdvanceStep, StepKind, VerdictReport, abbreviate_list};
-use crate::suggestion::{Arguments, SuggestedCommand};
+use crate::suggestion::{Arguments, Flag, SuggestedCommand};
 use crate::verify::{Outcome, ProofCriteria, Verdict};
 use crate::workflow::incidents::ProposalQuery;
 use crate::workflow::recovery::{BackupBounds, find_backup_bounds};
@@ -189,8 +189,8 @@ fn start_in_incident(
     let reports = run_verify(snapshot, incident, &members, BackupSelection::Test, storage);
     let interpret = |(task, report): (&&Task<'_>, Result<VerdictReport, Failure>)| {
         let command = (snapshot.verify_command(task.cluster, incident))
-            .switch("--test-backup")
-            .optional_flag("--storage", storage);
+            .switch(Flag::TEST_BACKUP)
+            .optional_flag(Flag::STORAGE, storage);
         let report = report.map_err(|failure| report_failure(&failure, &command))?;
         find_started_backup(snapshot, task.cluster, &report, &command)
     };

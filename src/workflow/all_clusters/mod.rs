@@ -14,7 +14,7 @@ use crate::fleet::Fleet;
 use crate::kubernetes::{KubeClient, KubeOptions};
 use crate::model::cluster::ClusterId;
 use crate::report::ClusterRow;
-use crate::suggestion::{Hint, placeholder};
+use crate::suggestion::{Flag, Hint, placeholder};
 use crate::workflow::RepositoryOptions;
 use crate::workflow::cluster_lookup::NamespacedName;
 use crate::workflow::errors::to_external_failure;
@@ -45,7 +45,7 @@ pub(crate) struct Visited<T> {
 
 /// Returns whether `leeward.yaml` can be read and names a kubeconfig context.
 pub(crate) fn has_configured_contexts(options: &RepositoryOptions) -> bool {
-    require_configured_context(Some("--cluster"), &options.path, options.base.as_deref()).is_ok()
+    require_configured_context(Some(Flag::CLUSTER), &options.path, options.base.as_deref()).is_ok()
 }
 
 /// Reads all clusters of the repository, if there is one.
@@ -78,7 +78,7 @@ impl AllClusters {
                 return Err(error);
             }
             if site.clusters.is_empty() {
-                let hint = Hint::flag("--cluster", placeholder("NAMESPACE/NAME"));
+                let hint = Hint::flag(Flag::CLUSTER, placeholder("NAMESPACE/NAME"));
                 return Err(refused("there is no cluster").hint(hint).into());
             }
         }

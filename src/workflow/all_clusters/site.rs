@@ -12,7 +12,7 @@ use crate::model::live::ErrorReason;
 use crate::model::object::{PXC_GROUP, PXC_KIND};
 use crate::model::observed::ClusterState;
 use crate::report::ClusterRow;
-use crate::suggestion::{Hint, placeholder};
+use crate::suggestion::{Flag, Hint, placeholder};
 use crate::workflow::errors::to_external_failure;
 use crate::workflow::sites;
 use crate::workflow::unread::{UnreadReason, UnreadSource};
@@ -208,7 +208,8 @@ impl Site {
             .map_err(|error| {
                 self.is_forbidden = error.reason == ErrorReason::Forbidden;
                 // A named cluster needs no right to list, and its storages are known from Git.
-                external(error.message).hint(Hint::flag("--cluster", placeholder("NAMESPACE/NAME")))
+                external(error.message)
+                    .hint(Hint::flag(Flag::CLUSTER, placeholder("NAMESPACE/NAME")))
             })
             .context("failed to find the cluster")?;
         Ok(objects.iter().map(ClusterState::from_value).collect())

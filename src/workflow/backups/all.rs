@@ -7,7 +7,7 @@ use jiff::Timestamp;
 use super::{BackupsOutcome, BackupsRequest, UnknownStorage, check_storage_names, report_cluster};
 use crate::failure::{Failure, external};
 use crate::report::{BackupsList, ClusterBackups};
-use crate::suggestion::{Subcommand, SuggestedCommand};
+use crate::suggestion::{Flag, Subcommand, SuggestedCommand};
 use crate::workflow::all_clusters::{AllClusters, Visited};
 
 pub(crate) enum AllOutcome {
@@ -36,7 +36,7 @@ pub(crate) fn run_all(request: &BackupsRequest, now: Timestamp) -> anyhow::Resul
         };
         let outcome = report_cluster(&request, live, UnknownStorage::Ignore, now)?;
         let show = SuggestedCommand::leeward(Subcommand::Backups)
-            .flag("--cluster", selector)
+            .flag(Flag::CLUSTER, selector)
             .append(&access.to_flags());
         Ok((outcome, request.repository.apply_to(show)))
     });

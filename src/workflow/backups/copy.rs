@@ -20,7 +20,7 @@ use crate::render::copy::{
     RestoreOptions, RestoreSource, render_copy_restore, render_gap_condition, render_pitr_section,
 };
 use crate::s3::{AddressingStyle, S3Location, TlsTrust, UnsupportedStorage};
-use crate::suggestion::{Arguments, Hint, Subcommand, SuggestedCommand, placeholder};
+use crate::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand, placeholder};
 use crate::verify::BackupDestination;
 use crate::workflow::live_cluster::LiveCluster;
 
@@ -56,7 +56,7 @@ pub(super) fn plan_copies(
     let target = target::find(&request.repository, live, spec, target_name)?;
     let unusable = |reason: String| {
         refused(format!("`{target_name}` cannot take copies: {reason}"))
-            .hint(Hint::flag("--copy-to", placeholder("NAME")))
+            .hint(Hint::flag(Flag::COPY_TO, placeholder("NAME")))
     };
     let remote = rclone_remote("TO", &target).map_err(unusable)?;
 
@@ -127,7 +127,7 @@ pub(super) fn plan_copies(
         return Err(refused(format!(
             "there is nothing to copy to `{target_name}`{reason}"
         ))
-        .hint(Hint::flag("--storage", placeholder("NAME")))
+        .hint(Hint::flag(Flag::STORAGE, placeholder("NAME")))
         .into());
     }
 
@@ -160,17 +160,17 @@ fn check_command(target: &RcloneRemote, cluster: &str) -> SuggestedCommand {
     let secret = Some(target.secret.as_str()).filter(|name| !name.is_empty());
 
     SuggestedCommand::leeward(Subcommand::Backups)
-        .switch("--verify")
-        .flag("--credentials", placeholder("FILE"))
-        .flag("--region", target.region.as_str())
+        .switch(Flag::VERIFY)
+        .flag(Flag::CREDENTIALS, placeholder("FILE"))
+        .flag(Flag::REGION, target.region.as_str())
         .optional_flag(
-            "--ca-file",
+            Flag::CA_FILE,
             target.ca.as_ref().map(|_| placeholder("CA_FILE")),
         )
-        .switch_if("--no-verify-tls", target.skips_tls_verification)
-        .flag("--restore-manifest", "restore.yaml")
-        .flag("--cluster", cluster)
-        .optional_flag("--credentials-secret", secret)
+        .switch_if(Flag::NO_VERIFY_TLS, target.skips_tls_verification)
+        .flag(Flag::RESTORE_MANIFEST, "restore.yaml")
+        .flag(Flag::CLUSTER, cluster)
+        .optional_flag(Flag::CREDENTIALS_SECRET, secret)
 }
 
 /// Returns a folder name that distinguishes a cluster from those with the same name on other API
@@ -270,7 +270,7 @@ impl CopyPlanner<'_> {
             ));
         }
 
-        let to = self.destinations(&backup.storage, "--url", |source| {
+        let to = self.destinations(&backup.storage, Flag::URL, |source| {
             render_copy_restore(&CopyRestore {
                 description: &format!("a copy of Backup {name}"),
                 comments: &comments,
@@ -353,7 +353,7 @@ impl CopyPlanner<'_> {
             remote,
             from: binlog_folder(storage),
             backups_folder: storage_folder(storage),
-            to: self.destinations(&storage.name, "--binlogs-url", render_pitr_section)?,
+            to: self.destinations(&storage.name, Flag::BINLOGS_URL, render_pitr_section)?,
             checked_digest: String::new(),
         });
         Ok(())

@@ -10,7 +10,7 @@ use crate::integrity::{Restorability, RestoreVersions, binlog_key_prefix};
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::live::RequestError;
 use crate::render::copy::{ContinuingBinlogs, CopyScript, listing_digest};
-use crate::suggestion::Hint;
+use crate::suggestion::{Flag, Hint};
 use crate::workflow::integrity::{BackupChecker, CheckOptions, ClusterStorages, StorageKeys};
 use crate::workflow::live_cluster::LiveCluster;
 
@@ -29,7 +29,7 @@ pub(super) fn check_sources(
         namespace: &live.namespace,
         spec,
     };
-    let keys = StorageKeys::from_secrets(true, Hint::switch("--read-secrets"));
+    let keys = StorageKeys::from_secrets(true, Hint::switch(Flag::READ_SECRETS));
     let mut checker = BackupChecker::new(keys, CheckOptions::quick(now)).with_versions(versions);
     let mut notes = Vec::new();
 

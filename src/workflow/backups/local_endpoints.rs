@@ -12,7 +12,7 @@ use crate::failure::{Failure, usage};
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::location::{Endpoint, canonical_endpoint};
 use crate::render::copy::{CopyScript, RcloneRemote};
-use crate::suggestion::{Hint, placeholder};
+use crate::suggestion::{Flag, Hint, placeholder};
 
 /// The local address for each server, which is `host:port` as pods see it.
 pub(super) struct LocalEndpoints(BTreeMap<String, Endpoint>);
@@ -31,7 +31,7 @@ impl LocalEndpoints {
     ) -> Result<Self, Failure> {
         let invalid = |message: String| {
             usage(message).hint(Hint::flag(
-                "--endpoint",
+                Flag::ENDPOINT,
                 placeholder("STORAGE=http://HOST:PORT"),
             ))
         };

@@ -25,7 +25,7 @@ use crate::model::live::RequestError;
 use crate::model::name::closest_name;
 use crate::model::version::Version;
 use crate::report::{BackupsReport, DeletionsReport, RetainedBackupReport, StorageSummary};
-use crate::suggestion::{ArgumentValue, Hint, Subcommand, SuggestedCommand};
+use crate::suggestion::{ArgumentValue, Flag, Hint, Subcommand, SuggestedCommand};
 use crate::verify::BackupDestination;
 use crate::workflow::integrity::{BackupChecker, CheckOptions, ClusterStorages, StorageKeys};
 use crate::workflow::live_cluster::{ClusterSelector, LiveCluster};
@@ -207,7 +207,7 @@ fn check_storage_names(requested: &[String], names: &BTreeSet<&str>) -> Result<(
     );
     let suggestion = closest_name(unknown, names.iter().copied()).or(names.first().copied());
     Err(refused(message).hint(Hint::flag(
-        "--storage",
+        Flag::STORAGE,
         ArgumentValue::known_or(suggestion, "NAME"),
     )))
 }
@@ -232,7 +232,7 @@ fn measure_sizes(
         namespace: &live.namespace,
         spec,
     };
-    let keys = StorageKeys::from_secrets(true, Hint::switch("--read-secrets"));
+    let keys = StorageKeys::from_secrets(true, Hint::switch(Flag::READ_SECRETS));
     let mut checker = BackupChecker::new(keys, CheckOptions::quick(now));
 
     let mut sizes = BackupSizes::default();
@@ -308,9 +308,9 @@ fn suggest_copy(
         .unwrap_or_else(|| format!("{}/{}", live.namespace, live.name));
     let mut command = request
         .repository
-        .apply_to(SuggestedCommand::leeward(Subcommand::Backups).flag("--cluster", name));
+        .apply_to(SuggestedCommand::leeward(Subcommand::Backups).flag(Flag::CLUSTER, name));
     for storage in unused_storages {
-        command = command.flag("--storage", storage);
+        command = command.flag(Flag::STORAGE, storage);
     }
 
     // Suggest the first S3 storage that scheduled backups go to.
@@ -332,12 +332,12 @@ fn suggest_copy(
     Some(
         command
             .flag(
-                "--copy-to",
+                Flag::COPY_TO,
                 ArgumentValue::known_or(target.map(|storage| &storage.name), "TARGET"),
             )
-            .optional_flag("--context", context)
+            .optional_flag(Flag::CONTEXT, context)
             .optional_flag(
-                "--kubeconfig",
+                Flag::KUBECONFIG,
                 access.kubeconfig.as_deref().map(Path::display),
             ),
     )

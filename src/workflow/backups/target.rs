@@ -10,7 +10,7 @@ use crate::model::name::closest_name;
 use crate::model::selector::Selector;
 use crate::model::target::Target;
 use crate::model::target_entry::{TargetEntry, TargetSyntax};
-use crate::suggestion::{ArgumentValue, Hint, placeholder};
+use crate::suggestion::{ArgumentValue, Flag, Hint, placeholder};
 use crate::workflow::RepositoryOptions;
 use crate::workflow::live_cluster::LiveCluster;
 use crate::workflow::recovery::read_committed_config;
@@ -27,7 +27,7 @@ pub(super) fn find(
 ) -> anyhow::Result<Storage> {
     let not_s3 = || {
         refused(format!("`{target_name}` is not on S3, and copies need S3"))
-            .hint(Hint::flag("--copy-to", placeholder("NAME")))
+            .hint(Hint::flag(Flag::COPY_TO, placeholder("NAME")))
     };
     if let Some(storage) = spec.storages.get(target_name) {
         return if storage.kind() == "s3" {
@@ -72,7 +72,7 @@ pub(super) fn find(
 
             Err(refused(message)
                 .hint(Hint::flag(
-                    "--copy-to",
+                    Flag::COPY_TO,
                     ArgumentValue::known_or(suggestion, "NAME"),
                 ))
                 .into())
@@ -117,7 +117,7 @@ fn find_configured_target(
         let message = format!(
             "leeward.yaml has two different targets `{target_name}` for this cluster: `{first_selector}` and `{other_selector}`"
         );
-        return Err(refused(message).hint(Hint::flag("--copy-to", placeholder("NAME"))));
+        return Err(refused(message).hint(Hint::flag(Flag::COPY_TO, placeholder("NAME"))));
     }
 
     to_target(entry).map(Some)

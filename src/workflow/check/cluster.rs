@@ -9,7 +9,7 @@ use crate::kubernetes::{KubeClient, ListResult};
 use crate::model::live::ErrorReason;
 use crate::readiness::{CheckKind, CheckResult, check_paused_binlogs};
 use crate::report::{ClusterIdentity, ClusterReadiness, FindingReport, IncidentSummary};
-use crate::suggestion::{Hint, Subcommand, SuggestedCommand};
+use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand};
 use crate::workflow::backups::verify::SelectedCluster;
 use crate::workflow::errors::to_external_failure;
 use crate::workflow::integrity::{ClusterStorages, StorageKeys};
@@ -78,8 +78,9 @@ impl<'a> Checker<'a> {
         clock: RunClock,
     ) -> Self {
         let probes = Arc::new(ProbeCache::default());
-        let keys = StorageKeys::from_secrets(request.reads_secrets, Hint::switch("--read-secrets"))
-            .with_stalled_servers(probes.stalled.clone());
+        let keys =
+            StorageKeys::from_secrets(request.reads_secrets, Hint::switch(Flag::READ_SECRETS))
+                .with_stalled_servers(probes.stalled.clone());
         Self {
             request,
             rehearsal,
@@ -153,10 +154,10 @@ impl<'a> Checker<'a> {
         cluster: &SelectedCluster,
     ) -> SuggestedCommand {
         let command = SuggestedCommand::leeward(subcommand)
-            .flag("--cluster", &cluster.selector)
+            .flag(Flag::CLUSTER, &cluster.selector)
             .append(&cluster.access.to_flags())
             .switch_if(
-                "--read-secrets",
+                Flag::READ_SECRETS,
                 self.request.reads_secrets && !self.rehearsal.config.read_secrets,
             );
         self.request.repository.apply_to(command)

@@ -12,7 +12,7 @@ use crate::readiness::{
     check_target_choice, check_write,
 };
 use crate::s3::TlsTrust;
-use crate::suggestion::Hint;
+use crate::suggestion::{Flag, Hint};
 use crate::workflow::probes::{ProbedStorage, SECRET_ACCESS_HINT, report_unsent_probe};
 use crate::workflow::recovery::RehearsedCluster;
 
@@ -88,9 +88,9 @@ impl FailoverCheck<'_> {
             .checker
             .request
             .plan_command()
-            .flag("--cluster", &cluster.id)
-            .flag("--storage", &outage.storage)
-            .flag("--to", &outage.target);
+            .flag(Flag::CLUSTER, &cluster.id)
+            .flag(Flag::STORAGE, &outage.storage)
+            .flag(Flag::TO, &outage.target);
         let spec = self
             .live
             .as_ref()
@@ -158,7 +158,7 @@ impl FailoverCheck<'_> {
             } else {
                 check
                     .not_checked(message)
-                    .hint(Hint::switch("--read-secrets"))
+                    .hint(Hint::switch(Flag::READ_SECRETS))
             }]
         })
     }

@@ -5,7 +5,7 @@ use crate::kustomize::restrict::Restrictor;
 use crate::model::incident::Stage;
 use crate::plan::StorageScope;
 use crate::render::overlay::ActivationMethod;
-use crate::suggestion::{Subcommand, SuggestedCommand};
+use crate::suggestion::{Flag, Subcommand, SuggestedCommand};
 use crate::workflow::recovery::{
     ConfigFile, IncidentOptions, KeyOptions, RecoveryFlags, RecoveryRequest, RepairOptions,
     SelectionOptions, TargetOptions,
@@ -76,10 +76,10 @@ impl CheckRequest {
         });
         SuggestedCommand::leeward(Subcommand::Plan)
             .optional_flag(
-                "--config",
+                Flag::CONFIG,
                 self.config.as_ref().map(|file| file.path.display()),
             )
-            .optional_flag("--load-restrictor", restrictor)
-            .switch_if("--create-kustomization", self.create_kustomization)
+            .optional_flag(Flag::LOAD_RESTRICTOR, restrictor)
+            .switch_if(Flag::CREATE_KUSTOMIZATION, self.create_kustomization)
     }
 }

@@ -16,7 +16,7 @@ use crate::report::{
     BackupHistory, BackupSummary, ClusterVerification, VerifiedBackup, abbreviate_list,
 };
 use crate::s3::TimeLimits;
-use crate::suggestion::{Subcommand, SuggestedCommand};
+use crate::suggestion::{Flag, Subcommand, SuggestedCommand};
 use crate::workflow::backups::verify::{suggest_full_backup, verify_connected};
 use crate::workflow::integrity::CheckOptions;
 use crate::workflow::probes::report_unsent_probe;
@@ -107,7 +107,7 @@ pub(super) fn check_live(
     let diagnose = checker.command(Subcommand::Diagnose, cluster);
     let verify_all = checker
         .command(Subcommand::Backups, cluster)
-        .switch("--verify");
+        .switch(Flag::VERIFY);
     RestoreOutcome {
         results: results
             .into_iter()

@@ -6,7 +6,7 @@ use super::restore;
 use crate::failure::FailureKind;
 use crate::readiness::{CheckKind, CheckResult, missing_schedule};
 use crate::report::{ClusterIdentity, ClusterReadiness, FindingReport};
-use crate::suggestion::{Arguments, Hint, Subcommand, SuggestedCommand, placeholder};
+use crate::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand, placeholder};
 use crate::workflow::all_clusters::{parallel, survey};
 use crate::workflow::backups::verify::{SelectedCluster, read_undeclared};
 use crate::workflow::recovery::{UnreadReason, UnreadSource};
@@ -44,7 +44,7 @@ pub(super) fn check(checker: &Checker<'_>, notes: &mut Vec<String>) -> Vec<Clust
 fn describe_source(checker: &Checker<'_>, source: &UnreadSource) -> ClusterReadiness {
     let check = CheckKind::Plan;
     let path = source.name.clone();
-    let any_site = Arguments::new().flag("--context", placeholder("NAME"));
+    let any_site = Arguments::new().flag(Flag::CONTEXT, placeholder("NAME"));
     let plan = match &source.reason {
         UnreadReason::Unbuildable(failure) => {
             let result = match failure.kind {
@@ -55,7 +55,7 @@ fn describe_source(checker: &Checker<'_>, source: &UnreadSource) -> ClusterReadi
             };
             let build = SuggestedCommand::leeward(Subcommand::Build)
                 .operand(&path)
-                .flag("--base", &checker.rehearsal.base.name);
+                .flag(Flag::BASE, &checker.rehearsal.base.name);
             result
                 .optional_hint(failure.hint.as_ref())
                 .fallback_hint(checker.request.repository.apply_to(build))
@@ -64,7 +64,10 @@ fn describe_source(checker: &Checker<'_>, source: &UnreadSource) -> ClusterReadi
         UnreadReason::Unmanaged(cluster) => skip_plan(checker, &cluster.to_string(), &any_site),
         UnreadReason::Unowned => check
             .not_checked("no Flux or Argo CD object of this repository deploys the folder")
-            .hint(Hint::flag("--cluster", placeholder(format!("{path}:NAME")))),
+            .hint(Hint::flag(
+                Flag::CLUSTER,
+                placeholder(format!("{path}:NAME")),
+            )),
         UnreadReason::MissingValues(_) => check.failed_by(&source.to_finding()),
         UnreadReason::MissingCluster(failure) => check
             .not_ready("cluster-missing", &failure.message)
@@ -106,7 +109,7 @@ fn check_undeclared(checker: &Checker<'_>, cluster: &SelectedCluster) -> Cluster
     let flags = cluster
         .access
         .to_flags()
-        .flag("--cluster", &cluster.selector);
+        .flag(Flag::CLUSTER, &cluster.selector);
     let mut results = vec![skip_plan(checker, "a cluster that no root builds", &flags)];
 
     match ConnectedCluster::connect(cluster.clone()) {
@@ -133,7 +136,7 @@ fn skip_plan(checker: &Checker<'_>, subject: &str, flags: &Arguments) -> CheckRe
             checker
                 .request
                 .plan_command()
-                .switch("--manual")
+                .switch(Flag::MANUAL)
                 .append(flags),
         )
 }

@@ -14,7 +14,7 @@ use crate::kubernetes::KubeOptions;
 use crate::model::cluster::ClusterId;
 use crate::model::name::closest_name;
 use crate::report::{DiagnosedCluster, DiagnosisList, SuggestedRecovery};
-use crate::suggestion::{ArgumentValue, Hint, placeholder};
+use crate::suggestion::{ArgumentValue, Flag, Hint, placeholder};
 use crate::workflow::all_clusters::{AllClusters, Visited};
 use crate::workflow::declared_clusters::DeclaredClusters;
 
@@ -42,7 +42,7 @@ pub(crate) fn run_all(
     }
     if !request.probe.credentials.is_empty() {
         let message = "`--credentials` has the keys of one cluster, and there are several: name it, or use `--read-secrets`";
-        let hint = Hint::flag("--cluster", placeholder("NAMESPACE/NAME"));
+        let hint = Hint::flag(Flag::CLUSTER, placeholder("NAMESPACE/NAME"));
         return Err(refused(message).hint(hint).into());
     }
     if let Some(storage) = &request.subject.storage {
@@ -94,7 +94,7 @@ fn keep_clusters_with(clusters: &mut AllClusters, storage: &str) -> Result<(), F
             names.join("`, `")
         );
         let suggestion = ArgumentValue::known_or(closest_name(storage, names), "NAME");
-        return Err(refused(message).hint(Hint::flag("--storage", suggestion)));
+        return Err(refused(message).hint(Hint::flag(Flag::STORAGE, suggestion)));
     }
     clusters.retain_with_storage(storage);
     Ok(())

@@ -16,7 +16,7 @@ use crate::atomic_file::{self, PendingFile, WriteMode};
 use crate::diagnose::{ClusterSnapshot, ContainerLogId, SettingsEvidence};
 use crate::failure::{Failure, refused};
 use crate::model::path::RepoPath;
-use crate::suggestion::{Hint, placeholder};
+use crate::suggestion::{Flag, Hint, placeholder};
 use crate::workflow::files::{check_empty_folder, read};
 
 const INDEX_FILE: &str = "evidence.json";
@@ -67,7 +67,7 @@ impl BundleWriter {
     /// Starts a bundle in a folder that is empty or does not exist yet.
     pub(super) fn create(folder: &Path) -> anyhow::Result<Self> {
         let is_new = !folder.exists();
-        check_empty_folder(folder, Hint::flag("--save", placeholder("DIR")))
+        check_empty_folder(folder, Hint::flag(Flag::SAVE, placeholder("DIR")))
             .with_context(|| save_error_context(folder))?;
         std::fs::create_dir_all(folder.join("logs")).with_context(|| save_error_context(folder))?;
 
@@ -166,7 +166,7 @@ impl Drop for BundleWriter {
 }
 
 pub(super) fn evidence_hint() -> Hint {
-    Hint::flag("--evidence", placeholder("DIR"))
+    Hint::flag(Flag::EVIDENCE, placeholder("DIR"))
 }
 
 /// Returns the context for any error while a bundle is written.

@@ -18,7 +18,7 @@ use crate::diagnose::{
 };
 use crate::failure::{Failure, refused, usage};
 use crate::model::name::closest_name;
-use crate::suggestion::{ArgumentValue, Hint, placeholder};
+use crate::suggestion::{ArgumentValue, Flag, Hint, placeholder};
 use crate::workflow::live_cluster::LiveCluster;
 
 pub(super) struct CollectedEvidence {
@@ -210,7 +210,7 @@ fn run_probes(
 
 fn check_request(request: &DiagnoseRequest) -> Result<(), Failure> {
     if request.probe.as_target && request.probe.url().is_none() {
-        let hint = Hint::flag("--probe", placeholder(URL_PLACEHOLDER));
+        let hint = Hint::flag(Flag::PROBE, placeholder(URL_PLACEHOLDER));
         return Err(usage("`--as-target` needs the URL of a storage").hint(hint));
     }
     if !request.has_evidence() {
@@ -291,5 +291,5 @@ fn check_storage_exists(observed: &Observed, subject: &DiagnosisSubject) -> Resu
         names.join("`, `")
     );
     let suggestion = ArgumentValue::known_or(closest_name(storage, names), "NAME");
-    Err(refused(message).hint(Hint::flag("--storage", suggestion)))
+    Err(refused(message).hint(Hint::flag(Flag::STORAGE, suggestion)))
 }

@@ -13,7 +13,7 @@ use crate::diagnose::{ContainerLogId, Log, Observed, is_probe, scan_probe};
 use crate::failure::refused;
 use crate::model::probe::ProbeLog;
 use crate::redact::line::redact_line;
-use crate::suggestion::{Hint, SuggestedCommand, placeholder};
+use crate::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
 
 const BLOCK_BYTES: usize = 256 * 1024;
 /// A saved probe log is cut off at this size.
@@ -48,7 +48,7 @@ impl LogInput {
         let stdin = Path::new("-");
         if paths.iter().filter(|path| *path == stdin).count() > 1 {
             return Err(refused("stdin is given twice")
-                .hint(Hint::flag("--log", "-"))
+                .hint(Hint::flag(Flag::LOG, "-"))
                 .into());
         }
 
@@ -163,13 +163,13 @@ impl LogInput {
 fn open(path: &Path) -> anyhow::Result<File> {
     if !path.exists() {
         return Err(refused("no such file")
-            .hint(Hint::flag("--log", placeholder("FILE")))
+            .hint(Hint::flag(Flag::LOG, placeholder("FILE")))
             .into());
     }
 
     if path.is_dir() {
         return Err(refused("it is a folder")
-            .hint(Hint::flag("--log", placeholder("FILE")))
+            .hint(Hint::flag(Flag::LOG, placeholder("FILE")))
             .into());
     }
 

@@ -36,7 +36,7 @@ use crate::diagnose::{
 use crate::failure::{Failure, external};
 use crate::model::cluster::Cluster;
 use crate::report::{ClockReport, DiagnosisReport};
-use crate::suggestion::{Arguments, Subcommand, SuggestedCommand};
+use crate::suggestion::{Arguments, Flag, Subcommand, SuggestedCommand};
 use crate::workflow::declared_clusters::LazyRepository;
 use crate::workflow::live_cluster::LiveCluster;
 pub(crate) use all::{AllOutcome, run_all};
@@ -212,7 +212,7 @@ fn diagnose_subject(
         report.set_target_result(region);
     }
 
-    if let Some(observed) = observed.filter(|_| request.access_flags.has_flag("--context")) {
+    if let Some(observed) = observed.filter(|_| request.access_flags.has_flag(Flag::CONTEXT)) {
         report.set_access_flags(&observed.namespace, &request.access_flags);
     }
 

@@ -6,7 +6,7 @@ use super::{DiagnoseRequest, ProbeOptions, key_file_flags};
 use crate::diagnose::Observed;
 use crate::model::incident::{Incident, Stage};
 use crate::model::object::{BACKUP_KIND, PXC_GROUP};
-use crate::suggestion::{Arguments, Subcommand, SuggestedCommand, placeholder};
+use crate::suggestion::{Arguments, Flag, Subcommand, SuggestedCommand, placeholder};
 use crate::workflow::declared_clusters::LazyRepository;
 
 /// Suggests `verify --test-backup` during an incident, and `kubectl create` otherwise.
@@ -20,9 +20,9 @@ pub(super) fn suggest(
 ) -> Option<SuggestedCommand> {
     // Another site can have a cluster with the same name, so never rely on the current context.
     let access_flags = match &request.live {
-        Some(_) => (request.access_flags.clone().without(&["--context"]))
-            .optional_flag("--context", context),
-        None => Arguments::new().flag("--context", placeholder("NAME")),
+        Some(_) => (request.access_flags.clone().without(&[Flag::CONTEXT]))
+            .optional_flag(Flag::CONTEXT, context),
+        None => Arguments::new().flag(Flag::CONTEXT, placeholder("NAME")),
     };
 
     let command = take_test_backup(request, git, clusters).or_else(|| create_backup(observed))?;
@@ -52,10 +52,10 @@ fn take_test_backup(
         ..
     } = &request.probe;
     let command = SuggestedCommand::leeward(Subcommand::Verify)
-        .flag("--incident", &incident.id)
-        .flag("--cluster", declared.display_name(&cluster.id))
-        .switch("--test-backup")
-        .optional_flag("--secrets", request.reads_secrets.then_some("values"))
+        .flag(Flag::INCIDENT, &incident.id)
+        .flag(Flag::CLUSTER, declared.display_name(&cluster.id))
+        .switch(Flag::TEST_BACKUP)
+        .optional_flag(Flag::SECRETS, request.reads_secrets.then_some("values"))
         .append(&key_file_flags(credentials, ca_file.as_deref(), &storages));
     Some(request.repository.apply_to(command))
 }

@@ -6,7 +6,9 @@ use super::{DiagnoseRequest, DiagnosisSubject, ProbeScope};
 use crate::diagnose::{Cause, Check, Decision, NextStep, Observed, Side};
 use crate::model::cluster::Cluster;
 use crate::model::incident::Action;
-use crate::suggestion::{ArgumentValue, Arguments, Subcommand, SuggestedCommand, placeholder};
+use crate::suggestion::{
+    ArgumentValue, Arguments, Flag, Subcommand, SuggestedCommand, placeholder,
+};
 use crate::workflow::RepositoryOptions;
 
 pub(super) const URL_PLACEHOLDER: &str = "https://HOST:PORT/BUCKET";
@@ -69,7 +71,7 @@ impl RecoveryCommand {
         SuggestedCommand::leeward(subcommand)
             .append(flags)
             .append(&self.access_flags)
-            .switch_if("--pr", self.opens_pull_request)
+            .switch_if(Flag::PR, self.opens_pull_request)
     }
 }
 
@@ -85,13 +87,13 @@ impl FollowUps {
         let url = request.probe.url();
         let has_cluster = !subject.clusters.is_empty();
         let cluster_flag = Arguments::new().optional_flag(
-            "--cluster",
+            Flag::CLUSTER,
             subject.clusters.first().map(|name| cluster_argument(name)),
         );
         let diagnose_with = |source: Arguments| {
             let command = SuggestedCommand::leeward(Subcommand::Diagnose)
                 .append(&cluster_flag)
-                .optional_flag("--storage", subject.storage.as_ref())
+                .optional_flag(Flag::STORAGE, subject.storage.as_ref())
                 .append(&source)
                 .append(&request.probe_flags);
             request.repository.apply_to(command)
@@ -100,7 +102,7 @@ impl FollowUps {
         let is_live = request.live.is_some();
         let live = if is_live && has_cluster {
             Some(diagnose_with(
-                request.access_flags.clone().optional_flag("--probe", url),
+                request.access_flags.clone().optional_flag(Flag::PROBE, url),
             ))
         } else {
             None
@@ -111,16 +113,16 @@ impl FollowUps {
         let can_probe_storage = request.probe.scope != ProbeScope::Off
             && storage.is_some_and(|storage| storage.kind() == "s3");
         let probe = match url {
-            Some(url) => Some(diagnose_with(Arguments::new().flag("--probe", url))),
-            None if can_probe_storage => Some(diagnose_with(Arguments::new().switch("--probe"))),
+            Some(url) => Some(diagnose_with(Arguments::new().flag(Flag::PROBE, url))),
+            None if can_probe_storage => Some(diagnose_with(Arguments::new().switch(Flag::PROBE))),
             None => None,
         };
 
         let rerun = match &live {
             Some(live) => live.clone(),
-            None if has_cluster => diagnose_with(Arguments::new().optional_flag("--probe", url)),
+            None if has_cluster => diagnose_with(Arguments::new().optional_flag(Flag::PROBE, url)),
             None => diagnose_with(
-                Arguments::new().flag("--probe", ArgumentValue::known_or(url, URL_PLACEHOLDER)),
+                Arguments::new().flag(Flag::PROBE, ArgumentValue::known_or(url, URL_PLACEHOLDER)),
             ),
         };
 
@@ -128,7 +130,7 @@ impl FollowUps {
         let needs_context = !has_cluster || (!request.has_files() && url.is_none());
         let read_cluster = live.clone().unwrap_or_else(|| {
             let context = needs_context.then(|| placeholder("NAME"));
-            diagnose_with(Arguments::new().optional_flag("--context", context))
+            diagnose_with(Arguments::new().optional_flag(Flag::CONTEXT, context))
         });
 
         let names = observed
@@ -148,7 +150,7 @@ impl FollowUps {
                 .flag("--tail", -1);
             let command = diagnose_output_of(pods)
                 .append(&cluster_flag)
-                .optional_flag("--storage", request.subject.storage.as_ref());
+                .optional_flag(Flag::STORAGE, request.subject.storage.as_ref());
             request.repository.apply_to(command)
         };
         let logs = diagnose_pods(backup_pods, Arguments::new().switch("--all-containers"));
@@ -165,7 +167,7 @@ impl FollowUps {
                 && file.storage != subject.storage
             {
                 let value = format!("{name}={}", file.path.display());
-                other_credentials = other_credentials.flag("--credentials", value);
+                other_credentials = other_credentials.flag(Flag::CREDENTIALS, value);
             }
         }
 
@@ -175,7 +177,7 @@ impl FollowUps {
         Self {
             live,
             live_with_keys: probed_without_keys
-                .then(|| read_cluster.clone().switch("--read-secrets")),
+                .then(|| read_cluster.clone().switch(Flag::READ_SECRETS)),
             probe,
             logs,
             sidecar_logs,
@@ -225,9 +227,9 @@ impl FollowUps {
     fn rerun_with_keys(&self) -> SuggestedCommand {
         self.rerun
             .clone()
-            .without(&["--credentials"])
+            .without(&[Flag::CREDENTIALS])
             .append(&self.other_credentials)
-            .flag("--credentials", placeholder("FILE"))
+            .flag(Flag::CREDENTIALS, placeholder("FILE"))
     }
 
     fn rerun_with_write_probe(&self) -> SuggestedCommand {
@@ -236,7 +238,7 @@ impl FollowUps {
         } else {
             self.rerun.clone()
         };
-        rerun.switch_if("--write-probe", !self.has_write_probe)
+        rerun.switch_if(Flag::WRITE_PROBE, !self.has_write_probe)
     }
 }
 
@@ -273,22 +275,22 @@ pub(super) fn build(
 /// Returns the flags that choose the action and its target or setting, or `None` if the next step
 /// is no recovery.
 pub(super) fn action_flags(decision: &Decision, subject: &DiagnosisSubject) -> Option<Arguments> {
-    let action = |action: Action| Arguments::new().flag("--action", action.as_str());
+    let action = |action: Action| Arguments::new().flag(Flag::ACTION, action.as_str());
     Some(match &decision.next_step {
         NextStep::Recover(Action::Rotate) => action(Action::Rotate),
         NextStep::Recover(Action::Buffer) if subject.target.is_none() => {
-            action(Action::Buffer).flag("--size", placeholder("SIZE"))
+            action(Action::Buffer).flag(Flag::SIZE, placeholder("SIZE"))
         }
         NextStep::Recover(_) => {
             let target = ArgumentValue::known_or(subject.target.as_ref(), "TARGET");
-            Arguments::new().flag("--to", target)
+            Arguments::new().flag(Flag::TO, target)
         }
         NextStep::Repair(repair) => {
             let (flag, name) = repair.field.flag();
             let version = decision.operator_version.map(|version| version.to_string());
             action(Action::Repair)
                 .flag(flag, ArgumentValue::known_or(repair.value.as_ref(), name))
-                .optional_flag("--operator-version", version)
+                .optional_flag(Flag::OPERATOR_VERSION, version)
         }
         _ => return None,
     })
@@ -297,10 +299,10 @@ pub(super) fn action_flags(decision: &Decision, subject: &DiagnosisSubject) -> O
 fn selection_flags(subject: &DiagnosisSubject) -> Arguments {
     let mut flags = Arguments::new();
     for name in &subject.clusters {
-        flags = flags.flag("--cluster", cluster_argument(name));
+        flags = flags.flag(Flag::CLUSTER, cluster_argument(name));
     }
     flags.flag(
-        "--storage",
+        Flag::STORAGE,
         ArgumentValue::known_or(subject.storage.as_ref(), "STORAGE"),
     )
 }
@@ -325,12 +327,12 @@ fn database_pods(cluster: &str) -> String {
 
 pub(super) fn diagnose_output_of(input: SuggestedCommand) -> SuggestedCommand {
     SuggestedCommand::leeward(Subcommand::Diagnose)
-        .flag("--log", "-")
+        .flag(Flag::LOG, "-")
         .piped_from(input)
 }
 
 pub(super) fn diagnose_log_file() -> SuggestedCommand {
-    SuggestedCommand::leeward(Subcommand::Diagnose).flag("--log", placeholder("FILE"))
+    SuggestedCommand::leeward(Subcommand::Diagnose).flag(Flag::LOG, placeholder("FILE"))
 }
 
 #[cfg(test)]

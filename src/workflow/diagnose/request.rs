@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::kubernetes::KubeOptions;
-use crate::suggestion::Arguments;
+use crate::suggestion::{Arguments, Flag};
 use crate::workflow::RepositoryOptions;
 
 #[derive(Clone)]
@@ -158,6 +158,6 @@ pub(crate) fn key_file_flags(
         .find(|file| (file.storage.as_ref()).is_none_or(|storage| storages.contains(storage)));
 
     Arguments::new()
-        .optional_flag("--credentials", key_file.map(|file| file.path.display()))
-        .optional_flag("--ca-file", ca_file.map(Path::display))
+        .optional_flag(Flag::CREDENTIALS, key_file.map(|file| file.path.display()))
+        .optional_flag(Flag::CA_FILE, ca_file.map(Path::display))
 }

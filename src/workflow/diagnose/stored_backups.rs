@@ -12,7 +12,7 @@ use crate::integrity::{CheckedBackups, RestoreVersions};
 use crate::kubernetes::KubeClient;
 use crate::model::cluster::ClusterId;
 use crate::s3::TimeLimits;
-use crate::suggestion::Hint;
+use crate::suggestion::{Flag, Hint};
 use crate::workflow::declared_clusters::LazyRepository;
 use crate::workflow::integrity::{BackupChecker, CheckOptions, ClusterStorages, StorageKeys};
 
@@ -72,7 +72,7 @@ impl<'a> StoredBackupCheck<'a> {
         }
 
         let mut keys =
-            StorageKeys::from_secrets(request.reads_secrets, Hint::switch("--read-secrets"))
+            StorageKeys::from_secrets(request.reads_secrets, Hint::switch(Flag::READ_SECRETS))
                 .with_files(None, options.ca_file.as_deref())?
                 .with_storage_keys(storage_keys);
         if let Some(probes) = &shared.probes {

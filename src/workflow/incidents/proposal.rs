@@ -20,7 +20,7 @@ use crate::lifecycle::{BufferLinks, first_in_chain};
 use crate::model::incident::{FoundIncident, Incident, IncidentCluster, Stage};
 use crate::model::name::IncidentId;
 use crate::plan::repair_command;
-use crate::suggestion::{Subcommand, SuggestedCommand};
+use crate::suggestion::{Flag, Subcommand, SuggestedCommand};
 use crate::verify::{ContainsChange, MergedState, ProposalMerge};
 use crate::workflow::recovery::{BackupBounds, find_backup_bounds, read_committed_config};
 
@@ -306,8 +306,8 @@ impl ProposalSearch<'_, '_> {
         .hint(
             self.query
                 .suggest(Subcommand::Propose)
-                .flag("--incident", &incident.id)
-                .flag("--stage", requested),
+                .flag(Flag::INCIDENT, &incident.id)
+                .flag(Flag::STAGE, requested),
         )
     }
 }

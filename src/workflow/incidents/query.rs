@@ -10,7 +10,7 @@ use crate::lifecycle::BufferLinks;
 use crate::model::config::Config;
 use crate::model::incident::{FoundIncident, IncidentCluster, Stage};
 use crate::model::name::{closest_cluster_name, closest_name};
-use crate::suggestion::{ArgumentValue, Arguments, Hint, Subcommand, SuggestedCommand};
+use crate::suggestion::{ArgumentValue, Arguments, Flag, Hint, Subcommand, SuggestedCommand};
 use crate::workflow::RepositoryOptions;
 
 /// The flags that select a proposal, which is one stage of one incident for one cluster.
@@ -68,7 +68,7 @@ impl ProposalQuery {
             let message =
                 format!("incident `{id}` is superseded: `{successor}` moved the backups again");
             return Err(refused(message)
-                .hint(Hint::flag("--incident", successor))
+                .hint(Hint::flag(Flag::INCIDENT, successor))
                 .into());
         }
 
@@ -88,7 +88,7 @@ impl ProposalQuery {
                 "no incident `{id}` is in the base or on a branch of leeward, only {}",
                 list_names(&open_ids)
             ))
-            .hint(Hint::flag("--incident", similar)),
+            .hint(Hint::flag(Flag::INCIDENT, similar)),
             None => refused(format!(
                 "no incident `{id}` is in the base or on a branch of leeward, as of the last fetch"
             ))
@@ -109,7 +109,7 @@ impl ProposalQuery {
             }
 
             let message = format!("several incidents are open: {}", list_names(open_ids));
-            return Err(refused(message).hint(Hint::flag("--incident", first)));
+            return Err(refused(message).hint(Hint::flag(Flag::INCIDENT, first)));
         }
 
         // No incident is open, so those with a merged branch must have been removed since.
@@ -120,7 +120,7 @@ impl ProposalQuery {
                 "no incident is in the base or on a branch of leeward; \
                  these were merged and removed again: {names}"
             );
-            return Err(refused(message).hint(Hint::flag("--incident", last)));
+            return Err(refused(message).hint(Hint::flag(Flag::INCIDENT, last)));
         }
 
         Err(
@@ -187,7 +187,7 @@ impl ProposalQuery {
 
         let similar = closest_cluster_name(self.cluster.as_deref().unwrap_or_default(), &names);
         Err(refused(message).hint(Hint::flag(
-            "--cluster",
+            Flag::CLUSTER,
             ArgumentValue::known_or(similar, "NAME"),
         )))
     }

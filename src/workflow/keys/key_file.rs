@@ -15,7 +15,7 @@ use crate::atomic_file::{self, WriteMode};
 use crate::failure::{external, refused};
 use crate::git::Repository;
 use crate::s3::S3Credentials;
-use crate::suggestion::{Hint, placeholder, quoted};
+use crate::suggestion::{Flag, Hint, placeholder, quoted};
 use crate::workflow::files;
 
 pub(super) const OLD_KEY_VARIABLE: &str = "OLD_ACCESS_KEY_ID";
@@ -98,7 +98,7 @@ pub(super) fn read_old_keys(path: &Path) -> anyhow::Result<Vec<SecretString>> {
     let text = files::read_text(
         path,
         MAX_FILE_BYTES,
-        Hint::flag("--credentials", placeholder("FILE")),
+        Hint::flag(Flag::CREDENTIALS, placeholder("FILE")),
     )
     .with_context(|| format!("failed to read credentials `{}`", path.display()))?;
     let old_keys: Vec<SecretString> = text.lines().filter_map(parse_old_key).collect();
@@ -146,7 +146,7 @@ pub(super) fn generate(
             path.display()
         );
         return Err(refused(message)
-            .hint(Hint::flag("--credentials", safe_path.display()))
+            .hint(Hint::flag(Flag::CREDENTIALS, safe_path.display()))
             .into());
     }
 

@@ -20,7 +20,7 @@ use crate::model::cluster::ClusterId;
 use crate::model::live::{ReadResult, RequestError};
 use crate::model::object::ObjectId;
 use crate::model::observed::{BackupObject, ClusterState};
-use crate::suggestion::{Hint, placeholder};
+use crate::suggestion::{Flag, Hint, placeholder};
 use crate::workflow::cluster_lookup;
 use crate::workflow::sites::{access_for, check_identity};
 
@@ -132,7 +132,7 @@ impl ClusterReader<'_> {
             "it is in none of the clusters that were read"
         };
         let mut not_found_reason =
-            refused(message).hint(Hint::flag("--context", placeholder("NAME,OTHER")));
+            refused(message).hint(Hint::flag(Flag::CONTEXT, placeholder("NAME,OTHER")));
 
         let mut deployments = Vec::new();
         // Clusters with the right name and storage endpoint that may or may not be the one in Git.
@@ -223,7 +223,7 @@ impl ClusterReader<'_> {
         );
         Err(refused(message).hint(match self.git.fleet.config().context(id) {
             Some(_) => "remove the cluster's `context` from leeward.yaml, and name each site with --context".into(),
-            None => Hint::flag("--context", placeholder("NAME,OTHER")),
+            None => Hint::flag(Flag::CONTEXT, placeholder("NAME,OTHER")),
         }))
     }
 

@@ -31,7 +31,7 @@ use crate::failure::{Failure, external, refused};
 use crate::model::live::{ErrorReason, RequestError};
 use crate::report::KeyReport;
 use crate::s3::{MinioAdmin, S3Credentials};
-use crate::suggestion::{Hint, Subcommand, SuggestedCommand, placeholder};
+use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
 use crate::workflow::files;
 use extra_folders::ExtraFolders;
 use live::DeployedClusters;
@@ -113,7 +113,7 @@ impl KeyContext<'_> {
                 ErrorReason::NotRequested,
                 "no admin credentials were given",
             )
-            .hint(Hint::flag("--admin-credentials", placeholder("FILE"))));
+            .hint(Hint::flag(Flag::ADMIN_CREDENTIALS, placeholder("FILE"))));
         };
 
         MinioAdmin::connect(self.scope.server(), keys, self.request.timeout, self.now)

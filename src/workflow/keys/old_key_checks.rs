@@ -20,7 +20,7 @@ use crate::kubernetes::ListRequest;
 use crate::model::live::RequestError;
 use crate::model::observed::PodState;
 use crate::s3::S3Credentials;
-use crate::suggestion::{Arguments, Subcommand, SuggestedCommand};
+use crate::suggestion::{Arguments, Flag, Subcommand, SuggestedCommand};
 
 /// The container that collects binlogs.
 const COLLECTOR_CONTAINER: &str = "pitr";
@@ -153,7 +153,7 @@ impl KeyContext<'_> {
         let meta = &cluster.state.meta;
 
         let hint = SuggestedCommand::leeward(Subcommand::Backups)
-            .flag("--cluster", format!("{}/{}", meta.namespace, meta.name))
+            .flag(Flag::CLUSTER, format!("{}/{}", meta.namespace, meta.name))
             .append(&self.access_flags(cluster));
 
         let message = format!(
@@ -221,9 +221,9 @@ impl KeyContext<'_> {
 
     fn access_flags(&self, cluster: &DeployedCluster) -> Arguments {
         Arguments::new()
-            .optional_flag("--context", cluster.client.context())
+            .optional_flag(Flag::CONTEXT, cluster.client.context())
             .optional_flag(
-                "--kubeconfig",
+                Flag::KUBECONFIG,
                 self.request.kubeconfig.as_deref().map(Path::display),
             )
     }

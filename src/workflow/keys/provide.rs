@@ -14,7 +14,7 @@ use crate::git::Repository;
 use crate::model::live::{ErrorReason, RequestError};
 use crate::report::KeyOperation;
 use crate::s3::{MinioAdmin, S3Credentials};
-use crate::suggestion::{Hint, placeholder};
+use crate::suggestion::{Flag, Hint, placeholder};
 
 /// The S3 error code for an unknown access key.
 const UNKNOWN_KEY: &str = "InvalidAccessKeyId";
@@ -153,7 +153,7 @@ impl KeyContext<'_> {
                 path.display()
             );
             return Err(refused(message)
-                .hint(Hint::flag("--admin-credentials", placeholder("FILE")))
+                .hint(Hint::flag(Flag::ADMIN_CREDENTIALS, placeholder("FILE")))
                 .into());
         }
 

@@ -4,7 +4,7 @@ use super::access_test::FolderTest;
 use super::scope::ScopedCluster;
 use super::{KeyContext, KeyStorage, key_file};
 use crate::report::{KeyCall, KeyFolder, KeyOperation, KeyReport};
-use crate::suggestion::{Subcommand, SuggestedCommand, placeholder};
+use crate::suggestion::{Flag, Subcommand, SuggestedCommand, placeholder};
 
 impl KeyContext<'_> {
     pub(super) fn build_report(&self, operation: KeyOperation, tests: &[FolderTest]) -> KeyReport {
@@ -59,15 +59,15 @@ impl KeyContext<'_> {
             SuggestedCommand::leeward(Subcommand::Propose).append(&request.propose_flags);
         command = match request.storage {
             KeyStorage::Existing(_) => command
-                .flag("--storage", &self.scope.name)
-                .flag("--action", "rotate"),
-            KeyStorage::ConfiguredTarget(_) => command.flag("--storage", placeholder("STORAGE")),
+                .flag(Flag::STORAGE, &self.scope.name)
+                .flag(Flag::ACTION, "rotate"),
+            KeyStorage::ConfiguredTarget(_) => command.flag(Flag::STORAGE, placeholder("STORAGE")),
             KeyStorage::NewTarget { .. } => command
-                .flag("--storage", placeholder("STORAGE"))
-                .flag("--credentials-secret", placeholder("NAME")),
+                .flag(Flag::STORAGE, placeholder("STORAGE"))
+                .flag(Flag::CREDENTIALS_SECRET, placeholder("NAME")),
         };
 
-        command = command.optional_flag("--key-expires", expiry);
+        command = command.optional_flag(Flag::KEY_EXPIRES, expiry);
 
         // A command without `--cluster` applies to all clusters.
         let cluster_names: Vec<&String> =
@@ -86,7 +86,7 @@ impl KeyContext<'_> {
             };
 
         for name in cluster_names {
-            command = command.flag("--cluster", name);
+            command = command.flag(Flag::CLUSTER, name);
         }
 
         Some(command)

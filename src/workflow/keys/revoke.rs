@@ -11,7 +11,7 @@ use super::{KeyContext, key_file, secrets};
 use crate::failure::{Failure, external, refused};
 use crate::report::{KeyOperation, KeyReport};
 use crate::s3::{Account, S3Credentials, is_access_key_rejected};
-use crate::suggestion::{Subcommand, SuggestedCommand};
+use crate::suggestion::{Flag, Subcommand, SuggestedCommand};
 
 const USER_DISABLED_WARNING: &str = "the old key was a MinIO user, and the whole user is disabled, for every bucket. Other programs that \
     use it are locked out too. To undo: mc admin user enable ALIAS USER";
@@ -116,8 +116,8 @@ impl KeyContext<'_> {
                 .request
                 .provide_flags
                 .clone()
-                .without(&["--read-secrets"])
-                .switch("--read-secrets");
+                .without(&[Flag::READ_SECRETS])
+                .switch(Flag::READ_SECRETS);
 
             let hint = SuggestedCommand::leeward(Subcommand::Key).append(&flags);
             return Err(refused(message).hint(hint).into());

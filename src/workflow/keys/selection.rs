@@ -15,7 +15,7 @@ use crate::model::target::Target;
 use crate::model::target_entry::TargetSyntax;
 use crate::plan::storage_endpoint;
 use crate::s3::{AddressingStyle, S3Location, TlsTrust};
-use crate::suggestion::{ArgumentValue, Arguments, Hint, placeholder};
+use crate::suggestion::{ArgumentValue, Arguments, Flag, Hint, placeholder};
 use crate::workflow::declared_clusters::DeclaredClusters;
 use crate::workflow::files::read_ca_file;
 use crate::workflow::recovery::{select_one_cluster, storages_in_use};
@@ -98,7 +98,7 @@ fn apply_connection_settings(
         .transpose()
         .map_err(|error| {
             refused(format!("the endpoint {error}"))
-                .hint(Hint::flag("--endpoint", placeholder("https://HOST:PORT")))
+                .hint(Hint::flag(Flag::ENDPOINT, placeholder("https://HOST:PORT")))
         })?;
 
     for location in locations {
@@ -118,7 +118,7 @@ fn apply_connection_settings(
                 "the storage's certificates are in key `{entry}` of Secret `{secret}`, which was not read"
             );
             return Err(refused(message)
-                .hint(Hint::flag("--ca-file", placeholder("FILE")))
+                .hint(Hint::flag(Flag::CA_FILE, placeholder("FILE")))
                 .into());
         }
     }
@@ -154,7 +154,7 @@ fn scope_of_storage(
         (None, []) => return Err(refused("no cluster lists a storage")),
         (None, several @ [first, ..]) => {
             let message = format!("backups go to `{}`", several.join("`, `"));
-            return Err(refused(message).hint(Hint::flag("--storage", first)));
+            return Err(refused(message).hint(Hint::flag(Flag::STORAGE, first)));
         }
     };
 
@@ -173,7 +173,7 @@ fn scope_of_storage(
         let message = format!(
             "storage `{name}` of `{first_name}` is on another endpoint than that of `{other_name}`"
         );
-        return Err(refused(message).hint(Hint::flag("--cluster", first_name)));
+        return Err(refused(message).hint(Hint::flag(Flag::CLUSTER, first_name)));
     }
 
     let mut scope = KeyScope {
@@ -246,7 +246,7 @@ fn scope_of_target(
             return Err(refused(format!(
                 "target `{target_name}` is not on S3, so it has no key"
             ))
-            .hint(Hint::flag("--to", placeholder("NAME"))));
+            .hint(Hint::flag(Flag::TO, placeholder("NAME"))));
         };
 
         let storage = target_storage(target_name, &target, "");
@@ -267,7 +267,7 @@ fn scope_of_target(
     if servers.len() > 1 {
         let message =
             format!("leeward.yaml has `{target_name}` on different servers for different clusters");
-        return Err(refused(message).hint(Hint::flag("--cluster", placeholder("NAMESPACE/NAME"))));
+        return Err(refused(message).hint(Hint::flag(Flag::CLUSTER, placeholder("NAMESPACE/NAME"))));
     }
 
     if scope.locations.is_empty() {
@@ -276,11 +276,11 @@ fn scope_of_target(
             target_name.escape_debug()
         );
         let flags = match closest_name(target_name, known_targets.iter().map(String::as_str)) {
-            Some(name) => Arguments::new().flag("--to", name),
+            Some(name) => Arguments::new().flag(Flag::TO, name),
             None => Arguments::new()
-                .flag("--to", placeholder("NAME"))
-                .flag("--endpoint", placeholder("URL"))
-                .flag("--bucket", placeholder("NAME")),
+                .flag(Flag::TO, placeholder("NAME"))
+                .flag(Flag::ENDPOINT, placeholder("URL"))
+                .flag(Flag::BUCKET, placeholder("NAME")),
         };
 
         return Err(refused(message).hint(flags));
@@ -304,7 +304,7 @@ fn unknown_storage(name: &str, clusters: &[&Cluster]) -> Failure {
     );
 
     refused(message).hint(Hint::flag(
-        "--storage",
+        Flag::STORAGE,
         ArgumentValue::known_or(closest_name(name, names), "NAME"),
     ))
 }

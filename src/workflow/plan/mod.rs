@@ -12,7 +12,7 @@ use crate::atomic_file::{self, WriteMode};
 use crate::failure::{FailureKind, kind_of};
 use crate::git::Repository;
 use crate::model::finding::Finding;
-use crate::suggestion::{Hint, placeholder};
+use crate::suggestion::{Flag, Hint, placeholder};
 use crate::workflow::files::check_empty_folder;
 use crate::workflow::recovery::{
     ConfigFile, DirectOptions, ManualOptions, ProvenChanges, RecoveryOutcome, RecoveryRequest,
@@ -81,7 +81,7 @@ pub fn run(
 
     let propose = request
         .propose_command()
-        .switch_if("--pr", recovery.is_on_forge);
+        .switch_if(Flag::PR, recovery.is_on_forge);
     if direct_script {
         // A generated incident id contains the date, and schedule names contain the id. Pin the id,
         // so that proposing on a later day gives the same names as the script.
@@ -93,7 +93,7 @@ pub fn run(
         let options = DirectOptions {
             access: request.access.clone().unwrap_or_default(),
             controller_context: controller_context.as_deref(),
-            propose: propose.clone().optional_flag("--incident", generated_id),
+            propose: propose.clone().optional_flag(Flag::INCIDENT, generated_id),
         };
 
         report.direct_script = recovery.direct_script(repository, &options)?;
@@ -128,7 +128,7 @@ fn read_uncommitted_config(repository: &Repository) -> anyhow::Result<Option<Con
 }
 
 fn write_files(folder: &Path, proven: &ProvenChanges) -> anyhow::Result<()> {
-    check_empty_folder(folder, Hint::flag("--out", placeholder("DIR")))?;
+    check_empty_folder(folder, Hint::flag(Flag::OUT, placeholder("DIR")))?;
 
     for (path, content) in &proven.changes {
         // A change without content deletes the file.

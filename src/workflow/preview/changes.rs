@@ -27,7 +27,7 @@ use crate::preview::changed_roots::{
     ChangedRoot, compare_owners, is_touched, parse_paths, undeployed_files_note,
 };
 use crate::preview::{self, PredictedCluster, ReleaseChange, RootChange};
-use crate::suggestion::{Hint, Subcommand, SuggestedCommand};
+use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand};
 use crate::workflow::errors::{error_messages, to_failure};
 use crate::workflow::recovery::read_committed_config;
 
@@ -351,7 +351,7 @@ fn update_branch_hint(repository: &Repository, head: &Base, tip: &Base) -> Hint 
         // leeward's own branch is updated by proposing again. `git merge` would conflict if the
         // base has opened another incident in the same root.
         return SuggestedCommand::leeward(Subcommand::Propose)
-            .flag("--incident", incident)
+            .flag(Flag::INCIDENT, incident)
             .into();
     }
 

@@ -15,7 +15,7 @@ use crate::model::live::{ErrorReason, ReadResult, RequestError};
 use crate::model::object::{Object, ObjectId, PXC_GROUP, UnversionedKey};
 use crate::model::shell::kubectl_command_for;
 use crate::model::yaml;
-use crate::suggestion::{Hint, SuggestedCommand, placeholder};
+use crate::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
 use crate::workflow::files::{decode_text, read_text};
 
 const MAX_FILE_MIB: u64 = 256;
@@ -159,7 +159,7 @@ impl LiveFiles {
 }
 
 fn live_flag_hint() -> Hint {
-    Hint::flag("--live", placeholder("PATH"))
+    Hint::flag(Flag::LIVE, placeholder("PATH"))
 }
 
 /// Returns the command that prints objects in the expected format.

@@ -23,7 +23,7 @@ use crate::preview::{
     self, ApplyMethod, MergeTarget, PreviewOptions, ReleaseChange, RootChange, RootController,
     RootPreview, SecretReading, SharedPreviewData, preview_among,
 };
-use crate::suggestion::Hint;
+use crate::suggestion::{Flag, Hint};
 
 /// For fewer roots, a second thread costs more time than it saves.
 const MIN_ITEMS_FOR_PARALLEL: usize = 8;
@@ -388,7 +388,7 @@ fn secret_not_requested() -> RequestError {
         ErrorReason::NotRequested,
         "Secrets are read only with --secrets",
     )
-    .hint(Hint::flag("--secrets", "metadata"))
+    .hint(Hint::flag(Flag::SECRETS, "metadata"))
 }
 
 /// Converts the option for the prediction. Digests get a new random key in each run.

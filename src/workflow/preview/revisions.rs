@@ -3,7 +3,7 @@
 use super::PreviewRequest;
 use crate::failure::{Failure, refused};
 use crate::git::{Base, Repository};
-use crate::suggestion::{Hint, SuggestedCommand, placeholder};
+use crate::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
 
 pub(super) struct Revisions {
     /// The state before the change, usually the merge base of both branches.
@@ -49,7 +49,7 @@ pub(super) fn resolve_revisions(
             return refused(format!("{message} in this shallow clone"))
                 .hint(SuggestedCommand::git("fetch").switch("--unshallow"));
         }
-        refused(message).hint(Hint::flag("--base", placeholder("REV")))
+        refused(message).hint(Hint::flag(Flag::BASE, placeholder("REV")))
     })?;
 
     // Without a remote, the base defaults to the checked-out branch, as does the head.
@@ -63,7 +63,7 @@ pub(super) fn resolve_revisions(
             head.name, base_tip.name
         );
         return Err(refused(message)
-            .hint(Hint::flag("--head", placeholder("BRANCH")))
+            .hint(Hint::flag(Flag::HEAD, placeholder("BRANCH")))
             .into());
     }
 
@@ -84,8 +84,8 @@ fn same_branch_error(repository: &Repository, branch: &str) -> Failure {
     );
     let is_possible_base = |name: &&str| *name != branch && repository.base(Some(name)).is_ok();
     let hint = match ["main", "master"].into_iter().find(is_possible_base) {
-        Some(name) => Hint::flag("--base", name),
-        None => Hint::flag("--head", placeholder("BRANCH")),
+        Some(name) => Hint::flag(Flag::BASE, name),
+        None => Hint::flag(Flag::HEAD, placeholder("BRANCH")),
     };
     refused(message).hint(hint)
 }

@@ -14,7 +14,7 @@ use crate::model::finding::Finding;
 use crate::model::path::RepoPath;
 use crate::preview::changed_roots::ChangedRoot;
 use crate::preview::{MergeTarget, RootPreview};
-use crate::suggestion::{Hint, placeholder};
+use crate::suggestion::{Flag, Hint, placeholder};
 use crate::workflow::errors;
 use crate::workflow::sites;
 
@@ -221,5 +221,5 @@ fn unknown_site_warning(roots: &[String]) -> Finding {
         "cannot tell which site deploys `{}`, so only the difference in Git is shown",
         roots.join("`, `")
     );
-    Finding::warn("site-unknown", message).hint(Hint::flag("--context", placeholder("NAME")))
+    Finding::warn("site-unknown", message).hint(Hint::flag(Flag::CONTEXT, placeholder("NAME")))
 }

@@ -12,7 +12,7 @@ use super::message::commit_message;
 use crate::failure::{Failure, refused};
 use crate::git::{BranchUpdate, Commit, CommitRequest, Remote, Repository, Signing};
 use crate::report::ProposalReport;
-use crate::suggestion::{Hint, placeholder};
+use crate::suggestion::{Flag, Hint, placeholder};
 use crate::workflow::errors::to_external_failure;
 use crate::workflow::forges::{connect, detect_project};
 use crate::workflow::incidents::branch_name;
@@ -170,7 +170,7 @@ fn check_pull_request_base(
         "the open pull request {} of `{branch}` goes to `{}`, not to `{base}`",
         pull.number, pull.base
     );
-    Err(refused(message).hint(Hint::flag("--incident", placeholder("ID"))))
+    Err(refused(message).hint(Hint::flag(Flag::INCIDENT, placeholder("ID"))))
 }
 
 fn describe_proposal(outcome: CommitOutcome, commit: &Commit, branch: &str) -> ProposalReport {

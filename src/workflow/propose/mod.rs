@@ -18,7 +18,7 @@ use crate::forge::PullRequestState;
 use crate::git::{Repository, Signing};
 use crate::redact;
 use crate::report::PullRequestBody;
-use crate::suggestion::{Hint, Subcommand, SuggestedCommand};
+use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand};
 use crate::workflow::errors::to_external_failure;
 use crate::workflow::recovery::pull_request_follow_up;
 use crate::workflow::recovery::{
@@ -97,7 +97,7 @@ fn commit_locally(
     report.next = match branch_with_commit {
         // On a local branch, such as `leeward/ID/protect`: suggest a pull request, or else a push.
         Some(branch) if branch.starts_with("leeward/") && recovery.is_on_forge => {
-            Some(request.propose_command().switch("--pr").into())
+            Some(request.propose_command().switch(Flag::PR).into())
         }
         Some(branch) if branch.starts_with("leeward/") => {
             let command = push_command(&repository.remotes()?, &recovery.base.name, branch);
@@ -228,9 +228,9 @@ fn preview_hint(request: &RecoveryRequest, live_files: &[PathBuf], head: &str) -
     let mut command = request
         .repository
         .apply_to(SuggestedCommand::leeward(Subcommand::Preview))
-        .flag("--head", head);
+        .flag(Flag::HEAD, head);
     for file in live_files {
-        command = command.flag("--live", file.display());
+        command = command.flag(Flag::LIVE, file.display());
     }
     if let Some(access) = &request.access {
         command = command.append(&access.to_flags());

@@ -13,6 +13,7 @@ use crate::git::{
     PUSH_ATTEMPTS, PushCandidate, PushDestination, PushOutcome, Remote, Repository, Signing,
 };
 use crate::report::ProposalReport;
+use crate::suggestion::Flag;
 use crate::workflow::recovery::{
     Recovery, RecoveryRequest, config_text, failure_if_refused, recover,
 };
@@ -147,8 +148,8 @@ fn plan_inputs(
         .unwrap_or_default();
     Ok([
         ("leeward.yaml".to_owned(), config),
-        ("--storage".to_owned(), recovery.storage.clone()),
-        ("--to".to_owned(), recovery.target.clone()),
+        (Flag::STORAGE.to_string(), recovery.storage.clone()),
+        (Flag::TO.to_string(), recovery.target.clone()),
     ]
     .into())
 }

@@ -13,7 +13,7 @@ use crate::model::config::{self, Config};
 use crate::model::finding::Finding;
 use crate::model::yaml;
 use crate::redact;
-use crate::suggestion::{Hint, placeholder};
+use crate::suggestion::{Flag, Hint, placeholder};
 use crate::workflow::files;
 
 /// A configuration file that replaces the `leeward.yaml` of the base branch.
@@ -30,7 +30,7 @@ impl ConfigFile {
         let config = files::read_text(
             path,
             yaml::MAX_CONFIG_BYTES as u64,
-            Hint::flag("--config", placeholder("FILE")),
+            Hint::flag(Flag::CONFIG, placeholder("FILE")),
         )
         .and_then(|text| Config::parse(&text))
         .with_context(|| format!("failed to read config `{}`", path.display()))?;
@@ -68,7 +68,7 @@ pub(crate) fn load_config(
         } else {
             "`leeward.yaml` is committed but not pushed to the base branch, so this run does not use it"
         };
-        Finding::warn("config-uncommitted", message).hint(Hint::flag("--config", path.display()))
+        Finding::warn("config-uncommitted", message).hint(Hint::flag(Flag::CONFIG, path.display()))
     });
     Ok((read_committed_config(tree)?.unwrap_or_default(), warning))
 }
@@ -118,7 +118,7 @@ pub fn config_text(tree: &Tree<'_>) -> anyhow::Result<Option<(&'static str, Stri
         _ => {
             return Err(
                 refused(format!("there are two configs: `{}`", names.join("`, `")))
-                    .hint(Hint::flag("--config", "leeward.yaml"))
+                    .hint(Hint::flag(Flag::CONFIG, "leeward.yaml"))
                     .into(),
             );
         }

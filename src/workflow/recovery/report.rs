@@ -18,6 +18,7 @@ use crate::report::{
     self, BuildProof, ChangedFileReport, ClusterOutcome, ClusterReport, NamedCommit, PlanReport,
     RefusalReport,
 };
+use crate::suggestion::Flag;
 
 /// The result of the `plan` and `propose` workflows.
 pub struct RecoveryOutcome {
@@ -311,7 +312,7 @@ pub fn failure_if_refused(recovery: &Recovery, request: &RecoveryRequest) -> Opt
         })
     } else {
         let command = request.propose_command_for(accepted);
-        Some(command.switch_if("--pr", recovery.is_on_forge).into())
+        Some(command.switch_if(Flag::PR, recovery.is_on_forge).into())
     };
 
     Some(Failure {

@@ -13,7 +13,7 @@ use crate::model::incident::Stage;
 use crate::plan::ClusterPlan;
 use crate::redact;
 use crate::report::FollowUp;
-use crate::suggestion::{Arguments, Hint, Subcommand, SuggestedCommand, placeholder};
+use crate::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand, placeholder};
 use crate::workflow::RepositoryOptions;
 
 /// The most clusters that a command in a pull request names one by one.
@@ -56,7 +56,7 @@ impl RecoveryRequest {
     ) -> SuggestedCommand {
         let mut selection = Arguments::new();
         for cluster in clusters {
-            selection = selection.flag("--cluster", cluster);
+            selection = selection.flag(Flag::CLUSTER, cluster);
         }
         selection.redact(&redact::redact_url_credentials);
 
@@ -74,12 +74,12 @@ impl RecoveryRequest {
         }
 
         Arguments::new()
-            .optional_flag("--secrets", keys.reads_secrets.then_some("values"))
+            .optional_flag(Flag::SECRETS, keys.reads_secrets.then_some("values"))
             .optional_flag(
-                "--credentials",
+                Flag::CREDENTIALS,
                 keys.credentials.as_deref().map(Path::display),
             )
-            .optional_flag("--ca-file", keys.ca_file.as_deref().map(Path::display))
+            .optional_flag(Flag::CA_FILE, keys.ca_file.as_deref().map(Path::display))
     }
 
     fn start_command(
@@ -95,9 +95,9 @@ impl RecoveryRequest {
         let repo = (repository.path != Path::new(".")).then(|| repository.path.display());
 
         let mut sources = Arguments::new()
-            .optional_flag("--repo", repo)
-            .optional_flag("--base", repository.base.as_ref())
-            .optional_flag("--config", config.map(|file| file.path.display()));
+            .optional_flag(Flag::REPO, repo)
+            .optional_flag(Flag::BASE, repository.base.as_ref())
+            .optional_flag(Flag::CONFIG, config.map(|file| file.path.display()));
         sources.redact(&redact::redact_url_credentials);
 
         SuggestedCommand::leeward(subcommand)
@@ -114,11 +114,11 @@ pub(super) fn carry_flags(
     cluster: &ClusterId,
 ) {
     let Hint::Command(command) = hint else { return };
-    let reads_secrets = Arguments::new().switch_if("--read-secrets", request.keys.reads_secrets);
+    let reads_secrets = Arguments::new().switch_if(Flag::READ_SECRETS, request.keys.reads_secrets);
     let other_flags = if command.is_leeward(Subcommand::Verify) {
         request.verify_key_flags()
     } else if command.is_leeward(Subcommand::Propose) {
-        reads_secrets.switch_if("--pr", recovery.is_on_forge)
+        reads_secrets.switch_if(Flag::PR, recovery.is_on_forge)
     } else if command.is_leeward(Subcommand::Plan) {
         reads_secrets
     } else if command.is_leeward(Subcommand::Backups) || command.is_leeward(Subcommand::Diagnose) {
@@ -185,7 +185,7 @@ fn select_planned_clusters(recovery: &Recovery, request: &RecoveryRequest) -> Ar
 
     let mut flags = Arguments::new();
     for plan in plans {
-        flags = flags.flag("--cluster", &plan.cluster.id);
+        flags = flags.flag(Flag::CLUSTER, &plan.cluster.id);
     }
     flags
 }
@@ -198,7 +198,7 @@ fn failback_access_flags(recovery: &Recovery, access: Option<&KubeOptions>) -> A
     match access {
         Some(access) => access.to_flags(),
         None if recovery.plan.clusters.iter().all(has_configured_context) => Arguments::new(),
-        None => Arguments::new().flag("--context", placeholder("NAME")),
+        None => Arguments::new().flag(Flag::CONTEXT, placeholder("NAME")),
     }
 }
 
@@ -229,11 +229,11 @@ fn verify_command(
     let only_cluster = (clusters.len() == 1).then_some(&plan.cluster.id);
     let mut command = repository
         .apply_to(SuggestedCommand::leeward(Subcommand::Verify))
-        .flag("--incident", &recovery.plan.incident)
-        .optional_flag("--cluster", only_cluster);
+        .flag(Flag::INCIDENT, &recovery.plan.incident)
+        .optional_flag(Flag::CLUSTER, only_cluster);
     // Before the merge, `verify` would otherwise check the previous stage instead of waiting.
     if recovery.plan.stage != Stage::Protect {
-        command = command.flag("--stage", recovery.plan.stage.as_str());
+        command = command.flag(Flag::STAGE, recovery.plan.stage.as_str());
     }
     if let Some(access) = access {
         let own_context = recovery.config.own_context(&plan.cluster.id);
@@ -242,11 +242,11 @@ fn verify_command(
         let has_several_sites = (clusters.iter())
             .any(|other| recovery.config.own_context(&other.cluster.id) != own_context);
         command = command.append(&flags.without(if has_several_sites {
-            &["--context"]
+            &[const { Flag::CONTEXT.name() }]
         } else {
             &[]
         }));
     }
 
-    Some(command.switch_if("--test-backup", step == NextStep::TakeTestBackup))
+    Some(command.switch_if(Flag::TEST_BACKUP, step == NextStep::TakeTestBackup))
 }

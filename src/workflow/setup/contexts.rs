@@ -13,7 +13,7 @@ use crate::model::name::closest_name;
 use crate::model::observed::ClusterState;
 use crate::report::abbreviate_list;
 use crate::setup::{ContextChoice, Sighting, choose_contexts};
-use crate::suggestion::{Hint, placeholder};
+use crate::suggestion::{Flag, Hint, placeholder};
 use crate::workflow::all_clusters::parallel;
 use crate::workflow::errors::to_external_failure;
 use crate::workflow::sites::{check_identity, cluster_request};
@@ -84,7 +84,7 @@ fn select_contexts(search: &ContextSearch) -> anyhow::Result<Vec<String>> {
             let message = format!(
                 "the kubeconfig has {count} contexts, and at most {MAX_UNNAMED_CONTEXTS} are read without being named"
             );
-            let hint = Hint::flag("--context", placeholder("NAME,NAME"));
+            let hint = Hint::flag(Flag::CONTEXT, placeholder("NAME,NAME"));
             return Err(refused(message).hint(hint).into());
         }
         return Ok(all);
@@ -103,12 +103,12 @@ fn select_contexts(search: &ContextSearch) -> anyhow::Result<Vec<String>> {
 fn missing_context_error(name: &str, known: &[String]) -> Failure {
     let message = format!("the kubeconfig has no context `{name}`");
     let Some(first) = known.first() else {
-        return refused(message).hint(Hint::switch("--offline"));
+        return refused(message).hint(Hint::switch(Flag::OFFLINE));
     };
 
     let closest = closest_name(name, known.iter().map(String::as_str)).unwrap_or(first);
     refused(format!("{message}; it has {}", abbreviate_list(known)))
-        .hint(Hint::flag("--context", closest))
+        .hint(Hint::flag(Flag::CONTEXT, closest))
 }
 
 impl<'a> ContextReading<'a> {

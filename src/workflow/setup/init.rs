@@ -27,7 +27,7 @@ use crate::setup::{
     Account, CiSystem, ContextChoice, ContextSource, DeployedKinds, GITLAB_ENTRY_FILE,
     GITLAB_JOBS_FILE, PinnedArchive, ReleaseUrl, gitlab_stage, namespace_access, parse_branch,
 };
-use crate::suggestion::{Hint, placeholder};
+use crate::suggestion::{Flag, Hint, placeholder};
 use crate::workflow::recovery::find_work_tree_config;
 use crate::workflow::{BuildOptions, RepositoryOptions, files};
 
@@ -58,7 +58,7 @@ struct Initializer<'a> {
 pub(crate) fn run(request: &InitRequest) -> anyhow::Result<InitReport> {
     let repository = SetupRepository::read(&request.repository, request.build)?;
     let top = repository.git.work_tree().ok_or_else(|| {
-        refused("the repository has no work tree").hint(Hint::flag("--repo", placeholder("DIR")))
+        refused("the repository has no work tree").hint(Hint::flag(Flag::REPO, placeholder("DIR")))
     })?;
 
     let requested_forge = (request.forge).or(request.ci.map(|ci| ci.forge().into()));

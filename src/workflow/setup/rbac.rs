@@ -12,7 +12,7 @@ use crate::model::percent;
 use crate::render::rbac::{SecretStore, SiteRoles, render_manifests, render_script};
 use crate::report::abbreviate_list;
 use crate::setup::{Account, CiSystem, DeployedKinds, namespace_access};
-use crate::suggestion::Hint;
+use crate::suggestion::{Flag, Hint};
 use crate::workflow::{BuildOptions, RepositoryOptions};
 
 #[derive(Debug, Clone)]
@@ -96,7 +96,7 @@ pub(super) fn group_by_site<'a>(
 fn select_sites(sites: &mut Sites<'_>, request: &RbacRequest) -> Result<(), Failure> {
     let first_context = sites.keys().copied().flatten().next();
     let with_context_hint = |failure: Failure| Failure {
-        hint: first_context.map(|context| Hint::flag("--context", context)),
+        hint: first_context.map(|context| Hint::flag(Flag::CONTEXT, context)),
         ..failure
     };
 

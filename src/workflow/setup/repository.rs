@@ -15,7 +15,7 @@ use crate::model::git_address::GitAddress;
 use crate::model::path::RepoPath;
 use crate::report::abbreviate_list;
 use crate::setup::{DeployedKinds, account_namespace};
-use crate::suggestion::{Hint, SuggestedCommand, placeholder};
+use crate::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
 use crate::workflow::recovery::{ConfigFile, find_work_tree_config, read_committed_config};
 use crate::workflow::roots::{
     build_deployed_root, load_root_clusters, needs_outside_files, unbuildable_root_warning,
@@ -183,6 +183,6 @@ fn no_cluster_error(base: &Base, findings: &[Finding]) -> Failure {
             hint: finding.hint.clone(),
             ..refused(format!("{message}: {}", finding.message))
         },
-        None => refused(message).hint(Hint::flag("--repo", placeholder("DIR"))),
+        None => refused(message).hint(Hint::flag(Flag::REPO, placeholder("DIR"))),
     }
 }

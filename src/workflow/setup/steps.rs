@@ -9,7 +9,7 @@ use crate::setup::{
     Account, CHECK_SCHEDULE, CiSystem, ContextChoice, ContextSource, GITLAB_ENTRY_FILE,
     GITLAB_JOBS_FILE, PinnedArchive,
 };
-use crate::suggestion::{Hint, Subcommand, SuggestedCommand, placeholder};
+use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
 use crate::workflow::RepositoryOptions;
 
 pub(super) struct WrittenPipeline {
@@ -157,8 +157,8 @@ impl SetupState<'_> {
         };
         let only_account = (pipeline.jobs.len() == 1).then(|| pipeline.jobs[0].as_str());
         let script = SuggestedCommand::leeward(Subcommand::Rbac)
-            .switch("--script")
-            .optional_flag("--account", only_account);
+            .switch(Flag::SCRIPT)
+            .optional_flag(Flag::ACCOUNT, only_account);
         let run = SuggestedCommand::program("sh").piped_from(self.repository.apply_to(script));
         let text = format!(
             "Create the accounts and store the secrets. Export LEEWARD_TOKEN first. The script needs kubectl and {login}. Without the pipe, it is only printed."
@@ -211,8 +211,8 @@ impl SetupState<'_> {
     fn refresh_roles_step(&self) -> Option<SetupStep> {
         let commands = self.cronjob_sites.iter().map(|site| {
             let rbac = SuggestedCommand::leeward(Subcommand::Rbac)
-                .flag("--account", Account::Advance.as_str())
-                .flag("--context", &site.context);
+                .flag(Flag::ACCOUNT, Account::Advance.as_str())
+                .flag(Flag::CONTEXT, &site.context);
             let script = format!("{rbac} > {}/rbac.yaml", site.folder);
             self.repository
                 .apply_to_hint(Hint::RepositoryScript(script))
@@ -224,9 +224,9 @@ impl SetupState<'_> {
     }
 
     fn manual_run_step(&self) -> SetupStep {
-        let advance = SuggestedCommand::leeward(Subcommand::Advance).switch("--dry-run");
+        let advance = SuggestedCommand::leeward(Subcommand::Advance).switch(Flag::DRY_RUN);
         let init = (self.forge)
-            .map(|forge| SuggestedCommand::leeward(Subcommand::Init).flag("--ci", forge.name()));
+            .map(|forge| SuggestedCommand::leeward(Subcommand::Init).flag(Flag::CI, forge.name()));
 
         let commands = [advance].into_iter().chain(init);
         step(
@@ -237,7 +237,7 @@ impl SetupState<'_> {
 
     fn cronjob_step(&self) -> Option<SetupStep> {
         let commands = self.cronjob_sites.iter().flat_map(|site| {
-            let on_site = |command: SuggestedCommand| command.flag("--context", &site.context);
+            let on_site = |command: SuggestedCommand| command.flag(Flag::CONTEXT, &site.context);
             let apply = SuggestedCommand::kubectl("apply").flag("--kustomize", &site.folder);
             let create = SuggestedCommand::kubectl("create")
                 .operand("secret")

@@ -12,7 +12,7 @@ use crate::model::config::Config;
 use crate::model::live::{ErrorReason, ReadResult, RequestError};
 use crate::model::object::{BACKUP_KIND, ObjectId, PXC_GROUP, PXC_KIND};
 use crate::model::observed::{BackupObject, ClusterState, NamespaceBackups};
-use crate::suggestion::{Hint, placeholder};
+use crate::suggestion::{Flag, Hint, placeholder};
 
 /// The result of [`observe`].
 #[derive(Default)]
@@ -131,12 +131,12 @@ pub fn observe(
             Err(error) if must_be_valid => return Err(error),
             Err(error) => {
                 // The kubeconfig has contexts, but neither the configured nor a current one.
-                let needs_context = matches!(hint_of(&error), Some(Hint::Flags(flags)) if flags.has_flag("--context"));
+                let needs_context = matches!(hint_of(&error), Some(Hint::Flags(flags)) if flags.has_flag(Flag::CONTEXT));
                 let unknown = ids.into_iter().map(|id| {
                     let hint = if needs_context {
                         context_hint(id).into()
                     } else {
-                        Hint::flag("--kubeconfig", placeholder("FILE"))
+                        Hint::flag(Flag::KUBECONFIG, placeholder("FILE"))
                     };
                     let failure = refused(format!("{error:#}")).hint(hint);
                     (id.clone(), Observation::unknown(failure))

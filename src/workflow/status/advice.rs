@@ -5,7 +5,7 @@ use crate::lifecycle::{self, BackupEvidence, IncidentState, NextStep, Rollout};
 use crate::model::incident::{Incident, Stage};
 use crate::plan::revoke_command;
 use crate::report::Advice;
-use crate::suggestion::{Subcommand, SuggestedCommand};
+use crate::suggestion::{Flag, Subcommand, SuggestedCommand};
 
 impl CommandContext<'_> {
     /// Returns what a failback waits for, unless a backup shows that the original storage works.
@@ -35,8 +35,8 @@ impl CommandContext<'_> {
     /// Returns the note for a merged stage that has not reached the live cluster.
     pub(super) fn describe_missing_rollout(&self, incident: &Incident) -> Advice {
         let verify = SuggestedCommand::leeward(Subcommand::Verify)
-            .flag("--incident", &incident.id)
-            .optional_flag("--cluster", self.cluster);
+            .flag(Flag::INCIDENT, &incident.id)
+            .optional_flag(Flag::CLUSTER, self.cluster);
         Advice::new(
             format!(
                 "stage {} is merged, but the cluster does not have it. To find out why",
@@ -80,7 +80,7 @@ impl CommandContext<'_> {
             format!(
                 "the old key of `{storage}` is valid until you disable it. On MinIO, once the new key is verified"
             ),
-            Some(command.append(&self.access_flags.clone().without(&["--context"]))),
+            Some(command.append(&self.access_flags.clone().without(&[Flag::CONTEXT]))),
         ))
     }
 }

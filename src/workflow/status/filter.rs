@@ -10,7 +10,7 @@ use crate::git::{Base, Repository};
 use crate::lifecycle::BufferLinks;
 use crate::model::name::{closest_cluster_name, closest_name};
 use crate::model::selector::Selector;
-use crate::suggestion::{Hint, Subcommand, SuggestedCommand, placeholder};
+use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
 use crate::workflow::incidents::IncidentRecord;
 
 pub(super) struct FilterOutcome {
@@ -140,8 +140,8 @@ fn unknown_cluster_error(name: &str, roots: &BuiltRoots, records: &[IncidentReco
 
     match closest_cluster_name(name, &known) {
         Some(similar) => refused(format!("{message} (known: `{}`)", known.join("`, `")))
-            .hint(Hint::flag("--cluster", similar)),
-        None => refused(message).hint(Hint::flag("--base", placeholder("REV"))),
+            .hint(Hint::flag(Flag::CLUSTER, similar)),
+        None => refused(message).hint(Hint::flag(Flag::BASE, placeholder("REV"))),
     }
 }
 
@@ -158,7 +158,7 @@ fn ensure_incident_exists(records: &[IncidentRecord], id: &str) -> Result<(), Fa
     Err(
         match closest_name(id, known.iter().copied()).or(known.first().copied()) {
             Some(similar) => refused(format!("{message} (known: `{}`)", known.join("`, `")))
-                .hint(Hint::flag("--incident", similar)),
+                .hint(Hint::flag(Flag::INCIDENT, similar)),
             None => refused(message).hint("leave out --incident"),
         },
     )

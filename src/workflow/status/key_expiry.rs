@@ -12,7 +12,7 @@ use crate::model::finding::Finding;
 use crate::model::incident::EXPIRY_ANNOTATION;
 use crate::readiness::describe_key_expiry;
 use crate::report::abbreviate_list;
-use crate::suggestion::{Subcommand, SuggestedCommand, placeholder};
+use crate::suggestion::{Flag, Subcommand, SuggestedCommand, placeholder};
 use crate::workflow::RepositoryOptions;
 use crate::workflow::declared_clusters::DeclaredClusters;
 
@@ -62,8 +62,8 @@ pub(super) fn find_expiring_keys(
             abbreviate_list(&clusters)
         );
         let replace_key = SuggestedCommand::leeward(Subcommand::Key)
-            .flag("--storage", storage)
-            .flag("--credentials", placeholder("FILE"));
+            .flag(Flag::STORAGE, storage)
+            .flag(Flag::CREDENTIALS, placeholder("FILE"));
         findings.push(Finding::warn(FINDING_ID, message).hint(replace_key));
     }
 

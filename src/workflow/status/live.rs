@@ -26,7 +26,7 @@ use crate::model::incident::{Action, Incident};
 use crate::model::observed::{BackupObject, BackupState, ClusterState};
 use crate::plan::failback_proof_storages;
 use crate::report::{LiveBackup, LiveStatus};
-use crate::suggestion::{Arguments, placeholder};
+use crate::suggestion::{Arguments, Flag, placeholder};
 use crate::verify::{self, ProofCriteria};
 use crate::workflow::incidents::IncidentRecord;
 use crate::workflow::recovery::{BackupBounds, config_or_warning, load_fleet};
@@ -156,16 +156,16 @@ impl LiveClusters {
         });
 
         Arguments::new()
-            .optional_flag("--context", context)
-            .append(&self.requested_flags().without(&["--context"]))
+            .optional_flag(Flag::CONTEXT, context)
+            .append(&self.requested_flags().without(&[Flag::CONTEXT]))
     }
 
     /// Returns `--context` and `--kubeconfig` as the request has them.
     pub(super) fn requested_flags(&self) -> Arguments {
         Arguments::new()
-            .optional_flag("--context", self.access.context.as_deref())
+            .optional_flag(Flag::CONTEXT, self.access.context.as_deref())
             .optional_flag(
-                "--kubeconfig",
+                Flag::KUBECONFIG,
                 self.access.kubeconfig.as_deref().map(Path::display),
             )
     }

@@ -6,7 +6,7 @@ use crate::model::incident::{Incident, Stage};
 use crate::plan::repair_command;
 use crate::report::IncidentGitState;
 use crate::suggestion::Subcommand::{Backups, Build, Diagnose, Preview, Propose, Status, Verify};
-use crate::suggestion::{Arguments, SuggestedCommand};
+use crate::suggestion::{Arguments, Flag, SuggestedCommand};
 use crate::workflow::RepositoryOptions;
 use crate::workflow::incidents::{IncidentRecord, file_history_command};
 
@@ -67,23 +67,23 @@ impl CommandContext<'_> {
 
         let for_incident = |subcommand| {
             SuggestedCommand::leeward(subcommand)
-                .flag("--incident", &incident.id)
-                .optional_flag("--cluster", self.cluster)
+                .flag(Flag::INCIDENT, &incident.id)
+                .optional_flag(Flag::CLUSTER, self.cluster)
         };
         // Without the keys, `verify` would not see damage, and would reuse a damaged test backup.
         let reads_secrets = self.keys.reads_secrets;
         let current_storages = incident.destination_storages();
         let verify = || {
             for_incident(Verify)
-                .optional_flag("--secrets", reads_secrets.then_some("values"))
+                .optional_flag(Flag::SECRETS, reads_secrets.then_some("values"))
                 .append(&self.keys.file_flags(&current_storages))
         };
         // Only keys show whether the original location of the binlogs is fit by now.
         let propose = |stage: Stage| {
             for_incident(Propose)
-                .flag("--stage", stage.as_str())
+                .flag(Flag::STAGE, stage.as_str())
                 .switch_if(
-                    "--read-secrets",
+                    Flag::READ_SECRETS,
                     reads_secrets || state.has_binlogs_to_return(),
                 )
                 .append(&self.keys.file_flags(&current_storages))
@@ -91,11 +91,11 @@ impl CommandContext<'_> {
 
         let command = match step {
             NextStep::Review => SuggestedCommand::leeward(Preview)
-                .flag("--head", &record.proposed.as_ref()?.revision),
-            NextStep::TakeTestBackup => verify().switch("--test-backup"),
+                .flag(Flag::HEAD, &record.proposed.as_ref()?.revision),
+            NextStep::TakeTestBackup => verify().switch(Flag::TEST_BACKUP),
             NextStep::Verify => verify(),
             NextStep::Propose(Stage::Resume) => propose(Stage::Resume)
-                .optional_flag("--confirmed-backup", evidence.confirmed_backup.as_ref()),
+                .optional_flag(Flag::CONFIRMED_BACKUP, evidence.confirmed_backup.as_ref()),
             NextStep::Propose(stage) => propose(stage),
             NextStep::AwaitOriginalStorage if evidence.damaged_original_storage.is_some() => {
                 self.test_original_storage(incident, evidence.damaged_original_storage.as_ref()?)
@@ -104,10 +104,10 @@ impl CommandContext<'_> {
             NextStep::AwaitOriginalStorage => {
                 let first = lifecycle::first_in_chain(incident, &self.merged_incidents);
                 SuggestedCommand::leeward(Propose)
-                    .flag("--incident", &first.id)
-                    .optional_flag("--cluster", self.cluster)
-                    .flag("--stage", Stage::Failback.as_str())
-                    .switch_if("--read-secrets", reads_secrets)
+                    .flag(Flag::INCIDENT, &first.id)
+                    .optional_flag(Flag::CLUSTER, self.cluster)
+                    .flag(Flag::STAGE, Stage::Failback.as_str())
+                    .switch_if(Flag::READ_SECRETS, reads_secrets)
             }
             NextStep::Repair => return Some(self.repository.apply_to(repair_command(incident))),
             NextStep::FixBuild => {
@@ -121,9 +121,8 @@ impl CommandContext<'_> {
                         .apply_to(SuggestedCommand::leeward(Build).operand(root)),
                 );
             }
-            NextStep::FollowLaterIncident => {
-                SuggestedCommand::leeward(Status).flag("--incident", record.superseded_by.as_ref()?)
-            }
+            NextStep::FollowLaterIncident => SuggestedCommand::leeward(Status)
+                .flag(Flag::INCIDENT, record.superseded_by.as_ref()?),
             NextStep::Diagnose => {
                 // Prefer the short form `NAMESPACE/NAME`. Without a namespace, add the root instead.
                 let cluster = &incident.cluster;
@@ -133,7 +132,7 @@ impl CommandContext<'_> {
                     cluster.id().namespaced_name()
                 };
                 SuggestedCommand::leeward(Diagnose)
-                    .flag("--cluster", self.cluster.unwrap_or(&recorded_name))
+                    .flag(Flag::CLUSTER, self.cluster.unwrap_or(&recorded_name))
             }
             NextStep::Done => return None,
         };
@@ -166,16 +165,16 @@ impl CommandContext<'_> {
     ) -> SuggestedCommand {
         // A file that names no storage has the keys of another server.
         SuggestedCommand::leeward(Verify)
-            .flag("--incident", &incident.id)
-            .optional_flag("--cluster", self.cluster)
-            .optional_flag("--secrets", self.keys.reads_secrets.then_some("values"))
+            .flag(Flag::INCIDENT, &incident.id)
+            .optional_flag(Flag::CLUSTER, self.cluster)
+            .optional_flag(Flag::SECRETS, self.keys.reads_secrets.then_some("values"))
             .append(&self.keys.named_file_flags(&incident.affected.storages))
-            .switch("--test-backup")
-            .flag("--storage", storage)
+            .switch(Flag::TEST_BACKUP)
+            .flag(Flag::STORAGE, storage)
     }
 
     pub(super) fn list_backups(&self, cluster: &str) -> SuggestedCommand {
-        let command = SuggestedCommand::leeward(Backups).flag("--cluster", cluster);
+        let command = SuggestedCommand::leeward(Backups).flag(Flag::CLUSTER, cluster);
         self.repository.apply_to(command).append(&self.access_flags)
     }
 }

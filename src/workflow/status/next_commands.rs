@@ -10,15 +10,15 @@ use crate::lifecycle::NextStep;
 use crate::model::incident::Stage;
 use crate::redact;
 use crate::report::IncidentStatus;
-use crate::suggestion::{Hint, Subcommand, SuggestedCommand};
+use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand};
 use crate::workflow::incidents::{IncidentRecord, branch_name, incident_id_of};
 
 /// The flags that apply to one cluster only.
 const CLUSTER_FLAGS: [&str; 4] = [
-    "--cluster",
-    "--confirmed-backup",
-    "--context",
-    "--kubeconfig",
+    Flag::CLUSTER.name(),
+    Flag::CONFIRMED_BACKUP.name(),
+    Flag::CONTEXT.name(),
+    Flag::KUBECONFIG.name(),
 ];
 
 /// The number of clusters of each merged incident.
@@ -124,14 +124,18 @@ impl BranchClusters<'_> {
         }
 
         // If one cluster needs its Secrets to be read, the run does.
-        let reads_secrets =
-            |command: &&&SuggestedCommand| command.args().iter().any(|arg| arg == "--read-secrets");
+        let reads_secrets = |command: &&&SuggestedCommand| {
+            command
+                .args()
+                .iter()
+                .any(|arg| arg == Flag::READ_SECRETS.name())
+        };
         let model = (self.commands.iter().find(reads_secrets)).or(self.commands.first())?;
 
         let mut command = (*model).clone().without(&CLUSTER_FLAGS);
         if !has_all_clusters {
             for selector in &self.selectors {
-                command = command.flag("--cluster", selector);
+                command = command.flag(Flag::CLUSTER, selector);
             }
         }
         Some(command)
@@ -161,7 +165,7 @@ fn find_shared_verifications(
 fn verification_of_all(row: &StatusRow<'_>) -> Option<SuggestedCommand> {
     match &row.status.next {
         Some(Hint::Command(command)) if command.is_leeward(Subcommand::Verify) => {
-            Some(command.clone().without(&["--cluster"]))
+            Some(command.clone().without(&[Flag::CLUSTER]))
         }
         _ => None,
     }

@@ -13,7 +13,7 @@ use crate::model::cluster::Cluster;
 use crate::model::finding::Level;
 use crate::redact;
 use crate::report::{Overview, OverviewError, StatusReport};
-use crate::suggestion::{Hint, Subcommand, SuggestedCommand, placeholder};
+use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
 use crate::workflow::all_clusters::has_configured_contexts;
 use crate::workflow::errors::error_messages;
 use crate::workflow::recovery::storages_in_use;
@@ -129,7 +129,7 @@ fn suggest_diagnosis(
         };
         let command = request
             .repository
-            .apply_to(diagnose.clone().flag("--cluster", name));
+            .apply_to(diagnose.clone().flag(Flag::CLUSTER, name));
 
         hints.push(Hint::from(command).redacted(redact::redact_url_credentials));
     }

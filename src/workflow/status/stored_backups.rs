@@ -15,7 +15,7 @@ use crate::model::cluster::ClusterId;
 use crate::model::incident::Incident;
 use crate::model::observed::BackupObject;
 use crate::s3::{S3Credentials, TimeLimits};
-use crate::suggestion::{Arguments, Hint, placeholder};
+use crate::suggestion::{Arguments, Flag, Hint, placeholder};
 use crate::workflow::diagnose::{CredentialsFile, key_file_flags};
 use crate::workflow::files;
 use crate::workflow::integrity::{BackupChecker, CheckOptions, ClusterStorages, StorageKeys};
@@ -73,7 +73,7 @@ pub(super) fn check_clusters(
     now: Timestamp,
 ) -> anyhow::Result<BTreeMap<ClusterId, CheckedBackups>> {
     let secret_keys =
-        StorageKeys::from_secrets(options.reads_secrets, Hint::switch("--read-secrets"))
+        StorageKeys::from_secrets(options.reads_secrets, Hint::switch(Flag::READ_SECRETS))
             .with_files(None, options.ca_file.as_deref())?;
     if options
         .credentials
@@ -127,7 +127,7 @@ fn ensure_one_destination(clusters: &[ClusterToCheck<'_>]) -> Result<(), Failure
         Vec::from_iter(endpoints).join("`, `")
     );
     // A hint that named one of the clusters could send the keys to the wrong server.
-    Err(refused(message).hint(Hint::flag("--cluster", placeholder("CLUSTER"))))
+    Err(refused(message).hint(Hint::flag(Flag::CLUSTER, placeholder("CLUSTER"))))
 }
 
 impl ClusterToCheck<'_> {

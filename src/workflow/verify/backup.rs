@@ -17,7 +17,7 @@ use crate::model::live::{ErrorReason, ReadResult, RequestError};
 use crate::model::object::{BACKUP_KIND, PXC_GROUP};
 use crate::model::observed::{BackupObject, BackupState, ClusterState, JobState};
 use crate::report::CheckedBackup;
-use crate::suggestion::{Hint, placeholder};
+use crate::suggestion::{Flag, Hint, placeholder};
 use crate::verify::{
     self, BackupChoice, BackupCreation, BackupPods, ExpectedChange, FollowedBackup,
 };
@@ -181,7 +181,7 @@ impl<'a> BackupTracker<'a> {
                 format!("the live cluster has no storage `{}`", test_backup.storage),
             );
             return FollowedBackup::CreationFailed(
-                error.hint(Hint::flag("--storage", placeholder("NAME"))),
+                error.hint(Hint::flag(Flag::STORAGE, placeholder("NAME"))),
             );
         }
 

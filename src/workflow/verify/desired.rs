@@ -15,7 +15,7 @@ use crate::model::object::{Object, ObjectId};
 use crate::model::path::RepoPath;
 use crate::model::version::Version;
 use crate::preview::{self, RootChange};
-use crate::suggestion::{Hint, placeholder};
+use crate::suggestion::{Flag, Hint, placeholder};
 use crate::verify::DesiredCluster;
 use crate::workflow::recovery::{self, read_clusters, read_committed_config};
 use crate::workflow::roots::build_cluster_manifests;
@@ -123,7 +123,7 @@ fn find_helm_cluster(
             "`{}` no longer has `PerconaXtraDBCluster {}`",
             root.path, recorded.name
         ))
-        .hint(Hint::flag("--base", placeholder("REV")))
+        .hint(Hint::flag(Flag::BASE, placeholder("REV")))
     })
 }
 

@@ -37,7 +37,7 @@ use super::output_files::{self, OutputKind};
 use crate::failure::{Failure, refused};
 use crate::model::incident::IncidentCluster;
 use crate::report::{Report, VerdictListReport, VerdictReport, abbreviate_list};
-use crate::suggestion::Hint;
+use crate::suggestion::{Flag, Hint};
 pub(crate) use request::{BackupSelection, VerifyRequest};
 use run::FinishedRun;
 pub(crate) use wait::STEP_TIMEOUT;
@@ -125,7 +125,7 @@ fn ensure_one_cluster(clusters: &[IncidentCluster], reason: &str) -> Result<(), 
         "the incident has several clusters, but {reason}: {}",
         abbreviate_list(&names)
     );
-    Err(refused(message).hint(Hint::flag("--cluster", first.to_selector())))
+    Err(refused(message).hint(Hint::flag(Flag::CLUSTER, first.to_selector())))
 }
 
 fn single_outcome(request: &VerifyRequest, mut run: FinishedRun) -> anyhow::Result<VerifyOutcome> {

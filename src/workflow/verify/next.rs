@@ -14,7 +14,7 @@ use crate::model::incident::{Action, Incident, Stage};
 use crate::plan::revoke_command;
 use crate::redact;
 use crate::report::{LaterCommand, NextAdvice, abbreviate_list};
-use crate::suggestion::{Arguments, Hint, Subcommand, SuggestedCommand, placeholder};
+use crate::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand, placeholder};
 
 pub(super) struct NextCommand<'a> {
     pub(super) request: &'a VerifyRequest,
@@ -73,9 +73,9 @@ impl<'a> NextCommand<'a> {
         let query = &self.request.proposal;
         query
             .suggest(Subcommand::Verify)
-            .flag("--incident", self.incident_id())
-            .optional_flag("--stage", query.stage.map(Stage::as_str))
-            .optional_flag("--cluster", query.cluster.as_ref())
+            .flag(Flag::INCIDENT, self.incident_id())
+            .optional_flag(Flag::STAGE, query.stage.map(Stage::as_str))
+            .optional_flag(Flag::CLUSTER, query.cluster.as_ref())
             .append(&self.request.rerun_flags)
     }
 
@@ -83,18 +83,18 @@ impl<'a> NextCommand<'a> {
     fn repeated_command(&self) -> SuggestedCommand {
         self.verify_command()
             .switch_if(
-                "--test-backup",
+                Flag::TEST_BACKUP,
                 self.request.backup == BackupSelection::Test,
             )
-            .optional_flag("--backup", self.request.backup.name())
+            .optional_flag(Flag::BACKUP, self.request.backup.name())
     }
 
     fn rerun(&self, rerun: Rerun<'_>) -> Suggestion {
         let command = match rerun {
-            Rerun::Fetch => self.repeated_command().switch("--fetch"),
-            Rerun::TakeTestBackup => self.verify_command().switch("--test-backup"),
+            Rerun::Fetch => self.repeated_command().switch(Flag::FETCH),
+            Rerun::TakeTestBackup => self.verify_command().switch(Flag::TEST_BACKUP),
             Rerun::WaitForBackup(name) if self.is_for_one_cluster() => {
-                self.verify_command().flag("--backup", name)
+                self.verify_command().flag(Flag::BACKUP, name)
             }
             Rerun::WaitForBackup(_) => self.repeated_command(),
         };
@@ -168,10 +168,10 @@ impl<'a> NextCommand<'a> {
 
         let mut command =
             self.repeated_command()
-                .without(&["--cluster", "--backup", "--restore-manifest"]);
+                .without(&[Flag::CLUSTER, Flag::BACKUP, Flag::RESTORE_MANIFEST]);
         // `--context` would leave out the clusters of other configured sites.
         if fleet.config().has_own_contexts() && others.iter().all(|other| has_context(other)) {
-            command = command.without(&["--context"]);
+            command = command.without(&[Flag::CONTEXT]);
         }
         let reason = format!(
             "The next stage is proposed for all clusters at once. Not verified in this run: {}.",
@@ -190,20 +190,20 @@ impl<'a> NextCommand<'a> {
         let mut command = request
             .proposal
             .suggest(Subcommand::Propose)
-            .flag("--incident", next.incident_id)
-            .flag("--stage", next.stage.as_str())
+            .flag(Flag::INCIDENT, next.incident_id)
+            .flag(Flag::STAGE, next.stage.as_str())
             .append(&self.cluster_flags(clusters, is_whole_incident))
-            .optional_flag("--operator-version", request.operator_version.as_ref());
+            .optional_flag(Flag::OPERATOR_VERSION, request.operator_version.as_ref());
 
         // Without a verdict or the name of a Backup, `propose` looks for one in each cluster.
         let needs_backup = next.needs_verified_backup();
         let verdict_file = request.verdict_file.as_ref().filter(|_| needs_backup);
         if let Some(file) = verdict_file {
-            command = command.flag("--verdict", file.display());
+            command = command.flag(Flag::VERDICT, file.display());
         } else if let ([only], true) = (clusters, needs_backup) {
             let backup = only.result.backup.as_ref();
             command =
-                command.optional_flag("--confirmed-backup", backup.map(|backup| &backup.name));
+                command.optional_flag(Flag::CONFIRMED_BACKUP, backup.map(|backup| &backup.name));
         }
 
         // With access to the cluster, `propose` checks the Backup instead of trusting its name. Only
@@ -217,14 +217,17 @@ impl<'a> NextCommand<'a> {
             let ca_file = request.ca_file.as_deref().filter(|_| needs_backup);
             command = command
                 .append(&self.access_flags(clusters))
-                .switch_if("--read-secrets", reads_secrets)
-                .optional_flag("--credentials", credentials.map(Path::display))
-                .optional_flag("--ca-file", ca_file.map(Path::display));
+                .switch_if(Flag::READ_SECRETS, reads_secrets)
+                .optional_flag(Flag::CREDENTIALS, credentials.map(Path::display))
+                .optional_flag(Flag::CA_FILE, ca_file.map(Path::display));
         }
 
-        let forge = request.rerun_flags.clone().only(&["--forge"]);
+        let forge = request.rerun_flags.clone().only(&[Flag::FORGE]);
         command
-            .switch_if("--pr", self.run.is_on_forge || forge.has_flag("--forge"))
+            .switch_if(
+                Flag::PR,
+                self.run.is_on_forge || forge.has_flag(Flag::FORGE),
+            )
             .append(&forge)
     }
 
@@ -233,14 +236,14 @@ impl<'a> NextCommand<'a> {
         // Unlike `verify`, these commands do not select a cluster by its context.
         if self.is_for_one_cluster() && !self.run.git.fleet.config().has_own_contexts() {
             return Arguments::new()
-                .optional_flag("--cluster", self.request.proposal.cluster.as_ref());
+                .optional_flag(Flag::CLUSTER, self.request.proposal.cluster.as_ref());
         }
         if is_whole_incident && !self.is_for_one_cluster() {
             return Arguments::new();
         }
 
         clusters.iter().fold(Arguments::new(), |flags, cluster| {
-            flags.flag("--cluster", &cluster.git.desired.cluster.id)
+            flags.flag(Flag::CLUSTER, &cluster.git.desired.cluster.id)
         })
     }
 
@@ -257,7 +260,7 @@ impl<'a> NextCommand<'a> {
             .iter()
             .find(|cluster| config.context(&cluster.git.desired.cluster.id).is_none())
             .and_then(|cluster| cluster.context.as_ref());
-        flags.optional_flag("--context", current_context)
+        flags.optional_flag(Flag::CONTEXT, current_context)
     }
 
     /// Explains that `failback` has to wait. Backups on a buffer should go to S3 in the meantime.
@@ -284,9 +287,9 @@ impl<'a> NextCommand<'a> {
             && !self.has_unverified
             && self.run.git.unselected.is_empty();
         let leave_buffer = (self.request.proposal.suggest(Subcommand::Plan))
-            .flag("--incident", &clusters[0].git.proposal.incident().id)
+            .flag(Flag::INCIDENT, &clusters[0].git.proposal.incident().id)
             .append(&self.cluster_flags(clusters, is_whole_incident))
-            .flag("--to", placeholder("TARGET"));
+            .flag(Flag::TO, placeholder("TARGET"));
         let advice = NextAdvice {
             reason: "Backups go to volumes, without point-in-time recovery. Move them to S3."
                 .into(),
@@ -305,7 +308,7 @@ impl<'a> NextCommand<'a> {
             .apply_to(revoke_command(incident))
             .append(&self.access_flags(clusters))
             .optional_flag(
-                "--ca-file",
+                Flag::CA_FILE,
                 self.request.ca_file.as_deref().map(Path::display),
             );
         let advice = NextAdvice {
@@ -344,10 +347,10 @@ pub(super) fn adapt_hint(hint: Hint, request: &VerifyRequest) -> Option<Hint> {
     if let Hint::Flags(flags) = &hint {
         // In `verify`, `--timeout` limits the whole wait, so it does not help with one slow
         // request.
-        if flags.has_flag("--timeout") || (flags.has_flag("--reconcile") && request.reconcile) {
+        if flags.has_flag(Flag::TIMEOUT) || (flags.has_flag(Flag::RECONCILE) && request.reconcile) {
             return None;
         }
-        if flags.has_flag("--test-backup") && request.backup.name().is_some() {
+        if flags.has_flag(Flag::TEST_BACKUP) && request.backup.name().is_some() {
             return Some("leave out --backup".into());
         }
     }

@@ -16,7 +16,7 @@ use crate::git::Repository;
 use crate::kubernetes::KubeOptions;
 use crate::model::incident::{IncidentCluster, Stage};
 use crate::model::name::closest_name;
-use crate::suggestion::{ArgumentValue, Hint};
+use crate::suggestion::{ArgumentValue, Flag, Hint};
 use crate::workflow::forges::is_on_forge;
 use crate::workflow::incidents::{ClusterScope, Proposal};
 use crate::workflow::output_files;
@@ -187,7 +187,7 @@ fn ensure_relevant_storage(request: &VerifyRequest, proposal: &Proposal) -> Resu
     );
     let similar = closest_name(name, relevant.iter().copied()).or(relevant.first().copied());
     Err(refused(message).hint(Hint::flag(
-        "--storage",
+        Flag::STORAGE,
         ArgumentValue::known_or(similar, "NAME"),
     )))
 }

@@ -9,14 +9,14 @@ use super::poll::PollResult;
 use crate::integrity::Restorability;
 use crate::kubernetes::{KubeClient, ReadDetail};
 use crate::model::observed::BackupObject;
-use crate::suggestion::Hint;
+use crate::suggestion::{Flag, Hint};
 use crate::verify::{self, Check, CheckName};
 use crate::workflow::integrity::{BackupChecker, ClusterStorages, StorageKeys};
 
 /// Reads the files with keys and CAs that the user named.
 pub(super) fn load_keys(request: &VerifyRequest) -> anyhow::Result<StorageKeys> {
     let reads_secrets = request.secrets == Some(ReadDetail::Whole);
-    StorageKeys::from_secrets(reads_secrets, Hint::flag("--secrets", "values")).with_files(
+    StorageKeys::from_secrets(reads_secrets, Hint::flag(Flag::SECRETS, "values")).with_files(
         request.credentials_file.as_deref(),
         request.ca_file.as_deref(),
     )

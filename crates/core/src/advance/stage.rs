@@ -10,7 +10,7 @@ use crate::lifecycle::{self, BackupEvidence, IncidentState, NextStep, Rollout};
 use crate::model::duration::{format_duration, format_time};
 use crate::model::incident::Stage;
 use crate::model::observed::BackupObject;
-use crate::suggestion::{Hint, SuggestedCommand};
+use crate::suggestion::{Flag, Hint, SuggestedCommand};
 use crate::verify::{Check, CheckName, Outcome, Verdict};
 
 /// A rollout that is still waiting this long after the merge does not finish by itself.
@@ -166,7 +166,7 @@ impl MergedStage<'_> {
     }
 
     fn test_backup_command(&self) -> SuggestedCommand {
-        self.verify.clone().switch("--test-backup")
+        self.verify.clone().switch(Flag::TEST_BACKUP)
     }
 
     fn summarize(&self) -> String {

@@ -19,7 +19,7 @@ use crate::kustomize::files::Files;
 use crate::model::finding::Finding;
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
-use crate::suggestion::{Hint, placeholder};
+use crate::suggestion::{Flag, Hint, placeholder};
 
 const MAX_FILES_IN_MESSAGE: usize = 3;
 
@@ -283,10 +283,10 @@ impl Owners {
             let message = format!(
                 "leeward does not follow paths that are generated at run time (ApplicationSet, templates): {files}"
             );
-            findings.push(
-                Finding::note("owner-generated", message)
-                    .hint(Hint::flag("--cluster", placeholder("ROOT:NAMESPACE/NAME"))),
-            );
+            findings.push(Finding::note("owner-generated", message).hint(Hint::flag(
+                Flag::CLUSTER,
+                placeholder("ROOT:NAMESPACE/NAME"),
+            )));
         }
 
         if let Some(files) = format_file_list(&self.unreadable_files) {

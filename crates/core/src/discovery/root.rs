@@ -11,7 +11,7 @@ use crate::kustomize::restrict::Restrictor;
 use crate::model::helm::Release;
 use crate::model::path::RepoPath;
 use crate::model::substitution::Substitution;
-use crate::suggestion::Hint;
+use crate::suggestion::{Flag, Hint};
 
 /// A GitOps controller.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -230,6 +230,6 @@ impl Root {
             ),
         };
 
-        Some(refused(message).hint(Hint::switch("--create-kustomization")))
+        Some(refused(message).hint(Hint::switch(Flag::CREATE_KUSTOMIZATION)))
     }
 }

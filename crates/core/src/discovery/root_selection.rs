@@ -14,7 +14,7 @@ use super::{CreatedKustomization, IndexedTree, RepoDiscovery, Root};
 use crate::failure::Failure;
 use crate::model::finding::Finding;
 use crate::model::path::RepoPath;
-use crate::suggestion::{Hint, placeholder};
+use crate::suggestion::{Flag, Hint, placeholder};
 
 /// Whether a selection includes roots with unreadable files.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -322,7 +322,10 @@ impl<'a> RootSelection<'a> {
                 "`{folder}` has a cluster, but is left out: no Flux Kustomization or Argo CD \
                  Application in this repository deploys it"
             );
-            let hint = Hint::flag("--cluster", placeholder(format!("{folder}:NAMESPACE/NAME")));
+            let hint = Hint::flag(
+                Flag::CLUSTER,
+                placeholder(format!("{folder}:NAMESPACE/NAME")),
+            );
             findings.push(Finding::warn("root-left-out", message).hint(hint));
         }
 

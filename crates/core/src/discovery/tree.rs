@@ -24,7 +24,7 @@ use crate::kustomize::restrict::Restrictor;
 use crate::model::config::{CONFIG_FILE_NAMES, Config, HelmValuesEntry, LoadRestrictor};
 use crate::model::path::RepoPath;
 use crate::model::selector::Selector;
-use crate::suggestion::{Hint, placeholder};
+use crate::suggestion::{Flag, Hint, placeholder};
 
 /// A Git tree with its cluster manifests, include graph, and Flux and Argo CD objects (owners).
 pub struct IndexedTree<'a> {
@@ -213,7 +213,10 @@ impl<'a> IndexedTree<'a> {
         }) = resolve(files, path)?
         else {
             return Err(refused(format!("no folder `{path}` in the tree"))
-                .hint(Hint::flag("--cluster", placeholder("ROOT:NAMESPACE/NAME")))
+                .hint(Hint::flag(
+                    Flag::CLUSTER,
+                    placeholder("ROOT:NAMESPACE/NAME"),
+                ))
                 .into());
         };
 
@@ -250,7 +253,10 @@ impl<'a> IndexedTree<'a> {
                     root.path
                 );
                 return Err(refused(message)
-                    .hint(Hint::flag("--cluster", placeholder("ROOT:NAMESPACE/NAME")))
+                    .hint(Hint::flag(
+                        Flag::CLUSTER,
+                        placeholder("ROOT:NAMESPACE/NAME"),
+                    ))
                     .into());
             }
         }

@@ -16,7 +16,7 @@ use crate::model::config::Config;
 use crate::model::live::ReadResult;
 use crate::model::object::{Object, ObjectId};
 use crate::model::observed::ClusterState;
-use crate::suggestion::Hint;
+use crate::suggestion::{Flag, Hint};
 use evidence::{BetterMatch, ClusterFingerprint, IdentityEvidence};
 
 /// All clusters that one revision of a repository deploys.
@@ -69,7 +69,7 @@ impl IdentityMismatch {
                 let message = format!(
                     "leeward.yaml says that `{id}` runs in context `{context}`, not in {server}"
                 );
-                return refused(message).hint(Hint::flag("--context", context));
+                return refused(message).hint(Hint::flag(Flag::CONTEXT, context));
             }
             Self::OtherCluster(other) => format!("`{name}` in {server} is `{other}`, not `{id}`"),
             Self::Ambiguous(other) => {

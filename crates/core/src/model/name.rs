@@ -9,7 +9,7 @@ use serde::Serialize;
 
 use super::selector::Selector;
 use crate::failure::{Failure, refused};
-use crate::suggestion::Hint;
+use crate::suggestion::{Flag, Hint};
 
 /// The maximum length of an incident id, which becomes part of schedule, folder and branch names.
 pub const INCIDENT_ID_MAX: usize = 24;
@@ -86,7 +86,7 @@ impl IncidentId {
             "incident id `{}` is not a DNS label of at most {INCIDENT_ID_MAX} characters",
             text.escape_debug()
         );
-        Err(refused(message).hint(Hint::flag("--incident", "minio-a-1122")))
+        Err(refused(message).hint(Hint::flag(Flag::INCIDENT, "minio-a-1122")))
     }
 
     pub fn as_str(&self) -> &str {

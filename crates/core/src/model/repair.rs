@@ -10,7 +10,7 @@ use super::location::{Endpoint, EndpointError, mask_user_info};
 use super::setting::Setting;
 use super::target::{SecretKeyRef, parse_region};
 use crate::failure::{Failure, refused};
-use crate::suggestion::{Arguments, Hint, placeholder};
+use crate::suggestion::{Arguments, Flag, Hint, placeholder};
 
 /// The values that the CRD accepts for `s3.checksumAlgorithm`.
 const CHECKSUM_ALGORITHMS: [&str; 6] = ["MD5", "CRC32", "CRC32C", "CRC64NVME", "SHA1", "SHA256"];
@@ -272,7 +272,7 @@ fn parse_endpoint(text: &str) -> Result<String, Failure> {
 
     let with_scheme = format!("https://{text}");
     let hint = if error == EndpointError::NoScheme && Endpoint::parse(&with_scheme).is_ok() {
-        Hint::flag("--endpoint", with_scheme)
+        Hint::flag(Flag::ENDPOINT, with_scheme)
     } else {
         Setting::Endpoint.flag_hint()
     };

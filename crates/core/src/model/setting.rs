@@ -3,6 +3,8 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::suggestion::Flag;
+
 /// A setting of an S3 storage or of the binlog collector.
 #[derive(
     Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
@@ -48,15 +50,15 @@ impl Setting {
     /// its value.
     pub fn flag(self) -> (&'static str, &'static str) {
         match self {
-            Self::Region => ("--region", "REGION"),
-            Self::Endpoint => ("--endpoint", "URL"),
-            Self::ChecksumAlgorithm => ("--checksum-algorithm", "ALGORITHM"),
-            Self::PathStyle => ("--path-style", "BOOL"),
-            Self::SkipBucketCheck => ("--skip-bucket-check", "BOOL"),
-            Self::CaBundle => ("--ca-secret", "NAME/KEY"),
-            Self::VerifyTls => ("--verify-tls", "BOOL"),
-            Self::CollectorTimeout => ("--collector-timeout", "SECONDS"),
-            Self::UploadInterval => ("--upload-interval", "SECONDS"),
+            Self::Region => (Flag::REGION, "REGION"),
+            Self::Endpoint => (Flag::ENDPOINT, "URL"),
+            Self::ChecksumAlgorithm => (Flag::CHECKSUM_ALGORITHM, "ALGORITHM"),
+            Self::PathStyle => (Flag::PATH_STYLE, "BOOL"),
+            Self::SkipBucketCheck => (Flag::SKIP_BUCKET_CHECK, "BOOL"),
+            Self::CaBundle => (Flag::CA_SECRET, "NAME/KEY"),
+            Self::VerifyTls => (Flag::VERIFY_TLS, "BOOL"),
+            Self::CollectorTimeout => (Flag::COLLECTOR_TIMEOUT, "SECONDS"),
+            Self::UploadInterval => (Flag::UPLOAD_INTERVAL, "SECONDS"),
         }
     }
 }

@@ -9,7 +9,7 @@ use super::location::{Endpoint, region_from_url};
 use super::name::parse_object_name;
 use super::quantity::Quantity;
 use crate::failure::{Failure, refused};
-use crate::suggestion::{Hint, placeholder};
+use crate::suggestion::{Flag, Hint, placeholder};
 
 /// The region of most servers that are not Amazon's.
 pub const DEFAULT_REGION: &str = "us-east-1";
@@ -192,7 +192,7 @@ impl SecretKeyRef {
         let Some((secret, key)) = text.split_once('/') else {
             let message = format!("CA Secret `{}` is not `NAME/KEY`", text.escape_debug());
             return Err(
-                refused(message).hint(Hint::flag("--ca-secret", placeholder("NAME/ca.crt")))
+                refused(message).hint(Hint::flag(Flag::CA_SECRET, placeholder("NAME/ca.crt")))
             );
         };
         Self::new(secret, key)

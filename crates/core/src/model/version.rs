@@ -9,7 +9,7 @@ use std::fmt;
 use serde::Serialize;
 
 use crate::failure::{Failure, refused};
-use crate::suggestion::Hint;
+use crate::suggestion::{Flag, Hint};
 
 /// The oldest supported operator.
 const OLDEST_SUPPORTED: Version = Version {
@@ -260,7 +260,7 @@ impl VersionRules {
 
         if !is_supported(operator) {
             return Err(refused(format!("operator {operator} {unsupported}"))
-                .hint(Hint::flag("--operator-version", "1.19.0")));
+                .hint(Hint::flag(Flag::OPERATOR_VERSION, "1.19.0")));
         }
 
         Ok(Self {

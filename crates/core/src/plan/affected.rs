@@ -6,7 +6,7 @@ use crate::model::cluster::Cluster;
 use crate::model::finding::Finding;
 use crate::model::incident::{Action, Incident};
 use crate::model::name::closest_name;
-use crate::suggestion::{ArgumentValue, Hint};
+use crate::suggestion::{ArgumentValue, Flag, Hint};
 
 use super::binlogs::BinlogDestination;
 use super::request::{PlanSubject, StageRequest, StorageScope};
@@ -103,7 +103,7 @@ fn missing_storage_finding(backup: &BackupSpec, storage: &str) -> Finding {
         names.join("`, `")
     );
     let suggestion = ArgumentValue::known_or(closest_name(storage, names), "NAME");
-    Finding::refuse("storage-missing", message).hint(Hint::flag("--storage", suggestion))
+    Finding::refuse("storage-missing", message).hint(Hint::flag(Flag::STORAGE, suggestion))
 }
 
 fn unused_storage_finding(
@@ -131,7 +131,7 @@ fn unused_storage_finding(
         find_replacement_storage(storages, backup, other_incidents),
         "NAME",
     );
-    Finding::refuse("storage-unused", message).hint(Hint::flag("--storage", suggestion))
+    Finding::refuse("storage-unused", message).hint(Hint::flag(Flag::STORAGE, suggestion))
 }
 
 /// Refuses `--only-storage` because it leaves out `name`, the storage of the binlogs.

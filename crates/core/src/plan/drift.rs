@@ -11,7 +11,7 @@ use crate::model::backup::{BackupSpec, Schedule};
 use crate::model::backup_source::BackupSource;
 use crate::model::finding::Finding;
 use crate::model::incident::{Action, Incident, Stage};
-use crate::suggestion::{Subcommand, SuggestedCommand};
+use crate::suggestion::{Flag, Subcommand, SuggestedCommand};
 
 /// Returns a schedule that the incident moved, and that writes to the old storage again.
 ///
@@ -168,12 +168,12 @@ fn suggest_move(
         .map(|other| other.id.as_str())
         .collect();
     SuggestedCommand::leeward(Subcommand::Propose)
-        .flag("--incident", next_id(&incident.id, &taken_ids))
-        .flag("--cluster", incident.cluster.to_selector())
-        .flag("--storage", &schedule.storage)
-        .flag("--to", &latest.destination.target)
+        .flag(Flag::INCIDENT, next_id(&incident.id, &taken_ids))
+        .flag(Flag::CLUSTER, incident.cluster.to_selector())
+        .flag(Flag::STORAGE, &schedule.storage)
+        .flag(Flag::TO, &latest.destination.target)
         .optional_flag(
-            "--action",
+            Flag::ACTION,
             (incident.action == Action::Move).then_some("move"),
         )
 }

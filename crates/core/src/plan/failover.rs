@@ -22,7 +22,7 @@ use crate::model::finding::Finding;
 use crate::model::incident::{Action, MovedSchedule};
 use crate::model::schedule_name::name_during_incident;
 use crate::model::version::VersionRules;
-use crate::suggestion::{Hint, placeholder};
+use crate::suggestion::{Flag, Hint, placeholder};
 
 /// Adds the target's storages to the draft, and points the affected schedules and binlogs at them.
 pub(super) fn move_to_target(
@@ -32,7 +32,7 @@ pub(super) fn move_to_target(
     mut draft: BackupDraft,
 ) -> Result<BackupDraft, Finding> {
     let Some(target) = &subject.target else {
-        let hint = Hint::flag("--to", placeholder("TARGET"));
+        let hint = Hint::flag(Flag::TO, placeholder("TARGET"));
         return Err(Finding::refuse("target-missing", "the target is missing").hint(hint));
     };
     let cluster_target = entry::ClusterTarget::new(subject, target, &affected.storages)?;

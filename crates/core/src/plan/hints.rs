@@ -2,7 +2,7 @@
 
 use crate::model::incident::{Action, Incident, IncidentCluster, Stage};
 use crate::model::repair::{RepairSettings, RepairedSetting};
-use crate::suggestion::{ArgumentValue, Subcommand, SuggestedCommand, placeholder};
+use crate::suggestion::{ArgumentValue, Flag, Subcommand, SuggestedCommand, placeholder};
 
 /// Returns the command that proposes stage `protect` of an incident again. It needs no `--storage`
 /// and no `--to`, because the incident records both.
@@ -12,10 +12,10 @@ pub fn protect_command(incident: &Incident) -> SuggestedCommand {
         incident.action == Action::Rotate && !incident.destination.target.is_empty();
 
     SuggestedCommand::leeward(Subcommand::Propose)
-        .flag("--incident", &incident.id)
-        .flag("--cluster", incident.cluster.to_selector())
+        .flag(Flag::INCIDENT, &incident.id)
+        .flag(Flag::CLUSTER, incident.cluster.to_selector())
         .optional_flag(
-            "--credentials-secret",
+            Flag::CREDENTIALS_SECRET,
             has_new_secret.then_some(&incident.destination.target),
         )
 }
@@ -28,20 +28,20 @@ pub fn repair_command(incident: &Incident) -> SuggestedCommand {
     }
 
     SuggestedCommand::leeward(Subcommand::Propose)
-        .flag("--incident", &incident.id)
-        .flag("--stage", incident.stage.as_str())
-        .flag("--cluster", incident.cluster.to_selector())
-        .optional_flag("--confirmed-backup", incident.confirmed_backup.as_ref())
+        .flag(Flag::INCIDENT, &incident.id)
+        .flag(Flag::STAGE, incident.stage.as_str())
+        .flag(Flag::CLUSTER, incident.cluster.to_selector())
+        .optional_flag(Flag::CONFIRMED_BACKUP, incident.confirmed_backup.as_ref())
 }
 
 /// Returns the command that disables the key which a rotation has replaced.
 pub fn revoke_command(incident: &Incident) -> SuggestedCommand {
     let storage = incident.affected.storages.first();
     SuggestedCommand::leeward(Subcommand::Key)
-        .flag("--storage", ArgumentValue::known_or(storage, "NAME"))
-        .flag("--credentials", placeholder("FILE"))
-        .flag("--admin-credentials", placeholder("FILE"))
-        .switch("--revoke")
+        .flag(Flag::STORAGE, ArgumentValue::known_or(storage, "NAME"))
+        .flag(Flag::CREDENTIALS, placeholder("FILE"))
+        .flag(Flag::ADMIN_CREDENTIALS, placeholder("FILE"))
+        .switch(Flag::REVOKE)
 }
 
 /// Returns the command that plans an incident again after its failback. For a key rotation,
@@ -55,28 +55,28 @@ pub fn new_incident_command(
     let has_new_secret = action == Action::Rotate && !target.is_empty();
 
     SuggestedCommand::leeward(Subcommand::Plan)
-        .flag("--action", action.as_str())
-        .flag("--storage", storage)
-        .optional_flag("--credentials-secret", has_new_secret.then_some(target))
+        .flag(Flag::ACTION, action.as_str())
+        .flag(Flag::STORAGE, storage)
+        .optional_flag(Flag::CREDENTIALS_SECRET, has_new_secret.then_some(target))
         .append(&RepairSettings::from_recorded(settings).to_flags())
 }
 
 pub(super) fn failback_command(incident: &Incident) -> SuggestedCommand {
     SuggestedCommand::leeward(Subcommand::Propose)
-        .flag("--incident", &incident.id)
-        .flag("--stage", Stage::Failback.as_str())
-        .flag("--cluster", incident.cluster.to_selector())
+        .flag(Flag::INCIDENT, &incident.id)
+        .flag(Flag::STAGE, Stage::Failback.as_str())
+        .flag(Flag::CLUSTER, incident.cluster.to_selector())
 }
 
 /// Returns the command that opens a new incident to move backups from a buffer of volumes to S3.
 pub(super) fn leave_buffer_command(buffer: &Incident) -> SuggestedCommand {
     SuggestedCommand::leeward(Subcommand::Propose)
-        .flag("--cluster", buffer.cluster.to_selector())
+        .flag(Flag::CLUSTER, buffer.cluster.to_selector())
         .flag(
-            "--storage",
+            Flag::STORAGE,
             ArgumentValue::known_or(buffer.destination.storages.first(), "STORAGE"),
         )
-        .flag("--to", placeholder("TARGET"))
+        .flag(Flag::TO, placeholder("TARGET"))
 }
 
 pub(super) fn test_backup_command(
@@ -84,7 +84,7 @@ pub(super) fn test_backup_command(
     cluster: &IncidentCluster,
 ) -> SuggestedCommand {
     SuggestedCommand::leeward(Subcommand::Verify)
-        .flag("--incident", incident_id)
-        .flag("--cluster", cluster.to_selector())
-        .switch("--test-backup")
+        .flag(Flag::INCIDENT, incident_id)
+        .flag(Flag::CLUSTER, cluster.to_selector())
+        .switch(Flag::TEST_BACKUP)
 }

@@ -10,7 +10,7 @@ use crate::model::cluster::Cluster;
 use crate::model::finding::Finding;
 use crate::model::observed::ClusterState;
 use crate::model::version::Version;
-use crate::suggestion::Hint;
+use crate::suggestion::{Flag, Hint};
 
 impl ClusterPlan {
     /// Refuses the plan if `live` differs from `current`, the cluster in the base, for no known
@@ -60,7 +60,7 @@ impl ClusterPlan {
                 "the live cluster differs from the Helm values in Git at `{paths}`: values that leeward \
                  cannot see, a failed upgrade or a manual edit may override this change too"
             );
-            Finding::refuse("helm-live-differs", message).hint(Hint::switch("--manual"))
+            Finding::refuse("helm-live-differs", message).hint(Hint::switch(Flag::MANUAL))
         };
         self.findings.push(finding);
     }

@@ -13,7 +13,7 @@ use super::request::{PlanSubject, StageRequest};
 use crate::model::backup::Storage;
 use crate::model::finding::Finding;
 use crate::model::incident::REVISION_ANNOTATION;
-use crate::suggestion::Hint;
+use crate::suggestion::{Flag, Hint};
 
 /// Edits the draft for the keys in `request.new_secret`, or else for new keys in the same Secret.
 pub(super) fn rotate_keys(
@@ -55,7 +55,7 @@ fn refuse_inline_keys(subject: &PlanSubject, affected: &AffectedSet) -> Result<(
         "the key of storage `{storage}` is in the Helm values, and the chart owns its Secret: \
          replace the key in the values, or fail over to a new storage"
     );
-    Err(Finding::refuse("helm-inline-keys", message).hint(Hint::flag("--action", "failover")))
+    Err(Finding::refuse("helm-inline-keys", message).hint(Hint::flag(Flag::ACTION, "failover")))
 }
 
 /// Restarts the binlog collector, if it is affected, by changing an annotation on its storage.

@@ -7,7 +7,7 @@ use crate::model::backup::BackupSpec;
 use crate::model::finding::Finding;
 use crate::model::incident::Incident;
 use crate::model::name::SCHEDULE_NAME_MAX;
-use crate::suggestion::{Hint, placeholder};
+use crate::suggestion::{Flag, Hint, placeholder};
 
 /// Returns the name a schedule had before any incident.
 pub(super) fn original_name<'a>(name: &'a str, other_incidents: &'a [Incident]) -> &'a str {
@@ -59,7 +59,7 @@ pub(super) fn check_unused(
             "schedule name `{name}` is taken: the operator prunes by name, and would delete backups on both storages"
         );
         return Err(Finding::refuse("schedule-name-taken", message)
-            .hint(Hint::flag("--incident", placeholder("ID"))));
+            .hint(Hint::flag(Flag::INCIDENT, placeholder("ID"))));
     }
     Ok(())
 }

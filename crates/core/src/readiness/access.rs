@@ -4,7 +4,7 @@ use super::{CheckKind, CheckResult};
 use crate::diagnose::{Cause, PROBE_LOG_NAME, Remedy, Side, Suspect, diagnose_probe, scan_probe};
 use crate::model::backup::Storage;
 use crate::model::probe::{ProbeFinding, ProbeLog};
-use crate::suggestion::Hint;
+use crate::suggestion::{Flag, Hint};
 
 /// Checks that a storage accepts its key. Messages call the storage `name`.
 ///
@@ -65,7 +65,7 @@ pub fn check_write(name: &str, log: &ProbeLog) -> Option<CheckResult> {
     log.contains(ProbeFinding::ReadsWork).then(|| {
         check
             .not_checked("only a test object finds a full target or a read-only key")
-            .hint(Hint::switch("--write-probe"))
+            .hint(Hint::switch(Flag::WRITE_PROBE))
     })
 }
 

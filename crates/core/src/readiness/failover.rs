@@ -7,7 +7,7 @@ use crate::model::finding::{Finding, Level};
 use crate::model::incident::Stage;
 use crate::model::location_template::without_variable_folders;
 use crate::plan::ClusterPlan;
-use crate::suggestion::{Hint, Subcommand, SuggestedCommand};
+use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand};
 
 /// With these warnings a plan can be merged, but its backups would fail.
 const SECRET_PROBLEMS: [&str; 2] = ["secret-missing", "secret-not-applied"];
@@ -238,7 +238,7 @@ fn adapt_hint(id: &str, hint: Option<&Hint>, plan_command: &SuggestedCommand) ->
     let plan = plan_command.clone();
     match hint {
         _ if id == "buffer-capacity" => "raise `quota` of the target, or lower its `size`".into(),
-        Some(Hint::Flags(flags)) if flags.has_flag("--create-kustomization") => {
+        Some(Hint::Flags(flags)) if flags.has_flag(Flag::CREATE_KUSTOMIZATION) => {
             "commit a kustomization, or pass `--create-kustomization` here and in an outage".into()
         }
         Some(Hint::Flags(flags)) => plan.replace_flags(flags).into(),

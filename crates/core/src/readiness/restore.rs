@@ -6,7 +6,7 @@ use super::{CheckKind, CheckResult};
 use crate::integrity::{Completeness, Continuity, Restorability};
 use crate::model::backup::BackupSpec;
 use crate::model::incident::Incident;
-use crate::suggestion::{Hint, Subcommand, SuggestedCommand};
+use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand};
 
 /// The live state of one cluster.
 pub struct RestoreFacts<'a> {
@@ -117,6 +117,6 @@ pub fn check_paused_binlogs(
         "incident `{}` has paused point-in-time recovery",
         incident.id
     );
-    let status = SuggestedCommand::leeward(Subcommand::Status).flag("--incident", &incident.id);
+    let status = SuggestedCommand::leeward(Subcommand::Status).flag(Flag::INCIDENT, &incident.id);
     Some(check.not_ready("binlogs-paused", message).hint(status))
 }

@@ -5,7 +5,7 @@ use serde_json::json;
 
 use super::template::render;
 use crate::setup::{Account, CiSystem, DeployedKinds, NamespaceAccess};
-use crate::suggestion::{Subcommand, SuggestedCommand};
+use crate::suggestion::{Flag, Subcommand, SuggestedCommand};
 
 /// The rights to grant on one site.
 pub struct SiteRoles<'a> {
@@ -32,8 +32,8 @@ pub fn render_manifests(roles: &SiteRoles<'_>) -> anyhow::Result<String> {
         _ => None,
     };
     let command = SuggestedCommand::leeward(Subcommand::Rbac)
-        .optional_flag("--account", only_account)
-        .optional_flag("--context", roles.context);
+        .optional_flag(Flag::ACCOUNT, only_account)
+        .optional_flag(Flag::CONTEXT, roles.context);
 
     let values = json!({
         "command": command.to_string(),

@@ -6,7 +6,7 @@ use super::Account;
 use crate::failure::{Failure, refused, usage};
 use crate::model::config::ForgeName;
 use crate::model::yaml;
-use crate::suggestion::{Hint, placeholder};
+use crate::suggestion::{Flag, Hint, placeholder};
 
 /// The file that GitLab reads.
 pub const GITLAB_ENTRY_FILE: &str = ".gitlab-ci.yml";
@@ -109,7 +109,7 @@ pub fn parse_branch(name: Option<&str>) -> Result<String, Failure> {
         ),
         None => "the base is not a branch".to_owned(),
     };
-    Err(refused(message).hint(Hint::flag("--base", placeholder("BRANCH"))))
+    Err(refused(message).hint(Hint::flag(Flag::BASE, placeholder("BRANCH"))))
 }
 
 /// Accepts a container image reference, such as `HOST/NAME:TAG` or `HOST/NAME@DIGEST`.
@@ -125,7 +125,7 @@ pub fn parse_image(text: &str) -> Result<String, Failure> {
         Ok(text.to_owned())
     } else {
         Err(usage("`--cronjob` needs the name of a container image")
-            .hint(Hint::flag("--cronjob", placeholder("HOST/NAME:TAG"))))
+            .hint(Hint::flag(Flag::CRONJOB, placeholder("HOST/NAME:TAG"))))
     }
 }
 

@@ -3,7 +3,7 @@
 use serde::Serialize;
 
 use crate::failure::{Failure, external, usage};
-use crate::suggestion::{Hint, placeholder};
+use crate::suggestion::{Flag, Hint, placeholder};
 
 /// The platform of the runners that the generated pipelines select.
 const TARGET: &str = "x86_64-unknown-linux-gnu";
@@ -40,7 +40,7 @@ impl ReleaseUrl {
 
     /// Suggests naming another release.
     pub fn hint() -> Hint {
-        Hint::flag("--release-url", placeholder("URL"))
+        Hint::flag(Flag::RELEASE_URL, placeholder("URL"))
     }
 
     pub fn checksums_url(&self) -> String {

@@ -4,7 +4,7 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 
 use super::arguments::shell_line;
-use super::{ArgumentValue, Arguments};
+use super::{ArgumentValue, Arguments, Flag};
 
 /// A subcommand of leeward that can be suggested.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -179,11 +179,11 @@ impl SuggestedCommand {
 
         match &mut self.program {
             Program::Leeward(_) => {
-                if !self.arguments.has_flag("--repo") {
-                    self = self.optional_flag("--repo", path.map(Path::display));
+                if !self.arguments.has_flag(Flag::REPO) {
+                    self = self.optional_flag(Flag::REPO, path.map(Path::display));
                 }
-                if !self.arguments.has_flag("--base") {
-                    self = self.optional_flag("--base", base);
+                if !self.arguments.has_flag(Flag::BASE) {
+                    self = self.optional_flag(Flag::BASE, base);
                 }
             }
             Program::Git {

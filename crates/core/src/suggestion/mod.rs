@@ -6,6 +6,7 @@
 mod arguments;
 mod command;
 mod effects;
+mod flag;
 mod flux;
 mod hint;
 mod quote;
@@ -15,5 +16,7 @@ mod tests;
 pub use arguments::{ArgumentValue, Arguments, placeholder};
 pub use command::{Subcommand, SuggestedCommand};
 pub use effects::{Writes, writing_flags};
+#[doc(hidden)]
+pub use flag::Flag;
 pub use hint::Hint;
 pub use quote::quoted;

@@ -11,7 +11,7 @@ use super::verdict::{Check, CheckName};
 use crate::model::live::RequestError;
 use crate::model::object::Object;
 use crate::model::shell::kubectl_command;
-use crate::suggestion::{Hint, SuggestedCommand, placeholder};
+use crate::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
 
 /// The state of the Flux Kustomization or Argo CD Application that deploys the database cluster.
 /// `name` is for display, such as `Kustomization flux-system/pxc`.
@@ -77,7 +77,7 @@ pub fn check_applied(
                 "`{name}`, which applies this root according to Git, is not on this cluster"
             );
             Check::failed(CheckName::Applied, message)
-                .hint(Hint::flag("--context", placeholder("NAME")))
+                .hint(Hint::flag(Flag::CONTEXT, placeholder("NAME")))
         }
         ControllerState::Mismatched { name, manifest } => {
             let message = format!(

@@ -10,7 +10,7 @@ use super::object_status::{self, condition, text_at, time_at};
 use super::revision::{ContainsChange, abbreviate, commit_id};
 use super::verdict::{Check, CheckName};
 use crate::model::shell::is_safe_operand;
-use crate::suggestion::{Hint, SuggestedCommand};
+use crate::suggestion::{Flag, Hint, SuggestedCommand};
 
 /// A JSON pointer to the annotation that makes Argo CD ignore an Application.
 const SKIP_RECONCILE: &str = "/metadata/annotations/argocd.argoproj.io~1skip-reconcile";
@@ -290,7 +290,7 @@ impl<'a> ArgoApplication<'a> {
     ) -> Check {
         let name = self.name();
         let waiting = |message: String| {
-            Check::waiting(CheckName::Applied, message).hint(Hint::switch("--reconcile"))
+            Check::waiting(CheckName::Applied, message).hint(Hint::switch(Flag::RECONCILE))
         };
         let compared = display_revision(self.compared_revision());
         let error_suffix = condition(self.object, "ComparisonError")
@@ -352,7 +352,7 @@ impl<'a> ArgoApplication<'a> {
             };
 
             return Check::waiting(CheckName::Applied, message + note)
-                .hint(Hint::switch("--reconcile"));
+                .hint(Hint::switch(Flag::RECONCILE));
         }
 
         self.with_sync_hint(Check::failed(

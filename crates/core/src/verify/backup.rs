@@ -10,7 +10,7 @@ use super::verdict::{Check, CheckName};
 use crate::model::live::RequestError;
 use crate::model::observed::{BackupObject, BackupState};
 use crate::model::shell::is_safe_operand;
-use crate::suggestion::{Hint, SuggestedCommand};
+use crate::suggestion::{Flag, Hint, SuggestedCommand};
 
 /// The state of the backup that `verify` *follows*: it polls this backup until it has finished.
 #[derive(Debug, Clone, PartialEq)]
@@ -109,7 +109,7 @@ pub fn check_backup(followed: &FollowedBackup, now: Timestamp) -> Check {
                 "`{name}` may have been created: {}; another run finds it and does not create a second one",
                 error.message
             );
-            Check::cannot_tell(CheckName::Backup, message).hint(Hint::switch("--test-backup"))
+            Check::cannot_tell(CheckName::Backup, message).hint(Hint::switch(Flag::TEST_BACKUP))
         }
     }
 }
@@ -142,7 +142,7 @@ fn no_backup_yet(storages: &[String], since: Option<Timestamp>, now: Timestamp) 
         storages.join("`, `")
     );
 
-    Check::cannot_tell(CheckName::Backup, message).hint(Hint::switch("--test-backup"))
+    Check::cannot_tell(CheckName::Backup, message).hint(Hint::switch(Flag::TEST_BACKUP))
 }
 
 fn check_existing(backup: &BackupObject, pods: &BackupPods, now: Timestamp) -> Check {
@@ -158,7 +158,7 @@ fn check_existing(backup: &BackupObject, pods: &BackupPods, now: Timestamp) -> C
             ""
         };
         let message = format!("`{name}` {earlier_state}is being deleted since {since}");
-        return Check::failed(CheckName::Backup, message).hint(Hint::switch("--test-backup"));
+        return Check::failed(CheckName::Backup, message).hint(Hint::switch(Flag::TEST_BACKUP));
     }
 
     match backup.state {
@@ -239,7 +239,7 @@ fn explain_failure(backup: &BackupObject, pods: &BackupPods) -> Check {
         .and_then(|failing| failing.hint.clone());
     with_pod_read_error(
         pods,
-        check.hint(hint.unwrap_or_else(|| Hint::switch("--test-backup"))),
+        check.hint(hint.unwrap_or_else(|| Hint::switch(Flag::TEST_BACKUP))),
     )
 }
 

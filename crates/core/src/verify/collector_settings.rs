@@ -10,7 +10,7 @@ use crate::model::backup::Storage;
 use crate::model::incident::{Incident, Stage};
 use crate::model::repair::RepairedSetting;
 use crate::model::setting::Setting;
-use crate::suggestion::{Subcommand, SuggestedCommand, placeholder};
+use crate::suggestion::{Flag, Subcommand, SuggestedCommand, placeholder};
 
 /// Returns a waiting check if the Deployment `name`, which uploads to `storage`, lacks a setting.
 pub fn check_collector_settings(
@@ -35,9 +35,9 @@ pub fn check_collector_settings(
     );
     // If the cluster is in `error`, this adds a pause of point-in-time recovery.
     let propose_again = SuggestedCommand::leeward(Subcommand::Propose)
-        .flag("--incident", &incident.id)
-        .flag("--cluster", incident.cluster.to_selector())
-        .flag("--context", placeholder("NAME"));
+        .flag(Flag::INCIDENT, &incident.id)
+        .flag(Flag::CLUSTER, incident.cluster.to_selector())
+        .flag(Flag::CONTEXT, placeholder("NAME"));
     let hint = (incident.stage == Stage::Protect).then_some(propose_again);
     Some(Check::waiting(CheckName::Collector, message).optional_hint(hint))
 }

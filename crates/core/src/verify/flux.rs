@@ -9,7 +9,7 @@ use serde_json::Value;
 use super::object_status::{self, Condition, condition, text_at};
 use super::revision::{ContainsChange, abbreviate, commit_id};
 use super::verdict::{Check, CheckName};
-use crate::suggestion::{Hint, SuggestedCommand};
+use crate::suggestion::{Flag, Hint, SuggestedCommand};
 
 /// Reasons for `Ready=False` that occur after the objects were applied. Later checks examine those
 /// objects.
@@ -200,7 +200,7 @@ impl FluxKustomization<'_> {
                 .unwrap_or_default()
         );
 
-        Check::waiting(CheckName::Applied, message).hint(Hint::switch("--reconcile"))
+        Check::waiting(CheckName::Applied, message).hint(Hint::switch(Flag::RECONCILE))
     }
 
     /// Explains why the source has not fetched the change. Returns `None` if it has.
@@ -255,7 +255,7 @@ impl FluxKustomization<'_> {
         } else {
             Check::waiting(CheckName::Applied, message)
         };
-        Some(check.hint(Hint::switch("--reconcile")))
+        Some(check.hint(Hint::switch(Flag::RECONCILE)))
     }
 }
 

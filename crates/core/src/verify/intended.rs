@@ -5,7 +5,7 @@
 
 use super::verdict::{Check, CheckName};
 use crate::model::live::RequestError;
-use crate::suggestion::{Hint, placeholder};
+use crate::suggestion::{Flag, Hint, placeholder};
 
 /// How many drifted fields a message names. The rest are only counted.
 const MAX_LISTED_FIELDS: usize = 4;
@@ -54,7 +54,7 @@ pub fn check_intended(comparison: &SpecComparison, apply_status: ApplyStatus) ->
         SpecComparison::Absent(name) => {
             let message = format!("`{name}` is not on this cluster");
             Check::failed(CheckName::Intended, message)
-                .hint(Hint::flag("--context", placeholder("NAME")))
+                .hint(Hint::flag(Flag::CONTEXT, placeholder("NAME")))
         }
         SpecComparison::Unread(error) => {
             Check::unread(CheckName::Intended, "the cluster's object", error)
@@ -83,10 +83,10 @@ pub fn check_intended(comparison: &SpecComparison, apply_status: ApplyStatus) ->
 
             match apply_status {
                 ApplyStatus::Applied => {
-                    Check::failed(CheckName::Intended, message).hint(Hint::switch("--reconcile"))
+                    Check::failed(CheckName::Intended, message).hint(Hint::switch(Flag::RECONCILE))
                 }
                 ApplyStatus::Unknown => {
-                    Check::waiting(CheckName::Intended, message).hint(Hint::switch("--reconcile"))
+                    Check::waiting(CheckName::Intended, message).hint(Hint::switch(Flag::RECONCILE))
                 }
             }
         }

@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use crate::model::backup::BackupSpec;
 use crate::model::live::{LiveData, ReadResult};
-use crate::suggestion::{Hint, placeholder};
+use crate::suggestion::{Flag, Hint, placeholder};
 use crate::verify::object_status::{time_at, time_suffix};
 use crate::verify::{Check, CheckName, DesiredCluster, ExpectedChange, find_missing_change};
 
@@ -107,7 +107,7 @@ impl<'a> LiveSettings<'a> {
             Some(ReadResult::Absent(_)) | None => {
                 let message = format!("`{}` is not on this cluster", self.desired.object_id());
                 Check::failed(CheckName::Applied, message)
-                    .hint(Hint::flag("--context", placeholder("NAME")))
+                    .hint(Hint::flag(Flag::CONTEXT, placeholder("NAME")))
             }
         }
     }

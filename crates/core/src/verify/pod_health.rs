@@ -7,7 +7,7 @@ use super::FailingPod;
 use crate::diagnose::{Cause, Confidence, Evidence, Remedy, Scanner, diagnose};
 use crate::model::live::RequestError;
 use crate::model::observed::{ContainerState, PodState};
-use crate::suggestion::{Hint, Subcommand, SuggestedCommand};
+use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand};
 
 const MAX_STATUS_MESSAGE_CHARS: usize = 200;
 
@@ -148,7 +148,7 @@ fn suggest_diagnosis(pod: &PodState, container: &str, is_previous_run: bool) -> 
         .switch_if("--previous", is_previous_run);
     Some(
         SuggestedCommand::leeward(Subcommand::Diagnose)
-            .flag("--log", "-")
+            .flag(Flag::LOG, "-")
             .piped_from(logs)
             .into(),
     )

@@ -7,7 +7,7 @@
 use super::verdict::{Check, CheckName};
 use crate::model::live::RequestError;
 use crate::model::shell::{is_safe_operand, kubectl_command};
-use crate::suggestion::{Hint, SuggestedCommand, placeholder};
+use crate::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
 
 /// The keys that the operator reads (docs/operator.md 8).
 pub const REQUIRED_SECRET_KEYS: [&str; 2] = ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"];
@@ -120,7 +120,7 @@ fn check_unread(secrets: &[ObservedSecret], names: &str, successful_backup: Opti
     }
 
     Check::cannot_tell(CheckName::Secret, format!("not checked: {names}"))
-        .hint(Hint::flag("--secrets", "metadata"))
+        .hint(Hint::flag(Flag::SECRETS, "metadata"))
 }
 
 /// Returns a command that shows the keys of a Secret and its owner, but no value.

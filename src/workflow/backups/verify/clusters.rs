@@ -14,7 +14,7 @@ use crate::model::backup::BackupSpec;
 use crate::model::cluster::ClusterId;
 use crate::model::live::ErrorReason;
 use crate::model::observed::{BackupObject, ClusterState};
-use crate::suggestion::{Hint, Subcommand, SuggestedCommand, placeholder};
+use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
 use crate::workflow::all_clusters::{AllClusters, parallel};
 use crate::workflow::cluster_lookup::{self, NamespacedName};
 use crate::workflow::errors::to_external_failure;
@@ -165,15 +165,15 @@ fn read_server(access: &KubeOptions) -> anyhow::Result<Vec<SelectedCluster>> {
     let client = KubeClient::connect(access)?;
     let names = cluster_lookup::list_clusters(&client)
         .map_err(|error| {
-            external(error.message).hint(Hint::flag("--cluster", placeholder("NAMESPACE/NAME")))
+            external(error.message).hint(Hint::flag(Flag::CLUSTER, placeholder("NAMESPACE/NAME")))
         })
         .context("failed to list the clusters")?;
     if names.is_empty() {
         let message = format!("there is no cluster in {}", client.describe());
         let by_url = SuggestedCommand::leeward(Subcommand::Backups)
-            .switch("--verify")
-            .flag("--url", placeholder("https://HOST/BUCKET"))
-            .flag("--credentials", placeholder("FILE"));
+            .switch(Flag::VERIFY)
+            .flag(Flag::URL, placeholder("https://HOST/BUCKET"))
+            .flag(Flag::CREDENTIALS, placeholder("FILE"));
         return Err(refused(message).hint(by_url).into());
     }
 

@@ -14,7 +14,7 @@ use crate::model::observed::{BackupObject, BackupState};
 use crate::report::{
     BackupVerificationReport, CheckedCluster, ClusterVerification, SkippedBackup, VerifiedBackup,
 };
-use crate::suggestion::{Hint, SuggestedCommand, placeholder};
+use crate::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
 use crate::workflow::backups::check_storage_names;
 use crate::workflow::cluster_lookup::full_backup_command;
 use crate::workflow::errors::to_external_failure;
@@ -40,9 +40,11 @@ pub(super) fn verify(
 
         let message = "verifying needs keys that can read the storages: those in the clusters' \
                        Secrets, or a file given with `--credentials`";
-        return Err(refused(message).hint(Hint::switch("--read-secrets")).into());
+        return Err(refused(message)
+            .hint(Hint::switch(Flag::READ_SECRETS))
+            .into());
     }
-    let keys = StorageKeys::from_secrets(source.reads_secrets, Hint::switch("--read-secrets"))
+    let keys = StorageKeys::from_secrets(source.reads_secrets, Hint::switch(Flag::READ_SECRETS))
         .with_files(
             request.credentials_file.as_deref(),
             request.ca_file.as_deref(),
@@ -172,9 +174,9 @@ fn find_key_owners(
         servers.join(", ")
     );
     // A hint that named one of the storages could send the keys to the wrong server.
-    let command = (request.rerun(&["--cluster", "--storage"]))
-        .flag("--cluster", placeholder("CLUSTER"))
-        .flag("--storage", placeholder("STORAGE"));
+    let command = (request.rerun(&[Flag::CLUSTER, Flag::STORAGE]))
+        .flag(Flag::CLUSTER, placeholder("CLUSTER"))
+        .flag(Flag::STORAGE, placeholder("STORAGE"));
     Err(refused(message).hint(command))
 }
 

@@ -13,7 +13,7 @@ use std::path::PathBuf;
 use crate::integrity::IntegrityVerdict;
 use crate::kubernetes::KubeOptions;
 use crate::report::BackupVerificationReport;
-use crate::suggestion::{Arguments, Subcommand, SuggestedCommand};
+use crate::suggestion::{Arguments, Flag, Subcommand, SuggestedCommand};
 use crate::workflow::RepositoryOptions;
 use crate::workflow::integrity::CheckOptions;
 pub(crate) use clusters::{SelectedCluster, read_undeclared};
@@ -64,7 +64,7 @@ pub(crate) fn run(request: &VerificationRequest) -> anyhow::Result<VerificationO
     let needs_download = report.verdict != IntegrityVerdict::Failed
         && (report.backups()).any(|backup| backup.restorability.has_unverified_checksums());
     if needs_download && report.next.is_none() {
-        report.next = Some(request.rerun(&[]).switch("--deep").into());
+        report.next = Some(request.rerun(&[]).switch(Flag::DEEP).into());
     }
     Ok(outcome)
 }

@@ -19,7 +19,7 @@ use crate::render::copy::{
 use crate::render::restore::comment_out_later_documents;
 use crate::report::{BackupVerificationReport, VerifiedBackup};
 use crate::s3::{AddressingStyle, Bucket, S3Location, TlsTrust};
-use crate::suggestion::{Hint, placeholder};
+use crate::suggestion::{Flag, Hint, placeholder};
 use crate::workflow::output_files::{self, OutputKind};
 
 const MAX_STORED_MANIFEST_BYTES: usize = 1 << 20;
@@ -228,12 +228,12 @@ impl RestoreWriter<'_> {
             let message = format!(
                 "this is a copy of a backup of `{recorded}`, not of the cluster that `--cluster` names"
             );
-            return Err(refused(message).hint(Hint::flag("--cluster", recorded)));
+            return Err(refused(message).hint(Hint::flag(Flag::CLUSTER, recorded)));
         }
 
         let (namespace, name) = named.or(recorded).ok_or_else(|| {
             refused("a restore manifest needs the namespace of the cluster, which the bucket does not show")
-                .hint(Hint::flag("--cluster", placeholder(format!("NAMESPACE/{name_in_bucket}"))))
+                .hint(Hint::flag(Flag::CLUSTER, placeholder(format!("NAMESPACE/{name_in_bucket}"))))
         })?;
 
         Ok((
@@ -250,9 +250,9 @@ fn several_clusters_error(report: &BackupVerificationReport, location: &S3Locati
         .map(|cluster| cluster.cluster.as_str())
         .collect();
     let hint = if names.iter().all(|name| *name == names[0]) {
-        Hint::flag("--url", placeholder(format!("{}/FOLDER", location.url())))
+        Hint::flag(Flag::URL, placeholder(format!("{}/FOLDER", location.url())))
     } else {
-        Hint::flag("--cluster", names[0])
+        Hint::flag(Flag::CLUSTER, names[0])
     };
 
     let labels: Vec<String> = (report.clusters.iter())

@@ -19,7 +19,7 @@ use crate::report::{
     BackupVerificationReport, CheckedCluster, ClusterVerification, VerifiedBackup,
 };
 use crate::s3::{Bucket, S3Credentials, S3Location, TlsTrust};
-use crate::suggestion::{Hint, placeholder};
+use crate::suggestion::{Flag, Hint, placeholder};
 use crate::workflow::files;
 use crate::workflow::integrity::{
     BinlogFolder, CheckOptions, InspectedBackup, REQUEST_TIMEOUT, read_gtid_sets,
@@ -74,7 +74,7 @@ pub(super) fn verify(
             prefix: String::new(),
             ..backups_url.location.clone()
         };
-        let whole_bucket = request.rerun(&["--url"]).flag("--url", bucket.url());
+        let whole_bucket = request.rerun(&[Flag::URL]).flag(Flag::URL, bucket.url());
         let hint = (bucket != backups_url.location).then_some(whole_bucket);
         return Err(refused(message).optional_hint(hint).into());
     }
@@ -191,20 +191,20 @@ fn open_urls(
         Ok::<_, Failure>(OpenUrl { location, bucket })
     };
 
-    let location = parse("--url", &source.url)?;
+    let location = parse(Flag::URL, &source.url)?;
     let keys = read_keys(request.credentials_file.as_deref())?;
     let backups = open(location, &keys)?;
     let Some(binlogs_url) = &source.binlogs_url else {
         return Ok((backups, None));
     };
 
-    let location = parse("--binlogs-url", binlogs_url)?;
+    let location = parse(Flag::BINLOGS_URL, binlogs_url)?;
     let keys = match &source.binlogs_credentials_file {
         Some(file) => files::read_keys(file)?,
         None if location.endpoint.authority() == backups.location.endpoint.authority() => keys,
         None => {
             let message = "the binlogs are on another server, which needs its own keys";
-            let hint = Hint::flag("--binlogs-credentials", placeholder("FILE"));
+            let hint = Hint::flag(Flag::BINLOGS_CREDENTIALS, placeholder("FILE"));
             return Err(refused(message).hint(hint).into());
         }
     };
@@ -218,7 +218,7 @@ fn read_keys(file: Option<&Path>) -> anyhow::Result<S3Credentials> {
 
     let message = "verifying needs keys that can read the bucket, in a file or in \
                    `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`";
-    let no_keys = || refused(message).hint(Hint::flag("--credentials", placeholder("FILE")));
+    let no_keys = || refused(message).hint(Hint::flag(Flag::CREDENTIALS, placeholder("FILE")));
     Ok(files::keys_from_environment().ok_or_else(no_keys)?)
 }
 
@@ -232,7 +232,7 @@ fn select_cluster(paths: BTreeSet<String>, selector: Option<&str>) -> Result<Vec
     let names: BTreeSet<String> = paths.iter().map(cluster_of).collect();
     match names.first() {
         Some(first) if !names.contains(wanted) => {
-            let hint = Hint::flag("--cluster", first);
+            let hint = Hint::flag(Flag::CLUSTER, first);
             let message = format!(
                 "there is no backup of `{}`, only of `{}`",
                 wanted.escape_debug(),

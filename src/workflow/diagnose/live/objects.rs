@@ -17,7 +17,7 @@ use crate::model::backup::Storage;
 use crate::model::live::{Absence, ErrorReason, ReadResult, RequestError};
 use crate::model::object::{BACKUP_KIND, ObjectId, PXC_GROUP, PXC_KIND};
 use crate::model::observed::PodState;
-use crate::suggestion::{Hint, placeholder};
+use crate::suggestion::{Flag, Hint, placeholder};
 use crate::workflow::cluster_lookup;
 use crate::workflow::diagnose::next_command::diagnose_log_file;
 
@@ -52,7 +52,7 @@ pub(super) fn read(
         Some(ReadResult::Absent(Absence::Kind)) => {
             let message = format!("{} does not know {PXC_KIND}", client.describe());
             return Err(refused(message)
-                .hint(Hint::flag("--context", placeholder("NAME")))
+                .hint(Hint::flag(Flag::CONTEXT, placeholder("NAME")))
                 .into());
         }
         Some(ReadResult::Absent(_)) => {

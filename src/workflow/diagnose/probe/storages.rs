@@ -10,7 +10,7 @@ use crate::model::backup::{BackupSpec, Storage};
 use crate::model::name::closest_name;
 use crate::model::probe::{ProbeFinding, ProbeLog};
 use crate::s3::{S3Location, StorageProbe, TlsTrust, UnsupportedStorage, probe};
-use crate::suggestion::{ArgumentValue, Hint, placeholder};
+use crate::suggestion::{ArgumentValue, Flag, Hint, placeholder};
 use crate::workflow::diagnose::input::LogInput;
 use crate::workflow::diagnose::next_command::URL_PLACEHOLDER;
 use crate::workflow::diagnose::shared_reads::SharedReads;
@@ -104,7 +104,7 @@ fn check_storage_names(
     let names: Vec<&str> = spec.storages.keys().map(String::as_str).collect();
     if names.is_empty() {
         return Err(refused("the cluster has no storages")
-            .hint(Hint::flag("--probe", placeholder(URL_PLACEHOLDER))));
+            .hint(Hint::flag(Flag::PROBE, placeholder(URL_PLACEHOLDER))));
     }
 
     let unknown_storage = |name: &str| {
@@ -121,7 +121,7 @@ fn check_storage_names(
         .filter(|name| !names.contains(name))
     {
         let suggestion = ArgumentValue::known_or(closest_name(name, names.iter().copied()), "NAME");
-        return Err(unknown_storage(name).hint(Hint::flag("--storage", suggestion)));
+        return Err(unknown_storage(name).hint(Hint::flag(Flag::STORAGE, suggestion)));
     }
 
     for name in options
@@ -131,7 +131,7 @@ fn check_storage_names(
     {
         if !names.contains(&name) {
             return Err(unknown_storage(name)
-                .hint(Hint::flag("--credentials", placeholder("STORAGE=FILE"))));
+                .hint(Hint::flag(Flag::CREDENTIALS, placeholder("STORAGE=FILE"))));
         }
     }
 

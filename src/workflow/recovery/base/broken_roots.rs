@@ -7,6 +7,7 @@ use super::BaseState;
 use crate::discovery;
 use crate::model::finding::Finding;
 use crate::model::selector::Selector;
+use crate::suggestion::Flag;
 use crate::workflow::recovery::selection::unmanaged::live_plan_command;
 use crate::workflow::roots::{BrokenRoot, root_mentions, uses_helm_charts};
 use crate::workflow::unread::{UnreadReason, UnreadSource};
@@ -44,7 +45,7 @@ impl BaseState<'_> {
         if !self.uses_charts(&broken) {
             return broken.error;
         }
-        let command = live_plan_command(self).without(&["--cluster"]);
+        let command = live_plan_command(self).without(&[Flag::CLUSTER]);
         broken.failure().hint(command).into()
     }
 

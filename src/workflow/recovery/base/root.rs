@@ -13,7 +13,7 @@ use crate::model::object::Object;
 use crate::model::path::RepoPath;
 use crate::model::substitution::find_variable;
 use crate::redact;
-use crate::suggestion::Hint;
+use crate::suggestion::{Flag, Hint};
 use crate::workflow::recovery::changes::FileChanges;
 use crate::workflow::recovery::plain_folder::{
     Conversion, build_manifests, check_nested_incidents, convert_root, is_refusal,
@@ -107,7 +107,7 @@ fn explain_build_error(
     }
 
     let failure =
-        refused(error.root_cause().to_string()).hint(Hint::flag("--load-restrictor", "none"));
+        refused(error.root_cause().to_string()).hint(Hint::flag(Flag::LOAD_RESTRICTOR, "none"));
     anyhow::Error::from(failure).context(format!("failed to build `{}`", root.path))
 }
 

@@ -16,7 +16,7 @@ use crate::model::incident::{FoundIncident, IncidentCluster, Stage};
 use crate::model::name::IncidentId;
 use crate::model::path::RepoPath;
 use crate::render::overlay::OVERLAY_FILES;
-use crate::suggestion::Hint;
+use crate::suggestion::{Flag, Hint};
 use crate::workflow::recovery::changes::{FileChanges, with_changes};
 use crate::workflow::recovery::overlay::removal::remove_overlay;
 
@@ -338,5 +338,5 @@ impl BaseState<'_> {
 fn builds_on_error(later: &str, earlier: &str) -> Failure {
     let message =
         format!("incident `{later}` builds on incident `{earlier}`, which therefore cannot change");
-    refused(message).hint(Hint::flag("--incident", later))
+    refused(message).hint(Hint::flag(Flag::INCIDENT, later))
 }

@@ -7,7 +7,7 @@ use crate::model::path::RepoPath;
 use crate::model::selector::Selector;
 use crate::model::target::Target;
 use crate::plan::PlanSubject;
-use crate::suggestion::Hint;
+use crate::suggestion::{Flag, Hint};
 use crate::workflow::recovery::ProvenChanges;
 use crate::workflow::recovery::base::BaseState;
 use crate::workflow::recovery::request::RecoveryRequest;
@@ -77,5 +77,5 @@ pub(crate) fn warn_assumed_storage(
     let message = format!(
         "the base already has this recovery of `{assumed_storage}`; if another storage failed, name it"
     );
-    Some(Finding::warn("storage-assumed", message).hint(Hint::flag("--storage", busiest_storage)))
+    Some(Finding::warn("storage-assumed", message).hint(Hint::flag(Flag::STORAGE, busiest_storage)))
 }

@@ -11,6 +11,7 @@ use crate::failure::{Failure, refused};
 use crate::model::cluster::ClusterId;
 use crate::model::path::RepoPath;
 use crate::plan::Plan;
+use crate::suggestion::Flag;
 use crate::workflow::recovery::base::BaseState;
 use crate::workflow::recovery::request::RecoveryRequest;
 
@@ -66,6 +67,6 @@ fn nested_roots_error(
 
     let command = request
         .propose_command_for(&clusters)
-        .switch_if("--create-kustomization", !request.create_kustomization);
+        .switch_if(Flag::CREATE_KUSTOMIZATION, !request.create_kustomization);
     refused(message).hint(command)
 }

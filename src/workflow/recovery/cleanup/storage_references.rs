@@ -9,7 +9,7 @@ use crate::discovery::kustomization::Kustomization;
 use crate::model::finding::Finding;
 use crate::model::path::RepoPath;
 use crate::plan::{BackupChange, ClusterPlan};
-use crate::suggestion::{Subcommand, SuggestedCommand, placeholder};
+use crate::suggestion::{Flag, Subcommand, SuggestedCommand, placeholder};
 use crate::workflow::recovery::base::BaseState;
 
 /// The fields of a kustomization that run after `patches` and can read or write any field.
@@ -48,10 +48,10 @@ pub(crate) fn explain_kept_storages(
     );
 
     let hint = SuggestedCommand::leeward(Subcommand::Propose)
-        .flag("--stage", "cleanup")
-        .flag("--cluster", id)
-        .flag("--storage", first)
-        .flag("--context", placeholder("NAME"));
+        .flag(Flag::STAGE, "cleanup")
+        .flag(Flag::CLUSTER, id)
+        .flag(Flag::STORAGE, first)
+        .flag(Flag::CONTEXT, placeholder("NAME"));
     Ok(Some(
         Finding::warn("storage-referenced", message).hint(hint),
     ))

@@ -8,7 +8,7 @@ use crate::failure::{Failure, refused};
 use crate::fleet::Fleet;
 use crate::kubernetes::KubeOptions;
 use crate::model::cluster::ClusterId;
-use crate::suggestion::{Arguments, placeholder};
+use crate::suggestion::{Arguments, Flag, placeholder};
 
 /// Refuses if another database cluster has the same name as `id`, and their kubeconfig contexts do
 /// not tell them apart.
@@ -44,7 +44,7 @@ pub(super) fn check_context(
     );
     Err(refused(message).hint(
         Arguments::new()
-            .flag("--cluster", id)
-            .flag("--context", placeholder("NAME")),
+            .flag(Flag::CLUSTER, id)
+            .flag(Flag::CONTEXT, placeholder("NAME")),
     ))
 }

@@ -32,7 +32,7 @@ use crate::model::yaml;
 use crate::plan::ClusterPlan;
 use crate::redact::{Redactor, secret_values};
 use crate::render::patch::render_backup_patch;
-use crate::suggestion::{Hint, SuggestedCommand, placeholder};
+use crate::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
 use crate::workflow::sites::access_for;
 use contexts::check_context;
 use kubectl::Kubectl;
@@ -145,7 +145,7 @@ impl Recovery {
 
         if changes_no_cluster {
             let message = "the base already has this change: to patch a cluster that lacks it, plan on the commit before the merge";
-            return Err(refused(message).hint(Hint::flag("--base", placeholder("REV"))));
+            return Err(refused(message).hint(Hint::flag(Flag::BASE, placeholder("REV"))));
         }
 
         Ok(())

@@ -17,7 +17,7 @@ use super::script::ScriptBlock;
 use crate::discovery::{Installation, Inventory, Root};
 use crate::failure::{Failure, refused};
 use crate::model::object::ObjectId;
-use crate::suggestion::{Hint, placeholder};
+use crate::suggestion::{Flag, Hint, placeholder};
 
 /// Writes the commands that keep controllers from reverting a patch.
 pub(super) struct Suspender<'a> {
@@ -160,7 +160,7 @@ impl<'a> Suspender<'a> {
             let message = format!(
                 "`{id}` is on another API server than the database, and its context is not known"
             );
-            refused(message).hint(Hint::flag("--controller-context", placeholder("NAME")))
+            refused(message).hint(Hint::flag(Flag::CONTROLLER_CONTEXT, placeholder("NAME")))
         })?;
         Ok(Kubectl {
             context: Some(context),

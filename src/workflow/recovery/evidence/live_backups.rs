@@ -14,7 +14,7 @@ use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::incident::{Action, Stage};
 use crate::model::observed::{BackupObject, ClusterState};
 use crate::plan::PlanSubject;
-use crate::suggestion::{Hint, placeholder};
+use crate::suggestion::{Flag, Hint, placeholder};
 use crate::workflow::recovery::base::BaseState;
 use crate::workflow::recovery::base::instances::find_multiple_instances;
 use crate::workflow::recovery::request::SavedVerdict;
@@ -253,7 +253,7 @@ fn offline_hint(stage: Stage, verdicts: &[SavedVerdict]) -> Option<Hint> {
         _ if !verdicts.is_empty() => Some("leave out --context and --kubeconfig".into()),
         // Even with a verdict, a failback counts the Backups if the flags select an API server.
         Stage::Failback => Some("replace --context and --kubeconfig with --verdict FILE".into()),
-        Stage::Protect | Stage::Resume => Some(Hint::flag("--verdict", placeholder("FILE"))),
+        Stage::Protect | Stage::Resume => Some(Hint::flag(Flag::VERDICT, placeholder("FILE"))),
     }
 }
 

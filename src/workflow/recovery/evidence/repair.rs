@@ -11,7 +11,7 @@ use crate::model::location::canonical_endpoint;
 use crate::model::observed::ClusterState;
 use crate::model::setting::Setting;
 use crate::plan::{ClusterReadiness, PlanSubject, ReadinessSource};
-use crate::suggestion::Hint;
+use crate::suggestion::{Flag, Hint};
 use crate::workflow::integrity::StorageKeys;
 use crate::workflow::recovery::base::BaseState;
 use crate::workflow::recovery::selection::incident::ResolvedIncident;
@@ -39,7 +39,7 @@ pub(crate) fn attach_repair_facts(
     let new_url = incident.settings.get(Setting::Endpoint);
     let keys = (new_url.is_some() && options.has_keys())
         .then(|| {
-            StorageKeys::from_secrets(options.reads_secrets, Hint::switch("--read-secrets"))
+            StorageKeys::from_secrets(options.reads_secrets, Hint::switch(Flag::READ_SECRETS))
                 .with_files(options.credentials.as_deref(), options.ca_file.as_deref())
         })
         .transpose()?;

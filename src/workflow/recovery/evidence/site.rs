@@ -17,7 +17,7 @@ use crate::model::object::{Object, ObjectId, PXC_GROUP};
 use crate::plan::{ClusterPlan, Plan, RequiredSecret, SecretContent, SecretState, SiteFacts};
 use crate::render::proof::produced_secrets;
 use crate::s3::S3Credentials;
-use crate::suggestion::Hint;
+use crate::suggestion::{Flag, Hint};
 use crate::workflow::integrity::{ClusterStorages, StorageKeys};
 use crate::workflow::recovery::base::BaseState;
 use crate::workflow::sites::{Observation, access_for};
@@ -124,7 +124,7 @@ impl<'a> SiteReader<'a> {
         let uses_key_file = options.credentials.is_some() && endpoints.len() == 1;
 
         let load_keys = || {
-            StorageKeys::from_secrets(options.reads_secrets, Hint::switch("--read-secrets"))
+            StorageKeys::from_secrets(options.reads_secrets, Hint::switch(Flag::READ_SECRETS))
                 .with_files(options.credentials.as_deref(), options.ca_file.as_deref())
                 .map(|keys| keys.for_storages(storages.iter().copied().filter(|_| uses_key_file)))
                 .map_err(|error| RequestError::new(ErrorReason::Rejected, format!("{error:#}")))

@@ -17,7 +17,7 @@ use crate::model::incident::Stage;
 use crate::model::location_template::fill_from_live;
 use crate::model::observed::{BackupObject, BackupState, ClusterState};
 use crate::plan::{BackupProof, PlanSubject, find_next_binlog_storage};
-use crate::suggestion::Hint;
+use crate::suggestion::{Flag, Hint};
 use crate::workflow::integrity::{BackupChecker, CheckOptions, ClusterStorages, StorageKeys};
 use crate::workflow::recovery::base::BaseState;
 use crate::workflow::sites::access_for;
@@ -39,7 +39,7 @@ pub(crate) fn attach_storage_evidence(
     }
 
     let options = &state.request.keys;
-    let keys = StorageKeys::from_secrets(options.reads_secrets, Hint::switch("--read-secrets"))
+    let keys = StorageKeys::from_secrets(options.reads_secrets, Hint::switch(Flag::READ_SECRETS))
         .with_files(options.credentials.as_deref(), options.ca_file.as_deref())?;
     // One file holds the keys of one server.
     let storages = subjects

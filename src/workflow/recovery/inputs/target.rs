@@ -12,7 +12,7 @@ use crate::model::target::Target;
 use crate::model::target_entry::{TargetEntry, TargetSyntax, TargetType};
 use crate::plan::target_from_patch;
 use crate::render::json_patch;
-use crate::suggestion::{Hint, Subcommand, SuggestedCommand, placeholder};
+use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
 use crate::workflow::recovery::base::BaseState;
 use crate::workflow::recovery::selection::incident::ResolvedIncident;
 
@@ -58,7 +58,7 @@ pub(super) fn resolve_target(
     if state.request.target.credentials_secret.is_some() {
         return Err(
             usage("`--credentials-secret` needs `--endpoint`, or a rotation")
-                .hint(Hint::flag("--action", "rotate"))
+                .hint(Hint::flag(Flag::ACTION, "rotate"))
                 .into(),
         );
     }
@@ -80,7 +80,7 @@ pub(super) fn resolve_target(
         (Target::Filesystem(_), Action::Move) => Err(usage(format!(
             "target `{name}` is for volumes, but a move needs S3"
         ))
-        .hint(Hint::flag("--to", placeholder("S3TARGET")))
+        .hint(Hint::flag(Flag::TO, placeholder("S3TARGET")))
         .into()),
         (Target::S3(_), Action::Buffer) | (Target::Filesystem(_), Action::Failover) => {
             Err(usage(format!(
@@ -112,8 +112,8 @@ fn action_mismatch_hint(state: &BaseState, this_incident: &ResolvedIncident, tar
 
     match storages.and_then(|storages| storages.first()) {
         Some(storage) => SuggestedCommand::leeward(Subcommand::Plan)
-            .flag("--storage", storage)
-            .flag("--to", target)
+            .flag(Flag::STORAGE, storage)
+            .flag(Flag::TO, target)
             .into(),
         None => "leave out --action".into(),
     }

@@ -15,7 +15,7 @@ use crate::model::observed::ClusterState;
 use crate::model::path::RepoPath;
 use crate::model::selector::Selector;
 use crate::plan::LiveRecords;
-use crate::suggestion::{Hint, Subcommand, SuggestedCommand, placeholder};
+use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
 use crate::workflow::recovery::base::BaseState;
 use crate::workflow::sites::{check_identity, cluster_request};
 
@@ -139,7 +139,7 @@ fn read_objects(client: &KubeClient, selectors: &[String]) -> anyhow::Result<Vec
     let values = client
         .list(&listing)
         .map_err(|error| {
-            let hint = Hint::flag("--cluster", placeholder("NAMESPACE/NAME"));
+            let hint = Hint::flag(Flag::CLUSTER, placeholder("NAMESPACE/NAME"));
             external(error.message).hint(hint)
         })
         .context("failed to list the clusters")?;
@@ -227,8 +227,8 @@ fn not_found_error(selectors: &[String], other_names: &[String], client: &KubeCl
             selectors.join("`, `").escape_debug(),
             other_names.join("`, `")
         ))
-        .hint(Hint::flag("--cluster", first)),
+        .hint(Hint::flag(Flag::CLUSTER, first)),
         None => refused(format!("no `{PXC_KIND}` in {server}"))
-            .hint(Hint::flag("--context", placeholder("NAME"))),
+            .hint(Hint::flag(Flag::CONTEXT, placeholder("NAME"))),
     }
 }

@@ -36,7 +36,7 @@ use crate::plan::{self, ClusterPlan};
 use crate::redact::{Redactor, secret_values};
 use crate::render::manual::{BlockForm, PastedBlock};
 use crate::report::{ManualChange, ManualForm};
-use crate::suggestion::{Hint, Subcommand, SuggestedCommand, placeholder};
+use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
 use clusters::{LiveCluster, find_live_clusters};
 use steps::StepWriter;
 
@@ -62,7 +62,7 @@ pub fn plan_by_hand(
     now: Timestamp,
 ) -> anyhow::Result<Option<RecoveryOutcome>> {
     let Some(access) = &request.access else {
-        let hint = Hint::flag("--context", placeholder("NAME"));
+        let hint = Hint::flag(Flag::CONTEXT, placeholder("NAME"));
         let failure = usage("`--manual` plans from the live cluster").hint(hint);
         return (!options.is_requested)
             .then_some(None)

@@ -7,7 +7,7 @@ use crate::lifecycle::{self, BackupEvidence, FailbackCondition, NextStep, Rollou
 use crate::model::incident::{Action, Incident, Stage};
 use crate::plan::{ClusterPlan, Plan, failback_proof_storages};
 use crate::report::ManualStep;
-use crate::suggestion::{ArgumentValue, Hint, Subcommand, SuggestedCommand, placeholder};
+use crate::suggestion::{ArgumentValue, Flag, Hint, Subcommand, SuggestedCommand, placeholder};
 use crate::workflow::cluster_lookup::full_backup_command;
 use crate::workflow::recovery::request::RecoveryRequest;
 
@@ -98,9 +98,9 @@ impl StepWriter<'_> {
         accepted.peek()?;
 
         let command = self.request.plan_command(&self.request.repository);
-        let command = command.without(&["--cluster", "--all", "--exclude"]);
+        let command = command.without(&[Flag::CLUSTER, Flag::ALL, Flag::EXCLUDE]);
         Some(accepted.fold(command, |command, cluster| {
-            command.flag("--cluster", cluster.cluster.id.namespaced_name())
+            command.flag(Flag::CLUSTER, cluster.cluster.id.namespaced_name())
         }))
     }
 
@@ -118,8 +118,8 @@ impl StepWriter<'_> {
             let replacement = if command.is_leeward(Subcommand::Verify) {
                 test_backup.clone()
             } else if command.is_leeward(Subcommand::Diagnose) {
-                let command = command.clone().without(&["--cluster"]);
-                Some(command.flag("--cluster", &live.selector))
+                let command = command.clone().without(&[Flag::CLUSTER]);
+                Some(command.flag(Flag::CLUSTER, &live.selector))
             } else if finding.id == "buffer-resume" {
                 buffer.map(|buffer| self.leave_buffer(buffer, live))
             } else if command.is_leeward(Subcommand::Propose)
@@ -161,14 +161,14 @@ impl StepWriter<'_> {
     fn leave_buffer(&self, buffer: &Incident, live: &LiveCluster) -> SuggestedCommand {
         let storage = buffer.destination.storages.first();
         self.plan(live)
-            .flag("--storage", ArgumentValue::known_or(storage, "STORAGE"))
-            .flag("--to", placeholder("TARGET"))
+            .flag(Flag::STORAGE, ArgumentValue::known_or(storage, "STORAGE"))
+            .flag(Flag::TO, placeholder("TARGET"))
     }
 
     fn plan_stage(&self, live: &LiveCluster, incident: &str, stage: Stage) -> SuggestedCommand {
         self.plan(live)
-            .flag("--incident", incident)
-            .flag("--stage", stage.as_str())
+            .flag(Flag::INCIDENT, incident)
+            .flag(Flag::STAGE, stage.as_str())
     }
 
     fn plan(&self, live: &LiveCluster) -> SuggestedCommand {
@@ -176,16 +176,22 @@ impl StepWriter<'_> {
         let config = request.config.as_ref().filter(|file| !file.is_implicit);
 
         self.on_cluster(Subcommand::Plan, &live.selector)
-            .optional_flag("--config", config.map(|file| file.path.display()))
-            .append(&request.flags.settings.clone().only(&["--operator-version"]))
-            .switch_if("--read-secrets", request.keys.reads_secrets)
+            .optional_flag(Flag::CONFIG, config.map(|file| file.path.display()))
+            .append(
+                &request
+                    .flags
+                    .settings
+                    .clone()
+                    .only(&[Flag::OPERATOR_VERSION]),
+            )
+            .switch_if(Flag::READ_SECRETS, request.keys.reads_secrets)
             .append(&request.flags.plan_only)
     }
 
     fn on_cluster(&self, subcommand: Subcommand, selector: &str) -> SuggestedCommand {
         (self.request.repository)
             .apply_to(SuggestedCommand::leeward(subcommand))
-            .flag("--cluster", selector)
+            .flag(Flag::CLUSTER, selector)
             .append(&self.access.to_flags())
     }
 }

@@ -21,7 +21,7 @@ use crate::render::overlay::{
 };
 use crate::render::proof::ProofMismatch;
 use crate::render::yaml_edit;
-use crate::suggestion::{Hint, placeholder};
+use crate::suggestion::{Flag, Hint, placeholder};
 use crate::workflow::recovery::changes::{FileChanges, read_with_changes, with_changes};
 
 /// An activation method, and the position of the overlay's entry in its list.
@@ -157,7 +157,7 @@ impl RootEditor<'_> {
                 }
                 Rejection::Unrenderable(message) if is_last => {
                     return Err(refused(message)
-                        .hint(Hint::flag("--activation", "auto"))
+                        .hint(Hint::flag(Flag::ACTIVATION, "auto"))
                         .into());
                 }
                 Rejection::Mismatch(mismatch, _) => {
@@ -357,7 +357,7 @@ impl RootEditor<'_> {
             if files.entry(path.as_str())?.is_some() {
                 let message = format!("`{path}` already exists, and leeward did not write it");
                 return Err(refused(message)
-                    .hint(Hint::flag("--incident", placeholder("ID")))
+                    .hint(Hint::flag(Flag::INCIDENT, placeholder("ID")))
                     .into());
             }
         }

@@ -6,7 +6,7 @@ use super::{UnreadReason, UnreadSource};
 use crate::failure::{Failure, refused};
 use crate::model::cluster::ClusterId;
 use crate::model::name::closest_name;
-use crate::suggestion::{ArgumentValue, Hint, placeholder};
+use crate::suggestion::{ArgumentValue, Flag, Hint, placeholder};
 use crate::workflow::recovery::base::BaseState;
 use crate::workflow::recovery::selection::clusters::{all_excluded_error, find_by_name};
 use crate::workflow::sites::{Observations, observe};
@@ -43,7 +43,7 @@ pub(super) fn select_and_observe(
         .any(|source| !matches!(source.reason, UnreadReason::Unowned));
     if ids.is_empty() && access.context.is_some() && !may_have_others {
         let context = access.context.as_deref().unwrap_or_default().escape_debug();
-        let hint = Hint::flag("--context", ArgumentValue::known_or(configured, "NAME"));
+        let hint = Hint::flag(Flag::CONTEXT, ArgumentValue::known_or(configured, "NAME"));
         let message = format!("none of the selected clusters runs in context `{context}`");
         return Err(refused(message).hint(hint).into());
     }
@@ -67,14 +67,17 @@ fn select_by_name(
             "no root of `{}` has a `PerconaXtraDBCluster`",
             state.base.name
         );
-        return Err(refused(message).hint(Hint::flag("--base", placeholder("REV"))));
+        return Err(refused(message).hint(Hint::flag(Flag::BASE, placeholder("REV"))));
     }
 
     for name in &options.exclude {
         let excluded_paths = unread.extract_if(.., |source| source.name == *name);
         if excluded_paths.count() == 0 {
             let cluster = find_by_name(state, name).map_err(|failure| {
-                failure.hint(Hint::flag("--exclude", placeholder("ROOT:NAMESPACE/NAME")))
+                failure.hint(Hint::flag(
+                    Flag::EXCLUDE,
+                    placeholder("ROOT:NAMESPACE/NAME"),
+                ))
             })?;
             ids.remove(&cluster.id);
         }
@@ -116,5 +119,5 @@ fn check_target_name(state: &BaseState) -> Result<(), Failure> {
         requested.escape_debug()
     );
     let closest = ArgumentValue::known_or(closest_name(requested, names), "TARGET");
-    Err(refused(message).hint(Hint::flag("--to", closest)))
+    Err(refused(message).hint(Hint::flag(Flag::TO, closest)))
 }

@@ -9,7 +9,7 @@ use crate::failure::refused;
 use crate::lifecycle::BufferLinks;
 use crate::model::cluster::ClusterId;
 use crate::model::incident::{Action, Incident, Stage};
-use crate::suggestion::Hint;
+use crate::suggestion::{Flag, Hint};
 use crate::workflow::incidents::read_unmerged_records;
 use crate::workflow::recovery::base::BaseState;
 
@@ -93,7 +93,7 @@ pub(crate) fn resolve_requested_incident(state: &BaseState) -> anyhow::Result<Re
             "stage {} of `{id}` needs several proposals, because its clusters are in different incidents",
             options.stage.as_str()
         );
-        let cluster = Hint::flag("--cluster", first.cluster.to_selector());
+        let cluster = Hint::flag(Flag::CLUSTER, first.cluster.to_selector());
         return Err(refused(message).hint(cluster).into());
     }
 

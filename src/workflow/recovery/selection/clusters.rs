@@ -16,7 +16,7 @@ use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::finding::Finding;
 use crate::model::incident::Stage;
 use crate::model::name::closest_cluster_name;
-use crate::suggestion::{Hint, placeholder};
+use crate::suggestion::{Flag, Hint, placeholder};
 use crate::workflow::recovery::base::BaseState;
 
 /// A cluster to recover.
@@ -50,7 +50,7 @@ pub(crate) fn select_clusters(state: &BaseState) -> anyhow::Result<ClusterSelect
         let hint = if unreadable_suffix(state).is_empty() {
             live_plan_command(state).into()
         } else {
-            Hint::flag("--base", placeholder("REV"))
+            Hint::flag(Flag::BASE, placeholder("REV"))
         };
         return Err(refuse_unmanaged(state, |_| true)
             .unwrap_or_else(|| refused(message).hint(hint))
@@ -255,7 +255,7 @@ pub fn select_one_cluster<'a>(
 ) -> Result<&'a Cluster, Failure> {
     if clusters.is_empty() {
         return Err(refused("no `PerconaXtraDBCluster` in any root of the base")
-            .hint(Hint::flag("--base", placeholder("REV"))));
+            .hint(Hint::flag(Flag::BASE, placeholder("REV"))));
     }
 
     let matching: Vec<&Cluster> = clusters
@@ -287,7 +287,7 @@ pub fn select_one_cluster<'a>(
 
     Err(
         refused(format!("{problem}: there are `{}`", ids.join("`, `")))
-            .hint(Hint::flag("--cluster", suggested)),
+            .hint(Hint::flag(Flag::CLUSTER, suggested)),
     )
 }
 

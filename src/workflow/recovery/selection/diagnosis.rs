@@ -22,7 +22,7 @@ use crate::redact::{self, redact_lines};
 use crate::report::{
     ClockReport, DiagnosisFilter, DiagnosisReport, abbreviate_list, select_supporting,
 };
-use crate::suggestion::{Arguments, Hint, Subcommand, SuggestedCommand, placeholder};
+use crate::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand, placeholder};
 use crate::workflow::recovery::base::BaseState;
 
 /// The findings of a diagnosis that show a failing binlog collector or a cluster that is not ready.
@@ -52,8 +52,8 @@ impl SavedDiagnosis {
     /// Returns the command that prints a diagnosis in the expected format.
     pub fn source_command() -> SuggestedCommand {
         SuggestedCommand::leeward(Subcommand::Diagnose)
-            .flag("--log", placeholder("FILE"))
-            .flag("--format", "json")
+            .flag(Flag::LOG, placeholder("FILE"))
+            .flag(Flag::FORMAT, "json")
     }
 
     /// Parses the output of `diagnose --format json`.
@@ -198,9 +198,10 @@ impl SavedDiagnosis {
                 "the diagnosis does not show which storage `{name}` failed, the one on `{}`: name its cluster",
                 Vec::from_iter(endpoints).join("` or on `")
             );
-            return Err(
-                refused(message).hint(Hint::flag("--cluster", placeholder("ROOT:NAMESPACE/NAME")))
-            );
+            return Err(refused(message).hint(Hint::flag(
+                Flag::CLUSTER,
+                placeholder("ROOT:NAMESPACE/NAME"),
+            )));
         }
         Ok(named.next().map(to_outage))
     }
@@ -312,21 +313,21 @@ impl SavedDiagnosis {
 
         if self.suggested_setting().is_some() {
             let repair = SuggestedCommand::leeward(Subcommand::Plan)
-                .flag("--action", Action::Repair.as_str())
-                .flag("--diagnosis", placeholder("FILE"));
+                .flag(Flag::ACTION, Action::Repair.as_str())
+                .flag(Flag::DIAGNOSIS, placeholder("FILE"));
             return Some(finding.hint(repair));
         }
         Some(match remedy.action() {
-            Some(Action::Rotate) => finding.hint(Hint::flag("--action", "rotate")),
+            Some(Action::Rotate) => finding.hint(Hint::flag(Flag::ACTION, "rotate")),
             Some(Action::Buffer) => finding.hint(
                 Arguments::new()
-                    .flag("--action", Action::Buffer.as_str())
-                    .flag("--size", placeholder("QUANTITY")),
+                    .flag(Flag::ACTION, Action::Buffer.as_str())
+                    .flag(Flag::SIZE, placeholder("QUANTITY")),
             ),
             Some(other) => finding.hint(
                 Arguments::new()
-                    .flag("--action", other.as_str())
-                    .flag("--to", placeholder("TARGET")),
+                    .flag(Flag::ACTION, other.as_str())
+                    .flag(Flag::TO, placeholder("TARGET")),
             ),
             None => finding,
         })
@@ -376,9 +377,9 @@ pub(crate) fn check_diagnosis_subject(
     let subject = &diagnosis.report.subject;
     let first_cluster = selected.first()?;
     let hint = SuggestedCommand::leeward(Subcommand::Diagnose)
-        .flag("--cluster", state.display_name(&first_cluster.id))
-        .flag("--storage", &first_cluster.storage)
-        .flag("--format", "json");
+        .flag(Flag::CLUSTER, state.display_name(&first_cluster.id))
+        .flag(Flag::STORAGE, &first_cluster.storage)
+        .flag(Flag::FORMAT, "json");
     let warn = |diagnosed: &str, planned: &str| {
         let message = format!(
             "the diagnosis is about {}, not about {planned}: it does not support this plan",
@@ -462,7 +463,7 @@ fn check_unsupported_clusters(
                 "`{name}` ({})",
                 report.leading_suspect.cause.name()
             ));
-            flags = flags.flag("--exclude", name);
+            flags = flags.flag(Flag::EXCLUDE, name);
         }
     }
     if descriptions.is_empty() {

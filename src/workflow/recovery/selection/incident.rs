@@ -21,7 +21,7 @@ use crate::model::target::Target;
 use crate::model::target_entry::TargetType;
 use crate::plan::{find_open_incident, generate_incident_id, storage_endpoint};
 use crate::report::ClockReport;
-use crate::suggestion::{Arguments, Hint, Subcommand, SuggestedCommand};
+use crate::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand};
 use crate::workflow::incidents::branch_name;
 use crate::workflow::recovery::base::BaseState;
 use crate::workflow::recovery::overlay::ineffective::find_proposed_repairs;
@@ -185,7 +185,7 @@ fn resolve_action(state: &BaseState, selected: &[SelectedCluster]) -> Result<Act
         (None, Stage::Protect | Stage::Resume) => Err(usage(
             "no open incident has point-in-time recovery to turn on again",
         )
-        .hint(Hint::flag("--stage", "protect"))),
+        .hint(Hint::flag(Flag::STAGE, "protect"))),
     }
 }
 
@@ -295,7 +295,7 @@ fn refuse_dropping_clusters(
             dropped.join("`, `")
         );
         return Err(refused(message)
-            .hint(SuggestedCommand::leeward(Subcommand::Status).flag("--incident", id))
+            .hint(SuggestedCommand::leeward(Subcommand::Status).flag(Flag::INCIDENT, id))
             .into());
     }
 
@@ -305,7 +305,7 @@ fn refuse_dropping_clusters(
         .map(|selected_cluster| selected_cluster.id.to_string())
         .chain(dropped.iter().cloned())
     {
-        flags = flags.flag("--cluster", cluster);
+        flags = flags.flag(Flag::CLUSTER, cluster);
     }
 
     let message = format!(

@@ -14,7 +14,7 @@ use crate::model::incident::Stage;
 use crate::model::name::closest_name;
 use crate::plan::storage_endpoint;
 use crate::report::abbreviate_list;
-use crate::suggestion::{ArgumentValue, Arguments, Hint, Subcommand, SuggestedCommand};
+use crate::suggestion::{ArgumentValue, Arguments, Flag, Hint, Subcommand, SuggestedCommand};
 use crate::workflow::recovery::base::BaseState;
 
 /// The storage that failed.
@@ -199,7 +199,7 @@ fn storage_question(usages: &[EndpointUsage]) -> Question {
     let names: Vec<String> = by_name.iter().map(describe_name).collect();
 
     let (busiest_name, busiest_group) = &by_name[0];
-    let mut example = Arguments::new().flag("--storage", busiest_name);
+    let mut example = Arguments::new().flag(Flag::STORAGE, busiest_name);
     if let [first, _, ..] = busiest_group.as_slice() {
         example = example.append(&cluster_flags(&first.clusters));
     }
@@ -226,7 +226,7 @@ fn list_clusters<'a>(ids: impl IntoIterator<Item = &'a ClusterId>) -> String {
 
 fn cluster_flags<'a>(ids: impl IntoIterator<Item = &'a ClusterId>) -> Arguments {
     ids.into_iter()
-        .fold(Arguments::new(), |flags, id| flags.flag("--cluster", id))
+        .fold(Arguments::new(), |flags, id| flags.flag(Flag::CLUSTER, id))
 }
 
 fn nothing_to_resume_error(state: &BaseState, clusters: &BTreeSet<&ClusterId>) -> Failure {
@@ -299,7 +299,7 @@ fn outage_of_open_incident(
             }),
         };
         return Err(usage("several incidents are open")
-            .hint(Hint::flag("--incident", &suggested.unwrap_or(first).id)));
+            .hint(Hint::flag(Flag::INCIDENT, &suggested.unwrap_or(first).id)));
     }
 
     if incidents
@@ -399,7 +399,7 @@ fn unknown_storage_error(state: &BaseState, storage: &str) -> Failure {
         names.join("`, `")
     );
     refused(message).hint(Hint::flag(
-        "--storage",
+        Flag::STORAGE,
         ArgumentValue::known_or(closest_name(storage, names), "NAME"),
     ))
 }

@@ -10,7 +10,7 @@ use crate::model::location::canonical_endpoint;
 use crate::model::repair::RepairSettings;
 use crate::model::setting::Setting;
 use crate::plan::{depends_on_bucket, would_change};
-use crate::suggestion::{Arguments, Hint};
+use crate::suggestion::{Arguments, Flag, Hint};
 use crate::workflow::recovery::base::BaseState;
 
 /// Leaves out the clusters that a repair does not concern, unless the user named them: those that
@@ -106,7 +106,7 @@ fn choose_bucket<'a>(
         "the buckets `{}` on Amazon S3 can be in different regions: name the clusters to repair",
         Vec::from_iter(buckets).join("`, `")
     );
-    Err(refused(message).hint(Hint::flag("--cluster", &selected[0].id)))
+    Err(refused(message).hint(Hint::flag(Flag::CLUSTER, &selected[0].id)))
 }
 
 /// Returns the newest of the `candidates` that is a repair of this server and can still change.
@@ -206,6 +206,6 @@ fn refuse_plain_http(
 
 fn typed_again(settings: &RepairSettings) -> Arguments {
     Arguments::new()
-        .flag("--action", Action::Repair.as_str())
+        .flag(Flag::ACTION, Action::Repair.as_str())
         .append(&settings.to_flags())
 }

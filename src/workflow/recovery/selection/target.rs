@@ -9,7 +9,7 @@ use super::undecided::{MissingOption, PossibleAnswer, Question, Undecided};
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::incident::{Action, Incident, Stage};
 use crate::model::target_entry::{TargetEntry, TargetType};
-use crate::suggestion::{Arguments, placeholder};
+use crate::suggestion::{Arguments, Flag, placeholder};
 use crate::workflow::recovery::base::BaseState;
 
 /// Returns the name of the target, or `None` if the stage needs no target or the request defines an
@@ -40,7 +40,7 @@ fn infer_target_name(
         [only] => Ok(Some(only.value.clone())),
         [] => Err(missing_target_question(action)),
         [first, ..] => {
-            let example = Arguments::new().flag("--to", &first.value);
+            let example = Arguments::new().flag(Flag::TO, &first.value);
             let answers: Vec<PossibleAnswer> = preferred.iter().chain(&others).cloned().collect();
             let names: Vec<&str> = answers.iter().map(|answer| answer.value.as_str()).collect();
             let reason = format!("`leeward.yaml` has the targets `{}`", names.join("`, `"));
@@ -87,7 +87,7 @@ fn missing_target_question(action: Option<Action>) -> Question {
             option: MissingOption::VolumeSize,
             answers: Vec::new(),
             reason: "the size of one volume, which has to hold one backup".to_owned(),
-            example: Arguments::new().flag("--size", "200Gi"),
+            example: Arguments::new().flag(Flag::SIZE, "200Gi"),
         };
     }
 
@@ -96,9 +96,9 @@ fn missing_target_question(action: Option<Action>) -> Question {
         answers: Vec::new(),
         reason: "`leeward.yaml` has no target that fits, so describe one with flags".to_owned(),
         example: Arguments::new()
-            .flag("--endpoint", placeholder("URL"))
-            .flag("--bucket", placeholder("NAME"))
-            .flag("--credentials-secret", placeholder("NAME")),
+            .flag(Flag::ENDPOINT, placeholder("URL"))
+            .flag(Flag::BUCKET, placeholder("NAME"))
+            .flag(Flag::CREDENTIALS_SECRET, placeholder("NAME")),
     }
 }
 

@@ -4,7 +4,7 @@
 //! all missing options.
 
 use crate::failure::{Failure, usage};
-use crate::suggestion::Arguments;
+use crate::suggestion::{Arguments, Flag};
 use crate::workflow::recovery::request::RecoveryRequest;
 
 /// The option of the request that an answer sets.
@@ -25,9 +25,9 @@ impl MissingOption {
 
     fn flag(self) -> &'static str {
         match self {
-            Self::Storage => "--storage",
-            Self::Target => "--to",
-            Self::VolumeSize => "--size",
+            Self::Storage => Flag::STORAGE,
+            Self::Target => Flag::TO,
+            Self::VolumeSize => Flag::SIZE,
         }
     }
 }
@@ -73,7 +73,7 @@ impl Undecided {
 
             // Only `--cluster` may be given several times.
             let example = &question.example;
-            let is_given = |name: &&str| *name != "--cluster" && command.has_flag(name);
+            let is_given = |name: &&str| *name != Flag::CLUSTER.name() && command.has_flag(name);
             let given: Vec<&str> = example.flag_names().filter(is_given).collect();
             command = command.append(&example.clone().without(&given));
         }

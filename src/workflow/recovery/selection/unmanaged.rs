@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use crate::discovery::{ClusterOrigin, UnmanagedCluster};
 use crate::failure::{Failure, refused};
 use crate::redact;
-use crate::suggestion::{ArgumentValue, Hint, SuggestedCommand, quoted};
+use crate::suggestion::{ArgumentValue, Flag, Hint, SuggestedCommand, quoted};
 use crate::workflow::recovery::base::BaseState;
 
 /// Returns the refusal for clusters that leeward cannot change, or `None` if there are none.
@@ -87,7 +87,7 @@ pub(crate) fn manual_change_advice(state: &BaseState, clusters: &[&UnmanagedClus
 pub(crate) fn live_plan_command(state: &BaseState) -> SuggestedCommand {
     let request = state.request;
     let mut command =
-        (request.plan_command(&request.repository)).without(&["--exclude", "--manual"]);
+        (request.plan_command(&request.repository)).without(&[Flag::EXCLUDE, Flag::MANUAL]);
 
     // If the request selects clusters in Git, `plan` would not turn to the live ones by itself.
     let selectors = &request.selection.clusters;
@@ -98,14 +98,14 @@ pub(crate) fn live_plan_command(state: &BaseState) -> SuggestedCommand {
                 .any(|name| cluster.id.matches_selector(name))
     });
     if selects_declared {
-        command = command.without(&["--cluster"]).switch("--manual");
+        command = command.without(&[Flag::CLUSTER]).switch(Flag::MANUAL);
     }
 
     if request.access.is_some() {
         return command;
     }
     command.flag(
-        "--context",
+        Flag::CONTEXT,
         ArgumentValue::known_or(state.config.context.as_ref(), "NAME"),
     )
 }

@@ -15,7 +15,7 @@ use crate::diagnose::objects::observed::{BACKUPS_LABEL, Observed};
 use crate::diagnose::weigh::suspect::Suspect;
 use crate::model::finding::Finding;
 use crate::model::observed::{BackupObject, BackupState, ContainerState, JobState, LeaseState};
-use crate::suggestion::{Subcommand, SuggestedCommand, placeholder};
+use crate::suggestion::{Flag, Subcommand, SuggestedCommand, placeholder};
 
 /// The waiting reasons of a container whose image cannot be pulled.
 const IMAGE_PULL_ERRORS: [&str; 2] = ["ErrImagePull", "ImagePullBackOff"];
@@ -302,5 +302,5 @@ fn check_deleted_pods(observed: &Observed, backup: &BackupObject) -> Option<Find
 }
 
 fn probe_command() -> SuggestedCommand {
-    SuggestedCommand::leeward(Subcommand::Diagnose).flag("--probe", placeholder("URL"))
+    SuggestedCommand::leeward(Subcommand::Diagnose).flag(Flag::PROBE, placeholder("URL"))
 }

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::suggestion::Arguments;
+use crate::suggestion::{Arguments, Flag};
 
 /// The recovery that the diagnosis of one cluster calls for.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -89,7 +89,7 @@ pub fn group_recoveries(
         }
         for (storage, members) in split_by_storage(&members) {
             let clusters = (members.iter()).fold(Arguments::new(), |flags, need| {
-                flags.flag("--cluster", &need.cluster)
+                flags.flag(Flag::CLUSTER, &need.cluster)
             });
             groups.push(new_group(&members, clusters, storage));
         }
@@ -127,7 +127,7 @@ fn new_group(members: &[&RecoveryNeed], cluster_flags: Arguments, storage: &str)
     RecoveryGroup {
         clusters: members.iter().map(|need| need.cluster.clone()).collect(),
         endpoint: members[0].endpoint.clone(),
-        flags: (cluster_flags.flag("--storage", storage)).append(&members[0].action_flags),
+        flags: (cluster_flags.flag(Flag::STORAGE, storage)).append(&members[0].action_flags),
         left_out: Vec::new(),
     }
 }

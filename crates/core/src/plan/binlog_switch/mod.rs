@@ -22,7 +22,7 @@ use crate::model::finding::{Finding, Level};
 use crate::model::incident::{Incident, Stage};
 use crate::model::live::ErrorReason;
 use crate::model::version::Quirk;
-use crate::suggestion::{Hint, Subcommand, SuggestedCommand, placeholder};
+use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
 
 /// Returns the storage that starts to receive binlogs at `stage`, if there is one.
 pub fn find_next_binlog_storage(stage: Stage, subject: &PlanSubject) -> Option<&Storage> {
@@ -122,7 +122,7 @@ impl<'a> BinlogSwitch<'a> {
             self.storage.name
         );
         (!self.subject.binlogs.location.was_attempted()).then(|| {
-            Finding::refuse("binlog-location-unfit", message).hint(Hint::switch("--read-secrets"))
+            Finding::refuse("binlog-location-unfit", message).hint(Hint::switch(Flag::READ_SECRETS))
         })
     }
 
@@ -280,7 +280,7 @@ impl<'a> BinlogSwitch<'a> {
             LocationState::Unread(error) if error.reason != ErrorReason::NotRequested => {
                 (format!(" ({})", error.message), error.hint.clone())
             }
-            _ => (String::new(), Some(Hint::switch("--read-secrets"))),
+            _ => (String::new(), Some(Hint::switch(Flag::READ_SECRETS))),
         };
 
         let proven = self.proven_storage()?;
@@ -297,11 +297,11 @@ impl<'a> BinlogSwitch<'a> {
 
     fn probe_command(&self) -> SuggestedCommand {
         SuggestedCommand::leeward(Subcommand::Diagnose)
-            .flag("--cluster", &self.subject.current.id)
-            .flag("--storage", &self.storage.name)
-            .flag("--context", placeholder("NAME"))
-            .switch("--probe")
-            .switch("--read-secrets")
+            .flag(Flag::CLUSTER, &self.subject.current.id)
+            .flag(Flag::STORAGE, &self.storage.name)
+            .flag(Flag::CONTEXT, placeholder("NAME"))
+            .switch(Flag::PROBE)
+            .switch(Flag::READ_SECRETS)
     }
 
     /// Returns the command that deletes the cache. It takes its keys from the `AWS_*` variables.

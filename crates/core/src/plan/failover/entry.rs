@@ -17,7 +17,7 @@ use crate::model::name::{closest_name, is_dns_label, shorten_name};
 use crate::model::target::{FilesystemTarget, S3Target, Target};
 use crate::plan::request::PlanSubject;
 use crate::plan::site_folder::planned_folder;
-use crate::suggestion::{Arguments, Hint, placeholder};
+use crate::suggestion::{Arguments, Flag, Hint, placeholder};
 
 /// The fields of a storage that configure backup pods instead of the location (docs/operator.md 1).
 pub(crate) const POD_FIELDS: [&str; 13] = [
@@ -170,7 +170,7 @@ fn missing_target_finding(subject: &PlanSubject, name: &str) -> Finding {
         let message = format!(
             "target `{name}` is in your leeward.yaml, but not in the base: it is not committed or not pushed"
         );
-        return Finding::refuse("target-missing", message).hint(Hint::flag("--config", config));
+        return Finding::refuse("target-missing", message).hint(Hint::flag(Flag::CONFIG, config));
     }
 
     let message = format!(
@@ -184,11 +184,11 @@ fn missing_target_finding(subject: &PlanSubject, name: &str) -> Finding {
         .map(|(name, _)| name);
     let candidates = subject.target_names.iter().chain(other_storages);
     let hint = match closest_name(name, candidates.map(String::as_str)) {
-        Some(similar) => Arguments::new().flag("--to", similar),
+        Some(similar) => Arguments::new().flag(Flag::TO, similar),
         None => Arguments::new()
-            .flag("--endpoint", placeholder("URL"))
-            .flag("--bucket", placeholder("NAME"))
-            .flag("--credentials-secret", placeholder("NAME")),
+            .flag(Flag::ENDPOINT, placeholder("URL"))
+            .flag(Flag::BUCKET, placeholder("NAME"))
+            .flag(Flag::CREDENTIALS_SECRET, placeholder("NAME")),
     };
 
     Finding::refuse("target-missing", message).hint(hint)

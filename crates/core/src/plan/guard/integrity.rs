@@ -10,7 +10,7 @@ use crate::model::incident::{Action, Stage};
 use crate::plan::hints::test_backup_command;
 use crate::plan::request::BackupProof;
 use crate::plan::stage::failback::proof_command;
-use crate::suggestion::{Arguments, Hint, placeholder};
+use crate::suggestion::{Arguments, Flag, Hint, placeholder};
 
 pub(in crate::plan) fn check(context: &GuardContext) -> Vec<Finding> {
     match context.request.stage {
@@ -213,8 +213,8 @@ fn warn_unchecked(backup: &CheckedBackup) -> Option<Finding> {
 fn access_hint() -> Hint {
     Hint::Flags(
         Arguments::new()
-            .flag("--context", placeholder("NAME"))
-            .switch("--read-secrets"),
+            .flag(Flag::CONTEXT, placeholder("NAME"))
+            .switch(Flag::READ_SECRETS),
     )
 }
 

@@ -10,7 +10,7 @@ use crate::model::backup::Storage;
 use crate::model::finding::{Finding, Level};
 use crate::model::incident::{Action, Stage};
 use crate::model::version::{Quirk, Version, VersionSource};
-use crate::suggestion::{Hint, placeholder};
+use crate::suggestion::{Flag, Hint, placeholder};
 
 struct KnownBug {
     /// Returns the severity for a plan, or `None` if the bug does not affect it.
@@ -260,7 +260,7 @@ fn check_assumed_versions(context: &GuardContext) -> Option<Finding> {
             );
             Some(
                 Finding::warn("version-assumed", message)
-                    .hint(Hint::flag("--operator-version", placeholder("VERSION"))),
+                    .hint(Hint::flag(Flag::OPERATOR_VERSION, placeholder("VERSION"))),
             )
         }
         (VersionSource::Inferred, _) => {
@@ -283,7 +283,7 @@ fn check_assumed_versions(context: &GuardContext) -> Option<Finding> {
             };
 
             let finding = Finding::new("version-assumed", level, message + risk);
-            Some(finding.hint(Hint::flag("--operator-version", rules.operator)))
+            Some(finding.hint(Hint::flag(Flag::OPERATOR_VERSION, rules.operator)))
         }
         (_, VersionSource::Inferred) => {
             let message = format!(

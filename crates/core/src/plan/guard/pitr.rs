@@ -16,7 +16,7 @@ use crate::model::incident::{Action, Stage};
 use crate::model::version::Quirk;
 use crate::plan::hints::test_backup_command;
 use crate::plan::request::BackupProof;
-use crate::suggestion::{Hint, Subcommand, SuggestedCommand, placeholder};
+use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
 
 /// The default of `pitr.timeoutSeconds` (docs/operator.md 1), which is long enough to upload all
 /// binlogs.
@@ -207,7 +207,7 @@ fn check_unmoved_binlogs(context: &GuardContext) -> Option<Finding> {
 
     // Suggest failing over that storage too, unless it is the one that the backups move to.
     let hint = (storage.name != incident.destination.target)
-        .then(|| Hint::flag("--storage", &storage.name));
+        .then(|| Hint::flag(Flag::STORAGE, &storage.name));
     Some(Finding::warn("pitr-stays", message).optional_hint(hint))
 }
 
@@ -422,11 +422,11 @@ fn check_rotated_bucket(context: &GuardContext) -> Option<Finding> {
         incident.destination.target, binlog_storage.name
     );
     let hint = SuggestedCommand::leeward(Subcommand::Diagnose)
-        .flag("--cluster", &context.subject.current.id)
-        .flag("--context", placeholder("NAME"))
-        .switch("--probe")
-        .switch("--read-secrets")
-        .switch("--write-probe");
+        .flag(Flag::CLUSTER, &context.subject.current.id)
+        .flag(Flag::CONTEXT, placeholder("NAME"))
+        .switch(Flag::PROBE)
+        .switch(Flag::READ_SECRETS)
+        .switch(Flag::WRITE_PROBE);
 
     Some(Finding::warn("binlogs-unproven", message).hint(hint))
 }

@@ -11,7 +11,7 @@ use crate::model::setting::Setting;
 use crate::model::version::Quirk;
 use crate::plan::repair::{CollectorDecision, ReadinessSource, decide_for_collector};
 use crate::plan::request::StorageScope;
-use crate::suggestion::{Hint, placeholder};
+use crate::suggestion::{Flag, Hint, placeholder};
 
 pub(in crate::plan) fn check(context: &GuardContext) -> Vec<Finding> {
     match (context.request.action, context.request.stage) {
@@ -90,11 +90,11 @@ fn check_region_of_endpoint(context: &GuardContext) -> Option<Finding> {
         let hint = if settings.get(Setting::Region).is_some() {
             let suffix = if region.starts_with("cn-") { ".cn" } else { "" };
             Hint::flag(
-                "--endpoint",
+                Flag::ENDPOINT,
                 format!("https://s3.{region}.amazonaws.com{suffix}"),
             )
         } else {
-            Hint::flag("--region", &url_region)
+            Hint::flag(Flag::REGION, &url_region)
         };
         let message = format!(
             "`{}` would sign for `{region}`, but its endpoint serves only `{url_region}`",
@@ -124,7 +124,7 @@ fn check_effect(context: &GuardContext, setting: &RepairedSetting) -> Option<Fin
         )),
         (Setting::ChecksumAlgorithm, _) => Some(
             warn("changes no request of operator 1.20 unless it is `MD5`")
-                .hint(Hint::flag("--checksum-algorithm", "MD5")),
+                .hint(Hint::flag(Flag::CHECKSUM_ALGORITHM, "MD5")),
         ),
         (Setting::PathStyle, "true") => Some(
             warn("is ignored by the backup scripts: it helps only the operator, the binlog collector and the sidecar")
@@ -138,7 +138,7 @@ fn check_effect(context: &GuardContext, setting: &RepairedSetting) -> Option<Fin
         }
         (Setting::CaBundle, _) if storage().is_some_and(|storage| !storage.verifies_tls()) => Some(
             warn("has no effect while `verifyTLS` is false")
-                .hint(Hint::flag("--verify-tls", "true")),
+                .hint(Hint::flag(Flag::VERIFY_TLS, "true")),
         ),
         (Setting::CollectorTimeout, seconds) if rules.has_quirk(Quirk::UploadIntervalIsTimeout) => {
             let reason = format!(
@@ -147,7 +147,7 @@ fn check_effect(context: &GuardContext, setting: &RepairedSetting) -> Option<Fin
             );
             let mut settings = context.desired.incident.settings.iter();
             let sets_interval = settings.any(|other| other.field == Setting::UploadInterval);
-            let hint = (!sets_interval).then(|| Hint::flag("--upload-interval", seconds));
+            let hint = (!sets_interval).then(|| Hint::flag(Flag::UPLOAD_INTERVAL, seconds));
             Some(warn(&reason).optional_hint(hint))
         }
         (Setting::CollectorTimeout, _) if rules.has_quirk(Quirk::CollectorSkipsStorageCheck) => {
@@ -195,7 +195,7 @@ fn explain_collector(context: &GuardContext) -> Option<Finding> {
         CollectorDecision::MayBeFailing => {
             let message = "the binlog collector has the old settings and may be failing, so it is removed until stage resume; if the cluster is ready, one step is enough";
             let was_read = context.subject.repair.backups.is_some();
-            let hint = (!was_read).then(|| Hint::flag("--context", placeholder("NAME")));
+            let hint = (!was_read).then(|| Hint::flag(Flag::CONTEXT, placeholder("NAME")));
             Some(Finding::warn("collector-not-checked", message).optional_hint(hint))
         }
     }

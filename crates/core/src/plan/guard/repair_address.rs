@@ -12,7 +12,7 @@ use crate::model::incident::Stage;
 use crate::model::observed::{BackupObject, BackupState, JobState};
 use crate::model::setting::Setting;
 use crate::plan::repair::{AddressEvidence, OtherServer, find_other_server, has_same_host};
-use crate::suggestion::{Arguments, Hint, Subcommand, SuggestedCommand, placeholder};
+use crate::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand, placeholder};
 
 pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
     let changed: Vec<(&Storage, &Storage)> = changed_storages(context)
@@ -106,9 +106,9 @@ impl AddressChange<'_> {
             self.before.endpoint()
         );
         let failover = SuggestedCommand::leeward(Subcommand::Plan)
-            .flag("--cluster", &subject.current.id)
-            .flag("--storage", &subject.storage)
-            .flag("--to", name);
+            .flag(Flag::CLUSTER, &subject.current.id)
+            .flag(Flag::STORAGE, &subject.storage)
+            .flag(Flag::TO, name);
         Some(Finding::refuse("repair-is-move", message).hint(failover))
     }
 
@@ -120,11 +120,11 @@ impl AddressChange<'_> {
                 self.after.name
             );
             let failover = SuggestedCommand::leeward(Subcommand::Plan)
-                .flag("--cluster", &self.context.subject.current.id)
-                .flag("--storage", &self.context.subject.storage)
-                .optional_flag("--endpoint", Setting::Endpoint.value_in(self.after))
-                .flag("--bucket", placeholder("NAME"))
-                .flag("--credentials-secret", placeholder("NAME"));
+                .flag(Flag::CLUSTER, &self.context.subject.current.id)
+                .flag(Flag::STORAGE, &self.context.subject.storage)
+                .optional_flag(Flag::ENDPOINT, Setting::Endpoint.value_in(self.after))
+                .flag(Flag::BUCKET, placeholder("NAME"))
+                .flag(Flag::CREDENTIALS_SECRET, placeholder("NAME"));
             Finding::refuse("backups-stranded", message).hint(failover)
         };
 
@@ -148,7 +148,7 @@ impl AddressChange<'_> {
                     "same-server-not-checked",
                     format!("`{new}` comes from a file or a branch, so it gets the storage's keys only if you type it"),
                 )
-                .hint(Arguments::new().flag("--action", "repair").append(&self.context.subject.repair.settings.to_flags())),
+                .hint(Arguments::new().flag(Flag::ACTION, "repair").append(&self.context.subject.repair.settings.to_flags())),
             ),
             AddressEvidence::NotRequested => Some(self.judge_without_listing(None)),
             AddressEvidence::Unread(error) => {
@@ -177,8 +177,8 @@ impl AddressChange<'_> {
         let check_hint = || {
             let has_cluster = self.context.subject.repair.backups.is_some();
             Arguments::new()
-                .optional_flag("--context", (!has_cluster).then(|| placeholder("NAME")))
-                .switch("--read-secrets")
+                .optional_flag(Flag::CONTEXT, (!has_cluster).then(|| placeholder("NAME")))
+                .switch(Flag::READ_SECRETS)
         };
 
         if let Some(name) = &self.context.request.confirmed_backup {
@@ -190,7 +190,7 @@ impl AddressChange<'_> {
         } else if error.is_some() {
             let message = format!("{message}. Name a Backup that you have seen at the new address");
             Finding::refuse("same-server-not-checked", message)
-                .hint(Hint::flag("--confirmed-backup", placeholder("NAME")))
+                .hint(Hint::flag(Flag::CONFIRMED_BACKUP, placeholder("NAME")))
         } else {
             let message = format!(
                 "{message}. Let leeward look, or name a Backup that you have seen there with `--confirmed-backup`"

@@ -12,7 +12,7 @@ use crate::model::finding::Finding;
 use crate::model::incident::Stage;
 use crate::model::observed::{BackupObject, BackupState};
 use crate::model::setting::Setting;
-use crate::suggestion::{ArgumentValue, Subcommand, SuggestedCommand, placeholder};
+use crate::suggestion::{ArgumentValue, Flag, Subcommand, SuggestedCommand, placeholder};
 
 /// The settings that restores and deletions take from the status of a Backup.
 const RECORDED_SETTINGS: [Setting; 5] = [
@@ -152,8 +152,8 @@ fn warn_if_unproven(context: &GuardContext, repaired: &[RepairedStorage]) -> Opt
         repaired.iter().find(is_unproven)?.storage.name
     );
     let verify = SuggestedCommand::leeward(Subcommand::Verify)
-        .flag("--cluster", &context.subject.current.id)
-        .optional_flag("--context", context.subject.repair.context.as_ref())
-        .switch("--test-backup");
+        .flag(Flag::CLUSTER, &context.subject.current.id)
+        .optional_flag(Flag::CONTEXT, context.subject.repair.context.as_ref())
+        .switch(Flag::TEST_BACKUP);
     Some(Finding::warn("repair-unproven", message).hint(verify))
 }

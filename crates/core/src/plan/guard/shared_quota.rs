@@ -9,7 +9,7 @@ use crate::model::finding::Finding;
 use crate::model::quantity::Quantity;
 use crate::model::target::Target;
 use crate::plan::ClusterPlan;
-use crate::suggestion::Hint;
+use crate::suggestion::{Flag, Hint};
 
 const BYTES_PER_GIB: u128 = 1 << 30;
 
@@ -62,7 +62,7 @@ pub(super) fn check(plans: &[ClusterPlan], targets: &[Option<Target>]) -> Vec<Pl
             "`{target}` needs up to {gib} GiB for {count} clusters: that exceeds the quota of {quota}"
         );
         let finding =
-            Finding::refuse("buffer-capacity", message).hint(Hint::flag("--retention", 1));
+            Finding::refuse("buffer-capacity", message).hint(Hint::flag(Flag::RETENTION, 1));
 
         for plan_index in plan_indices {
             findings.push(PlanFinding {

@@ -13,7 +13,7 @@ use crate::model::finding::{Finding, Level};
 use crate::model::incident::{Incident, Stage};
 use crate::model::location_template::has_variable;
 use crate::plan::ClusterPlan;
-use crate::suggestion::{Subcommand, SuggestedCommand};
+use crate::suggestion::{Flag, Subcommand, SuggestedCommand};
 
 /// One of several running clusters that a single manifest creates.
 #[derive(Debug, Clone, PartialEq)]
@@ -100,8 +100,8 @@ fn failback_command(merged: &Incident) -> Option<SuggestedCommand> {
 
     matches!(undo, Undo::Failback(_)).then(|| {
         SuggestedCommand::leeward(Subcommand::Propose)
-            .flag("--incident", &merged.id)
-            .flag("--stage", Stage::Failback.as_str())
+            .flag(Flag::INCIDENT, &merged.id)
+            .flag(Flag::STAGE, Stage::Failback.as_str())
     })
 }
 

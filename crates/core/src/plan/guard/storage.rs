@@ -15,7 +15,7 @@ use crate::model::target::{DEFAULT_REGION, Target};
 use crate::model::version::Quirk;
 use crate::plan::request::StorageRecovery;
 use crate::redact::secret_values;
-use crate::suggestion::{Hint, placeholder};
+use crate::suggestion::{Flag, Hint, placeholder};
 
 pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
     let backup = &context.desired.backup;
@@ -299,7 +299,7 @@ fn check_failed_before(context: &GuardContext) -> Option<Finding> {
                 "`{location}` failed in incident `{incident}`, and no successful backup there is known since"
             );
             Finding::refuse("target-failed-before", message)
-                .hint(Hint::flag("--confirmed-backup", placeholder("NAME")))
+                .hint(Hint::flag(Flag::CONFIRMED_BACKUP, placeholder("NAME")))
         }
         StorageRecovery::Claimed(backup) => {
             let message = format!(

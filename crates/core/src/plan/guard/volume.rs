@@ -8,7 +8,7 @@ use crate::model::backup::{BackupSpec, Schedule, Storage};
 use crate::model::finding::{Finding, Level};
 use crate::model::quantity::Quantity;
 use crate::model::target::Target;
-use crate::suggestion::Hint;
+use crate::suggestion::{Flag, Hint};
 
 pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
     let filesystems = context
@@ -81,7 +81,9 @@ fn check_capacity(context: &GuardContext) -> Option<Finding> {
             "a schedule on `{}` never deletes a backup, and each one takes a volume of {size}",
             storage.name
         );
-        return Some(Finding::warn("buffer-unbounded", message).hint(Hint::flag("--retention", 2)));
+        return Some(
+            Finding::warn("buffer-unbounded", message).hint(Hint::flag(Flag::RETENTION, 2)),
+        );
     };
 
     let total = size.total_gib(volumes);
@@ -95,7 +97,7 @@ fn check_capacity(context: &GuardContext) -> Option<Finding> {
                 "buffer-capacity",
                 format!("{message}: that exceeds the quota of {quota}"),
             )
-            .hint(Hint::flag("--retention", 1)),
+            .hint(Hint::flag(Flag::RETENTION, 1)),
         ),
         Some(_) => None,
         None => Some(Finding::note("buffer-capacity", message)),

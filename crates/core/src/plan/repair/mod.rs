@@ -26,7 +26,7 @@ use crate::model::incident::Stage;
 use crate::model::repair::RepairedSetting;
 use crate::model::setting::Setting;
 use crate::model::version::Quirk;
-use crate::suggestion::Hint;
+use crate::suggestion::{Flag, Hint};
 
 /// Edits the draft for the requested settings. `affected` has the storages on the endpoint, and is
 /// narrowed to those that the settings concern.
@@ -158,7 +158,7 @@ fn refuse_without_collector(
             let hint = backup
                 .storages
                 .contains_key(binlogs.storage)
-                .then(|| Hint::flag("--storage", binlogs.storage));
+                .then(|| Hint::flag(Flag::STORAGE, binlogs.storage));
             Err(Finding::refuse("setting-inapplicable", message).optional_hint(hint))
         }
         None => {
@@ -221,7 +221,7 @@ fn nothing_to_change(subject: &PlanSubject) -> Finding {
         Some(merged) if values.is_empty() => {
             let message = format!("the manifests have all values of incident `{}`", merged.id);
             Finding::refuse("nothing-to-change", message)
-                .hint(Hint::flag("--stage", Stage::Cleanup.as_str()))
+                .hint(Hint::flag(Flag::STAGE, Stage::Cleanup.as_str()))
         }
         Some(merged) => {
             let message = format!(

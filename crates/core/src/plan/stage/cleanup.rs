@@ -18,7 +18,7 @@ use crate::plan::changes::{BackupChange, StorageRole, diff_specs};
 use crate::plan::desired::{BackupDraft, DesiredState, parse_spec};
 use crate::plan::hints::leave_buffer_command;
 use crate::plan::request::{PlanSubject, StageRequest, StorageScope};
-use crate::suggestion::{Arguments, Hint, Subcommand, SuggestedCommand, placeholder};
+use crate::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand, placeholder};
 
 pub(super) fn desired_state(
     request: &StageRequest,
@@ -172,8 +172,8 @@ fn refuse_unfinished(merged: &Incident, subject: &PlanSubject) -> Result<(), Fin
     let stage_hint = |stage: Stage| {
         Hint::Flags(
             Arguments::new()
-                .optional_flag("--incident", other_incident)
-                .flag("--stage", stage.as_str()),
+                .optional_flag(Flag::INCIDENT, other_incident)
+                .flag(Flag::STAGE, stage.as_str()),
         )
     };
 
@@ -324,7 +324,10 @@ fn kept_storages_finding(
                 format!("{message}; {}", reason.message),
                 reason.hint.clone(),
             ),
-            None => (message, Some(Hint::flag("--context", placeholder("NAME")))),
+            None => (
+                message,
+                Some(Hint::flag(Flag::CONTEXT, placeholder("NAME"))),
+            ),
         };
         return Finding::warn("backups-not-read", message).optional_hint(hint);
     };
@@ -343,10 +346,10 @@ fn kept_storages_finding(
 
     let held_storages: BTreeSet<&String> = held().map(|backup| &backup.storage).collect();
     let list_backups =
-        SuggestedCommand::leeward(Subcommand::Backups).flag("--cluster", &subject.current.id);
+        SuggestedCommand::leeward(Subcommand::Backups).flag(Flag::CLUSTER, &subject.current.id);
     let list_backups = (held_storages.into_iter())
         .fold(list_backups, |command, name| {
-            command.flag("--storage", name)
+            command.flag(Flag::STORAGE, name)
         })
         .append(&subject.access_flags);
 

@@ -21,7 +21,7 @@ use crate::plan::hints::test_backup_command;
 use crate::plan::repair::collector_settings_differ;
 use crate::plan::request::{BackupProof, PlanSubject, StageRequest};
 use crate::plan::retention::check_pruning_resumes;
-use crate::suggestion::{ArgumentValue, Subcommand, SuggestedCommand};
+use crate::suggestion::{ArgumentValue, Flag, Subcommand, SuggestedCommand};
 
 pub(super) fn desired_state(
     request: &StageRequest,
@@ -300,5 +300,5 @@ pub(in crate::plan) fn proof_command(subject: &PlanSubject, merged: &Incident) -
         .max_by_key(|other| &other.opened_at)
         .unwrap_or(merged);
 
-    test_backup_command(&latest_incident.id, &merged.cluster).optional_flag("--storage", storage)
+    test_backup_command(&latest_incident.id, &merged.cluster).optional_flag(Flag::STORAGE, storage)
 }

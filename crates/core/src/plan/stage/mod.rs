@@ -11,7 +11,7 @@ use super::repair::has_new_values;
 use super::request::{PlanSubject, StageRequest};
 use crate::model::finding::Finding;
 use crate::model::incident::Stage;
-use crate::suggestion::Hint;
+use crate::suggestion::{Flag, Hint};
 
 /// Returns the state after the requested stage, or the refusal that prevents planning it.
 pub(super) fn desired_state(
@@ -44,5 +44,5 @@ fn refuse_passed_stage(request: &StageRequest, subject: &PlanSubject) -> Result<
 
     let stage = merged.stage.as_str();
     let message = format!("incident `{}` is already at stage {stage}", merged.id);
-    Err(Finding::refuse("stage-passed", message).hint(Hint::flag("--stage", stage)))
+    Err(Finding::refuse("stage-passed", message).hint(Hint::flag(Flag::STAGE, stage)))
 }

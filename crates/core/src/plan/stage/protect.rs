@@ -23,7 +23,7 @@ use crate::plan::incident_id::next_id;
 use crate::plan::repair::repair_settings;
 use crate::plan::request::{PlanSubject, StageRequest};
 use crate::plan::rotate::rotate_keys;
-use crate::suggestion::{ArgumentValue, Hint};
+use crate::suggestion::{ArgumentValue, Flag, Hint};
 
 pub(super) fn desired_state(
     request: &StageRequest,
@@ -152,7 +152,7 @@ fn refuse_other_target(subject: &PlanSubject, draft: &BackupDraft) -> Result<(),
         merged.id, merged.destination.target
     );
     let storage = ArgumentValue::known_or(merged.destination.storages.first(), "NAME");
-    Err(Finding::refuse("incident-moved", message).hint(Hint::flag("--storage", storage)))
+    Err(Finding::refuse("incident-moved", message).hint(Hint::flag(Flag::STORAGE, storage)))
 }
 
 /// Refuses a second in-place rotation in a merged incident. The annotation that restarts the binlog
@@ -187,7 +187,7 @@ fn refuse_repeated_rotation(
     );
 
     Err(Finding::refuse("rotation-done", message)
-        .hint(Hint::flag("--incident", next_id(&merged.id, &taken_ids))))
+        .hint(Hint::flag(Flag::INCIDENT, next_id(&merged.id, &taken_ids))))
 }
 
 /// Returns the content of `incident.yaml` at stage `protect`.

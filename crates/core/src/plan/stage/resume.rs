@@ -25,7 +25,7 @@ use crate::plan::drift::find_returned_schedule;
 use crate::plan::hints::{leave_buffer_command, protect_command};
 use crate::plan::request::{PlanSubject, StageRequest};
 use crate::plan::retention;
-use crate::suggestion::Hint;
+use crate::suggestion::{Flag, Hint};
 
 pub(super) fn desired_state(
     request: &StageRequest,
@@ -37,7 +37,7 @@ pub(super) fn desired_state(
             request.incident
         );
         return Err(Finding::refuse("stage-order", message)
-            .hint(Hint::flag("--stage", Stage::Protect.as_str())));
+            .hint(Hint::flag(Flag::STAGE, Stage::Protect.as_str())));
     };
 
     if merged.pitr.was_enabled && merged.action == Action::Buffer {
@@ -175,7 +175,7 @@ pub(super) fn refuse_if_later_incident_moved_backups(
         "the later incident `{}` has already moved the backups",
         later.id
     );
-    Err(Finding::refuse("incident-moved", message).hint(Hint::flag("--incident", &later.id)))
+    Err(Finding::refuse("incident-moved", message).hint(Hint::flag(Flag::INCIDENT, &later.id)))
 }
 
 /// Refuses a planned move if a schedule was added on the old storage, or if one that it moves was
@@ -295,7 +295,7 @@ fn refuse_if_later_incident_moved_binlogs(
         "the later incident `{}` moved point-in-time recovery to `{}`",
         later.id, later.destination.binlog_storage
     );
-    Err(Finding::refuse("pitr-elsewhere", message).hint(Hint::flag("--incident", &later.id)))
+    Err(Finding::refuse("pitr-elsewhere", message).hint(Hint::flag(Flag::INCIDENT, &later.id)))
 }
 
 /// Refuses if binlogs would go to a storage other than the incident's, or to the failed endpoint.

@@ -16,7 +16,7 @@ use crate::model::live::{LiveData, ReadResult};
 use crate::model::object::Object;
 use crate::preview::argocd::tracking::names_application;
 use crate::preview::is_different_owner;
-use crate::suggestion::{Hint, placeholder};
+use crate::suggestion::{Flag, Hint, placeholder};
 
 /// Returns a warning for each removed root. `source_name` describes where `live` was read from.
 ///
@@ -27,7 +27,7 @@ pub fn remove_roots_of_other_clusters(
     live: &LiveData,
     source_name: &str,
 ) -> Result<Vec<Finding>, Failure> {
-    let hint = Hint::flag("--context", placeholder("NAME"));
+    let hint = Hint::flag(Flag::CONTEXT, placeholder("NAME"));
 
     let mut findings = Vec::new();
     for change in std::mem::take(changed) {

@@ -11,7 +11,7 @@ use crate::model::cluster::ClusterId;
 use crate::model::finding::Finding;
 use crate::model::name::closest_cluster_name;
 use crate::model::object::Object;
-use crate::suggestion::Hint;
+use crate::suggestion::{Flag, Hint};
 
 /// Keeps the roots of the clusters in `names` and those that they exchange objects with. No names
 /// selects all roots.
@@ -150,7 +150,7 @@ fn unknown_cluster_error(name: &str, clusters: &[ClusterId]) -> Failure {
         "no cluster `{}` in a root that changes, only {short_names}",
         name.escape_debug()
     ))
-    .hint(Hint::flag("--cluster", nearest))
+    .hint(Hint::flag(Flag::CLUSTER, nearest))
 }
 
 fn has_any_cluster(changed: &ChangedRoot, names: &[String]) -> bool {

@@ -36,7 +36,7 @@ use crate::preview::diff::field_path::FieldPath;
 use crate::preview::diff::normalize::{annotation, label};
 use crate::preview::flux::settings::{FLUX_GROUP, FluxSettings};
 use crate::preview::{ApplyMethod, RootChange};
-use crate::suggestion::{Hint, placeholder};
+use crate::suggestion::{Flag, Hint, placeholder};
 
 /// The controller of one root, with its settings.
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -300,7 +300,7 @@ fn controller_without_owner(
         let message = "no Flux or Argo CD object is known that applies this root: choose flux, argocd or argocd-ssa";
         findings.push(
             Finding::warn("controller-unknown", message)
-                .hint(Hint::flag("--controller", placeholder("CONTROLLER"))),
+                .hint(Hint::flag(Flag::CONTROLLER, placeholder("CONTROLLER"))),
         );
     }
 

@@ -32,7 +32,7 @@ use crate::preview::identity::{ManifestPair, find_read_result};
 use crate::preview::schema::KindSchema;
 use crate::preview::shared::ControlledRoot;
 use crate::preview::{Basis, FieldChange, ObjectAction, ObjectPreview, SecretReading, UnsureField};
-use crate::suggestion::Hint;
+use crate::suggestion::{Flag, Hint};
 
 /// The inputs for the preview of one object.
 struct ObjectPreviewer<'a> {
@@ -121,7 +121,7 @@ impl ObjectPreviewer<'_> {
                 ErrorReason::NotRequested,
                 format!("`{id}` was not read: Secrets are read only with --secrets"),
             );
-            return Err(error.hint(Hint::flag("--secrets", "metadata")));
+            return Err(error.hint(Hint::flag(Flag::SECRETS, "metadata")));
         }
         let not_read =
             || RequestError::new(ErrorReason::NotRequested, format!("`{id}` was not read"));

@@ -20,7 +20,7 @@ use crate::preview::diff::stored_differences;
 use crate::preview::identity::is_built_in;
 use crate::preview::schema::KindSchema;
 use crate::preview::{ApplyMethod, Basis, FieldChange, ObjectAction, ObjectPreview};
-use crate::suggestion::Hint;
+use crate::suggestion::{Flag, Hint};
 
 /// Fills in `preview` for an existing object that the controller applies.
 pub(crate) fn preview_update(
@@ -208,7 +208,7 @@ fn mark_possible_defaults(
         preview,
         is_unsure,
         RequestError::new(ErrorReason::NotModelled, message)
-            .hint(Hint::flag("--dry-run", "server")),
+            .hint(Hint::flag(Flag::DRY_RUN, "server")),
     );
 }
 

@@ -8,7 +8,7 @@ use crate::failure::{Failure, refused};
 use crate::model::incident::Action;
 use crate::model::selector::Selector;
 use crate::report::abbreviate_list;
-use crate::suggestion::{Arguments, Hint};
+use crate::suggestion::{Arguments, Flag, Hint};
 
 /// The flags of a recovery that select diagnoses. The default selects all.
 #[derive(Debug, Clone, Copy, Default)]
@@ -118,7 +118,7 @@ fn check_agreement<'a>(reports: impl Iterator<Item = &'a DiagnosisReport>) -> Re
         .collect();
     let largest = groups.values().rev().max_by_key(|clusters| clusters.len());
     let flags = (largest.into_iter().flatten()).fold(Arguments::new(), |flags, name| {
-        flags.flag("--cluster", name)
+        flags.flag(Flag::CLUSTER, name)
     });
     Err(refused(format!(
         "the diagnoses call for different recoveries, which need a proposal each: {}",

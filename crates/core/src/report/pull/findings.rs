@@ -9,7 +9,7 @@ use crate::model::finding::{Finding, Level};
 use crate::report::phrases::{abbreviate_list, pluralize};
 use crate::report::plan::is_summarized;
 use crate::report::{FindingReport, PlanReport};
-use crate::suggestion::Hint;
+use crate::suggestion::{Flag, Hint};
 
 /// Warnings that describe the normal result of a stage, and need nothing before the merge.
 const CONSEQUENCES: [&str; 7] = [
@@ -24,7 +24,12 @@ const CONSEQUENCES: [&str; 7] = [
 /// Findings about the run and not about the change.
 const ABOUT_THE_RUN: [&str; 2] = ["incident-continued", "config-uncommitted"];
 /// Flags whose values are paths on the machine of the run.
-const LOCAL_FLAGS: [&str; 4] = ["--repo", "--kubeconfig", "--credentials", "--ca-file"];
+const LOCAL_FLAGS: [&str; 4] = [
+    Flag::REPO.name(),
+    Flag::KUBECONFIG.name(),
+    Flag::CREDENTIALS.name(),
+    Flag::CA_FILE.name(),
+];
 
 const MAX_ALERT_ITEMS: usize = 6;
 const MAX_CONSEQUENCE_ITEMS: usize = 3;

@@ -12,7 +12,7 @@ use crate::plan::new_incident_command;
 use crate::report::escape::escaped;
 use crate::report::phrases::pluralize;
 use crate::report::{PlanReport, markdown};
-use crate::suggestion::{Arguments, Subcommand, SuggestedCommand};
+use crate::suggestion::{Arguments, Flag, Subcommand, SuggestedCommand};
 
 /// The state after the merge, once a backup has succeeded on the storage that is then in use.
 const VERIFIED: Rollout = Rollout::Merged(BackupEvidence::OnCurrentStorage);
@@ -63,15 +63,15 @@ impl FollowUp {
         let command = match undo {
             Undo::Withdraw => SuggestedCommand::leeward(Subcommand::Withdraw)
                 .operand(&report.incident)
-                .flag("--stage", report.stage.as_str())
-                .optional_flag("--forge", self.forge.as_ref()),
+                .flag(Flag::STAGE, report.stage.as_str())
+                .optional_flag(Flag::FORGE, self.forge.as_ref()),
             Undo::Failback(_) => SuggestedCommand::leeward(Subcommand::Propose)
-                .flag("--incident", &self.incident_to_undo)
-                .flag("--stage", Stage::Failback.as_str())
+                .flag(Flag::INCIDENT, &self.incident_to_undo)
+                .flag(Flag::STAGE, Stage::Failback.as_str())
                 .append(&self.cluster_flags)
                 .append(&self.access_flags)
-                .switch("--pr")
-                .optional_flag("--forge", self.forge.as_ref()),
+                .switch(Flag::PR)
+                .optional_flag(Flag::FORGE, self.forge.as_ref()),
             Undo::NewIncident => new_incident_command(
                 report.action,
                 &report.storage,
@@ -82,7 +82,7 @@ impl FollowUp {
             Undo::Revert | Undo::LaterIncidentFirst | Undo::Nothing => return None,
         };
 
-        Some(command.optional_flag("--base", self.base.as_ref()))
+        Some(command.optional_flag(Flag::BASE, self.base.as_ref()))
     }
 }
 

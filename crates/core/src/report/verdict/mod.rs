@@ -15,7 +15,7 @@ use crate::integrity::Restorability;
 use crate::model::incident::{Action, Stage};
 use crate::model::name::parse_object_name;
 use crate::redact::{self, redact_lines};
-use crate::suggestion::{Hint, Subcommand, SuggestedCommand, placeholder};
+use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
 use crate::verify::{Check, Outcome, Verdict};
 pub use list::{ClusterVerdict, VerdictListReport};
 
@@ -212,7 +212,7 @@ pub fn parse_verdicts(text: &str) -> Result<Vec<VerdictReport>, Failure> {
 }
 
 fn source_command() -> SuggestedCommand {
-    SuggestedCommand::leeward(Subcommand::Verify).flag("--verdict-out", placeholder("FILE"))
+    SuggestedCommand::leeward(Subcommand::Verify).flag(Flag::VERDICT_OUT, placeholder("FILE"))
 }
 
 fn parse_json<T: DeserializeOwned>(text: &str) -> Result<T, Failure> {

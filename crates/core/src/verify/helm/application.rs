@@ -7,7 +7,7 @@ use jiff::Timestamp;
 use serde_json::Value;
 
 use super::installer::DesiredInstaller;
-use crate::suggestion::Hint;
+use crate::suggestion::{Flag, Hint};
 use crate::verify::live_settings::LiveSettings;
 use crate::verify::object_status::{condition, quote_message, text_at, time_at, time_suffix};
 use crate::verify::{ArgoApplication, Check, CheckName};
@@ -102,5 +102,5 @@ impl<'a> ChartApplication<'a> {
 }
 
 fn waiting(message: String) -> Check {
-    Check::waiting(CheckName::Applied, message).hint(Hint::switch("--reconcile"))
+    Check::waiting(CheckName::Applied, message).hint(Hint::switch(Flag::RECONCILE))
 }

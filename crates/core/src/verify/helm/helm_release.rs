@@ -6,7 +6,7 @@
 use jiff::Timestamp;
 use serde_json::Value;
 
-use crate::suggestion::{Hint, SuggestedCommand};
+use crate::suggestion::{Flag, Hint, SuggestedCommand};
 use crate::verify::flux::describe_condition;
 use crate::verify::live_settings::LiveSettings;
 use crate::verify::object_status::{Condition, condition, text_at, time_suffix};
@@ -169,5 +169,5 @@ impl<'a> HelmRelease<'a> {
 }
 
 fn waiting(message: String) -> Check {
-    Check::waiting(CheckName::Applied, message).hint(Hint::switch("--reconcile"))
+    Check::waiting(CheckName::Applied, message).hint(Hint::switch(Flag::RECONCILE))
 }

@@ -21,7 +21,7 @@ use super::verdict::{Check, CheckName, Outcome};
 use super::{DesiredCluster, ExpectedChange};
 use crate::model::live::{LiveData, ReadResult};
 use crate::preview::is_different_owner;
-use crate::suggestion::{Hint, placeholder};
+use crate::suggestion::{Flag, Hint, placeholder};
 use application::ChartApplication;
 use helm_release::HelmRelease;
 use installer::DesiredInstaller;
@@ -86,7 +86,7 @@ impl<'a> ReleaseRollout<'a> {
             InstallerState::Found { desired, .. } => {
                 let message = format!("`{}` does not have the Helm values of Git", desired.id);
                 let check = Check::waiting(CheckName::Applied, message);
-                (check.hint(Hint::switch("--reconcile")), false)
+                (check.hint(Hint::switch(Flag::RECONCILE)), false)
             }
         };
 
@@ -145,7 +145,7 @@ impl<'a> ReleaseRollout<'a> {
         // A controller does not notice `helm rollback` before its next reconciliation.
         match self.cluster.find_rollback() {
             Some(rollback) if check.outcome != Outcome::Failed => {
-                rollback.hint(Hint::switch("--reconcile"))
+                rollback.hint(Hint::switch(Flag::RECONCILE))
             }
             _ => check,
         }
@@ -183,7 +183,7 @@ impl<'a> InstallerState<'a> {
         let id = &desired.id;
         let wrong_site = |message: String| {
             let check = Check::failed(CheckName::Applied, message);
-            Self::Unusable(check.hint(Hint::flag("--context", placeholder("NAME"))))
+            Self::Unusable(check.hint(Hint::flag(Flag::CONTEXT, placeholder("NAME"))))
         };
 
         match live.objects.get(id) {

@@ -1,0 +1,130 @@
+//! The flags of leeward that hints and suggested commands refer to.
+
+use std::fmt;
+use std::ops::Deref;
+
+/// A flag of leeward's command line.
+///
+/// A flag dereferences to its name, so the constants can be passed to the methods of
+/// [`Arguments`](super::Arguments), which also accept the flags of other programs.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Flag(&'static str);
+
+impl Flag {
+    /// Returns the name, including its dashes.
+    pub const fn name(&self) -> &'static str {
+        self.0
+    }
+}
+
+impl Deref for Flag {
+    type Target = str;
+
+    fn deref(&self) -> &str {
+        self.0
+    }
+}
+
+impl fmt::Display for Flag {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str(self.0)
+    }
+}
+
+/// Defines a constant for each flag, and the list of all of them.
+macro_rules! flags {
+    ($($constant:ident = $name:literal,)*) => {
+        impl Flag {
+            $(pub const $constant: &'static Self = &Self($name);)*
+
+            /// Every flag that has a constant.
+            pub const KNOWN: &'static [&'static Self] = &[$(Self::$constant),*];
+        }
+    };
+}
+
+flags! {
+    ACCOUNT = "--account",
+    ACTION = "--action",
+    ACTIVATION = "--activation",
+    ADMIN_CREDENTIALS = "--admin-credentials",
+    ALL = "--all",
+    BACKUP = "--backup",
+    BASE = "--base",
+    BINLOGS_CREDENTIALS = "--binlogs-credentials",
+    BINLOGS_URL = "--binlogs-url",
+    BUCKET = "--bucket",
+    BUILDER = "--builder",
+    CA_FILE = "--ca-file",
+    CA_SECRET = "--ca-secret",
+    CHECKSUM_ALGORITHM = "--checksum-algorithm",
+    CI = "--ci",
+    CLUSTER = "--cluster",
+    COLLECTOR_TIMEOUT = "--collector-timeout",
+    CONFIG = "--config",
+    CONFIRMED_BACKUP = "--confirmed-backup",
+    CONTEXT = "--context",
+    CONTROLLER = "--controller",
+    CONTROLLER_CONTEXT = "--controller-context",
+    COPY_TO = "--copy-to",
+    CREATE_KUSTOMIZATION = "--create-kustomization",
+    CREDENTIALS = "--credentials",
+    CREDENTIALS_SECRET = "--credentials-secret",
+    CRONJOB = "--cronjob",
+    DEEP = "--deep",
+    DIAGNOSIS = "--diagnosis",
+    DRY_RUN = "--dry-run",
+    ENDPOINT = "--endpoint",
+    EVIDENCE = "--evidence",
+    EXCLUDE = "--exclude",
+    FETCH = "--fetch",
+    FORGE = "--forge",
+    FORMAT = "--format",
+    HEAD = "--head",
+    INCIDENT = "--incident",
+    KEY_EXPIRES = "--key-expires",
+    KUBECONFIG = "--kubeconfig",
+    LIVE = "--live",
+    LOAD_RESTRICTOR = "--load-restrictor",
+    LOG = "--log",
+    MANUAL = "--manual",
+    NO_SIGN = "--no-sign",
+    NO_VERIFY_TLS = "--no-verify-tls",
+    OFFLINE = "--offline",
+    OPERATOR_VERSION = "--operator-version",
+    OUT = "--out",
+    PATH_STYLE = "--path-style",
+    PR = "--pr",
+    PROBE = "--probe",
+    PULL_REQUEST = "--pull-request",
+    PUSH = "--push",
+    PUSH_TO = "--push-to",
+    READ_SECRETS = "--read-secrets",
+    RECONCILE = "--reconcile",
+    REGION = "--region",
+    RELEASE_URL = "--release-url",
+    REMOTE = "--remote",
+    REOPEN = "--reopen",
+    REPO = "--repo",
+    RESTORE_MANIFEST = "--restore-manifest",
+    RETENTION = "--retention",
+    REVOKE = "--revoke",
+    SAVE = "--save",
+    SCRIPT = "--script",
+    SECRETS = "--secrets",
+    SIGN = "--sign",
+    SIZE = "--size",
+    SKIP_BUCKET_CHECK = "--skip-bucket-check",
+    STAGE = "--stage",
+    STORAGE = "--storage",
+    TEST_BACKUP = "--test-backup",
+    TIMEOUT = "--timeout",
+    TO = "--to",
+    UPLOAD_INTERVAL = "--upload-interval",
+    URL = "--url",
+    VERDICT = "--verdict",
+    VERDICT_OUT = "--verdict-out",
+    VERIFY = "--verify",
+    VERIFY_TLS = "--verify-tls",
+    WRITE_PROBE = "--write-probe",
+}
