@@ -6,22 +6,31 @@
 //!
 //! - The adapters [`git`], [`builder`], [`kubernetes`], [`forge`] and [`s3`] talk to external
 //!   systems.
-//! - [`workflow`] combines the adapters with the decisions.
+//! - `state` reads the repository and connects to the clusters, once for each command.
+//! - [`workflow`] combines that state with the decisions.
 //! - [`cli`] parses the command line, [`commands`] calls the workflows, and [`console`] prints the
 //!   results.
+//!
+//! Items that are hidden from this documentation are not an interface, and can change in any release.
 
 mod atomic_file;
 pub mod builder;
 pub mod cli;
 pub mod commands;
+mod compat;
 pub mod console;
 mod download;
+mod errors;
+mod files;
 pub mod forge;
 pub mod git;
 mod http_client;
 pub mod kubernetes;
+mod memo;
+mod parallel;
 mod process;
 pub mod s3;
+mod state;
 pub mod verbose;
 pub mod workflow;
 

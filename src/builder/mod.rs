@@ -4,10 +4,9 @@
 //! By default, the program runs only for features that the built-in builder lacks. Their output can
 //! differ, so [`Builder`] records which one it used, and reports show that.
 
-use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeSet;
 use std::ffi::{OsStr, OsString};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
 use anyhow::Context as _;
@@ -18,6 +17,8 @@ use crate::kustomize::restrict::Restrictor;
 use crate::kustomize::{BuildError, Cache, Version};
 use crate::model::path::RepoPath;
 use crate::suggestion::{Flag, Hint};
+use built::BuildTask;
+use program::KustomizeProgram;
 
 mod built;
 mod builtin;
@@ -35,9 +36,6 @@ mod sandbox;
 pub use crate::kustomize::Extent;
 pub use built::{BuildOutput, BuiltObject};
 pub use folder::LocalFiles;
-
-use built::BuildTask;
-use program::KustomizeProgram;
 
 const DEFAULT_TIMEOUT: Duration = Duration::from_mins(1);
 const INSTALL_HINT: &str = "install `kustomize` or `kubectl`";
@@ -67,16 +65,22 @@ pub struct Builder {
     /// The root's absolute path, if it is built from the file system instead of from Git.
     local_folder: Option<String>,
     /// The program, looked up on first use. The inner `None` means that none is installed.
-    program: OnceCell<Option<KustomizeProgram>>,
+    program: Arc<OnceLock<Option<KustomizeProgram>>>,
     /// Parsed files, by Git blob id.
     cache: Arc<Cache>,
-    /// A description of each implementation that has built a root.
-    used_builders: RefCell<BTreeSet<String>>,
+    usage: Mutex<Usage>,
     /// The kustomize version that the built-in builder emulates. It is looked up only if the output
     /// depends on it.
-    version: OnceCell<Version>,
+    version: Arc<OnceLock<Version>>,
+}
+
+/// What the builds of one [`Builder`] have used, for its notes.
+#[derive(Clone, Default)]
+struct Usage {
+    /// A description of each implementation that has built a root.
+    implementations: BTreeSet<String>,
     /// The features in the built roots that kustomize versions treat differently.
-    version_dependent_features: RefCell<BTreeSet<&'static str>>,
+    version_dependent_features: BTreeSet<&'static str>,
 }
 
 impl Builder {
@@ -87,11 +91,10 @@ impl Builder {
             search_path: search_path.map(OsStr::to_owned),
             timeout: DEFAULT_TIMEOUT,
             local_folder: None,
-            program: OnceCell::new(),
+            program: Arc::default(),
             cache: Arc::default(),
-            used_builders: RefCell::default(),
-            version: OnceCell::new(),
-            version_dependent_features: RefCell::default(),
+            usage: Mutex::default(),
+            version: Arc::default(),
         }
     }
 
@@ -109,40 +112,47 @@ impl Builder {
         self
     }
 
-    /// Returns a builder for another thread, with the same settings and cache.
+    /// Returns a builder with the same settings and cache, whose notes start empty.
     #[must_use]
     pub fn fork(&self) -> Self {
         Self {
             timeout: self.timeout,
             local_folder: self.local_folder.clone(),
             cache: Arc::clone(&self.cache),
+            program: Arc::clone(&self.program),
             ..Self::new(self.choice, self.search_path.as_deref())
         }
     }
 
-    /// Adds the records of a builder from [`Self::fork`] to this one.
-    pub fn merge_fork(&self, fork: Self) {
-        self.used_builders
-            .borrow_mut()
-            .extend(fork.used_builders.into_inner());
-        self.version_dependent_features
-            .borrow_mut()
-            .extend(fork.version_dependent_features.into_inner());
-        if let Some(version) = fork.version.into_inner() {
-            // Both builders read the same repository, so they found the same version.
-            let _already_set = self.version.set(version);
+    /// Like [`Self::fork`], for the same commit, so that its kustomize version is looked up once.
+    pub(crate) fn fork_for_same_commit(&self) -> Self {
+        Self {
+            version: Arc::clone(&self.version),
+            ..self.fork()
         }
+    }
 
-        if let Some(program) = fork.program.into_inner() {
-            // Both builders have the same search path, so they found the same program.
-            let _already_set = self.program.set(program);
+    /// Makes the notes of this builder cover the builds of `other` too.
+    pub(crate) fn add_usage(&self, other: &Self) {
+        let added = other.usage().clone();
+        let mut usage = self.usage();
+        usage.implementations.extend(added.implementations);
+        usage
+            .version_dependent_features
+            .extend(added.version_dependent_features);
+        if let Some(version) = other.version.get() {
+            self.version.get_or_init(|| *version);
         }
+    }
+
+    fn usage(&self) -> MutexGuard<'_, Usage> {
+        self.usage.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Lists the implementations used so far, with their versions and the reasons for any fallback.
     pub fn describe(&self) -> String {
-        self.used_builders
-            .borrow()
+        self.usage()
+            .implementations
             .iter()
             .cloned()
             .collect::<Vec<_>>()
@@ -157,14 +167,17 @@ impl Builder {
         // With `--builder verify`, the program always runs, so only an unknown version is worth a
         // note.
         if self.choice != BuilderChoice::Verify || self.untested_program().is_some() {
-            let used_builders = self.used_builders.borrow();
-            let used_programs = used_builders.iter().filter(|name| *name != builtin::NAME);
+            let usage = self.usage();
+            let used_programs = usage
+                .implementations
+                .iter()
+                .filter(|name| *name != builtin::NAME);
             notes.extend(used_programs.map(|name| format!("built by {name}")));
         }
 
         let features: Vec<&str> = self
+            .usage()
             .version_dependent_features
-            .borrow()
             .iter()
             .copied()
             .collect();
@@ -182,8 +195,8 @@ impl Builder {
     /// Describes the program, if it was used and leeward does not know how its version behaves.
     pub fn untested_program(&self) -> Option<String> {
         let was_used = self
-            .used_builders
-            .borrow()
+            .usage()
+            .implementations
             .iter()
             .any(|name| name != builtin::NAME);
         let program = self.program.get()?.as_ref()?;
@@ -332,8 +345,8 @@ impl Builder {
             if version != Version::default() {
                 (built, _) = builtin::build(task, &self.cache, version);
             }
-            self.version_dependent_features
-                .borrow_mut()
+            self.usage()
+                .version_dependent_features
                 .extend(version_dependent_features);
         }
 
@@ -341,8 +354,8 @@ impl Builder {
             Ok(built) => builtin::convert_output(built)?,
             Err(error) => return Ok(Err(error)),
         };
-        self.used_builders
-            .borrow_mut()
+        self.usage()
+            .implementations
             .insert(builtin::NAME.to_owned());
 
         Ok(Ok(built))
@@ -386,7 +399,7 @@ impl Builder {
                 Some(reason) => format!("{}, since {}", program.describe(), reason.message),
                 None => program.describe(),
             };
-            self.used_builders.borrow_mut().insert(description);
+            self.usage().implementations.insert(description);
         }
 
         Ok(built.map_err(|failure| match &self.local_folder {

@@ -3,13 +3,13 @@
 //! It always runs on a temporary copy of the files, never in the user's work tree, and cannot
 //! download anything.
 
-use std::cell::OnceCell;
 use std::env;
 use std::ffi::OsStr;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::LazyLock;
+use std::sync::OnceLock;
 use std::time::Duration;
 
 use anyhow::Context as _;
@@ -39,7 +39,7 @@ pub(super) struct KustomizeProgram {
     kind: ProgramKind,
     path: PathBuf,
     /// The kustomize version, queried on first use.
-    version: OnceCell<Option<String>>,
+    version: OnceLock<Option<String>>,
     /// The time limit for one build.
     timeout: Duration,
 }
@@ -61,7 +61,7 @@ impl KustomizeProgram {
             Some(Self {
                 kind,
                 path,
-                version: OnceCell::new(),
+                version: OnceLock::new(),
                 timeout,
             })
         })

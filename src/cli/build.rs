@@ -7,7 +7,7 @@ use serde::Serialize;
 
 use crate::builder::BuilderChoice;
 use crate::kustomize::restrict::Restrictor;
-use crate::workflow::BuildOptions;
+use crate::state::BuildOptions;
 
 /// Arguments of `build`.
 #[derive(Debug, Args)]

@@ -85,8 +85,8 @@ pub struct SetupArgs {
 }
 
 impl SetupArgs {
-    pub fn to_repository_options(&self) -> crate::workflow::RepositoryOptions {
-        crate::workflow::RepositoryOptions {
+    pub fn to_repository_options(&self) -> crate::state::RepositoryOptions {
+        crate::state::RepositoryOptions {
             path: self.repo.clone(),
             base: self.base.clone(),
         }

@@ -5,7 +5,7 @@ use clap::ArgMatches;
 use clap::parser::ValueSource;
 
 use super::{Cli, CliCommand, RecoveryArgs, VerifySecretsArg};
-use crate::workflow::settings::Settings;
+use crate::state::settings::Settings;
 
 impl Cli {
     /// Applies `settings` to the flags that are not set.

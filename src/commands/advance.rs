@@ -7,7 +7,7 @@ use jiff::Timestamp;
 use super::CommandOutput;
 use crate::cli::{AdvanceArgs, Format};
 use crate::git::Signing;
-use crate::workflow::RepositoryOptions;
+use crate::state::RepositoryOptions;
 use crate::workflow::advance::{self, AdvanceRequest};
 
 pub(super) fn run(

@@ -5,17 +5,18 @@ use std::time::Duration;
 use jiff::Timestamp;
 
 use super::CommandOutput;
+use super::context::require_configured_context;
 use crate::cli::{BackupsArgs, Format, repeat_flags};
 use crate::console::progress;
 use crate::integrity::Depth;
+use crate::state::{BuildOptions, RepositoryOptions, Workspace};
 use crate::suggestion::Subcommand;
-use crate::workflow::RepositoryOptions;
 use crate::workflow::backups::verify::{
     self, LiveSource, RestoreRequest, UrlSource, VerificationOutcome, VerificationRequest,
     VerificationSource,
 };
 use crate::workflow::backups::{self, AllOutcome, BackupsRequest};
-use crate::workflow::integrity::CheckOptions;
+use crate::workflow::shared::integrity::CheckOptions;
 
 /// The time limit for all requests to the API server together.
 const KUBERNETES_TIMEOUT: Duration = Duration::from_mins(1);
@@ -25,16 +26,13 @@ pub(super) fn run(
     format: Format,
     now: Timestamp,
 ) -> anyhow::Result<CommandOutput> {
+    let workspace = Workspace::new(&repository_options(args), BuildOptions::default());
     if args.verification.verify {
-        return run_verification(args, format, now);
+        return run_verification(&workspace, args, format, now);
     }
 
     // `--copy-to` must not rely on the current kubeconfig context.
-    crate::workflow::forges::require_configured_context(
-        args.flag_without_context.as_deref(),
-        &args.repo,
-        args.base.as_deref(),
-    )?;
+    require_configured_context(args.flag_without_context.as_deref(), &workspace)?;
 
     let request = BackupsRequest {
         cluster: args.cluster.clone(),
@@ -47,9 +45,9 @@ pub(super) fn run(
     };
 
     let outcome = if request.cluster.is_none() && request.copy_to.is_none() {
-        backups::run_all(&request, now)?
+        backups::run_all(&workspace, &request, now)?
     } else {
-        AllOutcome::One(Box::new(backups::run(&request, now)?))
+        AllOutcome::One(Box::new(backups::run(&workspace, &request, now)?))
     };
     Ok(match outcome {
         AllOutcome::One(one) => {
@@ -64,6 +62,7 @@ pub(super) fn run(
 }
 
 fn run_verification(
+    workspace: &Workspace,
     args: &BackupsArgs,
     format: Format,
     now: Timestamp,
@@ -85,7 +84,6 @@ fn run_verification(
             storages: args.storage.clone(),
             reads_secrets: args.read_secrets,
             access: args.api_server.to_kube_options(KUBERNETES_TIMEOUT),
-            repository: repository_options(args),
         }),
     };
     // Variables can set the flags of `--url` without it, and then they must not be repeated.
@@ -118,7 +116,7 @@ fn run_verification(
         rerun_flags: repeat_flags(Subcommand::Backups, args).without(unused_flags),
     };
 
-    let VerificationOutcome { report, notes } = verify::run(&request)?;
+    let VerificationOutcome { report, notes } = verify::run(workspace, &request)?;
     Ok(CommandOutput {
         exit_code: report.verdict.exit_code(),
         notes,

@@ -2,7 +2,7 @@
 
 use super::CommandOutput;
 use crate::cli::BuildArgs;
-use crate::workflow::RepositoryOptions;
+use crate::state::RepositoryOptions;
 use crate::workflow::build::{self, BuildRequest};
 
 pub(super) fn run(args: &BuildArgs) -> anyhow::Result<CommandOutput> {

@@ -5,10 +5,10 @@ use jiff::Timestamp;
 use super::CommandOutput;
 use crate::cli::{CheckArgs, Format};
 use crate::failure::usage;
+use crate::state::RepositoryOptions;
+use crate::state::config::ConfigFile;
 use crate::suggestion::{Hint, placeholder};
-use crate::workflow::RepositoryOptions;
 use crate::workflow::check::{self, CheckOutcome, CheckRequest};
-use crate::workflow::recovery::ConfigFile;
 
 pub(super) fn run(
     args: &CheckArgs,

@@ -10,7 +10,7 @@ use super::outputs::StepOutputs;
 use crate::cli::CommentArgs;
 use crate::git::Repository;
 use crate::report::Report;
-use crate::workflow::comments::{CommentRequest, PullSearch, ScopedReport, post_comments};
+use crate::workflow::shared::comments::{CommentRequest, PullSearch, ScopedReport, post_comments};
 
 /// The settings for posting the reports of a run.
 pub(super) struct CommentStep<'a> {

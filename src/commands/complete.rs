@@ -12,8 +12,9 @@ use clap::{Command, CommandFactory as _};
 use clap_complete::env::{CompleteEnv, Shells};
 use clap_complete::{ArgValueCandidates, CompletionCandidate, Shell};
 
+use crate::builder::BuilderChoice;
 use crate::cli::Cli;
-use crate::git::Repository;
+use crate::state::{BuildOptions, Deployment, RepositoryOptions, Workspace};
 use crate::suggestion::quoted;
 use crate::workflow::completion;
 
@@ -21,7 +22,7 @@ use crate::workflow::completion;
 const REQUEST_VARIABLE: &str = "LEEWARD_COMPLETE";
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(2);
 
-type NameLookup = fn(&Repository) -> anyhow::Result<BTreeSet<String>>;
+type NameLookup = fn(&Deployment) -> anyhow::Result<BTreeSet<String>>;
 
 /// Prints the candidates if the completion script started this process, and returns whether it did.
 pub fn complete() -> bool {
@@ -81,7 +82,12 @@ fn candidates(lookup: NameLookup) -> Vec<CompletionCandidate> {
     // Use a thread, so that a slow repository cannot block the shell beyond the timeout.
     let (sender, receiver) = mpsc::channel();
     std::thread::spawn(move || {
-        sender.send(Repository::open(Path::new(".")).and_then(|repository| lookup(&repository)))
+        let build = BuildOptions {
+            choice: BuilderChoice::Builtin,
+            ..BuildOptions::default()
+        };
+        let workspace = Workspace::new(&RepositoryOptions::default(), build);
+        sender.send(workspace.base().and_then(|base| lookup(base)))
     });
 
     let names = receiver

@@ -13,12 +13,13 @@ use super::recovery::to_recovery_request;
 use super::{CommandOutput, SCREEN_END, run as run_command};
 use crate::atomic_file::{self, WriteMode};
 use crate::cli::{Cli, CliCommand, DemoArgs, Format};
+use crate::files::check_empty_folder;
 use crate::git::Repository;
 use crate::model::incident::Stage;
 use crate::report::{ReadinessReport, parse_verdict};
+use crate::state::incidents::{branch_name, incident_id_of};
+use crate::state::{BuildOptions, RepositoryOptions, Workspace};
 use crate::suggestion::{Subcommand, SuggestedCommand, quoted};
-use crate::workflow::files::check_empty_folder;
-use crate::workflow::incidents::{branch_name, incident_id_of};
 use crate::workflow::propose;
 
 /// Embeds files from a folder of `overlays/` as pairs of path and content.
@@ -139,7 +140,7 @@ fn describe_pull_request(line: &str, now: Timestamp) -> anyhow::Result<String> {
         anyhow::bail!("`{line}` proposes nothing");
     };
     let request = to_recovery_request(&args.recovery)?;
-    let (title, body) = propose::describe_pull_request(&open_repository()?, &request, now)?;
+    let (title, body) = propose::describe_pull_request(&open_workspace()?, &request, now)?;
 
     let unfolded = body.split("<details>").next().unwrap_or_default();
     Ok(format!("# {title}\n\n{}\n\n", unfolded.trim()))
@@ -147,14 +148,15 @@ fn describe_pull_request(line: &str, now: Timestamp) -> anyhow::Result<String> {
 
 /// Merges a branch into `main`, and returns a transcript of the equivalent `git` command.
 fn merge(branch: &str) -> anyhow::Result<String> {
-    open_repository()?.fast_forward(branch)?;
+    open_workspace()?.repository()?.fast_forward(branch)?;
     Ok(format!("$ git merge --ff-only {branch}\n\n"))
 }
 
 /// Writes the recorded verdict for each cluster, and returns a transcript of `verify` for the first
 /// one.
 fn replay_verify(incident: &str, now: Timestamp) -> anyhow::Result<String> {
-    let repository = open_repository()?;
+    let workspace = open_workspace()?;
+    let repository = workspace.repository()?;
     let commit = repository.base(None)?.commit;
     let verdict_a = VERDICT_TEMPLATE
         .replace("INCIDENT", incident)
@@ -186,7 +188,7 @@ fn replay_check() -> anyhow::Result<String> {
 
 /// Returns the branch that was just proposed.
 fn proposed_branch() -> anyhow::Result<String> {
-    let branches = open_repository()?.leeward_branches()?;
+    let branches = open_workspace()?.repository()?.leeward_branches()?;
     let (name, _commit) = branches
         .into_iter()
         .next()
@@ -194,8 +196,8 @@ fn proposed_branch() -> anyhow::Result<String> {
     Ok(name)
 }
 
-fn open_repository() -> anyhow::Result<Repository> {
-    Repository::open(Path::new("."))
+fn open_workspace() -> anyhow::Result<Workspace> {
+    Workspace::open(&RepositoryOptions::default(), BuildOptions::default())
 }
 
 fn write_file(name: &str, text: &str) -> anyhow::Result<()> {

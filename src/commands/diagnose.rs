@@ -9,12 +9,12 @@ use jiff::Timestamp;
 use super::CommandOutput;
 use crate::cli::{DiagnoseArgs, Format, ProbeArgs, repeat_flags};
 use crate::kubernetes::KubeOptions;
+use crate::state::{BuildOptions, RepositoryOptions, Workspace};
 use crate::suggestion::Subcommand;
-use crate::workflow::RepositoryOptions;
-use crate::workflow::all_clusters::has_configured_contexts;
 use crate::workflow::diagnose::{
-    self, AllOutcome, CredentialsFile, DiagnoseRequest, DiagnosisSubject, ProbeOptions, ProbeScope,
+    self, AllOutcome, DiagnoseRequest, DiagnosisSubject, ProbeOptions, ProbeScope,
 };
+use crate::workflow::shared::credentials_file::CredentialsFile;
 
 pub(super) fn run(
     args: &DiagnoseArgs,
@@ -22,8 +22,9 @@ pub(super) fn run(
     now: Timestamp,
 ) -> anyhow::Result<CommandOutput> {
     let mut request = to_request(args);
+    let workspace = create_workspace(&request);
     if !request.has_evidence() {
-        let has_contexts = has_configured_contexts(&request.repository);
+        let has_contexts = workspace.has_configured_contexts();
         // CI jobs and `ssh` attach a pipe even if nothing is written to it.
         if is_stdin_piped() && !(has_contexts && is_stdin_empty()) {
             // As in `--log -`.
@@ -35,8 +36,10 @@ pub(super) fn run(
     }
 
     let outcome = match &request.live {
-        Some(access) if request.selects_all_clusters() => diagnose::run_all(&request, access, now)?,
-        _ => AllOutcome::One(Box::new(diagnose::run(&request, now)?)),
+        Some(access) if request.selects_all_clusters() => {
+            diagnose::run_all(&workspace, &request, access, now)?
+        }
+        _ => AllOutcome::One(Box::new(diagnose::run(&workspace, &request, now)?)),
     };
     Ok(match outcome {
         AllOutcome::One(one) => {
@@ -48,6 +51,15 @@ pub(super) fn run(
             failure,
         } => CommandOutput::from_outcome(&report, format, failure, notes),
     })
+}
+
+/// If the flags select an API server, its time limit also applies to each build.
+fn create_workspace(request: &DiagnoseRequest) -> Workspace {
+    let mut build = BuildOptions::default();
+    if let Some(access) = &request.live {
+        build.timeout = access.time_limit.max(Duration::from_secs(1));
+    }
+    Workspace::new(&request.repository, build)
 }
 
 fn to_request(args: &DiagnoseArgs) -> DiagnoseRequest {

@@ -5,25 +5,25 @@ use std::time::Duration;
 use jiff::Timestamp;
 
 use super::CommandOutput;
+use super::context::require_configured_context;
 use crate::cli::{Format, KeyArgs, repeat_flags};
 use crate::failure::FailureKind;
 use crate::model::target::DEFAULT_REGION;
+use crate::state::{BuildOptions, RepositoryOptions, Workspace};
 use crate::suggestion::Subcommand;
-use crate::workflow::RepositoryOptions;
 use crate::workflow::keys::{self, KeyAction, KeyOutcome, KeyRequest, KeyStorage};
 
 /// The exit code if the storage denied a request with the key.
 const KEY_DOES_NOT_WORK: u8 = 1;
 
 pub(super) fn run(args: &KeyArgs, format: Format, now: Timestamp) -> anyhow::Result<CommandOutput> {
-    // `--revoke` and `--read-secrets` must not rely on the current kubeconfig context.
-    crate::workflow::forges::require_configured_context(
-        args.flag_without_context.as_deref(),
-        &args.repo,
-        args.base.as_deref(),
-    )?;
+    let request = to_request(args);
+    let workspace = Workspace::new(&request.repository, BuildOptions::default());
 
-    let KeyOutcome { report, notes } = keys::run(&to_request(args), now)?;
+    // `--revoke` and `--read-secrets` must not rely on the current kubeconfig context.
+    require_configured_context(args.flag_without_context.as_deref(), &workspace)?;
+
+    let KeyOutcome { report, notes } = keys::run(&workspace, &request, now)?;
 
     let exit_code = match report.works {
         Some(true) => 0,

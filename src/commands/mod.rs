@@ -9,6 +9,7 @@ mod build;
 mod check;
 mod comment;
 mod complete;
+mod context;
 mod demo;
 mod diagnose;
 mod init;
@@ -33,8 +34,9 @@ use jiff::Timestamp;
 use crate::cli::{Cli, CliCommand, Format};
 use crate::failure::{Failure, usage};
 use crate::report::{Report, StyledText};
+use crate::state::settings::Settings;
+use crate::state::{BuildOptions, RepositoryOptions, Workspace};
 use crate::suggestion::Hint;
-use crate::workflow::settings::Settings;
 
 /// Separates the screens of a long output. An interactive terminal waits for Enter there.
 pub const SCREEN_END: char = '\u{c}';
@@ -104,7 +106,7 @@ impl CommandOutput {
 
     /// Records that an additional step, such as posting a comment, failed.
     fn add_failure(&mut self, error: &anyhow::Error) {
-        let failure = crate::workflow::errors::to_external_failure(error);
+        let failure = crate::errors::to_external_failure(error);
         self.exit_code = self.exit_code.max(failure.kind.exit_code());
         self.failure.get_or_insert(failure);
     }
@@ -176,10 +178,15 @@ fn check_format(cli: &Cli) -> Result<(), Failure> {
 /// Fills in the unset flags of `cli` from the `leeward.yaml` of the base revision.
 pub fn apply_settings(cli: &mut Cli) {
     let (repo, base) = cli.command.repo_and_base();
+    let options = RepositoryOptions {
+        path: repo.to_owned(),
+        base: base.map(str::to_owned),
+    };
+    let workspace = Workspace::new(&options, BuildOptions::default());
     if cli.command.uses_settings()
-        && let Ok(repository) = crate::git::Repository::open(repo)
+        && let Ok(repository) = workspace.repository()
     {
-        let settings = Settings::read(&repository, base, cli.command.remote());
+        let settings = Settings::read(repository, base, cli.command.remote());
         cli.apply_settings(settings);
     }
 }

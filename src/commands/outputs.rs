@@ -10,12 +10,11 @@ use std::path::Path;
 use anyhow::Context as _;
 
 use super::CommandOutput;
-use crate::atomic_file;
 use crate::cli::PipelineArgs;
+use crate::errors::error_messages;
 use crate::failure::{hint_of, kind_of};
 use crate::model::finding::{Finding, Level};
-use crate::report;
-use crate::workflow::errors::error_messages;
+use crate::{atomic_file, report};
 
 /// The results that a command passes to the pipeline.
 #[derive(Debug, Clone, Default)]

@@ -3,9 +3,8 @@
 use jiff::Timestamp;
 
 use super::CommandOutput;
-use super::recovery::{to_output, to_recovery_request};
+use super::recovery::{open_workspace, to_output, to_recovery_request};
 use crate::cli::{Format, PlanArgs};
-use crate::git::Repository;
 use crate::suggestion::Arguments;
 use crate::workflow::plan::{self, PlanRequest};
 
@@ -14,7 +13,7 @@ pub(super) fn run(
     format: Format,
     now: Timestamp,
 ) -> anyhow::Result<CommandOutput> {
-    let repository = Repository::open(&args.recovery.repository.repo)?;
+    let workspace = open_workspace(&args.recovery)?;
 
     let mut recovery = to_recovery_request(&args.recovery)?;
     if args.direct {
@@ -34,5 +33,5 @@ pub(super) fn run(
         direct_script: args.direct,
         controller_context: args.controller_context.clone(),
     };
-    Ok(to_output(plan::run(&repository, request, now)?, format))
+    Ok(to_output(plan::execute(&workspace, request, now)?, format))
 }

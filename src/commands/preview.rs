@@ -8,11 +8,10 @@ use super::CommandOutput;
 use super::comment::CommentStep;
 use super::outputs::{self, StepOutputs, StepResult};
 use crate::cli::{DryRunArg, Format, PreviewArgs, SecretsArg};
-use crate::git::Repository;
 use crate::report::Report as _;
-use crate::workflow::RepositoryOptions;
-use crate::workflow::comments::{PullSearch, ScopedReport};
+use crate::state::{RepositoryOptions, Workspace};
 use crate::workflow::preview::{self, LiveOptions, PreviewRequest, SecretAccess};
+use crate::workflow::shared::comments::{PullSearch, ScopedReport};
 
 /// The names of the values that later steps of a CI pipeline can read.
 const PIPELINE_OUTPUTS: [&str; 2] = ["pull-request-number", "operation"];
@@ -28,8 +27,9 @@ pub(super) fn run(args: &PreviewArgs, format: Format) -> anyhow::Result<CommandO
 }
 
 fn preview_and_comment(args: &PreviewArgs, format: Format) -> StepResult {
-    let repository = Repository::open(&args.change.repo)?;
-    let outcome = preview::run(&repository, &to_request(args))?;
+    let request = to_request(args);
+    let workspace = Workspace::open(&request.repository, request.build)?;
+    let outcome = preview::execute(&workspace, &request)?;
 
     let exit_code = outcome.exit_code();
     let report = outcome.report;
@@ -59,7 +59,7 @@ fn preview_and_comment(args: &PreviewArgs, format: Format) -> StepResult {
         search: PullSearch::OpenOnly,
     };
     comment_step.post_if_requested(
-        &repository,
+        workspace.repository()?,
         &[ScopedReport {
             scope: comment_scope(args),
             report: &report,

@@ -4,9 +4,9 @@ use jiff::Timestamp;
 
 use super::CommandOutput;
 use super::outputs::{self, StepOutputs};
-use super::recovery::{to_output, to_recovery_request};
+use super::recovery::{open_workspace, to_output, to_recovery_request};
 use crate::cli::{Format, ProposeArgs};
-use crate::git::{Repository, Signing};
+use crate::git::Signing;
 use crate::report::{PlanReport, Report as _};
 use crate::workflow::propose::{self, ProposeRequest, PullRequestOptions, PushOptions};
 
@@ -38,8 +38,8 @@ fn run_workflow(
     format: Format,
     now: Timestamp,
 ) -> anyhow::Result<(CommandOutput, StepOutputs)> {
-    let repository = Repository::open(&args.recovery.repository.repo)?;
-    let outcome = propose::run(&repository, to_request(args)?, now)?;
+    let workspace = open_workspace(&args.recovery)?;
+    let outcome = propose::execute(&workspace, to_request(args)?, now)?;
 
     let pipeline_outputs = step_outputs(&outcome.report);
     Ok((to_output(outcome, format), pipeline_outputs))

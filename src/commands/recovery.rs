@@ -14,16 +14,17 @@ use crate::model::target::{SecretKeyRef, Target};
 use crate::model::target_entry::{CaEntry, TargetEntry, TargetSyntax, TargetType};
 use crate::model::version::Version;
 use crate::plan::StorageScope;
-use crate::redact;
 use crate::render::overlay::ActivationMethod;
 use crate::report::parse_verdicts;
+use crate::state::config::ConfigFile;
+use crate::state::{RepositoryOptions, Workspace};
 use crate::suggestion::{Arguments, Subcommand, SuggestedCommand, placeholder};
 use crate::workflow::recovery::{
-    ConfigFile, IncidentOptions, KeyOptions, MissingOption, RecoveryFlags, RecoveryOutcome,
-    RecoveryRequest, SavedDiagnosis, SavedVerdict, SelectionOptions, TargetOptions, sanitize_line,
+    IncidentOptions, KeyOptions, MissingOption, RecoveryFlags, RecoveryOutcome, RecoveryRequest,
+    SavedDiagnosis, SavedVerdict, SelectionOptions, TargetOptions, sanitize_line,
 };
-use crate::workflow::verify::MAX_VERDICT_BYTES;
-use crate::workflow::{RepositoryOptions, files};
+use crate::workflow::shared::output_files::MAX_VERDICT_BYTES;
+use crate::{files, redact};
 
 /// Validates the flags and reads the files that they name.
 pub(super) fn to_recovery_request(args: &RecoveryArgs) -> anyhow::Result<RecoveryRequest> {
@@ -273,4 +274,12 @@ pub(super) fn to_output(outcome: RecoveryOutcome, format: Format) -> CommandOutp
         is_failure_in_text: is_refused && matches!(format, Format::Text | Format::Details),
         ..CommandOutput::from_outcome(&report, format, failure, notes)
     }
+}
+
+pub(super) fn open_workspace(args: &RecoveryArgs) -> anyhow::Result<Workspace> {
+    let repository = RepositoryOptions {
+        path: args.repository.repo.clone(),
+        base: args.repository.base.clone(),
+    };
+    Workspace::open(&repository, args.repository.builder.to_options())
 }

@@ -11,8 +11,8 @@ use crate::cli::{Format, StatusArgs};
 use crate::diagnose::clock::BucketRules;
 use crate::model::binlog::BinlogExpiry;
 use crate::report;
-use crate::workflow::RepositoryOptions;
-use crate::workflow::diagnose::CredentialsFile;
+use crate::state::{RepositoryOptions, Workspace};
+use crate::workflow::shared::credentials_file::CredentialsFile;
 use crate::workflow::status::{
     KeyOptions, OverviewOutcome, PullRequestLookup, StatusOutcome, StatusRequest, read_overview,
     read_status,
@@ -24,12 +24,12 @@ pub(super) fn run(
     now: Timestamp,
 ) -> anyhow::Result<CommandOutput> {
     let request = to_request(args);
+    let workspace = Workspace::new(&request.repository, args.builder.to_options());
     let StatusOutcome {
         report,
         failure,
         mut notes,
-        ..
-    } = read_status(&request, now)?;
+    } = read_status(&workspace, &request, now)?;
     if request.keys.has_keys() && request.access.is_none() {
         notes.push("no backup was checked: that also needs `--context NAME`".to_owned());
     }
@@ -46,7 +46,9 @@ pub(super) fn run_overview(
         return run(args, format, now);
     }
 
-    Ok(match read_overview(to_request(args), now) {
+    let request = to_request(args);
+    let workspace = Workspace::new(&request.repository, args.builder.to_options());
+    Ok(match read_overview(&workspace, request, now) {
         OverviewOutcome::Incidents { report, notes } => CommandOutput {
             notes,
             ..CommandOutput::from_report(&report, format)
@@ -67,7 +69,7 @@ fn to_request(args: &StatusArgs) -> StatusRequest {
         },
         incident: args.filter.incident.clone(),
         clusters: args.filter.cluster.clone(),
-        build: args.builder.to_options(),
+
         restrictor: args.filter.load_restrictor.map(Into::into),
         access: args
             .api_server

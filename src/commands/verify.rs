@@ -12,20 +12,19 @@ use super::outputs::{self, StepOutputs, StepResult};
 use crate::cli::{Format, VerifyArgs, VerifySecretsArg, repeat_flags};
 use crate::console::progress;
 use crate::forge::Marker;
-use crate::git::Repository;
 use crate::integrity::Depth;
 use crate::kubernetes::ReadDetail;
 use crate::model::name::IncidentId;
 use crate::report::{Report, VerdictReport};
+use crate::state::incidents::{ProposalQuery, branch_name};
+use crate::state::{BuildOptions, RepositoryOptions, Workspace};
 use crate::suggestion::Arguments;
 use crate::suggestion::Subcommand::Verify;
 use crate::verify::Outcome;
-use crate::workflow::comments::{PullSearch, ScopedReport};
-use crate::workflow::incidents::{ProposalQuery, branch_name};
+use crate::workflow::shared::comments::{PullSearch, ScopedReport};
 use crate::workflow::verify::{
     BackupSelection, STEP_TIMEOUT, Verification, VerifyOutcome, VerifyRequest, verify_incident,
 };
-use crate::workflow::{BuildOptions, RepositoryOptions};
 
 /// The names of the values that later steps of a pipeline can read.
 const PIPELINE_OUTPUTS: [&str; 4] = ["verdict", "backup", "pull-request-number", "operation"];
@@ -38,15 +37,28 @@ pub(super) fn run(
     now: Timestamp,
     on_progress: &dyn Fn(&str),
 ) -> anyhow::Result<CommandOutput> {
-    let verification = verify_incident(&to_request(args), now, on_progress);
+    let request = to_request(args);
+    let build = BuildOptions {
+        choice: args.proposal.builder,
+        timeout: STEP_TIMEOUT,
+    };
+    let workspace = Workspace::new(&request.proposal.repository, build);
+    let verification = verify_incident(&workspace, &request, now, on_progress);
     let result = verification.and_then(|verification| match &verification {
         Verification::OneCluster(outcome) => {
             let report = &outcome.report;
-            publish(outcome, report.verdict, &[report], args, format)
+            publish(&workspace, outcome, report.verdict, &[report], args, format)
         }
         Verification::SeveralClusters(outcome) => {
             let reports: Vec<&VerdictReport> = outcome.report.reports().collect();
-            publish(outcome, outcome.report.verdict, &reports, args, format)
+            publish(
+                &workspace,
+                outcome,
+                outcome.report.verdict,
+                &reports,
+                args,
+                format,
+            )
         }
     });
     outputs::finish_step(&args.pipeline, &PIPELINE_OUTPUTS, result)
@@ -83,10 +95,7 @@ fn to_request(args: &VerifyArgs) -> VerifyRequest {
         },
         fetch: proposal.fetch,
         remote: args.comment.remote.clone(),
-        build: BuildOptions {
-            choice: proposal.builder,
-            timeout: STEP_TIMEOUT,
-        },
+
         restrictor: proposal.load_restrictor.map(Into::into),
         operator_version: live.operator_version.clone(),
         access: live.api_server.to_kube_options(STEP_TIMEOUT),
@@ -140,6 +149,7 @@ fn rerun_flags(args: &VerifyArgs) -> Arguments {
 /// Renders the report, collects the pipeline outputs, and posts one comment for each of `clusters`
 /// if comments were requested.
 fn publish(
+    workspace: &Workspace,
     outcome: &VerifyOutcome<impl Report>,
     verdict: Outcome,
     clusters: &[&VerdictReport],
@@ -167,7 +177,7 @@ fn publish(
         ..StepOutputs::default()
     };
 
-    let repository = Repository::open(&args.proposal.repo)?;
+    let repository = workspace.repository()?;
     // Clusters at different stages have different pull requests.
     let mut by_branch: BTreeMap<String, Vec<ScopedReport<'_, VerdictReport>>> = BTreeMap::new();
     for &report in clusters {
@@ -191,7 +201,7 @@ fn publish(
                 marker: &marker,
             },
         };
-        comment_step.post_if_requested(&repository, reports, &mut output, &mut step_outputs);
+        comment_step.post_if_requested(repository, reports, &mut output, &mut step_outputs);
     }
 
     Ok((output, step_outputs))

@@ -5,8 +5,8 @@ use std::time::Duration;
 use super::CommandOutput;
 use crate::cli::{Format, WithdrawArgs};
 use crate::model::name::IncidentId;
+use crate::state::RepositoryOptions;
 use crate::suggestion::{Subcommand, SuggestedCommand};
-use crate::workflow::RepositoryOptions;
 use crate::workflow::withdraw::{WithdrawOutcome, WithdrawRequest, withdraw};
 
 pub(super) fn run(args: &WithdrawArgs, format: Format) -> anyhow::Result<CommandOutput> {

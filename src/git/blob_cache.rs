@@ -10,7 +10,7 @@ const MAX_TOTAL_BYTES: usize = 8 * 1024 * 1024;
 
 /// Clones share their contents, also across threads. Nothing is ever evicted.
 #[derive(Debug, Clone, Default)]
-pub(super) struct BlobCache(Arc<Mutex<CachedBlobs>>);
+pub(crate) struct BlobCache(Arc<Mutex<CachedBlobs>>);
 
 #[derive(Debug, Default)]
 struct CachedBlobs {

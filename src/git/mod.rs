@@ -45,6 +45,7 @@ mod withdraw;
 mod write;
 
 pub use base_branch::BaseBranch;
+pub(crate) use blob_cache::BlobCache;
 pub use change_status::{ChangeStatus, DeletedFile};
 pub use open::Repository;
 pub use prepare::{BranchUpdate, CommitRequest, PreparedCommit};

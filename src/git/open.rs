@@ -121,6 +121,16 @@ impl Repository {
         self.linked_work_tree.as_ref().unwrap_or(&self.raw)
     }
 
+    /// Returns the Git folder from which [`Self::open`] finds the same work tree.
+    pub(crate) fn git_folder(&self) -> &Path {
+        self.work_tree_handle().path()
+    }
+
+    /// Makes this handle use `blobs`, which other handles of the repository share.
+    pub(crate) fn with_blob_cache(self, blobs: BlobCache) -> Self {
+        Self { blobs, ..self }
+    }
+
     pub fn is_shallow(&self) -> bool {
         self.raw.is_shallow()
     }

@@ -29,18 +29,19 @@ mod stalled;
 mod write_test;
 mod xml;
 
-use std::thread;
 use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
 
 use crate::failure::{Failure, external};
 use crate::model::probe::{ProbeFinding, ProbeLog};
+use crate::parallel;
+use exchange::Exchange;
+
 pub use admin::{Account, MinioAdmin, is_access_key_rejected};
 pub use bucket::{Bucket, TimeLimits};
 pub use credentials::S3Credentials;
 pub use download::{ObjectSink, object_too_large};
-use exchange::Exchange;
 pub use list::FolderListing;
 pub use location::{AddressingStyle, S3Location, TlsTrust, UnsupportedStorage};
 pub use permissions::{OperationTest, PermissionReport, test_permissions};
@@ -80,15 +81,8 @@ pub fn probe(
     now: Timestamp,
 ) -> Vec<Result<ProbeLog, Failure>> {
     let deadline = Instant::now() + timeout;
-    thread::scope(|scope| {
-        let threads: Vec<_> = requests
-            .iter()
-            .map(|request| scope.spawn(move || block_on(probe_location(request, deadline, now))?))
-            .collect();
-        threads
-            .into_iter()
-            .map(|thread| thread.join().expect("a probe never panics"))
-            .collect()
+    parallel::map_on_threads(requests.len(), requests, |request| {
+        block_on(probe_location(request, deadline, now))?
     })
 }
 

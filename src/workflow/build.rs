@@ -8,15 +8,14 @@ use std::path::Path;
 
 use anyhow::Context as _;
 
-use super::errors::with_hint;
-use super::roots::needs_outside_files;
-use super::{BuildOptions, RepositoryOptions};
 use crate::builder::{Builder, Extent, LocalFiles};
+use crate::errors::with_hint;
 use crate::failure::{Failure, hint_of, kind_of, refused};
-use crate::git::Repository;
 use crate::kustomize::files::Files;
 use crate::kustomize::restrict::Restrictor;
 use crate::model::path::RepoPath;
+use crate::state::deployment::needs_outside_files;
+use crate::state::{BuildOptions, RepositoryOptions, Workspace};
 use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand};
 
 pub(crate) struct BuildRequest<'a> {
@@ -36,19 +35,23 @@ pub(crate) struct BuildReport {
 }
 
 pub(crate) fn run(request: &BuildRequest<'_>) -> anyhow::Result<BuildReport> {
-    match &request.repository.base {
-        Some(revision) => build_revision(request, revision),
-        None => build_local_folder(request),
+    let workspace = Workspace::new(&request.repository, request.build);
+    if request.repository.base.is_some() {
+        build_revision(&workspace, request)
+    } else {
+        build_local_folder(&workspace, request)
     }
 }
 
-fn build_revision(request: &BuildRequest<'_>, revision: &str) -> anyhow::Result<BuildReport> {
-    let repository = Repository::open(&request.repository.path)?;
-    let tree = repository.tree(&repository.base(Some(revision))?.commit)?;
+fn build_revision(
+    workspace: &Workspace,
+    request: &BuildRequest<'_>,
+) -> anyhow::Result<BuildReport> {
+    let tree = workspace.base()?.tree()?;
     let root =
         RepoPath::parse(to_utf8(request.folder)?).with_context(|| error_context(request.folder))?;
 
-    let builder = request.build.create_builder();
+    let builder = workspace.builder();
     let built = (builder.build(&tree, &root, request.restrictor, Extent::Whole))
         .map_err(|error| suggest_restrictor(error, &tree, &root, request, &builder))?;
     Ok(BuildReport {
@@ -71,13 +74,13 @@ fn suggest_restrictor(
     with_hint(&error, Hint::flag(Flag::LOAD_RESTRICTOR, "none"))
 }
 
-fn build_local_folder(request: &BuildRequest<'_>) -> anyhow::Result<BuildReport> {
+fn build_local_folder(
+    workspace: &Workspace,
+    request: &BuildRequest<'_>,
+) -> anyhow::Result<BuildReport> {
     let root = resolve_folder(request.folder).with_context(|| error_context(request.folder))?;
 
-    let builder = request
-        .build
-        .create_builder()
-        .with_local_folder(format!("/{root}"));
+    let builder = workspace.builder().with_local_folder(format!("/{root}"));
     let built = builder
         .build(&LocalFiles, &root, request.restrictor, Extent::Whole)
         .map_err(|error| with_absolute_paths(&error, &root))

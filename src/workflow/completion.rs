@@ -2,17 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use super::incidents::incident_id_of;
-use super::recovery::read_committed_config;
-use super::roots::load_root_clusters;
-use crate::builder::{Builder, BuilderChoice};
-use crate::discovery;
-use crate::git::{Repository, Tree};
 use crate::model::cluster::Cluster;
+use crate::state::Deployment;
+use crate::state::incidents::incident_id_of;
 
 /// Returns the short name of each database cluster, or its full id if the short name is ambiguous.
-pub(crate) fn cluster_names(repository: &Repository) -> anyhow::Result<BTreeSet<String>> {
-    let clusters = load_clusters(repository)?;
+pub(crate) fn cluster_names(base: &Deployment) -> anyhow::Result<BTreeSet<String>> {
+    let clusters = load_clusters(base)?;
 
     let mut names = BTreeSet::new();
     for cluster in &clusters {
@@ -33,8 +29,8 @@ pub(crate) fn cluster_names(repository: &Repository) -> anyhow::Result<BTreeSet<
     Ok(names)
 }
 
-pub(crate) fn storage_names(repository: &Repository) -> anyhow::Result<BTreeSet<String>> {
-    let clusters = load_clusters(repository)?;
+pub(crate) fn storage_names(base: &Deployment) -> anyhow::Result<BTreeSet<String>> {
+    let clusters = load_clusters(base)?;
     Ok(clusters
         .iter()
         .flat_map(|cluster| cluster.backup.storages.keys().cloned())
@@ -42,8 +38,8 @@ pub(crate) fn storage_names(repository: &Repository) -> anyhow::Result<BTreeSet<
 }
 
 /// Returns the targets that `leeward.yaml` defines.
-pub(crate) fn target_names(repository: &Repository) -> anyhow::Result<BTreeSet<String>> {
-    let config = read_committed_config(&default_tree(repository)?)?.unwrap_or_default();
+pub(crate) fn target_names(base: &Deployment) -> anyhow::Result<BTreeSet<String>> {
+    let config = base.config()?;
     let cluster_targets = config
         .clusters
         .values()
@@ -57,14 +53,13 @@ pub(crate) fn target_names(repository: &Repository) -> anyhow::Result<BTreeSet<S
 }
 
 /// Returns the merged incidents, and those that have a branch `leeward/INCIDENT/STAGE`.
-pub(crate) fn incident_ids(repository: &Repository) -> anyhow::Result<BTreeSet<String>> {
-    let branches = repository.leeward_branches()?;
+pub(crate) fn incident_ids(base: &Deployment) -> anyhow::Result<BTreeSet<String>> {
+    let branches = base.repository()?.leeward_branches()?;
     let proposed_ids = branches
         .iter()
         .filter_map(|(branch, _tip)| incident_id_of(branch).map(str::to_owned));
 
-    let tree = default_tree(repository)?;
-    let merged_files = discovery::find_incident_files(&tree, &tree.walk()?)?;
+    let merged_files = base.incident_files()?;
     Ok(merged_files
         .iter()
         .filter_map(|file| Some(file.parse().ok()?.id))
@@ -72,20 +67,11 @@ pub(crate) fn incident_ids(repository: &Repository) -> anyhow::Result<BTreeSet<S
         .collect())
 }
 
-/// Returns the clusters of the default branch. Skips the folders that the built-in builder cannot
-/// build.
-fn load_clusters(repository: &Repository) -> anyhow::Result<Vec<Cluster>> {
-    let tree = default_tree(repository)?;
-    let roots = discovery::discover(&tree, &tree.walk()?, &tree.remote_addresses()?)?.roots;
-
-    let builder = Builder::new(BuilderChoice::Builtin, None);
-    Ok(roots
-        .iter()
-        .filter_map(|root| load_root_clusters(&tree, root, &builder).ok())
+/// Skips the roots that do not build.
+fn load_clusters(base: &Deployment) -> anyhow::Result<Vec<Cluster>> {
+    Ok(base
+        .clusters_by_root()?
+        .filter_map(|(_, clusters)| clusters.ok())
         .flatten()
         .collect())
-}
-
-fn default_tree(repository: &Repository) -> anyhow::Result<Tree<'_>> {
-    repository.tree(&repository.base(None)?.commit)
 }

@@ -5,12 +5,7 @@
 
 use std::time::Duration;
 
-use super::RepositoryOptions;
-use super::errors::to_external_failure;
-use super::forges::{connect, detect_project, pull_request_result};
-use super::incidents::{
-    IncidentBranches, IncidentStages, branch_name, find_linked_ids, read_branches,
-};
+use crate::errors::to_external_failure;
 use crate::failure::{Failure, refused};
 use crate::forge::{self, Marker, PullRequestAction, PullRequestOutcome, PullRequestState};
 use crate::git::{Base, BranchDeletion, Remote, Repository};
@@ -21,7 +16,10 @@ use crate::model::name::{IncidentId, closest_name};
 use crate::plan::new_incident_command;
 use crate::redact;
 use crate::report::{RemoteRemoval, Removal, WithdrawalReport};
+use crate::state::incidents::{IncidentBranches, IncidentStages, Incidents, branch_name};
+use crate::state::{BuildOptions, RepositoryOptions, Workspace};
 use crate::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand};
+use crate::workflow::shared::forges::{connect, detect_project, pull_request_result};
 
 pub(crate) struct WithdrawRequest {
     pub(crate) repository: RepositoryOptions,
@@ -44,23 +42,24 @@ pub(crate) struct WithdrawOutcome {
 }
 
 pub(crate) fn withdraw(request: &WithdrawRequest) -> anyhow::Result<WithdrawOutcome> {
-    let repository = Repository::open(&request.repository.path)?;
-    let remote = fetch_remote(&repository, request)?;
-    let base = repository.base(request.repository.base.as_deref())?;
+    let workspace = Workspace::new(&request.repository, BuildOptions::default());
+    let repository = workspace.repository()?;
+    let remote = fetch_remote(repository, request)?;
+    let base = workspace.base()?;
 
     // An unreadable branch is no error here, because deleting it fails later and names the commit
     // that broke it.
-    let branches = read_branches(&repository, &base, None)?;
-    let incident = select_incident(&repository, &base, &branches, request)?;
-    let stages = IncidentStages::read(&repository, &base, &branches, incident.as_str())?;
+    let incidents = Incidents::read(base, None)?;
+    let incident = select_incident(&incidents, request)?;
+    let stages = IncidentStages::read(&incidents, incident.as_str())?;
 
     Withdrawal {
         request,
         incident,
-        repository: &repository,
+        repository,
         remote,
-        base,
-        branches,
+        base: base.revision.clone(),
+        branches: incidents.branches,
         stages,
     }
     .run()
@@ -69,11 +68,10 @@ pub(crate) fn withdraw(request: &WithdrawRequest) -> anyhow::Result<WithdrawOutc
 /// Returns the requested incident. If that has nothing to withdraw, returns the buffer or failover
 /// of the same outage that has.
 fn select_incident(
-    repository: &Repository,
-    base: &Base,
-    branches: &IncidentBranches,
+    incidents: &Incidents<'_>,
     request: &WithdrawRequest,
 ) -> anyhow::Result<IncidentId> {
+    let branches = &incidents.branches;
     let has_proposal = |id: &str| {
         Stage::ALL
             .into_iter()
@@ -86,7 +84,7 @@ fn select_incident(
         return Ok(request.incident.clone());
     }
 
-    let mut linked = Vec::from_iter(find_linked_ids(repository, base, branches, requested)?);
+    let mut linked = Vec::from_iter(incidents.find_linked_ids(requested)?);
     linked.retain(|id| has_proposal(id));
     match linked.as_slice() {
         [] => Ok(request.incident.clone()),

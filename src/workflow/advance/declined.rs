@@ -13,9 +13,9 @@ use crate::model::incident::Stage;
 use crate::model::name::IncidentId;
 use crate::plan::generate_incident_id;
 use crate::report::PullRequestStatus;
+use crate::state::incidents::{branch_name, incident_id_of};
 use crate::suggestion::{Flag, Subcommand, SuggestedCommand};
-use crate::workflow::forges::state_name;
-use crate::workflow::incidents::{branch_name, incident_id_of};
+use crate::workflow::shared::forges::state_name;
 use crate::workflow::status::OpenIncident;
 
 /// How many days of an outage are searched for a closed pull request whose branch is gone.
@@ -37,7 +37,7 @@ pub(super) enum EarlierRescue {
     Outdated,
 }
 
-/// An outage that is about to get a rescue.
+/// An outage for which `advance` is about to open a pull request.
 pub(super) struct OutageHistory<'a> {
     pub(super) clusters: &'a [&'a Cluster],
     pub(super) storage: &'a str,

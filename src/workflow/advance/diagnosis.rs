@@ -1,10 +1,9 @@
 //! Runs `diagnose` for clusters, and reads from each report what a rescue depends on.
 
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 
 use jiff::Timestamp;
 
-use super::connections::ConnectionPool;
 use super::snapshot::Snapshot;
 use crate::advance::{Outage, Progress, Reason, Rescue, RescueEvidence, SiteLocation};
 use crate::diagnose::{Cause, ProbeSummary};
@@ -12,21 +11,16 @@ use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::duration::format_time;
 use crate::model::observed::BackupObject;
 use crate::report::{AdvanceStep, DiagnosisReport, StepKind};
-use crate::suggestion::{Arguments, Flag};
-use crate::workflow::diagnose::{
-    self, DiagnoseRequest, DiagnosisSubject, ProbeOptions, ProbeScope, SharedReads,
-};
-use crate::workflow::live_cluster::LiveCluster;
-use crate::workflow::probes::{ProbeCache, RunClock, map_by_server};
+use crate::workflow::diagnose::{ClusterDiagnosis, SharedReads};
+use crate::workflow::shared::probes::{ProbeCache, RunClock, map_by_server};
 
 /// Diagnoses clusters in parallel. They share the reads of Git, the probes of storages and the
 /// connections to the sites.
 pub(super) struct Diagnoser<'a> {
     snapshot: &'a Snapshot<'a>,
-    /// Empty until the first diagnosis, so that an idle run does not build the roots again.
-    shared: OnceLock<SharedReads<'a>>,
+    shared: SharedReads<'a>,
     pub(super) probes: Arc<ProbeCache>,
-    pub(super) connections: ConnectionPool,
+
     pub(super) clock: RunClock,
 }
 
@@ -40,11 +34,11 @@ pub(super) struct DiagnosisJob<'a> {
 
 impl<'a> Diagnoser<'a> {
     pub(super) fn new(snapshot: &'a Snapshot<'a>) -> Self {
+        let probes = Arc::default();
         Self {
             snapshot,
-            shared: OnceLock::new(),
-            probes: Arc::default(),
-            connections: ConnectionPool::default(),
+            shared: SharedReads::for_several(snapshot.workspace, Arc::clone(&probes)),
+            probes,
             clock: RunClock::start(snapshot.now),
         }
     }
@@ -55,77 +49,26 @@ impl<'a> Diagnoser<'a> {
         jobs: &[DiagnosisJob<'_>],
     ) -> Vec<anyhow::Result<DiagnosisReport>> {
         let Self {
-            snapshot,
-            shared,
-            probes,
-            connections,
-            ..
+            snapshot, shared, ..
         } = self;
-        let Snapshot {
-            fetched,
-            fleet,
-            now,
-            ..
-        } = *snapshot;
-        let requests: Vec<_> = jobs
+        let now = snapshot.now;
+        let diagnoses: Vec<ClusterDiagnosis<'_>> = jobs
             .iter()
-            .map(|job| {
-                (
-                    job.cluster,
-                    snapshot.access(job.cluster),
-                    build_request(snapshot, job),
-                )
+            .map(|job| ClusterDiagnosis {
+                cluster: job.cluster,
+                access: snapshot.access(job.cluster),
+                storage: job.storage.clone(),
+                reads_secrets: snapshot.reads_secrets(),
+                writes_test_object: job.writes_test_object,
+                timeout: snapshot.request.build.timeout,
+                repository: &snapshot.fetched,
             })
             .collect();
-
         map_by_server(
-            &requests,
-            |(cluster, ..)| cluster.backup.storages.values(),
-            |(cluster, access, request)| {
-                let shared =
-                    shared.get_or_init(|| SharedReads::for_several(fetched, Arc::clone(probes)));
-                let mut live = LiveCluster {
-                    client: connections.acquire(access)?,
-                    // Only clusters with a known namespace are read.
-                    namespace: cluster.id.namespace.clone().unwrap_or_default(),
-                    name: cluster.id.name.clone(),
-                    fleet: Arc::clone(fleet),
-                    id: Some(cluster.id.clone()),
-                    identity_note: None,
-                };
-
-                let outcome = diagnose::run_connected(request, shared, &mut live, *now);
-                connections.release(access, live.client);
-                Ok(outcome?.report)
-            },
+            &diagnoses,
+            |diagnosis| diagnosis.cluster.backup.storages.values(),
+            |diagnosis| diagnosis.run(shared, now),
         )
-    }
-}
-
-fn build_request(snapshot: &Snapshot<'_>, job: &DiagnosisJob<'_>) -> DiagnoseRequest {
-    let cluster = job.cluster;
-    let access = snapshot.access(cluster);
-    DiagnoseRequest {
-        subject: DiagnosisSubject {
-            clusters: vec![cluster.id.to_string()],
-            storage: job.storage.clone(),
-            target: None,
-        },
-        logs: Vec::new(),
-        is_stdin_implied: false,
-        bundles: Vec::new(),
-        save_to: None,
-        reads_secrets: snapshot.reads_secrets(),
-        probe: ProbeOptions {
-            scope: ProbeScope::Storages,
-            writes: job.writes_test_object,
-            timeout: snapshot.request.build.timeout,
-            ..ProbeOptions::default()
-        },
-        repository: snapshot.fetched.clone(),
-        access_flags: access.to_flags(),
-        probe_flags: Arguments::new().switch_if(Flag::READ_SECRETS, snapshot.needs_secrets_flag()),
-        live: Some(access),
     }
 }
 

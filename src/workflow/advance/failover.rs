@@ -89,7 +89,7 @@ fn rehearse(
     request.repository = snapshot.fetched.clone();
     // The probes test the keys, so the planner needs none.
     request.keys = KeyOptions::default();
-    rehearse_failures(snapshot.repository, &request, &failures, snapshot.now)
+    rehearse_failures(snapshot.workspace, &request, &failures, snapshot.now)
 }
 
 /// The plans of all failing clusters, and the results of probing their targets.

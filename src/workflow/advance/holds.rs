@@ -7,17 +7,17 @@ use super::RunLog;
 use super::snapshot::Snapshot;
 use super::task::Task;
 use crate::advance::Reason;
+use crate::errors::to_failure;
 use crate::forge::comment_name;
 use crate::lifecycle::Rollout;
 use crate::model::finding::Finding;
 use crate::model::incident::Stage;
 use crate::report::{FindingReport, hold_comment};
-use crate::workflow::errors::to_failure;
 
 const COMMENT_KIND: &str = "hold";
 
-/// Posts or deletes the warning on each open failback. Each site has a comment of its own, because
-/// it may have a job of its own.
+/// Posts or deletes the warning on each open failback. There is one comment per site, because each
+/// site may run `advance` in a separate CI job.
 pub(super) fn update_comments(snapshot: &Snapshot<'_>, tasks: &[Task<'_>], log: &mut RunLog) {
     let Some(forge) = (snapshot.forge.as_ref()).filter(|_| !snapshot.request.is_dry_run) else {
         return;

@@ -4,7 +4,7 @@ use jiff::Timestamp;
 
 use super::diagnosis::Diagnoser;
 use super::original_storage::{OriginalStorages, suggest_staying};
-use super::snapshot::{LiveCluster, NotRead, Snapshot};
+use super::snapshot::{NotRead, ObservedCluster, Snapshot};
 use super::task::{NextStage, Step, Task, await_approval, complete_hint, report_error};
 use super::verification::{self, Verdicts, Verification};
 use crate::advance::{Progress, Reason, StageStep};
@@ -120,7 +120,7 @@ fn report_unread<'a>(
 pub(super) struct ClusterIncident<'a> {
     pub(super) snapshot: &'a Snapshot<'a>,
     pub(super) cluster: &'a Cluster,
-    pub(super) live: LiveCluster<'a>,
+    pub(super) live: ObservedCluster<'a>,
     pub(super) open: &'a OpenIncident,
 }
 

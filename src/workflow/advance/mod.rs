@@ -11,7 +11,6 @@
 //!
 //! An error that concerns one cluster becomes its entry in the report, and does not stop the others.
 
-mod connections;
 mod declined;
 mod diagnosis;
 mod failover;
@@ -36,11 +35,12 @@ use std::time::{Duration, Instant};
 use jiff::Timestamp;
 
 use crate::advance::AdvanceState;
-use crate::git::Repository;
 use crate::report::{AdvanceReport, AdvanceStep, FindingReport, StepKind};
+use crate::state::Workspace;
 use diagnosis::Diagnoser;
-pub(crate) use request::AdvanceRequest;
 use snapshot::Snapshot;
+
+pub(crate) use request::AdvanceRequest;
 
 const FIRST_PAUSE: Duration = Duration::from_secs(2);
 const MAX_PAUSE: Duration = Duration::from_secs(30);
@@ -90,9 +90,16 @@ fn awaited_event(report: &AdvanceReport) -> Option<&str> {
 }
 
 fn run_once(request: &AdvanceRequest, now: Timestamp) -> anyhow::Result<AdvanceReport> {
-    let repository = Repository::open(&request.repository.path)?;
+    // Each round has a workspace of its own, so that it repeats a read that has failed.
+    let local = Workspace::new(&request.repository, request.build);
+    let remote = local
+        .repository()?
+        .open_remote(request.remote.as_deref(), request.build.timeout)?;
+    let base_name = remote.fetch_current_base(request.repository.base.as_deref())?;
+    let workspace = local.with_base(&base_name);
+
     let mut log = RunLog::default();
-    let snapshot = Snapshot::read(&repository, request, now, &mut log)?;
+    let snapshot = Snapshot::read(&workspace, &remote, &base_name, request, now, &mut log)?;
 
     let diagnoser = Diagnoser::new(&snapshot);
     let mut tasks = incidents::list_tasks(&snapshot, &diagnoser);

@@ -12,7 +12,6 @@ use super::verification::Verification;
 use crate::advance::{DEFAULT_STABLE_PERIOD, FailbackStep, OriginalStorage, Progress, Reason};
 use crate::diagnose::{Cause, ProbeSummary};
 use crate::failure::external;
-use crate::kubernetes::KubeClient;
 use crate::model::cluster::ClusterId;
 use crate::model::incident::{Action, Incident, Stage};
 use crate::model::object::{BACKUP_KIND, ObjectId, PXC_GROUP};
@@ -281,7 +280,11 @@ fn record_failure(subject: &ClusterIncident<'_>, backup: &BackupObject) -> anyho
     let id = ObjectId::namespaced(PXC_GROUP, "v1", BACKUP_KIND, &meta.namespace, &meta.name);
     let time = subject.snapshot.now.strftime("%Y-%m-%dT%H:%M:%SZ");
 
-    let client = KubeClient::connect(&subject.snapshot.access(subject.cluster))?;
+    let client = subject
+        .snapshot
+        .workspace
+        .sites()
+        .connect(&subject.snapshot.access(subject.cluster))?;
     let result = client.annotate(&id, STORAGE_FAILED_ANNOTATION, &time.to_string());
     result.map_err(|error| {
         let message = format!(

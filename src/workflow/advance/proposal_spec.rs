@@ -5,13 +5,13 @@ use crate::model::cluster::Cluster;
 use crate::model::incident::{Action, Stage};
 use crate::plan::StorageScope;
 use crate::render::overlay::ActivationMethod;
-use crate::report::{DiagnosisReport, Report as _};
+use crate::report::{DiagnosisFilter, DiagnosisReport};
 use crate::suggestion::{Arguments, Flag, Subcommand, SuggestedCommand};
 use crate::workflow::propose::{PullRequestOptions, PushOptions, publish};
 use crate::workflow::recovery::{
     ClusterFindings, IncidentOptions, KeyOptions, RecoveryFlags, RecoveryOutcome, RecoveryRequest,
     RepairOptions, SavedDiagnosis, SelectionOptions, TargetOptions, build_report,
-    failure_if_refused, recover,
+    failure_if_refused, plan_recovery,
 };
 
 /// The change to propose, apart from its clusters.
@@ -108,7 +108,7 @@ impl ProposalSpec<'_> {
     ) -> anyhow::Result<RecoveryOutcome> {
         let mut request = self.to_request(snapshot, clusters)?;
         request.repository = snapshot.fetched.clone();
-        let mut planned = recover(snapshot.repository, &request, snapshot.now)?;
+        let mut planned = plan_recovery(snapshot.workspace, &request, snapshot.now)?;
         if let Some(target) = self.target() {
             planned.add_findings(&target.findings);
         }
@@ -151,7 +151,7 @@ impl ProposalSpec<'_> {
         };
         let no_findings = ClusterFindings::new();
         publish(
-            snapshot.repository,
+            snapshot.workspace,
             self.to_request(snapshot, clusters)?,
             &push,
             request.signing,
@@ -174,7 +174,10 @@ impl ProposalSpec<'_> {
             ..
         }) = self.rescue
         {
-            diagnosis = Some(SavedDiagnosis::parse(&report.json())?);
+            diagnosis = Some(SavedDiagnosis::from_reports(
+                [report],
+                DiagnosisFilter::default(),
+            )?);
             if let Some(setting) = report.repair.as_ref().filter(|_| action == Action::Repair)
                 && let Some(value) = &setting.value
             {

@@ -5,7 +5,7 @@ use std::time::Duration;
 use crate::forge::ForgeKind;
 use crate::git::Signing;
 use crate::kubernetes::KubeOptions;
-use crate::workflow::{BuildOptions, RepositoryOptions};
+use crate::state::{BuildOptions, RepositoryOptions};
 
 /// Settings that are `None` or empty come from `leeward.yaml`.
 pub(crate) struct AdvanceRequest {

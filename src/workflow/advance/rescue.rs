@@ -4,15 +4,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 
-use super::RunLog;
 use super::declined::{EarlierRescue, OutageHistory};
 use super::diagnosis::{ClusterFailure, Diagnoser, DiagnosisJob};
-use super::failover;
 use super::left_behind::{LeftBehind, OpenOutages};
 use super::proposal_spec::{ProposalSpec, RescueSpec};
 use super::proposals::{self, finish_all};
 use super::snapshot::Snapshot;
 use super::task::{Step, Task, await_approval, report_error};
+use super::{RunLog, failover};
 use crate::advance::{AdvanceState, Progress, Reason, Rescue, has_symptoms};
 use crate::lifecycle::Rollout;
 use crate::model::cluster::{Cluster, ClusterId};
@@ -20,7 +19,7 @@ use crate::model::incident::{Action, Incident, Stage};
 use crate::plan::generate_incident_id;
 use crate::report::{DiagnosisReport, PullRequestStatus};
 use crate::suggestion::SuggestedCommand;
-use crate::workflow::probes::partition_by_server;
+use crate::workflow::shared::probes::partition_by_server;
 
 /// The clusters that need the same rescue.
 pub(super) struct RescueGroup<'a> {

@@ -1,28 +1,27 @@
 //! Reads the settings of a run, and reports mistakes in them while there is no outage yet.
 
 use super::{AdvanceRequest, RunLog};
+use crate::errors::to_external_failure;
 use crate::failure::{Failure, refused};
 use crate::forge::{Forge, ForgeKind};
 use crate::git::{Remote, Repository, Tree};
-use crate::model::config::Config;
 use crate::model::finding::Finding;
 use crate::report::FindingReport;
-use crate::workflow::errors::to_external_failure;
-use crate::workflow::forges;
-use crate::workflow::recovery::{read_committed_config, uncommitted_config};
-use crate::workflow::roots::build_hint;
-use crate::workflow::unread::{UnreadReason, UnreadSource};
+use crate::state::config::{read_committed_config, uncommitted_config};
+use crate::state::unread::{UnreadReason, UnreadSource};
+use crate::workflow::shared::broken_roots::build_hint;
+use crate::workflow::shared::forges;
 
-/// Returns the `leeward.yaml` of the base, and warns if the work tree has changes to it.
+/// Warns if the work tree has changes to the `leeward.yaml` of the base.
 ///
 /// # Errors
 /// Refuses a file that only the work tree has, because every setting would be ignored.
-pub(super) fn read_config(
+pub(super) fn check_config(
     repository: &Repository,
     base: &Tree<'_>,
     base_name: &str,
     log: &mut RunLog,
-) -> anyhow::Result<Config> {
+) -> anyhow::Result<()> {
     const HINT: &str = "commit it, and push it to that branch";
 
     let config = read_committed_config(base)?;
@@ -36,7 +35,7 @@ pub(super) fn read_config(
         let finding = Finding::warn("config-uncommitted", message).hint(HINT);
         log.findings.push(FindingReport::new(&finding));
     }
-    Ok(config.unwrap_or_default())
+    Ok(())
 }
 
 /// Warns about everything in Git whose clusters this run does not watch.

@@ -2,47 +2,43 @@
 //! requests, and each cluster with its Backups.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 
 use jiff::Timestamp;
 
-use super::settings::{connect_forge, read_config, warn_unread};
+use super::settings::{check_config, connect_forge, warn_unread};
 use super::{AdvanceRequest, RunLog};
-use crate::diagnose::clock::BucketRules;
 use crate::failure::{Failure, FailureKind, refused};
 use crate::fleet::Fleet;
 use crate::forge::{Forge, ForgeKind};
-use crate::git::{Base, Repository};
+use crate::git::{Base, Remote, Repository};
 use crate::kubernetes::KubeOptions;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::config::Config;
 use crate::model::finding::Finding;
 use crate::model::observed::{BackupObject, ClusterState};
 use crate::report::FindingReport;
+use crate::state::settings::Settings;
+use crate::state::sites::{Observation, Unobserved, access_for};
+use crate::state::{RepositoryOptions, Workspace};
 use crate::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
-use crate::workflow::RepositoryOptions;
-use crate::workflow::declared_clusters::DeclaredClusters;
-use crate::workflow::recovery::load_fleet;
-use crate::workflow::settings::Settings;
-use crate::workflow::sites::{Observation, Unobserved, access_for, observe};
-use crate::workflow::status::{
-    KeyOptions, OpenIncident, PullRequestLookup, StatusRequest, read_status,
-};
+use crate::workflow::status::{IncidentFilter, IncidentReview, OpenIncident, PullRequestLookup};
 
 pub(super) struct Snapshot<'a> {
     pub(super) request: &'a AdvanceRequest,
+    /// Its base is the fetched one.
+    pub(super) workspace: &'a Workspace,
     pub(super) repository: &'a Repository,
     pub(super) now: Timestamp,
     pub(super) base: Base,
-    /// The options with which another workflow reads `base`.
+    /// The options that select `base`.
     pub(super) fetched: RepositoryOptions,
     /// The name of the base without its remote.
     pub(super) base_branch: String,
     /// `None` only in a dry run without access to the forge.
     pub(super) forge: Option<Forge>,
     pub(super) forge_kind: Option<ForgeKind>,
-    pub(super) fleet: Arc<Fleet>,
-    pub(super) clusters: Vec<Cluster>,
+    pub(super) fleet: &'a Fleet,
+    pub(super) clusters: &'a [Cluster],
     pub(super) incidents: BTreeMap<ClusterId, Vec<OpenIncident>>,
     /// Whether Git has clusters or incidents that could not be read.
     pub(super) is_incomplete: bool,
@@ -51,7 +47,7 @@ pub(super) struct Snapshot<'a> {
 
 /// A cluster as its API server shows it.
 #[derive(Clone, Copy)]
-pub(super) struct LiveCluster<'a> {
+pub(super) struct ObservedCluster<'a> {
     pub(super) state: &'a ClusterState,
     pub(super) backups: &'a [BackupObject],
 }
@@ -64,36 +60,35 @@ pub(super) enum NotRead<'a> {
 
 impl<'a> Snapshot<'a> {
     /// # Errors
-    /// Fails if the remote or the forge cannot be read. Without them, a run could propose something
+    /// Fails if the forge cannot be read. Without it, a run could propose something
     /// twice.
     pub(super) fn read(
-        repository: &'a Repository,
+        workspace: &'a Workspace,
+        remote: &Remote<'_>,
+        base_name: &str,
         request: &'a AdvanceRequest,
         now: Timestamp,
         log: &mut RunLog,
     ) -> anyhow::Result<Self> {
-        let remote = repository.open_remote(request.remote.as_deref(), request.build.timeout)?;
-        let base_name = remote.fetch_current_base(request.repository.base.as_deref())?;
+        let repository = workspace.repository()?;
         if repository.is_shallow() {
             let unshallow = SuggestedCommand::git("fetch").switch("--unshallow");
             let message = "the clone is shallow, so it does not show when a stage was merged";
             return Err(refused(message).hint(unshallow).into());
         }
-        let base = repository.base(Some(&base_name))?;
-        let tree = repository.tree(&base.commit)?;
-        let config = read_config(repository, &tree, &base_name, log)?;
+        let deployment = workspace.base()?;
+        let base = deployment.revision.clone();
+        check_config(repository, &deployment.tree()?, base_name, log)?;
 
-        let settings = Settings::read(repository, Some(&base_name), request.remote.as_deref());
+        let settings = Settings::read(repository, Some(base_name), request.remote.as_deref());
         let forge_kind = request.forge.or(settings.forge);
-        let forge = connect_forge(&remote, forge_kind, request, log)?;
+        let forge = connect_forge(remote, forge_kind, request, log)?;
 
-        let declared = DeclaredClusters::read(&request.repository.path, Some(&base_name))?;
-        warn_unread(&declared.unread, request, log);
-        let is_incomplete = !declared.unreadable_roots.is_empty()
-            || declared
-                .unread
-                .iter()
-                .any(|source| source.failure().is_some());
+        let declared = deployment.clusters()?;
+        let unread = deployment.unread_sources()?;
+        warn_unread(&unread, request, log);
+        let is_incomplete = !declared.broken_roots.is_empty()
+            || unread.iter().any(|source| source.failure().is_some());
         if declared.clusters.is_empty() && !is_incomplete {
             let message = format!("no kustomization in `{base_name}` has a `PerconaXtraDBCluster`");
             return Err(refused(message)
@@ -101,20 +96,24 @@ impl<'a> Snapshot<'a> {
                 .into());
         }
 
-        let fleet = load_fleet(&tree, &request.build.create_builder(), config)?;
+        let fleet = deployment.fleet()?;
         let is_on_selected_site = |id: &&ClusterId| {
             let selected = request.access.context.as_deref();
             fleet.config().conflicting_context(id, selected).is_none()
         };
         let ids = declared.clusters.iter().map(|cluster| &cluster.id);
         let ids: BTreeSet<ClusterId> = ids.filter(is_on_selected_site).cloned().collect();
-        let observations = observe(&fleet, &ids, &request.access)?.clusters;
+        let observations = workspace
+            .sites()
+            .observe(fleet, &ids, &request.access)?
+            .clusters;
 
         let mut snapshot = Self {
             request,
+            workspace,
             repository,
             now,
-            base_branch: remote.short_branch_name(&base_name).to_owned(),
+            base_branch: remote.short_branch_name(base_name).to_owned(),
             fetched: RepositoryOptions {
                 path: request.repository.path.clone(),
                 base: Some(base.name.clone()),
@@ -122,9 +121,9 @@ impl<'a> Snapshot<'a> {
             base,
             forge,
             forge_kind,
-            fleet: Arc::new(fleet),
+            fleet,
             is_incomplete,
-            clusters: declared.clusters,
+            clusters: &declared.clusters,
             incidents: BTreeMap::new(),
             observations,
         };
@@ -155,32 +154,24 @@ impl<'a> Snapshot<'a> {
     }
 
     fn read_incidents(&mut self, log: &mut RunLog) -> anyhow::Result<()> {
-        let request = StatusRequest {
-            repository: self.fetched.clone(),
-            incident: None,
-            clusters: Vec::new(),
-            build: self.request.build,
-            restrictor: None,
-            access: None,
-            keys: KeyOptions {
-                reads_secrets: false,
-                credentials: Vec::new(),
-                ca_file: None,
-            },
-            pull_requests: PullRequestLookup {
-                is_enabled: self.forge.is_some(),
-                remote: self.request.remote.clone(),
-                forge: self.forge_kind,
-                timeout: self.request.build.timeout,
-            },
-            bucket_rules: BucketRules::default(),
-            binlog_expiry: None,
+        let lookup = PullRequestLookup {
+            is_enabled: self.forge.is_some(),
+            remote: self.request.remote.clone(),
+            forge: self.forge_kind,
+            timeout: self.request.build.timeout,
         };
-        let status = read_status(&request, self.now)?;
+        let review = IncidentReview::read(
+            self.workspace,
+            &self.fetched,
+            IncidentFilter::default(),
+            &lookup,
+            self.now,
+        )?;
+        let open_incidents = review.open_incidents(self.repository)?;
         let has_unreadable_roots = self.is_incomplete;
 
-        // Without access to a cluster, only the forge can cause an external failure.
-        match status.failure {
+        // Only the forge can cause an external failure.
+        match review.failure {
             Some(failure) if failure.kind == FailureKind::External => return Err(failure.into()),
             Some(failure) => {
                 let finding = Finding::warn("incident-unreadable", failure.message);
@@ -192,10 +183,10 @@ impl<'a> Snapshot<'a> {
         }
 
         // `read` has reported the roots that do not build, with their hints.
-        let mut findings = status.report.findings;
+        let mut findings = review.findings;
         findings.retain(|finding| !(has_unreadable_roots && finding.id == "root-unbuildable"));
-        log.findings.extend(findings);
-        for incident in status.open_incidents {
+        log.findings.extend(findings.iter().map(FindingReport::new));
+        for incident in open_incidents {
             let of_cluster = self.incidents.entry(incident.cluster.clone()).or_default();
             of_cluster.push(incident);
         }
@@ -219,13 +210,13 @@ impl<'a> Snapshot<'a> {
         access_for(self.config(), &cluster.id, &self.request.access)
     }
 
-    pub(super) fn live(&self, cluster: &Cluster) -> Result<LiveCluster<'_>, NotRead<'_>> {
+    pub(super) fn live(&self, cluster: &Cluster) -> Result<ObservedCluster<'_>, NotRead<'_>> {
         let Some(observation) = self.observations.get(&cluster.id) else {
             return Err(NotRead::OtherSite);
         };
 
         match (&observation.state, &observation.backups) {
-            (Ok(state), Ok(backups)) => Ok(LiveCluster { state, backups }),
+            (Ok(state), Ok(backups)) => Ok(ObservedCluster { state, backups }),
             (Err(reason), _) | (_, Err(reason)) if self.is_on_other_site(cluster, reason) => {
                 Err(NotRead::OtherSite)
             }

@@ -4,16 +4,16 @@ use std::sync::Arc;
 
 use super::diagnosis::Diagnoser;
 use super::snapshot::Snapshot;
+use crate::errors::to_failure;
 use crate::kubernetes::{KubeClient, KubeOptions};
 use crate::model::backup::Storage;
 use crate::model::cluster::Cluster;
 use crate::model::finding::Finding;
 use crate::readiness::{judge_target, unchecked_target};
 use crate::suggestion::{Flag, Hint};
-use crate::workflow::errors::to_failure;
-use crate::workflow::integrity::{ClusterStorages, StorageKeys};
-use crate::workflow::probes::{Prober, map_by_server};
 use crate::workflow::recovery::{ClusterFindings, RehearsedCluster};
+use crate::workflow::shared::integrity::{ClusterStorages, StorageKeys};
+use crate::workflow::shared::probes::{Prober, map_by_server};
 
 /// The buckets that one cluster would write to.
 struct TargetProbe<'a> {
@@ -56,14 +56,10 @@ pub(super) fn probe_all<'a>(
         diagnoser.clock,
         Arc::clone(&diagnoser.probes),
     );
-    let connections = &diagnoser.connections;
+    let sites = snapshot.workspace.sites();
     let run = |probe: &TargetProbe<'_>| {
-        let finding = match connections.acquire(&probe.access) {
-            Ok(mut client) => {
-                let finding = probe.run(&prober, &mut client);
-                connections.release(&probe.access, client);
-                finding
-            }
+        let finding = match sites.connect(&probe.access) {
+            Ok(mut client) => probe.run(&prober, &mut client),
             Err(error) => Some(unchecked_target(probe.target, &to_failure(&error).message)),
         };
         (probe.cluster.id.clone(), Vec::from_iter(finding))

@@ -4,12 +4,12 @@ use jiff::Timestamp;
 
 use super::snapshot::Snapshot;
 use crate::advance::{Progress, Reason};
+use crate::errors::to_failure;
 use crate::failure::{Failure, FailureKind};
 use crate::model::cluster::Cluster;
 use crate::model::incident::Stage;
 use crate::report::{ClusterProgress, PullRequestStatus};
 use crate::suggestion::{Hint, SuggestedCommand};
-use crate::workflow::errors::to_failure;
 use crate::workflow::status::OpenIncident;
 
 pub(super) struct Task<'a> {

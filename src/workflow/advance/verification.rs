@@ -2,7 +2,6 @@
 //! start the test backups that are due. The clusters of an incident share one call.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use jiff::Timestamp;
 
@@ -12,18 +11,15 @@ use super::snapshot::Snapshot;
 use super::task::{Step, Task, complete_hint, report_failure};
 use crate::advance::{MergedStage, Progress, Reason, StageStep};
 use crate::failure::Failure;
-use crate::integrity::Depth;
-use crate::kubernetes::ReadDetail;
 use crate::lifecycle::Rollout;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::incident::IncidentCluster;
 use crate::report::{AdvanceStep, StepKind, VerdictReport, abbreviate_list};
-use crate::suggestion::{Arguments, Flag, SuggestedCommand};
+use crate::state::incidents::{BackupBounds, find_backup_bounds};
+use crate::suggestion::{Flag, SuggestedCommand};
 use crate::verify::{Outcome, ProofCriteria, Verdict};
-use crate::workflow::incidents::ProposalQuery;
-use crate::workflow::recovery::{BackupBounds, find_backup_bounds};
 use crate::workflow::status::OpenIncident;
-use crate::workflow::verify::{BackupSelection, VerifyRequest, verify_clusters};
+use crate::workflow::verify::{BackupSelection, MergedStageCheck};
 
 /// The verdict of each merged stage on a cluster that was read, by incident id and cluster.
 pub(super) struct Verdicts<'a>(BTreeMap<(&'a str, &'a ClusterId), Result<VerdictReport, Failure>>);
@@ -234,37 +230,16 @@ fn run_verify(
     backup: BackupSelection,
     storage: Option<&str>,
 ) -> Vec<Result<VerdictReport, Failure>> {
-    let access = snapshot.request.access.clone();
-    let request = VerifyRequest {
-        proposal: ProposalQuery {
-            repository: snapshot.fetched.clone(),
-            incident: Some(incident.to_owned()),
-            stage: None,
-            cluster: None,
-            build_flags: Arguments::new(),
-        },
-        fetch: false,
-        remote: snapshot.request.remote.clone(),
-        build: snapshot.request.build,
-        restrictor: None,
-        operator_version: None,
-        access_flags: access.to_flags(),
-        access,
-        secrets: snapshot.reads_secrets().then_some(ReadDetail::Whole),
-        reconcile: false,
-        timeout: Duration::ZERO,
-        backup,
-        storage: storage.map(str::to_owned),
-        depth: Depth::Quick,
-        on_download: |_, _, _| {},
-        credentials_file: None,
-        ca_file: None,
-        verdict_file: None,
-        restore_file: None,
-        rerun_flags: Arguments::new(),
-    };
-
     let clusters: Vec<IncidentCluster> =
         (members.iter().map(|open| open.incident.cluster.clone())).collect();
-    verify_clusters(&request, &clusters, snapshot.now)
+    let check = MergedStageCheck {
+        incident,
+        clusters: &clusters,
+        access: &snapshot.request.access,
+        reads_secrets: snapshot.reads_secrets(),
+        backup,
+        storage,
+        repository: &snapshot.fetched,
+    };
+    check.run(snapshot.workspace, snapshot.now)
 }

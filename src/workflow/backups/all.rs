@@ -7,8 +7,9 @@ use jiff::Timestamp;
 use super::{BackupsOutcome, BackupsRequest, UnknownStorage, check_storage_names, report_cluster};
 use crate::failure::{Failure, external};
 use crate::report::{BackupsList, ClusterBackups};
+use crate::state::Workspace;
+use crate::state::sites::{AllClusters, Visited};
 use crate::suggestion::{Flag, Subcommand, SuggestedCommand};
-use crate::workflow::all_clusters::{AllClusters, Visited};
 
 pub(crate) enum AllOutcome {
     /// There is only one cluster.
@@ -22,10 +23,14 @@ pub(crate) enum AllOutcome {
 }
 
 /// Lists the clusters of the requested context, or else of every context in `leeward.yaml`.
-pub(crate) fn run_all(request: &BackupsRequest, now: Timestamp) -> anyhow::Result<AllOutcome> {
-    let clusters = AllClusters::find(&request.repository, &request.access)?;
+pub(crate) fn run_all(
+    workspace: &Workspace,
+    request: &BackupsRequest,
+    now: Timestamp,
+) -> anyhow::Result<AllOutcome> {
+    let clusters = AllClusters::find(workspace.sites(), workspace.survey_fleet(), &request.access)?;
     if let Some(only) = clusters.connect_if_only()? {
-        let outcome = report_cluster(request, &only, UnknownStorage::Refuse, now)?;
+        let outcome = report_cluster(workspace, request, &only, UnknownStorage::Refuse, now)?;
         return Ok(AllOutcome::One(Box::new(outcome)));
     }
 
@@ -34,7 +39,7 @@ pub(crate) fn run_all(request: &BackupsRequest, now: Timestamp) -> anyhow::Resul
             access: access.clone(),
             ..request.clone()
         };
-        let outcome = report_cluster(&request, live, UnknownStorage::Ignore, now)?;
+        let outcome = report_cluster(workspace, &request, live, UnknownStorage::Ignore, now)?;
         let show = SuggestedCommand::leeward(Subcommand::Backups)
             .flag(Flag::CLUSTER, selector)
             .append(&access.to_flags());

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use jiff::Timestamp;
 
-use super::{BackupsRequest, target};
+use super::BackupsRequest;
 use crate::backups::RetainedBackup;
 use crate::failure::refused;
 use crate::model::backup::{BackupSpec, Storage};
@@ -20,9 +20,9 @@ use crate::render::copy::{
     RestoreOptions, RestoreSource, render_copy_restore, render_gap_condition, render_pitr_section,
 };
 use crate::s3::{AddressingStyle, S3Location, TlsTrust, UnsupportedStorage};
+use crate::state::sites::ConnectedCluster;
 use crate::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand, placeholder};
 use crate::verify::BackupDestination;
-use crate::workflow::live_cluster::LiveCluster;
 
 struct CopyPlanner<'a> {
     namespace: &'a str,
@@ -37,32 +37,31 @@ struct CopyPlanner<'a> {
     script: CopyScript,
 }
 
-/// Plans the copies of the `retained` backups and of the binlogs. `target_name` names a storage of
-/// the cluster, or a target in `leeward.yaml`.
+/// Plans the copies of the `retained` backups and of the binlogs.
 ///
 /// # Errors
 /// Refuses a target that cannot take copies, and a run that would copy nothing.
 pub(super) fn plan_copies(
     request: &BackupsRequest,
-    live: &LiveCluster,
+    live: &ConnectedCluster,
     state: &ClusterState,
     spec: &BackupSpec,
     retained: &[RetainedBackup],
-    target_name: &str,
+    target: &Storage,
     now: Timestamp,
 ) -> anyhow::Result<CopyScript> {
     let namespace = state.meta.namespace.as_str();
     let cluster_name = state.meta.name.as_str();
-    let target = target::find(&request.repository, live, spec, target_name)?;
+    let target_name = target.name.as_str();
     let unusable = |reason: String| {
         refused(format!("`{target_name}` cannot take copies: {reason}"))
             .hint(Hint::flag(Flag::COPY_TO, placeholder("NAME")))
     };
-    let remote = rclone_remote("TO", &target).map_err(unusable)?;
+    let remote = rclone_remote("TO", target).map_err(unusable)?;
 
     let shared_folder = format!(
         "{}/copies/{namespace}/{cluster_name}",
-        storage_folder(&target)
+        storage_folder(target)
     );
     if collects_below(spec, &target.endpoint(), &shared_folder) {
         return Err(unusable(format!(
@@ -101,7 +100,7 @@ pub(super) fn plan_copies(
     let mut planner = CopyPlanner {
         namespace,
         cluster_name,
-        target,
+        target: target.clone(),
         shared_folder,
         own_subfolder,
         server: live.client.describe(),
@@ -179,7 +178,7 @@ fn check_command(target: &RcloneRemote, cluster: &str) -> SuggestedCommand {
 /// This is the UID of the cluster object, because context names differ between machines, and
 /// in-cluster addresses are the same everywhere. Without a valid UID, it is a checksum of the
 /// context and the address.
-fn own_subfolder_name(live: &LiveCluster, state: &ClusterState) -> String {
+fn own_subfolder_name(live: &ConnectedCluster, state: &ClusterState) -> String {
     parse_object_name("UID", &state.meta.uid)
         .unwrap_or_else(|_| format!("{:08x}", crc32fast::hash(live.client.describe().as_bytes())))
 }

@@ -10,15 +10,17 @@ use crate::integrity::{Restorability, RestoreVersions, binlog_key_prefix};
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::live::RequestError;
 use crate::render::copy::{ContinuingBinlogs, CopyScript, listing_digest};
+use crate::state::sites::ConnectedCluster;
 use crate::suggestion::{Flag, Hint};
-use crate::workflow::integrity::{BackupChecker, CheckOptions, ClusterStorages, StorageKeys};
-use crate::workflow::live_cluster::LiveCluster;
+use crate::workflow::shared::integrity::{
+    BackupChecker, CheckOptions, ClusterStorages, StorageKeys,
+};
 
 /// Records in `script` which backups are damaged and which binlogs continue the others. Returns a
 /// note for each damaged backup and for each one whose manifest will have no `pitr`.
 pub(super) fn check_sources(
     script: &mut CopyScript,
-    live: &LiveCluster,
+    live: &ConnectedCluster,
     versions: RestoreVersions,
     spec: &BackupSpec,
     retained: &[RetainedBackup],

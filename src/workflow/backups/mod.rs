@@ -25,13 +25,16 @@ use crate::model::live::RequestError;
 use crate::model::name::closest_name;
 use crate::model::version::Version;
 use crate::report::{BackupsReport, DeletionsReport, RetainedBackupReport, StorageSummary};
+use crate::state::sites::{ConnectedCluster, cluster_lookup};
+use crate::state::{RepositoryOptions, Workspace};
 use crate::suggestion::{ArgumentValue, Flag, Hint, Subcommand, SuggestedCommand};
 use crate::verify::BackupDestination;
-use crate::workflow::integrity::{BackupChecker, CheckOptions, ClusterStorages, StorageKeys};
-use crate::workflow::live_cluster::{ClusterSelector, LiveCluster};
-use crate::workflow::{RepositoryOptions, cluster_lookup};
-pub(crate) use all::{AllOutcome, run_all};
+use crate::workflow::shared::integrity::{
+    BackupChecker, CheckOptions, ClusterStorages, StorageKeys,
+};
 use local_endpoints::LocalEndpoints;
+
+pub(crate) use all::{AllOutcome, run_all};
 
 #[derive(Clone)]
 pub(crate) struct BackupsRequest {
@@ -61,14 +64,13 @@ pub(crate) struct BackupsOutcome {
 }
 
 /// Lists or copies the backups of one cluster.
-pub(crate) fn run(request: &BackupsRequest, now: Timestamp) -> anyhow::Result<BackupsOutcome> {
-    let selector = ClusterSelector {
-        repo: &request.repository.path,
-        base: request.repository.base.as_deref(),
-        names: request.cluster.as_slice(),
-        access: request.access.clone(),
-    };
-    report_cluster(request, &selector.connect()?, UnknownStorage::Refuse, now)
+pub(crate) fn run(
+    workspace: &Workspace,
+    request: &BackupsRequest,
+    now: Timestamp,
+) -> anyhow::Result<BackupsOutcome> {
+    let live = workspace.connect_to_cluster(request.cluster.as_slice(), &request.access)?;
+    report_cluster(workspace, request, &live, UnknownStorage::Refuse, now)
 }
 
 /// What to do with a name in `--storage` that a cluster does not have.
@@ -80,12 +82,13 @@ enum UnknownStorage {
 }
 
 fn report_cluster(
+    workspace: &Workspace,
     request: &BackupsRequest,
-    live: &LiveCluster,
+    live: &ConnectedCluster,
     unknown_storage: UnknownStorage,
     now: Timestamp,
 ) -> anyhow::Result<BackupsOutcome> {
-    let LiveCluster {
+    let ConnectedCluster {
         client,
         namespace,
         name,
@@ -97,10 +100,7 @@ fn report_cluster(
     let spec = state.backup()?;
 
     // Retention depends on the operator's version, which `leeward.yaml` can state per cluster.
-    let operator_version = live
-        .id
-        .as_ref()
-        .and_then(|id| live.fleet.config().cluster(id)?.operator_version.as_deref());
+    let operator_version = live.operator_version();
     let mut retained = list_retained(
         &state,
         &backups,
@@ -123,7 +123,9 @@ fn report_cluster(
     let mut script = None;
     let mut sizes = BackupSizes::default();
     if let Some(target) = &request.copy_to {
-        let mut copies = copy::plan_copies(request, live, &state, &spec, &retained, target, now)?;
+        let destination = target::find(workspace, live, &spec, target)?;
+        let mut copies =
+            copy::plan_copies(request, live, &state, &spec, &retained, &destination, now)?;
         let endpoints =
             LocalEndpoints::parse(&request.endpoints, target, &copies, &spec, &retained)?;
         if request.reads_secrets {
@@ -139,12 +141,10 @@ fn report_cluster(
             ));
         }
         endpoints.apply_to_script(&mut copies);
-        notes.extend(
-            copies
-                .skip_messages
-                .iter()
-                .map(|reason| format!("not copied: {reason}")),
-        );
+
+        for reason in &copies.skip_messages {
+            notes.push(format!("not copied: {reason}"));
+        }
         script = Some(crate::render::copy::render_copy_script(&copies)?);
     } else if request.reads_secrets {
         sizes = measure_sizes(live, &retained, &spec, now);
@@ -222,7 +222,7 @@ struct BackupSizes {
 
 /// Adds up the S3 objects of each backup. A storage is not contacted again after its first error.
 fn measure_sizes(
-    live: &LiveCluster,
+    live: &ConnectedCluster,
     retained: &[RetainedBackup],
     spec: &BackupSpec,
     now: Timestamp,
@@ -266,7 +266,7 @@ fn measure_sizes(
 /// `retained` has to include the backups on all storages.
 fn suggest_deletions(
     request: &BackupsRequest,
-    live: &LiveCluster,
+    live: &ConnectedCluster,
     retained: &[RetainedBackup],
     spec: &BackupSpec,
 ) -> DeletionsReport {
@@ -290,7 +290,7 @@ fn suggest_deletions(
 /// Suggests copying the restorable backups from the storages that the cluster no longer writes to.
 fn suggest_copy(
     request: &BackupsRequest,
-    live: &LiveCluster,
+    live: &ConnectedCluster,
     retained: &[RetainedBackup],
     spec: &BackupSpec,
 ) -> Option<SuggestedCommand> {

@@ -3,25 +3,23 @@
 
 use super::copy::join_bucket;
 use crate::failure::{Failure, refused};
-use crate::git::Repository;
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::config::Config;
 use crate::model::name::closest_name;
 use crate::model::selector::Selector;
 use crate::model::target::Target;
 use crate::model::target_entry::{TargetEntry, TargetSyntax};
+use crate::state::Workspace;
+use crate::state::sites::ConnectedCluster;
 use crate::suggestion::{ArgumentValue, Flag, Hint, placeholder};
-use crate::workflow::RepositoryOptions;
-use crate::workflow::live_cluster::LiveCluster;
-use crate::workflow::recovery::read_committed_config;
 
 /// Returns the storage that `--copy-to` names.
 ///
 /// # Errors
 /// Refuses an unknown name, and a storage that is not on S3.
 pub(super) fn find(
-    options: &RepositoryOptions,
-    live: &LiveCluster,
+    workspace: &Workspace,
+    live: &ConnectedCluster,
     spec: &BackupSpec,
     target_name: &str,
 ) -> anyhow::Result<Storage> {
@@ -38,15 +36,9 @@ pub(super) fn find(
     }
 
     // Outside a repository, only the cluster's storages are available.
-    let config = if Repository::is_inside_repository(&options.path) {
-        let repository = Repository::open(&options.path)?;
-        let base = repository.base(options.base.as_deref())?;
-        read_committed_config(&repository.tree(&base.commit)?)?.unwrap_or_default()
-    } else {
-        Config::default()
-    };
+    let config = workspace.config()?;
 
-    match find_configured_target(&config, live, target_name)? {
+    match find_configured_target(config, live, target_name)? {
         Some(Target::S3(target)) => {
             let path = join_bucket(&target.bucket, &target.prefix);
             Ok(Storage {
@@ -86,7 +78,7 @@ pub(super) fn find(
 /// same name have to agree.
 fn find_configured_target(
     config: &Config,
-    live: &LiveCluster,
+    live: &ConnectedCluster,
     target_name: &str,
 ) -> Result<Option<Target>, Failure> {
     let to_target = |entry: &TargetEntry| entry.to_target(target_name, TargetSyntax::Fields);
@@ -94,7 +86,7 @@ fn find_configured_target(
         return config.target(id, target_name).map(to_target).transpose();
     }
 
-    let LiveCluster {
+    let ConnectedCluster {
         namespace, name, ..
     } = live;
     // The keys of `clusters` are selectors: `[ROOT:][NAMESPACE/]NAME`, where the root is the

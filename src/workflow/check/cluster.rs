@@ -4,22 +4,25 @@ use std::sync::Arc;
 
 use super::failover::FailoverCheck;
 use super::{CheckRequest, restore, warnings};
+use crate::errors::to_external_failure;
 use crate::integrity::Unchecked;
-use crate::kubernetes::{KubeClient, ListResult};
+use crate::kubernetes::ListResult;
+use crate::memo::Memo;
 use crate::model::live::ErrorReason;
 use crate::readiness::{CheckKind, CheckResult, check_paused_binlogs};
 use crate::report::{ClusterIdentity, ClusterReadiness, FindingReport, IncidentSummary};
+use crate::state::deployment::resolve_operator_rules;
+use crate::state::sites::{Connection, access_for};
+use crate::state::{Sites, Workspace};
 use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand};
 use crate::workflow::backups::verify::SelectedCluster;
-use crate::workflow::errors::to_external_failure;
-use crate::workflow::integrity::{ClusterStorages, StorageKeys};
-use crate::workflow::memo::Memo;
-use crate::workflow::probes::{ProbeCache, Prober, RunClock};
-use crate::workflow::recovery::{Rehearsal, RehearsedCluster, resolve_operator_rules};
-use crate::workflow::sites::access_for;
+use crate::workflow::recovery::{Rehearsal, RehearsedCluster};
+use crate::workflow::shared::integrity::{ClusterStorages, StorageKeys};
+use crate::workflow::shared::probes::{ProbeCache, Prober, RunClock};
 
 /// The state that the checks of all clusters share.
 pub(super) struct Checker<'a> {
+    pub(super) workspace: &'a Workspace,
     pub(super) request: &'a CheckRequest,
     pub(super) rehearsal: &'a Rehearsal,
     pub(super) clock: RunClock,
@@ -32,17 +35,17 @@ pub(super) struct Checker<'a> {
 }
 
 /// A cluster that was read, with a connection to its site.
-pub(super) struct ConnectedCluster {
+pub(super) struct ReadCluster {
     pub(super) cluster: SelectedCluster,
-    pub(super) client: KubeClient,
+    pub(super) client: Connection,
 }
 
-impl ConnectedCluster {
+impl ReadCluster {
     /// # Errors
     /// Fails if the cluster or its Backups were not read.
-    pub(super) fn connect(mut cluster: SelectedCluster) -> Result<Self, Unchecked> {
+    pub(super) fn connect(sites: &Sites, mut cluster: SelectedCluster) -> Result<Self, Unchecked> {
         if cluster.unchecked.is_empty() {
-            match KubeClient::connect(&cluster.access) {
+            match sites.connect(&cluster.access) {
                 Ok(client) => return Ok(Self { cluster, client }),
                 Err(error) => cluster.record(to_external_failure(&error)),
             }
@@ -72,6 +75,7 @@ impl ConnectedCluster {
 
 impl<'a> Checker<'a> {
     pub(super) fn new(
+        workspace: &'a Workspace,
         request: &'a CheckRequest,
         rehearsal: &'a Rehearsal,
         forge: Option<CheckResult>,
@@ -82,6 +86,7 @@ impl<'a> Checker<'a> {
             StorageKeys::from_secrets(request.reads_secrets, Hint::switch(Flag::READ_SECRETS))
                 .with_stalled_servers(probes.stalled.clone());
         Self {
+            workspace,
             request,
             rehearsal,
             clock,
@@ -163,7 +168,7 @@ impl<'a> Checker<'a> {
         self.request.repository.apply_to(command)
     }
 
-    fn connect(&self, rehearsed: &RehearsedCluster) -> Result<ConnectedCluster, Unchecked> {
+    fn connect(&self, rehearsed: &RehearsedCluster) -> Result<ReadCluster, Unchecked> {
         let config = &self.rehearsal.config;
         let Some(flags) = &self.request.access else {
             let hint = "add `--context NAME`, or name the contexts in leeward.yaml";
@@ -183,7 +188,7 @@ impl<'a> Checker<'a> {
             .state
             .as_ref()
             .is_err_and(|reason| reason.is_absent);
-        ConnectedCluster::connect(cluster).map_err(|mut obstacle| {
+        ReadCluster::connect(self.workspace.sites(), cluster).map_err(|mut obstacle| {
             if is_absent && config.own_context(id).is_some() {
                 obstacle.hint =
                     Some("deploy the cluster, or correct its context in leeward.yaml".into());

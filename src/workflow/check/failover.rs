@@ -2,7 +2,7 @@
 
 use jiff::civil::Date;
 
-use super::cluster::{Checker, ConnectedCluster};
+use super::cluster::{Checker, ReadCluster};
 use crate::integrity::Unchecked;
 use crate::kubernetes::ListRequest;
 use crate::model::backup::Storage;
@@ -13,8 +13,8 @@ use crate::readiness::{
 };
 use crate::s3::TlsTrust;
 use crate::suggestion::{Flag, Hint};
-use crate::workflow::probes::{ProbedStorage, SECRET_ACCESS_HINT, report_unsent_probe};
 use crate::workflow::recovery::RehearsedCluster;
+use crate::workflow::shared::probes::{ProbedStorage, SECRET_ACCESS_HINT, report_unsent_probe};
 
 const BUCKET_CHECKS: [CheckKind; 4] = [
     CheckKind::Access,
@@ -26,7 +26,7 @@ const BUCKET_CHECKS: [CheckKind; 4] = [
 pub(super) struct FailoverCheck<'a> {
     pub(super) checker: &'a Checker<'a>,
     pub(super) rehearsed: &'a RehearsedCluster,
-    pub(super) live: Result<ConnectedCluster, Unchecked>,
+    pub(super) live: Result<ReadCluster, Unchecked>,
 }
 
 impl FailoverCheck<'_> {

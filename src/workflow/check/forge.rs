@@ -1,13 +1,13 @@
 //! Answers whether the forge would accept the pull request of a failover.
 
 use super::CheckRequest;
+use crate::errors::to_failure;
 use crate::forge::{Forge, PullRequestPermission};
 use crate::git::Repository;
 use crate::readiness::{CheckKind, CheckResult};
+use crate::state::settings::Settings;
 use crate::suggestion::Hint;
-use crate::workflow::errors::to_failure;
-use crate::workflow::forges;
-use crate::workflow::settings::Settings;
+use crate::workflow::shared::forges;
 
 pub(super) fn check(repository: &Repository, request: &CheckRequest) -> CheckResult {
     let check = CheckKind::Forge;

@@ -20,11 +20,12 @@ mod warnings;
 
 use jiff::Timestamp;
 
-use crate::git::Repository;
 use crate::report::{FindingReport, ReadinessReport};
-use crate::workflow::probes::{RunClock, map_by_server};
+use crate::state::Workspace;
 use crate::workflow::recovery::{RehearsedCluster, rehearse};
+use crate::workflow::shared::probes::{RunClock, map_by_server};
 use cluster::Checker;
+
 pub(crate) use request::CheckRequest;
 
 pub(crate) struct CheckOutcome {
@@ -35,14 +36,15 @@ pub(crate) struct CheckOutcome {
 
 pub(crate) fn run(request: &CheckRequest, now: Timestamp) -> anyhow::Result<CheckOutcome> {
     let clock = RunClock::start(now);
-    let repository = Repository::open(&request.repository.path)?;
-    let rehearsal = rehearse(&repository, &request.to_recovery_request(), now)?;
+    let workspace = Workspace::new(&request.repository, request.build);
+    let repository = workspace.repository()?;
+    let rehearsal = rehearse(&workspace, &request.to_recovery_request(), now)?;
 
     let forge = request
         .access
         .is_some()
-        .then(|| forge::check(&repository, request));
-    let checker = Checker::new(request, &rehearsal, forge, clock);
+        .then(|| forge::check(repository, request));
+    let checker = Checker::new(&workspace, request, &rehearsal, forge, clock);
     let mut clusters = map_by_server(&rehearsal.clusters, RehearsedCluster::storages, |cluster| {
         checker.check(cluster)
     });

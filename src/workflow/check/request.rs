@@ -5,12 +5,13 @@ use crate::kustomize::restrict::Restrictor;
 use crate::model::incident::Stage;
 use crate::plan::StorageScope;
 use crate::render::overlay::ActivationMethod;
+use crate::state::config::ConfigFile;
+use crate::state::{BuildOptions, RepositoryOptions};
 use crate::suggestion::{Flag, Subcommand, SuggestedCommand};
 use crate::workflow::recovery::{
-    ConfigFile, IncidentOptions, KeyOptions, RecoveryFlags, RecoveryRequest, RepairOptions,
-    SelectionOptions, TargetOptions,
+    IncidentOptions, KeyOptions, RecoveryFlags, RecoveryRequest, RepairOptions, SelectionOptions,
+    TargetOptions,
 };
-use crate::workflow::{BuildOptions, RepositoryOptions};
 
 pub(crate) struct CheckRequest {
     pub(crate) repository: RepositoryOptions,

@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
 
-use super::cluster::{Checker, ConnectedCluster};
+use super::cluster::{Checker, ReadCluster};
 use crate::integrity::{Completeness, RestoreVersions, Unchecked};
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::finding::Finding;
@@ -18,8 +18,8 @@ use crate::report::{
 use crate::s3::TimeLimits;
 use crate::suggestion::{Flag, Subcommand, SuggestedCommand};
 use crate::workflow::backups::verify::{suggest_full_backup, verify_connected};
-use crate::workflow::integrity::CheckOptions;
-use crate::workflow::probes::report_unsent_probe;
+use crate::workflow::shared::integrity::CheckOptions;
+use crate::workflow::shared::probes::report_unsent_probe;
 
 pub(super) const CHECKS: [CheckKind; 4] = [
     CheckKind::Backup,
@@ -72,7 +72,7 @@ pub(super) fn check_declared(
 
 pub(super) fn check_live(
     checker: &Checker<'_>,
-    live: &mut ConnectedCluster,
+    live: &mut ReadCluster,
     rules: Option<VersionRules>,
 ) -> RestoreOutcome {
     live.cluster.operator_version = rules
@@ -122,7 +122,7 @@ pub(super) fn check_live(
     }
 }
 
-fn verify(checker: &Checker<'_>, live: &mut ConnectedCluster) -> ClusterVerification {
+fn verify(checker: &Checker<'_>, live: &mut ReadCluster) -> ClusterVerification {
     let options = CheckOptions::quick(checker.clock.now());
     let mut backup_checker = live
         .cluster
@@ -136,7 +136,7 @@ fn verify(checker: &Checker<'_>, live: &mut ConnectedCluster) -> ClusterVerifica
 
 fn check_newest(
     checker: &Checker<'_>,
-    live: &mut ConnectedCluster,
+    live: &mut ReadCluster,
     newest: Option<&VerifiedBackup>,
 ) -> Vec<CheckResult> {
     let cluster = &live.cluster;
@@ -171,10 +171,7 @@ fn check_newest(
 
 /// Probes the storages of the next backups. A Backup records its own settings, so it can stay
 /// readable after those of the cluster have changed.
-fn check_scheduled_storages(
-    checker: &Checker<'_>,
-    live: &mut ConnectedCluster,
-) -> Vec<CheckResult> {
+fn check_scheduled_storages(checker: &Checker<'_>, live: &mut ReadCluster) -> Vec<CheckResult> {
     let spec = &live.cluster.spec;
     let is_scheduled = |storage: &&Storage| {
         storage.kind() == "s3" && spec.schedules_on(&storage.name).next().is_some()
@@ -194,7 +191,7 @@ fn check_scheduled_storages(
 
 fn probe(
     checker: &Checker<'_>,
-    live: &mut ConnectedCluster,
+    live: &mut ReadCluster,
     check: CheckKind,
     storage: &Storage,
 ) -> CheckResult {
@@ -207,7 +204,7 @@ fn probe(
 /// Probes a storage that was not read. If it is down or refuses the key, a restore fails too.
 fn probe_if_unread(
     checker: &Checker<'_>,
-    live: &mut ConnectedCluster,
+    live: &mut ReadCluster,
     result: CheckResult,
     storage: Option<&Storage>,
 ) -> CheckResult {

@@ -1,15 +1,15 @@
 //! Reports the clusters whose recovery cannot be rehearsed: those of a root that does not build,
 //! and those from Terraform and similar tools.
 
-use super::cluster::{Checker, ConnectedCluster};
+use super::cluster::{Checker, ReadCluster};
 use super::restore;
 use crate::failure::FailureKind;
+use crate::parallel;
 use crate::readiness::{CheckKind, CheckResult, missing_schedule};
 use crate::report::{ClusterIdentity, ClusterReadiness, FindingReport};
+use crate::state::unread::{UnreadReason, UnreadSource};
 use crate::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand, placeholder};
-use crate::workflow::all_clusters::{parallel, survey};
 use crate::workflow::backups::verify::{SelectedCluster, read_undeclared};
-use crate::workflow::recovery::{UnreadReason, UnreadSource};
 
 /// Returns an entry for each unread folder or file, and for each live cluster that such a file may
 /// have created. Git does not show which file created which cluster.
@@ -24,8 +24,8 @@ pub(super) fn check(checker: &Checker<'_>, notes: &mut Vec<String>) -> Vec<Clust
     if sources.iter().any(UnreadSource::is_generated)
         && let Some(access) = &request.access
     {
-        let surveyed = survey(&request.repository, access);
-        let undeclared = read_undeclared(surveyed.fleet, access, notes);
+        let surveyed = checker.workspace.survey_fleet();
+        let undeclared = read_undeclared(checker.workspace.sites(), surveyed.fleet, access, notes);
 
         // The rehearsal has listed the other sources in Git.
         let unread = surveyed
@@ -112,7 +112,7 @@ fn check_undeclared(checker: &Checker<'_>, cluster: &SelectedCluster) -> Cluster
         .flag(Flag::CLUSTER, &cluster.selector);
     let mut results = vec![skip_plan(checker, "a cluster that no root builds", &flags)];
 
-    match ConnectedCluster::connect(cluster.clone()) {
+    match ReadCluster::connect(checker.workspace.sites(), cluster.clone()) {
         Ok(mut live) => {
             let outcome = restore::check_live(checker, &mut live, None);
             results.extend(outcome.results);

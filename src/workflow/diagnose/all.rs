@@ -7,16 +7,17 @@ use jiff::Timestamp;
 
 use super::next_command::RecoveryCommand;
 use super::shared_reads::SharedReads;
-use super::{DiagnoseOutcome, DiagnoseRequest, run_connected, run_for_one};
+use super::{DiagnoseOutcome, DiagnoseRequest, diagnose_subject, run_for_one};
 use crate::diagnose::{DeclaredEndpoints, RecoveryNeed, group_recoveries};
 use crate::failure::{Failure, external, refused};
 use crate::kubernetes::KubeOptions;
 use crate::model::cluster::ClusterId;
 use crate::model::name::closest_name;
 use crate::report::{DiagnosedCluster, DiagnosisList, SuggestedRecovery};
+use crate::state::Workspace;
+use crate::state::deployment::ClusterSet;
+use crate::state::sites::{AllClusters, Visited};
 use crate::suggestion::{ArgumentValue, Flag, Hint, placeholder};
-use crate::workflow::all_clusters::{AllClusters, Visited};
-use crate::workflow::declared_clusters::DeclaredClusters;
 
 pub(crate) enum AllOutcome {
     /// There is only one cluster.
@@ -31,13 +32,14 @@ pub(crate) enum AllOutcome {
 
 /// Diagnoses the clusters of the context in `access`, or else of every context in `leeward.yaml`.
 pub(crate) fn run_all(
+    workspace: &Workspace,
     request: &DiagnoseRequest,
     access: &KubeOptions,
     now: Timestamp,
 ) -> anyhow::Result<AllOutcome> {
-    let mut clusters = AllClusters::find(&request.repository, access)?;
+    let mut clusters = AllClusters::find(workspace.sites(), workspace.survey_fleet(), access)?;
     if let Some(mut only) = clusters.connect_if_only()? {
-        let outcome = run_for_one(request, Some(&mut only), now)?;
+        let outcome = run_for_one(workspace, request, Some(&mut only), now)?;
         return Ok(AllOutcome::One(Box::new(outcome)));
     }
     if !request.probe.credentials.is_empty() {
@@ -49,7 +51,7 @@ pub(crate) fn run_all(
         keep_clusters_with(&mut clusters, storage)?;
     }
 
-    let shared = SharedReads::for_several(&request.repository, Arc::default());
+    let shared = SharedReads::for_several(workspace, Arc::default());
     let results = clusters.visit(|live, selector, access| {
         let mut request = DiagnoseRequest {
             access_flags: access.to_flags(),
@@ -57,7 +59,7 @@ pub(crate) fn run_all(
             ..request.clone()
         };
         request.subject.clusters = vec![selector.to_owned()];
-        run_connected(&request, &shared, live, now)
+        diagnose_subject(&request, &shared, Some(live), now)
     });
 
     let mut notes = clusters.notes;
@@ -106,7 +108,8 @@ fn suggest_recoveries(
     results: &[Visited<DiagnoseOutcome>],
     notes: &mut Vec<String>,
 ) -> Vec<SuggestedRecovery> {
-    let declared = (shared.git.declared().ok()).filter(|declared| !declared.clusters.is_empty());
+    let declared = (shared.workspace.complete_clusters().ok())
+        .filter(|declared| !declared.clusters.is_empty());
     let name_in_git = |id: &ClusterId| declared.map(|declared| declared.display_name(id));
 
     let mut needs = Vec::new();
@@ -150,7 +153,7 @@ fn suggest_recoveries(
         .collect()
 }
 
-fn list_endpoints(declared: &DeclaredClusters) -> DeclaredEndpoints {
+fn list_endpoints(declared: &ClusterSet) -> DeclaredEndpoints {
     let mut endpoints = DeclaredEndpoints::default();
     for cluster in &declared.clusters {
         let name = declared.display_name(&cluster.id);

@@ -15,9 +15,9 @@ use super::input::LogInput;
 use crate::atomic_file::{self, PendingFile, WriteMode};
 use crate::diagnose::{ClusterSnapshot, ContainerLogId, SettingsEvidence};
 use crate::failure::{Failure, refused};
+use crate::files::{check_empty_folder, read};
 use crate::model::path::RepoPath;
 use crate::suggestion::{Flag, Hint, placeholder};
-use crate::workflow::files::{check_empty_folder, read};
 
 const INDEX_FILE: &str = "evidence.json";
 const OBJECTS_FILE: &str = "objects.json";

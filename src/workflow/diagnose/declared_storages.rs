@@ -6,18 +6,17 @@ use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
 
+use super::DiagnosisSubject;
 use super::defaults::find_failing_storage;
 use super::git_history::HistorySearch;
 use super::shared_reads::SharedReads;
-use super::{DiagnoseRequest, DiagnosisSubject};
 use crate::diagnose::{
     DeclaredStorage, Diagnosis, Evidence, SettingsEvidence, StorageSettings, Suspect,
     is_same_server, live_storage_name, needs_git_history,
 };
-use crate::git::Repository;
 use crate::model::cluster::Cluster;
 use crate::model::setting::Setting;
-use crate::workflow::declared_clusters::DeclaredClusters;
+use crate::state::deployment::ClusterSet;
 
 /// The time limit for the searches in Git's history together.
 const SEARCH_TIMEOUT: Duration = Duration::from_secs(5);
@@ -27,7 +26,6 @@ const MAX_CLUSTERS: usize = 8;
 /// Adds what Git declares to `settings`. Adds nothing if the advice does not depend on it, or if
 /// there is no repository with the storage.
 pub(super) fn read(
-    request: &DiagnoseRequest,
     shared: &SharedReads<'_>,
     subject: &DiagnosisSubject,
     diagnosis: &Diagnosis,
@@ -40,7 +38,7 @@ pub(super) fn read(
     if !needs_history && leading.advice.repair.is_none() {
         return;
     }
-    let Ok(declared) = shared.git.declared() else {
+    let Ok(declared) = shared.workspace.complete_clusters() else {
         return;
     };
 
@@ -90,10 +88,10 @@ pub(super) fn read(
         };
         if needs_history {
             let search = || {
-                let repository = Repository::open(&request.repository.path)?;
-                let base = repository.base(request.repository.base.as_deref())?;
+                let base = shared.workspace.base()?;
                 let search = HistorySearch {
-                    repository: &repository,
+                    repository: base.repository()?,
+                    builder: &shared.workspace.builder(),
                     cache: &shared.history,
                     cluster: &cluster.id,
                     storage: &name,
@@ -102,7 +100,7 @@ pub(super) fn read(
                     now,
                     deadline,
                 };
-                search.run(&base.commit)
+                search.run(&base.revision.commit)
             };
             match search() {
                 Ok(history) => storage.history = Some(history),
@@ -115,7 +113,7 @@ pub(super) fn read(
     }
 }
 
-fn describe(declared: &DeclaredClusters, cluster: &Cluster, name: &str) -> Option<DeclaredStorage> {
+fn describe(declared: &ClusterSet, cluster: &Cluster, name: &str) -> Option<DeclaredStorage> {
     let schedules = cluster.backup.schedules_on(name);
     Some(DeclaredStorage {
         cluster: declared.display_name(&cluster.id),

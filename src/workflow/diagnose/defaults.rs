@@ -13,7 +13,7 @@ use crate::model::cluster::Cluster;
 use crate::model::incident::Incident;
 use crate::model::observed::BackupState;
 use crate::model::target_entry::TargetType;
-use crate::workflow::declared_clusters::DeclaredClusters;
+use crate::state::deployment::ClusterSet;
 use crate::workflow::recovery::storages_in_use;
 
 /// The results of the search for a recovery target that go into the report.
@@ -34,7 +34,7 @@ pub(super) fn complete_subject(
     diagnosis: &Diagnosis,
     remedy: Remedy,
     observed: Option<&Observed>,
-    declared: &DeclaredClusters,
+    declared: &ClusterSet,
 ) -> TargetAdvice {
     if subject.clusters.is_empty()
         && let [only] = declared.clusters.as_slice()
@@ -101,7 +101,7 @@ pub(super) fn complete_subject(
 fn find_incident_that_left<'a>(
     clusters: &[&Cluster],
     storage: &String,
-    declared: &'a DeclaredClusters,
+    declared: &'a ClusterSet,
 ) -> Option<&'a Incident> {
     let has_left = |cluster: &&Cluster| {
         let spec = &cluster.backup;
@@ -218,7 +218,7 @@ fn list_s3_targets<'a>(
 }
 
 /// Lists the volume targets in `leeward.yaml`, or else the cluster's own volume storages.
-fn list_volume_targets<'a>(cluster: &'a Cluster, declared: &'a DeclaredClusters) -> Vec<&'a str> {
+fn list_volume_targets<'a>(cluster: &'a Cluster, declared: &'a ClusterSet) -> Vec<&'a str> {
     let targets = declared.targets(cluster).into_iter();
     let names: Vec<&str> = targets
         .filter(|(_, entry)| entry.r#type == TargetType::Filesystem)
@@ -271,7 +271,7 @@ fn choose_target(
 struct OutageHistory<'a> {
     diagnosis: &'a Diagnosis,
     observed: Option<&'a Observed>,
-    declared: &'a DeclaredClusters,
+    declared: &'a ClusterSet,
 }
 
 impl OutageHistory<'_> {

@@ -1,7 +1,6 @@
 //! Collects the evidence for a diagnosis: bundles (folders that earlier runs saved), log files, the
 //! live cluster and S3 probes, in that order. The newest backups are checked while the probes run.
 
-use std::thread;
 use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
@@ -18,8 +17,9 @@ use crate::diagnose::{
 };
 use crate::failure::{Failure, refused, usage};
 use crate::model::name::closest_name;
+use crate::parallel;
+use crate::state::sites::ConnectedCluster;
 use crate::suggestion::{ArgumentValue, Flag, Hint, placeholder};
-use crate::workflow::live_cluster::LiveCluster;
 
 pub(super) struct CollectedEvidence {
     pub(super) evidence: Evidence,
@@ -42,7 +42,7 @@ pub(super) struct CollectedEvidence {
 pub(super) fn collect(
     request: &DiagnoseRequest,
     shared: &SharedReads<'_>,
-    cluster: Option<&mut LiveCluster>,
+    cluster: Option<&mut ConnectedCluster>,
     subject: &mut DiagnosisSubject,
     now: Timestamp,
 ) -> anyhow::Result<CollectedEvidence> {
@@ -64,19 +64,20 @@ pub(super) fn collect(
     let mut identity_note = None;
     let mut cluster_access = None;
     let mut connected = match (&cluster, &request.live) {
-        (None, Some(access)) => Some(live::connect(request, access, subject)?),
+        (None, Some(access)) => Some(
+            shared
+                .workspace
+                .connect_to_cluster(&subject.clusters, access)?,
+        ),
         _ => None,
     };
     if let Some(cluster) = cluster.or(connected.as_mut()) {
         let id = cluster.id.clone();
-        let configured = id
-            .as_ref()
-            .and_then(|id| cluster.fleet.config().cluster(id));
-        let operator_version = configured.and_then(|entry| entry.operator_version.clone());
+        let operator_version = cluster.operator_version().map(str::to_owned);
         let mut live = live::collect(request, cluster, subject, now, bundle.as_mut())?;
         live.access.operator_version = operator_version;
         if let Some(id) = id {
-            live.access.add_paused_binlog_storage(&shared.git, &id);
+            live.access.add_paused_binlog_storage(shared.workspace, &id);
         }
         logs.extend(live.logs);
         secrets = live.secrets;
@@ -106,18 +107,18 @@ pub(super) fn collect(
     }
 
     // A storage that hangs can take all the time of the probes, so the check cannot follow them.
-    let (probes, checked_backups) = thread::scope(|scope| {
-        let check = check.map(|check| scope.spawn(move || check.run(now)));
-        let inputs = ProbeInputs {
-            observed: observed.as_ref(),
-            secrets: &secrets,
-            logs: &logs,
-            started,
-        };
-        let probes = run_probes(request, shared, &inputs, subject, now);
-        let results = check.map(|check| check.join().expect("a check never panics"));
-        (probes, results)
-    });
+    let (checked_backups, probes) = parallel::join(
+        || check.map(|check| check.run(now)),
+        || {
+            let inputs = ProbeInputs {
+                observed: observed.as_ref(),
+                secrets: &secrets,
+                logs: &logs,
+                started,
+            };
+            run_probes(request, shared, &inputs, subject, now)
+        },
+    );
     let probes = probes?;
     if let (Some(snapshot), Some(results)) = (&mut snapshot, checked_backups) {
         snapshot.checked_backups = results;

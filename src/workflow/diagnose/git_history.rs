@@ -12,15 +12,15 @@ use std::time::Instant;
 use anyhow::Context as _;
 use jiff::{SignedDuration, Timestamp};
 
+use crate::builder::Builder;
 use crate::diagnose::{Cause, CommitSummary, EarlierSettings, SettingsHistory, StorageSettings};
 use crate::discovery::{self, Root};
 use crate::git::{Commit, Repository};
 use crate::kustomize::files::{Entry, Files, ReadError};
+use crate::memo::Memo;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::path::RepoPath;
-use crate::workflow::BuildOptions;
-use crate::workflow::memo::Memo;
-use crate::workflow::roots::load_root_clusters;
+use crate::state::deployment::load_root_clusters;
 
 const MAX_COMMITS: usize = 2000;
 const MAX_AGE_DAYS: i64 = 90;
@@ -28,6 +28,7 @@ const MAX_AGE_DAYS: i64 = 90;
 /// A search in the history of one storage.
 pub(super) struct HistorySearch<'a> {
     pub(super) repository: &'a Repository,
+    pub(super) builder: &'a Builder,
     pub(super) cache: &'a HistoryCache,
     pub(super) cluster: &'a ClusterId,
     pub(super) storage: &'a str,
@@ -54,8 +55,8 @@ struct RootBuild {
     inputs: Arc<BuildInputs>,
 }
 
-/// A storage at one commit.
-enum Revision {
+/// The settings of a storage at one commit.
+enum SettingsAtCommit {
     /// It has the current settings, which the build takes from these inputs.
     Same(Arc<BuildInputs>),
     Other(EarlierSettings),
@@ -120,8 +121,8 @@ impl HistorySearch<'_> {
             let changed = changed.as_deref().context("the diff failed")?;
             if (inputs.as_ref()).is_none_or(|inputs| inputs.include_any(changed)) {
                 match self.build(&parent)? {
-                    Revision::Same(parent_inputs) => inputs = Some(parent_inputs),
-                    Revision::Other(before) => return Ok(before),
+                    SettingsAtCommit::Same(parent_inputs) => inputs = Some(parent_inputs),
+                    SettingsAtCommit::Other(before) => return Ok(before),
                 }
             }
             *commit = parent;
@@ -132,28 +133,30 @@ impl HistorySearch<'_> {
         )))
     }
 
-    fn build(&self, commit: &Commit) -> anyhow::Result<Revision> {
+    fn build(&self, commit: &Commit) -> anyhow::Result<SettingsAtCommit> {
         let roots =
             (self.cache.roots).get_or_init(commit.id.clone(), || self.find_roots(commit).ok());
         let roots = Option::as_ref(&roots).context("the discovery failed")?;
         let Some(root) = roots.get(&self.cluster.root) else {
-            return Ok(Revision::Other(EarlierSettings::NoCluster));
+            return Ok(SettingsAtCommit::Other(EarlierSettings::NoCluster));
         };
 
         let key = (commit.id.clone(), root.path.clone());
         let build = (self.cache.builds).get_or_init(key, || self.build_root(commit, root).ok());
         let build = Option::as_ref(&build).context("the build failed")?;
         let Some(cluster) = build.clusters.get(self.cluster) else {
-            return Ok(Revision::Other(EarlierSettings::NoCluster));
+            return Ok(SettingsAtCommit::Other(EarlierSettings::NoCluster));
         };
         let Some(settings) = StorageSettings::from_spec(&cluster.backup, self.storage) else {
-            return Ok(Revision::Other(EarlierSettings::NoStorage));
+            return Ok(SettingsAtCommit::Other(EarlierSettings::NoStorage));
         };
         if !self.current.changes_since(&settings, self.cause).is_empty() {
-            return Ok(Revision::Other(EarlierSettings::Different(settings)));
+            return Ok(SettingsAtCommit::Other(EarlierSettings::Different(
+                settings,
+            )));
         }
 
-        Ok(Revision::Same(Arc::clone(&build.inputs)))
+        Ok(SettingsAtCommit::Same(Arc::clone(&build.inputs)))
     }
 
     fn find_roots(&self, commit: &Commit) -> anyhow::Result<BTreeMap<RepoPath, Root>> {
@@ -172,7 +175,7 @@ impl HistorySearch<'_> {
             files: &tree,
             inputs: RefCell::default(),
         };
-        let clusters = load_root_clusters(&files, root, &BuildOptions::default().create_builder())?;
+        let clusters = load_root_clusters(&files, root, &self.builder.fork())?;
 
         let mut inputs = files.inputs.into_inner();
         // Discovery reads the other layers of Helm values, so the build does not record them.

@@ -4,13 +4,13 @@
 use super::{DiagnoseRequest, DiagnosisSubject};
 use crate::diagnose::{Diagnosis, Evidence, Side, diagnose};
 use crate::model::backup::Storage;
-use crate::workflow::declared_clusters::LazyRepository;
+use crate::state::Workspace;
 
 /// Diagnoses the evidence. Git is consulted only if log files blame a storage and the live storages
 /// are unknown.
 pub(super) fn diagnose_with_git(
     request: &DiagnoseRequest,
-    git: &LazyRepository<'_>,
+    workspace: &Workspace,
     subject: &DiagnosisSubject,
     evidence: &Evidence,
 ) -> Diagnosis {
@@ -31,7 +31,7 @@ pub(super) fn diagnose_with_git(
     if !request.bundles.is_empty() || request.save_to.is_some() {
         return diagnosis;
     }
-    let Ok(declared) = git.declared() else {
+    let Ok(declared) = workspace.complete_clusters() else {
         return diagnosis;
     };
 

@@ -11,6 +11,7 @@
 
 mod all;
 mod bundle;
+mod declared_cluster;
 mod declared_storages;
 mod defaults;
 mod evidence;
@@ -36,18 +37,18 @@ use crate::diagnose::{
 use crate::failure::{Failure, external};
 use crate::model::cluster::Cluster;
 use crate::report::{ClockReport, DiagnosisReport};
+use crate::state::Workspace;
+use crate::state::sites::ConnectedCluster;
 use crate::suggestion::{Arguments, Flag, Subcommand, SuggestedCommand};
-use crate::workflow::declared_clusters::LazyRepository;
-use crate::workflow::live_cluster::LiveCluster;
-pub(crate) use all::{AllOutcome, run_all};
 use defaults::TargetAdvice;
 use evidence::CollectedEvidence;
 use next_command::FollowUps;
-pub(crate) use request::{
-    CredentialsFile, DiagnoseRequest, DiagnosisSubject, ProbeOptions, ProbeScope, key_file_flags,
-};
-pub(crate) use shared_reads::SharedReads;
 use subject_checks::CLUSTER_PLACEHOLDER;
+
+pub(crate) use all::{AllOutcome, run_all};
+pub(crate) use declared_cluster::ClusterDiagnosis;
+pub(crate) use request::{DiagnoseRequest, DiagnosisSubject, ProbeOptions, ProbeScope};
+pub(crate) use shared_reads::SharedReads;
 
 pub(crate) struct DiagnoseOutcome {
     pub(crate) report: DiagnosisReport,
@@ -76,30 +77,25 @@ impl DiagnoseOutcome {
 }
 
 /// Diagnoses one cluster, or the logs and probes of the request.
-pub(crate) fn run(request: &DiagnoseRequest, now: Timestamp) -> anyhow::Result<DiagnoseOutcome> {
-    run_for_one(request, None, now)
-}
-
-/// Diagnoses one of several connected clusters.
-pub(crate) fn run_connected(
+pub(crate) fn run(
+    workspace: &Workspace,
     request: &DiagnoseRequest,
-    shared: &SharedReads<'_>,
-    cluster: &mut LiveCluster,
     now: Timestamp,
 ) -> anyhow::Result<DiagnoseOutcome> {
-    diagnose_subject(request, shared, Some(cluster), now)
+    run_for_one(workspace, request, None, now)
 }
 
 /// Diagnoses a cluster on its own, and warns about the clusters that its recovery leaves out.
 fn run_for_one(
+    workspace: &Workspace,
     request: &DiagnoseRequest,
-    cluster: Option<&mut LiveCluster>,
+    cluster: Option<&mut ConnectedCluster>,
     now: Timestamp,
 ) -> anyhow::Result<DiagnoseOutcome> {
-    let shared = SharedReads::for_one(request);
+    let shared = SharedReads::for_one(workspace, request.live.is_some());
     let mut outcome = diagnose_subject(request, &shared, cluster, now)?;
     if request.live.is_some() && outcome.action_flags.is_some() {
-        let note = subject_checks::describe_left_out(&shared.git, &outcome.report);
+        let note = subject_checks::describe_left_out(shared.workspace, &outcome.report);
         outcome.notes.extend(note);
     }
     Ok(outcome)
@@ -108,10 +104,10 @@ fn run_for_one(
 fn diagnose_subject(
     request: &DiagnoseRequest,
     shared: &SharedReads<'_>,
-    cluster: Option<&mut LiveCluster>,
+    cluster: Option<&mut ConnectedCluster>,
     now: Timestamp,
 ) -> anyhow::Result<DiagnoseOutcome> {
-    let git = &shared.git;
+    let workspace = shared.workspace;
     let mut subject = request.subject.clone();
     let CollectedEvidence {
         evidence,
@@ -125,18 +121,18 @@ fn diagnose_subject(
 
     let mut notes = if request.live.is_some() {
         Vec::from_iter(subject_checks::describe_probe_fallback(
-            request, git, &evidence, &subject,
+            request, workspace, &evidence, &subject,
         ))
     } else {
-        subject_checks::check_names_against_git(request, git, &mut subject)
+        subject_checks::check_names_against_git(request, workspace, &mut subject)
     };
     let may_be_namesake = identity_note.is_some();
     notes.extend(identity_note);
 
-    let diagnosis = known_hosts::diagnose_with_git(request, git, &subject, &evidence);
+    let diagnosis = known_hosts::diagnose_with_git(request, workspace, &subject, &evidence);
     notes.extend(subject_checks::drop_mismatched_storage(
         request,
-        git,
+        workspace,
         &diagnosis,
         &mut subject,
     ));
@@ -146,15 +142,7 @@ fn diagnose_subject(
     let diagnosed_storage = subject.storage.clone();
     fill_from_live_cluster(&mut subject, &diagnosis);
     if request.bundles.is_empty() && !request.probe.as_target && !may_be_namesake {
-        declared_storages::read(
-            request,
-            shared,
-            &subject,
-            &diagnosis,
-            &evidence,
-            now,
-            &mut settings,
-        );
+        declared_storages::read(shared, &subject, &diagnosis, &evidence, now, &mut settings);
     }
     let intent = Intent {
         has_target: subject.target.is_some(),
@@ -163,7 +151,14 @@ fn diagnose_subject(
     let mut decision = decide(&diagnosis, &evidence, &settings, intent);
 
     let observed = evidence.observed.as_ref();
-    let advice = fill_from_git(request, git, &mut subject, &diagnosis, &decision, observed);
+    let advice = fill_from_git(
+        request,
+        workspace,
+        &mut subject,
+        &diagnosis,
+        &decision,
+        observed,
+    );
     if advice.needs_buffer {
         decision.fall_back_to_buffer();
     } else if advice.has_no_target {
@@ -186,7 +181,7 @@ fn diagnose_subject(
         request, &diagnosis, &subject,
     ));
 
-    let cluster = find_declared_cluster(request, git, &subject);
+    let cluster = find_declared_cluster(request, workspace, &subject);
     let mut report = DiagnosisReport::new(&diagnosis, &decision, &evidence, None);
     report.set_subject(&known_clusters(&subject), subject.storage.as_ref());
     let context = context.as_deref();
@@ -194,7 +189,7 @@ fn diagnose_subject(
     let cause = diagnosis.leading_suspect.cause;
     let next = match (&decision.next_step, observed) {
         (NextStep::TakeBackup, Some(observed)) => {
-            new_backup::suggest(request, git, &subject.clusters, observed, context)
+            new_backup::suggest(request, workspace, &subject.clusters, observed, context)
         }
         _ => next_command::build(&decision, cause, &subject, &follow_ups),
     };
@@ -202,9 +197,9 @@ fn diagnose_subject(
     // The risk clock is the time left until backups or binlogs are lost. A run that saves a bundle
     // does not fall back to Git for it.
     let declared = cluster.filter(|_| request.save_to.is_none() && !may_be_namesake);
-    report.clock = live_risk_clock(&evidence, &diagnosis, declared, git);
+    report.clock = live_risk_clock(&evidence, &diagnosis, declared, workspace);
     if report.clock.is_empty() && request.save_to.is_none() {
-        report.clock = declared_risk_clock(request, git, cluster, &subject, now);
+        report.clock = declared_risk_clock(request, workspace, cluster, &subject, now);
     }
 
     report.notes.extend(advice.notes);
@@ -280,7 +275,7 @@ fn fit_subject_to_decision(
 /// Completes the subject from Git, if the cause calls for a recovery.
 fn fill_from_git(
     request: &DiagnoseRequest,
-    git: &LazyRepository<'_>,
+    workspace: &Workspace,
     subject: &mut DiagnosisSubject,
     diagnosis: &Diagnosis,
     decision: &Decision,
@@ -290,7 +285,7 @@ fn fill_from_git(
     if !needs_recovery || !request.bundles.is_empty() {
         return TargetAdvice::default();
     }
-    let Ok(declared) = git.declared() else {
+    let Ok(declared) = workspace.complete_clusters() else {
         return TargetAdvice::default();
     };
 
@@ -319,13 +314,17 @@ fn fill_from_git(
 /// Returns the cluster in Git, if the subject names exactly one.
 fn find_declared_cluster<'a>(
     request: &DiagnoseRequest,
-    git: &'a LazyRepository<'_>,
+    workspace: &'a Workspace,
     subject: &DiagnosisSubject,
 ) -> Option<&'a Cluster> {
     if subject.clusters.is_empty() || !request.bundles.is_empty() {
         return None;
     }
-    git.declared().ok()?.select_one(&subject.clusters).ok()
+    workspace
+        .complete_clusters()
+        .ok()?
+        .select_one(&subject.clusters)
+        .ok()
 }
 
 /// Computes the time until backups or binlogs are lost, from the live cluster.
@@ -333,7 +332,7 @@ fn live_risk_clock(
     evidence: &Evidence,
     diagnosis: &Diagnosis,
     declared: Option<&Cluster>,
-    git: &LazyRepository<'_>,
+    workspace: &Workspace,
 ) -> Vec<ClockReport> {
     let (Some(observed), Some(live)) = (&evidence.observed, &diagnosis.context) else {
         return Vec::new();
@@ -349,7 +348,12 @@ fn live_risk_clock(
         Some(cluster) => spec.with_paused_binlog_storage(&cluster.backup),
         None => spec,
     });
-    let operator = declared.and_then(|cluster| git.declared().ok()?.operator_version(cluster));
+    let operator = declared.and_then(|cluster| {
+        workspace
+            .complete_clusters()
+            .ok()?
+            .operator_version(cluster)
+    });
     spec.and_then(|spec| observed.risk_clock_with_operator(&spec, failed_storages, operator))
         .iter()
         .map(|clock| ClockReport::new(clock, &live.cluster))
@@ -359,7 +363,7 @@ fn live_risk_clock(
 /// Estimates the time until backups or binlogs are lost, from the settings in Git.
 fn declared_risk_clock(
     request: &DiagnoseRequest,
-    git: &LazyRepository<'_>,
+    workspace: &Workspace,
     cluster: Option<&Cluster>,
     subject: &DiagnosisSubject,
     now: Timestamp,
@@ -367,7 +371,7 @@ fn declared_risk_clock(
     let Some(cluster) = cluster else {
         return Vec::new();
     };
-    let Ok(declared) = git.declared() else {
+    let Ok(declared) = workspace.complete_clusters() else {
         return Vec::new();
     };
 

@@ -2,18 +2,19 @@
 
 use serde_json::json;
 
-use super::{DiagnoseRequest, ProbeOptions, key_file_flags};
+use super::{DiagnoseRequest, ProbeOptions};
 use crate::diagnose::Observed;
 use crate::model::incident::{Incident, Stage};
 use crate::model::object::{BACKUP_KIND, PXC_GROUP};
+use crate::state::Workspace;
 use crate::suggestion::{Arguments, Flag, Subcommand, SuggestedCommand, placeholder};
-use crate::workflow::declared_clusters::LazyRepository;
+use crate::workflow::shared::credentials_file::key_file_flags;
 
 /// Suggests `verify --test-backup` during an incident, and `kubectl create` otherwise.
 /// `context` is the kubeconfig context from which this run read the cluster.
 pub(super) fn suggest(
     request: &DiagnoseRequest,
-    git: &LazyRepository<'_>,
+    workspace: &Workspace,
     clusters: &[String],
     observed: &Observed,
     context: Option<&str>,
@@ -25,18 +26,19 @@ pub(super) fn suggest(
         None => Arguments::new().flag(Flag::CONTEXT, placeholder("NAME")),
     };
 
-    let command = take_test_backup(request, git, clusters).or_else(|| create_backup(observed))?;
+    let command =
+        take_test_backup(request, workspace, clusters).or_else(|| create_backup(observed))?;
     Some(command.append(&access_flags))
 }
 
 fn take_test_backup(
     request: &DiagnoseRequest,
-    git: &LazyRepository<'_>,
+    workspace: &Workspace,
     clusters: &[String],
 ) -> Option<SuggestedCommand> {
     // A bundle can be read on a machine with an unrelated repository.
     request.live.as_ref()?;
-    let declared = git.declared().ok()?;
+    let declared = workspace.complete_clusters().ok()?;
     let cluster = declared.select_one(clusters).ok()?;
     let is_open = |incident: &&Incident| {
         incident.cluster.id() == cluster.id && incident.stage != Stage::Cleanup

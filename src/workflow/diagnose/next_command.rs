@@ -6,10 +6,10 @@ use super::{DiagnoseRequest, DiagnosisSubject, ProbeScope};
 use crate::diagnose::{Cause, Check, Decision, NextStep, Observed, Side};
 use crate::model::cluster::Cluster;
 use crate::model::incident::Action;
+use crate::state::RepositoryOptions;
 use crate::suggestion::{
     ArgumentValue, Arguments, Flag, Subcommand, SuggestedCommand, placeholder,
 };
-use crate::workflow::RepositoryOptions;
 
 pub(super) const URL_PLACEHOLDER: &str = "https://HOST:PORT/BUCKET";
 

@@ -1,15 +1,16 @@
 //! The input of a diagnosis: its subject and its sources of evidence.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
 use crate::kubernetes::KubeOptions;
-use crate::suggestion::{Arguments, Flag};
-use crate::workflow::RepositoryOptions;
+use crate::state::RepositoryOptions;
+use crate::suggestion::Arguments;
+use crate::workflow::shared::credentials_file::CredentialsFile;
 
-#[derive(Clone)]
+#[derive(Clone, Default)]
 pub(crate) struct DiagnoseRequest {
     pub(crate) subject: DiagnosisSubject,
     /// Log files. `-` is stdin.
@@ -115,49 +116,4 @@ pub(crate) enum ProbeScope {
     Storages,
     /// One bucket, as `https://HOST[:PORT]/BUCKET[/PREFIX]`.
     Url(String),
-}
-
-/// A file with S3 keys.
-#[derive(Debug, Clone)]
-pub(crate) struct CredentialsFile {
-    /// The storage to which the keys belong. `None` means the one that fails.
-    pub(crate) storage: Option<String>,
-    pub(crate) path: PathBuf,
-}
-
-impl CredentialsFile {
-    /// Parses `[STORAGE=]FILE`. The whole value is a path if that file exists, or if the part before
-    /// `=` looks like a path.
-    pub(crate) fn parse(value: &str) -> Self {
-        match value.split_once('=') {
-            Some((storage, path))
-                if !storage.contains(['/', '.']) && !Path::new(value).exists() =>
-            {
-                Self {
-                    storage: Some(storage.to_owned()),
-                    path: path.into(),
-                }
-            }
-            _ => Self {
-                storage: None,
-                path: value.into(),
-            },
-        }
-    }
-}
-
-/// Returns `--credentials` and `--ca-file` for a command that takes one file with keys: the
-/// first file that names one of `storages`, or no storage.
-pub(crate) fn key_file_flags(
-    credentials: &[CredentialsFile],
-    ca_file: Option<&Path>,
-    storages: &[String],
-) -> Arguments {
-    let key_file = credentials
-        .iter()
-        .find(|file| (file.storage.as_ref()).is_none_or(|storage| storages.contains(storage)));
-
-    Arguments::new()
-        .optional_flag(Flag::CREDENTIALS, key_file.map(|file| file.path.display()))
-        .optional_flag(Flag::CA_FILE, ca_file.map(Path::display))
 }

@@ -2,16 +2,13 @@
 
 use std::sync::Arc;
 
-use super::DiagnoseRequest;
 use super::git_history::HistoryCache;
-use crate::git::Repository;
-use crate::workflow::RepositoryOptions;
-use crate::workflow::declared_clusters::LazyRepository;
-use crate::workflow::forges::is_on_forge;
-use crate::workflow::probes::ProbeCache;
+use crate::state::Workspace;
+use crate::workflow::shared::forges::is_on_forge;
+use crate::workflow::shared::probes::ProbeCache;
 
 pub(crate) struct SharedReads<'a> {
-    pub(super) git: LazyRepository<'a>,
+    pub(super) workspace: &'a Workspace,
     pub(super) history: HistoryCache,
     /// `None` for a single cluster, whose probe logs may be saved and must all be its own.
     pub(super) probes: Option<Arc<ProbeCache>>,
@@ -20,27 +17,20 @@ pub(crate) struct SharedReads<'a> {
 }
 
 impl<'a> SharedReads<'a> {
-    pub(super) fn for_one(request: &'a DiagnoseRequest) -> Self {
-        Self::new(&request.repository, request.live.is_some())
-    }
-
-    /// Reads Git for the diagnoses of several live clusters.
-    pub(crate) fn for_several(options: &'a RepositoryOptions, probes: Arc<ProbeCache>) -> Self {
-        let shared = Self::new(options, true);
+    pub(super) fn for_one(workspace: &'a Workspace, is_live: bool) -> Self {
         Self {
-            git: shared.git.preload(),
-            probes: Some(probes),
-            ..shared
+            workspace,
+            history: HistoryCache::default(),
+            probes: None,
+            is_on_forge: is_live && workspace.repository().is_ok_and(is_on_forge),
         }
     }
 
-    fn new(options: &'a RepositoryOptions, is_live: bool) -> Self {
+    /// Prepares the diagnoses of several live clusters.
+    pub(crate) fn for_several(workspace: &'a Workspace, probes: Arc<ProbeCache>) -> Self {
         Self {
-            git: LazyRepository::new(&options.path, options.base.as_deref()),
-            history: HistoryCache::default(),
-            probes: None,
-            is_on_forge: is_live
-                && Repository::open(&options.path).is_ok_and(|repository| is_on_forge(&repository)),
+            probes: Some(probes),
+            ..Self::for_one(workspace, true)
         }
     }
 }

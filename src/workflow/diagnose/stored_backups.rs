@@ -12,9 +12,11 @@ use crate::integrity::{CheckedBackups, RestoreVersions};
 use crate::kubernetes::KubeClient;
 use crate::model::cluster::ClusterId;
 use crate::s3::TimeLimits;
+use crate::state::Workspace;
 use crate::suggestion::{Flag, Hint};
-use crate::workflow::declared_clusters::LazyRepository;
-use crate::workflow::integrity::{BackupChecker, CheckOptions, ClusterStorages, StorageKeys};
+use crate::workflow::shared::integrity::{
+    BackupChecker, CheckOptions, ClusterStorages, StorageKeys,
+};
 
 /// The access to a live cluster that the check needs.
 pub(super) struct ClusterAccess<'a> {
@@ -29,12 +31,12 @@ pub(super) struct ClusterAccess<'a> {
 impl ClusterAccess<'_> {
     /// Takes the binlog storage from Git if the live cluster names none. The Helm chart omits it while
     /// point-in-time recovery is off, but the binlogs there still continue the backups.
-    pub(super) fn add_paused_binlog_storage(&mut self, git: &LazyRepository<'_>, id: &ClusterId) {
+    pub(super) fn add_paused_binlog_storage(&mut self, workspace: &Workspace, id: &ClusterId) {
         let spec = &mut self.unmasked.backup_spec;
         if spec
             .as_ref()
             .is_some_and(|spec| spec.pitr.storage.is_none())
-            && let Ok(declared) = git.declared()
+            && let Ok(declared) = workspace.complete_clusters()
             && let Ok(cluster) = declared.select_one(&[id.to_string()])
         {
             *spec = (spec.take()).map(|spec| spec.with_paused_binlog_storage(&cluster.backup));

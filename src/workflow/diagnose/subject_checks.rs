@@ -10,7 +10,8 @@ use super::{DiagnoseRequest, DiagnosisSubject, ProbeScope};
 use crate::diagnose::{Diagnosis, Evidence, Remedy, is_probe};
 use crate::model::backup::Storage;
 use crate::report::{DiagnosisReport, abbreviate_list};
-use crate::workflow::declared_clusters::{DeclaredClusters, LazyRepository};
+use crate::state::Workspace;
+use crate::state::deployment::ClusterSet;
 
 /// Replaces the name of an unknown cluster in the subject, and so in saved evidence and the
 /// suggested command.
@@ -20,7 +21,7 @@ pub(super) const CLUSTER_PLACEHOLDER: &str = "NAMESPACE/NAME";
 /// each.
 pub(super) fn check_names_against_git(
     request: &DiagnoseRequest,
-    git: &LazyRepository<'_>,
+    workspace: &Workspace,
     subject: &mut DiagnosisSubject,
 ) -> Vec<String> {
     let has_names = !request.subject.clusters.is_empty() || request.subject.storage.is_some();
@@ -33,7 +34,7 @@ pub(super) fn check_names_against_git(
         return Vec::new();
     }
 
-    match git.declared() {
+    match workspace.complete_clusters() {
         Ok(declared) if declared.clusters.is_empty() => Vec::new(),
         Ok(declared) => drop_unknown_names(declared, subject),
         Err(error) if request.has_explicit_repository() => {
@@ -49,7 +50,7 @@ pub(super) fn check_names_against_git(
     }
 }
 
-fn drop_unknown_names(declared: &DeclaredClusters, subject: &mut DiagnosisSubject) -> Vec<String> {
+fn drop_unknown_names(declared: &ClusterSet, subject: &mut DiagnosisSubject) -> Vec<String> {
     let mut notes = Vec::new();
     let cluster_names: Vec<String> = declared
         .clusters
@@ -101,7 +102,7 @@ fn drop_unknown_names(declared: &DeclaredClusters, subject: &mut DiagnosisSubjec
 /// about that.
 pub(super) fn drop_mismatched_storage(
     request: &DiagnoseRequest,
-    git: &LazyRepository<'_>,
+    workspace: &Workspace,
     diagnosis: &Diagnosis,
     subject: &mut DiagnosisSubject,
 ) -> Option<String> {
@@ -114,7 +115,10 @@ pub(super) fn drop_mismatched_storage(
         return None;
     }
 
-    let clusters = git.declared().ok()?.select(&subject.clusters);
+    let clusters = workspace
+        .complete_clusters()
+        .ok()?
+        .select(&subject.clusters);
     let storages = || {
         clusters
             .iter()
@@ -155,7 +159,7 @@ pub(super) fn drop_mismatched_storage(
 /// Returns a note on which storages were probed, if the live cluster object could not be read.
 pub(super) fn describe_probe_fallback(
     request: &DiagnoseRequest,
-    git: &LazyRepository<'_>,
+    workspace: &Workspace,
     evidence: &Evidence,
     subject: &DiagnosisSubject,
 ) -> Option<String> {
@@ -167,8 +171,8 @@ pub(super) fn describe_probe_fallback(
         return None;
     }
 
-    match git
-        .declared()
+    match workspace
+        .complete_clusters()
         .and_then(|declared| Ok(declared.select_one(&subject.clusters)?))
     {
         Ok(_) => Some(
@@ -208,12 +212,9 @@ pub(super) fn describe_refused_key_file(
 }
 
 /// Returns a note if other clusters in Git write to the failing endpoint of `report`.
-pub(super) fn describe_left_out(
-    git: &LazyRepository<'_>,
-    report: &DiagnosisReport,
-) -> Option<String> {
+pub(super) fn describe_left_out(workspace: &Workspace, report: &DiagnosisReport) -> Option<String> {
     let endpoint = report.failing_endpoint()?;
-    let declared = git.declared().ok()?;
+    let declared = workspace.complete_clusters().ok()?;
     let diagnosed = &declared.select_one(&report.subject.clusters).ok()?.id;
 
     let mut others = Vec::new();

@@ -7,8 +7,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::KeyContext;
-use super::git_state::GitState;
 use super::sharing::SecretRef;
+use super::users::KeyUsers;
 use crate::discovery::SecretLookup;
 use crate::model::backup::Storage;
 use crate::model::cluster::ClusterId;
@@ -19,7 +19,7 @@ impl KeyContext<'_> {
     /// Returns the commands or the advice for each Secret.
     pub(super) fn plan_deliveries(
         &self,
-        git: &GitState,
+        git: &KeyUsers,
         keys: &S3Credentials,
     ) -> anyhow::Result<Vec<Delivery>> {
         // The commands run in the top folder of the repository.
@@ -109,7 +109,7 @@ impl KeyContext<'_> {
     /// context.
     fn choose_context<'a>(
         &'a self,
-        git: &'a GitState,
+        git: &'a KeyUsers<'a>,
         id: &ClusterId,
         has_several_unconfigured_roots: bool,
     ) -> KubeContext<'a> {

@@ -9,10 +9,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use secrecy::SecretString;
 use serde_json::json;
 
-use super::git_state::GitState;
 use super::live::{DeployedCluster, DeployedClusters};
 use super::scope::{KeyScope, ScopedCluster, backup_location, storage_locations, target_storage};
 use super::secrets;
+use super::users::KeyUsers;
 use crate::failure::Failure;
 use crate::model::backup::Storage;
 use crate::model::observed::BackupObject;
@@ -52,7 +52,7 @@ impl ExtraFolders {
     /// Collects the folders of every storage whose Secret gets the new key, or already holds one of
     /// `access_keys`.
     pub(super) fn find(
-        git: &GitState,
+        git: &KeyUsers,
         scope: &KeyScope,
         live: &DeployedClusters,
         access_keys: &[SecretString],
@@ -140,7 +140,7 @@ impl ExtraFolders {
     }
 
     /// Adds the folder for copies on each target in `leeward.yaml` that uses the key.
-    fn add_copies(&mut self, git: &GitState, scope: &KeyScope) {
+    fn add_copies(&mut self, git: &KeyUsers, scope: &KeyScope) {
         for ScopedCluster {
             cluster, storages, ..
         } in &scope.clusters

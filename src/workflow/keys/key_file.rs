@@ -13,10 +13,10 @@ use secrecy::{ExposeSecret as _, SecretString};
 
 use crate::atomic_file::{self, WriteMode};
 use crate::failure::{external, refused};
+use crate::files;
 use crate::git::Repository;
 use crate::s3::S3Credentials;
 use crate::suggestion::{Flag, Hint, placeholder, quoted};
-use crate::workflow::files;
 
 pub(super) const OLD_KEY_VARIABLE: &str = "OLD_ACCESS_KEY_ID";
 const EXPIRY_VARIABLE: &str = "KEY_EXPIRES";

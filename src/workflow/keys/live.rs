@@ -11,25 +11,25 @@ use std::time::Duration;
 use serde_json::Value;
 
 use super::KeyRequest;
-use super::git_state::GitState;
 use super::scope::{KeyScope, ScopedCluster};
+use super::users::KeyUsers;
 use crate::failure::{Failure, refused};
-use crate::kubernetes::{KubeClient, KubeOptions, ReadDetail, ReadRequest};
+use crate::kubernetes::{KubeOptions, ReadDetail, ReadRequest};
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::cluster::ClusterId;
 use crate::model::live::{ReadResult, RequestError};
 use crate::model::object::ObjectId;
 use crate::model::observed::{BackupObject, ClusterState};
+use crate::state::Sites;
+use crate::state::sites::{Connection, access_for, check_identity, cluster_lookup};
 use crate::suggestion::{Flag, Hint, placeholder};
-use crate::workflow::cluster_lookup;
-use crate::workflow::sites::{access_for, check_identity};
 
 /// The time limit for all requests to one API server.
 const DEADLINE: Duration = Duration::from_mins(1);
 
 /// One deployment of a cluster that Git declares.
 pub(super) struct DeployedCluster {
-    pub(super) client: Rc<KubeClient>,
+    pub(super) client: Rc<Connection>,
     pub(super) state: ClusterState,
     pub(super) spec: BackupSpec,
     /// All Backups of the namespace: those of other and of deleted clusters can name the same
@@ -57,11 +57,13 @@ impl DeployedClusters {
     /// # Errors
     /// Fails if Secrets are requested and an API server does not answer.
     pub(super) fn read(
+        sites: &Sites,
         request: &KeyRequest,
-        git: &GitState,
+        git: &KeyUsers,
         scope: &KeyScope,
     ) -> anyhow::Result<Self> {
         let mut reader = ClusterReader {
+            sites,
             request,
             git,
             endpoint: &scope.endpoint,
@@ -105,12 +107,13 @@ impl DeployedClusters {
 }
 
 struct ClusterReader<'a> {
+    sites: &'a Sites,
     request: &'a KeyRequest,
-    git: &'a GitState,
+    git: &'a KeyUsers<'a>,
     /// The host and port of the S3 server that the key is for.
     endpoint: &'a str,
     /// The connections, by kubeconfig context.
-    clients: BTreeMap<Option<String>, Rc<KubeClient>>,
+    clients: BTreeMap<Option<String>, Rc<Connection>>,
     /// The UIDs of the cluster objects that were counted already. Two contexts can lead to one API
     /// server.
     seen_uids: BTreeSet<String>,
@@ -148,7 +151,7 @@ impl ClusterReader<'_> {
                 continue;
             };
 
-            let identity = check_identity(&self.git.fleet, id, &client, &state);
+            let identity = check_identity(self.git.fleet, id, &client, &state);
             let spec = state.backup()?;
             let cluster = DeployedCluster {
                 client,
@@ -250,12 +253,10 @@ impl ClusterReader<'_> {
         servers
     }
 
-    fn connect(&mut self, access: &KubeOptions) -> anyhow::Result<Rc<KubeClient>> {
+    fn connect(&mut self, access: &KubeOptions) -> anyhow::Result<Rc<Connection>> {
         if !self.clients.contains_key(&access.context) {
-            self.clients.insert(
-                access.context.clone(),
-                Rc::new(KubeClient::connect(access)?),
-            );
+            self.clients
+                .insert(access.context.clone(), Rc::new(self.sites.connect(access)?));
         }
         Ok(Rc::clone(&self.clients[&access.context]))
     }

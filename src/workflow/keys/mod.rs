@@ -9,7 +9,6 @@
 mod access_test;
 mod deliveries;
 mod extra_folders;
-mod git_state;
 mod key_file;
 mod key_file_format;
 mod live;
@@ -23,21 +22,24 @@ mod scope;
 mod secrets;
 mod selection;
 mod sharing;
+mod users;
 mod warnings;
 
 use jiff::Timestamp;
 
 use crate::failure::{Failure, external, refused};
+use crate::files;
 use crate::model::live::{ErrorReason, RequestError};
 use crate::report::KeyReport;
 use crate::s3::{MinioAdmin, S3Credentials};
+use crate::state::Workspace;
 use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
-use crate::workflow::files;
 use extra_folders::ExtraFolders;
 use live::DeployedClusters;
-pub(crate) use request::{KeyAction, KeyRequest, KeyStorage};
 use scope::KeyScope;
 use secrets::OldKeys;
+
+pub(crate) use request::{KeyAction, KeyRequest, KeyStorage};
 
 pub(crate) struct KeyOutcome {
     pub(crate) report: KeyReport,
@@ -59,8 +61,12 @@ struct KeyContext<'a> {
     now: Timestamp,
 }
 
-pub(crate) fn run(request: &KeyRequest, now: Timestamp) -> anyhow::Result<KeyOutcome> {
-    let (scope, git) = selection::resolve_scope(request)?;
+pub(crate) fn run(
+    workspace: &Workspace,
+    request: &KeyRequest,
+    now: Timestamp,
+) -> anyhow::Result<KeyOutcome> {
+    let (scope, git) = selection::resolve_scope(workspace, request)?;
     let admin_keys = match &request.admin_key_file {
         Some(file) => Some(files::read_keys(file)?),
         None => files::minio_root_keys_from_environment(),
@@ -68,7 +74,7 @@ pub(crate) fn run(request: &KeyRequest, now: Timestamp) -> anyhow::Result<KeyOut
     let new_key = key_file::read(&request.key_file)?;
 
     let live = match &git {
-        Some(git) => DeployedClusters::read(request, git, &scope)?,
+        Some(git) => DeployedClusters::read(workspace.sites(), request, git, &scope)?,
         None => DeployedClusters::default(),
     };
     let current_keys = if request.reads_current_keys {

@@ -10,10 +10,10 @@ use secrecy::SecretString;
 use serde_json::Value;
 
 use super::KeyContext;
-use super::git_state::GitState;
 use super::live::DeployedCluster;
 use super::scope::ScopedCluster;
 use super::secrets::{contains_key, is_inexact_copy};
+use super::users::KeyUsers;
 use crate::discovery::SecretLookup;
 use crate::failure::{Failure, external, refused};
 use crate::kubernetes::ListRequest;
@@ -81,7 +81,7 @@ impl KeyContext<'_> {
     /// values cannot be checked.
     pub(super) fn check_git_secrets(
         &self,
-        git: &GitState,
+        git: &KeyUsers,
         old_keys: &[SecretString],
     ) -> Result<(), Failure> {
         for (cluster, name) in self.scope.secrets() {

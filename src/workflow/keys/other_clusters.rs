@@ -6,11 +6,10 @@
 
 use crate::builder::Builder;
 use crate::discovery::{Inventory, Root};
-use crate::kustomize::files::Files;
 use crate::model::backup::BackupSpec;
 use crate::model::cluster::Cluster;
 use crate::model::path::RepoPath;
-use crate::workflow::roots::load_root_clusters;
+use crate::state::Deployment;
 
 pub(super) struct OtherCluster {
     pub(super) description: String,
@@ -43,14 +42,14 @@ impl SecretReach {
 }
 
 pub(super) fn find_other_clusters(
-    files: &dyn Files,
+    base: &Deployment,
     inventory: &Inventory,
     builder: &Builder,
 ) -> Vec<OtherCluster> {
     let mut other_clusters = Vec::new();
 
     for root in &inventory.unowned_roots {
-        other_clusters.extend(clusters_in_root(files, root, builder, |cluster| {
+        other_clusters.extend(clusters_in_root(base, root, builder, |cluster| {
             SecretReach::Namespace(cluster.id.namespace.clone())
         }));
     }
@@ -63,7 +62,7 @@ pub(super) fn find_other_clusters(
                 other_owners: Vec::new(),
                 ..root.clone()
             };
-            other_clusters.extend(clusters_in_root(files, &installed, builder, |cluster| {
+            other_clusters.extend(clusters_in_root(base, &installed, builder, |cluster| {
                 SecretReach::Root(cluster.id.root.clone())
             }));
         }
@@ -89,12 +88,12 @@ pub(super) fn find_other_clusters(
 
 /// Returns the clusters of a root. A root that cannot be built gives one with unknown settings.
 fn clusters_in_root(
-    files: &dyn Files,
+    base: &Deployment,
     root: &Root,
     builder: &Builder,
     reach: fn(&Cluster) -> SecretReach,
 ) -> Vec<OtherCluster> {
-    let Ok(clusters) = load_root_clusters(files, root, builder) else {
+    let Ok(clusters) = base.load_clusters(root, builder) else {
         return vec![OtherCluster {
             description: format!("the cluster in `{}`", root.path),
             reach: SecretReach::Namespace(None),

@@ -7,7 +7,7 @@ use jiff::SignedDuration;
 use jiff::tz::TimeZone;
 
 use super::access_test::{MISSING_BUCKET, PolicyKind, list_locations};
-use super::git_state::GitState;
+use super::users::KeyUsers;
 use super::{KeyContext, KeyOutcome, key_file, key_file_format, secrets};
 use crate::failure::{Failure, external, refused};
 use crate::git::Repository;
@@ -23,7 +23,7 @@ impl KeyContext<'_> {
     pub(super) fn provide_key(
         &self,
         existing_key: Option<S3Credentials>,
-        git: Option<&GitState>,
+        git: Option<&KeyUsers>,
     ) -> anyhow::Result<KeyOutcome> {
         let path = &self.request.key_file;
         let (keys, mut operation) = match existing_key {

@@ -3,8 +3,8 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use crate::state::RepositoryOptions;
 use crate::suggestion::Arguments;
-use crate::workflow::RepositoryOptions;
 
 pub(crate) struct KeyRequest {
     pub(crate) action: KeyAction,

@@ -6,7 +6,7 @@
 use anyhow::Context as _;
 use secrecy::SecretString;
 
-use super::git_state::GitState;
+use super::users::KeyUsers;
 use super::{KeyContext, key_file, secrets};
 use crate::failure::{Failure, external, refused};
 use crate::report::{KeyOperation, KeyReport};
@@ -24,7 +24,7 @@ impl KeyContext<'_> {
     pub(super) fn revoke(
         &self,
         new_key: Option<S3Credentials>,
-        git: Option<&GitState>,
+        git: Option<&KeyUsers>,
     ) -> anyhow::Result<KeyReport> {
         let path = &self.request.key_file;
         let old_keys = key_file::read_old_keys(path)?;

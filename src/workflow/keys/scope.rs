@@ -6,9 +6,9 @@
 
 use std::collections::BTreeMap;
 
-use super::git_state::GitState;
 use super::other_clusters::{OtherCluster, SecretReach};
 use super::sharing::{self, SecretRef};
+use super::users::KeyUsers;
 use crate::failure::{Failure, refused};
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::cluster::Cluster;
@@ -73,7 +73,7 @@ impl KeyScope {
 
     /// Adds the storages that share a Secret with the selected ones. If one is on another server,
     /// the Secret has a conflict.
-    pub(super) fn add_sharing_storages(&mut self, git: &GitState) -> Result<(), Failure> {
+    pub(super) fn add_sharing_storages(&mut self, git: &KeyUsers) -> Result<(), Failure> {
         let selected = self.clusters.clone();
         // The index of each cluster in `self.clusters`.
         let mut positions: BTreeMap<_, _> = selected

@@ -3,10 +3,11 @@
 
 use std::collections::BTreeSet;
 
-use super::git_state::GitState;
 use super::scope::{KeyScope, ScopedCluster, backup_location, storage_locations, target_storage};
+use super::users::KeyUsers;
 use super::{KeyRequest, KeyStorage};
 use crate::failure::{Failure, refused};
+use crate::files::read_ca_file;
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::cluster::Cluster;
 use crate::model::location::Endpoint;
@@ -15,28 +16,31 @@ use crate::model::target::Target;
 use crate::model::target_entry::TargetSyntax;
 use crate::plan::storage_endpoint;
 use crate::s3::{AddressingStyle, S3Location, TlsTrust};
+use crate::state::Workspace;
+use crate::state::deployment::{ClusterSet, select_one_cluster};
 use crate::suggestion::{ArgumentValue, Arguments, Flag, Hint, placeholder};
-use crate::workflow::declared_clusters::DeclaredClusters;
-use crate::workflow::files::read_ca_file;
-use crate::workflow::recovery::{select_one_cluster, storages_in_use};
+use crate::workflow::recovery::storages_in_use;
 
 /// Returns the scope of the key, and the state of Git. A [`KeyStorage::NewTarget`] needs no
 /// repository.
 ///
 /// # Errors
 /// Refuses a storage that is unknown or not on S3.
-pub(super) fn resolve_scope(request: &KeyRequest) -> anyhow::Result<(KeyScope, Option<GitState>)> {
+pub(super) fn resolve_scope<'a>(
+    workspace: &'a Workspace,
+    request: &KeyRequest,
+) -> anyhow::Result<(KeyScope, Option<KeyUsers<'a>>)> {
     let (mut scope, git) = match &request.storage {
         KeyStorage::Existing(name) => {
-            let git = GitState::read(&request.repository)?;
+            let git = KeyUsers::read(workspace)?;
             (
-                scope_of_storage(request, &git.declared, name.as_ref())?,
+                scope_of_storage(request, git.declared, name.as_ref())?,
                 Some(git),
             )
         }
         KeyStorage::ConfiguredTarget(name) => {
-            let git = GitState::read(&request.repository)?;
-            (scope_of_target(request, &git.declared, name)?, Some(git))
+            let git = KeyUsers::read(workspace)?;
+            (scope_of_target(request, git.declared, name)?, Some(git))
         }
         KeyStorage::NewTarget { name, url, region } => {
             let locations = vec![S3Location::parse(url, region, TlsTrust::System)?];
@@ -129,7 +133,7 @@ fn apply_connection_settings(
 /// Returns the clusters that the request names, or all clusters if it names none.
 fn select_clusters<'a>(
     request: &KeyRequest,
-    declared: &'a DeclaredClusters,
+    declared: &'a ClusterSet,
 ) -> Result<Vec<&'a Cluster>, Failure> {
     if request.clusters.is_empty() {
         return Ok(declared.clusters.iter().collect());
@@ -144,7 +148,7 @@ fn select_clusters<'a>(
 /// Returns the scope for a storage that the clusters already have.
 fn scope_of_storage(
     request: &KeyRequest,
-    declared: &DeclaredClusters,
+    declared: &ClusterSet,
     name: Option<&String>,
 ) -> Result<KeyScope, Failure> {
     let clusters = select_clusters(request, declared)?;
@@ -227,7 +231,7 @@ fn storages_sharing_key(spec: &BackupSpec, name: &str, endpoint: &str) -> Vec<St
 /// Returns the scope for a target: a storage in `leeward.yaml` to which backups have yet to move.
 fn scope_of_target(
     request: &KeyRequest,
-    declared: &DeclaredClusters,
+    declared: &ClusterSet,
     target_name: &str,
 ) -> Result<KeyScope, Failure> {
     let mut scope = KeyScope {

@@ -6,8 +6,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::git_state::GitState;
 use super::scope::ScopedCluster;
+use super::users::KeyUsers;
 use crate::discovery::SecretLookup;
 use crate::model::backup::Storage;
 use crate::model::cluster::{Cluster, ClusterId};
@@ -32,7 +32,7 @@ pub(super) struct SecretReader<'a> {
 /// Returns groups of storages that always have the same key. Each group has at least one of the
 /// selected storages.
 pub(super) fn find_groups<'a>(
-    git: &'a GitState,
+    git: &'a KeyUsers<'a>,
     selected: &'a [ScopedCluster],
 ) -> Vec<Vec<SecretReader<'a>>> {
     let mut readers = Vec::new();
@@ -66,7 +66,7 @@ pub(super) fn find_groups<'a>(
 ///
 /// Two readers are linked if their Secrets have the same source, or may be the same object.
 fn connected_groups<'a>(
-    git: &GitState,
+    git: &KeyUsers,
     readers: Vec<SecretReader<'a>>,
     selected_count: usize,
 ) -> Vec<Vec<SecretReader<'a>>> {
@@ -122,7 +122,7 @@ fn connected_groups<'a>(
 }
 
 impl<'a> SecretReader<'a> {
-    fn new(git: &GitState, cluster: &'a Cluster, storage: &'a Storage) -> Option<Self> {
+    fn new(git: &KeyUsers, cluster: &'a Cluster, storage: &'a Storage) -> Option<Self> {
         if storage.kind() != "s3" {
             return None;
         }
@@ -153,7 +153,7 @@ impl<'a> SecretReader<'a> {
 
     /// Returns whether two Secrets with the same namespace and name may be on the same API server.
     /// Returns `false` if both sources are known, because the caller links those by source alone.
-    fn may_be_same_object(&self, other: &Self, git: &GitState) -> bool {
+    fn may_be_same_object(&self, other: &Self, git: &KeyUsers) -> bool {
         (self.source.is_none() || other.source.is_none())
             && git
                 .sources

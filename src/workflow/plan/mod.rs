@@ -10,15 +10,18 @@ use jiff::Timestamp;
 
 use crate::atomic_file::{self, WriteMode};
 use crate::failure::{FailureKind, kind_of};
-use crate::git::Repository;
+use crate::files::check_empty_folder;
 use crate::model::finding::Finding;
+use crate::state::config::{ConfigFile, uncommitted_config};
+use crate::state::{Deployment, Workspace};
 use crate::suggestion::{Flag, Hint, placeholder};
-use crate::workflow::files::check_empty_folder;
 use crate::workflow::recovery::{
-    ConfigFile, DirectOptions, ManualOptions, ProvenChanges, RecoveryOutcome, RecoveryRequest,
-    build_report, command_after_merge, failure_if_refused, plan_by_hand, recover,
-    uncommitted_config,
+    DirectOptions, ManualOptions, ProvenChanges, RecoveryOutcome, RecoveryRequest, build_report,
+    command_after_merge, failure_if_refused, plan_manual_change, plan_recovery,
 };
+
+#[expect(deprecated, reason = "this is the released path")]
+pub use crate::compat::plan as run;
 
 pub struct PlanRequest {
     pub recovery: RecoveryRequest,
@@ -32,8 +35,8 @@ pub struct PlanRequest {
     pub controller_context: Option<String>,
 }
 
-pub fn run(
-    repository: &Repository,
+pub(crate) fn execute(
+    workspace: &Workspace,
     request: PlanRequest,
     now: Timestamp,
 ) -> anyhow::Result<RecoveryOutcome> {
@@ -45,7 +48,7 @@ pub fn run(
         controller_context,
     } = request;
     if request.repository.base.is_none() && request.config.is_none() {
-        request.config = read_uncommitted_config(repository)?;
+        request.config = read_uncommitted_config(workspace.base()?)?;
     }
 
     let manual = ManualOptions {
@@ -53,14 +56,14 @@ pub fn run(
         direct_script,
         has_output_folder: output_folder.is_some(),
     };
-    if is_manual && let Some(outcome) = plan_by_hand(repository, &request, &manual, now)? {
+    if is_manual && let Some(outcome) = plan_manual_change(workspace, &request, &manual, now)? {
         return Ok(outcome);
     }
-    let recovery = match recover(repository, &request, now) {
+    let recovery = match plan_recovery(workspace, &request, now) {
         Ok(recovery) => recovery,
         // The request may be about a cluster that leeward cannot change in Git.
         Err(error) if request.access.is_some() && kind_of(&error) == FailureKind::Refused => {
-            return plan_by_hand(repository, &request, &manual, now)?.ok_or(error);
+            return plan_manual_change(workspace, &request, &manual, now)?.ok_or(error);
         }
         Err(error) => return Err(error),
     };
@@ -96,7 +99,7 @@ pub fn run(
             propose: propose.clone().optional_flag(Flag::INCIDENT, generated_id),
         };
 
-        report.direct_script = recovery.direct_script(repository, &options)?;
+        report.direct_script = recovery.render_direct_script(&options)?;
     }
 
     // Write last. Files from a refused run would make the corrected run refuse the folder.
@@ -115,9 +118,8 @@ pub fn run(
 
 /// Reads the work tree's `leeward.yaml` if it is not committed, so that users can try a
 /// configuration first.
-fn read_uncommitted_config(repository: &Repository) -> anyhow::Result<Option<ConfigFile>> {
-    let base = repository.base(None)?;
-    let Some(path) = uncommitted_config(repository, &repository.tree(&base.commit)?)? else {
+fn read_uncommitted_config(base: &Deployment) -> anyhow::Result<Option<ConfigFile>> {
+    let Some(path) = uncommitted_config(base.repository()?, &base.tree()?)? else {
         return Ok(None);
     };
 

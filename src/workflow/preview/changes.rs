@@ -6,14 +6,13 @@
 //! look as if all of its objects were created or deleted.
 
 use std::collections::BTreeSet;
-use std::panic::resume_unwind;
-use std::thread;
 
 use super::live_reader::Prefetch;
-use super::revision_roots::{RevisionRoots, RootBuild};
 use super::revisions::Revisions;
+use super::side::{RootBuild, Side};
 use crate::builder::Builder;
 use crate::discovery::Root;
+use crate::errors::{error_messages, to_failure};
 use crate::failure::{Failure, FailureKind, hint_of, kind_of};
 use crate::git::{Base, Repository, Tree};
 use crate::kustomize::restrict::Restrictor;
@@ -23,20 +22,21 @@ use crate::model::finding::Finding;
 use crate::model::live::LiveData;
 use crate::model::object::PXC_GROUP;
 use crate::model::path::RepoPath;
+use crate::parallel;
 use crate::preview::changed_roots::{
     ChangedRoot, compare_owners, is_touched, parse_paths, undeployed_files_note,
 };
 use crate::preview::{self, PredictedCluster, ReleaseChange, RootChange};
+use crate::state::Workspace;
+use crate::state::config::read_committed_config;
 use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand};
-use crate::workflow::errors::{error_messages, to_failure};
-use crate::workflow::recovery::read_committed_config;
 
 /// The roots that change, before they are built.
 pub(super) struct DiscoveredChanges<'a> {
     repository: &'a Repository,
     revisions: &'a Revisions,
-    base: RevisionRoots,
-    head: RevisionRoots,
+    base: Side,
+    head: Side,
     changed_roots: Vec<RepoPath>,
     findings: Vec<Finding>,
 }
@@ -56,23 +56,23 @@ pub(super) struct BuiltChanges {
 
 impl<'a> DiscoveredChanges<'a> {
     pub(super) fn discover(
-        repository: &'a Repository,
+        workspace: &'a Workspace,
         revisions: &'a Revisions,
         restrictor: Option<Restrictor>,
     ) -> anyhow::Result<Self> {
+        let repository = workspace.repository()?;
         let head_tree = repository.tree(&revisions.head.commit)?;
         let (configured, config_warning) = read_head_config(repository, revisions, &head_tree)?;
         let restrictor = restrictor.or(configured);
 
-        let (base, head) = run_in_parallel(
-            repository,
-            |repository| RevisionRoots::discover(repository, &revisions.base, restrictor),
-            || RevisionRoots::discover(repository, &revisions.head, restrictor),
-        )?;
+        let (base, head) = parallel::join(
+            || Side::discover(workspace.deployment(&revisions.base), restrictor),
+            || Side::discover(workspace.deployment(&revisions.head), restrictor),
+        );
         let mut base = base?;
         let mut head = head?;
-        base.align_plain_roots(&head, &repository.tree(&revisions.base.commit)?)?;
-        head.align_plain_roots(&base, &head_tree)?;
+        base.align_plain_roots(&head)?;
+        head.align_plain_roots(&base)?;
 
         let changed_files =
             repository.changed_paths(&revisions.base.commit, &revisions.head.commit)?;
@@ -144,11 +144,8 @@ impl<'a> DiscoveredChanges<'a> {
             }
         }
 
-        let mentions_cluster = |roots: &RevisionRoots, revision: &Base| {
-            roots.mentions_cluster_kind(self.repository, revision, &self.changed_roots)
-        };
-        if mentions_cluster(&self.head, &self.revisions.head)
-            || mentions_cluster(&self.base, &self.revisions.base)
+        if self.head.mentions_cluster_kind(&self.changed_roots)
+            || self.base.mentions_cluster_kind(&self.changed_roots)
         {
             prefetch.api_versions.push(format!("{PXC_GROUP}/v1"));
         }
@@ -167,18 +164,13 @@ impl<'a> DiscoveredChanges<'a> {
             ..
         } = &self;
 
-        // Each thread needs its own builder. The notes of both are merged afterwards.
+        // The revisions may have different versions of kustomize. The notes name that of the head.
         let base_builder = builder.fork();
-        let ((base_builder, base_results), head_results) = run_in_parallel(
-            repository,
-            |repository| {
-                let results = base.build(repository, &revisions.base, changed_roots, &base_builder);
-                (base_builder, results)
-            },
-            || head.build(repository, &revisions.head, changed_roots, builder),
-        )?;
-
-        builder.merge_fork(base_builder);
+        let (base_results, head_results) = parallel::join(
+            || base.build(changed_roots, &base_builder),
+            || head.build(changed_roots, builder),
+        );
+        builder.add_usage(&base_builder);
 
         let mut changes = BuiltChanges::default();
         for (path, results) in changed_roots
@@ -288,24 +280,6 @@ fn read_head_config(
 
     let allows_outside_files = config.load_restrictor == Some(LoadRestrictor::None);
     Ok((allows_outside_files.then_some(Restrictor::None), warning))
-}
-
-/// Runs `background` on a new thread with its own handle to the repository, and `foreground` on
-/// this thread.
-fn run_in_parallel<T: Send, U>(
-    repository: &Repository,
-    background: impl FnOnce(&Repository) -> T + Send,
-    foreground: impl FnOnce() -> U,
-) -> anyhow::Result<(T, U)> {
-    let second_handle = repository.reopen_for_thread()?;
-    Ok(thread::scope(|scope| {
-        let thread = scope.spawn(move || background(&second_handle));
-        let foreground_result = foreground();
-        (
-            thread.join().unwrap_or_else(|panic| resume_unwind(panic)),
-            foreground_result,
-        )
-    }))
 }
 
 fn unknown_inputs_warning(path: &RepoPath, error: &anyhow::Error) -> Finding {

@@ -6,8 +6,6 @@
 //! come last.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::panic::resume_unwind;
-use std::thread;
 
 use serde_json::Value;
 
@@ -17,6 +15,7 @@ use crate::kubernetes::{DryRunRequest, ReadDetail};
 use crate::model::finding::Finding;
 use crate::model::live::{ErrorReason, LiveData, ReadResult, RequestError, ResourceScope};
 use crate::model::object::{Object, ObjectId};
+use crate::parallel;
 use crate::preview::changed_roots::{ChangedRoot, remove_roots_of_other_clusters};
 use crate::preview::schema::KindSchema;
 use crate::preview::{
@@ -24,9 +23,6 @@ use crate::preview::{
     RootPreview, SecretReading, SharedPreviewData, preview_among,
 };
 use crate::suggestion::{Flag, Hint};
-
-/// For fewer roots, a second thread costs more time than it saves.
-const MIN_ITEMS_FOR_PARALLEL: usize = 8;
 
 pub(super) struct LiveReader {
     pub(super) source: LiveSource,
@@ -131,7 +127,7 @@ impl LiveReader {
             &live,
             &options,
         );
-        let mut roots = parallel_map(&roots_with_controllers, |(built, controller)| {
+        let mut roots = parallel::map_on_cores(&roots_with_controllers, |(built, controller)| {
             preview_among(built, controller, &live, &options, &shared)
         });
         for (root, change) in roots.iter_mut().zip(&changed) {
@@ -249,20 +245,6 @@ impl LiveReader {
 
         self.source.dry_runs(&requests)
     }
-}
-
-/// Maps `values` in order, on two threads if there are many.
-fn parallel_map<T: Sync, U: Send>(values: &[T], function: impl Fn(&T) -> U + Sync) -> Vec<U> {
-    if values.len() < MIN_ITEMS_FOR_PARALLEL {
-        return values.iter().map(function).collect();
-    }
-    let (first, second) = values.split_at(values.len() / 2);
-    thread::scope(|scope| {
-        let second = scope.spawn(|| second.iter().map(&function).collect::<Vec<U>>());
-        let mut results: Vec<U> = first.iter().map(&function).collect();
-        results.extend(second.join().unwrap_or_else(|panic| resume_unwind(panic)));
-        results
-    })
 }
 
 /// Moves each object to the namespace that its controller applies it to.

@@ -9,22 +9,26 @@ mod live_files;
 mod live_reader;
 mod request;
 mod reverted;
-mod revision_roots;
 mod revisions;
 mod root_contexts;
+mod side;
 mod sites;
 mod source;
+
+#[expect(deprecated, reason = "this is the released path")]
+pub use crate::compat::preview as run;
 
 pub use request::{LiveOptions, PreviewRequest, SecretAccess};
 
 use crate::failure::Failure;
 use crate::fleet::Fleet;
-use crate::git::{Base, BaseBranch, Repository};
+use crate::git::{Base, BaseBranch};
 use crate::model::config::Config;
 use crate::preview::MergeTarget;
 use crate::preview::changed_roots::select_clusters;
 use crate::report::{NamedCommit, PreviewReport, PreviewSummary};
-use crate::workflow::recovery::{config_or_warning, load_fleet};
+use crate::state::Workspace;
+use crate::state::config::config_or_warning;
 use changes::{BuiltChanges, DiscoveredChanges};
 use live_reader::LiveReader;
 use revisions::resolve_revisions;
@@ -55,19 +59,23 @@ impl PreviewOutcome {
 ///
 /// # Errors
 /// Fails if Git or the live objects cannot be read, or if the revisions cannot be compared.
-pub fn run(repository: &Repository, request: &PreviewRequest) -> anyhow::Result<PreviewOutcome> {
+pub(crate) fn execute(
+    workspace: &Workspace,
+    request: &PreviewRequest,
+) -> anyhow::Result<PreviewOutcome> {
+    let repository = workspace.repository()?;
     let revisions = resolve_revisions(repository, request)?;
-    let builder = request.build.create_builder();
-    let discovered = DiscoveredChanges::discover(repository, &revisions, request.restrictor)?;
+    let builder = workspace.builder();
+    let discovered = DiscoveredChanges::discover(workspace, &revisions, request.restrictor)?;
 
     // `leeward.yaml` can assign a kubeconfig context to each cluster. It is read from the base
     // branch, so that a pull request cannot redirect its own preview. If it is invalid, that is
     // only a warning, which does not block the pull request that repairs it.
     let base_tip = revisions.newer_base.as_ref().unwrap_or(&revisions.base);
-    let base_tree = repository.tree(&base_tip.commit)?;
+    let base_tip = workspace.deployment(base_tip);
     let reads_api_server = request.live.files.is_empty() && !request.live.is_git_only;
     let (config, config_warning) = if reads_api_server {
-        config_or_warning(&base_tree)
+        config_or_warning(&base_tip.tree()?)
     } else {
         (Config::default(), None)
     };
@@ -102,7 +110,7 @@ pub fn run(repository: &Repository, request: &PreviewRequest) -> anyhow::Result<
     let has_unowned_root = changed.iter().any(|change| change.root.owner.is_none());
     let needs_fleet = config.has_own_contexts() || (reads_api_server && has_unowned_root);
     let fleet = if needs_fleet {
-        load_fleet(&base_tree, &builder, config)?
+        base_tip.fleet_with_config(config)?
     } else {
         Fleet::default()
     };
@@ -126,7 +134,7 @@ pub fn run(repository: &Repository, request: &PreviewRequest) -> anyhow::Result<
             .unwrap_or_else(|panic| std::panic::resume_unwind(panic))?;
         previewer.preview_one_site(reader, changed)?
     } else {
-        let groups = root_contexts::group_by_context(&base_tree, &fleet, changed)?;
+        let groups = root_contexts::group_by_context(&base_tip, &fleet, changed)?;
         previewer.preview_configured_sites(&request.live, groups)?
     };
 

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use crate::kubernetes::KubeOptions;
 use crate::kustomize::restrict::Restrictor;
 use crate::preview::ApplyMethod;
-use crate::workflow::{BuildOptions, RepositoryOptions};
+use crate::state::{BuildOptions, RepositoryOptions};
 
 #[derive(Debug, Clone)]
 pub struct PreviewRequest {

@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::discovery::{IndexedTree, Root, Site};
+use crate::discovery::{Root, Site};
 use crate::fleet::Fleet;
-use crate::git::Tree;
 use crate::model::path::RepoPath;
 use crate::preview::changed_roots::ChangedRoot;
+use crate::state::Deployment;
 
 /// The source of a root's live objects.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -26,7 +26,7 @@ pub(super) enum RootContext<'a> {
 /// # Errors
 /// Fails if `base` cannot be read.
 pub(super) fn group_by_context<'a>(
-    base: &Tree<'_>,
+    base: &Deployment,
     fleet: &'a Fleet,
     changed: Vec<ChangedRoot>,
 ) -> anyhow::Result<BTreeMap<RootContext<'a>, Vec<ChangedRoot>>> {
@@ -68,12 +68,11 @@ pub(super) fn group_by_context<'a>(
 
 /// Returns the context of each of `roots` whose sites all have the same one.
 fn infer_from_sites<'a>(
-    base: &Tree<'_>,
+    base: &Deployment,
     known: &BTreeMap<RepoPath, RootContext<'a>>,
     roots: &[Root],
 ) -> anyhow::Result<BTreeMap<RepoPath, RootContext<'a>>> {
-    let files = base.walk()?;
-    let inventory = IndexedTree::read(base, &files, &base.remote_addresses()?)?.inventory(roots)?;
+    let inventory = base.inventory_including(roots)?;
 
     let mut by_site: BTreeMap<&Site, RootContext<'a>> = BTreeMap::new();
     for (path, &context) in known {

@@ -7,6 +7,7 @@ use super::LiveOptions;
 use super::live_reader::{LiveReader, Prefetch};
 use super::root_contexts::RootContext;
 use super::source::LiveSource;
+use crate::errors;
 use crate::failure::{Failure, external};
 use crate::fleet::{Fleet, IdentityMismatch};
 use crate::model::cluster::ClusterId;
@@ -14,9 +15,8 @@ use crate::model::finding::Finding;
 use crate::model::path::RepoPath;
 use crate::preview::changed_roots::ChangedRoot;
 use crate::preview::{MergeTarget, RootPreview};
+use crate::state::sites;
 use crate::suggestion::{Flag, Hint, placeholder};
-use crate::workflow::errors;
-use crate::workflow::sites;
 
 /// The previews from all sites.
 #[derive(Default)]

@@ -6,17 +6,19 @@ use serde_json::Value;
 
 use super::LiveOptions;
 use super::live_files::LiveFiles;
-use crate::kubernetes::{DryRunRequest, KubeClient, ReadDetail, ReadRequest};
+use crate::kubernetes::{DryRunRequest, ReadDetail, ReadRequest};
 use crate::kustomize::Gvk;
 use crate::model::live::{ErrorReason, ReadResult, RequestError, ResourceScope};
 use crate::model::object::ObjectId;
+use crate::state::Sites;
+use crate::state::sites::Connection;
 
 /// The OpenAPI document of each API version, or the error from reading it.
 pub(super) type SchemaDocuments = BTreeMap<String, Result<Value, RequestError>>;
 
 pub(super) enum LiveSource {
     Files(LiveFiles),
-    Cluster(Box<KubeClient>),
+    Cluster(Box<Connection>),
     /// No object is read.
     Nothing,
 }
@@ -26,9 +28,10 @@ impl LiveSource {
         if options.is_git_only {
             Ok(Self::Nothing)
         } else if options.files.is_empty() {
-            Ok(Self::Cluster(Box::new(KubeClient::connect(
-                &options.access,
-            )?)))
+            // The report counts the requests of this connection, so nothing else may use it.
+            Ok(Self::Cluster(Box::new(
+                Sites::default().connect(&options.access)?,
+            )))
         } else {
             Ok(Self::Files(LiveFiles::read(&options.files)?))
         }

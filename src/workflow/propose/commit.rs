@@ -9,14 +9,14 @@ use jiff::Timestamp;
 
 use super::PushOptions;
 use super::message::commit_message;
+use crate::errors::to_external_failure;
 use crate::failure::{Failure, refused};
 use crate::git::{BranchUpdate, Commit, CommitRequest, Remote, Repository, Signing};
 use crate::report::ProposalReport;
+use crate::state::incidents::branch_name;
 use crate::suggestion::{Flag, Hint, placeholder};
-use crate::workflow::errors::to_external_failure;
-use crate::workflow::forges::{connect, detect_project};
-use crate::workflow::incidents::branch_name;
 use crate::workflow::recovery::{Recovery, RecoveryRequest};
+use crate::workflow::shared::forges::{connect, detect_project};
 
 /// How the commit is going to reach the base.
 #[derive(Clone, Copy)]

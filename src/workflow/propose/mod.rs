@@ -14,49 +14,53 @@ use std::path::PathBuf;
 use anyhow::Context as _;
 use jiff::Timestamp;
 
+use crate::errors::to_external_failure;
 use crate::forge::PullRequestState;
-use crate::git::{Repository, Signing};
+use crate::git::Signing;
 use crate::redact;
 use crate::report::PullRequestBody;
+use crate::state::Workspace;
 use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand};
-use crate::workflow::errors::to_external_failure;
-use crate::workflow::recovery::pull_request_follow_up;
 use crate::workflow::recovery::{
     ClusterFindings, RecoveryOutcome, RecoveryRequest, build_report, command_after_merge,
-    failure_if_refused, recover,
+    failure_if_refused, plan_recovery, pull_request_follow_up,
 };
+use crate::workflow::shared::forges;
 use commit::{CommitMode, commit_recovery, proposal_branch};
 use preview::preview_merge;
 use pull_request::PullRequestUpdate;
 use push::{PushResult, push_recovery, resolve_remote_base};
 
+#[expect(deprecated, reason = "this is the released path")]
+pub use crate::compat::propose as run;
+
 pub use request::{ProposeRequest, PullRequestOptions, PushOptions};
 
-pub fn run(
-    repository: &Repository,
+pub(crate) fn execute(
+    workspace: &Workspace,
     request: ProposeRequest,
     now: Timestamp,
 ) -> anyhow::Result<RecoveryOutcome> {
     match &request.push {
         Some(push) => publish(
-            repository,
+            workspace,
             request.recovery,
             push,
             request.signing,
             &ClusterFindings::new(),
             now,
         ),
-        None => commit_locally(repository, &request.recovery, request.signing, now),
+        None => commit_locally(workspace, &request.recovery, request.signing, now),
     }
 }
 
 /// Returns the title and the text that a pull request would have, as far as Git alone shows them.
 pub(crate) fn describe_pull_request(
-    repository: &Repository,
+    workspace: &Workspace,
     request: &RecoveryRequest,
     now: Timestamp,
 ) -> anyhow::Result<(String, String)> {
-    let recovery = recover(repository, request, now)?;
+    let recovery = plan_recovery(workspace, request, now)?;
     let report = build_report(&recovery, request);
     let body = PullRequestBody {
         report: &report,
@@ -68,12 +72,13 @@ pub(crate) fn describe_pull_request(
 }
 
 fn commit_locally(
-    repository: &Repository,
+    workspace: &Workspace,
     request: &RecoveryRequest,
     signing: Signing,
     now: Timestamp,
 ) -> anyhow::Result<RecoveryOutcome> {
-    let recovery = recover(repository, request, now)?;
+    let recovery = plan_recovery(workspace, request, now)?;
+    let repository = workspace.repository()?;
     let committed = commit_recovery(
         repository,
         &recovery,
@@ -119,32 +124,31 @@ fn commit_locally(
 /// Commits and pushes, then opens or updates the pull request if one is requested. The report and
 /// the pull request also show `findings`.
 pub(crate) fn publish(
-    repository: &Repository,
+    workspace: &Workspace,
     mut request: RecoveryRequest,
     push: &PushOptions,
     signing: Signing,
     findings: &ClusterFindings,
     now: Timestamp,
 ) -> anyhow::Result<RecoveryOutcome> {
+    let repository = workspace.repository()?;
     let remote = repository.open_remote(push.remote.as_deref(), push.timeout)?;
     if let Some(options) = &push.pull_request {
-        super::forges::require_known_forge(&remote, options.forge)?;
+        forges::require_known_forge(&remote, options.forge)?;
     }
 
     // The plan has to start from the remote's state. Replace the user's `--base` with the fetched
     // revision while `push_recovery` runs.
     let requested_base = request.repository.base.take();
-    request.repository.base = Some(resolve_remote_base(
-        &remote,
-        requested_base.as_deref(),
-        push,
-    )?);
+    let remote_base = resolve_remote_base(&remote, requested_base.as_deref(), push)?;
+    let fetched = workspace.with_base(&remote_base);
+    request.repository.base = Some(remote_base);
     let PushResult {
         mut recovery,
         mut proposal,
         has_moved_branch,
         mut failure,
-    } = push_recovery(repository, &remote, &request, push, signing, now)?;
+    } = push_recovery(&fetched, &remote, &request, push, signing, now)?;
     // Restore the user's `--base`, because the suggested commands in the report repeat it.
     request.repository.base = requested_base;
 
@@ -157,7 +161,7 @@ pub(crate) fn publish(
         && let Some(options) = &push.pull_request
         && let Some(proposal) = &mut proposal
     {
-        let preview = preview_merge(repository, &request, push, &recovery, proposal, &mut notes);
+        let preview = preview_merge(workspace, &request, push, &recovery, proposal, &mut notes);
         if let Some(preview) = &preview {
             report.add_live_warnings(preview);
         }

@@ -1,18 +1,17 @@
 //! Previews the commit of a proposal, for its pull request.
 
 use super::PushOptions;
-use crate::git::Repository;
+use crate::errors::error_messages;
 use crate::kubernetes::KubeOptions;
 use crate::report::{PreviewReport, ProposalReport};
-use crate::workflow::RepositoryOptions;
-use crate::workflow::errors::error_messages;
+use crate::state::{RepositoryOptions, Workspace};
 use crate::workflow::preview::{self, LiveOptions, PreviewRequest};
 use crate::workflow::recovery::{ProvenChanges, Recovery, RecoveryRequest};
 
 /// Returns the preview, if there is something to merge and a source of live objects. If the preview
 /// fails, adds the reason to `notes`.
 pub(super) fn preview_merge(
-    repository: &Repository,
+    workspace: &Workspace,
     request: &RecoveryRequest,
     push: &PushOptions,
     recovery: &Recovery,
@@ -52,7 +51,7 @@ pub(super) fn preview_merge(
         },
     };
 
-    match preview::run(repository, &preview_request) {
+    match preview::execute(workspace, &preview_request) {
         Ok(outcome) => Some(outcome.report),
         Err(error) => {
             let reason = error_messages(&error).join(": ");

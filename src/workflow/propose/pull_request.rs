@@ -11,8 +11,8 @@ use crate::forge::{
 };
 use crate::git::{Remote, Repository};
 use crate::report::{PlanReport, PreviewReport, ProposalReport, PullRequestBody};
-use crate::workflow::forges::{connect, detect_project, pull_request_result};
 use crate::workflow::recovery::{ProvenChanges, Recovery, RecoveryRequest, pull_request_follow_up};
+use crate::workflow::shared::forges::{connect, detect_project, pull_request_result};
 
 pub(super) struct PullRequestUpdate<'a> {
     pub repository: &'a Repository,

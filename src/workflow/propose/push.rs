@@ -13,10 +13,10 @@ use crate::git::{
     PUSH_ATTEMPTS, PushCandidate, PushDestination, PushOutcome, Remote, Repository, Signing,
 };
 use crate::report::ProposalReport;
+use crate::state::Workspace;
+use crate::state::config::config_text;
 use crate::suggestion::Flag;
-use crate::workflow::recovery::{
-    Recovery, RecoveryRequest, config_text, failure_if_refused, recover,
-};
+use crate::workflow::recovery::{Recovery, RecoveryRequest, failure_if_refused, plan_recovery};
 
 pub(super) struct PushResult {
     /// The recovery of the last attempt.
@@ -46,14 +46,15 @@ pub(super) fn resolve_remote_base(
 /// Plans, commits and pushes a recovery. A refused plan or a failed push is returned in
 /// [`PushResult::failure`].
 pub(super) fn push_recovery(
-    repository: &Repository,
+    workspace: &Workspace,
     remote: &Remote<'_>,
     request: &RecoveryRequest,
     push: &PushOptions,
     signing: Signing,
     now: Timestamp,
 ) -> anyhow::Result<PushResult> {
-    let initial = recover(repository, request, now)?;
+    let repository = workspace.repository()?;
+    let initial = plan_recovery(workspace, request, now)?;
     if let Some(refusal) = failure_if_refused(&initial, request) {
         return Ok(PushResult {
             recovery: initial,
@@ -89,7 +90,7 @@ pub(super) fn push_recovery(
         |_attempt| {
             let recovery = match unused_initial.take() {
                 Some(initial) if initial.is_current(repository, request)? => initial,
-                _ => recover(repository, request, now)?,
+                _ => plan_recovery(&workspace.refreshed(), request, now)?,
             };
             if proposal_branch(&recovery) != incident_branch {
                 let message = format!(

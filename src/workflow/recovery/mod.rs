@@ -1,8 +1,8 @@
 //! Plans a recovery and renders its files. The `plan` and `propose` workflows share this work.
 //!
-//! [`recover`] runs these steps, each in its own module:
+//! `plan_recovery` runs these steps, each in its own module:
 //!
-//! 1. `base` builds the roots (the deployed folders) of the base, the Git revision to start from.
+//! 1. `base` takes the roots (the deployed folders) from the base, the Git revision to start from.
 //! 2. `selection` decides on the clusters, the failed storage, the target and the incident.
 //! 3. `inputs` and `evidence` collect the data for the planner, [`crate::plan`], and check its
 //!    result against the live clusters.
@@ -14,16 +14,13 @@
 //! with keys that the user has allowed.
 
 mod base;
-mod changes;
 mod checks;
 mod cleanup;
-mod config;
 mod direct;
 mod evidence;
 mod inputs;
 mod manual;
 mod overlay;
-mod parallel;
 mod plain_folder;
 mod rehearsal;
 mod report;
@@ -33,12 +30,13 @@ mod selection;
 mod suggestions;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use jiff::Timestamp;
 
 use crate::builder::{BuildOutput, Builder};
 use crate::discovery::Root;
-use crate::git::{Base, Repository, Tree};
+use crate::git::{Base, Tree};
 use crate::model::cluster::ClusterId;
 use crate::model::config::Config;
 use crate::model::finding::Finding;
@@ -47,10 +45,11 @@ use crate::model::path::RepoPath;
 use crate::model::repair::RepairedSetting;
 use crate::plan::{self, ClusterPlan, Plan};
 use crate::report::ClockReport;
-use crate::workflow::forges::is_on_forge;
+use crate::state::changes::{FileChanges, with_changes};
+use crate::state::{Deployment, Workspace};
+use crate::workflow::shared::forges::is_on_forge;
 use base::without_incident::BaseWithoutIncident;
-use base::{BaseState, BuiltRoot};
-use changes::{FileChanges, with_changes};
+use base::{BuiltRoot, PlanContext};
 use checks::assumptions::{note_unread_roots, warn_assumed_storage, warn_unset_variables};
 use checks::branch::{BranchHead, list_branch_heads};
 use checks::installations::add_installation_findings;
@@ -72,22 +71,22 @@ use selection::incident::resolve_incident;
 use selection::repair::narrow_to_repairable;
 use selection::target::choose_target;
 
-pub use base::fleet::load_fleet;
-pub(crate) use base::fleet::{SurveyedFleet, survey_fleet};
-pub use base::incidents::is_overlay_folder;
-pub use base::misplaced_overlay::describe_misplaced;
-pub use base::root::read_clusters;
-pub(crate) use config::find_work_tree_config;
-pub use config::{
+#[expect(deprecated, reason = "these are the released paths")]
+pub use crate::compat::{load_fleet, plan_by_hand, recover};
+pub use crate::state::config::{
     ConfigFile, config_or_warning, config_text, read_committed_config, uncommitted_config,
 };
+pub use crate::state::deployment::{
+    build_manifests, read_clusters, resolve_operator_rules, select_one_cluster,
+};
+pub use crate::state::incidents::{
+    BackupBounds, describe_misplaced, find_backup_bounds, is_overlay_folder,
+};
 pub use direct::DirectOptions;
-pub use evidence::bounds::{BackupBounds, find_backup_bounds};
 pub(crate) use evidence::live_backups::has_storages_of_git;
-pub use inputs::resolve_operator_rules;
-pub use manual::{ManualOptions, plan_by_hand};
-pub use plain_folder::build_manifests;
-pub(crate) use rehearsal::{Rehearsal, RehearsedCluster, UnreadReason, UnreadSource, rehearse};
+pub use manual::ManualOptions;
+pub(crate) use manual::plan_manual_change;
+pub(crate) use rehearsal::{Rehearsal, RehearsedCluster, rehearse};
 pub(crate) use rehearsal::{ServerFailure, ServerFailures, rehearse_failures};
 pub use report::{RecoveryOutcome, build_report, failure_if_refused};
 pub use request::{
@@ -95,7 +94,6 @@ pub use request::{
     TargetOptions,
 };
 pub(crate) use sanitize::sanitize_line;
-pub use selection::clusters::select_one_cluster;
 pub use selection::diagnosis::SavedDiagnosis;
 pub use selection::outage::storages_in_use;
 pub use selection::undecided::{MissingOption, PossibleAnswer, Question, Undecided};
@@ -104,6 +102,7 @@ pub use suggestions::{RecoveryFlags, command_after_merge, pull_request_follow_up
 /// A planned recovery, with its files unless the plan is refused.
 pub struct Recovery {
     pub base: Base,
+    deployment: Arc<Deployment>,
     /// The head of each of leeward's branches at the time of planning.
     branch_heads: Vec<BranchHead>,
     /// The URLs of the repository's remotes.
@@ -128,7 +127,7 @@ pub struct Recovery {
     /// The findings that do not belong to the plan of one cluster.
     findings: Vec<Finding>,
     /// The roots of the planned clusters, with their build output in the base.
-    roots: Vec<(Root, BuildOutput)>,
+    roots: Vec<(Root, Arc<BuildOutput>)>,
     /// The other roots that read a changed file.
     neighbours: Neighbours,
     /// `None` if the plan is refused.
@@ -183,16 +182,17 @@ impl ProvenChanges {
 ///
 /// If the planner refuses a cluster, the result is still `Ok`, so that the report can show the
 /// findings.
-pub fn recover(
-    repository: &Repository,
+pub(crate) fn plan_recovery(
+    workspace: &Workspace,
     request: &RecoveryRequest,
     now: Timestamp,
 ) -> anyhow::Result<Recovery> {
-    let base = repository.base(request.repository.base.as_deref())?;
+    let repository = workspace.repository()?;
+    let deployment = workspace.base()?;
     let branch_heads = list_branch_heads(repository)?;
-    let tree = repository.tree(&base.commit)?;
-    let builder = request.build.create_builder();
-    let mut state = BaseState::read(repository, &base, &tree, request, &builder)?;
+    let tree = deployment.tree()?;
+    let builder = workspace.builder();
+    let mut state = PlanContext::read(workspace, &tree, request, &builder)?;
 
     state.requested = resolve_requested_incident(&state)?;
     let selection = narrow_to_repairable(&state, select_clusters(&state)?)?;
@@ -239,7 +239,7 @@ pub fn recover(
         selected,
         &selection.left_out,
         &plan,
-    )?);
+    ));
     findings.extend(selection.findings);
     findings.extend(neighbours.findings.iter().cloned());
     findings.extend(incident.findings);
@@ -276,7 +276,8 @@ pub fn recover(
         neighbours,
         proven,
         plan,
-        base,
+        base: deployment.revision.clone(),
+        deployment: Arc::clone(deployment),
         builder,
     })
 }
@@ -284,7 +285,7 @@ pub fn recover(
 fn keep_planned_roots(
     roots: BTreeMap<RepoPath, BuiltRoot>,
     plan: &Plan,
-) -> Vec<(Root, BuildOutput)> {
+) -> Vec<(Root, Arc<BuildOutput>)> {
     let planned = group_by_root(plan);
     roots
         .into_values()
@@ -302,7 +303,7 @@ struct PlanProof {
 
 /// Proves that the plan changes its clusters as intended, and no others.
 fn prove_plan(
-    state: &BaseState,
+    state: &PlanContext,
     tree: &Tree<'_>,
     without_incident: &BaseWithoutIncident,
     plan: &mut Plan,
@@ -327,7 +328,7 @@ fn prove_plan(
 /// Renders and proves the plan. The findings describe the kustomizations that are created for
 /// folders of plain manifests, or removed from them again.
 fn prove_stage(
-    state: &BaseState,
+    state: &PlanContext,
     tree: &Tree<'_>,
     without_incident: &BaseWithoutIncident,
     plan: &mut Plan,

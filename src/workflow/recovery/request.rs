@@ -6,7 +6,6 @@ use std::path::PathBuf;
 
 use jiff::civil::Date;
 
-use super::config::ConfigFile;
 use super::selection::diagnosis::SavedDiagnosis;
 use super::suggestions::RecoveryFlags;
 use crate::kubernetes::KubeOptions;
@@ -20,7 +19,8 @@ use crate::model::version::Version;
 use crate::plan::StorageScope;
 use crate::render::overlay::ActivationMethod;
 use crate::report::VerdictReport;
-use crate::workflow::{BuildOptions, RepositoryOptions};
+use crate::state::config::ConfigFile;
+use crate::state::{BuildOptions, RepositoryOptions};
 
 pub struct RecoveryRequest {
     pub repository: RepositoryOptions,

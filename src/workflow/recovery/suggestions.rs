@@ -13,8 +13,8 @@ use crate::model::incident::Stage;
 use crate::plan::ClusterPlan;
 use crate::redact;
 use crate::report::FollowUp;
+use crate::state::RepositoryOptions;
 use crate::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand, placeholder};
-use crate::workflow::RepositoryOptions;
 
 /// The most clusters that a command in a pull request names one by one.
 const MAX_NAMED_CLUSTERS: usize = 5;

@@ -2,7 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::repository::SetupRepository;
+use super::subject::SetupSubject;
+use crate::errors::to_external_failure;
 use crate::failure::{Failure, refused};
 use crate::fleet::Fleet;
 use crate::kubernetes::{KubeClient, KubeOptions};
@@ -11,12 +12,11 @@ use crate::model::finding::Finding;
 use crate::model::live::ReadResult;
 use crate::model::name::closest_name;
 use crate::model::observed::ClusterState;
+use crate::parallel;
 use crate::report::abbreviate_list;
 use crate::setup::{ContextChoice, Sighting, choose_contexts};
+use crate::state::sites::{check_identity, cluster_request};
 use crate::suggestion::{Flag, Hint, placeholder};
-use crate::workflow::all_clusters::parallel;
-use crate::workflow::errors::to_external_failure;
-use crate::workflow::sites::{check_identity, cluster_request};
 
 /// The most contexts that are read without being named. Each may start a credential plugin.
 const MAX_UNNAMED_CONTEXTS: usize = 32;
@@ -41,10 +41,10 @@ struct ContextReading<'a> {
 
 /// Returns a context for each cluster, and a note for each context that could not be read.
 pub(super) fn find_contexts(
-    repository: &SetupRepository,
+    repository: &SetupSubject,
     search: &ContextSearch,
 ) -> anyhow::Result<(Vec<ContextChoice>, Vec<Finding>)> {
-    let fleet = &repository.fleet;
+    let SetupSubject { fleet, sites, .. } = repository;
     let contexts = select_contexts(search)?;
     let readings = parallel::map(&contexts, |context| {
         if search.is_offline {
@@ -54,7 +54,7 @@ pub(super) fn find_contexts(
             context: Some(context.clone()),
             ..search.access.clone()
         };
-        match KubeClient::connect(&access) {
+        match sites.connect(&access) {
             Ok(client) => ContextReading::read(fleet, &client),
             Err(error) => ContextReading::unread(fleet, Some(to_external_failure(&error).message)),
         }

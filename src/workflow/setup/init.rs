@@ -8,10 +8,9 @@ use anyhow::Context as _;
 
 use super::contexts::{ContextSearch, find_contexts};
 use super::rbac::group_by_site;
-use super::repository::SetupRepository;
 use super::steps::{CronJobSite, SetupState, WrittenPipeline};
+use super::subject::SetupSubject;
 use super::work_tree::create_files;
-use crate::download;
 use crate::failure::refused;
 use crate::fleet::context_hint;
 use crate::forge::ForgeKind;
@@ -27,9 +26,10 @@ use crate::setup::{
     Account, CiSystem, ContextChoice, ContextSource, DeployedKinds, GITLAB_ENTRY_FILE,
     GITLAB_JOBS_FILE, PinnedArchive, ReleaseUrl, gitlab_stage, namespace_access, parse_branch,
 };
+use crate::state::config::find_work_tree_config;
+use crate::state::{BuildOptions, RepositoryOptions, Workspace};
 use crate::suggestion::{Flag, Hint, placeholder};
-use crate::workflow::recovery::find_work_tree_config;
-use crate::workflow::{BuildOptions, RepositoryOptions, files};
+use crate::{download, files};
 
 #[derive(Debug, Clone)]
 pub(crate) struct InitRequest {
@@ -47,7 +47,7 @@ pub(crate) struct InitRequest {
 /// Collects the files to write.
 struct Initializer<'a> {
     request: &'a InitRequest,
-    repository: &'a SetupRepository,
+    repository: &'a SetupSubject<'a>,
     top: &'a Path,
     forge: Option<ForgeKind>,
     account_namespace: String,
@@ -56,7 +56,8 @@ struct Initializer<'a> {
 }
 
 pub(crate) fn run(request: &InitRequest) -> anyhow::Result<InitReport> {
-    let repository = SetupRepository::read(&request.repository, request.build)?;
+    let workspace = Workspace::open(&request.repository, request.build)?;
+    let repository = SetupSubject::read(&workspace, &request.repository)?;
     let top = repository.git.work_tree().ok_or_else(|| {
         refused("the repository has no work tree").hint(Hint::flag(Flag::REPO, placeholder("DIR")))
     })?;
@@ -82,8 +83,7 @@ pub(crate) fn run(request: &InitRequest) -> anyhow::Result<InitReport> {
     };
 
     let mut files = create_files(top, &initializer.files)?;
-    let kept_config =
-        find_work_tree_config(&repository.git).filter(|_| repository.config.is_some());
+    let kept_config = find_work_tree_config(repository.git).filter(|_| repository.config.is_some());
     files.extend(kept_config.map(|(name, _)| InitFile {
         path: name.to_owned(),
         outcome: FileOutcome::Kept,
@@ -261,7 +261,10 @@ impl Initializer<'_> {
 
     /// Returns the name of the branch that is deployed.
     fn branch(&self) -> anyhow::Result<String> {
-        let base = self.repository.git.base_branch(&self.repository.base)?;
+        let base = self
+            .repository
+            .git
+            .base_branch(&self.repository.base.revision)?;
         Ok(parse_branch(base.branch.as_deref())?)
     }
 }

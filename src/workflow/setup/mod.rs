@@ -4,8 +4,8 @@
 mod contexts;
 pub(crate) mod init;
 pub(crate) mod rbac;
-mod repository;
 mod steps;
+mod subject;
 mod work_tree;
 
 pub(crate) use contexts::ContextSearch;

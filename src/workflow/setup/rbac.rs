@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::repository::SetupRepository;
+use super::subject::SetupSubject;
 use crate::failure::{Failure, refused, usage};
 use crate::fleet::context_hint;
 use crate::forge::{ForgeKind, Project};
@@ -12,8 +12,8 @@ use crate::model::percent;
 use crate::render::rbac::{SecretStore, SiteRoles, render_manifests, render_script};
 use crate::report::abbreviate_list;
 use crate::setup::{Account, CiSystem, DeployedKinds, namespace_access};
+use crate::state::{BuildOptions, RepositoryOptions, Workspace};
 use crate::suggestion::{Flag, Hint};
-use crate::workflow::{BuildOptions, RepositoryOptions};
 
 #[derive(Debug, Clone)]
 pub(crate) struct RbacRequest {
@@ -37,13 +37,14 @@ pub(crate) struct RbacOutput {
 pub(super) type Sites<'a> = BTreeMap<Option<&'a str>, Vec<&'a Cluster>>;
 
 pub(crate) fn run(request: &RbacRequest) -> anyhow::Result<RbacOutput> {
-    let repository = SetupRepository::read(&request.repository, request.build)?;
+    let workspace = Workspace::open(&request.repository, request.build)?;
+    let repository = SetupSubject::read(&workspace, &request.repository)?;
     let config = repository.config.clone().unwrap_or_default();
     let mut notes = coverage_notes(&repository, &config, &request.accounts);
 
     let mut deployed = DeployedKinds::default();
     if request.accounts.contains(&Account::Preview) {
-        let (kinds, note) = repository.deployed_kinds()?;
+        let (kinds, note) = repository.deployed_kinds();
         deployed = kinds;
         notes.extend(note);
     }
@@ -128,11 +129,7 @@ fn select_sites(sites: &mut Sites<'_>, request: &RbacRequest) -> Result<(), Fail
     Ok(())
 }
 
-fn coverage_notes(
-    repository: &SetupRepository,
-    config: &Config,
-    accounts: &[Account],
-) -> Vec<String> {
+fn coverage_notes(repository: &SetupSubject, config: &Config, accounts: &[Account]) -> Vec<String> {
     if !accounts.contains(&Account::Advance) {
         return Vec::new();
     }

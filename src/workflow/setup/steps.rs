@@ -9,8 +9,8 @@ use crate::setup::{
     Account, CHECK_SCHEDULE, CiSystem, ContextChoice, ContextSource, GITLAB_ENTRY_FILE,
     GITLAB_JOBS_FILE, PinnedArchive,
 };
+use crate::state::RepositoryOptions;
 use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
-use crate::workflow::RepositoryOptions;
 
 pub(super) struct WrittenPipeline {
     pub(super) system: CiSystem,

@@ -3,22 +3,22 @@
 
 use std::collections::BTreeMap;
 
-use super::built_roots::BuiltRoots;
+use super::incident_clusters::IncidentClusters;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::finding::Finding;
 use crate::model::incident::Incident;
 use crate::model::path::RepoPath;
 use crate::plan::{check_added_schedules, check_binlogs_away, check_inherited_schedules};
 use crate::report::IncidentGitState;
-use crate::workflow::RepositoryOptions;
-use crate::workflow::incidents::{IncidentRecord, IncidentsByCluster};
+use crate::state::RepositoryOptions;
+use crate::state::incidents::{IncidentRecord, IncidentsByCluster};
 
 /// Returns the warnings for `records`. `merged_incidents` has all incidents of the base, including
 /// those that `--incident` or `--cluster` hides.
 pub(super) fn check_additions(
     records: &[IncidentRecord],
     merged_incidents: &IncidentsByCluster,
-    roots: &BuiltRoots,
+    roots: &IncidentClusters,
     repository: &RepositoryOptions,
 ) -> Vec<Finding> {
     let mut findings = Vec::new();
@@ -124,7 +124,7 @@ impl<'a> StorageKey<'a> {
     }
 }
 
-fn index_writers(roots: &BuiltRoots) -> Writers<'_> {
+fn index_writers(roots: &IncidentClusters) -> Writers<'_> {
     let mut writers = Writers::new();
     for cluster in roots.clusters.values().flatten() {
         let names = cluster.backup.storages.keys();

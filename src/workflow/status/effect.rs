@@ -4,18 +4,18 @@
 
 use std::collections::BTreeSet;
 
-use super::built_roots::BuiltRoots;
+use super::incident_clusters::IncidentClusters;
 use crate::model::cluster::ClusterId;
 use crate::model::finding::Finding;
 use crate::model::incident::{IncidentCluster, Stage};
 use crate::report::IncidentGitState;
+use crate::state::incidents::IncidentRecord;
 use crate::verify;
-use crate::workflow::incidents::IncidentRecord;
-use crate::workflow::reverted::{self, HarmfulRevert};
+use crate::workflow::shared::reverted::{self, HarmfulRevert};
 
 /// Marks the merged incidents whose overlay has no effect, whose cluster is gone, or whose root
 /// does not build.
-pub(super) fn mark_ineffective(records: &mut [IncidentRecord], roots: &BuiltRoots) {
+pub(super) fn mark_ineffective(records: &mut [IncidentRecord], roots: &IncidentClusters) {
     for record in records.iter_mut().filter(|record| record.is_active()) {
         let Some(incident) = &record.incident else {
             continue;
@@ -74,7 +74,7 @@ pub(super) fn drop_ended_by_failback(records: &mut Vec<IncidentRecord>) {
 /// other reverts.
 pub(super) fn warn_and_mark_harmful_reverts(
     records: &mut [IncidentRecord],
-    roots: &BuiltRoots,
+    roots: &IncidentClusters,
 ) -> Vec<Finding> {
     let mut harmful_reverts = Vec::new();
 
@@ -116,7 +116,7 @@ pub(super) fn warn_and_mark_harmful_reverts(
 
 /// Returns whether an incident was removed without breaking its cluster.
 /// [`warn_and_mark_harmful_reverts`] has to run first.
-pub(super) fn was_removed_safely(record: &IncidentRecord, roots: &BuiltRoots) -> bool {
+pub(super) fn was_removed_safely(record: &IncidentRecord, roots: &IncidentClusters) -> bool {
     record.state == IncidentGitState::Removed
         && !record.is_harmful_revert()
         && record

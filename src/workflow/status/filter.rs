@@ -3,15 +3,25 @@
 
 use std::collections::BTreeSet;
 
-use super::StatusRequest;
-use super::built_roots::BuiltRoots;
+use super::incident_clusters::IncidentClusters;
 use crate::failure::{Failure, refused};
-use crate::git::{Base, Repository};
+use crate::kustomize::restrict::Restrictor;
 use crate::lifecycle::BufferLinks;
 use crate::model::name::{closest_cluster_name, closest_name};
 use crate::model::selector::Selector;
+use crate::state::Workspace;
+use crate::state::incidents::IncidentRecord;
 use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
-use crate::workflow::incidents::IncidentRecord;
+
+/// The default selects all incidents.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct IncidentFilter<'a> {
+    pub(super) incident: Option<&'a str>,
+    /// Empty for all clusters.
+    pub(super) clusters: &'a [String],
+    /// Overrides the load restrictor when the clusters are looked up.
+    pub(super) restrictor: Option<Restrictor>,
+}
 
 pub(super) struct FilterOutcome {
     pub(super) hidden_incident_count: usize,
@@ -22,16 +32,15 @@ pub(super) struct FilterOutcome {
 /// Removes the records that the request does not ask for.
 pub(super) fn retain_requested(
     records: &mut Vec<IncidentRecord>,
-    repository: &Repository,
-    base: &Base,
-    request: &StatusRequest,
+    workspace: &Workspace,
+    filter: IncidentFilter<'_>,
 ) -> anyhow::Result<FilterOutcome> {
     let total_count = incident_ids(records).len();
     // Look the cluster names up before `--incident` removes records that may mention them.
-    let mut names_without_incident = request.clusters.clone();
+    let mut names_without_incident = filter.clusters.to_vec();
     names_without_incident.retain(|name| !has_incident(records, name));
 
-    if let Some(id) = &request.incident {
+    if let Some(id) = filter.incident {
         ensure_incident_exists(records, id)?;
         let links = BufferLinks::new(records.iter().filter_map(|record| record.incident.as_ref()));
         let linked: BTreeSet<String> = links.linked_ids(id).into_iter().map(Into::into).collect();
@@ -39,15 +48,15 @@ pub(super) fn retain_requested(
     }
 
     let mut failure = None;
-    if !request.clusters.is_empty() {
+    if !filter.clusters.is_empty() {
         // Building every root (deployed folder) is slow, so it is done only if a name appears in
         // no incident file, or if an incident file is unreadable.
         let needs_roots = !names_without_incident.is_empty()
             || records.iter().any(|record| record.incident.is_none());
         let roots = if needs_roots {
-            BuiltRoots::build_all(repository, base, request)?
+            IncidentClusters::for_all_roots(workspace, filter.restrictor)?
         } else {
-            BuiltRoots::default()
+            IncidentClusters::default()
         };
 
         let exists = |name: &str| {
@@ -68,7 +77,7 @@ pub(super) fn retain_requested(
         }
 
         records.retain(|record| {
-            request
+            filter
                 .clusters
                 .iter()
                 .any(|name| may_belong_to(record, name, &roots))
@@ -90,7 +99,7 @@ fn has_incident(records: &[IncidentRecord], cluster_name: &str) -> bool {
 
 /// Returns whether a record can be about this cluster. An unreadable file can be about any cluster
 /// of its root.
-fn may_belong_to(record: &IncidentRecord, cluster_name: &str, roots: &BuiltRoots) -> bool {
+fn may_belong_to(record: &IncidentRecord, cluster_name: &str, roots: &IncidentClusters) -> bool {
     if let Some(incident) = &record.incident {
         return incident.cluster.matches_selector(cluster_name);
     }
@@ -113,7 +122,11 @@ fn may_belong_to(record: &IncidentRecord, cluster_name: &str, roots: &BuiltRoots
     }
 }
 
-fn unknown_cluster_error(name: &str, roots: &BuiltRoots, records: &[IncidentRecord]) -> Failure {
+fn unknown_cluster_error(
+    name: &str,
+    roots: &IncidentClusters,
+    records: &[IncidentRecord],
+) -> Failure {
     let message = format!(
         "no cluster `{}` in the base or in an incident",
         name.escape_debug()

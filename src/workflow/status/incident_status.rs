@@ -6,34 +6,33 @@ use std::collections::BTreeSet;
 use jiff::Timestamp;
 
 use super::StatusRequest;
-use super::built_roots::BuiltRoots;
+use super::incident_clusters::IncidentClusters;
 use super::live::LiveClusters;
 use super::next::{CommandContext, StageEvidence, find_step};
 use super::next_commands::StatusRow;
 use super::pull_requests::PullRequests;
 use crate::diagnose::clock::{self, ClockFacts, ReplacedSchedule};
 use crate::git::{Base, Repository};
-use crate::lifecycle::{IncidentState, first_in_chain, has_resume_stage};
+use crate::lifecycle::{first_in_chain, has_resume_stage};
 use crate::model::backup::{BackupSpec, Schedule};
 use crate::model::binlog::BinlogExpiry;
 use crate::model::incident::{Action, Incident, Stage};
 use crate::model::repair::RepairSettings;
 use crate::redact;
-use crate::report::{ClockReport, IncidentStatus, LiveStatus, ProposalStatus};
-use crate::workflow::incidents::{IncidentRecord, IncidentsByCluster, ProposedBranch};
-use crate::workflow::recovery::find_backup_bounds;
+use crate::report::{ClockReport, IncidentStatus, LiveStatus};
+use crate::state::incidents::{IncidentRecord, IncidentsByCluster, find_backup_bounds};
 
 /// Everything that `status` has read.
 pub(super) struct StatusSources<'a> {
     pub(super) request: &'a StatusRequest,
     pub(super) now: Timestamp,
-    pub(super) repository: Repository,
+    pub(super) repository: &'a Repository,
     pub(super) base: Base,
     /// The ids of the incidents that have several clusters.
     pub(super) multi_cluster_ids: BTreeSet<String>,
     /// All incidents of the base, including those that the request filters out.
     pub(super) merged_incidents: IncidentsByCluster,
-    pub(super) roots: BuiltRoots,
+    pub(super) roots: IncidentClusters,
     pub(super) pull_requests: PullRequests,
     pub(super) live: LiveClusters,
 }
@@ -70,7 +69,7 @@ impl StatusSources<'_> {
         let clock = self.risk_clock(record);
         evidence.has_unusable_backup |=
             (clock.as_ref()).is_some_and(|report| report.clock.unusable_backup.is_some());
-        let state = incident.map(|incident| self.lifecycle_state(incident));
+        let state = incident.map(|incident| self.roots.lifecycle_state(incident));
         let step = find_step(record, state, &evidence);
         let next = commands.suggest_next(record, state, &evidence);
 
@@ -139,7 +138,7 @@ impl StatusSources<'_> {
             proposed: record
                 .proposed
                 .as_ref()
-                .map(|branch| self.proposal_status(branch))
+                .map(|branch| self.pull_requests.proposal_status(self.repository, branch))
                 .transpose()?,
             pull_request: self.pull_requests.to_report(&record.branch()),
             superseded_by: record.superseded_by.clone(),
@@ -170,15 +169,6 @@ impl StatusSources<'_> {
         }
     }
 
-    pub(super) fn lifecycle_state(&self, incident: &Incident) -> IncidentState {
-        // If the cluster could not be built, assume that point-in-time recovery is on.
-        let is_pitr_enabled = self
-            .roots
-            .cluster(incident)
-            .is_none_or(|cluster| cluster.backup.pitr.enabled);
-        IncidentState::new(incident, is_pitr_enabled)
-    }
-
     fn live_status(
         &self,
         record: &IncidentRecord,
@@ -191,12 +181,8 @@ impl StatusSources<'_> {
             return Ok(None);
         }
 
-        let bounds = find_backup_bounds(
-            &self.repository,
-            &self.base.commit,
-            &record.folder,
-            incident,
-        )?;
+        let bounds =
+            find_backup_bounds(self.repository, &self.base.commit, &record.folder, incident)?;
         let Some((mut status, evidence)) =
             self.live
                 .to_report(incident, &commands.merged_incidents, &self.roots, &bounds)
@@ -210,24 +196,6 @@ impl StatusSources<'_> {
         }
 
         Ok(Some((status, evidence)))
-    }
-
-    fn proposal_status(&self, branch: &ProposedBranch) -> anyhow::Result<ProposalStatus> {
-        let pull_request = self.pull_requests.to_report(&branch.name);
-
-        Ok(ProposalStatus {
-            stage: branch.stage,
-            branch: branch.name.clone(),
-            is_abandoned: branch.is_abandoned(),
-            commit: branch.tip.id.clone(),
-            committed_at: self.repository.commit_time(&branch.tip)?.to_string(),
-            compare_url: if pull_request.is_none() {
-                self.pull_requests.compare_url(&branch.name)
-            } else {
-                None
-            },
-            pull_request,
-        })
     }
 
     /// Computes the time left until backups or binlogs are lost. Live settings take precedence over

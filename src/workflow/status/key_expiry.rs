@@ -7,33 +7,29 @@ use jiff::Timestamp;
 use jiff::civil::Date;
 
 use crate::discovery;
-use crate::git::{Base, Repository};
 use crate::model::finding::Finding;
 use crate::model::incident::EXPIRY_ANNOTATION;
 use crate::readiness::describe_key_expiry;
 use crate::report::abbreviate_list;
+use crate::state::Deployment;
 use crate::suggestion::{Flag, Subcommand, SuggestedCommand, placeholder};
-use crate::workflow::RepositoryOptions;
-use crate::workflow::declared_clusters::DeclaredClusters;
 
 pub(super) const FINDING_ID: &str = "key-expires";
 
 /// Returns a warning for each key in use that has expired or expires soon.
 pub(super) fn find_expiring_keys(
-    repository: &Repository,
-    base: &Base,
-    options: &RepositoryOptions,
+    base: &Deployment,
     now: Timestamp,
 ) -> anyhow::Result<Vec<Finding>> {
     // Building all clusters is slow, so first search the files for the annotation. Search only for
     // the part after the slash, because a JSON patch writes the slash as `~1`.
-    let tree = repository.tree(&base.commit)?;
+
     let (_, annotation_name) = EXPIRY_ANNOTATION.split_once('/').unwrap_or_default();
-    if !discovery::any_manifest_contains(&tree, &tree.walk()?, annotation_name)? {
+    if !discovery::any_manifest_contains(&base.tree()?, base.paths()?, annotation_name)? {
         return Ok(Vec::new());
     }
 
-    let declared = DeclaredClusters::read(&options.path, options.base.as_deref())?;
+    let declared = base.clusters()?;
     let mut clusters_by_expiry_and_storage: BTreeMap<(Date, &str), Vec<String>> = BTreeMap::new();
     for cluster in &declared.clusters {
         for storage in cluster

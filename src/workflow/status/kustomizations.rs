@@ -6,25 +6,24 @@
 
 use std::collections::BTreeMap;
 
-use crate::discovery::{CreatedKustomization, IndexedTree};
-use crate::git::{Base, Repository};
+use crate::discovery::CreatedKustomization;
 use crate::kustomize::files::Files as _;
 use crate::model::finding::Finding;
 use crate::model::path::RepoPath;
-use crate::workflow::incidents::IncidentRecord;
+use crate::state::Deployment;
+use crate::state::incidents::IncidentRecord;
 
 /// Returns a warning for each incomplete kustomization. Its incident may have ended long ago.
 ///
 /// # Errors
 /// Fails if Git cannot be read.
 pub(super) fn find_incomplete(
-    repository: &Repository,
-    base: &Base,
+    base: &Deployment,
     records: &[IncidentRecord],
 ) -> anyhow::Result<Vec<Finding>> {
-    let tree = repository.tree(&base.commit)?;
-    let paths = tree.walk()?;
-    let in_base = CreatedKustomization::find_all(&tree, &paths)?;
+    let repository = base.repository()?;
+    let tree = base.tree()?;
+    let in_base = CreatedKustomization::find_all(&tree, base.paths()?)?;
 
     // Collect the kustomizations that an unmerged branch adds and that the base does not have yet.
     let mut proposed = BTreeMap::new();
@@ -44,28 +43,29 @@ pub(super) fn find_incomplete(
         return Ok(Vec::new());
     }
 
-    let base_index = IndexedTree::read(&tree, &paths, &tree.remote_addresses()?)?;
-    let mut findings = Vec::new();
-    for created in in_base {
-        findings.extend(created.check_complete(&base_index)?);
-    }
-
-    // Check the proposed kustomizations against the base too, which may have gained or lost
-    // manifests since the proposal.
-    for ((branch, _), created) in proposed {
-        for finding in created
-            .check_complete(&base_index)?
-            .into_iter()
-            .chain(created.check_entries_exist(&tree)?)
-        {
-            let message = format!("update `{branch}` before you merge it: {}", finding.message);
-            // The exact command cannot be suggested, because its storage flags are not stored.
-            findings.push(
-                Finding { message, ..finding }
-                    .hint("repeat the `propose` command that wrote the branch"),
-            );
+    base.with_index(|base_index| {
+        let mut findings = Vec::new();
+        for created in in_base {
+            findings.extend(created.check_complete(base_index)?);
         }
-    }
 
-    Ok(findings)
+        // Check the proposed kustomizations against the base too, which may have gained or lost
+        // manifests since the proposal.
+        for ((branch, _), created) in proposed {
+            for finding in created
+                .check_complete(base_index)?
+                .into_iter()
+                .chain(created.check_entries_exist(&tree)?)
+            {
+                let message = format!("update `{branch}` before you merge it: {}", finding.message);
+                // The exact command cannot be suggested, because its storage flags are not stored.
+                findings.push(
+                    Finding { message, ..finding }
+                        .hint("repeat the `propose` command that wrote the branch"),
+                );
+            }
+        }
+
+        Ok(findings)
+    })
 }

@@ -9,13 +9,12 @@ use std::path::Path;
 use jiff::Timestamp;
 
 use super::StatusRequest;
-use super::built_roots::BuiltRoots;
+use super::incident_clusters::IncidentClusters;
 use super::next::StageEvidence;
 use super::stored_backups::{ClusterToCheck, KeyOptions, check_clusters};
 use crate::diagnose::clock::LiveBackupState;
 use crate::failure::Failure;
 use crate::fleet::Fleet;
-use crate::git::Tree;
 use crate::integrity::{CheckedBackups, RestoreVersions};
 use crate::kubernetes::KubeOptions;
 use crate::lifecycle::first_in_chain;
@@ -26,11 +25,12 @@ use crate::model::incident::{Action, Incident};
 use crate::model::observed::{BackupObject, BackupState, ClusterState};
 use crate::plan::failback_proof_storages;
 use crate::report::{LiveBackup, LiveStatus};
+use crate::state::config::config_or_warning;
+use crate::state::incidents::{BackupBounds, IncidentRecord};
+use crate::state::sites::{Observation, Observations, Unobserved, access_for};
+use crate::state::{Sites, Workspace};
 use crate::suggestion::{Arguments, Flag, placeholder};
 use crate::verify::{self, ProofCriteria};
-use crate::workflow::incidents::IncidentRecord;
-use crate::workflow::recovery::{BackupBounds, config_or_warning, load_fleet};
-use crate::workflow::sites::{Observation, Observations, Unobserved, access_for, observe};
 
 const MAX_LISTED_BACKUPS: usize = 3;
 
@@ -52,23 +52,25 @@ impl LiveClusters {
     /// # Errors
     /// Fails if the kubeconfig is unusable.
     pub(super) fn read(
-        tree: &Tree<'_>,
+        workspace: &Workspace,
         records: &[IncidentRecord],
-        roots: &BuiltRoots,
+        roots: &IncidentClusters,
         request: &StatusRequest,
     ) -> anyhow::Result<Self> {
         let Some(access) = request.access.clone() else {
             return Ok(Self::default());
         };
 
-        let (config, config_warning) = config_or_warning(tree);
-        let fleet = load_fleet(tree, &request.build.create_builder(), config)?;
+        let base = workspace.base()?;
+        let (config, config_warning) = config_or_warning(&base.tree()?);
+        let fleet = base.fleet_with_config(config)?;
 
         let incidents = records.iter().filter_map(|record| record.incident.as_ref());
         let ids: BTreeSet<ClusterId> = incidents
             .map(|incident| roots.cluster_id(incident))
             .collect();
-        let Observations { servers, clusters } = observe(&fleet, &ids, &access)?;
+        let Observations { servers, clusters } =
+            workspace.sites().observe(&fleet, &ids, &access)?;
 
         Ok(Self {
             servers: Some(servers.join(", ")),
@@ -86,8 +88,9 @@ impl LiveClusters {
     /// Fails if a file with keys or a CA cannot be read.
     pub(super) fn check_backups(
         &mut self,
+        sites: &Sites,
         records: &[IncidentRecord],
-        roots: &BuiltRoots,
+        roots: &IncidentClusters,
         keys: &KeyOptions,
         now: Timestamp,
     ) -> anyhow::Result<()> {
@@ -112,7 +115,7 @@ impl LiveClusters {
             })
             .collect();
 
-        self.checked_backups = check_clusters(&clusters, keys, now)?;
+        self.checked_backups = check_clusters(sites, &clusters, keys, now)?;
         Ok(())
     }
 
@@ -139,7 +142,7 @@ impl LiveClusters {
     /// Returns `--context` and `--kubeconfig` for a suggested command about an incident's cluster.
     /// A context from `leeward.yaml` replaces the given one, and a context that led to another site
     /// becomes a placeholder.
-    pub(super) fn access_flags(&self, incident: &Incident, roots: &BuiltRoots) -> Arguments {
+    pub(super) fn access_flags(&self, incident: &Incident, roots: &IncidentClusters) -> Arguments {
         let id = roots.cluster_id(incident);
         let is_other_site = self
             .clusters
@@ -176,7 +179,7 @@ impl LiveClusters {
         &self,
         incident: &Incident,
         merged_incidents: &[&Incident],
-        roots: &BuiltRoots,
+        roots: &IncidentClusters,
         bounds: &BackupBounds,
     ) -> Option<(LiveStatus, StageEvidence)> {
         let id = roots.cluster_id(incident);

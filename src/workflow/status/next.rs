@@ -5,10 +5,10 @@ use crate::lifecycle::{self, BackupEvidence, IncidentState, NextStep, Rollout};
 use crate::model::incident::{Incident, Stage};
 use crate::plan::repair_command;
 use crate::report::IncidentGitState;
+use crate::state::RepositoryOptions;
+use crate::state::incidents::{IncidentRecord, file_history_command};
 use crate::suggestion::Subcommand::{Backups, Build, Diagnose, Preview, Propose, Status, Verify};
 use crate::suggestion::{Arguments, Flag, SuggestedCommand};
-use crate::workflow::RepositoryOptions;
-use crate::workflow::incidents::{IncidentRecord, file_history_command};
 
 /// The flags that the suggested commands for one incident and cluster share.
 pub(super) struct CommandContext<'a> {

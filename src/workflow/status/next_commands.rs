@@ -10,8 +10,8 @@ use crate::lifecycle::NextStep;
 use crate::model::incident::Stage;
 use crate::redact;
 use crate::report::IncidentStatus;
+use crate::state::incidents::{IncidentRecord, branch_name, incident_id_of};
 use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand};
-use crate::workflow::incidents::{IncidentRecord, branch_name, incident_id_of};
 
 /// The flags that apply to one cluster only.
 const CLUSTER_FLAGS: [&str; 4] = [

@@ -1,15 +1,17 @@
-//! The incidents of a status report, with the data that `advance` needs to continue them.
+//! The reviewed incidents, with the data that `advance` needs to continue them.
 
-use super::incident_status::StatusSources;
 use super::next::rollout_in_base;
+use super::review::IncidentReview;
+use crate::git::Repository;
 use crate::lifecycle::{
     BackupEvidence, IncidentState, NextStep, Rollout, first_in_chain, next_step,
 };
 use crate::model::cluster::ClusterId;
 use crate::model::incident::{Incident, Stage};
 use crate::model::path::RepoPath;
-use crate::report::{IncidentStatus, ProposalStatus};
-use crate::workflow::incidents::IncidentRecord;
+use crate::redact;
+use crate::report::ProposalStatus;
+use crate::state::incidents::IncidentRecord;
 
 /// One incident of one cluster.
 pub(crate) struct OpenIncident {
@@ -48,24 +50,29 @@ impl OpenIncident {
     }
 }
 
-impl StatusSources<'_> {
-    /// `statuses` has one entry for each record. Leaves out unreadable incidents.
-    pub(super) fn open_incidents(
+impl IncidentReview {
+    /// Leaves out unreadable incidents.
+    pub(crate) fn open_incidents(
         &self,
-        records: &[IncidentRecord],
-        statuses: &[IncidentStatus],
-    ) -> Vec<OpenIncident> {
-        let mut incidents: Vec<OpenIncident> = (records.iter().zip(statuses))
-            .filter_map(|(record, status)| self.open_incident(record, status))
-            .collect();
+        repository: &Repository,
+    ) -> anyhow::Result<Vec<OpenIncident>> {
+        let mut incidents = Vec::new();
+        for record in &self.records {
+            let proposal = record
+                .proposed
+                .as_ref()
+                .map(|branch| self.pull_requests.proposal_status(repository, branch))
+                .transpose()?;
+            incidents.extend(self.open_incident(record, proposal));
+        }
         share_failback_proposals(&mut incidents);
-        incidents
+        Ok(incidents)
     }
 
     fn open_incident(
         &self,
         record: &IncidentRecord,
-        status: &IncidentStatus,
+        proposal: Option<ProposalStatus>,
     ) -> Option<OpenIncident> {
         let incident = record.incident.as_ref()?;
         let merged = self.merged_incidents.of(&incident.cluster);
@@ -76,11 +83,11 @@ impl StatusSources<'_> {
             first_in_chain: first_in_chain(incident, &merged).clone(),
             folder: record.folder.clone(),
             incident_file: record.incident_file(),
-            state: self.lifecycle_state(incident),
+            state: self.roots.lifecycle_state(incident),
             rollout: rollout_in_base(record, BackupEvidence::Unknown)?,
-            description: status.state_description.clone(),
+            description: redact::redact_url_credentials(&record.message),
             is_stage_reverted: record.is_active() && record.before_revert.is_some(),
-            proposal: status.proposed.clone(),
+            proposal,
         })
     }
 }

@@ -6,18 +6,16 @@ use std::collections::BTreeSet;
 use jiff::Timestamp;
 
 use super::{StatusOutcome, StatusRequest, key_expiry, read_status};
-use crate::discovery::IndexedTree;
+use crate::discovery::Inventory;
+use crate::errors::error_messages;
 use crate::failure::hint_of;
-use crate::git::Repository;
 use crate::model::cluster::Cluster;
 use crate::model::finding::Level;
 use crate::redact;
 use crate::report::{Overview, OverviewError, StatusReport};
+use crate::state::{Deployment, Workspace};
 use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
-use crate::workflow::all_clusters::has_configured_contexts;
-use crate::workflow::errors::error_messages;
 use crate::workflow::recovery::storages_in_use;
-use crate::workflow::roots::load_root_clusters;
 
 /// The ids of the findings that are shown even if no incident is open.
 const URGENT_FINDINGS: [&str; 2] = [key_expiry::FINDING_ID, "kustomization-incomplete"];
@@ -30,13 +28,17 @@ pub(crate) enum OverviewOutcome {
     Summary(Overview),
 }
 
-pub(crate) fn read_overview(mut request: StatusRequest, now: Timestamp) -> OverviewOutcome {
+pub(crate) fn read_overview(
+    workspace: &Workspace,
+    mut request: StatusRequest,
+    now: Timestamp,
+) -> OverviewOutcome {
     // Environment variables can enable these lookups, but the overview must not wait for the
     // network.
     request.access = None;
     request.pull_requests.is_enabled = false;
 
-    try_read_overview(&request, now).unwrap_or_else(|error| {
+    try_read_overview(workspace, &request, now).unwrap_or_else(|error| {
         OverviewOutcome::Summary(Overview {
             are_incidents_known: false,
             cluster_count: 0,
@@ -49,15 +51,18 @@ pub(crate) fn read_overview(mut request: StatusRequest, now: Timestamp) -> Overv
     })
 }
 
-fn try_read_overview(request: &StatusRequest, now: Timestamp) -> anyhow::Result<OverviewOutcome> {
+fn try_read_overview(
+    workspace: &Workspace,
+    request: &StatusRequest,
+    now: Timestamp,
+) -> anyhow::Result<OverviewOutcome> {
     let StatusOutcome {
         mut report,
         failure,
         mut notes,
-        ..
-    } = read_status(request, now)?;
+    } = read_status(workspace, request, now)?;
     // With contexts, `advance` and `diagnose` cover all clusters without flags.
-    let has_contexts = has_configured_contexts(&request.repository);
+    let has_contexts = workspace.has_configured_contexts();
     if !report.incidents.is_empty() {
         if has_contexts {
             let advance = SuggestedCommand::leeward(Subcommand::Advance);
@@ -69,11 +74,8 @@ fn try_read_overview(request: &StatusRequest, now: Timestamp) -> anyhow::Result<
         return Ok(OverviewOutcome::Incidents { report, notes });
     }
 
-    let BaseClusters {
-        mut clusters,
-        unmanaged,
-        mut errors,
-    } = read_clusters(request)?;
+    let base = workspace.base()?;
+    let (mut clusters, mut errors) = collect_clusters(base)?;
     errors.extend(failure.map(|failure| OverviewError {
         message: failure.message,
         hint: failure.hint,
@@ -98,7 +100,7 @@ fn try_read_overview(request: &StatusRequest, now: Timestamp) -> anyhow::Result<
         are_incidents_known: true,
         cluster_count: clusters.len(),
         storages,
-        unmanaged,
+        unmanaged: describe_unmanaged(base.inventory()?),
         expiring_keys: urgent_findings
             .map(|finding| finding.message.clone())
             .collect(),
@@ -138,44 +140,33 @@ fn suggest_diagnosis(
     hints
 }
 
-struct BaseClusters {
-    clusters: Vec<Cluster>,
-    /// Descriptions of the clusters that leeward cannot change.
-    unmanaged: Vec<String>,
-    errors: Vec<OverviewError>,
-}
-
-fn read_clusters(request: &StatusRequest) -> anyhow::Result<BaseClusters> {
-    let repository = Repository::open(&request.repository.path)?;
-    let base = repository.base(request.repository.base.as_deref())?;
-    let tree = repository.tree(&base.commit)?;
-
-    let inventory =
-        IndexedTree::read(&tree, &tree.walk()?, &tree.remote_addresses()?)?.inventory(&[])?;
-    let mut unmanaged: Vec<String> = inventory
+/// Describes the clusters that leeward cannot change.
+fn describe_unmanaged(inventory: &Inventory) -> Vec<String> {
+    let mut descriptions: Vec<String> = inventory
         .unmanaged
         .iter()
         .map(|cluster| redact::redact_url_credentials(&cluster.to_string()))
         .collect();
-    unmanaged.dedup();
+    descriptions.dedup();
+    descriptions
+}
 
-    let problems = inventory
-        .discovery
-        .findings
-        .into_iter()
-        .filter(|finding| finding.level != Level::Note);
-    let mut errors: Vec<_> = problems
+/// Returns the clusters of the base, and the problems that may hide others.
+fn collect_clusters(base: &Deployment) -> anyhow::Result<(Vec<Cluster>, Vec<OverviewError>)> {
+    let findings = &base.inventory()?.discovery.findings;
+    let mut errors: Vec<_> = findings
+        .iter()
+        .filter(|finding| finding.level != Level::Note)
         .map(|finding| OverviewError {
-            message: finding.message,
-            hint: finding.hint,
+            message: finding.message.clone(),
+            hint: finding.hint.clone(),
         })
         .collect();
 
-    let builder = request.build.create_builder();
     let mut clusters = Vec::new();
-    for root in inventory.discovery.roots {
-        match load_root_clusters(&tree, &root, &builder) {
-            Ok(root_clusters) => clusters.extend(root_clusters),
+    for (root, result) in base.clusters_by_root()? {
+        match result {
+            Ok(found) => clusters.extend(found),
             Err(error) => {
                 let error =
                     error.context(format!("failed to read the clusters of `{}`", root.path));
@@ -183,12 +174,7 @@ fn read_clusters(request: &StatusRequest) -> anyhow::Result<BaseClusters> {
             }
         }
     }
-
-    Ok(BaseClusters {
-        clusters,
-        unmanaged,
-        errors,
-    })
+    Ok((clusters, errors))
 }
 
 fn to_read_error(error: &anyhow::Error) -> OverviewError {

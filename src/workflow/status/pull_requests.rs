@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use crate::errors::to_external_failure;
 use crate::failure::Failure;
 use crate::forge::{self, Forge, Marker, PullRequest, PullRequestState};
 use crate::git::{Base, Repository};
 use crate::model::name::IncidentId;
-use crate::report::{IncidentGitState, PullRequestStatus};
-use crate::workflow::errors::to_external_failure;
-use crate::workflow::forges::{self, state_name};
-use crate::workflow::incidents::{IncidentRecord, branch_name};
+use crate::report::{IncidentGitState, ProposalStatus, PullRequestStatus};
+use crate::state::incidents::{IncidentRecord, ProposedBranch, branch_name};
+use crate::workflow::shared::forges::{self, state_name};
 
 pub(crate) struct PullRequestLookup {
     /// Whether to contact the forge. Links for opening a pull request are computed either way.
@@ -119,6 +119,28 @@ impl PullRequests {
             number: *number,
             url: url.clone(),
             state: state_name(state).to_owned(),
+        })
+    }
+
+    pub(super) fn proposal_status(
+        &self,
+        repository: &Repository,
+        branch: &ProposedBranch,
+    ) -> anyhow::Result<ProposalStatus> {
+        let pull_request = self.to_report(&branch.name);
+
+        Ok(ProposalStatus {
+            stage: branch.stage,
+            branch: branch.name.clone(),
+            is_abandoned: branch.is_abandoned(),
+            commit: branch.tip.id.clone(),
+            committed_at: repository.commit_time(&branch.tip)?.to_string(),
+            compare_url: if pull_request.is_none() {
+                self.compare_url(&branch.name)
+            } else {
+                None
+            },
+            pull_request,
         })
     }
 

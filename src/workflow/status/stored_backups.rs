@@ -2,23 +2,25 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
-use std::thread;
 use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
 
 use crate::failure::{Failure, refused};
 use crate::integrity::{CheckedBackups, RestoreVersions};
-use crate::kubernetes::{KubeClient, KubeOptions};
+use crate::kubernetes::KubeOptions;
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::cluster::ClusterId;
 use crate::model::incident::Incident;
 use crate::model::observed::BackupObject;
 use crate::s3::{S3Credentials, TimeLimits};
+use crate::state::Sites;
 use crate::suggestion::{Arguments, Flag, Hint, placeholder};
-use crate::workflow::diagnose::{CredentialsFile, key_file_flags};
-use crate::workflow::files;
-use crate::workflow::integrity::{BackupChecker, CheckOptions, ClusterStorages, StorageKeys};
+use crate::workflow::shared::credentials_file::{CredentialsFile, key_file_flags};
+use crate::workflow::shared::integrity::{
+    BackupChecker, CheckOptions, ClusterStorages, StorageKeys,
+};
+use crate::{files, parallel};
 
 /// During an incident, a storage that hangs is the normal case.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -68,6 +70,7 @@ pub(super) struct ClusterToCheck<'a> {
 /// # Errors
 /// Fails if a file with keys or a CA cannot be read, or if it is unclear which server a key is for.
 pub(super) fn check_clusters(
+    sites: &Sites,
     clusters: &[ClusterToCheck<'_>],
     options: &KeyOptions,
     now: Timestamp,
@@ -87,21 +90,13 @@ pub(super) fn check_clusters(
         file_keys.push((file.storage.as_deref(), files::read_keys(&file.path)?));
     }
 
-    let mut results = BTreeMap::new();
-    for batch in clusters.chunks(PARALLEL_CLUSTERS) {
-        thread::scope(|scope| {
-            let mut checks = Vec::new();
-            for cluster in batch {
-                let keys = (secret_keys.clone()).with_storage_keys(cluster.assign_keys(&file_keys));
-                checks.push((cluster.id, scope.spawn(move || cluster.check(keys, now))));
-            }
-            for (id, check) in checks {
-                results.insert(id.clone(), check.join().expect("a check never panics")?);
-            }
-            anyhow::Ok(())
-        })?;
-    }
-    Ok(results)
+    let results = parallel::map_on_threads(PARALLEL_CLUSTERS, clusters, |cluster| {
+        let keys = secret_keys
+            .clone()
+            .with_storage_keys(cluster.assign_keys(&file_keys));
+        Ok((cluster.id.clone(), cluster.check(sites, keys, now)?))
+    });
+    results.into_iter().collect()
 }
 
 /// Refuses to send the keys of one file to several servers.
@@ -137,13 +132,19 @@ impl ClusterToCheck<'_> {
         latest.map_or_else(Vec::new, |incident| incident.destination_storages())
     }
 
-    fn check(&self, keys: StorageKeys, now: Timestamp) -> anyhow::Result<CheckedBackups> {
+    fn check(
+        &self,
+        sites: &Sites,
+        keys: StorageKeys,
+        now: Timestamp,
+    ) -> anyhow::Result<CheckedBackups> {
         let limits = TimeLimits {
             response: RESPONSE_TIMEOUT,
             deadline: Instant::now() + self.access.time_limit,
         };
+        let client = sites.connect(&self.access)?;
         let cluster = ClusterStorages {
-            client: &KubeClient::connect(&self.access)?,
+            client: &client,
             namespace: self.id.namespace.as_deref().unwrap_or_default(),
             spec: &self.spec,
         };

@@ -4,58 +4,36 @@ use anyhow::Context as _;
 
 use super::VerifyRequest;
 use crate::builder::Builder;
-use crate::discovery::{IndexedTree, Root};
+use crate::discovery::Root;
 use crate::failure::{Failure, refused};
-use crate::git::Tree;
 use crate::model::cluster::{Cluster, NAMESPACE_HINT};
-use crate::model::config::Config;
 use crate::model::incident::IncidentCluster;
 use crate::model::live::ResourceScope;
 use crate::model::object::{Object, ObjectId};
 use crate::model::path::RepoPath;
 use crate::model::version::Version;
 use crate::preview::{self, RootChange};
+use crate::state::Deployment;
+use crate::state::deployment::{apply_flux_changes, read_clusters, resolve_operator_rules};
 use crate::suggestion::{Flag, Hint, placeholder};
 use crate::verify::DesiredCluster;
-use crate::workflow::recovery::{self, read_clusters, read_committed_config};
-use crate::workflow::roots::build_cluster_manifests;
 
-/// Returns one result for each of `clusters`.
-///
-/// # Errors
-/// Fails if the tree or its `leeward.yaml` cannot be read.
-pub(super) fn build_desired_clusters(
-    tree: &Tree<'_>,
-    clusters: &[IncidentCluster],
-    request: &VerifyRequest,
-    builder: &Builder,
-) -> anyhow::Result<Vec<anyhow::Result<DesiredCluster>>> {
-    let paths = tree.walk()?;
-    let index = IndexedTree::read(tree, &paths, &tree.remote_addresses()?)?;
-    let config = read_committed_config(tree)?.unwrap_or_default();
-
-    let build = |recorded: &IncidentCluster| {
-        let mut root = index.root_at(&RepoPath::parse(&recorded.root)?)?;
-        root.restrictor = request.restrictor.unwrap_or(root.restrictor);
-        build_desired_cluster(tree, root, recorded, &config, request, builder)
-    };
-    Ok(clusters.iter().map(build).collect())
-}
-
-fn build_desired_cluster(
-    tree: &Tree<'_>,
-    root: Root,
+pub(super) fn build_desired_cluster(
+    deployment: &Deployment,
     recorded: &IncidentCluster,
-    config: &Config,
     request: &VerifyRequest,
     builder: &Builder,
 ) -> anyhow::Result<DesiredCluster> {
-    let built = build_cluster_manifests(tree, &root, builder)?;
+    let config = deployment.config()?;
+    let mut root = deployment.root_at(&RepoPath::parse(&recorded.root)?)?;
+    root.restrictor = request.restrictor.unwrap_or(root.restrictor);
+
+    let built = deployment.build_cluster_manifests(&root, builder)?;
     let objects = built.objects.iter().map(|built| built.object.clone());
     let (cluster, applied) = if let Some(object) = find_cluster_object(objects, &root, recorded) {
         (read_cluster(&object, &root)?, Some(object))
     } else {
-        let clusters = read_clusters(&root, &built.with_flux_changes(&root))?;
+        let clusters = read_clusters(&root, &apply_flux_changes(built, &root))?;
         let cluster = find_helm_cluster(clusters, &root, recorded)?;
         let installer = cluster.backup_source.installer_manifest();
         let installer = installer.map(|(id, manifest)| Object {
@@ -74,7 +52,7 @@ fn build_desired_cluster(
         .as_deref()
         .map(Version::parse)
         .transpose()?;
-    let rules = recovery::resolve_operator_rules(operator_version, config, &cluster)
+    let rules = resolve_operator_rules(operator_version, config, &cluster)
         .with_context(|| format!("failed to read `{}`", cluster.id.namespaced_name()))?;
 
     // The comparison with the live cluster reuses `preview`, which expects a change. Give it one

@@ -2,18 +2,19 @@
 //! cluster), and that cluster as the base branch builds it. The base is the branch that Flux or
 //! Argo CD applies.
 
+use anyhow::Context as _;
+
 use super::VerifyRequest;
-use super::desired::build_desired_clusters;
-use crate::builder::Builder;
+use super::desired::build_desired_cluster;
 use crate::fleet::Fleet;
-use crate::git::{Commit, Repository};
+use crate::git::Base;
+use crate::state::Workspace;
+use crate::state::incidents::Proposal;
 use crate::verify::{self, Check, DesiredCluster, ExpectedChange, MergedState};
-use crate::workflow::incidents::Proposal;
 
 pub(super) struct GitSnapshot<'a> {
     pub(super) request: &'a VerifyRequest,
-    pub(super) repository: &'a Repository,
-    pub(super) builder: &'a Builder,
+    pub(super) workspace: &'a Workspace,
     pub(super) proposal: &'a Proposal,
     pub(super) desired: &'a DesiredCluster,
     /// All clusters of the base.
@@ -60,16 +61,25 @@ impl GitSnapshot<'_> {
             return true;
         }
 
-        let Some(commit) = self.repository.commit_by_id(commit_id) else {
-            return false;
-        };
-        self.build_at(&commit)
+        self.build_at(commit_id)
             .is_ok_and(|other| other.has_same_manifests(self.desired))
     }
 
-    fn build_at(&self, commit: &Commit) -> anyhow::Result<DesiredCluster> {
-        let tree = self.repository.tree(commit)?;
-        let cluster = std::slice::from_ref(&self.proposal.incident().cluster);
-        build_desired_clusters(&tree, cluster, self.request, self.builder)?.remove(0)
+    fn build_at(&self, commit_id: &str) -> anyhow::Result<DesiredCluster> {
+        let commit = self
+            .workspace
+            .repository()?
+            .commit_by_id(commit_id)
+            .context("the commit was not fetched")?;
+        let deployment = self.workspace.deployment(&Base {
+            name: commit.id.clone(),
+            commit,
+        });
+        build_desired_cluster(
+            &deployment,
+            &self.proposal.incident().cluster,
+            self.request,
+            &self.workspace.builder(),
+        )
     }
 }

@@ -13,11 +13,12 @@ mod collector;
 mod controller;
 mod desired;
 mod git_snapshot;
-mod git_state;
 mod lock;
+mod merged_stage;
 mod next;
 mod operator;
 mod poll;
+mod proposals;
 mod reader;
 mod report;
 mod request;
@@ -30,16 +31,17 @@ mod wait;
 
 use jiff::Timestamp;
 
-use super::errors::to_failure;
-use super::incidents::ClusterScope;
-pub(crate) use super::output_files::MAX_VERDICT_BYTES;
-use super::output_files::{self, OutputKind};
 use crate::failure::{Failure, refused};
 use crate::model::incident::IncidentCluster;
 use crate::report::{Report, VerdictListReport, VerdictReport, abbreviate_list};
+use crate::state::Workspace;
+use crate::state::incidents::ClusterScope;
 use crate::suggestion::{Flag, Hint};
-pub(crate) use request::{BackupSelection, VerifyRequest};
+use crate::workflow::shared::output_files::{self, OutputKind};
 use run::FinishedRun;
+
+pub(crate) use merged_stage::MergedStageCheck;
+pub(crate) use request::{BackupSelection, VerifyRequest};
 pub(crate) use wait::STEP_TIMEOUT;
 
 pub(crate) struct VerifyOutcome<R = VerdictReport> {
@@ -61,6 +63,7 @@ pub(crate) enum Verification {
 /// The error of one among several clusters becomes its row in the report. The call fails only if
 /// that happens to all of them.
 pub(crate) fn verify_incident(
+    workspace: &Workspace,
     request: &VerifyRequest,
     now: Timestamp,
     on_progress: &dyn Fn(&str),
@@ -77,7 +80,7 @@ pub(crate) fn verify_incident(
 
     let context = request.access.context.as_deref();
     let scope = ClusterScope::Matching { context };
-    let run = run::run(request, scope, now, check_selection, on_progress)?;
+    let run = run::run(workspace, request, scope, now, check_selection, on_progress)?;
     if run.clusters.len() == 1 {
         return Ok(Verification::OneCluster(Box::new(single_outcome(
             request, run,
@@ -89,27 +92,6 @@ pub(crate) fn verify_incident(
     Ok(Verification::SeveralClusters(Box::new(save(
         request, report, notes,
     ))))
-}
-
-/// Verifies the given clusters of an incident, and returns their verdicts in the same order. The
-/// verdicts suggest no next command, and no file is written.
-pub(crate) fn verify_clusters(
-    request: &VerifyRequest,
-    clusters: &[IncidentCluster],
-    now: Timestamp,
-) -> Vec<Result<VerdictReport, Failure>> {
-    let scope = ClusterScope::Exactly(clusters);
-    let run = match run::run(request, scope, now, |_| Ok(()), &|_| {}) {
-        Ok(run) => run,
-        Err(error) => return vec![Err(to_failure(&error)); clusters.len()],
-    };
-
-    (run.clusters.iter())
-        .map(|cluster| match &cluster.result {
-            Ok(polled) => Ok(report::cluster_report(request, polled)),
-            Err(error) => Err(to_failure(error)),
-        })
-        .collect()
 }
 
 fn ensure_one_cluster(clusters: &[IncidentCluster], reason: &str) -> Result<(), Failure> {

@@ -23,13 +23,13 @@ use crate::model::location_template::fill_from_live;
 use crate::model::object::BACKUP_KIND;
 use crate::model::observed::{BackupObject, ClusterState};
 use crate::report::CheckedBackup;
+use crate::state::sites::check_identity;
 use crate::verify::{
     self, ApplyStatus, BackupCreation, BackupPods, Check, CollectorDeployment, CollectorPod,
     ExpectedCollector, FollowedBackup, ObservedCheckInput, Outcome, ReleaseRollout, SpecComparison,
     Verdict,
 };
-use crate::workflow::integrity::BackupChecker;
-use crate::workflow::sites::check_identity;
+use crate::workflow::shared::integrity::BackupChecker;
 
 /// The state that is carried from one poll to the next.
 #[derive(Default)]
@@ -160,7 +160,7 @@ impl Poll<'_> {
         let commits = verify::find_controller(&reader.cache, self.git.desired).commits();
         for id in &commits {
             let base = &self.git.proposal.base.commit;
-            if !self.git.repository.has_ancestor_id(base, id)? {
+            if !self.git.workspace.repository()?.has_ancestor_id(base, id)? {
                 return Ok(false);
             }
         }
@@ -178,7 +178,7 @@ impl Poll<'_> {
         verdict: &mut Verdict,
     ) -> anyhow::Result<Option<Timestamp>> {
         let GitSnapshot {
-            repository,
+            workspace,
             proposal,
             desired,
             fleet,
@@ -188,7 +188,7 @@ impl Poll<'_> {
 
         let mut commits = BTreeMap::new();
         for id in controller.commits() {
-            let has_change = proposal.check_commit(repository, &id)?;
+            let has_change = proposal.check_commit(workspace.repository()?, &id)?;
             commits.insert(id, has_change);
         }
 

@@ -4,10 +4,10 @@ use super::VerifyRequest;
 use super::next::{NextCommand, adapt_hint};
 use super::run::{FinishedCluster, FinishedRun};
 use super::site::PolledCluster;
+use crate::errors::to_failure;
 use crate::report::{ClusterVerdict, VerdictListReport, VerdictReport, VerifiedCluster};
+use crate::state::sites::access_for;
 use crate::verify::Outcome;
-use crate::workflow::errors::to_failure;
-use crate::workflow::sites::access_for;
 
 pub(super) fn single_report(
     request: &VerifyRequest,

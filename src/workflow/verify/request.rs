@@ -6,10 +6,9 @@ use std::time::Duration;
 use crate::integrity::Depth;
 use crate::kubernetes::{KubeOptions, ReadDetail};
 use crate::kustomize::restrict::Restrictor;
+use crate::state::incidents::ProposalQuery;
 use crate::suggestion::Arguments;
-use crate::workflow::BuildOptions;
-use crate::workflow::incidents::ProposalQuery;
-use crate::workflow::integrity::DownloadProgress;
+use crate::workflow::shared::integrity::DownloadProgress;
 
 pub(crate) struct VerifyRequest {
     pub(crate) proposal: ProposalQuery,
@@ -17,7 +16,7 @@ pub(crate) struct VerifyRequest {
     pub(crate) fetch: bool,
     /// The remote to fetch from. `None` selects the default remote.
     pub(crate) remote: Option<String>,
-    pub(crate) build: BuildOptions,
+
     /// Overrides the load restrictor of the cluster's root.
     pub(crate) restrictor: Option<Restrictor>,
     pub(crate) operator_version: Option<String>,

@@ -6,8 +6,8 @@ use crate::kubernetes::KubeClient;
 use crate::model::observed::BackupObject;
 use crate::render::restore::render_restores;
 use crate::verify::{ExpectedChange, RestoreCandidate, select_restores};
-use crate::workflow::integrity::{BackupChecker, ClusterStorages};
-use crate::workflow::output_files::{self, OutputKind};
+use crate::workflow::shared::integrity::{BackupChecker, ClusterStorages};
+use crate::workflow::shared::output_files::{self, OutputKind};
 
 /// Writes restores of the best among `backups`, if there are any. Returns notes for the user.
 pub(super) fn write(

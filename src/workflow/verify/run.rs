@@ -1,26 +1,25 @@
 //! Assigns the selected clusters to their sites, and polls all sites at the same time.
 
 use std::collections::BTreeMap;
-use std::panic::resume_unwind;
 use std::sync::{Arc, Mutex, PoisonError, mpsc};
-use std::thread;
 
 use jiff::Timestamp;
 
-use super::git_state::{GitReader, GitState};
+use super::proposals::{ProposalState, ProposalWatcher};
 use super::site::{IndexedResult, PolledCluster, SiteRun};
 use super::wait::PollTimer;
 use super::{VerifyRequest, stored_backup};
 use crate::failure::{Failure, refused};
-use crate::git::Repository;
 use crate::kubernetes::KubeOptions;
 use crate::model::incident::{IncidentCluster, Stage};
 use crate::model::name::closest_name;
+use crate::parallel;
+use crate::state::Workspace;
+use crate::state::incidents::{ClusterScope, Proposal};
+use crate::state::sites::access_for_single;
 use crate::suggestion::{ArgumentValue, Flag, Hint};
-use crate::workflow::forges::is_on_forge;
-use crate::workflow::incidents::{ClusterScope, Proposal};
-use crate::workflow::output_files;
-use crate::workflow::sites::access_for_single;
+use crate::workflow::shared::forges::is_on_forge;
+use crate::workflow::shared::output_files;
 
 pub(super) struct FinishedRun {
     /// The id that selects all of `clusters`.
@@ -28,7 +27,7 @@ pub(super) struct FinishedRun {
     /// Never empty.
     pub(super) clusters: Vec<FinishedCluster>,
     /// The last state of Git.
-    pub(super) git: Arc<GitState>,
+    pub(super) git: Arc<ProposalState>,
     pub(super) is_on_forge: bool,
     pub(super) notes: Vec<String>,
 }
@@ -40,13 +39,14 @@ pub(super) struct FinishedCluster {
 
 /// Verifies the clusters in `scope`, if `check_selection` accepts them.
 pub(super) fn run(
+    workspace: &Workspace,
     request: &VerifyRequest,
     scope: ClusterScope<'_>,
     now: Timestamp,
     check_selection: impl FnOnce(&[IncidentCluster]) -> Result<(), Failure>,
     on_progress: &dyn Fn(&str),
 ) -> anyhow::Result<FinishedRun> {
-    let repository = Repository::open(&request.proposal.repository.path)?;
+    let is_on_forge = is_on_forge(workspace.repository()?);
     let keys = stored_backup::load_keys(request)?;
     output_files::ensure_writable(
         request.verdict_file.as_deref(),
@@ -54,8 +54,8 @@ pub(super) fn run(
     )?;
 
     let timer = PollTimer::start(now, request.timeout);
-    let reader = GitReader::read(
-        repository,
+    let reader = ProposalWatcher::read(
+        workspace,
         request,
         scope,
         timer.poll_timeout(),
@@ -75,54 +75,55 @@ pub(super) fn run(
         }
     }
 
-    let mut sites = Vec::new();
-    for site in by_context.into_values() {
-        sites.push((
-            site,
-            reader.repository.reopen_for_thread()?,
-            reader.builder.fork(),
-        ));
-    }
-
+    let sites: Vec<_> = by_context.into_values().collect();
     let reader = Mutex::new(reader);
-    let (sender, progress) = mpsc::channel::<String>();
-    thread::scope(|scope| {
-        let mut threads = Vec::new();
-        for ((access, indices), repository, builder) in sites {
-            let site = SiteRun {
-                request,
-                access,
-                keys: &keys,
-                reader: &reader,
-                repository,
-                builder,
-                timer: timer.clone(),
-                started_at: now,
-                state: Arc::clone(&state),
-            };
-            let sender = sender.clone();
-            // Sending fails only if this thread has panicked.
-            let send_progress = move |message: &str| drop(sender.send(message.to_owned()));
-            threads.push(scope.spawn(move || site.run(&indices, &send_progress)));
-        }
-
-        // The channel closes when the last site has finished.
-        drop(sender);
-        for message in progress {
-            on_progress(&message);
-        }
-        for thread in threads {
-            results.extend(thread.join().unwrap_or_else(|panic| resume_unwind(panic)));
-        }
-    });
+    let poll_site = |(access, indices): &(KubeOptions, Vec<usize>), on_progress: &dyn Fn(&str)| {
+        let site = SiteRun {
+            workspace,
+            request,
+            access: access.clone(),
+            keys: &keys,
+            reader: &reader,
+            timer: timer.clone(),
+            started_at: now,
+            state: Arc::clone(&state),
+        };
+        site.run(indices, on_progress)
+    };
+    results.extend(
+        map_with_progress(&sites, poll_site, on_progress)
+            .into_iter()
+            .flatten(),
+    );
 
     let reader = reader.into_inner().unwrap_or_else(PoisonError::into_inner);
-    Ok(collect_results(reader, results))
+    Ok(collect_results(reader, results, is_on_forge))
+}
+
+/// Runs `task` for all sites at once, and passes their progress to `on_progress` on this thread.
+fn map_with_progress<T: Sync, R: Send>(
+    sites: &[T],
+    task: impl Fn(&T, &dyn Fn(&str)) -> R + Send + Sync,
+    on_progress: &dyn Fn(&str),
+) -> Vec<R> {
+    let (sender, messages) = mpsc::channel::<String>();
+    // This closure owns the sender, so the channel closes when the last site has finished.
+    let run_all = move || {
+        // Sending fails only if the receiving thread has panicked.
+        let send = |message: &str| drop(sender.send(message.to_owned()));
+        parallel::map_on_threads(sites.len(), sites, |site| task(site, &send))
+    };
+    let (results, ()) = parallel::join(run_all, || {
+        for message in messages {
+            on_progress(&message);
+        }
+    });
+    results
 }
 
 fn choose_access(
     request: &VerifyRequest,
-    state: &GitState,
+    state: &ProposalState,
     index: usize,
 ) -> Result<KubeOptions, Failure> {
     let cluster = state.clusters[index].clone()?;
@@ -130,7 +131,11 @@ fn choose_access(
     access_for_single(&state.fleet, &cluster.desired.cluster.id, &request.access)
 }
 
-fn collect_results(reader: GitReader<'_>, mut results: Vec<IndexedResult>) -> FinishedRun {
+fn collect_results(
+    reader: ProposalWatcher<'_>,
+    mut results: Vec<IndexedResult>,
+    is_on_forge: bool,
+) -> FinishedRun {
     results.sort_by_key(|(index, _)| *index);
 
     let mut notes = Vec::from_iter(reader.fetch_note);
@@ -154,7 +159,7 @@ fn collect_results(reader: GitReader<'_>, mut results: Vec<IndexedResult>) -> Fi
             .map(|(recorded, (_, result))| FinishedCluster { recorded, result })
             .collect(),
         git: reader.state,
-        is_on_forge: is_on_forge(&reader.repository),
+        is_on_forge,
         notes,
     }
 }

@@ -9,19 +9,18 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use jiff::Timestamp;
 
 use super::git_snapshot::GitSnapshot;
-use super::git_state::{ClusterInGit, GitReader, GitState};
 use super::poll::{Poll, PollHistory, PollResult};
+use super::proposals::{ClusterInGit, ProposalState, ProposalWatcher};
 use super::wait::{self, PollTimer, STEP_TIMEOUT};
 use super::{VerifyRequest, restores, stored_backup};
-use crate::builder::Builder;
+use crate::errors::to_failure;
 use crate::failure::{Failure, external};
-use crate::git::Repository;
 use crate::integrity::RestoreVersions;
 use crate::kubernetes::{KubeClient, KubeOptions};
 use crate::s3::StalledServers;
+use crate::state::Workspace;
 use crate::suggestion::Arguments;
-use crate::workflow::errors::to_failure;
-use crate::workflow::integrity::{BackupChecker, CheckOptions, StorageKeys};
+use crate::workflow::shared::integrity::{BackupChecker, CheckOptions, StorageKeys};
 
 /// The last poll of a cluster.
 pub(super) struct PolledCluster {
@@ -38,20 +37,18 @@ pub(super) struct PolledCluster {
     pub(super) restore_error: Option<anyhow::Error>,
 }
 
-/// The result for the cluster at an index of [`GitState::clusters`].
+/// The result for the cluster at an index of [`ProposalState::clusters`].
 pub(super) type IndexedResult = (usize, anyhow::Result<PolledCluster>);
 
 pub(super) struct SiteRun<'a, 'r> {
     pub(super) request: &'r VerifyRequest,
     pub(super) access: KubeOptions,
     pub(super) keys: &'a StorageKeys,
-    pub(super) reader: &'a Mutex<GitReader<'r>>,
-    /// A handle for this site's thread.
-    pub(super) repository: Repository,
-    pub(super) builder: Builder,
+    pub(super) reader: &'a Mutex<ProposalWatcher<'r>>,
+    pub(super) workspace: &'a Workspace,
     pub(super) timer: PollTimer,
     pub(super) started_at: Timestamp,
-    pub(super) state: Arc<GitState>,
+    pub(super) state: Arc<ProposalState>,
 }
 
 /// A cluster whose verdict can still change.
@@ -69,7 +66,7 @@ impl<'r> SiteRun<'_, 'r> {
         indices: &[usize],
         on_progress: &dyn Fn(&str),
     ) -> Vec<IndexedResult> {
-        let mut client = match KubeClient::connect(&self.access) {
+        let mut client = match self.workspace.sites().connect(&self.access) {
             Ok(client) => client,
             Err(error) => return fail_all(indices.iter().copied(), error),
         };
@@ -121,7 +118,7 @@ impl<'r> SiteRun<'_, 'r> {
         }
     }
 
-    fn lock_reader(&self) -> MutexGuard<'_, GitReader<'r>> {
+    fn lock_reader(&self) -> MutexGuard<'_, ProposalWatcher<'r>> {
         self.reader.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -213,15 +210,14 @@ impl<'r> SiteRun<'_, 'r> {
     fn snapshot<'s>(&'s self, cluster: &'s ClusterInGit) -> GitSnapshot<'s> {
         GitSnapshot {
             request: self.request,
-            repository: &self.repository,
-            builder: &self.builder,
+            workspace: self.workspace,
             proposal: &cluster.proposal,
             desired: &cluster.desired,
             fleet: &self.state.fleet,
         }
     }
 
-    fn switch_to(&mut self, state: Arc<GitState>, pending: &mut [PendingCluster]) {
+    fn switch_to(&mut self, state: Arc<ProposalState>, pending: &mut [PendingCluster]) {
         for cluster in pending {
             // `bounds` has the time of the merge and a digest of the change. A backup that ran with
             // the old settings does not prove the new ones, so one has to be chosen again.

@@ -11,7 +11,7 @@ use crate::kubernetes::{KubeClient, ReadDetail};
 use crate::model::observed::BackupObject;
 use crate::suggestion::{Flag, Hint};
 use crate::verify::{self, Check, CheckName};
-use crate::workflow::integrity::{BackupChecker, ClusterStorages, StorageKeys};
+use crate::workflow::shared::integrity::{BackupChecker, ClusterStorages, StorageKeys};
 
 /// Reads the files with keys and CAs that the user named.
 pub(super) fn load_keys(request: &VerifyRequest) -> anyhow::Result<StorageKeys> {

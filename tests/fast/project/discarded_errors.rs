@@ -1,7 +1,7 @@
 //! Keeps the error of a read from being dropped on the way to a verdict.
 //!
 //! Such an error is returned, becomes part of a cluster's result, or goes to the list in
-//! `workflow::unread`. `discarded_errors.txt` has the exceptions, each with its reason.
+//! `state::unread`. `discarded_errors.txt` has the exceptions, each with its reason.
 
 use std::sync::LazyLock;
 
@@ -10,21 +10,18 @@ use regex::Regex;
 use super::sources::source_files;
 
 /// The code between the adapters and the results of `check`, `advance` and `backups --verify`.
-const GUARDED_PATHS: [&str; 14] = [
+const GUARDED_PATHS: [&str; 11] = [
     "crates/core/src/discovery",
+    "src/state/deployment",
+    "src/state/sites",
+    "src/state/workspace.rs",
     "src/workflow/advance",
-    "src/workflow/all_clusters",
     "src/workflow/backups/verify",
     "src/workflow/check",
-    "src/workflow/declared_clusters.rs",
-    "src/workflow/integrity",
-    "src/workflow/live_cluster.rs",
-    "src/workflow/probes",
     "src/workflow/recovery/base",
     "src/workflow/recovery/rehearsal",
-    "src/workflow/roots.rs",
-    "src/workflow/sites",
-    "src/workflow/unread",
+    "src/workflow/shared/integrity",
+    "src/workflow/shared/probes",
 ];
 
 /// Matches the start of a call that reads or parses, or a pattern that ignores any error.

@@ -16,8 +16,23 @@ fn may_import(importer: &str, imported: &str) -> bool {
     let allowed: &[&str] = match importer {
         "lib" | "main" | "commands" | "kustomize" => return true,
         "workflow" => return !["cli", "commands", "console"].contains(&imported),
-        "atomic_file" | "process" | "http_client" | "verbose" | "setup" | "backups"
-        | "integrity" => &[],
+        "compat" => &[
+            "builder",
+            "discovery",
+            "errors",
+            "fleet",
+            "git",
+            "kubernetes",
+            "kustomize",
+            "state",
+            "workflow",
+        ],
+        "state" => {
+            return !["cli", "commands", "compat", "console", "workflow"].contains(&imported);
+        }
+        "files" => &["s3"],
+        "atomic_file" | "errors" | "memo" | "parallel" | "process" | "http_client" | "verbose"
+        | "setup" | "backups" | "integrity" => &[],
         "advance" => &["diagnose", "integrity", "verify"],
         "readiness" => &["advance", "diagnose", "integrity", "plan"],
         "diagnose" => &["integrity"],
@@ -42,7 +57,8 @@ fn may_import(importer: &str, imported: &str) -> bool {
             "verify",
         ],
         "git" => &["atomic_file", "kustomize", "process"],
-        "download" | "kubernetes" | "forge" | "s3" => &["http_client"],
+        "download" | "kubernetes" | "forge" => &["http_client"],
+        "s3" => &["http_client", "parallel"],
         "builder" => &["atomic_file", "discovery", "kustomize", "process"],
         "cli" => &[
             "builder",
@@ -51,7 +67,7 @@ fn may_import(importer: &str, imported: &str) -> bool {
             "kustomize",
             "preview",
             "setup",
-            "workflow",
+            "state",
         ],
         "console" => &["cli", "report"],
         other => panic!("add the module `{other}` to `may_import`"),
@@ -105,6 +121,44 @@ fn commands_do_not_import_each_other() {
         r"(commands|super)::(advance|backups|build|demo|diagnose|init|key|plan|preview|propose|rbac|status|verify|withdraw)\b",
         |file| file.module == "commands",
     );
+}
+
+#[test]
+fn only_state_opens_repositories_creates_builders_and_connects() {
+    assert_absent(
+        r"Repository::open\(|reopen_for_thread",
+        outside_of(&["git", "state"]),
+    );
+    assert_absent(r"create_builder|[^:\w]Builder::new\(", |file| {
+        file.path.starts_with("src") && outside_of(&["builder", "state"])(file)
+    });
+    assert_absent("KubeClient::connect", |file| {
+        !file.path.ends_with("state/sites/connections.rs")
+    });
+}
+
+#[test]
+fn only_state_lists_the_files_of_a_commit() {
+    // The search in the history reads many commits once each, and must not keep them.
+    assert_absent(r"\.walk\(\)", |file| {
+        ["commands", "workflow"].contains(&file.module.as_str())
+            && !file.path.ends_with("diagnose/git_history.rs")
+    });
+}
+
+#[test]
+fn advance_passes_values_to_other_workflows() {
+    assert_absent(
+        r"(Status|Diagnose|Verify)Request|SavedDiagnosis::parse|\.json\(\)",
+        |file| file.path.starts_with("src/workflow/advance"),
+    );
+}
+
+#[test]
+fn workflows_run_parallel_work_through_one_module() {
+    assert_absent("thread::scope", |file| {
+        ["commands", "state", "workflow"].contains(&file.module.as_str())
+    });
 }
 
 #[test]

@@ -1,11 +1,13 @@
 //! Selects the live clusters to verify, and reads their Backups.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use anyhow::Context as _;
 use serde_json::Value;
 
 use super::LiveSource;
+use crate::errors::to_external_failure;
 use crate::failure::{Failure, FailureKind, external, refused};
 use crate::fleet::Fleet;
 use crate::integrity::{RestoreVersions, Unchecked};
@@ -14,15 +16,14 @@ use crate::model::backup::BackupSpec;
 use crate::model::cluster::ClusterId;
 use crate::model::live::ErrorReason;
 use crate::model::observed::{BackupObject, ClusterState};
+use crate::parallel;
+use crate::state::deployment::SurveyedFleet;
+use crate::state::sites::cluster_lookup::{self, NamespacedName};
+use crate::state::sites::{AllClusters, Connection, Observation, access_for};
+use crate::state::unread::UnreadSource;
+use crate::state::{Sites, Workspace};
 use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
-use crate::workflow::all_clusters::{AllClusters, parallel};
-use crate::workflow::cluster_lookup::{self, NamespacedName};
-use crate::workflow::errors::to_external_failure;
-use crate::workflow::integrity::{BackupChecker, CheckOptions, StorageKeys};
-use crate::workflow::live_cluster::ClusterSelector;
-use crate::workflow::recovery::SurveyedFleet;
-use crate::workflow::sites::{self, Observation};
-use crate::workflow::unread::UnreadSource;
+use crate::workflow::shared::integrity::{BackupChecker, CheckOptions, StorageKeys};
 
 /// A cluster with the parts of it that could be read.
 #[derive(Clone)]
@@ -62,33 +63,34 @@ pub(crate) struct Selection {
 /// Git does not show the name of a cluster from Terraform and the like, or from a broken file. If
 /// it has one, all other clusters of the sites are read too.
 pub(super) fn read(
+    workspace: &Workspace,
     source: &LiveSource,
     cluster: Option<&String>,
     notes: &mut Vec<String>,
 ) -> anyhow::Result<Selection> {
-    let selector = source.selector(cluster);
-    if cluster.is_some() {
+    let sites = workspace.sites();
+    if let Some(name) = cluster {
         // Without `--context`, only `leeward.yaml` says which site has the cluster.
         let unread_config = match source.access.context {
             Some(_) => None,
-            None => selector.find_unread_config(),
+            None => workspace.find_unread_config(),
         };
         return Ok(Selection {
-            clusters: vec![read_named(&selector, notes)?],
+            clusters: vec![read_named(workspace, name, &source.access, notes)?],
             unread: Vec::from_iter(unread_config),
         });
     }
 
-    let SurveyedFleet { fleet, mut unread } = selector.survey_fleet();
+    let SurveyedFleet { fleet, mut unread } = workspace.survey_fleet();
     let has_failed_read = unread.iter().any(|source| source.failure().is_some());
     if fleet.clusters().next().is_none() && !has_failed_read && !fleet.config().has_own_contexts() {
-        let clusters = read_server(&source.access)?;
+        let clusters = read_server(sites, &source.access)?;
         return Ok(Selection { clusters, unread });
     }
 
-    let mut clusters = read_fleet(&fleet, &source.access, notes)?;
+    let mut clusters = read_fleet(sites, &fleet, &source.access, notes)?;
     if has_failed_read || unread.iter().any(UnreadSource::is_generated) {
-        let undeclared = read_undeclared(fleet, &source.access, notes);
+        let undeclared = read_undeclared(sites, fleet, &source.access, notes);
         clusters.extend(undeclared.clusters);
         unread.extend(undeclared.unread);
     }
@@ -97,29 +99,30 @@ pub(super) fn read(
 
 /// Reads the live clusters that are not in `fleet`.
 pub(crate) fn read_undeclared(
-    fleet: Fleet,
+    sites: &Sites,
+    fleet: Arc<Fleet>,
     flags: &KubeOptions,
     notes: &mut Vec<String>,
 ) -> Selection {
-    let mut sites = AllClusters::list(fleet, flags);
-    notes.append(&mut sites.notes);
+    let mut listed = AllClusters::list(sites, fleet, flags);
+    notes.append(&mut listed.notes);
 
-    let by_site: Vec<_> = sites
+    let by_site: Vec<_> = listed
         .undeclared()
         .filter(|(_, names)| !names.is_empty())
         .collect();
     let clusters = parallel::map(&by_site, |(access, names)| {
-        read_each(KubeClient::connect(access), access, names)
+        read_each(sites.connect(access), access, names)
     });
     Selection {
         clusters: clusters.into_iter().flatten().collect(),
-        unread: sites.unread_sites().collect(),
+        unread: listed.unread_sites().collect(),
     }
 }
 
 /// Reads clusters of one site. Each records its own error.
 fn read_each(
-    mut connection: anyhow::Result<KubeClient>,
+    mut connection: anyhow::Result<Connection>,
     access: &KubeOptions,
     names: &[NamespacedName],
 ) -> Vec<SelectedCluster> {
@@ -140,29 +143,27 @@ fn read_each(
 }
 
 fn read_named(
-    selector: &ClusterSelector<'_>,
+    workspace: &Workspace,
+    name: &str,
+    flags: &KubeOptions,
     notes: &mut Vec<String>,
 ) -> anyhow::Result<SelectedCluster> {
-    let live = selector.connect()?;
+    let live = workspace.connect_to_cluster(&[name.to_owned()], flags)?;
     notes.extend(live.identity_note.clone());
     let access = KubeOptions {
         context: live.client.context().map(str::to_owned),
-        ..selector.access.clone()
+        ..flags.clone()
     };
 
     let mut cluster = SelectedCluster::new(&live.namespace, &live.name, access);
     cluster.selector = live.qualified_name().unwrap_or(cluster.selector);
-    let configured = live
-        .id
-        .as_ref()
-        .and_then(|id| live.fleet.config().cluster(id));
-    cluster.operator_version = configured.and_then(|entry| entry.operator_version.clone());
+    cluster.operator_version = live.operator_version().map(str::to_owned);
     cluster.read_from(&live.client)?;
     Ok(cluster)
 }
 
-fn read_server(access: &KubeOptions) -> anyhow::Result<Vec<SelectedCluster>> {
-    let client = KubeClient::connect(access)?;
+fn read_server(sites: &Sites, access: &KubeOptions) -> anyhow::Result<Vec<SelectedCluster>> {
+    let client = sites.connect(access)?;
     let names = cluster_lookup::list_clusters(&client)
         .map_err(|error| {
             external(error.message).hint(Hint::flag(Flag::CLUSTER, placeholder("NAMESPACE/NAME")))
@@ -181,12 +182,13 @@ fn read_server(access: &KubeOptions) -> anyhow::Result<Vec<SelectedCluster>> {
 }
 
 fn read_fleet(
+    sites: &Sites,
     fleet: &Fleet,
     flags: &KubeOptions,
     notes: &mut Vec<String>,
 ) -> anyhow::Result<Vec<SelectedCluster>> {
     let ids = fleet.clusters().cloned().collect();
-    let mut observations = sites::observe(fleet, &ids, flags)?;
+    let mut observations = sites.observe(fleet, &ids, flags)?;
 
     // `--context` asks for one site, unless `leeward.yaml` says where the others are.
     observations.clusters.retain(|id, observation| {
@@ -200,7 +202,7 @@ fn read_fleet(
     });
 
     let convert = |(id, observation): (ClusterId, Observation)| {
-        let access = sites::access_for(fleet.config(), &id, flags);
+        let access = access_for(fleet.config(), &id, flags);
         let mut cluster = SelectedCluster::from_observation(&id, &observation, access);
         let configured = fleet.config().cluster(&id);
         cluster.operator_version = configured.and_then(|entry| entry.operator_version.clone());
@@ -213,17 +215,6 @@ fn read_fleet(
         cluster
     };
     Ok(observations.clusters.into_iter().map(convert).collect())
-}
-
-impl LiveSource {
-    pub(super) fn selector<'a>(&'a self, cluster: Option<&'a String>) -> ClusterSelector<'a> {
-        ClusterSelector {
-            repo: &self.repository.path,
-            base: self.repository.base.as_deref(),
-            names: cluster.map_or(&[], std::slice::from_ref),
-            access: self.access.clone(),
-        }
-    }
 }
 
 impl SelectedCluster {

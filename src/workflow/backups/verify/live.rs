@@ -4,7 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::clusters::{self, SelectedCluster, Selection};
 use super::{LiveSource, VerificationOutcome, VerificationRequest};
+use crate::errors::to_external_failure;
 use crate::failure::{Failure, refused};
+use crate::files;
 use crate::integrity::{Restorability, Unchecked};
 use crate::kubernetes::{KubeClient, ReadDetail, ReadRequest};
 use crate::model::backup::{BackupSpec, Storage};
@@ -14,18 +16,18 @@ use crate::model::observed::{BackupObject, BackupState};
 use crate::report::{
     BackupVerificationReport, CheckedCluster, ClusterVerification, SkippedBackup, VerifiedBackup,
 };
+use crate::state::unread::UnreadSource;
+use crate::state::{Sites, Workspace};
 use crate::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
 use crate::workflow::backups::check_storage_names;
-use crate::workflow::cluster_lookup::full_backup_command;
-use crate::workflow::errors::to_external_failure;
-use crate::workflow::files;
-use crate::workflow::integrity::{BackupChecker, ClusterStorages, StorageKeys};
-use crate::workflow::unread::UnreadSource;
+use crate::workflow::shared::full_backup::full_backup_command;
+use crate::workflow::shared::integrity::{BackupChecker, ClusterStorages, StorageKeys};
 
 /// The state of a skipped Backup that is being deleted.
 const DELETING: &str = "Deleting";
 
 pub(super) fn verify(
+    workspace: &Workspace,
     request: &VerificationRequest,
     source: &LiveSource,
 ) -> anyhow::Result<VerificationOutcome> {
@@ -33,7 +35,7 @@ pub(super) fn verify(
         request.credentials_file.is_some() || files::keys_from_environment().is_some();
     if !has_given_keys && !source.reads_secrets {
         // A `leeward.yaml` that cannot be read may have `readSecrets`.
-        let unread_config = source.selector(None).find_unread_config();
+        let unread_config = workspace.find_unread_config();
         if let Some(failure) = unread_config.as_ref().and_then(UnreadSource::failure) {
             return Err(failure.clone().into());
         }
@@ -54,7 +56,7 @@ pub(super) fn verify(
     let Selection {
         mut clusters,
         unread,
-    } = clusters::read(source, request.cluster.as_ref(), &mut notes)?;
+    } = clusters::read(workspace, source, request.cluster.as_ref(), &mut notes)?;
     if !source.storages.is_empty() {
         keep_storages(&mut clusters, &source.storages)?;
     }
@@ -69,7 +71,7 @@ pub(super) fn verify(
     let mut results = Vec::new();
     for cluster in &mut clusters {
         let checker = cluster.create_checker(keys.clone(), request.options);
-        let mut result = verify_cluster(cluster, checker);
+        let mut result = verify_cluster(workspace.sites(), cluster, checker);
         result.next = (result.needs_full_backup).then(|| suggest_full_backup(cluster).into());
         results.push(result);
 
@@ -181,10 +183,11 @@ fn find_key_owners(
 }
 
 fn verify_cluster(
+    sites: &Sites,
     cluster: &mut SelectedCluster,
     mut checker: BackupChecker,
 ) -> ClusterVerification {
-    match KubeClient::connect(&cluster.access) {
+    match sites.connect(&cluster.access) {
         Ok(mut client) => return verify_connected(cluster, &mut client, &mut checker),
         Err(error) if cluster.unchecked.is_empty() => cluster.record(to_external_failure(&error)),
         Err(_) => {}

@@ -13,9 +13,10 @@ use std::path::PathBuf;
 use crate::integrity::IntegrityVerdict;
 use crate::kubernetes::KubeOptions;
 use crate::report::BackupVerificationReport;
+use crate::state::Workspace;
 use crate::suggestion::{Arguments, Flag, Subcommand, SuggestedCommand};
-use crate::workflow::RepositoryOptions;
-use crate::workflow::integrity::CheckOptions;
+use crate::workflow::shared::integrity::CheckOptions;
+
 pub(crate) use clusters::{SelectedCluster, read_undeclared};
 pub(crate) use live::{suggest_full_backup, verify_connected};
 pub(crate) use restores::RestoreRequest;
@@ -43,7 +44,6 @@ pub(crate) struct LiveSource {
     pub(crate) storages: Vec<String>,
     pub(crate) reads_secrets: bool,
     pub(crate) access: KubeOptions,
-    pub(crate) repository: RepositoryOptions,
 }
 
 pub(crate) struct VerificationOutcome {
@@ -52,9 +52,12 @@ pub(crate) struct VerificationOutcome {
     pub(crate) notes: Vec<String>,
 }
 
-pub(crate) fn run(request: &VerificationRequest) -> anyhow::Result<VerificationOutcome> {
+pub(crate) fn run(
+    workspace: &Workspace,
+    request: &VerificationRequest,
+) -> anyhow::Result<VerificationOutcome> {
     let mut outcome = match &request.source {
-        VerificationSource::Live(source) => live::verify(request, source)?,
+        VerificationSource::Live(source) => live::verify(workspace, request, source)?,
         VerificationSource::Url(source) => url::verify(request, source)?,
     };
 

@@ -20,7 +20,7 @@ use crate::render::restore::comment_out_later_documents;
 use crate::report::{BackupVerificationReport, VerifiedBackup};
 use crate::s3::{AddressingStyle, Bucket, S3Location, TlsTrust};
 use crate::suggestion::{Flag, Hint, placeholder};
-use crate::workflow::output_files::{self, OutputKind};
+use crate::workflow::shared::output_files::{self, OutputKind};
 
 const MAX_STORED_MANIFEST_BYTES: usize = 1 << 20;
 

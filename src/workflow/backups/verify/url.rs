@@ -10,6 +10,7 @@ use super::restores::{RestoreRequest, RestoreWriter};
 use super::search::{SearchResult, search};
 use super::{VerificationOutcome, VerificationRequest};
 use crate::failure::{Failure, external, refused};
+use crate::files;
 use crate::integrity::{
     Binlog, FoundBackup, FoundCluster, Recoverer, StoredBinlog, Unchecked, backup_start_time,
     cluster_in_name, pair_with_binlogs,
@@ -20,8 +21,7 @@ use crate::report::{
 };
 use crate::s3::{Bucket, S3Credentials, S3Location, TlsTrust};
 use crate::suggestion::{Flag, Hint, placeholder};
-use crate::workflow::files;
-use crate::workflow::integrity::{
+use crate::workflow::shared::integrity::{
     BinlogFolder, CheckOptions, InspectedBackup, REQUEST_TIMEOUT, read_gtid_sets,
 };
 
@@ -222,7 +222,7 @@ fn read_keys(file: Option<&Path>) -> anyhow::Result<S3Credentials> {
     Ok(files::keys_from_environment().ok_or_else(no_keys)?)
 }
 
-/// Keeps the backups of the cluster that `--cluster` names. A bucket knows no namespaces.
+/// Keeps the backups of the cluster that `--cluster` names. The namespace is ignored, because backup paths do not contain it.
 fn select_cluster(paths: BTreeSet<String>, selector: Option<&str>) -> Result<Vec<String>, Failure> {
     let Some(wanted) = selector.and_then(|selector| selector.rsplit(['/', ':']).next()) else {
         return Ok(Vec::from_iter(paths));

@@ -15,8 +15,7 @@ use super::probe::StorageSecrets;
 use super::stored_backups::ClusterAccess;
 use super::{DiagnoseRequest, DiagnosisSubject};
 use crate::diagnose::{ClusterSnapshot, Log, Observed};
-use crate::kubernetes::KubeOptions;
-use crate::workflow::live_cluster::{ClusterSelector, LiveCluster};
+use crate::state::sites::ConnectedCluster;
 
 pub(super) struct LiveEvidence<'a> {
     pub(super) snapshot: ClusterSnapshot,
@@ -29,25 +28,10 @@ pub(super) struct LiveEvidence<'a> {
     pub(super) identity_note: Option<String>,
 }
 
-/// Connects to the API server of the subject's cluster.
-pub(super) fn connect(
-    request: &DiagnoseRequest,
-    access: &KubeOptions,
-    subject: &DiagnosisSubject,
-) -> anyhow::Result<LiveCluster> {
-    let selector = ClusterSelector {
-        repo: &request.repository.path,
-        base: request.repository.base.as_deref(),
-        names: &subject.clusters,
-        access: access.clone(),
-    };
-    selector.connect()
-}
-
 /// Reads a cluster, and copies its logs into the bundle if there is one.
 pub(super) fn collect<'a>(
     request: &DiagnoseRequest,
-    live: &'a mut LiveCluster,
+    live: &'a mut ConnectedCluster,
     subject: &mut DiagnosisSubject,
     now: Timestamp,
     bundle: Option<&mut BundleWriter>,
@@ -56,7 +40,7 @@ pub(super) fn collect<'a>(
         subject.clusters = vec![name];
     }
 
-    let LiveCluster {
+    let ConnectedCluster {
         client,
         namespace,
         name,

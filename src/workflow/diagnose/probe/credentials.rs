@@ -7,10 +7,10 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
+use crate::files;
 use crate::model::backup::{BackupSpec, Storage};
 use crate::s3::{S3Credentials, S3Location};
 use crate::workflow::diagnose::ProbeOptions;
-use crate::workflow::files;
 
 pub(super) const NO_KEY: &str = "no key was given";
 const TOKEN_NEEDS_TLS: &str =

@@ -14,12 +14,13 @@ use super::input::LogInput;
 use super::shared_reads::SharedReads;
 use super::{DiagnosisSubject, ProbeOptions};
 use crate::diagnose::{self, Log, Observed, PROBE_LOG_NAME};
+use crate::files::read_ca_file;
 use crate::model::backup::{BackupSpec, Storage};
 use crate::s3::{self, S3Credentials, S3Location, StorageProbe, TlsTrust, probe};
-use crate::workflow::files::read_ca_file;
-pub(super) use credentials::StorageSecrets;
 use credentials::{DefaultKeys, KeyChoice, KeySources, NO_KEY};
 use storages::probe_storages;
+
+pub(super) use credentials::StorageSecrets;
 
 pub(super) fn probe_url(
     url: &str,
@@ -71,7 +72,7 @@ pub(super) fn probe_declared_cluster(
     subject: &mut DiagnosisSubject,
     now: Timestamp,
 ) -> anyhow::Result<Vec<LogInput>> {
-    let declared = shared.git.declared()?;
+    let declared = shared.workspace.complete_clusters()?;
     let cluster = declared.select_one(&subject.clusters)?;
     subject.clusters = vec![declared.display_name(&cluster.id)];
 
@@ -98,7 +99,7 @@ pub(super) fn probe_live_cluster(
     now: Timestamp,
 ) -> anyhow::Result<Vec<LogInput>> {
     if observed.cluster.is_none() {
-        let declared = shared.git.declared().ok();
+        let declared = shared.workspace.complete_clusters().ok();
         let Some(cluster) =
             declared.and_then(|declared| declared.select_one(&subject.clusters).ok())
         else {

@@ -6,6 +6,7 @@ use super::credentials::{DefaultKeys, KeyChoice, KeySources, StorageSecrets};
 use super::{failing_storage, test_object_name};
 use crate::diagnose::{Log, error_lines, probe_log_name};
 use crate::failure::{Failure, refused, usage};
+use crate::files::{decode_secret_entry, read_ca_file};
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::name::closest_name;
 use crate::model::probe::{ProbeFinding, ProbeLog};
@@ -15,7 +16,6 @@ use crate::workflow::diagnose::input::LogInput;
 use crate::workflow::diagnose::next_command::URL_PLACEHOLDER;
 use crate::workflow::diagnose::shared_reads::SharedReads;
 use crate::workflow::diagnose::{DiagnosisSubject, ProbeOptions};
-use crate::workflow::files::{decode_secret_entry, read_ca_file};
 
 enum PlannedProbe {
     /// The index of the storage's request. Storages with the same location and keys share a

@@ -3,16 +3,16 @@
 
 use std::collections::BTreeSet;
 
-use super::BaseState;
+use super::PlanContext;
 use crate::discovery;
 use crate::model::finding::Finding;
 use crate::model::selector::Selector;
+use crate::state::deployment::{BrokenRoot, root_mentions, uses_helm_charts};
+use crate::state::unread::{UnreadReason, UnreadSource};
 use crate::suggestion::Flag;
 use crate::workflow::recovery::selection::unmanaged::live_plan_command;
-use crate::workflow::roots::{BrokenRoot, root_mentions, uses_helm_charts};
-use crate::workflow::unread::{UnreadReason, UnreadSource};
 
-impl BaseState<'_> {
+impl PlanContext<'_> {
     /// Returns a broken root that may contain the cluster: its files mention the name, or cannot be
     /// listed.
     pub(crate) fn find_broken_root(&self, cluster: &str) -> Option<&BrokenRoot> {
@@ -22,7 +22,7 @@ impl BaseState<'_> {
         };
         self.broken_roots
             .iter()
-            .find(|broken| root_mentions(self.files, &self.paths, &broken.root.path, &[name]))
+            .find(|broken| root_mentions(self.files, self.paths, &broken.root.path, &[name]))
             .or_else(|| self.broken_roots.iter().find(has_unknown_files))
     }
 
@@ -37,7 +37,7 @@ impl BaseState<'_> {
     }
 
     pub(crate) fn uses_charts(&self, broken: &BrokenRoot) -> bool {
-        uses_helm_charts(self.files, &self.paths, &broken.root.path)
+        uses_helm_charts(self.files, self.paths, &broken.root.path)
     }
 
     /// Returns the error of a root. If it uses `helmCharts`, the hint plans from the live cluster.

@@ -7,8 +7,7 @@ use std::collections::BTreeSet;
 
 use anyhow::Context as _;
 
-use super::BaseState;
-use super::misplaced_overlay::describe_misplaced;
+use super::PlanContext;
 use crate::discovery::{IncidentFile, Root};
 use crate::failure::{Failure, refused};
 use crate::lifecycle::{BufferLinks, has_resume_stage};
@@ -16,6 +15,7 @@ use crate::model::cluster::Cluster;
 use crate::model::finding::Finding;
 use crate::model::incident::{FoundIncident, Incident, Stage};
 use crate::model::path::RepoPath;
+use crate::state::incidents::{describe_misplaced, is_overlay_folder};
 
 /// Returns the incidents in leeward's folders, and findings about files that only look like
 /// incidents.
@@ -50,24 +50,7 @@ pub(super) fn parse_incidents(
     Ok((incidents, warnings))
 }
 
-/// Returns whether an incident's file is in leeward's folder: `<root>/recovery/<id>/` or one level
-/// below.
-pub fn is_overlay_folder(folder: &RepoPath, incident: &Incident) -> bool {
-    let Ok(root) = RepoPath::parse(&incident.cluster.root) else {
-        return false;
-    };
-    let Ok(expected) = root
-        .join("recovery")
-        .and_then(|overlays| overlays.join(&incident.id))
-    else {
-        return false;
-    };
-
-    let is_normalized = root.as_str() == incident.cluster.root;
-    is_normalized && (*folder == expected || folder.parent() == expected)
-}
-
-impl BaseState<'_> {
+impl PlanContext<'_> {
     /// Returns the cluster of an incident, if the base still has it.
     pub(crate) fn find_cluster(&self, incident: &Incident) -> Option<&Cluster> {
         self.clusters_of(&incident.cluster.id().root)

@@ -2,17 +2,17 @@
 //! for clusters that leeward cannot change in Git.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
-use super::{BaseState, BuiltRoot};
-use crate::builder::BuildOutput;
+use super::{BuiltRoot, PlanContext};
 use crate::discovery::Root;
 use crate::model::cluster::Cluster;
 use crate::model::incident::FoundIncident;
 use crate::model::path::RepoPath;
 use crate::plan::LiveRecords;
-use crate::workflow::incidents::IncidentBranches;
+use crate::state::incidents::IncidentBranches;
 
-impl BaseState<'_> {
+impl PlanContext<'_> {
     /// Keeps only the configuration of the base. Returns the clusters that it had.
     pub(crate) fn replace_with_live<'c>(
         &mut self,
@@ -24,8 +24,8 @@ impl BaseState<'_> {
         self.incidents.clear();
         self.findings.clear();
         self.broken_roots.clear();
-        self.inventory.unmanaged.clear();
-        self.inventory.unowned_roots.clear();
+        self.inventory.to_mut().unmanaged.clear();
+        self.inventory.to_mut().unowned_roots.clear();
         self.has_all_roots = true;
         self.branches = IncidentBranches {
             used_ids: std::mem::take(&mut self.branches.used_ids),
@@ -58,7 +58,7 @@ impl BaseState<'_> {
                     kustomization: Some(path.join("kustomization.yaml")?),
                     ..Root::default()
                 },
-                built: BuildOutput::default(),
+                built: Arc::default(),
                 cluster_range: first_index..self.clusters.len(),
                 conversion_refusal: None,
             };

@@ -1,39 +1,37 @@
-//! Loads the base, the Git revision that a recovery starts from: discovers its roots (deployed
-//! folders), builds them in parallel, and reads its configuration and incidents.
+//! Takes the roots, the settings and the incidents that a request needs from the base.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use super::incidents::parse_incidents;
-use super::readers::ReaderIndex;
 use super::root::LoadedRoot;
-use super::{BaseState, BuiltRoot};
+use super::{BuiltRoot, PlanContext};
 use crate::builder::Builder;
-use crate::discovery::{self, CreatedKustomization, IndexedTree, RepoDiscovery, Root};
-use crate::git::{Base, Repository, Tree};
-use crate::kustomize::files::Entry;
+use crate::discovery::{CreatedKustomization, Root};
+use crate::git::Tree;
+use crate::model::config::{self, Config};
+use crate::model::finding::Finding;
 use crate::model::path::RepoPath;
 use crate::model::selector::Selector;
-use crate::workflow::incidents::read_branches;
-use crate::workflow::recovery::changes::FileChanges;
-use crate::workflow::recovery::config::load_config;
-use crate::workflow::recovery::parallel::map_in_parallel;
+use crate::parallel;
+use crate::state::changes::FileChanges;
+use crate::state::config::{config_or_warning, uncommitted_config};
+use crate::state::deployment::{BrokenRoot, RootResults};
+use crate::state::incidents::Incidents;
+use crate::state::{Deployment, Workspace};
+use crate::suggestion::{Flag, Hint};
 use crate::workflow::recovery::request::RecoveryRequest;
 use crate::workflow::recovery::selection::buffer::RequestedIncident;
-use crate::workflow::roots::BrokenRoot;
-use crate::workflow::unread::GitReading;
 
-impl<'a> BaseState<'a> {
+impl<'a> PlanContext<'a> {
     /// Discovers and builds the roots of the base.
     pub(crate) fn read(
-        repository: &'a Repository,
-        base: &'a Base,
+        workspace: &'a Workspace,
         tree: &'a Tree<'_>,
         request: &'a RecoveryRequest,
         builder: &'a Builder,
     ) -> anyhow::Result<Self> {
         let mut state = Self::read_roots(
-            repository,
-            base,
+            workspace,
             tree,
             request,
             builder,
@@ -45,55 +43,44 @@ impl<'a> BaseState<'a> {
         if !state.broken_roots.is_empty() && !can_skip_broken {
             let broken = state.broken_roots.swap_remove(0);
             let error = state.explain_broken_root(broken);
-            return Err(error.context(format!("failed to read the clusters of {}", base.name)));
+            return Err(error.context(format!(
+                "failed to read the clusters of {}",
+                state.base.name
+            )));
         }
         Ok(state)
     }
 
     /// Builds the `named` roots, or else all, and records those that cannot be read.
     pub(crate) fn read_roots(
-        repository: &'a Repository,
-        base: &'a Base,
+        workspace: &'a Workspace,
         tree: &'a Tree<'_>,
         request: &'a RecoveryRequest,
         builder: &'a Builder,
         named: Option<&[&str]>,
     ) -> anyhow::Result<Self> {
-        let paths = tree.walk()?;
-        let remotes = tree.remote_addresses()?;
-        let (config, config_warning) = load_config(repository, tree, request)?;
+        let deployment = workspace.base()?;
+        let paths = deployment.paths()?;
+        let (config, config_warning) = load_config(deployment, request)?;
 
-        let index = IndexedTree::read(tree, &paths, &remotes)?;
-        let deployed_roots = index.deployed_roots()?;
-        let RepoDiscovery {
-            roots,
-            mut findings,
-            incidents: incident_files,
-            ..
-        } = match named {
-            Some(named) => discover_named_roots(&index, tree, &paths, &deployed_roots, named)?,
-            None => index.discover()?,
+        let discovery = &deployment.inventory()?.discovery;
+        let (roots, mut findings) = match named {
+            Some(named) => (find_named_roots(deployment, named)?, Vec::new()),
+            None => (discovery.roots.clone(), discovery.findings.clone()),
         };
+        findings.extend(check_created_kustomizations(deployment, &roots)?);
+        let inventory = deployment.inventory_including(&roots)?;
+        let (incidents, incident_warnings) = parse_incidents(&discovery.incidents, &roots)?;
 
-        // Warn about manifests that are missing from a kustomization that leeward created earlier.
-        for root in &roots {
-            if let Some(created) = CreatedKustomization::read(tree, &root.path)? {
-                findings.extend(created.check_complete(&index)?);
-            }
-        }
-
-        let inventory = index.inventory(&roots)?;
-        // Free the text of all kustomizations before the builds start.
-        drop(index);
-
-        let (incidents, incident_warnings) = parse_incidents(&incident_files, &roots)?;
         let mut state = Self {
             request,
             builder,
-            repository,
-            base,
+            deployment,
+            sites: workspace.sites(),
+            repository: deployment.repository()?,
+            base: &deployment.revision,
             files: tree,
-            readers: ReaderIndex::index(tree, &paths)?,
+            readers: deployment.readers()?,
             paths,
             config,
             roots: BTreeMap::new(),
@@ -101,7 +88,7 @@ impl<'a> BaseState<'a> {
             short_name_counts: HashMap::new(),
             has_all_roots: named.is_none(),
             incidents,
-            branches: read_branches(repository, base, request.incident.id.as_deref())?,
+            branches: Incidents::read(deployment, request.incident.id.as_deref())?.branches,
             requested: RequestedIncident::default(),
             target: request.target.name.clone(),
             findings: findings
@@ -109,7 +96,7 @@ impl<'a> BaseState<'a> {
                 .chain(config_warning)
                 .chain(incident_warnings)
                 .collect(),
-            deployed_roots,
+            deployed_roots: deployment.deployed_roots()?,
             inventory,
             unset_variable_warnings: Vec::new(),
             broken_roots: Vec::new(),
@@ -117,27 +104,22 @@ impl<'a> BaseState<'a> {
             created_kustomizations: FileChanges::new(),
         };
 
-        state.build_roots(roots)?;
+        state.build_roots(roots);
         let ids = state.clusters.iter().map(|cluster| &cluster.id);
-        let reading = GitReading {
-            files: tree,
-            paths: &state.paths,
-            builder,
+        state.unread = deployment.list_unread(RootResults {
             config: &state.config,
             inventory: &state.inventory,
             broken_roots: &state.broken_roots,
             clusters: state.has_all_roots.then(|| ids.collect()),
-        };
-        state.unread = reading.list_unread();
+        })?;
         Ok(state)
     }
 
     /// Builds the roots and adds their clusters.
-    fn build_roots(&mut self, mut roots: Vec<Root>) -> anyhow::Result<()> {
+    fn build_roots(&mut self, mut roots: Vec<Root>) {
         let Self {
             request,
-            repository,
-            base,
+            deployment,
             builder,
             ..
         } = *self;
@@ -153,15 +135,12 @@ impl<'a> BaseState<'a> {
             }
         }
 
-        let results = map_in_parallel(repository, base, builder, &roots, |tree, builder, roots| {
-            roots
-                .iter()
-                .map(|root| LoadedRoot::load(tree, builder, root.clone()))
-                .collect()
+        let results = parallel::map_on_cores(&roots, |root| {
+            LoadedRoot::load(deployment, builder, root.clone())
         });
         let mut absorbed_paths: BTreeSet<RepoPath> = BTreeSet::new();
 
-        for (root, result) in roots.into_iter().zip(results?) {
+        for (root, result) in roots.into_iter().zip(results) {
             // Skip a root that became part of an enclosing folder's new kustomization.
             if creates_kustomization && self.has_all_roots && absorbed_paths.contains(&root.path) {
                 continue;
@@ -179,8 +158,6 @@ impl<'a> BaseState<'a> {
                 Err(error) => self.broken_roots.push(BrokenRoot { root, error }),
             }
         }
-
-        Ok(())
     }
 
     fn add_root(&mut self, loaded: LoadedRoot) {
@@ -228,28 +205,74 @@ pub(crate) fn named_roots(request: &RecoveryRequest) -> Option<Vec<&str>> {
     named.filter(|named| !named.is_empty())
 }
 
-fn discover_named_roots(
-    index: &IndexedTree<'_>,
-    tree: &Tree<'_>,
-    paths: &[(String, Entry)],
-    deployed_roots: &[Root],
-    named: &[&str],
-) -> anyhow::Result<RepoDiscovery> {
-    let mut roots: Vec<Root> = Vec::new();
+fn find_named_roots(deployment: &Deployment, named: &[&str]) -> anyhow::Result<Vec<Root>> {
+    let deployed = deployment.deployed_roots()?;
+    let mut seen = BTreeSet::new();
+    let mut roots = Vec::new();
     for path in named {
         let path = RepoPath::parse(path)?;
-        if !roots.iter().any(|root| root.path == path) {
-            roots.push(match deployed_roots.iter().find(|root| root.path == path) {
-                Some(root) => root.clone(),
-                None => index.root_at(&path)?,
-            });
+        if seen.insert(path.clone()) {
+            roots.push(
+                match deployed.binary_search_by(|root| root.path.cmp(&path)) {
+                    Ok(index) => deployed[index].clone(),
+                    Err(_position) => deployment.root_at(&path)?,
+                },
+            );
         }
     }
+    Ok(roots)
+}
 
-    Ok(RepoDiscovery {
-        roots,
-        unreadable_roots: BTreeMap::new(),
-        findings: Vec::new(),
-        incidents: discovery::find_incident_files(tree, paths)?,
+/// Warns about manifests that are missing from a kustomization that leeward created earlier.
+fn check_created_kustomizations(
+    deployment: &Deployment,
+    roots: &[Root],
+) -> anyhow::Result<Vec<Finding>> {
+    let tree = deployment.tree()?;
+    let mut created = Vec::new();
+    for root in roots {
+        created.extend(CreatedKustomization::read(&tree, &root.path)?);
+    }
+    if created.is_empty() {
+        return Ok(Vec::new());
+    }
+
+    deployment.with_index(|index| {
+        let mut findings = Vec::new();
+        for kustomization in created {
+            findings.extend(kustomization.check_complete(index)?);
+        }
+        Ok(findings)
     })
+}
+
+/// Returns the request's configuration, else that of the base, else an empty one. Warns if
+/// uncommitted edits are ignored.
+fn load_config(
+    deployment: &Deployment,
+    request: &RecoveryRequest,
+) -> anyhow::Result<(Config, Option<Finding>)> {
+    let repository = deployment.repository()?;
+    let tree = &deployment.tree()?;
+    if let Some(file) = &request.config {
+        // Only the base revision can set the defaults for flags.
+        let base = config_or_warning(tree).0;
+        let mut config = file.config.clone();
+        config.forge = base.forge;
+        config.context = base.context;
+        config.reviewers = base.reviewers;
+        config.read_secrets = base.read_secrets;
+        return Ok((config, None));
+    }
+    let warning = uncommitted_config(repository, tree)?.map(|path| {
+        let is_edited = (config::CONFIG_FILE_NAMES.iter())
+            .any(|name| repository.has_uncommitted_changes(name));
+        let message = if is_edited {
+            "`leeward.yaml` has changes that are not committed, and this run does not use them"
+        } else {
+            "`leeward.yaml` is committed but not pushed to the base branch, so this run does not use it"
+        };
+        Finding::warn("config-uncommitted", message).hint(Hint::flag(Flag::CONFIG, path.display()))
+    });
+    Ok((deployment.config()?.clone(), warning))
 }

@@ -4,23 +4,22 @@
 //! A root is a folder that Flux or Argo CD deploys. It is "plain" if it has no kustomization.
 
 pub(super) mod broken_roots;
-pub(super) mod fleet;
 pub(super) mod incidents;
 pub(super) mod instances;
 mod live;
 mod load;
-pub(super) mod misplaced_overlay;
-mod readers;
+mod observe;
 pub(super) mod root;
 mod stale_overlay;
 pub(super) mod without_incident;
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::ops::Range;
+use std::sync::Arc;
 
 use anyhow::Context as _;
 
-use super::changes::FileChanges;
 use super::overlay::removal::OverlayHost;
 use super::request::RecoveryRequest;
 use super::selection::buffer::RequestedIncident;
@@ -34,35 +33,39 @@ use crate::model::config::Config;
 use crate::model::finding::Finding;
 use crate::model::incident::FoundIncident;
 use crate::model::path::RepoPath;
-use crate::workflow::incidents::IncidentBranches;
-use crate::workflow::roots::BrokenRoot;
-use crate::workflow::unread::UnreadSource;
+use crate::state::changes::FileChanges;
+use crate::state::deployment::{BrokenRoot, ReaderIndex};
+use crate::state::incidents::IncidentBranches;
+use crate::state::unread::UnreadSource;
+use crate::state::{Deployment, Sites};
+
 pub(super) use load::named_roots;
-use readers::ReaderIndex;
 
 /// A root and its build output.
 pub(crate) struct BuiltRoot {
     pub root: Root,
-    pub built: BuildOutput,
-    /// The positions of its clusters in [`BaseState::clusters`].
+    pub built: Arc<BuildOutput>,
+    /// The positions of its clusters in [`PlanContext::clusters`].
     cluster_range: Range<usize>,
     /// Why this plain folder cannot get a kustomization. `built` then covers only the files with
     /// clusters.
     conversion_refusal: Option<Failure>,
 }
 
-/// Everything that a recovery reads from the base.
-pub(crate) struct BaseState<'a> {
+/// The part of the base that one request selects, as its plan sees it.
+pub(crate) struct PlanContext<'a> {
     pub request: &'a RecoveryRequest,
     pub builder: &'a Builder,
+    pub deployment: &'a Arc<Deployment>,
+    pub sites: &'a Sites,
     pub repository: &'a Repository,
     pub base: &'a Base,
     /// The files of the base.
     pub files: &'a dyn Files,
     /// Every path of the base.
-    pub paths: Vec<(String, Entry)>,
+    pub paths: &'a [(String, Entry)],
     /// Which kustomizations read each file.
-    pub readers: ReaderIndex,
+    pub readers: &'a ReaderIndex,
     /// `leeward.yaml`.
     pub config: Config,
     /// The roots that were built.
@@ -84,9 +87,9 @@ pub(crate) struct BaseState<'a> {
     /// The findings of discovery.
     pub findings: Vec<Finding>,
     /// The roots that a Flux or Argo CD object in this repository deploys, sorted by path.
-    pub deployed_roots: Vec<Root>,
+    pub deployed_roots: &'a [Root],
     /// The Flux and Argo CD objects that deploy each root, and the clusters outside all roots.
-    pub inventory: Inventory,
+    pub inventory: Cow<'a, Inventory>,
     /// A warning for each root that uses a Flux variable without a value.
     pub unset_variable_warnings: Vec<(RepoPath, Finding)>,
     /// The roots that are skipped because they cannot be read.
@@ -97,7 +100,7 @@ pub(crate) struct BaseState<'a> {
     pub created_kustomizations: FileChanges,
 }
 
-impl BaseState<'_> {
+impl PlanContext<'_> {
     pub(crate) fn root(&self, path: &RepoPath) -> anyhow::Result<&BuiltRoot> {
         self.roots
             .get(path)

@@ -3,18 +3,19 @@
 //! An overlay is the patch that an incident merged for a cluster. It goes stale if the cluster's
 //! manifests are edited so that the patch no longer applies.
 
-use super::BaseState;
-use super::root::{LoadedRoot, read_clusters};
+use super::PlanContext;
+use super::root::LoadedRoot;
 use crate::builder::Extent;
 use crate::discovery::Root;
 use crate::model::cluster::Cluster;
 use crate::model::finding::Finding;
 use crate::model::incident::Stage;
 use crate::render::rebase::rebase_patch;
-use crate::workflow::recovery::changes::{FileChanges, with_changes};
+use crate::state::changes::{FileChanges, with_changes};
+use crate::state::deployment::read_clusters;
 use crate::workflow::recovery::overlay::removal::{OverlayHost, remove_overlay};
 
-impl BaseState<'_> {
+impl PlanContext<'_> {
     /// Loads the root with its overlays either removed or rebased. `removal` holds the file changes
     /// that remove all of them.
     ///
@@ -22,7 +23,7 @@ impl BaseState<'_> {
     /// from the patched cluster, so for them the patches are rebased onto the edited manifests.
     fn load_removed_or_rebased(&self, root: &Root, removal: &FileChanges) -> Option<LoadedRoot> {
         let load_with = |changes: &FileChanges| {
-            LoadedRoot::load(
+            LoadedRoot::load_from_files(
                 &with_changes(self.files, changes),
                 self.builder,
                 root.clone(),

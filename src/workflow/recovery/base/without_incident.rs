@@ -6,8 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::root::read_clusters;
-use super::{BaseState, BuiltRoot};
+use super::{BuiltRoot, PlanContext};
 use crate::builder::Extent;
 use crate::discovery::Root;
 use crate::failure::{Failure, FailureKind, kind_of, refused};
@@ -16,13 +15,14 @@ use crate::model::incident::{FoundIncident, IncidentCluster, Stage};
 use crate::model::name::IncidentId;
 use crate::model::path::RepoPath;
 use crate::render::overlay::OVERLAY_FILES;
+use crate::state::changes::{FileChanges, with_changes};
+use crate::state::deployment::read_clusters;
 use crate::suggestion::{Flag, Hint};
-use crate::workflow::recovery::changes::{FileChanges, with_changes};
 use crate::workflow::recovery::overlay::removal::remove_overlay;
 
 /// The base without the overlays that one incident has for the selected clusters.
 pub(crate) struct BaseWithoutIncident<'a> {
-    state: &'a BaseState<'a>,
+    state: &'a PlanContext<'a>,
     /// The clusters of the roots from which an overlay was removed.
     rebuilt: BTreeMap<RepoPath, Vec<Cluster>>,
     /// The overlays of earlier incidents that a cleanup removes too.
@@ -32,7 +32,7 @@ pub(crate) struct BaseWithoutIncident<'a> {
 impl<'a> BaseWithoutIncident<'a> {
     /// Takes the clusters without the incident from a source other than a build.
     pub(crate) fn from_clusters(
-        state: &'a BaseState<'a>,
+        state: &'a PlanContext<'a>,
         clusters: BTreeMap<RepoPath, Vec<Cluster>>,
     ) -> Self {
         Self {
@@ -88,7 +88,7 @@ impl<'a> BaseWithoutIncident<'a> {
     }
 }
 
-impl BaseState<'_> {
+impl PlanContext<'_> {
     /// Removes the incident's overlays from the selected clusters, and rebuilds the affected roots.
     ///
     /// Stage protect needs the original cluster, so it also removes overlays that are inherited
@@ -220,7 +220,7 @@ impl BaseState<'_> {
             let depends_on_earlier = if root.is_values_file() {
                 (earlier.iter()).any(|overlay| current.affects_target_of(&overlay.incident))
             } else {
-                // Try a build that keeps the overlay of `id` and lacks the earlier ones. Clusters
+                // Try a build that keeps the overlay of `id` and lacks the earlier ones. ClusterSet
                 // with the same incidents can differ in this, so each needs a build of its own.
                 let mut trial = self.created_kustomizations.clone();
                 let built = remove_earlier(&mut trial).and_then(|()| {

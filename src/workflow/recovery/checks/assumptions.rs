@@ -9,14 +9,14 @@ use crate::model::target::Target;
 use crate::plan::PlanSubject;
 use crate::suggestion::{Flag, Hint};
 use crate::workflow::recovery::ProvenChanges;
-use crate::workflow::recovery::base::BaseState;
+use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::recovery::request::RecoveryRequest;
 use crate::workflow::recovery::selection::clusters::SelectedCluster;
 use crate::workflow::recovery::selection::outage::storages_in_use;
 
 /// Returns the warnings about Flux variables without a value in the selected clusters' folders.
 pub(crate) fn warn_unset_variables(
-    state: &BaseState,
+    state: &PlanContext,
     selected: &[SelectedCluster],
 ) -> Vec<Finding> {
     let is_selected = |root: &RepoPath| {
@@ -56,7 +56,7 @@ pub(crate) fn note_unread_roots(
 /// Warns if the storage was inferred from an incident that is already merged. The user may mean a
 /// new failure.
 pub(crate) fn warn_assumed_storage(
-    state: &BaseState,
+    state: &PlanContext,
     selected: &[SelectedCluster],
     proven: Option<&ProvenChanges>,
 ) -> Option<Finding> {

@@ -11,11 +11,14 @@ use crate::discovery::Installation;
 use crate::git::BaseBranch;
 use crate::model::finding::Finding;
 use crate::plan::{Plan, check_instances, describe_instances};
-use crate::workflow::recovery::base::BaseState;
+use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::recovery::base::instances::find_multiple_instances;
 
 /// Adds the findings to the plan of each cluster.
-pub(crate) fn add_installation_findings(state: &BaseState, plan: &mut Plan) -> anyhow::Result<()> {
+pub(crate) fn add_installation_findings(
+    state: &PlanContext,
+    plan: &mut Plan,
+) -> anyhow::Result<()> {
     let base_branch = state.repository.base_branch(state.base)?;
     for planned in &mut plan.clusters {
         let Some(cluster) = state.cluster(&planned.cluster.id) else {

@@ -7,20 +7,19 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::builder::BuildOutput;
 use crate::discovery::{ClusterOrigin, Inventory, Root, UnmanagedCluster};
+use crate::errors::to_failure;
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::finding::Finding;
 use crate::model::incident::{Action, Stage};
 use crate::plan::{Plan, would_change};
-use crate::redact;
-use crate::workflow::errors::to_failure;
-use crate::workflow::recovery::base::BaseState;
+use crate::state::unread::{UnreadReason, UnreadSource};
+use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::recovery::base::instances::find_multiple_instances;
 use crate::workflow::recovery::base::root::LoadedRoot;
-use crate::workflow::recovery::parallel::map_in_parallel;
 use crate::workflow::recovery::selection::clusters::SelectedCluster;
 use crate::workflow::recovery::selection::unmanaged::{list_clusters, manual_change_advice};
-use crate::workflow::unread::{UnreadReason, UnreadSource};
+use crate::{parallel, redact};
 
 const FINDING_ID: &str = "cluster-left-behind";
 
@@ -47,21 +46,21 @@ struct OldStorage<'a> {
 /// Returns the warnings about clusters that the plan does not cover. `left_out` lists the clusters
 /// that the selection skipped and has already warned about.
 pub(crate) fn find_left_behind(
-    state: &BaseState,
+    state: &PlanContext,
     selected: &[SelectedCluster],
     left_out: &[ClusterId],
     plan: &Plan,
-) -> anyhow::Result<Vec<Finding>> {
+) -> Vec<Finding> {
     // Only a stage that takes backups off the old storage or key can leave a cluster behind.
     match plan.stage {
-        Stage::Resume if plan.action.is_in_place() => return Ok(Vec::new()),
-        Stage::Failback | Stage::Cleanup => return Ok(Vec::new()),
+        Stage::Resume if plan.action.is_in_place() => return Vec::new(),
+        Stage::Failback | Stage::Cleanup => return Vec::new(),
         Stage::Protect | Stage::Resume => {}
     }
 
     let old = OldStorage::new(selected, plan);
     let mut findings = Vec::new();
-    let other_roots = read_other_roots(state, &mut findings)?;
+    let other_roots = read_other_roots(state, &mut findings);
     let loaded_roots = state
         .roots
         .iter()
@@ -127,11 +126,11 @@ pub(crate) fn find_left_behind(
     }
 
     findings.extend(warn_about_unmanaged(state, &old));
-    Ok(findings)
+    findings
 }
 
 /// Returns the warnings about the unmanaged clusters that use, or may use, the old storage.
-fn warn_about_unmanaged(state: &BaseState, old: &OldStorage<'_>) -> Vec<Finding> {
+fn warn_about_unmanaged(state: &PlanContext, old: &OldStorage<'_>) -> Vec<Finding> {
     let mut unmanaged: BTreeMap<Usage, Vec<&UnmanagedCluster>> = BTreeMap::new();
     for cluster in &state.inventory.unmanaged {
         if let Some(usage) = old.usage_by_unmanaged(cluster) {
@@ -154,15 +153,12 @@ fn warn_about_unmanaged(state: &BaseState, old: &OldStorage<'_>) -> Vec<Finding>
 }
 
 /// Builds the roots that the run has not read, and adds findings for those that cannot be read.
-fn read_other_roots(
-    state: &BaseState,
-    findings: &mut Vec<Finding>,
-) -> anyhow::Result<Vec<LoadedRoot>> {
+fn read_other_roots(state: &PlanContext, findings: &mut Vec<Finding>) -> Vec<LoadedRoot> {
     let Inventory {
         discovery,
         unowned_roots: unowned,
         ..
-    } = &state.inventory;
+    } = &*state.inventory;
     let mut roots = unowned.clone();
 
     if !state.has_all_roots {
@@ -194,18 +190,10 @@ fn read_other_roots(
 
     // A builder of its own keeps these builds out of the report's `builder` field.
     let builder = state.builder.fork();
-    let results = map_in_parallel(
-        state.repository,
-        state.base,
-        &builder,
-        &roots,
-        |tree, builder, roots| {
-            roots
-                .iter()
-                .map(|root| LoadedRoot::load(tree, builder, root.clone()))
-                .collect()
-        },
-    )?;
+    let deployment = state.deployment;
+    let results = parallel::map_on_cores(&roots, |root| {
+        LoadedRoot::load(deployment, &builder, root.clone())
+    });
 
     let mut built = Vec::new();
     for (root, result) in roots.into_iter().zip(results) {
@@ -220,7 +208,7 @@ fn read_other_roots(
             }
         }
     }
-    Ok(built)
+    built
 }
 
 impl<'a> OldStorage<'a> {
@@ -275,7 +263,7 @@ impl<'a> OldStorage<'a> {
     /// Checks all instances of a cluster, since variables can give them different settings.
     fn usage_by_instances(
         &self,
-        state: &BaseState,
+        state: &PlanContext,
         cluster: &Cluster,
         root: &Root,
         built: &BuildOutput,

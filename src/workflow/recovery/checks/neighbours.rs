@@ -18,9 +18,9 @@ use crate::model::helm::Installer;
 use crate::model::object::ObjectId;
 use crate::model::path::RepoPath;
 use crate::plan::Plan;
-use crate::workflow::recovery::base::BaseState;
-use crate::workflow::recovery::base::root::read_clusters;
-use crate::workflow::recovery::changes::FileChanges;
+use crate::state::changes::FileChanges;
+use crate::state::deployment::read_clusters;
+use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::recovery::request::RecoveryRequest;
 
 /// The roots that read a changed file and have no cluster of the plan.
@@ -47,7 +47,7 @@ struct UnintendedChange {
 
 impl Neighbours {
     /// Finds the neighbours and builds them in the base.
-    pub(crate) fn find(state: &BaseState, plan: &Plan, changes: &FileChanges) -> Self {
+    pub(crate) fn find(state: &PlanContext, plan: &Plan, changes: &FileChanges) -> Self {
         let planned_roots: BTreeSet<&RepoPath> = plan
             .clusters
             .iter()
@@ -147,7 +147,7 @@ impl Neighbours {
 }
 
 /// Returns the deployed or already built root at `folder`, if that root has a kustomization.
-fn find_kustomized_root<'a>(state: &'a BaseState, folder: &RepoPath) -> Option<&'a Root> {
+fn find_kustomized_root<'a>(state: &'a PlanContext, folder: &RepoPath) -> Option<&'a Root> {
     let position = state
         .deployed_roots
         .binary_search_by(|root| root.path.cmp(folder));

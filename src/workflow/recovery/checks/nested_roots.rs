@@ -12,12 +12,15 @@ use crate::model::cluster::ClusterId;
 use crate::model::path::RepoPath;
 use crate::plan::Plan;
 use crate::suggestion::Flag;
-use crate::workflow::recovery::base::BaseState;
+use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::recovery::request::RecoveryRequest;
 
 /// Refuses a root inside a folder that a controller applies file by file, because it would apply
 /// the recovery's files too.
-pub(crate) fn refuse_roots_in_plain_folders(state: &BaseState, plan: &Plan) -> anyhow::Result<()> {
+pub(crate) fn refuse_roots_in_plain_folders(
+    state: &PlanContext,
+    plan: &Plan,
+) -> anyhow::Result<()> {
     let planned_roots: BTreeSet<&RepoPath> = plan
         .clusters
         .iter()

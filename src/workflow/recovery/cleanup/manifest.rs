@@ -13,7 +13,7 @@ use crate::model::path::RepoPath;
 use crate::render::merge_patch::{MergePatch, SCHEDULE_RENAMES};
 use crate::render::variables::find_replaced;
 use crate::render::yaml_edit::{YamlFile, apply_difference};
-use crate::workflow::recovery::changes::{FileChanges, read_with_changes, with_changes};
+use crate::state::changes::{FileChanges, read_with_changes, with_changes};
 
 impl PermanentWriter<'_> {
     /// Edits the manifest of each cluster, unless other roots read it or its lines cannot be

@@ -15,9 +15,8 @@ use std::collections::BTreeMap;
 
 use anyhow::Context as _;
 
-use super::base::BaseState;
+use super::base::PlanContext;
 use super::base::without_incident::BaseWithoutIncident;
-use super::changes::FileChanges;
 use super::overlay::editor::{PlannedOverlay, PlannedRoot, RootEditor};
 use super::overlay::removal::remove_overlay;
 use super::{ProvenChanges, group_by_root};
@@ -25,13 +24,14 @@ use crate::failure::{FailureKind, kind_of, refused};
 use crate::model::name::IncidentId;
 use crate::model::path::RepoPath;
 use crate::plan::{ClusterPlan, Plan, keep_storages};
+use crate::state::changes::FileChanges;
 use storage_references::explain_kept_storages;
 use writer::{PermanentWriter, ProofFailed, WrittenCluster};
 
 /// Edits and proves every root of the plan. Updates the plan with findings about the edited files,
 /// and makes it keep any storage that a build still depends on.
 pub(crate) fn prove_cleanup(
-    state: &BaseState,
+    state: &PlanContext,
     without_incident: &BaseWithoutIncident,
     plan: &mut Plan,
 ) -> anyhow::Result<ProvenChanges> {
@@ -84,7 +84,7 @@ pub(crate) fn prove_cleanup(
 
 /// Writes the permanent files of one root, and checks them with a build.
 fn write_root(
-    state: &BaseState,
+    state: &PlanContext,
     path: &RepoPath,
     plans: &[ClusterPlan],
     changes: &mut FileChanges,
@@ -122,7 +122,7 @@ fn write_root(
 
 /// Writes the root of `plans` without removing any storage. Refuses if that leaves nothing to do.
 fn write_root_keeping_storages(
-    state: &BaseState,
+    state: &PlanContext,
     incident: &IncidentId,
     plans: &mut [ClusterPlan],
     changes: &mut FileChanges,

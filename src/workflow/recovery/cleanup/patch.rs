@@ -18,7 +18,7 @@ use crate::render::merge_patch::MergePatch;
 use crate::render::overlay::{ActivationMethod, lenient_patch_target, patch_target};
 use crate::render::variables::find_replaced;
 use crate::render::yaml_edit::{self, KustomizationItem};
-use crate::workflow::recovery::changes::{FileChanges, read_with_changes, with_changes};
+use crate::state::changes::{FileChanges, read_with_changes, with_changes};
 use crate::workflow::recovery::overlay::removal::deactivate_overlay;
 
 /// The start of the name of a permanent patch.

@@ -10,14 +10,14 @@ use crate::model::finding::Finding;
 use crate::model::path::RepoPath;
 use crate::plan::{BackupChange, ClusterPlan};
 use crate::suggestion::{Flag, Subcommand, SuggestedCommand, placeholder};
-use crate::workflow::recovery::base::BaseState;
+use crate::workflow::recovery::base::PlanContext;
 
 /// The fields of a kustomization that run after `patches` and can read or write any field.
 const LATE_FIELDS: [&str; 4] = ["patchesJson6902", "replacements", "transformers", "vars"];
 
 /// Returns the warning for keeping the storages that a plan removes, or `None` if it removes none.
 pub(crate) fn explain_kept_storages(
-    state: &BaseState,
+    state: &PlanContext,
     plan: &ClusterPlan,
 ) -> anyhow::Result<Option<Finding>> {
     let removed = plan.changes.iter().filter_map(|change| match change {
@@ -60,7 +60,7 @@ pub(crate) fn explain_kept_storages(
 /// Returns the files of late build steps that mention one of the storages, or else the root's
 /// kustomization.
 fn find_references(
-    state: &BaseState,
+    state: &PlanContext,
     root: &RepoPath,
     storages: &[&str],
 ) -> anyhow::Result<Vec<String>> {

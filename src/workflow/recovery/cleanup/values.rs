@@ -13,7 +13,7 @@ use crate::render::overlay::ActivationMethod;
 use crate::render::values_text;
 use crate::render::variables::find_replaced;
 use crate::render::yaml_edit::{YamlFile, apply_difference};
-use crate::workflow::recovery::changes::{FileChanges, read_with_changes};
+use crate::state::changes::{FileChanges, read_with_changes};
 
 impl PermanentWriter<'_> {
     /// Edits the values of a cluster in `path`, unless their lines cannot be edited.

@@ -15,9 +15,9 @@ use crate::model::finding::Finding;
 use crate::model::path::RepoPath;
 use crate::plan::{BackupChange, ClusterPlan};
 use crate::render::overlay::ActivationMethod;
+use crate::state::changes::FileChanges;
 use crate::suggestion::{Subcommand, SuggestedCommand};
-use crate::workflow::recovery::base::BaseState;
-use crate::workflow::recovery::changes::FileChanges;
+use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::recovery::overlay::editor::{RebuiltCluster, RootEditor};
 
 /// Where the changes are written. A strategy that does not apply to a cluster falls back to a
@@ -76,7 +76,7 @@ pub(super) struct Edits {
 
 /// Writes the permanent files of one root.
 pub(crate) struct PermanentWriter<'a> {
-    pub state: &'a BaseState<'a>,
+    pub state: &'a PlanContext<'a>,
     pub editor: &'a RootEditor<'a>,
 }
 
@@ -172,7 +172,7 @@ impl PermanentWriter<'_> {
     /// Returns whether another root reads a file. A kustomization that nothing includes counts too:
     /// its controller may be configured elsewhere.
     pub(super) fn has_other_reader(&self, file: &RepoPath) -> bool {
-        let BaseState {
+        let PlanContext {
             readers,
             roots,
             deployed_roots,

@@ -20,11 +20,8 @@ use anyhow::Context as _;
 use serde_json::json;
 
 use super::Recovery;
-use super::base::fleet::load_fleet;
-use super::base::root::read_clusters;
-use crate::discovery::{self, IndexedTree, Root};
+use crate::discovery::{self, Root};
 use crate::failure::{Failure, refused};
-use crate::git::Repository;
 use crate::kubernetes::KubeOptions;
 use crate::model::cluster::Cluster;
 use crate::model::incident::Stage;
@@ -32,8 +29,9 @@ use crate::model::yaml;
 use crate::plan::ClusterPlan;
 use crate::redact::{Redactor, secret_values};
 use crate::render::patch::render_backup_patch;
+use crate::state::deployment::read_clusters;
+use crate::state::sites::access_for;
 use crate::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
-use crate::workflow::sites::access_for;
 use contexts::check_context;
 use kubectl::Kubectl;
 use ownership::patch_without_ownership;
@@ -58,26 +56,28 @@ impl Recovery {
     /// # Errors
     /// Refuses if a command could reach the wrong API server or show a secret, and if no cluster
     /// changes.
-    pub fn direct_script(
+    pub(crate) fn render_direct_script(
         &self,
-        repository: &Repository,
         options: &DirectOptions<'_>,
     ) -> anyhow::Result<Vec<String>> {
         self.check_changes_cluster()?;
 
-        let tree = repository.tree(&self.base.commit)?;
-        let paths = tree.walk()?;
-        let index = IndexedTree::read(&tree, &paths, &tree.remote_addresses()?)?;
-        let mut roots = index.deployed_roots()?;
+        let base = &self.deployment;
+        let tree = base.tree()?;
+        let mut roots = base.deployed_roots()?.to_vec();
         roots.extend(self.roots.iter().map(|(root, _)| root.clone()));
 
-        let inventory = index.inventory(&roots)?;
-        let fleet = load_fleet(&tree, &self.builder, self.config.clone())?;
+        let inventory = base.inventory_including(&roots)?;
+        let fleet = base.fleet_with_config(self.config.clone())?;
         let suspender = Suspender {
             parents: Parents::new(&tree, &roots, &inventory),
             inventory: &inventory,
             controller_context: options.controller_context,
-            has_application_set: discovery::any_manifest_contains(&tree, &paths, "ApplicationSet")?,
+            has_application_set: discovery::any_manifest_contains(
+                &tree,
+                base.paths()?,
+                "ApplicationSet",
+            )?,
         };
 
         // Each cluster as the base branch has it, with its root (the folder that deploys it).

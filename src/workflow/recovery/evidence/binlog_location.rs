@@ -15,7 +15,7 @@ use crate::plan::{
     PlanSubject, cache_key,
 };
 use crate::s3::Bucket;
-use crate::workflow::integrity::{ClusterStorages, StorageKeys};
+use crate::workflow::shared::integrity::{ClusterStorages, StorageKeys};
 
 /// A cache grows by about 70 bytes a minute, and is never pruned.
 const MAX_CACHE_BYTES: usize = 256 << 20;

@@ -9,20 +9,20 @@ use std::collections::BTreeMap;
 
 use jiff::Timestamp;
 
-use super::bounds::find_backup_bounds;
 use super::live_backups::{BackupLookup, LiveBackups};
 use super::requirement::{BackupRequirement, refuted};
 use crate::lifecycle::has_resume_stage;
 use crate::model::cluster::ClusterId;
 use crate::model::incident::Stage;
 use crate::plan::{BackupProof, PlanSubject};
-use crate::workflow::recovery::base::BaseState;
+use crate::state::incidents::find_backup_bounds;
+use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::recovery::selection::incident::ResolvedIncident;
 
 /// Sets the `proof` of each subject (the planner's input for one cluster), if the stage needs one.
 pub(crate) fn attach_backup_proofs(
     subjects: &mut [PlanSubject],
-    state: &BaseState,
+    state: &PlanContext,
     live: &LiveBackups,
     incident: &ResolvedIncident,
     now: Timestamp,
@@ -89,7 +89,7 @@ pub(crate) fn attach_backup_proofs(
 
 /// Returns the backup that a cluster needs, or `None` if its incident is not merged.
 fn find_requirement<'a>(
-    state: &'a BaseState<'a>,
+    state: &'a PlanContext<'a>,
     id: &ClusterId,
     incident: &ResolvedIncident,
     now: Timestamp,

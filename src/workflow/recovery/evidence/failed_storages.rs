@@ -10,7 +10,7 @@ use crate::model::cluster::Cluster;
 use crate::model::incident::Incident;
 use crate::model::observed::BackupState;
 use crate::plan::{PriorStorageFailure, StorageRecovery};
-use crate::workflow::recovery::base::BaseState;
+use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::recovery::selection::incident::ResolvedIncident;
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -27,7 +27,7 @@ pub(crate) struct FailedStorage<'a> {
 
 /// Returns the storages that failed in open incidents other than `current`.
 pub(crate) fn find_failed_storages<'a>(
-    state: &BaseState,
+    state: &PlanContext,
     current: &'a ResolvedIncident,
 ) -> Vec<FailedStorage<'a>> {
     let locate = |incident: &Incident, name: &String| {
@@ -99,7 +99,7 @@ pub(crate) fn find_failed_storages<'a>(
 /// # Errors
 /// Fails if the cluster cannot be read.
 pub(crate) fn find_recovery_evidence(
-    state: &BaseState,
+    state: &PlanContext,
     live: &LiveBackups,
     failure: &PriorStorageFailure,
     incident: &Incident,

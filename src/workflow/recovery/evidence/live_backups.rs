@@ -14,11 +14,11 @@ use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::incident::{Action, Stage};
 use crate::model::observed::{BackupObject, ClusterState};
 use crate::plan::PlanSubject;
+use crate::state::sites::{Observation, Observations, Unobserved, access_for};
 use crate::suggestion::{Flag, Hint, placeholder};
-use crate::workflow::recovery::base::BaseState;
+use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::recovery::base::instances::find_multiple_instances;
 use crate::workflow::recovery::request::SavedVerdict;
-use crate::workflow::sites::{Observation, Observations, Unobserved, access_for, observe};
 
 /// The result of looking for the Backups of one cluster.
 pub(crate) enum BackupLookup<'a> {
@@ -30,14 +30,14 @@ pub(crate) enum BackupLookup<'a> {
 }
 
 pub(crate) struct LiveBackups<'a> {
-    state: &'a BaseState<'a>,
+    state: &'a PlanContext<'a>,
     /// The clusters for which an API server is selected.
     requested: BTreeSet<ClusterId>,
     observations: OnceCell<Arc<Observations>>,
 }
 
 impl<'a> LiveBackups<'a> {
-    pub(crate) fn new(state: &'a BaseState<'a>, ids: &BTreeSet<ClusterId>) -> Self {
+    pub(crate) fn new(state: &'a PlanContext<'a>, ids: &BTreeSet<ClusterId>) -> Self {
         let request = state.request;
         // `--confirmed-backup` and `--verdict` name a successful backup. Contexts from
         // `leeward.yaml` are then not contacted, so that the command also works offline, unless
@@ -58,7 +58,7 @@ impl<'a> LiveBackups<'a> {
 
     /// Uses the results of an earlier read. A cluster that they lack is not read.
     pub(crate) fn from_observations(
-        state: &'a BaseState<'a>,
+        state: &'a PlanContext<'a>,
         ids: &BTreeSet<ClusterId>,
         observations: Arc<Observations>,
     ) -> Self {
@@ -205,7 +205,7 @@ impl<'a> LiveBackups<'a> {
             return Ok(observations.clusters.get(id));
         }
 
-        let observations = observe(&self.state.fleet()?, &self.requested, &self.access())?;
+        let observations = self.state.observe(&self.requested, &self.access())?;
 
         Ok(self
             .observations

@@ -2,7 +2,6 @@
 //! buckets themselves.
 
 mod binlog_location;
-pub(super) mod bounds;
 pub(super) mod collect;
 pub(super) mod failed_storages;
 pub(super) mod live_backups;

@@ -13,7 +13,7 @@ use crate::plan::{
 };
 use crate::s3::Bucket;
 use crate::verify::BackupDestination;
-use crate::workflow::integrity::{ClusterStorages, StorageKeys};
+use crate::workflow::shared::integrity::{ClusterStorages, StorageKeys};
 
 /// Compares the old and the new endpoint for one cluster.
 pub(super) struct EndpointCheck<'a> {

@@ -5,17 +5,16 @@ use jiff::Timestamp;
 
 use super::live_backups::{BackupLookup, LiveBackups};
 use super::new_endpoint::EndpointCheck;
-use crate::kubernetes::KubeClient;
 use crate::model::incident::{Action, Stage};
 use crate::model::location::canonical_endpoint;
 use crate::model::observed::ClusterState;
 use crate::model::setting::Setting;
 use crate::plan::{ClusterReadiness, PlanSubject, ReadinessSource};
+use crate::state::sites::access_for;
 use crate::suggestion::{Flag, Hint};
-use crate::workflow::integrity::StorageKeys;
-use crate::workflow::recovery::base::BaseState;
+use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::recovery::selection::incident::ResolvedIncident;
-use crate::workflow::sites::access_for;
+use crate::workflow::shared::integrity::StorageKeys;
 
 /// Sets `repair` of each subject.
 ///
@@ -24,7 +23,7 @@ use crate::workflow::sites::access_for;
 /// cannot be read.
 pub(crate) fn attach_repair_facts(
     subjects: &mut [PlanSubject],
-    state: &BaseState,
+    state: &PlanContext,
     live: &LiveBackups,
     incident: &ResolvedIncident,
     now: Timestamp,
@@ -71,14 +70,14 @@ pub(crate) fn attach_repair_facts(
         if let Some(keys) = &keys {
             // Secrets are read only from an API server that is known to run this cluster.
             let client = (options.reads_secrets && subject.repair.backups.is_some())
-                .then(|| KubeClient::connect(&access))
+                .then(|| state.sites.connect(&access))
                 .transpose()?;
             let check = EndpointCheck {
                 subject,
                 scope: state.request.selection.scope,
                 is_endpoint_trusted,
                 keys,
-                client: client.as_ref(),
+                client: client.as_deref(),
                 now,
             };
             subject.repair.address = check.run();
@@ -99,7 +98,7 @@ fn live_readiness(cluster: &ClusterState) -> ClusterReadiness {
 }
 
 /// Returns the name of a target in `leeward.yaml` that is on the server at `url`.
-fn find_target(state: &BaseState, subject: &PlanSubject, url: &str) -> Option<String> {
+fn find_target(state: &PlanContext, subject: &PlanSubject, url: &str) -> Option<String> {
     let endpoint = canonical_endpoint(url);
     let is_on_endpoint = |name: &&String| {
         let entry = state.config.target(&subject.current.id, name);

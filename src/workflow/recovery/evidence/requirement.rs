@@ -9,7 +9,6 @@
 
 use jiff::{SignedDuration, Timestamp};
 
-use super::bounds::{BackupBounds, overlay_digest};
 use crate::git::{Base, Repository};
 use crate::model::backup::Storage;
 use crate::model::cluster::Cluster;
@@ -17,6 +16,7 @@ use crate::model::incident::{Action, FoundIncident, Incident, Stage};
 use crate::model::observed::BackupObject;
 use crate::plan::{BackupProof, failback_proof_storages};
 use crate::report::{CheckedBackup, VerdictReport, format_duration};
+use crate::state::incidents::{BackupBounds, overlay_digest};
 use crate::verify::{self, BlockingCheck, CheckName, Outcome};
 use crate::workflow::recovery::request::SavedVerdict;
 use crate::workflow::recovery::sanitize::sanitize_line;

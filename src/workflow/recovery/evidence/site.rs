@@ -17,10 +17,10 @@ use crate::model::object::{Object, ObjectId, PXC_GROUP};
 use crate::plan::{ClusterPlan, Plan, RequiredSecret, SecretContent, SecretState, SiteFacts};
 use crate::render::proof::produced_secrets;
 use crate::s3::S3Credentials;
+use crate::state::sites::{Observation, access_for};
 use crate::suggestion::{Flag, Hint};
-use crate::workflow::integrity::{ClusterStorages, StorageKeys};
-use crate::workflow::recovery::base::BaseState;
-use crate::workflow::sites::{Observation, access_for};
+use crate::workflow::recovery::base::PlanContext;
+use crate::workflow::shared::integrity::{ClusterStorages, StorageKeys};
 
 /// The clusters of one API server, each with its live state.
 type SiteClusters<'a> = Vec<(&'a mut ClusterPlan, &'a Observation)>;
@@ -28,7 +28,7 @@ type SiteClusters<'a> = Vec<(&'a mut ClusterPlan, &'a Observation)>;
 /// Adds the results of the checks to the findings of `plan`. Returns the time of the last
 /// successful backup of each cluster for which it is known.
 pub(crate) fn check_sites(
-    state: &BaseState,
+    state: &PlanContext,
     live: &LiveBackups,
     plan: &mut Plan,
     now: Timestamp,
@@ -79,7 +79,7 @@ pub(crate) fn check_sites(
     let mut last_backups = BTreeMap::new();
     for mut clusters in by_context.into_values() {
         let access = access_for(&state.config, &clusters[0].0.cluster.id, &live.access());
-        let mut client = KubeClient::connect(&access)?;
+        let mut client = state.sites.connect(&access)?;
         reader.check_objects(&client, access.context.as_deref(), &mut clusters)?;
 
         for (cluster, observation) in clusters {
@@ -103,7 +103,7 @@ pub(crate) fn check_sites(
 }
 
 struct SiteReader<'a> {
-    state: &'a BaseState<'a>,
+    state: &'a PlanContext<'a>,
     stage: Stage,
     /// `None` if the user has allowed no keys.
     keys: Option<Result<StorageKeys, RequestError>>,
@@ -113,7 +113,7 @@ struct SiteReader<'a> {
 }
 
 impl<'a> SiteReader<'a> {
-    fn new(state: &'a BaseState<'a>, plan: &Plan, now: Timestamp) -> Self {
+    fn new(state: &'a PlanContext<'a>, plan: &Plan, now: Timestamp) -> Self {
         let options = &state.request.keys;
         let storages: Vec<&Storage> = (plan.clusters.iter())
             .filter_map(ClusterPlan::binlog_storage_to_list)

@@ -3,8 +3,7 @@
 //!
 //! A read that fails is recorded as not checked, and does not end the run.
 
-use std::collections::btree_map::Entry;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use jiff::Timestamp;
 
@@ -17,10 +16,12 @@ use crate::model::incident::Stage;
 use crate::model::location_template::fill_from_live;
 use crate::model::observed::{BackupObject, BackupState, ClusterState};
 use crate::plan::{BackupProof, PlanSubject, find_next_binlog_storage};
+use crate::state::sites::access_for;
 use crate::suggestion::{Flag, Hint};
-use crate::workflow::integrity::{BackupChecker, CheckOptions, ClusterStorages, StorageKeys};
-use crate::workflow::recovery::base::BaseState;
-use crate::workflow::sites::access_for;
+use crate::workflow::recovery::base::PlanContext;
+use crate::workflow::shared::integrity::{
+    BackupChecker, CheckOptions, ClusterStorages, StorageKeys,
+};
 
 /// Sets `inspected_backups` and `binlogs` of each subject. Their `proof` has to be set already.
 ///
@@ -29,7 +30,7 @@ use crate::workflow::sites::access_for;
 /// cannot be read.
 pub(crate) fn attach_storage_evidence(
     subjects: &mut [PlanSubject],
-    state: &BaseState,
+    state: &PlanContext,
     live: &LiveBackups,
     stage: Stage,
     now: Timestamp,
@@ -57,7 +58,6 @@ pub(crate) fn attach_storage_evidence(
     let uses_api_server =
         stage != Stage::Resume || state.request.verdicts.is_empty() || options.has_keys();
 
-    let mut clients = BTreeMap::new();
     for subject in subjects {
         let id = &subject.current.id;
         let lookup = if uses_api_server {
@@ -72,22 +72,19 @@ pub(crate) fn attach_storage_evidence(
         };
 
         let access = access_for(&state.config, id, &live.access());
-        let client = match clients.entry(access.context.clone()) {
-            Entry::Occupied(entry) => entry.into_mut(),
-            Entry::Vacant(entry) => entry.insert(KubeClient::connect(&access)?),
-        };
+        let mut client = state.sites.connect(&access)?;
         let live_cluster = live
             .observation(id)?
             .and_then(|observation| observation.state.as_ref().ok());
         let live_spec = live_cluster.map(ClusterState::backup).transpose()?;
-        reader.attach(subject, Some(client), live_spec.as_ref(), backups);
+        reader.attach(subject, Some(&mut client), live_spec.as_ref(), backups);
     }
 
     Ok(())
 }
 
 struct StorageReader<'a> {
-    state: &'a BaseState<'a>,
+    state: &'a PlanContext<'a>,
     stage: Stage,
     /// The keys from `--credentials` are not yet assigned to a server.
     keys: StorageKeys,

@@ -11,8 +11,7 @@ use anyhow::Context as _;
 use jiff::Timestamp;
 
 use super::base::without_incident::BaseWithoutIncident;
-use super::base::{BaseState, BuiltRoot};
-use super::config::work_tree_config_with_target;
+use super::base::{BuiltRoot, PlanContext};
 use super::evidence::collect::attach_backup_proofs;
 use super::evidence::failed_storages::{
     FailedStorage, find_failed_storages, find_recovery_evidence,
@@ -23,25 +22,25 @@ use super::evidence::storage_reader::attach_storage_evidence;
 use super::request::RecoveryRequest;
 use super::selection::clusters::SelectedCluster;
 use super::selection::incident::ResolvedIncident;
-use crate::failure::{Failure, usage};
+use crate::failure::usage;
 use crate::model::cluster::Cluster;
-use crate::model::config::Config;
 use crate::model::incident::{Action, Incident, Stage};
 use crate::model::name::parse_object_name;
 use crate::model::object::Object;
 use crate::model::target::Target;
-use crate::model::version::{Version, VersionRules};
 use crate::plan::{
     self, BackupProof, BinlogEvidence, PlanSubject, PriorStorageFailure, RepairFacts,
 };
 use crate::render::proof::produced_secrets;
+use crate::state::config::work_tree_config_with_target;
+use crate::state::deployment::resolve_operator_rules;
 use secrets::{find_renamed_secrets, secrets_in_other_namespaces};
 use target::resolve_target;
 use written_storages::read_written_storages;
 
 /// Returns a subject for each selected cluster, in the same order.
 pub(crate) fn collect_subjects(
-    state: &BaseState,
+    state: &PlanContext,
     live: &LiveBackups,
     without_incident: &BaseWithoutIncident,
     selected: &[SelectedCluster],
@@ -77,7 +76,7 @@ pub(crate) fn collect_subjects(
 /// Adds what the stage needs to know from sites and storages.
 pub(super) fn attach_evidence(
     subjects: &mut [PlanSubject],
-    state: &BaseState,
+    state: &PlanContext,
     live: &LiveBackups,
     this_incident: &ResolvedIncident,
     now: Timestamp,
@@ -89,7 +88,7 @@ pub(super) fn attach_evidence(
 }
 
 pub(super) fn build_subject(
-    state: &BaseState,
+    state: &PlanContext,
     live: &LiveBackups,
     without_incident: &BaseWithoutIncident,
     selected_cluster: &SelectedCluster,
@@ -176,7 +175,7 @@ pub(super) fn build_subject(
 }
 
 /// Returns whether the cluster's root has a cluster of the same name in another namespace.
-fn has_name_clash(state: &BaseState, cluster: &Cluster) -> bool {
+fn has_name_clash(state: &PlanContext, cluster: &Cluster) -> bool {
     state
         .clusters_of(&cluster.id.root)
         .iter()
@@ -186,7 +185,7 @@ fn has_name_clash(state: &BaseState, cluster: &Cluster) -> bool {
 /// Returns the work tree's `leeward.yaml` if only that file defines the target, so that the planner
 /// can point the user to it.
 fn find_uncommitted_config(
-    state: &BaseState,
+    state: &PlanContext,
     target: Option<&Target>,
     cluster: &Cluster,
 ) -> Option<PathBuf> {
@@ -200,38 +199,6 @@ fn find_uncommitted_config(
         return None;
     }
     work_tree_config_with_target(state.repository, name)
-}
-
-/// Returns the operator's behaviour for a cluster, or refuses an invalid or unsupported version.
-///
-/// The operator version is `requested`, or else comes from `leeward.yaml`. The resource's version
-/// is its `crVersion`. If neither version is known, it is read from an `apiVersion` such as
-/// `v1-11-0`.
-pub fn resolve_operator_rules(
-    requested: Option<Version>,
-    config: &Config,
-    cluster: &Cluster,
-) -> Result<VersionRules, Failure> {
-    let parse = |text: Option<&String>| text.map(|text| Version::parse(text)).transpose();
-    let configured = parse(
-        config
-            .cluster(&cluster.id)
-            .and_then(|entry| entry.operator_version.as_ref()),
-    )?;
-    let operator_version = requested.or(configured);
-
-    let mut resource_version = parse(cluster.cr_version.as_ref())?;
-    if operator_version.is_none() && resource_version.is_none() {
-        resource_version = version_from_api_version(&cluster.backup_source.object.version);
-    }
-
-    VersionRules::new(operator_version, resource_version)
-}
-
-/// Reads `1.11.0` from the API version `v1-11-0`.
-fn version_from_api_version(api_version: &str) -> Option<Version> {
-    let dotted = api_version.strip_prefix('v')?.replace('-', ".");
-    Version::parse(&dotted).ok()
 }
 
 /// Returns the planner's settings that apply to all clusters.

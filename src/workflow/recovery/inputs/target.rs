@@ -13,7 +13,7 @@ use crate::model::target_entry::{TargetEntry, TargetSyntax, TargetType};
 use crate::plan::target_from_patch;
 use crate::render::json_patch;
 use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
-use crate::workflow::recovery::base::BaseState;
+use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::recovery::selection::incident::ResolvedIncident;
 
 /// Returns the target of a cluster, or `None` if the stage needs none.
@@ -22,7 +22,7 @@ use crate::workflow::recovery::selection::incident::ResolvedIncident;
 /// existing storages. `has_name_clash` means that the same folder deploys a cluster of this name
 /// to another namespace.
 pub(super) fn resolve_target(
-    state: &BaseState,
+    state: &PlanContext,
     this_incident: &ResolvedIncident,
     cluster: &Cluster,
     has_name_clash: bool,
@@ -96,7 +96,11 @@ pub(super) fn resolve_target(
 
 /// Suggests a new incident if the unsuitable action comes from the open one, and otherwise dropping
 /// `--action`.
-fn action_mismatch_hint(state: &BaseState, this_incident: &ResolvedIncident, target: &str) -> Hint {
+fn action_mismatch_hint(
+    state: &PlanContext,
+    this_incident: &ResolvedIncident,
+    target: &str,
+) -> Hint {
     let is_action_inherited = state.request.incident.action.is_none();
     let is_action_source =
         |incident: &&Incident| is_action_inherited && incident.id == this_incident.id.as_str();
@@ -121,7 +125,7 @@ fn action_mismatch_hint(state: &BaseState, this_incident: &ResolvedIncident, tar
 
 /// Gives an unnamed volume target the name that it has in the open incident.
 fn keep_buffer_name(
-    state: &BaseState,
+    state: &PlanContext,
     this_incident: &ResolvedIncident,
     mut inline: Target,
 ) -> Target {
@@ -141,7 +145,7 @@ fn keep_buffer_name(
 /// Reads a target back from the incident's merged patch (overlay). A target that was defined with
 /// flags is stored nowhere else.
 fn read_target_from_overlay(
-    state: &BaseState,
+    state: &PlanContext,
     this_incident: &ResolvedIncident,
     cluster: &Cluster,
     has_name_clash: bool,
@@ -161,7 +165,7 @@ fn read_target_from_overlay(
 
 /// Returns what an overlay does to the backup settings, or `None` if its patch is lost or damaged.
 pub(super) fn read_overlay_operations(
-    state: &BaseState,
+    state: &PlanContext,
     overlay: &FoundIncident,
 ) -> Option<Vec<Value>> {
     let path = overlay.folder.join("backup-patch.yaml").ok()?;

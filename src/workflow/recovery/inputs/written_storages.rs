@@ -9,11 +9,11 @@ use crate::model::cluster::Cluster;
 use crate::model::location_template::WrittenStorages;
 use crate::model::name::IncidentId;
 use crate::model::yaml;
-use crate::workflow::recovery::base::{BaseState, BuiltRoot};
+use crate::workflow::recovery::base::{BuiltRoot, PlanContext};
 
 /// `cluster` is the cluster in the base.
 pub(super) fn read_written_storages(
-    state: &BaseState,
+    state: &PlanContext,
     incident: &IncidentId,
     cluster: &Cluster,
 ) -> anyhow::Result<WrittenStorages> {

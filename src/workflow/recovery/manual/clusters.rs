@@ -3,7 +3,7 @@
 use anyhow::Context as _;
 use serde_json::Value;
 
-use super::LiveClusters;
+use super::ManualClusters;
 use super::definition::Definition;
 use crate::failure::{Failure, external, refused};
 use crate::fleet::Fleet;
@@ -15,14 +15,14 @@ use crate::model::observed::ClusterState;
 use crate::model::path::RepoPath;
 use crate::model::selector::Selector;
 use crate::plan::LiveRecords;
+use crate::state::sites::{check_identity, cluster_request};
 use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
-use crate::workflow::recovery::base::BaseState;
-use crate::workflow::sites::{check_identity, cluster_request};
+use crate::workflow::recovery::base::PlanContext;
 
 /// The number of characters of a cluster's UID in the name of its root.
 const UID_PREFIX_LENGTH: usize = 8;
 
-pub(super) struct LiveCluster {
+pub(super) struct ManualCluster {
     /// The cluster without its incident records.
     pub cluster: Cluster,
     pub records: LiveRecords,
@@ -36,10 +36,10 @@ pub(super) struct LiveCluster {
 /// Returns the clusters to select from, and the access with the context that they were read from.
 /// Returns `None` if the request is about clusters that leeward can change in Git.
 pub(super) fn find_live_clusters(
-    state: &BaseState,
+    state: &PlanContext,
     access: &KubeOptions,
     is_requested: bool,
-) -> anyhow::Result<Option<(LiveClusters, KubeOptions)>> {
+) -> anyhow::Result<Option<(ManualClusters, KubeOptions)>> {
     if !is_requested && !may_mean_unmanaged(state) {
         return Ok(None);
     }
@@ -48,7 +48,7 @@ pub(super) fn find_live_clusters(
         context: (access.context.clone()).or_else(|| state.config.context.clone()),
         ..access.clone()
     };
-    let client = KubeClient::connect(&access)?;
+    let client = state.sites.connect(&access)?;
     let selectors = &state.request.selection.clusters;
     let fleet = state.fleet()?;
 
@@ -78,7 +78,7 @@ pub(super) fn find_live_clusters(
         return Err(not_found_error(selectors, &other_names, &client).into());
     }
 
-    let mut clusters = LiveClusters::new();
+    let mut clusters = ManualClusters::new();
     for (id, object, in_git) in unmanaged {
         let checked = fleet.check_context(&id, client.context());
         checked.map_err(|mismatch| mismatch.to_failure(&id, &client.describe()))?;
@@ -93,7 +93,7 @@ pub(super) fn find_live_clusters(
 }
 
 /// Returns whether the request can be about a cluster that no root builds.
-fn may_mean_unmanaged(state: &BaseState) -> bool {
+fn may_mean_unmanaged(state: &PlanContext) -> bool {
     let selectors = &state.request.selection.clusters;
     let has_unmanaged = !state.inventory.unmanaged.is_empty() || state.has_root_with_charts();
     if state.clusters.is_empty() {
@@ -148,7 +148,7 @@ fn read_objects(client: &KubeClient, selectors: &[String]) -> anyhow::Result<Vec
 
 /// Returns the cluster in Git that a live object is known to be.
 fn identify<'a>(
-    state: &'a BaseState,
+    state: &'a PlanContext,
     fleet: &Fleet,
     client: &KubeClient,
     object: &Object,
@@ -193,11 +193,11 @@ fn live_id(
 }
 
 fn load_cluster(
-    state: &BaseState,
+    state: &PlanContext,
     id: &ClusterId,
     object: Object,
     in_git: Option<&Cluster>,
-) -> anyhow::Result<LiveCluster> {
+) -> anyhow::Result<ManualCluster> {
     if let Some(overlay) = state.incidents_of(id).first() {
         let message = format!(
             "`{id}` has the open incident `{}` in Git, whose overlay would conflict with a change by hand",
@@ -210,7 +210,7 @@ fn load_cluster(
 
     let mut cluster = Cluster::from_partial_object(&id.root, &object, None)
         .with_context(|| format!("failed to read the live `{}`", id.namespaced_name()))?;
-    Ok(LiveCluster {
+    Ok(ManualCluster {
         records: LiveRecords::extract(&mut cluster)?,
         definition: Definition::find(state, &object, in_git),
         selector: in_git.map_or_else(|| id.namespaced_name(), |_| id.to_string()),

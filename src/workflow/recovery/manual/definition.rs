@@ -6,7 +6,7 @@ use crate::discovery::{ClusterOrigin, UnmanagedCluster};
 use crate::model::cluster::Cluster;
 use crate::model::object::Object;
 use crate::render::manual::BlockForm;
-use crate::workflow::recovery::base::BaseState;
+use crate::workflow::recovery::base::PlanContext;
 
 /// The pointer to the backup settings in the values of Percona's chart.
 const VALUES_POINTER: &str = "/backup";
@@ -19,7 +19,7 @@ pub(super) struct Definition {
 
 impl Definition {
     /// `in_git` is the cluster that a root builds for `live`, if there is one.
-    pub(super) fn find(state: &BaseState, live: &Object, in_git: Option<&Cluster>) -> Self {
+    pub(super) fn find(state: &PlanContext, live: &Object, in_git: Option<&Cluster>) -> Self {
         if let Some(cluster) = in_git {
             return Self::of_declared(state, cluster);
         }
@@ -41,7 +41,7 @@ impl Definition {
         }
     }
 
-    fn of_declared(state: &BaseState, cluster: &Cluster) -> Self {
+    fn of_declared(state: &PlanContext, cluster: &Cluster) -> Self {
         if let Some(release) = cluster.backup_source.release() {
             let location = &release.location;
             let file = location.file.as_ref().map(|document| &document.path);

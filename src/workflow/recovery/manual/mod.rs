@@ -9,10 +9,11 @@ mod script;
 mod steps;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use jiff::Timestamp;
 
-use super::base::BaseState;
+use super::base::PlanContext;
 use super::base::without_incident::BaseWithoutIncident;
 use super::checks::neighbours::Neighbours;
 use super::evidence::live_backups::LiveBackups;
@@ -26,7 +27,6 @@ use super::selection::repair::narrow_to_repairable;
 use super::selection::target::choose_target;
 use super::{Recovery, RecoveryRequest};
 use crate::failure::{Failure, refused, usage};
-use crate::git::Repository;
 use crate::kubernetes::KubeOptions;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::finding::Finding;
@@ -36,11 +36,12 @@ use crate::plan::{self, ClusterPlan};
 use crate::redact::{Redactor, secret_values};
 use crate::render::manual::{BlockForm, PastedBlock};
 use crate::report::{ManualChange, ManualForm};
+use crate::state::Workspace;
 use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
-use clusters::{LiveCluster, find_live_clusters};
+use clusters::{ManualCluster, find_live_clusters};
 use steps::StepWriter;
 
-type LiveClusters = BTreeMap<ClusterId, LiveCluster>;
+type ManualClusters = BTreeMap<ClusterId, ManualCluster>;
 
 /// The options of `plan` that a change by hand depends on.
 pub struct ManualOptions {
@@ -55,8 +56,8 @@ pub struct ManualOptions {
 ///
 /// # Errors
 /// Fails if the API server cannot be read, and refuses the stages that need an overlay.
-pub fn plan_by_hand(
-    repository: &Repository,
+pub(crate) fn plan_manual_change(
+    workspace: &Workspace,
     request: &RecoveryRequest,
     options: &ManualOptions,
     now: Timestamp,
@@ -69,10 +70,9 @@ pub fn plan_by_hand(
             .ok_or(failure.into());
     };
 
-    let base = repository.base(request.repository.base.as_deref())?;
-    let tree = repository.tree(&base.commit)?;
-    let builder = request.build.create_builder();
-    let mut state = BaseState::read_roots(repository, &base, &tree, request, &builder, None)?;
+    let tree = workspace.base()?.tree()?;
+    let builder = workspace.builder();
+    let mut state = PlanContext::read_roots(workspace, &tree, request, &builder, None)?;
     let Some((clusters, access)) = find_live_clusters(&state, access, options.is_requested)? else {
         return Ok(None);
     };
@@ -132,7 +132,7 @@ fn check_options(request: &RecoveryRequest, options: &ManualOptions) -> Result<(
 }
 
 /// Refuses the stages that the record in a live cluster cannot support.
-fn check_stage(state: &BaseState, list_backups: &SuggestedCommand) -> Result<(), Failure> {
+fn check_stage(state: &PlanContext, list_backups: &SuggestedCommand) -> Result<(), Failure> {
     let requested = &state.request.incident;
     let is_requested = |id: &String| requested.id.as_ref().is_none_or(|wanted| wanted == id);
     let mut open = (state.incidents_in_base()).filter(|incident| is_requested(&incident.id));
@@ -163,8 +163,8 @@ fn check_stage(state: &BaseState, list_backups: &SuggestedCommand) -> Result<(),
 /// Selects among the live clusters in `state`, and plans the stage. `declared` are the other
 /// clusters in Git, for conflict checks.
 fn plan_stage(
-    state: &mut BaseState,
-    clusters: &LiveClusters,
+    state: &mut PlanContext,
+    clusters: &ManualClusters,
     declared: Vec<Cluster>,
     now: Timestamp,
 ) -> anyhow::Result<Recovery> {
@@ -194,6 +194,7 @@ fn plan_stage(
     let target = (incidents.next()).map(|incident| incident.destination.target.clone());
     Ok(Recovery {
         base: state.base.clone(),
+        deployment: Arc::clone(state.deployment),
         branch_heads: Vec::new(),
         remote_urls: Vec::new(),
         builder: state.builder.fork(),
@@ -216,7 +217,7 @@ fn plan_stage(
 
 /// Returns the clusters as they were before the incident, by root.
 fn undo_incident(
-    clusters: &LiveClusters,
+    clusters: &ManualClusters,
     incident: &ResolvedIncident,
 ) -> Result<BTreeMap<RepoPath, Vec<Cluster>>, Failure> {
     let mut by_root: BTreeMap<RepoPath, Vec<Cluster>> = BTreeMap::new();
@@ -235,7 +236,11 @@ fn create_redactor(plan: &ClusterPlan) -> Redactor {
 }
 
 /// Renders the block of a cluster, and adds the findings about it to `plan`.
-fn describe_change(plan: &mut ClusterPlan, live: &LiveCluster, steps: &StepWriter) -> ManualChange {
+fn describe_change(
+    plan: &mut ClusterPlan,
+    live: &ManualCluster,
+    steps: &StepWriter,
+) -> ManualChange {
     let form = &live.definition.form;
     let name = &live.cluster.id.name;
     let PastedBlock {

@@ -3,7 +3,7 @@
 
 use serde_json::Value;
 
-use super::{LiveClusters, create_redactor};
+use super::{ManualClusters, create_redactor};
 use crate::failure::{Failure, refused};
 use crate::kubernetes::KubeOptions;
 use crate::model::object::{ObjectId, PXC_GROUP, PXC_KIND};
@@ -20,7 +20,7 @@ const DELIMITER: &str = "LEEWARD_NEXT_STEPS";
 /// Returns the lines of the script. `changes` are in the order of `plan`.
 pub(super) fn render(
     plan: &Plan,
-    clusters: &LiveClusters,
+    clusters: &ManualClusters,
     changes: &[ManualChange],
     access: &KubeOptions,
 ) -> Result<Vec<String>, Failure> {

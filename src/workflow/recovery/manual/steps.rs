@@ -1,15 +1,15 @@
 //! The commands that follow a change by hand. `verify`, `status` and `propose` need an incident in
 //! Git, so `kubectl` takes the test backup and `plan` prints each later stage.
 
-use super::clusters::LiveCluster;
+use super::clusters::ManualCluster;
 use crate::kubernetes::KubeOptions;
 use crate::lifecycle::{self, BackupEvidence, FailbackCondition, NextStep, Rollout, Undo};
 use crate::model::incident::{Action, Incident, Stage};
 use crate::plan::{ClusterPlan, Plan, failback_proof_storages};
 use crate::report::ManualStep;
 use crate::suggestion::{ArgumentValue, Flag, Hint, Subcommand, SuggestedCommand, placeholder};
-use crate::workflow::cluster_lookup::full_backup_command;
 use crate::workflow::recovery::request::RecoveryRequest;
+use crate::workflow::shared::full_backup::full_backup_command;
 
 /// The state in which the later steps are asked for.
 const APPLIED: Rollout = Rollout::Merged(BackupEvidence::OnCurrentStorage);
@@ -28,7 +28,7 @@ fn step(text: impl Into<String>, command: Option<SuggestedCommand>) -> ManualSte
 
 impl StepWriter<'_> {
     /// Returns the steps up to the next stage, and the way back.
-    pub(super) fn after_change(&self, plan: &ClusterPlan, live: &LiveCluster) -> Vec<ManualStep> {
+    pub(super) fn after_change(&self, plan: &ClusterPlan, live: &ManualCluster) -> Vec<ManualStep> {
         let (Some(incident), Some(state)) = (&plan.incident, plan.state) else {
             return Vec::new();
         };
@@ -80,7 +80,7 @@ impl StepWriter<'_> {
     pub(super) fn next_stage(
         &self,
         plan: &ClusterPlan,
-        live: &LiveCluster,
+        live: &ManualCluster,
     ) -> Option<SuggestedCommand> {
         match lifecycle::next_step(plan.state?, APPLIED) {
             NextStep::Propose(stage) if stage != Stage::Cleanup => {
@@ -105,7 +105,7 @@ impl StepWriter<'_> {
     }
 
     /// Replaces the commands in the findings of `plan` that need an incident or a root in Git.
-    pub(super) fn replace_hints(&self, plan: &mut ClusterPlan, live: &LiveCluster) {
+    pub(super) fn replace_hints(&self, plan: &mut ClusterPlan, live: &ManualCluster) {
         let test_backup =
             (plan.incident.as_ref()).map(|incident| self.test_backup(plan, incident, live));
         let buffer = (live.records.open.iter()).rfind(|open| open.action == Action::Buffer);
@@ -139,7 +139,7 @@ impl StepWriter<'_> {
         &self,
         plan: &ClusterPlan,
         incident: &Incident,
-        live: &LiveCluster,
+        live: &ManualCluster,
     ) -> SuggestedCommand {
         let storages = if incident.stage == Stage::Failback {
             // A refused failback waits for a backup under the record that the cluster has now.
@@ -158,20 +158,20 @@ impl StepWriter<'_> {
         full_backup_command(namespace, &id.name, Some(storage), self.access)
     }
 
-    fn leave_buffer(&self, buffer: &Incident, live: &LiveCluster) -> SuggestedCommand {
+    fn leave_buffer(&self, buffer: &Incident, live: &ManualCluster) -> SuggestedCommand {
         let storage = buffer.destination.storages.first();
         self.plan(live)
             .flag(Flag::STORAGE, ArgumentValue::known_or(storage, "STORAGE"))
             .flag(Flag::TO, placeholder("TARGET"))
     }
 
-    fn plan_stage(&self, live: &LiveCluster, incident: &str, stage: Stage) -> SuggestedCommand {
+    fn plan_stage(&self, live: &ManualCluster, incident: &str, stage: Stage) -> SuggestedCommand {
         self.plan(live)
             .flag(Flag::INCIDENT, incident)
             .flag(Flag::STAGE, stage.as_str())
     }
 
-    fn plan(&self, live: &LiveCluster) -> SuggestedCommand {
+    fn plan(&self, live: &ManualCluster) -> SuggestedCommand {
         let request = self.request;
         let config = request.config.as_ref().filter(|file| !file.is_implicit);
 

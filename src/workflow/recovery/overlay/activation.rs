@@ -21,8 +21,8 @@ use crate::render::overlay::{
 };
 use crate::render::proof::ProofMismatch;
 use crate::render::yaml_edit;
+use crate::state::changes::{FileChanges, read_with_changes, with_changes};
 use crate::suggestion::{Flag, Hint, placeholder};
-use crate::workflow::recovery::changes::{FileChanges, read_with_changes, with_changes};
 
 /// An activation method, and the position of the overlay's entry in its list.
 #[derive(Clone, Copy)]

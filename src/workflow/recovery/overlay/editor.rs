@@ -11,8 +11,8 @@ use crate::plan::ClusterPlan;
 use crate::redact::secret_values;
 use crate::render::overlay::ActivationMethod;
 use crate::render::proof::ProofMismatch;
+use crate::state::changes::{FileChanges, with_changes};
 use crate::workflow::recovery::base::BuiltRoot;
-use crate::workflow::recovery::changes::{FileChanges, with_changes};
 
 /// Edits and builds one root. It is independent of other roots, so several can run in parallel.
 pub(crate) struct RootEditor<'a> {

@@ -8,7 +8,7 @@ use crate::builder::Extent;
 use crate::failure::refused;
 use crate::render::overlay::{ActivationMethod, render_in_place_overlay};
 use crate::render::values_edit::{EDIT_FILE, ValuesFile};
-use crate::workflow::recovery::changes::{FileChanges, read_with_changes};
+use crate::state::changes::{FileChanges, read_with_changes};
 
 impl RootEditor<'_> {
     /// Edits the file for each overlay, and returns their clusters and the changed files.

@@ -14,11 +14,11 @@ use crate::plan::{Plan, find_returned_schedule, repair_command};
 use crate::render::overlay::{ActivationMethod, OVERLAY_FILES};
 use crate::render::rebase::rebase_patch;
 use crate::render::yaml_edit::{self, KustomizationItem};
+use crate::state::changes::{FileChanges, read_with_changes};
+use crate::state::deployment::read_clusters;
+use crate::state::incidents::branch_name;
 use crate::verify::find_missing_change;
-use crate::workflow::incidents::branch_name;
-use crate::workflow::recovery::base::BaseState;
-use crate::workflow::recovery::base::root::read_clusters;
-use crate::workflow::recovery::changes::{FileChanges, read_with_changes};
+use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::recovery::selection::incident::ResolvedIncident;
 
 const FINDING_ID: &str = "overlay-without-effect";
@@ -40,7 +40,7 @@ impl IneffectiveOverlays {
     /// Finds the ineffective overlays, and changes the clusters in `state` as if the overlays
     /// worked. A plan that starts from these clusters restores the effect.
     pub(crate) fn assume_in_effect(
-        state: &mut BaseState,
+        state: &mut PlanContext,
         requested: &ResolvedIncident,
         selected: &BTreeSet<ClusterId>,
     ) -> Self {
@@ -86,10 +86,10 @@ impl IneffectiveOverlays {
 /// Returns the merged incidents whose overlay an open branch repairs without changing their
 /// `incident.yaml`.
 pub(crate) fn find_proposed_repairs<'a>(
-    state: &'a BaseState,
+    state: &'a PlanContext,
     branch: &str,
 ) -> anyhow::Result<Vec<&'a Incident>> {
-    let BaseState {
+    let PlanContext {
         repository, base, ..
     } = state;
     let Some(tip) = state.branches.open_tips.get(branch) else {
@@ -141,7 +141,7 @@ pub(crate) fn find_proposed_repairs<'a>(
 
 /// Returns the cluster's overlay if it has no effect and this run has to report or repair that.
 fn inspect_overlay(
-    state: &BaseState,
+    state: &PlanContext,
     requested: &ResolvedIncident,
     cluster: &Cluster,
 ) -> Option<IneffectiveOverlay> {
@@ -223,7 +223,7 @@ fn inspect_overlay(
 /// Builds a cluster with the patch of its overlay applied last. Returns `None` if that does not
 /// restore the effect.
 fn build_with_overlay(
-    state: &BaseState,
+    state: &PlanContext,
     overlay: &FoundIncident,
     id: &ClusterId,
 ) -> Option<BackupSpec> {

@@ -15,19 +15,19 @@ pub(super) mod removal;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::base::BaseState;
+use super::base::PlanContext;
 use super::base::without_incident::BaseWithoutIncident;
-use super::changes::{FileChanges, with_changes};
-use super::parallel::map_in_parallel;
 use super::{ProvenChanges, group_by_root};
 use crate::model::incident::Stage;
 use crate::model::path::RepoPath;
+use crate::parallel;
 use crate::plan::Plan;
+use crate::state::changes::{FileChanges, with_changes};
 use editor::{PlannedOverlay, PlannedRoot, RebuiltCluster, RootEditor};
 
 /// Renders, activates and proves every root that has a cluster of the plan.
 pub(crate) fn prove_overlays(
-    state: &BaseState,
+    state: &PlanContext,
     without_incident: &BaseWithoutIncident,
     plan: &Plan,
 ) -> anyhow::Result<ProvenChanges> {
@@ -73,38 +73,40 @@ pub(crate) fn prove_overlays(
     ordered.sort_by_key(|root| Reverse(root.reader_count));
     let (included, independent) =
         ordered.split_at(ordered.partition_point(|root| root.reader_count > 1));
+    let PlanContext {
+        deployment,
+        builder,
+        ..
+    } = *state;
     let methods = state.request.methods;
 
     // Included roots run one at a time. All others then run in parallel, as one batch.
     let batches = included.chunks(1).chain([independent]);
     let mut rebuilt = Vec::new();
     for batch in batches {
-        let results = map_in_parallel(
-            state.repository,
-            state.base,
-            state.builder,
-            batch,
-            |tree, builder, batch| {
-                let files = &with_changes(tree, &changes);
-                batch
-                    .iter()
-                    .map(|root| {
-                        RootEditor {
-                            files,
-                            builder,
-                            methods,
-                            root,
-                        }
-                        .activate()
-                    })
-                    .collect()
-            },
-        );
+        // `with_changes` copies all changes, so many roots share one view.
+        let chunks: Vec<_> = batch
+            .chunks(batch.len().div_ceil(parallel::core_count()).max(1))
+            .collect();
+        let results = parallel::map_on_cores(&chunks, |chunk| {
+            let tree = deployment.tree()?;
+            let files = &with_changes(&tree, &changes);
+            let editors = chunk.iter().map(|root| RootEditor {
+                files,
+                builder,
+                methods,
+                root,
+            });
+            editors
+                .map(|editor| editor.activate())
+                .collect::<anyhow::Result<Vec<_>>>()
+        });
 
-        for result in results? {
-            let (root_clusters, root_changes) = result?;
-            rebuilt.extend(root_clusters);
-            changes.extend(root_changes);
+        for result in results {
+            for (root_clusters, root_changes) in result? {
+                rebuilt.extend(root_clusters);
+                changes.extend(root_changes);
+            }
         }
     }
 
@@ -128,7 +130,7 @@ pub(crate) fn prove_overlays(
 /// Fails if a change is outside the overlay folders and the files that activate them. That would be a
 /// bug in leeward.
 fn check_changed_paths(
-    state: &BaseState,
+    state: &PlanContext,
     plan: &Plan,
     changes: &FileChanges,
 ) -> anyhow::Result<()> {

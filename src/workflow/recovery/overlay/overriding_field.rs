@@ -10,8 +10,8 @@ use crate::discovery::kustomization::Kustomization;
 use crate::failure::{Failure, refused};
 use crate::render::overlay::ActivationMethod;
 use crate::render::proof::ProofMismatch;
+use crate::state::changes::{FileChanges, read_with_changes};
 use crate::suggestion::{Subcommand, SuggestedCommand};
-use crate::workflow::recovery::changes::{FileChanges, read_with_changes};
 
 /// The fields that can override an overlay: those that run after `patches`, in the order of a build
 /// (docs/kustomize.md 1.1), and finally `patches` itself, which runs after components.

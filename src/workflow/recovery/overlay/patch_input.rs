@@ -20,7 +20,7 @@ use crate::plan::{BackupChange, ClusterPlan};
 use crate::render::overlay::{ActivationMethod, lenient_patch_target, patch_target};
 use crate::render::variables::Variables;
 use crate::render::yaml_edit::PatchTarget;
-use crate::workflow::recovery::changes::{FileChanges, read_with_changes};
+use crate::state::changes::{FileChanges, read_with_changes};
 
 impl RootEditor<'_> {
     /// Returns the target of a new patch. It requires the namespace only if that tells clusters of

@@ -10,8 +10,8 @@ use crate::model::path::RepoPath;
 use crate::render::overlay::OVERLAY_FILES;
 use crate::render::values_edit::{EDIT_FILE, ValuesFile};
 use crate::render::yaml_edit;
+use crate::state::changes::{FileChanges, read_with_changes, with_changes};
 use crate::suggestion::SuggestedCommand;
-use crate::workflow::recovery::changes::{FileChanges, read_with_changes, with_changes};
 
 /// The file in which the overlays of a root take effect.
 pub(crate) enum OverlayHost {

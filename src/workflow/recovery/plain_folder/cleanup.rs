@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 use super::objects::PlainObjects;
-use super::{build_manifests, is_refusal, list_paths};
+use super::{is_refusal, list_paths};
 use crate::builder::Extent;
 use crate::discovery::kustomization::Kustomization;
 use crate::discovery::{CreatedKustomization, IndexedTree, Root};
@@ -18,14 +18,15 @@ use crate::model::finding::Finding;
 use crate::model::path::RepoPath;
 use crate::plan::Plan;
 use crate::redact;
-use crate::workflow::recovery::base::BaseState;
-use crate::workflow::recovery::changes::with_changes;
+use crate::state::changes::with_changes;
+use crate::state::deployment::build_manifests;
+use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::recovery::{ProvenChanges, group_by_root};
 
 /// Adds the removal of created kustomizations to `proven`, the checked file changes of a cleanup.
 /// Returns a finding for each kustomization, removed or not.
 pub(crate) fn remove_created_kustomizations(
-    state: &BaseState,
+    state: &PlanContext,
     tree: &Tree<'_>,
     plan: &Plan,
     proven: &mut ProvenChanges,
@@ -71,7 +72,7 @@ pub(crate) fn remove_created_kustomizations(
 }
 
 /// Returns the kustomizations of the plan's roots that leeward created.
-fn find_created(state: &BaseState, plan: &Plan) -> anyhow::Result<Vec<RepoPath>> {
+fn find_created(state: &PlanContext, plan: &Plan) -> anyhow::Result<Vec<RepoPath>> {
     let mut files = Vec::new();
     for (folder, plans) in group_by_root(plan) {
         let mut created = CreatedKustomization::read(state.files, folder)?;
@@ -97,7 +98,7 @@ fn find_created(state: &BaseState, plan: &Plan) -> anyhow::Result<Vec<RepoPath>>
 /// Reads the created kustomization of `folder` from the commit that added `file` to the base, if
 /// the clone has that commit.
 fn read_when_added(
-    state: &BaseState,
+    state: &PlanContext,
     plan: &Plan,
     folder: &RepoPath,
     file: &RepoPath,
@@ -121,7 +122,7 @@ fn read_when_added(
 
 /// Refuses unless the folder of `file` deploys the same objects without that kustomization.
 fn check_removable(
-    state: &BaseState,
+    state: &PlanContext,
     plan: &Plan,
     cleaned_tree: &IndexedTree<'_>,
     file: &RepoPath,
@@ -202,7 +203,7 @@ fn list_settings(kustomization: &Kustomization) -> Vec<String> {
 /// Refuses if the controller is unknown and a JSON manifest was added to the kustomization after
 /// its creation. Flux skips JSON files in a plain folder, so it would prune that file's objects.
 fn check_json_manifests(
-    state: &BaseState,
+    state: &PlanContext,
     plan: &Plan,
     root: &Root,
     file: &RepoPath,

@@ -6,42 +6,18 @@
 pub(super) mod cleanup;
 mod objects;
 
-use super::base::BaseState;
-use super::changes::{FileChanges, with_changes};
+use super::base::PlanContext;
 use crate::builder::{BuildOutput, Builder, Extent};
-use crate::discovery::kustomization::{KUSTOMIZATION_FILE_NAMES, find_in_folder};
+use crate::discovery::kustomization::find_in_folder;
 use crate::discovery::{IndexedTree, Root, find_incident_files, resolve};
 use crate::failure::{FailureKind, kind_of, refused};
 use crate::kustomize::files::{Entry, Files};
 use crate::kustomize::restrict::Restrictor;
 use crate::model::finding::Finding;
 use crate::model::path::RepoPath;
-use crate::render::overlay::render_new_kustomization;
+use crate::state::changes::{FileChanges, with_changes};
+use crate::state::deployment::render_kustomization;
 use objects::PlainObjects;
-
-/// Builds some manifests of a plain root through a temporary kustomization. Unlike `convert_root`,
-/// this does not check that the objects stay the same, so use the result only for reading.
-///
-/// # Errors
-/// As [`Builder::build`].
-pub fn build_manifests(
-    files: &dyn Files,
-    root: &Root,
-    manifests: &[RepoPath],
-    builder: &Builder,
-) -> anyhow::Result<BuildOutput> {
-    if manifests.is_empty() {
-        return Ok(BuildOutput::default());
-    }
-
-    let changes = render_kustomization(root, manifests)?;
-    builder.build(
-        &with_changes(files, &changes),
-        &root.path,
-        Restrictor::None,
-        Extent::Whole,
-    )
-}
 
 /// Builds roots from the files of a proposal's branch, where a cleanup may have removed their
 /// kustomizations.
@@ -101,13 +77,6 @@ pub(crate) fn list_paths(
 
     paths.sort_by(|(left, _), (right, _)| left.cmp(right));
     Ok(paths)
-}
-
-fn render_kustomization(root: &Root, manifests: &[RepoPath]) -> anyhow::Result<FileChanges> {
-    let bytes = render_new_kustomization(&root.to_resource_entries(manifests))?;
-    let [default_name, ..] = KUSTOMIZATION_FILE_NAMES;
-    let file = root.path.join(default_name)?;
-    Ok(FileChanges::from([(file, Some(bytes))]))
 }
 
 /// A new kustomization that builds exactly the objects in the manifests of a plain root.
@@ -207,7 +176,7 @@ pub(crate) fn is_refusal(error: &anyhow::Error) -> bool {
 
 /// Tells the approver how the new kustomizations among `changes` affect the way in which their
 /// folders are deployed.
-pub(crate) fn describe_conversions(state: &BaseState, changes: &FileChanges) -> Vec<Finding> {
+pub(crate) fn describe_conversions(state: &PlanContext, changes: &FileChanges) -> Vec<Finding> {
     let created = state
         .created_kustomizations
         .keys()

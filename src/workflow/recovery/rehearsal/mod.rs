@@ -1,6 +1,6 @@
 //! Rehearses failovers: from every storage server for `check`, and from the failed ones for `advance`.
 //!
-//! The steps are those of [`recover`](super::recover), with two differences: the base is read once
+//! The steps are those of [`super::plan_recovery`], with two differences: the base is read once
 //! for all outages, and a cluster that cannot recover does not stop the others.
 
 mod outages;
@@ -13,19 +13,20 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 
-use super::base::{BaseState, named_roots};
+use super::base::{PlanContext, named_roots};
 use super::request::RecoveryRequest;
-use crate::git::{Base, Repository, Tree};
+use crate::git::{Base, Tree};
 use crate::model::backup::Storage;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::config::Config;
 use crate::model::finding::{Finding, Level};
 use crate::model::incident::Incident;
 use crate::readiness::OutageRehearsal;
-use crate::workflow::sites::{Observations, observe};
+use crate::state::Workspace;
+use crate::state::sites::Observations;
+use crate::state::unread::UnreadSource;
 use outages::{EndpointIndex, group_by_outage};
 use runner::OutageRunner;
-pub(crate) use unread::{UnreadReason, UnreadSource};
 
 pub(crate) struct Rehearsal {
     pub base: Base,
@@ -75,22 +76,14 @@ pub(crate) type ServerFailures = BTreeMap<ClusterId, ServerFailure>;
 /// Plans and proves stage protect for each selected cluster, each server that it uses, and each
 /// target. Sites are read only if the request has `access`.
 pub(crate) fn rehearse(
-    repository: &Repository,
+    workspace: &Workspace,
     request: &RecoveryRequest,
     now: Timestamp,
 ) -> anyhow::Result<Rehearsal> {
-    let base = repository.base(request.repository.base.as_deref())?;
-    let tree = repository.tree(&base.commit)?;
-    let builder = request.build.create_builder();
+    let tree = workspace.base()?.tree()?;
+    let builder = workspace.builder();
     let roots = named_roots(request);
-    let mut state = BaseState::read_roots(
-        repository,
-        &base,
-        &tree,
-        request,
-        &builder,
-        roots.as_deref(),
-    )?;
+    let mut state = PlanContext::read_roots(workspace, &tree, request, &builder, roots.as_deref())?;
 
     let mut unread = unread::find(&state);
     let (ids, observations) = selection::select_and_observe(&state, &mut unread)?;
@@ -113,28 +106,27 @@ pub(crate) fn rehearse(
         clusters: clusters.into_values().collect(),
         observations,
         unread,
-        base,
+        base: state.base.clone(),
     })
 }
 
 /// Like [`rehearse`], for servers that have failed. A cluster that the base does not build has no
 /// entry.
 pub(crate) fn rehearse_failures(
-    repository: &Repository,
+    workspace: &Workspace,
     request: &RecoveryRequest,
     failures: &ServerFailures,
     now: Timestamp,
 ) -> anyhow::Result<BTreeMap<ClusterId, RehearsedCluster>> {
-    let base = repository.base(request.repository.base.as_deref())?;
-    let tree = repository.tree(&base.commit)?;
-    let builder = request.build.create_builder();
-    let mut state = BaseState::read_roots(repository, &base, &tree, request, &builder, None)?;
+    let tree = workspace.base()?.tree()?;
+    let builder = workspace.builder();
+    let mut state = PlanContext::read_roots(workspace, &tree, request, &builder, None)?;
 
     let ids: BTreeSet<ClusterId> = failures.keys().cloned().collect();
     let mut readable = ids.clone();
     readable.retain(|id| failures[id].reads_site && state.cluster(id).is_some());
     let observations = match &request.access {
-        Some(access) => observe(&state.fleet()?, &readable, access)?,
+        Some(access) => state.observe(&readable, access)?,
         None => Observations::default(),
     };
     Ok(rehearse_clusters(
@@ -149,7 +141,7 @@ pub(crate) fn rehearse_failures(
 
 /// For a cluster that is not in `failures`, each of its servers is assumed to fail in turn.
 fn rehearse_clusters(
-    state: &mut BaseState,
+    state: &mut PlanContext,
     tree: &Tree<'_>,
     ids: &BTreeSet<ClusterId>,
     failures: &ServerFailures,
@@ -191,7 +183,7 @@ fn rehearse_clusters(
 }
 
 fn describe_clusters(
-    state: &BaseState,
+    state: &PlanContext,
     ids: &BTreeSet<ClusterId>,
 ) -> BTreeMap<ClusterId, RehearsedCluster> {
     let mut clusters = BTreeMap::new();

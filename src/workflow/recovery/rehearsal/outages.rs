@@ -6,7 +6,7 @@ use super::{RehearsedCluster, ServerFailure, ServerFailures};
 use crate::model::backup::Storage;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::incident::Action;
-use crate::workflow::recovery::base::BaseState;
+use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::recovery::selection::clusters::SelectedCluster;
 use crate::workflow::recovery::selection::outage::storages_in_use;
 use crate::workflow::recovery::selection::target::rank_targets;
@@ -22,7 +22,7 @@ pub(super) struct AssumedOutage {
 
 /// Returns the clusters of each outage, and records the storages that have no target.
 pub(super) fn group_by_outage(
-    state: &BaseState,
+    state: &PlanContext,
     endpoints: &EndpointIndex,
     failures: &ServerFailures,
     clusters: &mut BTreeMap<ClusterId, RehearsedCluster>,
@@ -72,7 +72,7 @@ fn storages_at_risk(cluster: &Cluster) -> impl Iterator<Item = &Storage> {
 
 /// Decides which targets a cluster would fail over to.
 struct TargetFinder<'a> {
-    state: &'a BaseState<'a>,
+    state: &'a PlanContext<'a>,
     endpoints: &'a EndpointIndex,
     /// The targets that all clusters on a server have, by its endpoint.
     common: BTreeMap<String, Vec<String>>,
@@ -129,7 +129,7 @@ impl TargetFinder<'_> {
 
 /// Pairs the failure of `storage` with each of the `targets` that is on another server.
 fn list_outages(
-    state: &BaseState,
+    state: &PlanContext,
     cluster: &Cluster,
     storage: &Storage,
     targets: Vec<String>,
@@ -147,7 +147,7 @@ fn list_outages(
 }
 
 /// Returns `None` for volumes, and for a name that the cluster does not know.
-fn target_endpoint(state: &BaseState, cluster: &Cluster, target: &str) -> Option<String> {
+fn target_endpoint(state: &PlanContext, cluster: &Cluster, target: &str) -> Option<String> {
     match state.config.target(&cluster.id, target) {
         Some(entry) => entry.canonical_endpoint(),
         None => cluster
@@ -159,7 +159,7 @@ fn target_endpoint(state: &BaseState, cluster: &Cluster, target: &str) -> Option
 }
 
 /// Returns whether an open incident has moved backups away from a target's server.
-fn has_failed(state: &BaseState, cluster: &Cluster, target: &str) -> bool {
+fn has_failed(state: &PlanContext, cluster: &Cluster, target: &str) -> bool {
     target_endpoint(state, cluster, target).is_some_and(|endpoint| {
         state
             .incidents_in_base()
@@ -192,7 +192,7 @@ impl EndpointIndex {
     /// those in its roots. Comparing each outage with all clusters would take quadratic time.
     pub(super) fn find_possible_conflicts(
         &self,
-        state: &BaseState,
+        state: &PlanContext,
         outage: &AssumedOutage,
         selected: &[SelectedCluster],
     ) -> Vec<Cluster> {

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 
+use crate::errors::to_failure;
 use crate::failure::Failure;
 use crate::git::Tree;
 use crate::model::cluster::{Cluster, ClusterId};
@@ -12,8 +13,8 @@ use crate::model::finding::Level;
 use crate::model::path::RepoPath;
 use crate::plan::{self, Plan};
 use crate::readiness::{ProvenRecovery, RehearsalError};
-use crate::workflow::errors::to_failure;
-use crate::workflow::recovery::base::BaseState;
+use crate::state::sites::Observations;
+use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::recovery::base::without_incident::BaseWithoutIncident;
 use crate::workflow::recovery::checks::installations::add_installation_findings;
 use crate::workflow::recovery::evidence::failed_storages::find_failed_storages;
@@ -23,12 +24,11 @@ use crate::workflow::recovery::inputs::{attach_evidence, build_subject, planner_
 use crate::workflow::recovery::prove_plan;
 use crate::workflow::recovery::selection::clusters::SelectedCluster;
 use crate::workflow::recovery::selection::incident::resolve_incident;
-use crate::workflow::sites::Observations;
 
 type Outcomes = BTreeMap<ClusterId, Result<ProvenRecovery, RehearsalError>>;
 
 pub(super) struct OutageRunner<'a> {
-    pub state: &'a BaseState<'a>,
+    pub state: &'a PlanContext<'a>,
     pub tree: &'a Tree<'a>,
     pub observations: &'a Arc<Observations>,
     /// The clusters that stay as they are, for the checks of conflicts.

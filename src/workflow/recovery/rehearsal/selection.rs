@@ -2,21 +2,21 @@
 
 use std::collections::BTreeSet;
 
-use super::{UnreadReason, UnreadSource};
 use crate::failure::{Failure, refused};
 use crate::model::cluster::ClusterId;
 use crate::model::name::closest_name;
+use crate::state::sites::Observations;
+use crate::state::unread::{UnreadReason, UnreadSource};
 use crate::suggestion::{ArgumentValue, Flag, Hint, placeholder};
-use crate::workflow::recovery::base::BaseState;
+use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::recovery::selection::clusters::{all_excluded_error, find_by_name};
-use crate::workflow::sites::{Observations, observe};
 
 /// Applies `--cluster`, `--exclude` and `--context`. `--exclude` also removes paths from `unread`.
 ///
 /// # Errors
 /// Refuses an unknown name and an empty selection, which must not look like a passed check.
 pub(super) fn select_and_observe(
-    state: &BaseState,
+    state: &PlanContext,
     unread: &mut Vec<UnreadSource>,
 ) -> anyhow::Result<(BTreeSet<ClusterId>, Observations)> {
     let mut ids = select_by_name(state, unread)?;
@@ -32,7 +32,7 @@ pub(super) fn select_and_observe(
             .conflicting_context(id, access.context.as_deref())
             .is_none()
     });
-    let observations = observe(&state.fleet()?, &ids, access)?;
+    let observations = state.observe(&ids, access)?;
     ids.retain(|id| match &observations.clusters[id].state {
         Ok(_) => true,
         Err(reason) => !reason.is_outside_selected_site(config, id, access),
@@ -51,7 +51,7 @@ pub(super) fn select_and_observe(
 }
 
 fn select_by_name(
-    state: &BaseState,
+    state: &PlanContext,
     unread: &mut Vec<UnreadSource>,
 ) -> Result<BTreeSet<ClusterId>, Failure> {
     let options = &state.request.selection;
@@ -89,7 +89,7 @@ fn select_by_name(
 }
 
 /// Refuses a `--to` that no cluster knows, which is a mistake in the command and not in a cluster.
-fn check_target_name(state: &BaseState) -> Result<(), Failure> {
+fn check_target_name(state: &PlanContext) -> Result<(), Failure> {
     let Some(requested) = &state.request.target.name else {
         return Ok(());
     };

@@ -2,14 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use crate::workflow::recovery::base::BaseState;
-pub(crate) use crate::workflow::unread::{UnreadReason, UnreadSource};
+use crate::state::unread::UnreadSource;
+use crate::workflow::recovery::base::PlanContext;
 
 /// The warnings of discovery that an [`UnreadSource`] replaces.
 pub(super) const REPLACED_FINDINGS: [&str; 2] = ["kustomization-unreadable", "root-left-out"];
 
 /// If the request names its clusters, returns only the failed reads of their roots and values.
-pub(super) fn find(state: &BaseState) -> Vec<UnreadSource> {
+pub(super) fn find(state: &PlanContext) -> Vec<UnreadSource> {
     let mut sources = state.unread.clone();
     let selectors = &state.request.selection.clusters;
     if selectors.is_empty() {

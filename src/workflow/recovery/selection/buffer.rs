@@ -9,9 +9,9 @@ use crate::failure::refused;
 use crate::lifecycle::BufferLinks;
 use crate::model::cluster::ClusterId;
 use crate::model::incident::{Action, Incident, Stage};
+use crate::state::incidents::read_unmerged_records;
 use crate::suggestion::{Flag, Hint};
-use crate::workflow::incidents::read_unmerged_records;
-use crate::workflow::recovery::base::BaseState;
+use crate::workflow::recovery::base::PlanContext;
 
 /// The meaning of `--incident`.
 #[derive(Default)]
@@ -26,7 +26,7 @@ pub(crate) struct RequestedIncident {
 
 /// Replaces the id of a buffer with that of the failover after it, or the other way round, if the
 /// requested stage belongs to the other one.
-pub(crate) fn resolve_requested_incident(state: &BaseState) -> anyhow::Result<RequestedIncident> {
+pub(crate) fn resolve_requested_incident(state: &PlanContext) -> anyhow::Result<RequestedIncident> {
     let options = &state.request.incident;
     let as_named = RequestedIncident {
         id: options.id.clone(),
@@ -105,7 +105,7 @@ pub(crate) fn resolve_requested_incident(state: &BaseState) -> anyhow::Result<Re
 }
 
 fn cluster_ids<'a>(
-    state: &BaseState,
+    state: &PlanContext,
     incidents: impl Iterator<Item = &'a Incident>,
 ) -> BTreeSet<ClusterId> {
     incidents
@@ -116,7 +116,7 @@ fn cluster_ids<'a>(
 /// Makes a failover start at the buffer, in each cluster whose backups have already moved from the
 /// failed storage to one.
 pub(crate) fn start_at_buffer(
-    state: &BaseState,
+    state: &PlanContext,
     selected: &[SelectedCluster],
 ) -> Vec<SelectedCluster> {
     let action = known_action(state, selected)

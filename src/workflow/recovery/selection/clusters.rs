@@ -15,9 +15,9 @@ use crate::failure::{Failure, refused};
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::finding::Finding;
 use crate::model::incident::Stage;
-use crate::model::name::closest_cluster_name;
+use crate::state::deployment::select_one_cluster;
 use crate::suggestion::{Flag, Hint, placeholder};
-use crate::workflow::recovery::base::BaseState;
+use crate::workflow::recovery::base::PlanContext;
 
 /// A cluster to recover.
 #[derive(Debug, Clone, PartialEq)]
@@ -40,7 +40,7 @@ pub(crate) struct ClusterSelection {
     pub left_out: Vec<ClusterId>,
 }
 
-pub(crate) fn select_clusters(state: &BaseState) -> anyhow::Result<ClusterSelection> {
+pub(crate) fn select_clusters(state: &PlanContext) -> anyhow::Result<ClusterSelection> {
     if state.clusters.is_empty() {
         let message = format!(
             "no `PerconaXtraDBCluster` in any root of the base{}",
@@ -130,7 +130,7 @@ pub(crate) fn all_excluded_error() -> Failure {
 /// Leaves out the clusters whose folder has no kustomization to include the recovery's patch.
 /// Refuses instead if the user named them, or if no cluster would remain.
 fn skip_clusters_without_kustomization(
-    state: &BaseState,
+    state: &PlanContext,
     clusters: Vec<SelectedCluster>,
     are_named: bool,
 ) -> anyhow::Result<ClusterSelection> {
@@ -166,7 +166,7 @@ fn skip_clusters_without_kustomization(
 
 /// Returns the clusters that the request names directly or through an incident, or the repository's
 /// only cluster. All of these count as "named". `None` selects every cluster on the failed storage.
-fn find_named_clusters<'a>(state: &'a BaseState) -> Result<Option<Vec<&'a Cluster>>, Failure> {
+fn find_named_clusters<'a>(state: &'a PlanContext) -> Result<Option<Vec<&'a Cluster>>, Failure> {
     let options = &state.request.selection;
     let mut named: Vec<&Cluster> = Vec::new();
     let mut seen_ids = BTreeSet::new();
@@ -209,7 +209,7 @@ fn find_named_clusters<'a>(state: &'a BaseState) -> Result<Option<Vec<&'a Cluste
 
 /// Finds a cluster in the base. If it is missing, the error explains why it may not have been
 /// discovered.
-pub(crate) fn find_by_name<'a>(state: &'a BaseState, name: &str) -> Result<&'a Cluster, Failure> {
+pub(crate) fn find_by_name<'a>(state: &'a PlanContext, name: &str) -> Result<&'a Cluster, Failure> {
     let result = select_one_cluster(&state.clusters, Some(name));
     // With one match this is the cluster, and with several the error needs no further explanation.
     if state
@@ -245,54 +245,8 @@ pub(crate) fn find_by_name<'a>(state: &'a BaseState, name: &str) -> Result<&'a C
     })
 }
 
-/// Returns the cluster called `name`, or the only cluster if there is no name.
-///
-/// # Errors
-/// Refuses unless exactly one cluster matches, and lists the candidates.
-pub fn select_one_cluster<'a>(
-    clusters: &'a [Cluster],
-    name: Option<&str>,
-) -> Result<&'a Cluster, Failure> {
-    if clusters.is_empty() {
-        return Err(refused("no `PerconaXtraDBCluster` in any root of the base")
-            .hint(Hint::flag(Flag::BASE, placeholder("REV"))));
-    }
-
-    let matching: Vec<&Cluster> = clusters
-        .iter()
-        .filter(|cluster| name.is_none_or(|name| cluster.id.matches_selector(name)))
-        .collect();
-    let problem = match (matching.as_slice(), name) {
-        ([only], _) => return Ok(only),
-        ([], Some(name)) => format!("no cluster `{}`", name.escape_debug()),
-        (_, Some(name)) => format!("`{}` names several clusters", name.escape_debug()),
-        (_, None) => "no cluster is named".to_owned(),
-    };
-
-    let is_unknown = matching.is_empty();
-    let candidates = if is_unknown {
-        clusters.iter().collect()
-    } else {
-        matching
-    };
-    let ids: Vec<String> = candidates
-        .iter()
-        .map(|cluster| cluster.id.to_string())
-        .collect();
-    let ids: Vec<&str> = ids.iter().map(String::as_str).collect();
-    let suggested = match name {
-        Some(name) if is_unknown => closest_cluster_name(name, &ids).unwrap_or(ids[0]),
-        _ => ids[0],
-    };
-
-    Err(
-        refused(format!("{problem}: there are `{}`", ids.join("`, `")))
-            .hint(Hint::flag(Flag::CLUSTER, suggested)),
-    )
-}
-
 /// Lists the unreadable folders and files, which may hide clusters, for the end of an error message.
-fn unreadable_suffix(state: &BaseState) -> String {
+fn unreadable_suffix(state: &PlanContext) -> String {
     let failed = state
         .unread
         .iter()

@@ -23,7 +23,7 @@ use crate::report::{
     ClockReport, DiagnosisFilter, DiagnosisReport, abbreviate_list, select_supporting,
 };
 use crate::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand, placeholder};
-use crate::workflow::recovery::base::BaseState;
+use crate::workflow::recovery::base::PlanContext;
 
 /// The findings of a diagnosis that show a failing binlog collector or a cluster that is not ready.
 const NOT_READY_FINDINGS: [&str; 4] = ["collector-down", "collector-gone", "not-ready", "paused"];
@@ -237,7 +237,7 @@ impl SavedDiagnosis {
     }
 
     /// Returns whether the cluster was ready, if the diagnosis has read its objects.
-    pub(crate) fn readiness(&self, cluster: &ClusterId, state: &BaseState) -> ClusterReadiness {
+    pub(crate) fn readiness(&self, cluster: &ClusterId, state: &PlanContext) -> ClusterReadiness {
         // A name without a root may fit a cluster on each of several sites.
         let report = (self.report_for(cluster))
             .filter(|report| state.count_clusters(|id| names_cluster(report, id)) == 1);
@@ -371,7 +371,7 @@ fn may_fix(settings: &RepairSettings, cause: Cause) -> bool {
 /// Warns if a diagnosis is about a different cluster, storage or endpoint than the run.
 pub(crate) fn check_diagnosis_subject(
     diagnosis: &SavedDiagnosis,
-    state: &BaseState,
+    state: &PlanContext,
     selected: &[SelectedCluster],
 ) -> Option<Finding> {
     let subject = &diagnosis.report.subject;
@@ -451,7 +451,7 @@ pub(crate) fn check_diagnosis_subject(
 /// Warns about selected clusters whose own diagnosis in a list calls for something else.
 fn check_unsupported_clusters(
     diagnosis: &SavedDiagnosis,
-    state: &BaseState,
+    state: &PlanContext,
     selected: &[SelectedCluster],
 ) -> Option<Finding> {
     let mut descriptions = Vec::new();

@@ -21,9 +21,9 @@ use crate::model::target::Target;
 use crate::model::target_entry::TargetType;
 use crate::plan::{find_open_incident, generate_incident_id, storage_endpoint};
 use crate::report::ClockReport;
+use crate::state::incidents::branch_name;
 use crate::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand};
-use crate::workflow::incidents::branch_name;
-use crate::workflow::recovery::base::BaseState;
+use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::recovery::overlay::ineffective::find_proposed_repairs;
 use crate::workflow::recovery::request::{IncidentOptions, RecoveryRequest};
 use crate::workflow::recovery::sanitize::sanitize_line;
@@ -52,7 +52,7 @@ pub(crate) struct ResolvedIncident {
 /// `requested` has the same clusters with the storages that the request named. They differ if the
 /// run starts at a buffer.
 pub(crate) fn resolve_incident(
-    state: &BaseState,
+    state: &PlanContext,
     selected: &[SelectedCluster],
     requested: &[SelectedCluster],
     now: Timestamp,
@@ -162,7 +162,7 @@ pub(crate) fn resolve_incident(
 
 /// Returns the ids of the incidents whose failback is merged for one of the selected clusters.
 fn find_failed_back_ids<'a>(
-    state: &'a BaseState,
+    state: &'a PlanContext,
     selected: &[SelectedCluster],
 ) -> BTreeSet<&'a str> {
     selected
@@ -173,7 +173,7 @@ fn find_failed_back_ids<'a>(
         .collect()
 }
 
-fn resolve_action(state: &BaseState, selected: &[SelectedCluster]) -> Result<Action, Failure> {
+fn resolve_action(state: &PlanContext, selected: &[SelectedCluster]) -> Result<Action, Failure> {
     let action = known_action(state, selected)
         .or_else(|| target_action(state, state.cluster(&selected[0].id)?));
 
@@ -196,7 +196,7 @@ pub(crate) fn no_merged_incident_error() -> Failure {
 }
 
 /// Returns whether the base already has the requested stage of an incident for all selected clusters.
-fn is_stage_merged(state: &BaseState, id: &IncidentId, selected: &[SelectedCluster]) -> bool {
+fn is_stage_merged(state: &PlanContext, id: &IncidentId, selected: &[SelectedCluster]) -> bool {
     let stage = state.request.incident.stage;
     selected.iter().all(|cluster| {
         (state.incidents_of(&cluster.id).into_iter())
@@ -258,7 +258,7 @@ fn may_be_same_failure(incident: &Incident, failed_storages: &BTreeSet<&String>)
 /// Refuses a selection that omits clusters of the existing proposal, because their patches would
 /// be removed from its branch.
 fn refuse_dropping_clusters(
-    state: &BaseState,
+    state: &PlanContext,
     id: &IncidentId,
     selected: &[SelectedCluster],
 ) -> anyhow::Result<()> {
@@ -353,7 +353,7 @@ fn describe_open_incidents(
 }
 
 /// Returns the requested action, or else that of the open incident.
-pub(crate) fn known_action(state: &BaseState, selected: &[SelectedCluster]) -> Option<Action> {
+pub(crate) fn known_action(state: &PlanContext, selected: &[SelectedCluster]) -> Option<Action> {
     let IncidentOptions { action, stage, .. } = &state.request.incident;
     let id = &state.requested.id;
     // Without `--incident`, stage protect may open a new incident, so it inherits no action.
@@ -366,7 +366,7 @@ pub(crate) fn known_action(state: &BaseState, selected: &[SelectedCluster]) -> O
 }
 
 /// Infers the action from the target: a buffer for volumes, a failover for S3.
-pub(crate) fn target_action(state: &BaseState, cluster: &Cluster) -> Option<Action> {
+pub(crate) fn target_action(state: &PlanContext, cluster: &Cluster) -> Option<Action> {
     if let Some(inline) = &state.request.target.inline {
         return Some(if matches!(inline, Target::Filesystem(_)) {
             Action::Buffer
@@ -399,7 +399,7 @@ pub(crate) fn target_action(state: &BaseState, cluster: &Cluster) -> Option<Acti
 /// Returns the endpoint of the failed storage. Ignores clusters without that storage, which the
 /// planner refuses later. The result is empty if no cluster has the storage.
 pub(crate) fn find_failed_endpoint(
-    state: &BaseState,
+    state: &PlanContext,
     selected: &[SelectedCluster],
 ) -> anyhow::Result<String> {
     let find_endpoint = |selected_cluster: &SelectedCluster| {

@@ -15,7 +15,7 @@ use crate::model::name::closest_name;
 use crate::plan::storage_endpoint;
 use crate::report::abbreviate_list;
 use crate::suggestion::{ArgumentValue, Arguments, Flag, Hint, Subcommand, SuggestedCommand};
-use crate::workflow::recovery::base::BaseState;
+use crate::workflow::recovery::base::PlanContext;
 
 /// The storage that failed.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -38,7 +38,7 @@ struct EndpointUsage {
 
 impl Outage {
     /// Looks up a storage by name. It has to have the same endpoint in all clusters.
-    pub(crate) fn from_name(state: &BaseState, storage: &str) -> Result<Self, Failure> {
+    pub(crate) fn from_name(state: &PlanContext, storage: &str) -> Result<Self, Failure> {
         let mut by_endpoint: BTreeMap<String, Vec<&ClusterId>> = BTreeMap::new();
         for cluster in &state.clusters {
             if let Some(endpoint) = storage_endpoint(cluster, storage) {
@@ -73,7 +73,7 @@ impl Outage {
     /// Infers the failed storage. If that is ambiguous, returns the most used one and a question
     /// for the user.
     pub(crate) fn find(
-        state: &BaseState,
+        state: &PlanContext,
         clusters: &[&Cluster],
     ) -> Result<(Self, Option<Question>), Failure> {
         if let Some(diagnosis) = &state.request.diagnosis
@@ -112,7 +112,11 @@ impl Outage {
 
     /// Returns this cluster's name for the failed storage, or `None` if the outage has no endpoint
     /// or does not affect the cluster.
-    pub(crate) fn failed_storage_in(&self, state: &BaseState, cluster: &Cluster) -> Option<String> {
+    pub(crate) fn failed_storage_in(
+        &self,
+        state: &PlanContext,
+        cluster: &Cluster,
+    ) -> Option<String> {
         let backup = &cluster.backup;
         let endpoint = self.endpoint.as_ref()?;
         let is_on_endpoint = |name: &&String| backup.storages[*name].endpoint() == *endpoint;
@@ -229,7 +233,7 @@ fn cluster_flags<'a>(ids: impl IntoIterator<Item = &'a ClusterId>) -> Arguments 
         .fold(Arguments::new(), |flags, id| flags.flag(Flag::CLUSTER, id))
 }
 
-fn nothing_to_resume_error(state: &BaseState, clusters: &BTreeSet<&ClusterId>) -> Failure {
+fn nothing_to_resume_error(state: &PlanContext, clusters: &BTreeSet<&ClusterId>) -> Failure {
     let merged = state.incidents_in_base().find(|incident| {
         incident.stage == Stage::Protect
             && !has_resume_stage(incident)
@@ -252,7 +256,7 @@ fn nothing_to_resume_error(state: &BaseState, clusters: &BTreeSet<&ClusterId>) -
 /// Returns the outage that the clusters' open incidents record, or `None` if there are none or they
 /// disagree.
 fn outage_of_open_incident(
-    state: &BaseState,
+    state: &PlanContext,
     clusters: &[&Cluster],
 ) -> Result<Option<Outage>, Failure> {
     let action = state.request.incident.action;
@@ -364,7 +368,7 @@ fn rank_endpoints(clusters: &[&Cluster]) -> Vec<EndpointUsage> {
 
 /// Resolves the value of `--storage`. It may also be the target of a merged incident, because
 /// `status` shows that name.
-pub(crate) fn resolve_storage_name(state: &BaseState, name: &str) -> String {
+pub(crate) fn resolve_storage_name(state: &PlanContext, name: &str) -> String {
     if state
         .clusters
         .iter()
@@ -380,7 +384,7 @@ pub(crate) fn resolve_storage_name(state: &BaseState, name: &str) -> String {
     storage.map_or(name, String::as_str).to_owned()
 }
 
-fn unknown_storage_error(state: &BaseState, storage: &str) -> Failure {
+fn unknown_storage_error(state: &PlanContext, storage: &str) -> Failure {
     let mut names: Vec<&str> = state
         .clusters
         .iter()

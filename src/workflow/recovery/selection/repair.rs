@@ -11,12 +11,12 @@ use crate::model::repair::RepairSettings;
 use crate::model::setting::Setting;
 use crate::plan::{depends_on_bucket, would_change};
 use crate::suggestion::{Arguments, Flag, Hint};
-use crate::workflow::recovery::base::BaseState;
+use crate::workflow::recovery::base::PlanContext;
 
 /// Leaves out the clusters that a repair does not concern, unless the user named them: those that
 /// have the values already, and on Amazon S3 those with another bucket.
 pub(crate) fn narrow_to_repairable(
-    state: &BaseState,
+    state: &PlanContext,
     mut selection: ClusterSelection,
 ) -> Result<ClusterSelection, Failure> {
     let request = state.request;
@@ -70,7 +70,7 @@ fn leave_out(selection: &mut ClusterSelection, filter: impl Fn(&SelectedCluster)
         .extend(removed.map(|selected| selected.id));
 }
 
-fn storage_of<'a>(state: &'a BaseState, selected: &SelectedCluster) -> Option<&'a Storage> {
+fn storage_of<'a>(state: &'a PlanContext, selected: &SelectedCluster) -> Option<&'a Storage> {
     let cluster = state.cluster(&selected.id)?;
     cluster.backup.storages.get(&selected.storage)
 }
@@ -78,7 +78,7 @@ fn storage_of<'a>(state: &'a BaseState, selected: &SelectedCluster) -> Option<&'
 /// Returns the bucket to repair if the clusters have several, and the new value can be right for
 /// only one of them.
 fn choose_bucket<'a>(
-    state: &'a BaseState,
+    state: &'a PlanContext,
     selected: &[SelectedCluster],
 ) -> Result<Option<&'a str>, Failure> {
     let settings = &state.request.repair.settings;
@@ -113,7 +113,7 @@ fn choose_bucket<'a>(
 ///
 /// `endpoint` is the storage's endpoint in the base, which a merged repair may have changed.
 pub(super) fn find_open_repair<'a>(
-    state: &BaseState,
+    state: &PlanContext,
     candidates: impl Iterator<Item = &'a Incident>,
     selected: &[SelectedCluster],
     endpoint: &str,
@@ -142,7 +142,7 @@ pub(super) fn find_open_repair<'a>(
 /// Returns the values for stage protect of a repair: those of the request, else those that the
 /// `continued` incident has proposed. The planner adds the values that are merged already.
 pub(super) fn resolve_settings(
-    state: &BaseState,
+    state: &PlanContext,
     action: Action,
     continued: Option<&Incident>,
     selected: &[SelectedCluster],
@@ -188,7 +188,7 @@ pub(super) fn resolve_settings(
 
 /// Refuses an endpoint that the user did not type, if it replaces https by plain http.
 fn refuse_plain_http(
-    state: &BaseState,
+    state: &PlanContext,
     settings: &RepairSettings,
     selected: &[SelectedCluster],
 ) -> Result<(), Failure> {

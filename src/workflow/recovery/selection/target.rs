@@ -10,7 +10,7 @@ use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::incident::{Action, Incident, Stage};
 use crate::model::target_entry::{TargetEntry, TargetType};
 use crate::suggestion::{Arguments, Flag, placeholder};
-use crate::workflow::recovery::base::BaseState;
+use crate::workflow::recovery::base::PlanContext;
 
 /// Returns the name of the target, or `None` if the stage needs no target or the request defines an
 /// unnamed one.
@@ -18,7 +18,7 @@ use crate::workflow::recovery::base::BaseState;
 /// # Errors
 /// Returns a question for the user unless exactly one target is suitable.
 fn infer_target_name(
-    state: &BaseState,
+    state: &PlanContext,
     selected: &[SelectedCluster],
 ) -> Result<Option<String>, Question> {
     let request = state.request;
@@ -63,7 +63,7 @@ pub(crate) struct TargetRanking {
 
 /// Prefers volumes only on request (action buffer), or if there is no S3 target.
 pub(crate) fn rank_targets(
-    state: &BaseState,
+    state: &PlanContext,
     ids: &[ClusterId],
     action: Option<Action>,
     failed_endpoint: &str,
@@ -105,7 +105,7 @@ fn missing_target_question(action: Option<Action>) -> Question {
 /// Returns the target of the open incident that this run continues, if that target is still
 /// defined.
 fn target_of_open_incident(
-    state: &BaseState,
+    state: &PlanContext,
     selected: &[SelectedCluster],
     action: Option<Action>,
     failed_endpoint: &str,
@@ -141,7 +141,7 @@ fn target_of_open_incident(
 /// Returns the targets of one type that are configured for every cluster and are not on the failed
 /// endpoint.
 fn suitable_targets(
-    state: &BaseState,
+    state: &PlanContext,
     ids: &[ClusterId],
     target_type: TargetType,
     failed_endpoint: &str,
@@ -200,7 +200,7 @@ fn describe_target(entry: &TargetEntry) -> String {
 /// Returns the target's name, or an error with every question for the user. `storage_question` is
 /// set if it is also unclear which storage failed.
 pub(crate) fn choose_target(
-    state: &BaseState,
+    state: &PlanContext,
     selected: &[SelectedCluster],
     storage_question: Option<Question>,
 ) -> anyhow::Result<Option<String>> {

@@ -7,11 +7,11 @@ use crate::discovery::{ClusterOrigin, UnmanagedCluster};
 use crate::failure::{Failure, refused};
 use crate::redact;
 use crate::suggestion::{ArgumentValue, Flag, Hint, SuggestedCommand, quoted};
-use crate::workflow::recovery::base::BaseState;
+use crate::workflow::recovery::base::PlanContext;
 
 /// Returns the refusal for clusters that leeward cannot change, or `None` if there are none.
 pub(crate) fn refuse_unmanaged(
-    state: &BaseState,
+    state: &PlanContext,
     filter: impl Fn(&UnmanagedCluster) -> bool,
 ) -> Option<Failure> {
     let clusters: Vec<&UnmanagedCluster> = state
@@ -35,7 +35,7 @@ pub(crate) fn refuse_unmanaged(
 
 /// Adds the clusters that leeward cannot change to a failure to select clusters: the user may mean
 /// one of them.
-pub(crate) fn mention_unmanaged(state: &BaseState, mut failure: Failure) -> Failure {
+pub(crate) fn mention_unmanaged(state: &PlanContext, mut failure: Failure) -> Failure {
     if let Some(refusal) = refuse_unmanaged(state, |_| true) {
         failure.message = format!("{}; {}", failure.message, refusal.message);
         failure.hint = failure.hint.or(refusal.hint);
@@ -53,7 +53,7 @@ pub(crate) fn list_clusters(clusters: &[&UnmanagedCluster]) -> String {
 }
 
 /// Says how to carry out the request for clusters that leeward cannot change.
-pub(crate) fn manual_change_advice(state: &BaseState, clusters: &[&UnmanagedCluster]) -> Hint {
+pub(crate) fn manual_change_advice(state: &PlanContext, clusters: &[&UnmanagedCluster]) -> Hint {
     let mut advice = BTreeSet::new();
     for cluster in clusters {
         advice.insert(match &cluster.origin {
@@ -84,7 +84,7 @@ pub(crate) fn manual_change_advice(state: &BaseState, clusters: &[&UnmanagedClus
 }
 
 /// Returns this request as a command that plans from the live clusters.
-pub(crate) fn live_plan_command(state: &BaseState) -> SuggestedCommand {
+pub(crate) fn live_plan_command(state: &PlanContext) -> SuggestedCommand {
     let request = state.request;
     let mut command =
         (request.plan_command(&request.repository)).without(&[Flag::EXCLUDE, Flag::MANUAL]);

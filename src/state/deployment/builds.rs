@@ -1,0 +1,154 @@
+//! Builds each root of a commit once.
+//!
+//! The methods take the builder of the caller's report, and add the build to its notes even if the
+//! output comes from the cache.
+
+use std::sync::Arc;
+
+use super::roots::{build_cluster_manifests, build_deployed_root};
+use super::{Deployment, read_clusters};
+use crate::builder::{BuildOutput, Builder};
+use crate::discovery::{Controller, Root};
+use crate::errors::{borrow_result, with_hint};
+use crate::kustomize::restrict::Restrictor;
+use crate::memo::Memo;
+use crate::model::cluster::Cluster;
+use crate::model::path::RepoPath;
+
+pub(super) type BuildCache = Memo<BuildKey, CachedBuild>;
+
+/// Everything besides the commit that the output of a build depends on.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum BuildKey {
+    Kustomization {
+        path: RepoPath,
+        is_restricted: bool,
+    },
+    ValuesFile(RepoPath),
+    PlainFolder {
+        path: RepoPath,
+        manifests: Vec<RepoPath>,
+    },
+}
+
+impl BuildKey {
+    /// `manifests` are the files to build if the root is a plain folder.
+    fn new(root: &Root, manifests: &[RepoPath]) -> Self {
+        let path = root.path.clone();
+        if root.is_plain() {
+            Self::PlainFolder {
+                path,
+                manifests: manifests.to_vec(),
+            }
+        } else if root.is_values_file() {
+            Self::ValuesFile(path)
+        } else {
+            Self::Kustomization {
+                path,
+                is_restricted: root.restrictor != Restrictor::None,
+            }
+        }
+    }
+}
+
+pub(super) struct CachedBuild {
+    output: anyhow::Result<Arc<BuildOutput>>,
+    /// Has the notes of this build alone.
+    builder: Builder,
+}
+
+impl Deployment {
+    /// Builds as much of a root as its clusters depend on.
+    pub(crate) fn build_cluster_manifests(
+        &self,
+        root: &Root,
+        builder: &Builder,
+    ) -> anyhow::Result<Arc<BuildOutput>> {
+        let key = BuildKey::new(root, &root.cluster_manifests);
+        self.build_once(key, builder, |builder| {
+            build_cluster_manifests(&self.tree()?, root, builder)
+        })
+    }
+
+    /// Builds all objects that the controller applies from a root.
+    pub(crate) fn build_all_objects(
+        &self,
+        root: &Root,
+        builder: &Builder,
+    ) -> anyhow::Result<Arc<BuildOutput>> {
+        let key = BuildKey::new(root, &root.manifests);
+        self.build_once(key, builder, |builder| {
+            build_deployed_root(&self.tree()?, root, builder)
+        })
+    }
+
+    /// Returns the database clusters that a root deploys.
+    pub(crate) fn load_clusters(
+        &self,
+        root: &Root,
+        builder: &Builder,
+    ) -> anyhow::Result<Vec<Cluster>> {
+        match self.build_cluster_manifests(root, builder) {
+            Ok(built) => read_clusters(root, &apply_flux_changes(built, root)),
+            Err(error) if self.needs_outside_files(root, builder) => {
+                let hint =
+                    "if its controller allows that, set `loadRestrictor: none` in leeward.yaml";
+                Err(with_hint(&error, hint))
+            }
+            Err(error) => Err(error),
+        }
+    }
+
+    /// Like [`Self::load_clusters`], but misses no cluster because of the load restrictor. No report
+    /// lists this build.
+    pub(crate) fn load_clusters_unrestricted(&self, root: &Root) -> anyhow::Result<Vec<Cluster>> {
+        // The restrictor changes no output, so the build that other callers need is tried first.
+        self.load_clusters(root, &self.builder)
+            .or_else(|_| self.load_clusters(&without_restrictor(root), &self.builder))
+    }
+
+    /// Returns whether a root that has failed to build does so without its load restrictor.
+    pub(crate) fn needs_outside_files(&self, root: &Root, builder: &Builder) -> bool {
+        root.restrictor != Restrictor::None
+            && self
+                .build_cluster_manifests(&without_restrictor(root), builder)
+                .is_ok()
+    }
+
+    fn build_once(
+        &self,
+        key: BuildKey,
+        report_builder: &Builder,
+        build: impl FnOnce(&Builder) -> anyhow::Result<BuildOutput>,
+    ) -> anyhow::Result<Arc<BuildOutput>> {
+        let cached = self.builds.get_or_init(key, || {
+            let builder = self.builder.fork_for_same_commit();
+            CachedBuild {
+                output: build(&builder).map(Arc::new),
+                builder,
+            }
+        });
+        report_builder.add_usage(&cached.builder);
+        borrow_result(&cached.output).cloned()
+    }
+}
+
+fn without_restrictor(root: &Root) -> Root {
+    Root {
+        restrictor: Restrictor::None,
+        ..root.clone()
+    }
+}
+
+/// Like [`BuildOutput::with_flux_changes`], but copies a shared build only if Flux may change it.
+pub(crate) fn apply_flux_changes(built: Arc<BuildOutput>, root: &Root) -> Arc<BuildOutput> {
+    let may_change = root.owners().any(|owner| {
+        owner.controller == Controller::Flux
+            && (owner.namespace.is_some() || owner.substitution.is_some())
+    });
+    if may_change {
+        Arc::new(Arc::unwrap_or_clone(built).with_flux_changes(root))
+    } else {
+        built
+    }
+}

@@ -1,0 +1,182 @@
+//! What one commit deploys: its roots, their builds, its clusters and its `leeward.yaml`.
+//!
+//! A *root* is a folder or a file of Helm values that Flux or Argo CD deploys.
+
+mod builds;
+mod clusters;
+mod fleet;
+mod operator_rules;
+mod read_clusters;
+mod readers;
+mod roots;
+mod unread;
+
+use std::borrow::Cow;
+use std::sync::{Arc, OnceLock};
+
+use super::config::read_committed_config;
+use super::shared_repository::SharedRepository;
+use crate::builder::Builder;
+use crate::discovery::{self, IncidentFile, IndexedTree, Inventory, Root};
+use crate::errors::borrow_result;
+use crate::git::{Base, Repository, Tree};
+use crate::kustomize::files::Entry;
+use crate::model::config::Config;
+use crate::model::path::RepoPath;
+use builds::BuildCache;
+use fleet::BuiltFleet;
+
+pub(crate) use builds::apply_flux_changes;
+pub(crate) use clusters::ClusterSet;
+pub use clusters::select_one_cluster;
+pub(crate) use fleet::{SurveyedFleet, collect_fleet};
+pub use operator_rules::resolve_operator_rules;
+pub use read_clusters::read_clusters;
+pub(crate) use readers::ReaderIndex;
+pub use roots::build_manifests;
+pub(crate) use roots::{
+    BrokenRoot, load_root_clusters, needs_outside_files, render_kustomization, root_mentions,
+    uses_helm_charts,
+};
+pub(crate) use unread::RootResults;
+
+/// A value that is read on first use. A failed read is not repeated.
+type Cached<T> = OnceLock<anyhow::Result<T>>;
+
+/// One commit. Each of its parts is read at most once, and never changes.
+pub(crate) struct Deployment {
+    pub(crate) revision: Base,
+    repository: Arc<SharedRepository>,
+    /// For the builds that no report lists.
+    builder: Builder,
+    paths: Cached<Vec<(String, Entry)>>,
+    config: Cached<Config>,
+    incident_files: Cached<Vec<IncidentFile>>,
+    inventory: Cached<Inventory>,
+    deployed_roots: Cached<Vec<Root>>,
+    readers: Cached<ReaderIndex>,
+    builds: BuildCache,
+    clusters: Cached<ClusterSet>,
+    fleet: Cached<BuiltFleet>,
+}
+
+impl Deployment {
+    pub(super) fn new(repository: Arc<SharedRepository>, revision: Base, builder: Builder) -> Self {
+        Self {
+            revision,
+            repository,
+            builder,
+            paths: Cached::new(),
+            config: Cached::new(),
+            incident_files: Cached::new(),
+            inventory: Cached::new(),
+            deployed_roots: Cached::new(),
+            readers: Cached::new(),
+            builds: BuildCache::default(),
+            clusters: Cached::new(),
+            fleet: Cached::new(),
+        }
+    }
+
+    pub(crate) fn repository(&self) -> anyhow::Result<&Repository> {
+        self.repository.handle()
+    }
+
+    pub(crate) fn tree(&self) -> anyhow::Result<Tree<'_>> {
+        self.repository()?.tree(&self.revision.commit)
+    }
+
+    /// Returns every file, link and submodule, in Git's order.
+    pub(crate) fn paths(&self) -> anyhow::Result<&[(String, Entry)]> {
+        cached(&self.paths, || Ok(self.tree()?.walk()?)).map(Vec::as_slice)
+    }
+
+    /// Returns `leeward.yaml`, or the defaults if the commit has none.
+    pub(crate) fn config(&self) -> anyhow::Result<&Config> {
+        cached(&self.config, || {
+            Ok(read_committed_config(&self.tree()?)?.unwrap_or_default())
+        })
+    }
+
+    pub(crate) fn incident_files(&self) -> anyhow::Result<&[IncidentFile]> {
+        cached(&self.incident_files, || {
+            discovery::find_incident_files(&self.tree()?, self.paths()?)
+        })
+        .map(Vec::as_slice)
+    }
+
+    /// Returns the roots that have a cluster, their sites, and the clusters outside all roots.
+    pub(crate) fn inventory(&self) -> anyhow::Result<&Inventory> {
+        cached(&self.inventory, || {
+            self.with_index(|index| {
+                // Most of the work is the index, so take this result from it too.
+                self.deployed_roots.get_or_init(|| index.deployed_roots());
+                index.inventory(&[])
+            })
+        })
+    }
+
+    /// Like [`Self::inventory`], but also covers `roots` that discovery has not found.
+    pub(crate) fn inventory_including(&self, roots: &[Root]) -> anyhow::Result<Cow<'_, Inventory>> {
+        for root in roots {
+            if self.discovered_root(&root.path)?.is_none() {
+                return self
+                    .with_index(|index| index.inventory(roots))
+                    .map(Cow::Owned);
+            }
+        }
+        self.inventory().map(Cow::Borrowed)
+    }
+
+    /// Returns every root that a controller deploys or that has a cluster, sorted by path.
+    pub(crate) fn deployed_roots(&self) -> anyhow::Result<&[Root]> {
+        cached(&self.deployed_roots, || {
+            let tree = self.tree()?;
+            discovery::find_deployed_roots(&tree, self.paths()?, &tree.remote_addresses()?)
+        })
+        .map(Vec::as_slice)
+    }
+
+    /// Returns which kustomizations read each file.
+    pub(crate) fn readers(&self) -> anyhow::Result<&ReaderIndex> {
+        cached(&self.readers, || {
+            ReaderIndex::index(&self.tree()?, self.paths()?)
+        })
+    }
+
+    /// Returns the root at `path` if discovery has found a cluster in it.
+    pub(crate) fn discovered_root(&self, path: &RepoPath) -> anyhow::Result<Option<&Root>> {
+        let inventory = self.inventory()?;
+        let lists = [&inventory.discovery.roots, &inventory.unowned_roots];
+        Ok(lists.into_iter().find_map(|roots| {
+            let index = roots.binary_search_by(|root| root.path.cmp(path)).ok()?;
+            Some(&roots[index])
+        }))
+    }
+
+    /// Returns the root that a user or an incident names, even if discovery has not found it.
+    pub(crate) fn root_at(&self, path: &RepoPath) -> anyhow::Result<Root> {
+        match self.discovered_root(path)? {
+            Some(root) => Ok(root.clone()),
+            None => self.with_index(|index| index.root_at(path)),
+        }
+    }
+
+    /// Answers a question that the inventory cannot. Each call indexes the commit again, because the
+    /// index holds the text of all kustomizations.
+    pub(crate) fn with_index<T>(
+        &self,
+        query: impl FnOnce(&IndexedTree<'_>) -> anyhow::Result<T>,
+    ) -> anyhow::Result<T> {
+        let tree = self.tree()?;
+        query(&IndexedTree::read(
+            &tree,
+            self.paths()?,
+            &tree.remote_addresses()?,
+        )?)
+    }
+}
+
+fn cached<T>(cell: &Cached<T>, read: impl FnOnce() -> anyhow::Result<T>) -> anyhow::Result<&T> {
+    borrow_result(cell.get_or_init(read))
+}

@@ -1,0 +1,209 @@
+//! Names and reads the branches on which leeward proposes changes: `leeward/<incident>/<stage>`.
+//!
+//! The branches are merged into the base, the branch that Flux or Argo CD deploys.
+//!
+//! Anybody can push such a branch, so an unreadable one does not block other incidents. A merged
+//! branch never counts as open again, even if its incident was later removed from the base.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use anyhow::Context as _;
+
+use super::files::{is_in_overlay_of, read_stage};
+use super::is_overlay_folder;
+use crate::git::{Base, Commit, Repository, Tree};
+use crate::kustomize::files::{Entry, Files as _};
+use crate::model::finding::Finding;
+use crate::model::incident::{Incident, Stage};
+use crate::model::name::IncidentId;
+use crate::model::path::RepoPath;
+
+/// Returns the name of the branch that proposes a stage of an incident.
+pub(crate) fn branch_name(incident_id: &str, stage: Stage) -> String {
+    format!("leeward/{incident_id}/{}", stage.as_str())
+}
+
+/// Returns the incident id in the name of one of leeward's branches.
+pub(crate) fn incident_id_of(branch: &str) -> Option<&str> {
+    branch.split('/').nth(1)
+}
+
+/// The contents of leeward's local and remote-tracking branches.
+#[derive(Debug, Default)]
+pub(crate) struct IncidentBranches {
+    /// The incidents on unmerged branches, as (branch name, incident).
+    pub open: Vec<(String, Incident)>,
+    /// The newest commit of each unmerged branch.
+    pub open_tips: BTreeMap<String, Commit>,
+    /// The newest commit of each merged or squashed branch.
+    pub merged_tips: BTreeMap<String, Commit>,
+    /// The incident ids of all branches. A new incident must not reuse one, because it would get
+    /// the schedule names of existing backups (docs/operator.md, section 5).
+    pub used_ids: BTreeSet<String>,
+    /// A warning for each unreadable branch.
+    pub findings: Vec<Finding>,
+}
+
+impl IncidentBranches {
+    pub(crate) fn open_incident_ids(&self) -> BTreeSet<&str> {
+        valid_incident_ids(&self.open_tips)
+    }
+
+    pub(super) fn merged_incident_ids(&self) -> BTreeSet<&str> {
+        valid_incident_ids(&self.merged_tips)
+    }
+}
+
+fn valid_incident_ids(tips: &BTreeMap<String, Commit>) -> BTreeSet<&str> {
+    tips.keys()
+        .filter_map(|branch| incident_id_of(branch))
+        .filter(|id| IncidentId::parse(id).is_ok())
+        .collect()
+}
+
+/// Reads leeward's branches.
+///
+/// # Errors
+/// Fails if a branch of the incident `required_id` is unreadable. Other unreadable branches become
+/// findings.
+pub(super) fn read_branches(
+    repository: &Repository,
+    base: &Base,
+    required_id: Option<&str>,
+) -> anyhow::Result<IncidentBranches> {
+    let mut branches = IncidentBranches::default();
+
+    for (name, tip) in repository.leeward_branches()? {
+        let Some(id) = incident_id_of(&name) else {
+            continue;
+        };
+        branches.used_ids.insert(id.to_owned());
+
+        match read_branch(repository, base, id, &tip) {
+            Ok(BranchContent::Merged) => {
+                branches.merged_tips.insert(name, tip);
+            }
+            Ok(BranchContent::Open(incidents)) => {
+                branches.open.extend(
+                    incidents
+                        .into_iter()
+                        .map(|incident| (name.clone(), incident)),
+                );
+                branches.open_tips.insert(name, tip);
+            }
+            Err(error) if required_id == Some(id) => {
+                return Err(error.context(format!("failed to read branch `{name}`")));
+            }
+            Err(error) => {
+                let message = format!(
+                    "branch `{name}` cannot be read and is left out: {}",
+                    error.root_cause()
+                );
+                branches
+                    .findings
+                    .push(Finding::warn("branch-unreadable", message));
+            }
+        }
+    }
+
+    Ok(branches)
+}
+
+enum BranchContent {
+    Merged,
+    /// The incident files that the branch adds to the base or changes there.
+    Open(Vec<Incident>),
+}
+
+fn read_branch(
+    repository: &Repository,
+    base: &Base,
+    id: &str,
+    tip: &Commit,
+) -> anyhow::Result<BranchContent> {
+    if repository.is_ancestor(tip, &base.commit)? || was_squashed(repository, base, id, tip)? {
+        return Ok(BranchContent::Merged);
+    }
+
+    let tree = repository.tree(tip)?;
+    let mut incidents = Vec::new();
+    for path in changed_incident_files(repository, &base.commit, tip, id)? {
+        if !matches!(tree.entry(&path)?, Some(Entry::File { .. })) {
+            continue;
+        }
+
+        let bytes = tree.read(&path)?;
+        let text =
+            std::str::from_utf8(&bytes).with_context(|| format!("failed to read `{path}`"))?;
+        let incident = Incident::parse(text).with_context(|| format!("failed to read `{path}`"))?;
+        if is_overlay_folder(&RepoPath::parse(&path)?.parent(), &incident) {
+            incidents.push(incident);
+        }
+    }
+
+    Ok(BranchContent::Open(incidents))
+}
+
+/// Returns whether the base ever received the stages of a branch without its commits, as in a
+/// squash or rebase merge.
+fn was_squashed(
+    repository: &Repository,
+    base: &Base,
+    id: &str,
+    tip: &Commit,
+) -> anyhow::Result<bool> {
+    let Some(merge_base) = repository.merge_base(tip, &base.commit)? else {
+        return Ok(false);
+    };
+
+    let tree = repository.tree(tip)?;
+    let mut proposed_stages = BTreeMap::new();
+    for path in changed_incident_files(repository, &merge_base, tip, id)? {
+        let stage = read_stage(&tree, &path)?;
+        proposed_stages.insert(path, stage);
+    }
+
+    // A branch that repairs a merged stage proposes what the base already had when it started.
+    // Finding that stage in a later commit of the base would not show that the branch was merged.
+    if has_stages(&repository.tree(&merge_base)?, &proposed_stages)? {
+        return Ok(false);
+    }
+
+    // Look at each commit that the base has and the branch lacks.
+    for commit in repository.commits_since(tip, &base.commit)? {
+        if has_stages(&repository.tree(&commit)?, &proposed_stages)? {
+            return Ok(true);
+        }
+    }
+
+    Ok(false)
+}
+
+/// Returns whether each incident file has reached its stage. `None` stands for a file that a
+/// cleanup removes.
+fn has_stages(tree: &Tree<'_>, stages: &BTreeMap<String, Option<Stage>>) -> anyhow::Result<bool> {
+    for (path, expected) in stages {
+        let has_stage = match (read_stage(tree, path)?, *expected) {
+            (Some(actual), Some(expected)) => actual.has_reached(expected),
+            (None, None) => true,
+            _ => false,
+        };
+        if !has_stage {
+            return Ok(false);
+        }
+    }
+
+    Ok(true)
+}
+
+/// Returns the `incident.yaml` files of the incident `id` that differ between two commits.
+fn changed_incident_files(
+    repository: &Repository,
+    before: &Commit,
+    after: &Commit,
+    id: &str,
+) -> anyhow::Result<Vec<String>> {
+    let mut paths = repository.changed_paths(before, after)?;
+    paths.retain(|path| is_in_overlay_of(path, id) && path.ends_with("/incident.yaml"));
+    Ok(paths)
+}

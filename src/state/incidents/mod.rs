@@ -1,0 +1,74 @@
+//! Finds incidents in Git. This module builds no kustomization and contacts no server.
+//!
+//! An incident has one overlay per cluster, in `<root>/recovery/<id>/`, whose `incident.yaml`
+//! records its stage. Each stage is proposed on a branch of its own and then merged into the base,
+//! the branch that the clusters deploy.
+//!
+//! - [`Incidents::list`] returns all incidents, for `status` and `advance`.
+//! - [`Proposals::find`] selects one stage of one incident, for `verify`.
+//! - [`IncidentStages`] has the proposed and merged stages of one incident, for `withdraw`.
+
+mod bounds;
+mod branches;
+mod by_cluster;
+mod files;
+mod history;
+mod linked;
+mod list;
+mod misplaced_overlay;
+mod open_branch;
+mod overlays;
+mod proposal;
+mod query;
+mod record;
+mod search;
+mod stages;
+
+use super::Deployment;
+use crate::discovery::IncidentFile;
+use crate::git::{Base, Repository};
+
+pub(crate) use bounds::overlay_digest;
+pub use bounds::{BackupBounds, find_backup_bounds};
+pub(crate) use branches::IncidentBranches;
+pub(crate) use branches::{branch_name, incident_id_of};
+pub(crate) use by_cluster::IncidentsByCluster;
+pub(crate) use files::file_history_command;
+pub use files::is_overlay_folder;
+pub(crate) use list::IncidentList;
+pub use misplaced_overlay::describe_misplaced;
+pub(crate) use overlays::read_unmerged_records;
+pub(crate) use proposal::{ClusterScope, Proposal, Proposals};
+pub(crate) use query::ProposalQuery;
+pub(crate) use record::{IncidentRecord, ProposedBranch};
+pub(crate) use stages::IncidentStages;
+
+/// The incidents that one commit has merged, and those that leeward's branches propose for it.
+pub(crate) struct Incidents<'a> {
+    repository: &'a Repository,
+    base: &'a Base,
+    /// The `incident.yaml` files of the base, including those that do not parse.
+    files: &'a [IncidentFile],
+    pub(crate) branches: IncidentBranches,
+}
+
+impl<'a> Incidents<'a> {
+    /// Reads the branches as they are now, because a fetch or a push moves them.
+    ///
+    /// # Errors
+    /// Fails if a branch of the incident `required_id` is unreadable. Other unreadable branches become
+    /// findings.
+    pub(crate) fn read(
+        deployment: &'a Deployment,
+        required_id: Option<&str>,
+    ) -> anyhow::Result<Self> {
+        let repository = deployment.repository()?;
+        let base = &deployment.revision;
+        Ok(Self {
+            repository,
+            base,
+            files: deployment.incident_files()?,
+            branches: branches::read_branches(repository, base, required_id)?,
+        })
+    }
+}

@@ -1,0 +1,55 @@
+//! Reads the settings of `leeward.yaml` that are defaults for flags.
+//!
+//! They decide which token is sent and what is read from a cluster. So they come only from the base
+//! revision, never from the work tree, `--head` or `--config`.
+
+use super::config::read_committed_config;
+use crate::forge::{ForgeKind, Project};
+use crate::git::Repository;
+use crate::model::config::Config;
+
+/// The defaults for flags that neither the command line nor a variable sets.
+#[derive(Debug, Clone, Default)]
+pub struct Settings {
+    /// The configured type of forge, if it applies to the remote in use.
+    pub forge: Option<ForgeKind>,
+    /// The context of the clusters that have none of their own.
+    pub context: Option<String>,
+    /// Whether the file names any context.
+    pub has_contexts: bool,
+    pub reviewers: Vec<String>,
+    pub reads_secrets: bool,
+}
+
+impl Settings {
+    /// Reads the settings at `base` for a run that uses `remote`. `None` selects the defaults.
+    ///
+    /// A base or a file that cannot be read sets nothing. The workflows that need them report why.
+    pub fn read(repository: &Repository, base: Option<&str>, remote: Option<&str>) -> Self {
+        let config = read_base_config(repository, base).unwrap_or_default();
+        Self {
+            forge: config
+                .forge
+                .filter(|_| is_on_configured_forge(repository, remote))
+                .map(ForgeKind::from),
+            has_contexts: config.has_contexts(),
+            context: config.context,
+            reviewers: config.reviewers,
+            reads_secrets: config.read_secrets,
+        }
+    }
+}
+
+fn read_base_config(repository: &Repository, base: Option<&str>) -> Option<Config> {
+    let tree = repository.tree(&repository.base(base).ok()?.commit).ok()?;
+    read_committed_config(&tree).ok()?
+}
+
+fn is_on_configured_forge(repository: &Repository, remote: Option<&str>) -> bool {
+    match (repository.named_remote_url(remote), repository.remote_url()) {
+        (Ok(Some(url)), Ok(Some(default_url))) => {
+            Project::accepts_configured_kind(&url, &default_url)
+        }
+        _ => false,
+    }
+}

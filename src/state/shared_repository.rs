@@ -1,0 +1,32 @@
+//! A repository that several threads can read.
+
+use crate::git::{BlobCache, Repository};
+use std::path::{Path, PathBuf};
+use thread_local::ThreadLocal;
+
+/// A libgit2 handle cannot be shared, so each thread opens its own on first use.
+pub(super) struct SharedRepository {
+    path: PathBuf,
+    handles: ThreadLocal<Repository>,
+    blobs: BlobCache,
+}
+
+impl SharedRepository {
+    pub(super) fn new(path: PathBuf) -> Self {
+        Self {
+            path,
+            handles: ThreadLocal::new(),
+            blobs: BlobCache::default(),
+        }
+    }
+
+    pub(super) fn path(&self) -> &Path {
+        &self.path
+    }
+
+    /// Returns the handle of the current thread.
+    pub(super) fn handle(&self) -> anyhow::Result<&Repository> {
+        self.handles
+            .get_or_try(|| Ok(Repository::open(&self.path)?.with_blob_cache(self.blobs.clone())))
+    }
+}

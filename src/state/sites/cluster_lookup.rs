@@ -1,0 +1,154 @@
+//! Finds and reads a `PerconaXtraDBCluster` on an API server. An ambiguous name is an error.
+
+use anyhow::Context as _;
+use serde_json::Value;
+
+use crate::failure::{Failure, external, refused};
+use crate::kubernetes::{KubeClient, ListRequest, ReadDetail, ReadRequest};
+use crate::model::live::{ReadResult, RequestError};
+use crate::model::object::{BACKUP_KIND, ObjectId, PXC_GROUP, PXC_KIND};
+use crate::model::observed::{BackupObject, ClusterState};
+use crate::model::selector::Selector;
+use crate::suggestion::{Flag, Hint, placeholder};
+
+#[derive(Clone)]
+pub(crate) struct NamespacedName {
+    pub(crate) namespace: String,
+    pub(crate) name: String,
+}
+
+/// Resolves a `[ROOT:][NAMESPACE/]NAME` selector. Without a selector, the API server has to have
+/// exactly one cluster. `ROOT` names a folder in Git, so it is ignored here.
+///
+/// # Errors
+/// Refuses several selectors, and a selector without a namespace that does not match exactly one
+/// cluster.
+pub(crate) fn find(client: &KubeClient, selectors: &[String]) -> anyhow::Result<NamespacedName> {
+    let selector = match selectors {
+        [] => None,
+        [only] => Some(Selector::new(only).without_root),
+        _ => {
+            return Err(refused("only one cluster can be diagnosed at a time")
+                .hint(cluster_hint())
+                .into());
+        }
+    };
+
+    // The namespace `-` means that Git does not specify one.
+    let selector = selector.map(|name| name.strip_prefix("-/").unwrap_or(name));
+    if let Some((namespace, name)) = selector.and_then(|selector| selector.split_once('/')) {
+        return Ok(NamespacedName {
+            namespace: namespace.to_owned(),
+            name: name.to_owned(),
+        });
+    }
+
+    let clusters = list_clusters(client)
+        .map_err(|error| external(error.message).hint(cluster_hint()))
+        .context("failed to find the cluster")?;
+    let matching: Vec<_> = clusters
+        .iter()
+        .filter(|cluster| selector.is_none_or(|name| cluster.name == name))
+        .cloned()
+        .collect();
+    let message = match (matching.as_slice(), selector) {
+        ([only], _) => return Ok(only.clone()),
+        ([], Some(name)) => format!(
+            "there is no cluster `{name}`{}",
+            describe_clusters(&clusters)
+        ),
+        ([], None) => "there is no cluster".to_owned(),
+        (several, _) => format!("several clusters match{}", describe_clusters(several)),
+    };
+
+    Err(refused(message).hint(cluster_hint()).into())
+}
+
+/// Reads a cluster and all Backups in its namespace. Returns `None` if the cluster does not exist.
+pub(crate) fn read(
+    client: &KubeClient,
+    namespace: &str,
+    name: &str,
+) -> anyhow::Result<Option<(ClusterState, Vec<BackupObject>)>> {
+    let request = cluster_request(namespace, name);
+    let id = request.id.clone();
+    let list_request = ListRequest::in_namespace(PXC_GROUP, "v1", BACKUP_KIND, namespace);
+    let (mut readings, mut lists) = client.read_and_list(&[request], &[list_request]);
+    let to_failure = |error: RequestError| Failure {
+        hint: error.hint,
+        ..external(error.message)
+    };
+    let state = match readings.remove(&id) {
+        Some(ReadResult::Found(value)) => ClusterState::from_value(&value),
+        Some(ReadResult::Unread(error)) => {
+            return Err(to_failure(error)).context("failed to read the cluster");
+        }
+        Some(ReadResult::Absent(_)) | None => return Ok(None),
+    };
+
+    let backup_list = lists.remove(0);
+    let backups = backup_list
+        .map_err(to_failure)
+        .context("failed to list the Backups")?;
+    let backups = BackupObject::from_namespace_list(&backups, &state.cr_version);
+    Ok(Some((state, backups)))
+}
+
+/// Returns the error for a cluster that does not exist. It names the existing clusters, if they can
+/// be listed.
+pub(crate) fn not_found_error(client: &KubeClient, namespace: &str, name: &str) -> Failure {
+    let clusters = list_clusters(client).unwrap_or_default();
+    refused(format!(
+        "there is no {PXC_KIND} `{namespace}/{name}`{}",
+        describe_clusters(&clusters)
+    ))
+    .hint(cluster_hint())
+}
+
+fn cluster_hint() -> Hint {
+    Hint::flag(Flag::CLUSTER, placeholder("NAMESPACE/NAME"))
+}
+
+pub(crate) fn list_clusters(client: &KubeClient) -> Result<Vec<NamespacedName>, RequestError> {
+    let list_request = ListRequest {
+        group: PXC_GROUP.to_owned(),
+        version: "v1".to_owned(),
+        kind: PXC_KIND.to_owned(),
+        ..ListRequest::default()
+    };
+    let metadata_field = |object: &Value, field: &str| {
+        object["metadata"][field]
+            .as_str()
+            .unwrap_or_default()
+            .to_owned()
+    };
+
+    let objects = client.list(&list_request)?;
+    Ok(objects
+        .iter()
+        .map(|object| NamespacedName {
+            namespace: metadata_field(object, "namespace"),
+            name: metadata_field(object, "name"),
+        })
+        .collect())
+}
+
+/// Formats clusters as the end of an error message.
+fn describe_clusters(clusters: &[NamespacedName]) -> String {
+    let names: Vec<String> = clusters
+        .iter()
+        .map(|cluster| format!("`{}/{}`", cluster.namespace, cluster.name))
+        .collect();
+    if names.is_empty() {
+        String::new()
+    } else {
+        format!("; there are {}", names.join(", "))
+    }
+}
+
+pub(crate) fn cluster_request(namespace: &str, name: &str) -> ReadRequest {
+    ReadRequest {
+        id: ObjectId::namespaced(PXC_GROUP, "v1", PXC_KIND, namespace, name),
+        detail: ReadDetail::Whole,
+    }
+}

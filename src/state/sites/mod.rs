@@ -1,0 +1,19 @@
+//! Connects to the sites, which are Kubernetes API servers, and reads the clusters there.
+//!
+//! - [`Sites::observe`] reads given clusters of the repository, each from its own site.
+//! - [`ClusterSelector`] finds the one live cluster that the user names.
+//! - [`AllClusters`] lists the live clusters of every site, including those that Git lacks.
+
+mod all_clusters;
+pub(crate) mod cluster_lookup;
+mod connections;
+mod identity;
+mod observe;
+mod selector;
+
+pub(crate) use all_clusters::{AllClusters, Visited};
+pub(crate) use cluster_lookup::cluster_request;
+pub(crate) use connections::{Connection, Sites};
+pub use identity::{access_for, access_for_single, check_identity, find_live};
+pub use observe::{Observation, Observations, Unobserved};
+pub(crate) use selector::{ClusterSelector, ConnectedCluster};

@@ -1,0 +1,170 @@
+//! The repository, the builder and the connections of one command.
+
+use std::sync::{Arc, LazyLock, OnceLock};
+
+use super::deployment::{ClusterSet, SurveyedFleet};
+use super::shared_repository::SharedRepository;
+use super::sites::{ClusterSelector, ConnectedCluster};
+use super::unread::{UnreadReason, UnreadSource};
+use super::{BuildOptions, Deployment, RepositoryOptions, Sites};
+use crate::builder::Builder;
+use crate::errors::{borrow_result, clone_error, to_failure};
+use crate::git::{Base, Repository};
+use crate::kubernetes::KubeOptions;
+use crate::memo::Memo;
+use crate::model::config::Config;
+
+/// Opens nothing until it is needed, because some commands also work outside a repository.
+pub(crate) struct Workspace {
+    repository: Arc<SharedRepository>,
+    builder: Builder,
+    sites: Sites,
+    /// By commit id and by the name that messages use for the commit.
+    deployments: Arc<Memo<(String, String), Deployment>>,
+    /// The value of `--base`.
+    base_revision: Option<String>,
+    base: OnceLock<anyhow::Result<Arc<Deployment>>>,
+}
+
+impl Workspace {
+    pub(crate) fn new(repository: &RepositoryOptions, build: BuildOptions) -> Self {
+        Self {
+            repository: Arc::new(SharedRepository::new(repository.path.clone())),
+            builder: build.create_builder(),
+            sites: Sites::default(),
+            deployments: Arc::default(),
+            base_revision: repository.base.clone(),
+            base: OnceLock::new(),
+        }
+    }
+
+    /// Like [`Self::new`], for a command that cannot work without a repository.
+    pub(crate) fn open(
+        repository: &RepositoryOptions,
+        build: BuildOptions,
+    ) -> anyhow::Result<Self> {
+        let workspace = Self::new(repository, build);
+        workspace.repository()?;
+        Ok(workspace)
+    }
+
+    /// Returns this workspace with another base, as after a fetch. Both share all reads.
+    pub(crate) fn with_base(&self, revision: &str) -> Self {
+        Self {
+            base_revision: Some(revision.to_owned()),
+            ..self.refreshed()
+        }
+    }
+
+    /// Returns this workspace with the commit that its base names now. Both share all reads.
+    pub(crate) fn refreshed(&self) -> Self {
+        Self {
+            repository: Arc::clone(&self.repository),
+            builder: self.builder(),
+            sites: self.sites.clone(),
+            deployments: Arc::clone(&self.deployments),
+            base_revision: self.base_revision.clone(),
+            base: OnceLock::new(),
+        }
+    }
+
+    pub(crate) fn has_repository(&self) -> bool {
+        Repository::is_inside_repository(self.repository.path())
+    }
+
+    pub(crate) fn repository(&self) -> anyhow::Result<&Repository> {
+        self.repository.handle()
+    }
+
+    /// Returns a builder for one report, whose notes cover only the builds that it is used for.
+    pub(crate) fn builder(&self) -> Builder {
+        self.builder.fork()
+    }
+
+    pub(crate) fn sites(&self) -> &Sites {
+        &self.sites
+    }
+
+    /// Returns the base. It stays at the commit of the first call, even if its branch moves.
+    pub(crate) fn base(&self) -> anyhow::Result<&Arc<Deployment>> {
+        borrow_result(self.base.get_or_init(|| {
+            let revision = self.repository()?.base(self.base_revision.as_deref())?;
+            Ok(self.deployment(&revision))
+        }))
+    }
+
+    pub(crate) fn deployment(&self, revision: &Base) -> Arc<Deployment> {
+        let key = (revision.commit.id.clone(), revision.name.clone());
+        self.deployments.get_or_init(key, || {
+            Deployment::new(
+                Arc::clone(&self.repository),
+                revision.clone(),
+                self.builder(),
+            )
+        })
+    }
+
+    /// Returns the clusters of the base, for a caller that must not miss one.
+    ///
+    /// # Errors
+    /// Fails if there is no repository, or if any root does not build.
+    pub(crate) fn complete_clusters(&self) -> anyhow::Result<&ClusterSet> {
+        let clusters = self.base()?.clusters()?;
+        match clusters.broken_roots.first() {
+            Some(broken) => Err(clone_error(&broken.error)),
+            None => Ok(clusters),
+        }
+    }
+
+    /// Returns the `leeward.yaml` of the base. It is empty outside a repository.
+    pub(crate) fn config(&self) -> anyhow::Result<&Config> {
+        static EMPTY: LazyLock<Config> = LazyLock::new(Config::default);
+        if self.has_repository() {
+            self.base()?.config()
+        } else {
+            Ok(&EMPTY)
+        }
+    }
+
+    /// Returns whether `leeward.yaml` can be read and names a kubeconfig context.
+    pub(crate) fn has_configured_contexts(&self) -> bool {
+        self.config().is_ok_and(Config::has_contexts)
+    }
+
+    /// Connects to the one live cluster that `names`, the values of `--cluster`, select.
+    pub(crate) fn connect_to_cluster(
+        &self,
+        names: &[String],
+        access: &KubeOptions,
+    ) -> anyhow::Result<ConnectedCluster> {
+        let selector = ClusterSelector {
+            sites: &self.sites,
+            fleet: self.has_repository().then(|| self.base()?.fleet().cloned()),
+            names,
+            access: access.clone(),
+        };
+        selector.connect()
+    }
+
+    /// Returns the fleet of the base. A repository that cannot be read becomes an unread source.
+    pub(crate) fn survey_fleet(&self) -> SurveyedFleet {
+        let surveyed = self.base().and_then(|base| base.survey_fleet());
+        surveyed.unwrap_or_else(|error| SurveyedFleet {
+            fleet: Arc::default(),
+            unread: Vec::from_iter(self.describe_unread_repository(&error)),
+        })
+    }
+
+    /// Returns the reason why `leeward.yaml` cannot say where a cluster runs, if it is unreadable.
+    pub(crate) fn find_unread_config(&self) -> Option<UnreadSource> {
+        self.describe_unread_repository(&self.config().err()?)
+    }
+
+    /// Returns `None` outside a repository, where the flags alone select the clusters.
+    fn describe_unread_repository(&self, error: &anyhow::Error) -> Option<UnreadSource> {
+        self.has_repository().then(|| UnreadSource {
+            name: self.repository.path().display().to_string(),
+            reason: UnreadReason::Repository(to_failure(error)),
+        })
+    }
+}

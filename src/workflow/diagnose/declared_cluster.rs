@@ -1,0 +1,71 @@
+//! Diagnoses a cluster that the caller has already found in Git and on its site.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use jiff::Timestamp;
+
+use super::{
+    DiagnoseRequest, DiagnosisSubject, ProbeOptions, ProbeScope, SharedReads, diagnose_subject,
+};
+use crate::kubernetes::KubeOptions;
+use crate::model::cluster::Cluster;
+use crate::report::DiagnosisReport;
+use crate::state::RepositoryOptions;
+use crate::state::sites::ConnectedCluster;
+use crate::suggestion::{Arguments, Flag};
+
+/// A diagnosis from the objects and logs of a cluster, and from probes of its storages.
+pub(crate) struct ClusterDiagnosis<'a> {
+    /// Its namespace must be known.
+    pub(crate) cluster: &'a Cluster,
+    pub(crate) access: KubeOptions,
+    /// `None` selects the storage that fails.
+    pub(crate) storage: Option<String>,
+    pub(crate) reads_secrets: bool,
+    pub(crate) writes_test_object: bool,
+    pub(crate) timeout: Duration,
+    /// For the commands that the report suggests.
+    pub(crate) repository: &'a RepositoryOptions,
+}
+
+impl ClusterDiagnosis<'_> {
+    pub(crate) fn run(
+        &self,
+        shared: &SharedReads<'_>,
+        now: Timestamp,
+    ) -> anyhow::Result<DiagnosisReport> {
+        let id = &self.cluster.id;
+        let fleet = shared.workspace.base()?.fleet()?;
+        let mut connected = ConnectedCluster {
+            client: shared.workspace.sites().connect(&self.access)?,
+            namespace: id.namespace.clone().unwrap_or_default(),
+            name: id.name.clone(),
+            fleet: Arc::clone(fleet),
+            id: Some(id.clone()),
+            identity_note: None,
+        };
+
+        let needs_secrets_flag = self.reads_secrets && !fleet.config().read_secrets;
+        let request = DiagnoseRequest {
+            subject: DiagnosisSubject {
+                clusters: vec![id.to_string()],
+                storage: self.storage.clone(),
+                target: None,
+            },
+            live: Some(self.access.clone()),
+            reads_secrets: self.reads_secrets,
+            probe: ProbeOptions {
+                scope: ProbeScope::Storages,
+                writes: self.writes_test_object,
+                timeout: self.timeout,
+                ..ProbeOptions::default()
+            },
+            repository: self.repository.clone(),
+            access_flags: self.access.to_flags(),
+            probe_flags: Arguments::new().switch_if(Flag::READ_SECRETS, needs_secrets_flag),
+            ..DiagnoseRequest::default()
+        };
+        Ok(diagnose_subject(&request, shared, Some(&mut connected), now)?.report)
+    }
+}

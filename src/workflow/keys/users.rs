@@ -1,0 +1,113 @@
+//! The clusters that may use a key, with their sites and the sources of their Secrets.
+//!
+//! A *site* is a Kubernetes API server, and a *root* is a kustomization that is deployed to one.
+
+use std::collections::BTreeSet;
+
+use super::other_clusters::{OtherCluster, find_other_clusters};
+use crate::discovery::{Inventory, Root, SecretSources, SecretTree};
+use crate::fleet::Fleet;
+use crate::model::cluster::ClusterId;
+use crate::state::Workspace;
+use crate::state::deployment::{ClusterSet, apply_flux_changes};
+
+pub(super) struct KeyUsers<'a> {
+    pub(super) declared: &'a ClusterSet,
+    /// Tells clusters with the same name on different sites apart.
+    pub(super) fleet: &'a Fleet,
+    /// The files that define the Secrets.
+    pub(super) sources: SecretSources,
+    /// A message for each folder that cannot be read, and so may hold more clusters.
+    pub(super) unread_folder_messages: Vec<String>,
+    /// Every file of the repository.
+    pub(super) paths: BTreeSet<&'a str>,
+    /// Clusters that may use the key but cannot be selected, such as those from Terraform.
+    pub(super) other_clusters: Vec<OtherCluster>,
+    inventory: &'a Inventory,
+}
+
+impl<'a> KeyUsers<'a> {
+    pub(super) fn read(workspace: &'a Workspace) -> anyhow::Result<Self> {
+        let base = workspace.base()?;
+        let declared = base.clusters()?;
+        let inventory = base.inventory()?;
+        let paths = base.paths()?;
+
+        let unbuilt_roots = declared.broken_roots.iter().map(|broken| {
+            format!(
+                "`{}` cannot be read: {}",
+                broken.root.path,
+                broken.error.root_cause()
+            )
+        });
+        let unparsed_kustomizations = inventory
+            .discovery
+            .findings
+            .iter()
+            .filter(|finding| finding.id == "kustomization-unreadable");
+        let unread_folder_messages: Vec<String> = unbuilt_roots
+            .chain(unparsed_kustomizations.map(|finding| finding.message.clone()))
+            .collect();
+
+        let config = base.config()?;
+        let ids = declared.clusters.iter().map(|cluster| &cluster.id);
+        let contexts = ids
+            .filter_map(|id| Some((id.clone(), config.own_context(id)?.to_owned())))
+            .collect();
+
+        let builder = workspace.builder();
+        let build = |root: &Root| {
+            let applied = apply_flux_changes(base.build_all_objects(root, &builder).ok()?, root);
+            Some(
+                applied
+                    .objects
+                    .iter()
+                    .map(|built| built.object.clone())
+                    .collect(),
+            )
+        };
+
+        let sources = SecretSources::read(&SecretTree {
+            files: &base.tree()?,
+            paths,
+            roots: base.deployed_roots()?,
+            clusters: &declared.clusters,
+            contexts: &contexts,
+            build: &build,
+        })?;
+
+        let other_clusters = find_other_clusters(base, inventory, &builder);
+        let fleet = base.fleet()?;
+        let paths = paths.iter().map(|(path, _)| path.as_str()).collect();
+        Ok(Self {
+            declared,
+            fleet,
+            sources,
+            unread_folder_messages,
+            paths,
+            other_clusters,
+            inventory,
+        })
+    }
+
+    /// Returns how often a cluster in Git is deployed: several sites can deploy one folder.
+    /// Returns `None` if an `ApplicationSet` generates any number of them.
+    pub(super) fn count_deployments(&self, cluster: &ClusterId) -> Option<usize> {
+        let installations = self.inventory.installations(&cluster.root);
+        if installations
+            .iter()
+            .any(|installation| installation.is_template)
+        {
+            return None;
+        }
+
+        // The owner is the Argo CD Application or Flux Kustomization that deploys the folder.
+        let deployments: BTreeSet<_> = installations
+            .iter()
+            .map(|installation| (&installation.site, &installation.owner.display_name))
+            .collect();
+
+        // A folder without a known owner counts as deployed once.
+        Some(deployments.len().max(1))
+    }
+}

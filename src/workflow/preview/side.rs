@@ -1,0 +1,264 @@
+//! The roots (deployed folders) of one revision, and their *inputs*: the files that each of them
+//! reads. A preview compares two revisions, so each is aligned with the other.
+//!
+//! A root is "plain" if it has no kustomization. Its owners are the Flux or Argo CD objects that
+//! deploy it.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use memchr::memmem;
+
+use crate::builder::{BuildOutput, Builder};
+use crate::discovery::kustomization::find_in_folder;
+use crate::discovery::{self, Root};
+use crate::git::Tree;
+use crate::kustomize::files::Files as _;
+use crate::kustomize::restrict::Restrictor;
+use crate::model::cluster::Cluster;
+use crate::model::object::{Object, PXC_KIND};
+use crate::model::path::RepoPath;
+use crate::state::Deployment;
+use crate::state::deployment::{apply_flux_changes, build_manifests, read_clusters};
+
+/// The files that a root reads, or why that is not known.
+type RootInputs = anyhow::Result<BTreeSet<RepoPath>>;
+
+/// The result of building a root.
+#[derive(Default)]
+pub(super) struct RootBuild {
+    pub(super) objects: Vec<Object>,
+    /// The clusters that the root's Helm releases create.
+    pub(super) helm_clusters: Vec<Cluster>,
+}
+
+impl RootBuild {
+    fn new(root: &Root, built: Arc<BuildOutput>) -> anyhow::Result<Self> {
+        let mut build = Self::default();
+        // A file of values is not an object that a controller applies.
+        if !root.is_values_file() {
+            build.objects = (built.objects.iter())
+                .map(|built| built.object.clone())
+                .collect();
+        }
+        if root.releases.is_empty() {
+            return Ok(build);
+        }
+
+        let mut clusters = read_clusters(root, &apply_flux_changes(built, root))?;
+        clusters.retain(|cluster| cluster.backup_source.release().is_some());
+        build.helm_clusters = clusters;
+        Ok(build)
+    }
+}
+
+/// The base or the head of a preview.
+pub(super) struct Side {
+    deployment: Arc<Deployment>,
+    pub(super) roots: BTreeMap<RepoPath, Root>,
+    inputs: BTreeMap<RepoPath, RootInputs>,
+    /// Every file in the revision, sorted bytewise as in Git.
+    files: Vec<String>,
+    /// The folders of plain manifests that have a kustomization in the other revision.
+    converted_folders: BTreeSet<RepoPath>,
+}
+
+impl Side {
+    pub(super) fn discover(
+        deployment: Arc<Deployment>,
+        restrictor: Option<Restrictor>,
+    ) -> anyhow::Result<Self> {
+        let tree = deployment.tree()?;
+        let mut roots = BTreeMap::new();
+        let mut inputs = BTreeMap::new();
+        for mut root in deployment.deployed_roots()?.iter().cloned() {
+            root.restrictor = restrictor.unwrap_or(root.restrictor);
+            inputs.insert(root.path.clone(), find_inputs(&tree, &root));
+            roots.insert(root.path.clone(), root);
+        }
+
+        let files = deployment
+            .paths()?
+            .iter()
+            .map(|(path, _)| path.clone())
+            .collect();
+        Ok(Self {
+            deployment,
+            roots,
+            inputs,
+            files,
+            converted_folders: BTreeSet::new(),
+        })
+    }
+
+    /// Makes the plain folders of this revision comparable with the roots of the other one.
+    ///
+    /// Adding or removing a kustomization changes which folders are roots. That must not look like
+    /// objects that come or go.
+    pub(super) fn align_plain_roots(&mut self, other: &Self) -> anyhow::Result<()> {
+        self.add_unowned_plain_roots(other)?;
+
+        let kustomized_in_other = other
+            .roots
+            .values()
+            .filter(|root| root.kustomization.is_some());
+        for path in kustomized_in_other.map(|root| &root.path) {
+            let Some(plain) = self
+                .roots
+                .get(path)
+                .filter(|root| root.kustomization.is_none())
+                .cloned()
+            else {
+                continue;
+            };
+
+            self.absorb_nested_roots(&plain);
+
+            // The kustomization deploys only the files that it lists, so any file that is added
+            // to the plain folder makes a difference. Count the whole folder as an input.
+            if let Some(Ok(inputs)) = self.inputs.get_mut(path) {
+                inputs.insert(path.clone());
+            }
+            self.converted_folders.insert(path.clone());
+        }
+
+        Ok(())
+    }
+
+    /// Stops treating the kustomizations in subfolders of `plain` as separate roots, because the
+    /// other revision builds them as part of `plain`. A subfolder stays a root only for owners that
+    /// deploy it independently of `plain`.
+    fn absorb_nested_roots(&mut self, plain: &Root) {
+        for subfolder in &plain.manifests {
+            let Some(nested) = self.roots.remove(subfolder) else {
+                continue;
+            };
+
+            let mut independent_owners = nested
+                .owners()
+                .filter(|owner| !plain.owners().any(|plain_owner| plain_owner == *owner))
+                .cloned();
+            if let Some(owner) = independent_owners.next() {
+                let root = Root {
+                    owner: Some(owner),
+                    other_owners: independent_owners.collect(),
+                    ..nested.clone()
+                };
+                self.roots.insert(subfolder.clone(), root);
+            }
+        }
+    }
+
+    /// Adds the plain folders without a known controller that are roots only in the other
+    /// revision, if they contain a database cluster.
+    fn add_unowned_plain_roots(&mut self, other: &Self) -> anyhow::Result<()> {
+        let tree = &self.deployment.tree()?;
+        let is_missing = |root: &&Root| {
+            root.owner.is_none()
+                && !self.roots.contains_key(&root.path)
+                && self.has_folder(&root.path)
+                && matches!(find_in_folder(tree, &root.path), Ok(None))
+        };
+        let missing: Vec<&Root> = other.roots.values().filter(is_missing).collect();
+        if missing.is_empty() {
+            return Ok(());
+        }
+
+        self.deployment.with_index(|index| {
+            for counterpart in missing {
+                let root = Root {
+                    restrictor: counterpart.restrictor,
+                    ..index.list_plain_root(&counterpart.path)?
+                };
+                if !root.cluster_manifests.is_empty() {
+                    self.inputs
+                        .insert(root.path.clone(), find_inputs(tree, &root));
+                    self.roots.insert(root.path.clone(), root);
+                }
+            }
+            Ok(())
+        })
+    }
+
+    /// Returns whether the folder exists in this revision, even if nothing deploys it.
+    pub(super) fn has_folder(&self, path: &RepoPath) -> bool {
+        let is_repository_top = path.as_str().is_empty();
+        let prefix = format!("{path}/");
+        // The files are sorted, so only the first one at or after the prefix has to be checked.
+        let next = self.files.partition_point(|file| *file < prefix);
+        is_repository_top
+            || self
+                .files
+                .get(next)
+                .is_some_and(|file| file.starts_with(&prefix))
+    }
+
+    /// Returns the files that a root reads, or none if `path` is not a root in this revision.
+    pub(super) fn inputs(&self, path: &RepoPath) -> Result<&BTreeSet<RepoPath>, &anyhow::Error> {
+        static NO_INPUTS: BTreeSet<RepoPath> = BTreeSet::new();
+        self.inputs.get(path).map_or(Ok(&NO_INPUTS), Result::as_ref)
+    }
+
+    /// Returns whether an input of the roots at `paths` contains the word `PerconaXtraDBCluster`.
+    pub(super) fn mentions_cluster_kind(&self, paths: &[RepoPath]) -> bool {
+        let Ok(tree) = self.deployment.tree() else {
+            return false;
+        };
+
+        let mentions_kind = |file: &RepoPath| {
+            let bytes = tree.read(file.as_str()).unwrap_or_default();
+            memmem::find(&bytes, PXC_KIND.as_bytes()).is_some()
+        };
+        paths
+            .iter()
+            .filter_map(|path| self.inputs(path).ok())
+            .flatten()
+            .any(mentions_kind)
+    }
+
+    /// Returns one build result for each path. A root that is missing from this revision has no
+    /// objects.
+    ///
+    /// # Errors
+    /// Fails when the revision cannot be read any more.
+    pub(super) fn build(
+        &self,
+
+        paths: &[RepoPath],
+        builder: &Builder,
+    ) -> anyhow::Result<Vec<anyhow::Result<RootBuild>>> {
+        let tree = self.deployment.tree()?;
+        let build_root = |path: &RepoPath| match self.roots.get(path) {
+            Some(root) if self.converted_folders.contains(path) => {
+                let manifests = [&root.manifests[..], &root.possible_manifests[..]].concat();
+                RootBuild::new(
+                    root,
+                    Arc::new(build_manifests(&tree, root, &manifests, builder)?),
+                )
+            }
+            Some(root) => RootBuild::new(root, self.deployment.build_all_objects(root, builder)?),
+            None => Ok(RootBuild::default()),
+        };
+
+        Ok(paths.iter().map(build_root).collect())
+    }
+}
+
+/// Returns the files that the root's build reads, and those that declare its Flux or Argo CD
+/// objects.
+fn find_inputs(tree: &Tree<'_>, root: &Root) -> RootInputs {
+    let owners = root.owners().map(|owner| owner.file.clone());
+    let files = match &root.kustomization {
+        Some(_) => discovery::list_build_inputs(tree, &root.path)?,
+        None => root.manifests.iter().cloned().collect(),
+    };
+    let values_files = root.releases.iter().flat_map(|release| {
+        let edited = release.location.file.iter().map(|file| &file.path);
+        edited.chain(&release.other_layers.files).cloned()
+    });
+    Ok(files
+        .into_iter()
+        .chain(owners)
+        .chain(values_files)
+        .collect())
+}

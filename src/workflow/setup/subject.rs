@@ -1,0 +1,179 @@
+//! Reads what the setup needs to know about a repository: its clusters, the kinds of objects that it
+//! deploys, and its settings.
+
+use crate::builder::Builder;
+use crate::discovery::Root;
+use crate::failure::{Failure, refused};
+use crate::fleet::Fleet;
+use crate::forge::{ForgeEnvironment, ForgeKind, Project};
+use crate::git::{Base, Repository};
+use crate::kustomize::restrict::Restrictor;
+use crate::model::cluster::Cluster;
+use crate::model::config::Config;
+use crate::model::finding::Finding;
+use crate::model::git_address::GitAddress;
+use crate::model::path::RepoPath;
+use crate::report::abbreviate_list;
+use crate::setup::{DeployedKinds, account_namespace};
+use crate::state::config::{ConfigFile, find_work_tree_config, read_committed_config};
+use crate::state::{Deployment, RepositoryOptions, Sites, Workspace};
+use crate::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
+use crate::workflow::shared::broken_roots::unbuildable_root_warning;
+
+/// The clusters and settings that `init` and `rbac` write their files for.
+pub(super) struct SetupSubject<'a> {
+    pub(super) git: &'a Repository,
+    pub(super) base: &'a Deployment,
+    pub(super) sites: &'a Sites,
+    /// The `leeward.yaml` of the work tree, which may not be committed yet, or else that of the base.
+    pub(super) config: Option<Config>,
+    pub(super) clusters: Vec<Cluster>,
+    /// The same clusters, for telling their live objects apart.
+    pub(super) fleet: Fleet,
+    /// Whether a root builds only without a load restrictor.
+    pub(super) reads_outside_files: bool,
+    pub(super) findings: Vec<Finding>,
+    deployed_roots: &'a [Root],
+    builder: Builder,
+}
+
+impl<'a> SetupSubject<'a> {
+    /// # Errors
+    /// Refuses an invalid `leeward.yaml`, and a repository without a cluster that leeward can change.
+    pub(super) fn read(
+        workspace: &'a Workspace,
+        options: &RepositoryOptions,
+    ) -> anyhow::Result<Self> {
+        let git = workspace.repository()?;
+        let base = workspace.base()?;
+        let builder = workspace.builder();
+        let config = match find_work_tree_config(git) {
+            Some((_, path)) => Some(ConfigFile::read(&path)?.config),
+            None => read_committed_config(&base.tree()?)?,
+        };
+        let inventory = base.inventory()?;
+
+        let mut clusters = Vec::new();
+        let mut fleet = Fleet::default();
+        let mut reads_outside_files = false;
+        let mut findings = Vec::new();
+        for (root, mut result) in base.clusters_by_root()? {
+            if result.is_err() && base.needs_outside_files(root, &builder) {
+                reads_outside_files = true;
+                result = base.load_clusters_unrestricted(root);
+            }
+            match result {
+                Ok(found) => {
+                    fleet.add_root(root, &found);
+                    clusters.extend(found);
+                }
+                Err(error) => {
+                    fleet.mark_incomplete();
+                    findings.push(unbuildable_root_warning(&root.path, &error, options));
+                }
+            }
+        }
+
+        let unmanaged = inventory.unmanaged.iter().map(ToString::to_string);
+        let unowned = (inventory.unowned_roots.iter())
+            .map(|root| format!("the clusters of `{}`, which nothing deploys", root.path));
+        findings.extend(unmanaged.chain(unowned).map(|cluster| {
+            let message = format!("`advance` does not watch {cluster}");
+            Finding::warn("cluster-not-watched", message)
+        }));
+        if clusters.is_empty() {
+            return Err(no_cluster_error(&base.revision, &findings).into());
+        }
+
+        Ok(Self {
+            git,
+            base,
+            sites: workspace.sites(),
+            config,
+            clusters,
+            fleet,
+            reads_outside_files,
+            findings,
+            deployed_roots: base.deployed_roots()?,
+            builder,
+        })
+    }
+
+    /// Returns the project of the default remote. `kind` overrides the configured type of forge.
+    pub(super) fn project(&self, kind: Option<ForgeKind>) -> anyhow::Result<Project> {
+        let Some(url) = self.git.remote_url()? else {
+            let add = SuggestedCommand::git("remote")
+                .operand("add")
+                .operand("origin")
+                .operand(placeholder("https://HOST/OWNER/NAME.git"));
+            return Err(refused("the repository has no remote").hint(add).into());
+        };
+
+        let configured = (self.config.as_ref().and_then(|config| config.forge))
+            .filter(|_| Project::accepts_configured_kind(&url, &url));
+        let kind = kind.or(configured.map(ForgeKind::from));
+        Ok(Project::detect(&url, kind, &ForgeEnvironment::read())?)
+    }
+
+    /// Returns the namespace of this repository's service accounts.
+    pub(super) fn account_namespace(&self) -> anyhow::Result<String> {
+        let address = self
+            .git
+            .remote_url()?
+            .and_then(|url| GitAddress::parse(&url));
+        Ok(account_namespace(
+            address.as_ref().map(|address| address.path.as_str()),
+        ))
+    }
+
+    /// Builds every deployed root. Returns the kinds of their objects, and a note if one fails.
+    pub(super) fn deployed_kinds(&self) -> (DeployedKinds, Option<String>) {
+        let mut kinds = DeployedKinds::default();
+        let mut failed = Vec::new();
+
+        for root in self.deployed_roots {
+            let root = Root {
+                restrictor: Restrictor::None,
+                ..root.clone()
+            };
+            match self.base.build_all_objects(&root, &self.builder) {
+                Ok(built) => (built.objects.iter()).for_each(|built| kinds.add(&built.object.id)),
+                Err(_) => failed.push(format!("`{}`", root.path)),
+            }
+        }
+
+        let note = (!failed.is_empty()).then(|| {
+            let roots = abbreviate_list(&failed);
+            format!("{roots} could not be built, so a preview may lack rights for its objects")
+        });
+        (kinds, note)
+    }
+
+    /// Warns if a controller would take the files that leeward adds for manifests.
+    pub(super) fn top_folder_warning(&self) -> Option<Finding> {
+        let is_plain_top =
+            |root: &&Root| root.path == RepoPath::default() && root.kustomization.is_none();
+        let owner = (self.deployed_roots.iter().find(is_plain_top)?.owner).as_ref()?;
+
+        let message = format!(
+            "`{}` applies the YAML files at the top of the repository, and may fail on leeward's",
+            owner.display_name
+        );
+        let hint = "before you commit them, exclude them: in `.sourceignore` for Flux, or with `directory.exclude` for Argo CD";
+        Some(Finding::warn("files-deployed", message).hint(hint))
+    }
+}
+
+fn no_cluster_error(base: &Base, findings: &[Finding]) -> Failure {
+    let message = format!(
+        "`{}` has no `PerconaXtraDBCluster` that leeward can change",
+        base.name
+    );
+    match findings.first() {
+        Some(finding) => Failure {
+            hint: finding.hint.clone(),
+            ..refused(format!("{message}: {}", finding.message))
+        },
+        None => refused(message).hint(Hint::flag(Flag::REPO, placeholder("DIR"))),
+    }
+}

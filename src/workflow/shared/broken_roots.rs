@@ -1,0 +1,26 @@
+//! The advice for a root that does not build.
+
+use crate::errors::to_failure;
+use crate::failure::Failure;
+use crate::model::finding::Finding;
+use crate::model::path::RepoPath;
+use crate::state::RepositoryOptions;
+use crate::suggestion::{Hint, Subcommand, SuggestedCommand};
+
+/// Reports that the clusters of a root could not be read. Unless the error has its own fix, the hint
+/// shows the build.
+pub(crate) fn unbuildable_root_warning(
+    root: &RepoPath,
+    error: &anyhow::Error,
+    repository: &RepositoryOptions,
+) -> Finding {
+    let Failure { message, hint, .. } = to_failure(error);
+    Finding::warn("root-unbuildable", message).hint(build_hint(&root.to_string(), hint, repository))
+}
+
+/// Returns `hint` if it works with any command, or else the command that builds `root`.
+pub(crate) fn build_hint(root: &str, hint: Option<Hint>, repository: &RepositoryOptions) -> Hint {
+    let build = SuggestedCommand::leeward(Subcommand::Build).operand(root);
+    hint.filter(|hint| !matches!(hint, Hint::Flags(_)))
+        .unwrap_or_else(|| repository.apply_to(build).into())
+}

@@ -1,0 +1,50 @@
+//! The value of `--credentials` in the commands that take keys for several storages.
+
+use std::path::{Path, PathBuf};
+
+use crate::suggestion::{Arguments, Flag};
+
+/// A file with S3 keys.
+#[derive(Debug, Clone)]
+pub(crate) struct CredentialsFile {
+    /// The storage to which the keys belong. `None` means the one that fails.
+    pub(crate) storage: Option<String>,
+    pub(crate) path: PathBuf,
+}
+
+impl CredentialsFile {
+    /// Parses `[STORAGE=]FILE`. The whole value is a path if that file exists, or if the part before
+    /// `=` looks like a path.
+    pub(crate) fn parse(value: &str) -> Self {
+        match value.split_once('=') {
+            Some((storage, path))
+                if !storage.contains(['/', '.']) && !Path::new(value).exists() =>
+            {
+                Self {
+                    storage: Some(storage.to_owned()),
+                    path: path.into(),
+                }
+            }
+            _ => Self {
+                storage: None,
+                path: value.into(),
+            },
+        }
+    }
+}
+
+/// Returns `--credentials` and `--ca-file` for a command that takes one file with keys: the
+/// first file that names one of `storages`, or no storage.
+pub(crate) fn key_file_flags(
+    credentials: &[CredentialsFile],
+    ca_file: Option<&Path>,
+    storages: &[String],
+) -> Arguments {
+    let key_file = credentials
+        .iter()
+        .find(|file| (file.storage.as_ref()).is_none_or(|storage| storages.contains(storage)));
+
+    Arguments::new()
+        .optional_flag(Flag::CREDENTIALS, key_file.map(|file| file.path.display()))
+        .optional_flag(Flag::CA_FILE, ca_file.map(Path::display))
+}

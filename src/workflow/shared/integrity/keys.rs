@@ -1,0 +1,237 @@
+//! Finds the access keys and the CA for reading a storage of a cluster.
+//!
+//! The keys come from a file, the storage's own Secret or the environment, in that order.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+use std::time::Duration;
+
+use jiff::Timestamp;
+use serde_json::Value;
+
+use super::ClusterStorages;
+use crate::files;
+use crate::kubernetes::{ReadDetail, ReadRequest};
+use crate::model::backup::Storage;
+use crate::model::live::{ErrorReason, ReadResult, RequestError};
+use crate::model::object::ObjectId;
+use crate::s3::{Bucket, S3Credentials, S3Location, StalledServers, TlsTrust, UnsupportedStorage};
+use crate::suggestion::Hint;
+
+/// How long a storage may take for one response.
+pub(crate) const REQUEST_TIMEOUT: Duration = Duration::from_mins(1);
+
+/// The sources of access keys that the user has allowed.
+#[derive(Clone)]
+pub(crate) struct StorageKeys {
+    reads_secrets: bool,
+    /// The flag that allows reading Secrets. It is suggested if there are no keys.
+    hint: Hint,
+    /// By the name and the endpoint of a storage.
+    by_storage: BTreeMap<(String, String), S3Credentials>,
+    file_keys: Option<S3Credentials>,
+    environment_keys: Option<S3Credentials>,
+    /// The only endpoints that get the keys from the file or the environment.
+    endpoints: BTreeSet<String>,
+    ca_pem: Option<Vec<u8>>,
+    /// No bucket is opened on these. Clones share them.
+    stalled: StalledServers,
+}
+
+impl StorageKeys {
+    /// Uses only the storages' Secrets, if `reads_secrets` allows it. `hint` is that flag.
+    pub(crate) fn from_secrets(reads_secrets: bool, hint: Hint) -> Self {
+        Self {
+            reads_secrets,
+            hint,
+            by_storage: BTreeMap::new(),
+            file_keys: None,
+            environment_keys: None,
+            endpoints: BTreeSet::new(),
+            ca_pem: None,
+            stalled: StalledServers::default(),
+        }
+    }
+
+    /// Adds the keys of `--credentials` and of the environment, and the CA of `--ca-file`. The keys
+    /// are not used until [`Self::for_storages`] says whose they are.
+    ///
+    /// # Errors
+    /// Fails if a file cannot be read or is invalid.
+    pub(crate) fn with_files(
+        self,
+        credentials_file: Option<&Path>,
+        ca_file: Option<&Path>,
+    ) -> anyhow::Result<Self> {
+        Ok(Self {
+            file_keys: credentials_file.map(files::read_keys).transpose()?,
+            environment_keys: files::keys_from_environment(),
+            ca_pem: files::read_ca_file(ca_file)?,
+            ..self
+        })
+    }
+
+    /// Sets the keys of single storages. They take precedence over all others. A Backup gets them
+    /// only if it is on the server that its storage has now.
+    pub(crate) fn with_storage_keys(self, keys: Vec<(&Storage, S3Credentials)>) -> Self {
+        let by_id =
+            |(storage, keys): (&Storage, _)| ((storage.name.clone(), storage.endpoint()), keys);
+        Self {
+            by_storage: keys.into_iter().map(by_id).collect(),
+            ..self
+        }
+    }
+
+    /// Declares that the keys from the file or the environment belong to the servers of these
+    /// storages.
+    pub(crate) fn for_storages<'a>(self, storages: impl IntoIterator<Item = &'a Storage>) -> Self {
+        Self {
+            endpoints: storages.into_iter().map(Storage::endpoint).collect(),
+            ..self
+        }
+    }
+
+    /// Shares the servers that have timed out with other readers.
+    pub(crate) fn with_stalled_servers(self, stalled: StalledServers) -> Self {
+        Self { stalled, ..self }
+    }
+
+    /// Opens a bucket on the server of a storage. Without a `cluster`, no Secret is read.
+    pub(crate) fn open<'a>(
+        &self,
+        cluster: impl Into<Option<ClusterStorages<'a>>>,
+        storage: &Storage,
+        bucket_name: &str,
+        now: Timestamp,
+    ) -> Result<Bucket, RequestError> {
+        let cluster = cluster.into();
+        let mut location = parse_location(storage)?;
+        self.load_ca(cluster, &mut location)?;
+        bucket_name.clone_into(&mut location.bucket);
+
+        let credentials = self.credentials(cluster, storage)?;
+        Bucket::open(&location, &credentials, REQUEST_TIMEOUT, now)?.unless_stalled(&self.stalled)
+    }
+
+    /// Returns the address of a storage for a probe, which also works without the CA. If that cannot
+    /// be read, the trust stays [`TlsTrust::UnreadBundle`], and [`Self::read_ca`] says why.
+    pub(crate) fn locate(
+        &self,
+        cluster: Option<ClusterStorages<'_>>,
+        storage: &Storage,
+    ) -> Result<S3Location, RequestError> {
+        let mut location = parse_location(storage)?;
+        if let Err(error) = self.load_ca(cluster, &mut location) {
+            tracing::debug!("probing without the CA: {}", error.message);
+        }
+        Ok(location)
+    }
+
+    /// Loads the CA that a storage names. `--ca-file` takes precedence over its Secret.
+    fn load_ca(
+        &self,
+        cluster: Option<ClusterStorages<'_>>,
+        location: &mut S3Location,
+    ) -> Result<(), RequestError> {
+        let TlsTrust::UnreadBundle { secret, key } = &location.trust else {
+            return Ok(());
+        };
+
+        let given = self.ca_pem.clone().map(Ok);
+        match given.or_else(|| self.read_ca(cluster, secret, key)) {
+            Some(Ok(pem)) => location.trust = TlsTrust::Bundle(pem),
+            Some(Err(error)) if location.uses_tls() => return Err(error),
+            Some(Err(_)) | None => {}
+        }
+        Ok(())
+    }
+
+    /// Reads a CA bundle from a Secret. Returns `None` if Secrets may not be read. The errors are
+    /// those of [`Self::credentials`].
+    pub(crate) fn read_ca(
+        &self,
+        cluster: Option<ClusterStorages<'_>>,
+        name: &str,
+        key: &str,
+    ) -> Option<Result<Vec<u8>, RequestError>> {
+        let decode = |secret: Value| {
+            files::decode_secret_entry(&secret, key).ok_or_else(|| {
+                let message = format!("Secret `{name}` has no entry `{key}`");
+                RequestError::new(ErrorReason::Rejected, message)
+            })
+        };
+        Some(self.read_secret(cluster, name)?.and_then(decode))
+    }
+
+    /// Returns the keys for a storage.
+    ///
+    /// # Errors
+    /// The reason is [`ErrorReason::Absent`] if its Secret does not exist, and
+    /// [`ErrorReason::Rejected`] if that Secret lacks a key.
+    pub(crate) fn credentials(
+        &self,
+        cluster: Option<ClusterStorages<'_>>,
+        storage: &Storage,
+    ) -> Result<S3Credentials, RequestError> {
+        let may_use_given_keys = self.endpoints.contains(&storage.endpoint());
+        let own_keys = (self.by_storage).get(&(storage.name.clone(), storage.endpoint()));
+        if let Some(keys) = own_keys.or(self.file_keys.as_ref().filter(|_| may_use_given_keys)) {
+            return Ok(keys.clone());
+        }
+
+        let name = storage.credentials_secret().unwrap_or_default();
+        if let Some(secret) = self.read_secret(cluster, name) {
+            let origin = format!("Secret `{name}`");
+            return S3Credentials::from_secret(&secret?, origin.clone()).map_err(|reason| {
+                RequestError::new(ErrorReason::Rejected, format!("{origin}: {reason}"))
+            });
+        }
+
+        let from_environment = self.environment_keys.clone().filter(|_| may_use_given_keys);
+        from_environment.ok_or_else(|| {
+            RequestError::new(ErrorReason::NotRequested, "no key of the storage was given")
+                .optional_hint((!self.reads_secrets).then_some(&self.hint))
+        })
+    }
+
+    /// Returns `None` if Secrets may not be read, or if the name is empty.
+    fn read_secret(
+        &self,
+        cluster: Option<ClusterStorages<'_>>,
+        name: &str,
+    ) -> Option<Result<Value, RequestError>> {
+        let cluster = cluster?;
+        if !self.reads_secrets || name.is_empty() {
+            return None;
+        }
+
+        let id = ObjectId::namespaced("", "v1", "Secret", cluster.namespace, name);
+        let request = ReadRequest {
+            id: id.clone(),
+            detail: ReadDetail::Whole,
+        };
+        Some(match cluster.client.read(&[request]).remove(&id)? {
+            ReadResult::Found(secret) => Ok(secret),
+            ReadResult::Absent(_) => Err(RequestError::new(
+                ErrorReason::Absent,
+                format!("Secret `{name}` does not exist"),
+            )),
+            ReadResult::Unread(mut error) => {
+                if error.reason == ErrorReason::CannotTell {
+                    error.message = format!("failed to read Secret `{name}`: {}", error.message);
+                }
+                Err(error)
+            }
+        })
+    }
+}
+
+fn parse_location(storage: &Storage) -> Result<S3Location, RequestError> {
+    S3Location::from_storage(storage).map_err(|error| match error {
+        UnsupportedStorage::Kind(kind) => RequestError::new(
+            ErrorReason::NotModelled,
+            format!("leeward does not read storages of type `{kind}`"),
+        ),
+        UnsupportedStorage::Setting(reason) => RequestError::new(ErrorReason::Rejected, reason),
+    })
+}

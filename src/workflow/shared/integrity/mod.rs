@@ -1,0 +1,43 @@
+//! Reads from S3 what `leeward_core::integrity` needs to decide whether a backup can be restored.
+//!
+//! [`BackupChecker`] does this for the Backups of a live cluster. Without a cluster,
+//! [`InspectedBackup`] and [`BinlogFolder`] work on a [`Bucket`](crate::s3::Bucket) directly.
+
+mod backup;
+mod binlogs;
+mod checker;
+mod keys;
+mod newest;
+mod objects;
+mod versions;
+
+use jiff::Timestamp;
+
+use crate::integrity::Depth;
+
+pub(crate) use backup::InspectedBackup;
+pub(crate) use binlogs::{BinlogFolder, read_gtid_sets};
+pub(crate) use checker::{BackupChecker, ClusterStorages};
+pub(crate) use keys::{REQUEST_TIMEOUT, StorageKeys};
+
+/// Reports the download of a backup: its name, the bytes so far, and the bytes in total.
+pub(crate) type DownloadProgress = fn(&str, u64, u64);
+
+#[derive(Clone, Copy)]
+pub(crate) struct CheckOptions {
+    pub(crate) depth: Depth,
+    /// The time at which the check starts.
+    pub(crate) now: Timestamp,
+    /// Only called in a deep check.
+    pub(crate) on_progress: DownloadProgress,
+}
+
+impl CheckOptions {
+    pub(crate) fn quick(now: Timestamp) -> Self {
+        Self {
+            depth: Depth::Quick,
+            now,
+            on_progress: |_, _, _| {},
+        }
+    }
+}

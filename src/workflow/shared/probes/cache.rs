@@ -1,0 +1,104 @@
+//! Shares probes between the clusters of a run.
+//!
+//! A server that does not respond is probed once. One that responds is probed once for each bucket,
+//! prefix and key, because its policies can differ for each.
+
+use std::time::{Duration, Instant};
+
+use jiff::Timestamp;
+use secrecy::ExposeSecret as _;
+use sha2::{Digest as _, Sha256};
+
+use crate::failure::Failure;
+use crate::memo::Memo;
+use crate::model::probe::ProbeLog;
+use crate::parallel;
+use crate::s3::{AddressingStyle, StalledServers, StorageProbe, probe};
+
+type ProbeResult = Result<ProbeLog, Failure>;
+
+/// The time limit for further probes of a server on which one has timed out. Such a server may answer
+/// its health checks, and hang on every bucket.
+const TIMEOUT_AFTER_STALL: Duration = Duration::from_secs(2);
+
+#[derive(Default)]
+pub(crate) struct ProbeCache {
+    /// The first probe of each server.
+    by_server: Memo<String, ProbeResult>,
+    by_request: Memo<Vec<u8>, ProbeResult>,
+    pub(crate) stalled: StalledServers,
+}
+
+impl ProbeCache {
+    /// Like [`probe`], but reuses earlier results.
+    pub(crate) fn probe(
+        &self,
+        requests: &[StorageProbe],
+        timeout: Duration,
+        now: Timestamp,
+    ) -> Vec<ProbeResult> {
+        parallel::map_on_threads(requests.len(), requests, |request| {
+            self.probe_one(request, timeout, now)
+        })
+    }
+
+    pub(crate) fn probe_one(
+        &self,
+        request: &StorageProbe,
+        timeout: Duration,
+        now: Timestamp,
+    ) -> ProbeResult {
+        let send = || {
+            let result = self
+                .by_request
+                .get_or_init(request_key(request), || self.send(request, timeout, now));
+            ProbeResult::clone(&result)
+        };
+
+        match &*self.by_server.get_or_init(server_key(request), send) {
+            Ok(log) if !log.has_response() => Ok(log.clone()),
+            _ => send(),
+        }
+    }
+
+    fn send(&self, request: &StorageProbe, mut timeout: Duration, now: Timestamp) -> ProbeResult {
+        if self.stalled.contains(&request.location) {
+            timeout = timeout.min(TIMEOUT_AFTER_STALL);
+        }
+
+        let started = Instant::now();
+        let result = probe(std::slice::from_ref(request), timeout, now).remove(0);
+        if started.elapsed() >= timeout {
+            self.stalled.insert(&request.location);
+        }
+        result
+    }
+}
+
+/// Returns the settings that decide whether a request gets a response.
+fn server_key(request: &StorageProbe) -> String {
+    let location = &request.location;
+    let bucket_in_host = (location.style == AddressingStyle::Host).then_some(&location.bucket);
+    format!(
+        "{:?}",
+        (&location.endpoint, bucket_in_host, &location.trust)
+    )
+}
+
+/// Returns a digest of everything that a probe sends or logs, so that the map holds no key.
+fn request_key(request: &StorageProbe) -> Vec<u8> {
+    let origin = request.keys.as_ref().map(|keys| &keys.origin);
+    let writes = request.test_object.is_some();
+    let mut digest = Sha256::new();
+    digest.update(format!("{:?}", (&request.location, origin, writes)));
+    if let Ok(keys) = &request.keys {
+        for secret in [&keys.access_key, &keys.secret_key]
+            .into_iter()
+            .chain(&keys.token)
+        {
+            digest.update([0]);
+            digest.update(secret.expose_secret());
+        }
+    }
+    digest.finalize().to_vec()
+}

@@ -1,0 +1,167 @@
+//! Probes storages with the keys in a cluster's Secrets, and asks MinIO when a key expires.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use secrecy::ExposeSecret as _;
+use sha2::{Digest as _, Sha256};
+
+use super::{ProbeCache, RunClock};
+use crate::failure::{Failure, FailureKind};
+use crate::model::backup::Storage;
+use crate::model::live::{ErrorReason, RequestError};
+use crate::model::probe::ProbeLog;
+use crate::readiness::{CheckKind, CheckResult, KeyExpiry, check_access};
+use crate::s3::{MinioAdmin, S3Credentials, S3Location, StorageProbe, TlsTrust, test_object_name};
+use crate::workflow::shared::integrity::{ClusterStorages, StorageKeys};
+
+pub(crate) const SECRET_ACCESS_HINT: &str = "grant `get` on the Secrets of the storages and targets by name, or generate and apply the roles again";
+
+pub(crate) struct Prober {
+    keys: StorageKeys,
+    timeout: Duration,
+    clock: RunClock,
+    cache: Arc<ProbeCache>,
+    /// By the server's URL and a digest of the access key.
+    key_expiries: Mutex<BTreeMap<(String, Vec<u8>), KeyExpiry>>,
+}
+
+pub(crate) struct ProbedStorage {
+    pub(crate) location: S3Location,
+    pub(crate) log: ProbeLog,
+    /// The keys that were sent, or the reason why none were.
+    credentials: Result<S3Credentials, RequestError>,
+}
+
+impl Prober {
+    pub(crate) fn new(
+        keys: StorageKeys,
+        timeout: Duration,
+        clock: RunClock,
+        cache: Arc<ProbeCache>,
+    ) -> Self {
+        Self {
+            keys,
+            timeout,
+            clock,
+            cache,
+            key_expiries: Mutex::default(),
+        }
+    }
+
+    /// Probes a storage. Without keys, that still tests the connection and reads the certificate.
+    ///
+    /// # Errors
+    /// Fails if no request can be sent.
+    pub(crate) fn probe(
+        &self,
+        cluster: ClusterStorages<'_>,
+        storage: &Storage,
+        writes: bool,
+    ) -> Result<ProbedStorage, RequestError> {
+        let to_error = |failure: Failure| {
+            let reason = match failure.kind {
+                FailureKind::External => ErrorReason::CannotTell,
+                FailureKind::Usage | FailureKind::Refused => ErrorReason::Rejected,
+            };
+            RequestError::new(reason, failure.message)
+        };
+        let location = self.keys.locate(Some(cluster), storage)?;
+        let mut credentials = self.keys.credentials(Some(cluster), storage);
+        if let TlsTrust::UnreadBundle { secret, key } = &location.trust
+            && location.uses_tls()
+            && let Some(Err(error)) = self.keys.read_ca(Some(cluster), secret, key)
+        {
+            credentials = Err(error);
+        }
+
+        let test_object = writes.then(test_object_name).transpose();
+        let request = StorageProbe {
+            location,
+            keys: credentials.clone().map_err(|_| "no key".to_owned()),
+            test_object: test_object.map_err(to_error)?,
+            is_new_target: false,
+        };
+        let log = self
+            .cache
+            .probe_one(&request, self.timeout, self.clock.now())
+            .map_err(to_error)?;
+
+        Ok(ProbedStorage {
+            location: request.location,
+            log,
+            credentials,
+        })
+    }
+
+    /// Asks for the expiry of a key that the server has accepted.
+    pub(crate) fn key_expiry(&self, probed: &ProbedStorage) -> KeyExpiry {
+        // The server does not report the expiry of a session token.
+        let Ok(credentials @ S3Credentials { token: None, .. }) = &probed.credentials else {
+            return KeyExpiry::Unknown;
+        };
+        let digest = Sha256::digest(credentials.access_key.expose_secret());
+        let id = (probed.location.endpoint.url().to_owned(), digest.to_vec());
+
+        // Decrypting a response takes 64 MiB, so the lock also keeps the requests in sequence.
+        let mut known = self
+            .key_expiries
+            .lock()
+            .expect("no thread panics with the lock");
+        *known.entry(id).or_insert_with(|| {
+            MinioAdmin::connect(
+                &probed.location,
+                credentials,
+                self.timeout,
+                self.clock.now(),
+            )
+            .and_then(|admin| admin.own_expiry())
+            .map_or(KeyExpiry::Unknown, |time| {
+                time.map_or(KeyExpiry::Never, KeyExpiry::At)
+            })
+        })
+    }
+}
+
+impl ProbedStorage {
+    /// Checks that the storage accepts the key. Messages call the storage `name`.
+    pub(crate) fn check_access(
+        &self,
+        check: CheckKind,
+        name: &str,
+        storage: &Storage,
+    ) -> CheckResult {
+        let verdict = check_access(check, name, storage, &self.log);
+        match &self.credentials {
+            Ok(_) => verdict.unwrap_or_else(|| {
+                check.cannot_tell(format!(
+                    "`{name}` gave a response that leeward does not know"
+                ))
+            }),
+            Err(error) if error.reason == ErrorReason::Absent => check
+                .not_ready("secret-missing", &error.message)
+                .hint("create it in the cluster's namespace"),
+            Err(error) if error.reason == ErrorReason::Rejected => check
+                .not_ready("secret-incomplete", &error.message)
+                .hint("correct the entries of the Secret"),
+            Err(error) if error.reason == ErrorReason::Forbidden => verdict
+                .unwrap_or_else(|| check.cannot_tell(&error.message).hint(SECRET_ACCESS_HINT)),
+            Err(error) => verdict.unwrap_or_else(|| check.prevented_by(&error.clone().into())),
+        }
+    }
+}
+
+/// Reports an error of [`Prober::probe`].
+pub(crate) fn report_unsent_probe(
+    check: CheckKind,
+    name: &str,
+    error: RequestError,
+) -> CheckResult {
+    if error.reason != ErrorReason::Rejected {
+        return check.prevented_by(&error.into());
+    }
+    check
+        .not_ready("settings-invalid", format!("`{name}`: {}", error.message))
+        .hint("correct its address, or the Secret with its key or CA")
+}
