@@ -75,11 +75,17 @@ pub(super) fn searchable_lines(text: &str) -> Vec<String> {
         .filter(|line| !line.trim_start().starts_with("//"))
         .map(str::to_owned)
         .collect();
-    for declaration in USE_DECLARATION.captures_iter(text) {
-        expand_use_tree("", &declaration[1], &mut lines);
-    }
-
+    lines.extend(imported_paths(text));
     lines
+}
+
+/// Returns the path of each import, such as `a::b` or `a::c as d`.
+pub(super) fn imported_paths(text: &str) -> Vec<String> {
+    let mut paths = Vec::new();
+    for declaration in USE_DECLARATION.captures_iter(text) {
+        expand_use_tree("", &declaration[1], &mut paths);
+    }
+    paths
 }
 
 /// Expands `a::{b, c::{d}}` into `a::b` and `a::c::d`.

@@ -4,7 +4,9 @@
 use serde_json::Value;
 
 use super::deploy_source::DeploySource;
-use super::documents::{component_entries, indexed_entries, is_non_empty, text_field};
+use super::documents::{
+    argo_sources, component_entries, indexed_entries, is_non_empty, text_field,
+};
 use super::folder_sync::{ManifestScope, SyncSpec};
 use super::{Controller, Owner, Site, Transform, TransformEffect, transform_effect};
 use crate::model::object::Object;
@@ -81,20 +83,10 @@ pub(super) fn read_sync_specs(value: &Value, file: &RepoPath) -> Vec<SyncSpec> {
         })
     };
 
-    sources(spec).into_iter().filter_map(to_sync_spec).collect()
-}
-
-/// Returns an Application's sources, each with its field path. With a source hydrator, this is the
-/// dry source.
-pub fn sources(spec: &Value) -> Vec<(String, &Value)> {
-    if let Some(dry_source) = spec.pointer("/sourceHydrator/drySource") {
-        return vec![("spec.sourceHydrator.drySource".to_owned(), dry_source)];
-    }
-    let multiple = indexed_entries(spec, "spec", "sources");
-    match spec.get("source") {
-        Some(source) if multiple.is_empty() => vec![("spec.source".to_owned(), source)],
-        _ => multiple,
-    }
+    argo_sources(spec)
+        .into_iter()
+        .filter_map(to_sync_spec)
+        .collect()
 }
 
 /// Returns a source hydrator's staging branch and sync branch if they differ. Deploying then takes

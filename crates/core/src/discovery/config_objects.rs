@@ -8,7 +8,7 @@ use regex::Regex;
 
 use super::documents;
 use super::rendering::read_text;
-use super::scan::TreeScan;
+use super::scan::{TreeScan, mentions_config_kind};
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
 
@@ -131,10 +131,6 @@ pub(super) fn mentioned_names(text: &str) -> impl Iterator<Item = &str> {
         let (_, [name]) = captures.extract();
         name
     })
-}
-
-pub(super) fn mentions_config_kind(text: &str) -> bool {
-    text.contains("ConfigMap") || text.contains("Secret")
 }
 
 /// Returns how many leading components two paths share.

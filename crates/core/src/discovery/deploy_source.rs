@@ -1,11 +1,9 @@
 //! Decides whether a Flux or Argo CD object deploys from this repository or from another one, by
-//! comparing the URL of its source with the Git remotes. A [`SyncSpec`] holds the source and the
-//! path that one such object declares.
+//! comparing the URL of its source with the Git remotes.
 
 use serde_json::Value;
 
 use super::documents::text_field;
-use super::folder_sync::SyncSpec;
 use crate::model::git_address::GitAddress;
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
@@ -164,7 +162,7 @@ pub(super) struct ThisRepository {
 impl ThisRepository {
     /// Collects the URLs of the remotes. If nothing is deployed from them, this is a fork or a
     /// mirror, and the URL of the `flux bootstrap` source counts too.
-    pub(super) fn new(remotes: &[String], sync_specs: &[SyncSpec]) -> Self {
+    pub(super) fn new(remotes: &[String], sources: &[&DeploySource]) -> Self {
         let addresses = remotes
             .iter()
             .filter_map(|address| GitAddress::parse(address))
@@ -174,22 +172,20 @@ impl ThisRepository {
             is_certainly_deployed: false,
         };
 
-        if !sync_specs
+        if !sources
             .iter()
-            .any(|sync_spec| repository.is_certain_match(&sync_spec.source))
+            .any(|source| repository.is_certain_match(source))
         {
-            let bootstrap_sync_specs = sync_specs
-                .iter()
-                .filter(|sync_spec| sync_spec.source.is_bootstrap());
-            repository.addresses.extend(
-                bootstrap_sync_specs.flat_map(|sync_spec| sync_spec.source.repositories.clone()),
-            );
+            let bootstrap_sources = sources.iter().filter(|source| source.is_bootstrap());
+            repository
+                .addresses
+                .extend(bootstrap_sources.flat_map(|source| source.repositories.clone()));
         }
 
         // Check again, because the bootstrap URL may have been added.
-        repository.is_certainly_deployed = sync_specs
+        repository.is_certainly_deployed = sources
             .iter()
-            .any(|sync_spec| repository.is_certain_match(&sync_spec.source));
+            .any(|source| repository.is_certain_match(source));
         repository
     }
 
@@ -201,20 +197,20 @@ impl ThisRepository {
         is_unspecified || is_bootstrap_without_url || source.is_one_of(&self.addresses)
     }
 
-    /// Matches the source of `sync_spec` against this repository. Returns `None` if it is another
-    /// repository.
-    pub(super) fn source_match(&self, sync_spec: &SyncSpec) -> Option<SourceMatch> {
-        if self.is_certain_match(&sync_spec.source) {
+    /// Matches a source, from which `path` is deployed, against this repository. Returns `None` if
+    /// it is another repository.
+    pub(super) fn source_match(&self, source: &DeploySource, path: &str) -> Option<SourceMatch> {
+        if self.is_certain_match(source) {
             return Some(SourceMatch::Certain);
         }
 
-        let source_addresses = &sync_spec.source.repositories;
+        let source_addresses = &source.repositories;
         let any_pair_matches = |compare: fn(&GitAddress, &GitAddress) -> bool| {
             source_addresses
                 .iter()
                 .any(|address| self.addresses.iter().any(|other| compare(address, other)))
         };
-        let deploys_top_folder = RepoPath::parse(sync_spec.path.trim_start_matches('/'))
+        let deploys_top_folder = RepoPath::parse(path.trim_start_matches('/'))
             .is_ok_and(|path| path.as_str().is_empty());
         let has_same_name = any_pair_matches(|address, other| address.name() == other.name());
 

@@ -139,6 +139,19 @@ pub(super) fn is_non_empty(value: &Value) -> bool {
     }
 }
 
+/// Returns an Application's sources, each with its field path. With a source hydrator, this is the
+/// dry source.
+pub fn argo_sources(spec: &Value) -> Vec<(String, &Value)> {
+    if let Some(dry_source) = spec.pointer("/sourceHydrator/drySource") {
+        return vec![("spec.sourceHydrator.drySource".to_owned(), dry_source)];
+    }
+    let multiple = indexed_entries(spec, "spec", "sources");
+    match spec.get("source") {
+        Some(source) if multiple.is_empty() => vec![("spec.source".to_owned(), source)],
+        _ => multiple,
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use serde_json::json;

@@ -8,10 +8,9 @@ use std::collections::BTreeSet;
 use super::deploy_source::{DeploySource, SourceMatch, ThisRepository};
 use super::documents::ComponentEntry;
 use super::graph::IncludeGraph;
-use super::owners::Owners;
 use super::resolve::{PathKind, resolve};
 use super::transform_effect::component_effect;
-use super::{Owner, Site, Transform, plain};
+use super::{Owner, Site, Transform};
 use crate::failure::Failure;
 use crate::kustomize::files::Files;
 use crate::model::path::RepoPath;
@@ -65,7 +64,7 @@ pub(super) struct FolderSync {
     /// The folder, with symbolic links resolved.
     pub(super) folder: RepoPath,
     pub(super) spec: SyncSpec,
-    source_match: SourceMatch,
+    pub(super) source_match: SourceMatch,
 }
 
 impl FolderSync {
@@ -78,7 +77,7 @@ impl FolderSync {
         if spec.has_template_path() {
             return Ok(None);
         }
-        let Some(source_match) = repository.source_match(&spec) else {
+        let Some(source_match) = repository.source_match(&spec.source, &spec.path) else {
             return Ok(None);
         };
         let Ok(path) = RepoPath::parse(spec.path.trim_start_matches('/')) else {
@@ -137,7 +136,7 @@ impl FolderSync {
 
     /// Returns whether this sync applies `folder`, directly or not. `includers` are the
     /// kustomizations that include it.
-    fn covers(
+    pub(super) fn covers(
         &self,
         folder: &RepoPath,
         includers: &BTreeSet<RepoPath>,
@@ -154,40 +153,12 @@ impl FolderSync {
             // Below a subfolder with a kustomization, Flux applies only what that includes.
             ManifestScope::FluxGenerated => {
                 folder.is_in(top)
-                    && plain::outermost_kustomization(folder, top, graph)
+                    && graph
+                        .outermost_kustomization(folder, top)
                         .is_none_or(|kustomization| includes(&kustomization))
             }
             ManifestScope::Recursive => folder.is_in(top),
             ManifestScope::FolderOnly => folder == top,
         }
-    }
-
-    /// Returns whether this sync may come from another repository, and overlaps with a
-    /// sync whose source is more likely to be this one.
-    ///
-    /// For example, two owners both apply `apps`, but only one has this repository's URL. The other
-    /// probably means a folder of the same name elsewhere.
-    pub(super) fn is_uncertain_duplicate(&self, owners: &Owners, graph: &IncludeGraph) -> bool {
-        if self.source_match == SourceMatch::Certain {
-            return false;
-        }
-
-        let includers = graph.includers(&self.folder);
-        let is_recursive =
-            !self.builds_own_kustomization(graph) && self.spec.scope != ManifestScope::FolderOnly;
-        let mut others = owners.syncs_reaching(&self.folder, &includers);
-        if is_recursive {
-            others.extend(owners.syncs_below(&self.folder));
-        }
-
-        others.retain(|other| !other.spec.source.is_same(&self.spec.source));
-        others.iter().any(|other| {
-            // If both sources are uncertain, prefer the one whose path has a kustomization.
-            let is_likelier = other.source_match == SourceMatch::Certain
-                || (self.folder != other.folder
-                    && graph.kustomizations.contains_key(&other.folder));
-            let contains_other = is_recursive && other.folder.is_in(&self.folder);
-            is_likelier && (contains_other || other.covers(&self.folder, &includers, graph))
-        })
     }
 }

@@ -12,7 +12,7 @@ use super::application_set::find_broken_files;
 use super::config_objects::mentioned_names;
 use super::read_error::{UnreadableFile, decode, is_template};
 use super::rendering::{parse_objects, read_text};
-use super::{IndexedTree, Root, documents, helm, scan};
+use super::{IndexedTree, Root, documents, helm, helm_markers, plain, scan};
 use crate::failure::Failure;
 use crate::kustomize::encoding;
 use crate::model::object::PXC_KIND;
@@ -102,7 +102,8 @@ impl IndexedTree<'_> {
         let mut found = Vec::new();
         for file in &self.scan.controller_candidates {
             if file.text.contains("ApplicationSet")
-                && (release_files.contains(&file.path) || helm::may_describe_cluster(&file.text))
+                && (release_files.contains(&file.path)
+                    || helm_markers::may_describe_cluster(&file.text))
             {
                 for set in parse_objects(&file.text) {
                     found.extend(find_broken_files(&set.value["spec"], &self.scan)?);
@@ -149,7 +150,10 @@ impl IndexedTree<'_> {
     /// Returns whether kustomize or a controller reads a file as it is, so it cannot be a template.
     fn is_applied(&self, file: &RepoPath) -> bool {
         let syncs = self.owners.syncs_reaching(file, &BTreeSet::new());
-        self.graph.is_included(file) || syncs.iter().any(|sync| self.applies_plain_file(sync, file))
+        self.graph.is_included(file)
+            || syncs
+                .iter()
+                .any(|sync| plain::applies_plain_file(sync, file, &self.scan, &self.graph))
     }
 
     /// Returns the folders that have a cluster in or below them.
@@ -246,7 +250,7 @@ fn find_error(
     is_applied: bool,
 ) -> Option<Failure> {
     let concerns_cluster = |document: &str| {
-        helm::may_describe_cluster(document) || deploys_any(document, cluster_folders)
+        helm_markers::may_describe_cluster(document) || deploys_any(document, cluster_folders)
     };
     let text = encoding::likely_text(bytes);
     if !documents::split(&text).any(concerns_cluster) {
@@ -256,7 +260,7 @@ fn find_error(
         return Some(failure);
     }
 
-    let failure = if helm::may_be_values(&text) {
+    let failure = if helm_markers::may_be_values(&text) {
         yaml::parse_helm_values(&text).err()
     } else {
         documents::parse_matching(&text, concerns_cluster).error

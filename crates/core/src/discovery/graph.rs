@@ -132,6 +132,24 @@ impl IncludeGraph {
         self.patches.contains(file)
     }
 
+    /// Returns the outermost folder with a kustomization on the path from `top` (exclusive) to `folder`
+    /// (inclusive).
+    pub(super) fn outermost_kustomization(
+        &self,
+        folder: &RepoPath,
+        top: &RepoPath,
+    ) -> Option<RepoPath> {
+        let mut folder = folder.clone();
+        let mut outermost = None;
+        while folder != *top && !folder.as_str().is_empty() {
+            if self.kustomizations.contains_key(&folder) {
+                outermost = Some(folder.clone());
+            }
+            folder = folder.parent();
+        }
+        outermost
+    }
+
     /// Returns whether a kustomization includes a file or folder. Including itself does not count.
     pub(super) fn is_included(&self, path: &RepoPath) -> bool {
         self.parents

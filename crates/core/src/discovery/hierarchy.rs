@@ -12,9 +12,9 @@ use super::config_objects::{ConfigObjects, common_depth};
 use super::deploy_source::{DeploySource, ThisRepository};
 use super::folder_sync::{FolderSync, SyncSpec};
 use super::graph::IncludeGraph;
-use super::owners::{Owners, read_sync_specs};
+use super::owners::{ControllerObjects, FileObject, Owners, is_followed, read_sync_specs};
 use super::rendering::{BuildInput, ResourceIndex, SourceFiles};
-use super::scan::{TreeScan, mentions_controller};
+use super::scan::TreeScan;
 use super::site::{Destination, Site};
 use super::{Controller, argo, variables};
 use crate::kustomize::Cache;
@@ -28,19 +28,13 @@ const MAX_DEPTH: usize = 32;
 /// variants.
 const MAX_VARIANTS: usize = 1000;
 
-/// An object with the file that defines it.
-pub(super) struct FileObject {
-    pub(super) file: RepoPath,
-    pub(super) object: Object,
-}
-
 /// The Flux and Argo CD objects as written in the files, before patches and variables are applied.
-pub(super) struct WrittenOwners<'a> {
-    pub(super) objects: &'a BTreeMap<RepoPath, Vec<Object>>,
+struct WrittenOwners<'a> {
+    objects: &'a BTreeMap<RepoPath, Vec<Object>>,
     /// The `GitRepository` and `AppProject` objects.
-    pub(super) sources_and_projects: &'a [FileObject],
-    pub(super) owners: &'a Owners,
-    pub(super) repository: &'a ThisRepository,
+    sources_and_projects: &'a [FileObject],
+    owners: &'a Owners,
+    repository: &'a ThisRepository,
 }
 
 /// The state of the walk from one entry point.
@@ -66,8 +60,53 @@ struct Walker<'a> {
     cache: Cache,
 }
 
+/// Finds the owners in a tree. `remotes` are the Git URLs of this repository.
+pub(super) fn find_owners(
+    scan: &TreeScan<'_>,
+    remotes: &[String],
+    graph: &IncludeGraph,
+) -> anyhow::Result<Owners> {
+    let mut owners = Owners::default();
+    let ControllerObjects {
+        objects,
+        sources_and_projects,
+    } = owners.read_objects(scan);
+
+    // First pass: use the unpatched objects to decide which sources are this repository.
+    let mut sync_specs = Vec::new();
+    for (file, objects) in &objects {
+        sync_specs.extend(
+            objects
+                .iter()
+                .flat_map(|object| read_sync_specs(object, file, &sources_and_projects)),
+        );
+    }
+
+    let sources: Vec<_> = sync_specs.iter().map(|spec| &spec.source).collect();
+    let repository = ThisRepository::new(remotes, &sources);
+    let mut as_written = Owners::default();
+    as_written.add_sync_specs(scan.files, sync_specs, &repository)?;
+    as_written.rebuild_index();
+
+    // Second pass: read the objects as each site applies them, with its patches and variables.
+    let written = WrittenOwners {
+        objects: &objects,
+        sources_and_projects: &sources_and_projects,
+        owners: &as_written,
+        repository: &repository,
+    };
+    owners.add_sync_specs(
+        scan.files,
+        applied_sync_specs(scan, graph, &written)?,
+        &repository,
+    )?;
+    owners.drop_uncertain_duplicates(graph, &repository);
+
+    Ok(owners)
+}
+
 /// Returns the sync specs as the sites apply them, sorted by file.
-pub(super) fn applied_sync_specs(
+fn applied_sync_specs(
     scan: &TreeScan<'_>,
     graph: &IncludeGraph,
     written: &WrittenOwners<'_>,
@@ -179,7 +218,12 @@ impl Walker<'_> {
         }
 
         let input = self.index.sync_input(&sync);
-        if input.files.is_empty() || sync.is_uncertain_duplicate(self.written.owners, self.graph) {
+        if input.files.is_empty()
+            || self
+                .written
+                .owners
+                .is_uncertain_duplicate(&sync, self.graph)
+        {
             return Ok(());
         }
 
@@ -303,18 +347,6 @@ impl Walker<'_> {
         }
         Ok(sync_specs)
     }
-}
-
-/// Returns whether `object` is one of the Flux or Argo CD kinds that the walk follows.
-pub(super) fn is_followed(object: &Object) -> bool {
-    [
-        "Kustomization",
-        "GitRepository",
-        "Application",
-        "ApplicationSet",
-    ]
-    .contains(&object.id.kind.as_str())
-        && mentions_controller(object.id.api_version().as_bytes())
 }
 
 /// Returns the revision of the `GitRepository` that a sync spec names. The one nearest to its site

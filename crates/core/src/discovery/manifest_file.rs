@@ -74,3 +74,7 @@ fn classify_text(path: &RepoPath, text: &str) -> Content {
         _ => Content::Other,
     }
 }
+
+pub(super) fn extension(path: &str) -> &str {
+    path.rsplit_once('.').map_or("", |(_, extension)| extension)
+}

@@ -8,16 +8,12 @@
 //!
 //! `scan` finds the cluster manifests, `graph` the kustomizations that include them, and `owners`
 //! the folders that are deployed. `root_selection` combines the three. A path that a controller
-//! generates at run time is never guessed. `unmanaged` and `helm` find the clusters outside all
-//! roots, and `gaps` the broken files that may hide one.
+//! generates at run time is never guessed. `unmanaged_search` and `helm` find the clusters outside
+//! all roots, and `gaps` the broken files that may hide one.
 
 use memchr::memmem;
 
-use std::collections::BTreeMap;
-
-use crate::failure::Failure;
 use crate::kustomize::files::{Entry, Files};
-use crate::model::finding::Finding;
 use crate::model::path::RepoPath;
 
 mod application_set;
@@ -32,6 +28,7 @@ mod folder_sync;
 mod gaps;
 mod graph;
 mod helm;
+mod helm_markers;
 mod hierarchy;
 mod incident;
 mod inventory;
@@ -51,14 +48,15 @@ mod source_ignore;
 mod transform_effect;
 mod tree;
 mod unmanaged;
+mod unmanaged_search;
 mod variables;
 
 #[cfg(test)]
 mod tests;
 
-pub use argo::sources as argo_sources;
 pub use build_inputs::list_build_inputs;
 pub use created::CreatedKustomization;
+pub use documents::argo_sources;
 #[doc(hidden)]
 pub use gaps::Gaps;
 pub use incident::{IncidentFile, find_incident_files};
@@ -67,25 +65,13 @@ pub use inventory::{Installation, Inventory};
 pub use read_error::UnreadableFile;
 pub use resolve::{PathKind, ResolvedPath, read_build_input, resolve};
 pub use root::{Controller, Owner, Root, Transform, TransformEffect};
+pub use root_selection::RepoDiscovery;
 pub use secret::{
     Sealing, SealingController, SecretForm, SecretLookup, SecretSource, SecretSources, SecretTree,
 };
 pub use site::{Site, deploys_remotely};
 pub use tree::IndexedTree;
 pub use unmanaged::{ClusterOrigin, UnmanagedCluster};
-
-/// The roots and incidents found in a tree.
-#[derive(Debug, Clone, PartialEq)]
-pub struct RepoDiscovery {
-    /// The roots that contain a cluster, sorted by path.
-    pub roots: Vec<Root>,
-    /// The folders that may contain a cluster, but cannot be read. Each also has a finding.
-    pub unreadable_roots: BTreeMap<RepoPath, Failure>,
-    /// Assumptions and warnings for the reviewer of a change.
-    pub findings: Vec<Finding>,
-    /// The incidents recorded in the tree.
-    pub incidents: Vec<IncidentFile>,
-}
 
 /// Returns whether any YAML or JSON file contains `text`.
 ///

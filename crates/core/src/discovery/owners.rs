@@ -1,4 +1,4 @@
-//! Finds all Flux Kustomizations and Argo CD Applications ("owners") in a tree, and indexes the
+//! Reads the Flux Kustomizations and Argo CD Applications ("owners") in a tree, and indexes the
 //! folders that they deploy.
 //!
 //! Paths that are generated at run time, by an `ApplicationSet` or a template, are reported but
@@ -9,10 +9,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::deploy_source::{DeploySource, ThisRepository};
-use super::folder_sync::{FolderSync, SyncSpec};
+use super::deploy_source::{DeploySource, SourceMatch, ThisRepository};
+use super::folder_sync::{FolderSync, ManifestScope, SyncSpec};
 use super::graph::IncludeGraph;
-use super::hierarchy::{self, FileObject, WrittenOwners};
 use super::scan::{TreeScan, mentions_controller};
 use super::{argo, documents, flux};
 use crate::kustomize::files::Files;
@@ -45,56 +44,30 @@ pub(super) struct Owners {
     pub(super) reports_assumptions: bool,
 }
 
-/// The Flux and Argo CD objects as they are written in the files.
-struct ControllerObjects {
-    /// The owners, `ApplicationSet` objects and `GitRepository` objects, by file.
-    objects: BTreeMap<RepoPath, Vec<Object>>,
-    /// The `GitRepository` and `AppProject` objects.
-    sources_and_projects: Vec<FileObject>,
+/// An object with the file that defines it.
+pub(super) struct FileObject {
+    pub(super) file: RepoPath,
+    pub(super) object: Object,
 }
 
-/// Finds the owners in a tree. `remotes` are the Git URLs of this repository.
-pub(super) fn find(
-    scan: &TreeScan<'_>,
-    remotes: &[String],
-    graph: &IncludeGraph,
-) -> anyhow::Result<Owners> {
-    let mut owners = Owners::default();
-    let ControllerObjects {
-        objects,
-        sources_and_projects,
-    } = owners.read_objects(scan);
+/// The Flux and Argo CD objects as they are written in the files.
+pub(super) struct ControllerObjects {
+    /// The owners, `ApplicationSet` objects and `GitRepository` objects, by file.
+    pub(super) objects: BTreeMap<RepoPath, Vec<Object>>,
+    /// The `GitRepository` and `AppProject` objects.
+    pub(super) sources_and_projects: Vec<FileObject>,
+}
 
-    // First pass: use the unpatched objects to decide which sources are this repository.
-    let mut sync_specs = Vec::new();
-    for (file, objects) in &objects {
-        sync_specs.extend(
-            objects
-                .iter()
-                .flat_map(|object| read_sync_specs(object, file, &sources_and_projects)),
-        );
-    }
-
-    let repository = ThisRepository::new(remotes, &sync_specs);
-    let mut as_written = Owners::default();
-    as_written.add_sync_specs(scan.files, sync_specs, &repository)?;
-    as_written.rebuild_index();
-
-    // Second pass: read the objects as each site applies them, with its patches and variables.
-    let written = WrittenOwners {
-        objects: &objects,
-        sources_and_projects: &sources_and_projects,
-        owners: &as_written,
-        repository: &repository,
-    };
-    owners.add_sync_specs(
-        scan.files,
-        hierarchy::applied_sync_specs(scan, graph, &written)?,
-        &repository,
-    )?;
-    owners.drop_uncertain_duplicates(graph, &repository);
-
-    Ok(owners)
+/// Returns whether `object` is one of the Flux or Argo CD kinds that the walk follows.
+pub(super) fn is_followed(object: &Object) -> bool {
+    [
+        "Kustomization",
+        "GitRepository",
+        "Application",
+        "ApplicationSet",
+    ]
+    .contains(&object.id.kind.as_str())
+        && mentions_controller(object.id.api_version().as_bytes())
 }
 
 /// Returns the sync specs of an object, completed from the `GitRepository` or `AppProject` that it
@@ -119,7 +92,7 @@ pub(super) fn read_sync_specs(
 impl Owners {
     /// Parses the Flux and Argo CD objects. Also records the files that cannot be followed, and
     /// whether Argo CD allows outside files.
-    fn read_objects(&mut self, scan: &TreeScan<'_>) -> ControllerObjects {
+    pub(super) fn read_objects(&mut self, scan: &TreeScan<'_>) -> ControllerObjects {
         let mut objects: BTreeMap<RepoPath, Vec<Object>> = BTreeMap::new();
         let mut sources_and_projects = Vec::new();
         for file in &scan.controller_candidates {
@@ -152,7 +125,7 @@ impl Owners {
                     });
                 }
 
-                if hierarchy::is_followed(&object) {
+                if is_followed(&object) {
                     objects.entry(file.path.clone()).or_default().push(object);
                 }
             }
@@ -165,7 +138,7 @@ impl Owners {
     }
 
     /// Adds the sync specs whose folders are in this tree.
-    fn add_sync_specs(
+    pub(super) fn add_sync_specs(
         &mut self,
         files: &dyn Files,
         sync_specs: Vec<SyncSpec>,
@@ -175,7 +148,9 @@ impl Owners {
             // `read_objects` has already recorded the files of `ApplicationSet`s (`is_generated`).
             if sync_spec.has_template_path()
                 && !sync_spec.is_generated
-                && repository.source_match(&sync_spec).is_some()
+                && repository
+                    .source_match(&sync_spec.source, &sync_spec.path)
+                    .is_some()
             {
                 self.dynamic_path_files.push(sync_spec.owner.file.clone());
             }
@@ -203,7 +178,11 @@ impl Owners {
 
     /// Drops the syncs that may come from another repository and overlap with a more certain
     /// one.
-    fn drop_uncertain_duplicates(&mut self, graph: &IncludeGraph, repository: &ThisRepository) {
+    pub(super) fn drop_uncertain_duplicates(
+        &mut self,
+        graph: &IncludeGraph,
+        repository: &ThisRepository,
+    ) {
         let sources: BTreeSet<String> = self
             .syncs
             .iter()
@@ -216,14 +195,43 @@ impl Owners {
         let keep: Vec<bool> = self
             .syncs
             .iter()
-            .map(|sync| !sync.is_uncertain_duplicate(self, graph))
+            .map(|sync| !self.is_uncertain_duplicate(sync, graph))
             .collect();
         let mut keep = keep.into_iter();
         self.syncs.retain(|_| keep.next().unwrap_or(true));
         self.rebuild_index();
     }
 
-    fn rebuild_index(&mut self) {
+    /// Returns whether `sync` may come from another repository, and overlaps with a
+    /// sync whose source is more likely to be this one.
+    ///
+    /// For example, two owners both apply `apps`, but only one has this repository's URL. The other
+    /// probably means a folder of the same name elsewhere.
+    pub(super) fn is_uncertain_duplicate(&self, sync: &FolderSync, graph: &IncludeGraph) -> bool {
+        if sync.source_match == SourceMatch::Certain {
+            return false;
+        }
+
+        let includers = graph.includers(&sync.folder);
+        let is_recursive =
+            !sync.builds_own_kustomization(graph) && sync.spec.scope != ManifestScope::FolderOnly;
+        let mut others = self.syncs_reaching(&sync.folder, &includers);
+        if is_recursive {
+            others.extend(self.syncs_below(&sync.folder));
+        }
+
+        others.retain(|other| !other.spec.source.is_same(&sync.spec.source));
+        others.iter().any(|other| {
+            // If both sources are uncertain, prefer the one whose path has a kustomization.
+            let is_likelier = other.source_match == SourceMatch::Certain
+                || (sync.folder != other.folder
+                    && graph.kustomizations.contains_key(&other.folder));
+            let contains_other = is_recursive && other.folder.is_in(&sync.folder);
+            is_likelier && (contains_other || other.covers(&sync.folder, &includers, graph))
+        })
+    }
+
+    pub(super) fn rebuild_index(&mut self) {
         self.by_folder.clear();
         for (index, sync) in self.syncs.iter().enumerate() {
             self.by_folder
@@ -261,10 +269,7 @@ impl Owners {
     }
 
     /// Returns the syncs of `folder` and its subfolders.
-    pub(super) fn syncs_below<'a>(
-        &'a self,
-        folder: &'a RepoPath,
-    ) -> impl Iterator<Item = &'a FolderSync> {
+    fn syncs_below<'a>(&'a self, folder: &'a RepoPath) -> impl Iterator<Item = &'a FolderSync> {
         // The sorted range narrows the search, but for `apps` it also has `apps-old`.
         let with_prefix = self
             .by_folder

@@ -13,16 +13,37 @@
 
 use std::collections::BTreeSet;
 
+use super::documents::argo_sources;
 use super::folder_sync::{FolderSync, ManifestScope};
 use super::graph::IncludeGraph;
 use super::kustomization::{DEFAULT_FILE_NAME, KUSTOMIZATION_FILE_NAMES};
-use super::manifest_file::{Content, ManifestFile};
+use super::manifest_file::{Content, ManifestFile, extension};
 use super::scan::TreeScan;
 use super::source_ignore::{Patterns, SourceIgnore, is_ignored_by_default};
-use super::{Root, argo};
+use super::{Controller, Root};
 use crate::kustomize::files::Entry;
 use crate::model::config;
 use crate::model::path::RepoPath;
+
+/// Returns whether the controller reads the folder as plain manifests.
+pub(super) fn is_plain(sync: &FolderSync, scan: &TreeScan<'_>, graph: &IncludeGraph) -> bool {
+    let is_chart = sync.spec.owner.controller == Controller::ArgoCd
+        && sync
+            .folder
+            .join("Chart.yaml")
+            .is_ok_and(|file| scan.entries.contains_key(file.as_str()));
+    !sync.builds_own_kustomization(graph) && !is_chart
+}
+
+/// Returns whether the controller applies `file` without a kustomization.
+pub(super) fn applies_plain_file(
+    sync: &FolderSync,
+    file: &RepoPath,
+    scan: &TreeScan<'_>,
+    graph: &IncludeGraph,
+) -> bool {
+    is_plain(sync, scan, graph) && applies_file(sync, file, graph)
+}
 
 /// Returns whether `sync`, a Flux or Argo CD object with its plain folder, applies a file directly.
 pub(super) fn applies_file(sync: &FolderSync, file: &RepoPath, graph: &IncludeGraph) -> bool {
@@ -31,28 +52,13 @@ pub(super) fn applies_file(sync: &FolderSync, file: &RepoPath, graph: &IncludeGr
         ManifestScope::FolderOnly => file.parent() == *folder,
         ManifestScope::Recursive => file.is_in(folder),
         ManifestScope::FluxGenerated => {
-            file.is_in(folder) && outermost_kustomization(&file.parent(), folder, graph).is_none()
+            file.is_in(folder)
+                && graph
+                    .outermost_kustomization(&file.parent(), folder)
+                    .is_none()
         }
     };
     is_reached && has_manifest_name(file, FolderReader::Known(sync.spec.scope))
-}
-
-/// Returns the outermost folder with a kustomization on the path from `top` (exclusive) to `folder`
-/// (inclusive).
-pub(super) fn outermost_kustomization(
-    folder: &RepoPath,
-    top: &RepoPath,
-    graph: &IncludeGraph,
-) -> Option<RepoPath> {
-    let mut folder = folder.clone();
-    let mut outermost = None;
-    while folder != *top && !folder.as_str().is_empty() {
-        if graph.kustomizations.contains_key(&folder) {
-            outermost = Some(folder.clone());
-        }
-        folder = folder.parent();
-    }
-    outermost
 }
 
 /// Returns whether a controller reads a file with this name as a manifest. leeward's own
@@ -71,10 +77,6 @@ fn has_manifest_name(file: &RepoPath, reader: FolderReader) -> bool {
         "json" | "jsonnet" => !is_flux,
         _ => false,
     }
-}
-
-pub(super) fn extension(path: &str) -> &str {
-    path.rsplit_once('.').map_or("", |(_, extension)| extension)
 }
 
 /// Lists plain folders of one tree.
@@ -258,8 +260,9 @@ impl FolderLister<'_> {
     ) -> anyhow::Result<()> {
         // Flux builds a subfolder that has a kustomization instead of listing its files.
         if rules.may_be_flux()
-            && let Some(subfolder) =
-                outermost_kustomization(&path.parent(), rules.folder, self.graph)
+            && let Some(subfolder) = self
+                .graph
+                .outermost_kustomization(&path.parent(), rules.folder)
         {
             // Add the subfolder once, at its kustomization file, and skip everything else in it.
             let is_subfolder_kustomization =
@@ -411,7 +414,7 @@ impl FolderLister<'_> {
 /// are applied.
 fn settings_ambiguity(sync: &FolderSync) -> Option<String> {
     let sync_spec = &sync.spec;
-    let plugin = argo::sources(&sync_spec.owner.manifest["spec"])
+    let plugin = argo_sources(&sync_spec.owner.manifest["spec"])
         .into_iter()
         .find(|(_, source)| {
             source["path"] == sync_spec.path.as_str() && source["plugin"].is_object()

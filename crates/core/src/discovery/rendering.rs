@@ -207,7 +207,10 @@ impl<'a> ResourceIndex<'a> {
         // The resource is a kustomization. Only Flux builds those, and only the outermost ones.
         sync.spec.scope == ManifestScope::FluxGenerated
             && resource.is_in(&sync.folder)
-            && plain::outermost_kustomization(resource, &sync.folder, self.graph).as_ref()
+            && self
+                .graph
+                .outermost_kustomization(resource, &sync.folder)
+                .as_ref()
                 == Some(resource)
     }
 }

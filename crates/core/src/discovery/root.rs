@@ -3,8 +3,8 @@
 
 use std::fmt;
 
-use super::documents::is_non_empty;
-use super::{argo, plain};
+use super::documents::{argo_sources, is_non_empty};
+use super::manifest_file::extension;
 use crate::failure::{Failure, refused};
 use crate::kustomize::is_remote;
 use crate::kustomize::restrict::Restrictor;
@@ -162,14 +162,14 @@ impl Root {
     pub fn find_json_manifests(&self) -> impl Iterator<Item = &RepoPath> {
         self.manifests
             .iter()
-            .filter(|file| plain::extension(file.as_str()) == "json")
+            .filter(|file| extension(file.as_str()) == "json")
     }
 
     /// Returns an Application whose `kustomize` settings make Argo CD fail on a folder without a
     /// kustomization.
     pub fn find_owner_requiring_kustomization(&self) -> Option<&Owner> {
         self.owners().find(|owner| {
-            argo::sources(&owner.manifest["spec"])
+            argo_sources(&owner.manifest["spec"])
                 .iter()
                 .any(|(_, source)| is_non_empty(&source["kustomize"]))
         })

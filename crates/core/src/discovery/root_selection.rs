@@ -10,21 +10,80 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::folder_sync::FolderSync;
 use super::scan::ClusterFile;
-use super::{CreatedKustomization, IndexedTree, RepoDiscovery, Root};
+use super::{CreatedKustomization, IncidentFile, IndexedTree, Root, find_incident_files, plain};
 use crate::failure::Failure;
 use crate::model::finding::Finding;
 use crate::model::path::RepoPath;
 use crate::suggestion::{Flag, Hint, placeholder};
 
+/// The roots and incidents found in a tree.
+#[derive(Debug, Clone, PartialEq)]
+pub struct RepoDiscovery {
+    /// The roots that contain a cluster, sorted by path.
+    pub roots: Vec<Root>,
+    /// The folders that may contain a cluster, but cannot be read. Each also has a finding.
+    pub unreadable_roots: BTreeMap<RepoPath, Failure>,
+    /// Assumptions and warnings for the reviewer of a change.
+    pub findings: Vec<Finding>,
+    /// The incidents recorded in the tree.
+    pub incidents: Vec<IncidentFile>,
+}
+
+impl IndexedTree<'_> {
+    /// Finds the roots that contain a cluster, and the recorded incidents.
+    ///
+    /// # Errors
+    /// Fails when a file cannot be read.
+    pub fn discover(&self) -> anyhow::Result<RepoDiscovery> {
+        let RepoDiscovery {
+            roots,
+            unreadable_roots,
+            mut findings,
+            ..
+        } = RootSelection::for_clusters(self, UnreadableRoots::Skip)?.finish()?;
+        // Owners that could not be followed only matter if they may explain a gap in the result.
+        if roots.is_empty() || roots.iter().any(|root| root.owner.is_none()) {
+            findings.extend(self.owners.findings());
+        }
+
+        Ok(RepoDiscovery {
+            roots,
+            unreadable_roots,
+            findings,
+            incidents: find_incident_files(self.scan.files, self.paths)?,
+        })
+    }
+
+    /// Returns every root that a controller deploys or that contains a cluster.
+    /// Unreadable roots are included, so that they do not look deleted.
+    ///
+    /// # Errors
+    /// Fails when a file cannot be read.
+    pub fn deployed_roots(&self) -> anyhow::Result<Vec<Root>> {
+        let mut selection = RootSelection::for_clusters(self, UnreadableRoots::Keep)?;
+        let kustomizations = self.graph.kustomizations.keys().cloned().collect();
+        for sync in &self.owners.syncs {
+            for folder in self.kustomizations_built_by(sync, &kustomizations) {
+                selection.add_kustomization(&folder, sync)?;
+            }
+            if plain::is_plain(sync, &self.scan, &self.graph) {
+                selection.add_plain(sync)?;
+            }
+        }
+
+        Ok(selection.finish()?.roots)
+    }
+}
+
 /// Whether a selection includes roots with unreadable files.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum UnreadableRoots {
+enum UnreadableRoots {
     Keep,
     Skip,
 }
 
 /// The roots chosen so far, and the problems to report about them.
-pub(super) struct RootSelection<'a> {
+struct RootSelection<'a> {
     tree: &'a IndexedTree<'a>,
     policy: UnreadableRoots,
     roots: BTreeMap<RepoPath, Root>,
@@ -43,10 +102,7 @@ pub(super) struct RootSelection<'a> {
 
 impl<'a> RootSelection<'a> {
     /// Selects the roots of every cluster in `tree`.
-    pub(super) fn for_clusters(
-        tree: &'a IndexedTree<'a>,
-        policy: UnreadableRoots,
-    ) -> anyhow::Result<Self> {
+    fn for_clusters(tree: &'a IndexedTree<'a>, policy: UnreadableRoots) -> anyhow::Result<Self> {
         let mut selection = Self {
             tree,
             policy,
@@ -121,7 +177,7 @@ impl<'a> RootSelection<'a> {
                 self.add_kustomization(&folder, sync)?;
                 is_deployed = true;
             }
-            if tree.applies_plain_file(sync, file) {
+            if plain::applies_plain_file(sync, file, &tree.scan, &tree.graph) {
                 self.add_plain(sync)?;
                 is_deployed = true;
             }
@@ -131,11 +187,7 @@ impl<'a> RootSelection<'a> {
     }
 
     /// Adds a kustomization that a controller deploys.
-    pub(super) fn add_kustomization(
-        &mut self,
-        folder: &RepoPath,
-        sync: &FolderSync,
-    ) -> anyhow::Result<()> {
+    fn add_kustomization(&mut self, folder: &RepoPath, sync: &FolderSync) -> anyhow::Result<()> {
         let owner = sync.owner(self.tree.scan.files)?;
         if let Some(root) = self.get_or_add_root(folder) {
             root.add_owner(owner);
@@ -145,7 +197,7 @@ impl<'a> RootSelection<'a> {
     }
 
     /// Adds a folder of plain manifests that a controller deploys.
-    pub(super) fn add_plain(&mut self, sync: &FolderSync) -> anyhow::Result<()> {
+    fn add_plain(&mut self, sync: &FolderSync) -> anyhow::Result<()> {
         let folder = &sync.folder;
         let is_new = self.plain_folders.insert(folder.clone());
         if is_new {
@@ -251,7 +303,7 @@ impl<'a> RootSelection<'a> {
     }
 
     /// Returns the roots, sorted by path, and the findings about them. The result has no incidents.
-    pub(super) fn finish(mut self) -> anyhow::Result<RepoDiscovery> {
+    fn finish(mut self) -> anyhow::Result<RepoDiscovery> {
         let graph = &self.tree.graph;
         // A broken kustomization might include a cluster. Report it if it is deployed, or if it is
         // next to a cluster manifest that nothing seems to include.

@@ -12,7 +12,7 @@ use serde_json::Value;
 use super::kustomization::KUSTOMIZATION_FILE_NAMES as KUSTOMIZATION_NAMES;
 use super::read_error::decode;
 use super::resolve::{PathKind, resolve};
-use super::{config_objects, documents, helm};
+use super::{documents, helm_markers};
 use crate::failure::Failure;
 use crate::kustomize::encoding;
 use crate::kustomize::files::{Entry, Files};
@@ -180,14 +180,15 @@ impl<'a> TreeScan<'a> {
                 }
             }
 
-            if config_objects::mentions_config_kind(&content) {
+            if mentions_config_kind(&content) {
                 scan.config_candidates.push(path.clone());
             }
-            if helm::is_candidate(&content) {
+            if helm_markers::is_candidate(&content) {
                 // A cluster manifest has backup settings too, but they are not Helm values.
                 let is_manifest = (scan.clusters.last()).is_some_and(|file| file.path == path)
-                    && !content.contains(helm::PXC_CHART);
-                scan.mentions_helm_cluster |= !is_manifest && helm::suggests_cluster(&content);
+                    && !content.contains(helm_markers::PXC_CHART);
+                scan.mentions_helm_cluster |=
+                    !is_manifest && helm_markers::suggests_cluster(&content);
                 scan.helm_candidates.push(path.clone());
             }
 
@@ -269,4 +270,8 @@ pub(super) fn mentions_controller(bytes: &[u8]) -> bool {
     CONTROLLER_MARKERS
         .iter()
         .any(|marker| memmem::find(bytes, marker).is_some())
+}
+
+pub(super) fn mentions_config_kind(text: &str) -> bool {
+    text.contains("ConfigMap") || text.contains("Secret")
 }

@@ -9,14 +9,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::folder_sync::FolderSync;
 use super::graph::IncludeGraph;
-use super::helm::{self, HelmErrors, ManagedRelease};
+use super::helm::{self, HelmErrors, HelmInputs, ManagedRelease};
+use super::hierarchy::find_owners;
 use super::owners::Owners;
 use super::plain::FolderLister;
 use super::resolve::{PathKind, ResolvedPath, resolve};
-use super::root_selection::{RootSelection, UnreadableRoots};
 use super::scan::{ClusterFile, TreeScan};
 use super::source_ignore::SourceIgnore;
-use super::{Controller, RepoDiscovery, Root, find_incident_files, kustomization, plain};
+use super::{Controller, Root, kustomization, plain};
 use crate::failure::refused;
 use crate::kustomize::encoding;
 use crate::kustomize::files::{Entry, Files};
@@ -28,7 +28,7 @@ use crate::suggestion::{Flag, Hint, placeholder};
 
 /// A Git tree with its cluster manifests, include graph, and Flux and Argo CD objects (owners).
 pub struct IndexedTree<'a> {
-    paths: &'a [(String, Entry)],
+    pub(super) paths: &'a [(String, Entry)],
     pub(super) scan: TreeScan<'a>,
     pub(super) graph: IncludeGraph,
     pub(super) owners: Owners,
@@ -58,7 +58,7 @@ impl<'a> IndexedTree<'a> {
     ) -> anyhow::Result<Self> {
         let scan = TreeScan::read(files, paths)?;
         let graph = IncludeGraph::build(&scan)?;
-        let owners = super::owners::find(&scan, remotes, &graph)?;
+        let owners = find_owners(&scan, remotes, &graph)?;
         let ignore = SourceIgnore::read(&scan)?;
         let cluster_files = scan.clusters.iter().map(|file| file.path.clone()).collect();
         let config = read_config(files)?.unwrap_or_default();
@@ -85,7 +85,7 @@ impl<'a> IndexedTree<'a> {
     /// the manifest of a cluster.
     fn add_releases(&mut self) -> anyhow::Result<()> {
         let mut errors = HelmErrors::default();
-        let releases = helm::find_managed(self, &mut errors)?;
+        let releases = helm::find_managed(&self.helm_inputs(), &mut errors)?;
         self.helm_errors = errors;
 
         for managed in releases {
@@ -101,6 +101,16 @@ impl<'a> IndexedTree<'a> {
             self.releases.entry(root).or_default().push(managed);
         }
         Ok(())
+    }
+
+    /// Returns the parts of the index in which Helm releases are searched.
+    pub(super) fn helm_inputs(&self) -> HelmInputs<'_> {
+        HelmInputs {
+            scan: &self.scan,
+            graph: &self.graph,
+            owners: &self.owners,
+            declared_releases: &self.declared_releases,
+        }
     }
 
     /// Returns the root for the file of Helm values at `path`, which lacks the file's extension.
@@ -144,50 +154,6 @@ impl<'a> IndexedTree<'a> {
         Ok(root)
     }
 
-    /// Finds the roots that contain a cluster, and the recorded incidents.
-    ///
-    /// # Errors
-    /// Fails when a file cannot be read.
-    pub fn discover(&self) -> anyhow::Result<RepoDiscovery> {
-        let RepoDiscovery {
-            roots,
-            unreadable_roots,
-            mut findings,
-            ..
-        } = RootSelection::for_clusters(self, UnreadableRoots::Skip)?.finish()?;
-        // Owners that could not be followed only matter if they may explain a gap in the result.
-        if roots.is_empty() || roots.iter().any(|root| root.owner.is_none()) {
-            findings.extend(self.owners.findings());
-        }
-
-        Ok(RepoDiscovery {
-            roots,
-            unreadable_roots,
-            findings,
-            incidents: find_incident_files(self.scan.files, self.paths)?,
-        })
-    }
-
-    /// Returns every root that a controller deploys or that contains a cluster.
-    /// Unreadable roots are included, so that they do not look deleted.
-    ///
-    /// # Errors
-    /// Fails when a file cannot be read.
-    pub fn deployed_roots(&self) -> anyhow::Result<Vec<Root>> {
-        let mut selection = RootSelection::for_clusters(self, UnreadableRoots::Keep)?;
-        let kustomizations = self.graph.kustomizations.keys().cloned().collect();
-        for sync in &self.owners.syncs {
-            for folder in self.kustomizations_built_by(sync, &kustomizations) {
-                selection.add_kustomization(&folder, sync)?;
-            }
-            if self.is_plain(sync) {
-                selection.add_plain(sync)?;
-            }
-        }
-
-        Ok(selection.finish()?.roots)
-    }
-
     /// Returns the root at `path` with its owners, even if it cannot be built.
     ///
     /// # Errors
@@ -227,7 +193,7 @@ impl<'a> IndexedTree<'a> {
         // includes the folder through another kustomization does not own it.
         let no_includers = BTreeSet::new();
         for sync in self.owners.syncs_reaching(&root.path, &no_includers) {
-            if sync.folder == root.path && self.is_plain(sync) {
+            if sync.folder == root.path && plain::is_plain(sync, &self.scan, &self.graph) {
                 return self.list_plain_root(&root.path);
             }
             if self.builds_kustomization(sync, &root.path) {
@@ -302,7 +268,10 @@ impl<'a> IndexedTree<'a> {
         // In a plain folder, Flux builds the outermost kustomization of each subfolder.
         let is_outermost = |folder: &&RepoPath| {
             folder.is_in(deployed_folder)
-                && plain::outermost_kustomization(folder, deployed_folder, &self.graph).as_ref()
+                && self
+                    .graph
+                    .outermost_kustomization(folder, deployed_folder)
+                    .as_ref()
                     == Some(*folder)
         };
         // The set is sorted, so all subfolders are in the range that starts with this path.
@@ -313,19 +282,14 @@ impl<'a> IndexedTree<'a> {
         with_prefix.filter(is_outermost).cloned().collect()
     }
 
-    /// Returns whether the controller reads the folder as plain manifests.
-    pub(super) fn is_plain(&self, sync: &FolderSync) -> bool {
-        let is_chart = sync.spec.owner.controller == Controller::ArgoCd
-            && sync
-                .folder
-                .join("Chart.yaml")
-                .is_ok_and(|file| self.scan.entries.contains_key(file.as_str()));
-        !sync.builds_own_kustomization(&self.graph) && !is_chart
-    }
-
-    /// Returns whether the controller applies `file` without a kustomization.
-    pub(super) fn applies_plain_file(&self, sync: &FolderSync, file: &RepoPath) -> bool {
-        self.is_plain(sync) && plain::applies_file(sync, file, &self.graph)
+    /// Returns whether a manifest is input to a chart or to a controller's component, so that its
+    /// folder is not a root.
+    pub(super) fn is_rendered_elsewhere(&self, file: &RepoPath) -> bool {
+        helm::chart_of_template(&self.scan, file).is_some()
+            || !self
+                .graph
+                .includers(file)
+                .is_disjoint(&self.owners.components)
     }
 
     /// Returns those of `includers` that are not components and that no other kustomization

@@ -2,13 +2,13 @@
 
 use serde_json::Value;
 
-use super::PXC_CHART;
 use super::chart::has_file;
 use super::installation::{Installation, Slot, overriding_field};
 use super::layer::ValuesLayer;
 use super::release::Release;
-use crate::discovery::argo::{sources, suspension_reason};
-use crate::discovery::documents::{items, strings, text_field};
+use crate::discovery::argo::suspension_reason;
+use crate::discovery::documents::{argo_sources, items, strings, text_field};
+use crate::discovery::helm_markers::PXC_CHART;
 use crate::discovery::scan::TreeScan;
 use crate::discovery::unmanaged::qualified_name;
 use crate::model::finding::Finding;
@@ -26,7 +26,7 @@ pub(super) fn read_releases(
 ) -> anyhow::Result<Vec<Release>> {
     let spec = &application.value["spec"];
     let mut releases = Vec::new();
-    for (field, source) in sources(spec) {
+    for (field, source) in argo_sources(spec) {
         let Some(chart) = find_chart(scan, source)? else {
             continue;
         };

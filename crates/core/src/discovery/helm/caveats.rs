@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::chart::NAME_TEMPLATE;
+use super::local_chart::NAME_TEMPLATE;
 use crate::model::finding::Finding;
 use crate::model::helm::{self, FileDocument, Installer};
 use crate::model::object::Object;

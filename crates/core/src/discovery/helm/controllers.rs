@@ -5,11 +5,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::argo;
 use super::flux::{HelmReleaseReader, ReleaseBuild};
+use super::inputs::{CandidateFiles, HelmInputs};
 use super::installation::{Slot, overriding_field, patches_backup};
 use super::layer::ValuesLayer;
 use super::release::Release;
-use super::{CandidateFiles, argo};
 use crate::discovery::application_set::generate_applications;
 use crate::discovery::documents::items;
 use crate::discovery::folder_sync::{FolderSync, SyncSpec};
@@ -17,7 +18,7 @@ use crate::discovery::rendering::{
     BuildInput, ResourceIndex, SourceFiles, UNAPPLIED_PATCHES, parse_objects,
 };
 use crate::discovery::scan::TreeScan;
-use crate::discovery::{IndexedTree, kustomization, list_build_inputs};
+use crate::discovery::{kustomization, list_build_inputs};
 use crate::kustomize::Cache;
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
@@ -25,7 +26,7 @@ use crate::model::path::RepoPath;
 /// Returns the releases of all builds. `candidates` are the files that may have a release or
 /// values.
 pub(super) fn find_releases(
-    tree: &IndexedTree<'_>,
+    tree: &HelmInputs<'_>,
     candidates: &CandidateFiles,
 ) -> anyhow::Result<Vec<Release>> {
     let objects_by_file = find_release_objects(tree, candidates);
@@ -33,8 +34,8 @@ pub(super) fn find_releases(
         return Ok(Vec::new());
     }
 
-    let scan = &tree.scan;
-    let index = ResourceIndex::new(&tree.graph, objects_by_file.keys());
+    let scan = tree.scan;
+    let index = ResourceIndex::new(tree.graph, objects_by_file.keys());
     let cache = Cache::default();
     let mut reader = HelmReleaseReader::new(scan, candidates);
     let mut releases = Vec::new();
@@ -132,7 +133,7 @@ fn read_generated_releases(
 /// Returns the root whose kustomization can patch the objects of `file`. Returns `None` if the
 /// controller ignores kustomizations, or adds the file itself.
 fn find_patchable_root(
-    tree: &IndexedTree<'_>,
+    tree: &HelmInputs<'_>,
     input: &BuildInput,
     sync: Option<&FolderSync>,
     file: &RepoPath,
@@ -188,7 +189,7 @@ fn can_install_chart(object: &Object) -> bool {
 
 /// Returns the objects that can install a chart, as they are written in each file.
 fn find_release_objects(
-    tree: &IndexedTree<'_>,
+    tree: &HelmInputs<'_>,
     candidates: &CandidateFiles,
 ) -> BTreeMap<RepoPath, Vec<Object>> {
     let flux = candidates
@@ -222,7 +223,7 @@ struct PlannedBuild<'a> {
 }
 
 /// Returns the builds that contain indexed files, whether or not a controller deploys them.
-fn find_builds<'a>(tree: &'a IndexedTree<'_>, index: &ResourceIndex<'_>) -> Vec<PlannedBuild<'a>> {
+fn find_builds<'a>(tree: &'a HelmInputs<'_>, index: &ResourceIndex<'_>) -> Vec<PlannedBuild<'a>> {
     let mut builds = Vec::new();
     let mut deployed = BTreeSet::new();
     for sync in tree.owners.all_syncs() {
@@ -248,7 +249,7 @@ fn find_builds<'a>(tree: &'a IndexedTree<'_>, index: &ResourceIndex<'_>) -> Vec<
 
 /// Collects the files that a build reads, and those that may patch the backup values of a release.
 fn describe_build<'a>(
-    tree: &IndexedTree<'_>,
+    tree: &HelmInputs<'_>,
     candidates: &'a CandidateFiles,
     input: &BuildInput,
     sync_spec: Option<&SyncSpec>,

@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::PXC_CHART;
+use super::inputs::HelmInputs;
 use super::layer::ValuesLayer;
 use super::release::Release;
-use crate::discovery::IndexedTree;
+use crate::discovery::helm_markers::PXC_CHART;
 use crate::discovery::scan::TreeScan;
 use crate::discovery::unmanaged::qualified_name;
 use crate::model::config::HelmValuesEntry;
@@ -15,7 +15,7 @@ use crate::model::path::RepoPath;
 /// Adds the declared releases. Each replaces the release without a name that discovery has assumed
 /// for its file, and inherits its lower layers and chart.
 pub(super) fn add_releases(
-    tree: &IndexedTree<'_>,
+    tree: &HelmInputs<'_>,
     releases: &mut Vec<Release>,
 ) -> anyhow::Result<()> {
     if tree.declared_releases.is_empty() {
@@ -30,8 +30,8 @@ pub(super) fn add_releases(
     }
 
     let mut declared_files = BTreeSet::new();
-    for entry in &tree.declared_releases {
-        let declared = read_release(&tree.scan, entry)?;
+    for entry in tree.declared_releases {
+        let declared = read_release(tree.scan, entry)?;
         let readers = readers_by_file.entry(declared.file.clone()).or_default();
 
         // Counting a known release twice would make its file look shared.

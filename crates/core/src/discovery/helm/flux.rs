@@ -6,7 +6,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::Value;
 
-use super::CandidateFiles;
+use super::inputs::CandidateFiles;
 use super::installation::{Installation, Slot, overriding_field, patches_backup};
 use super::layer::ValuesLayer;
 use super::release::Release;

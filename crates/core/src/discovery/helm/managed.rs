@@ -3,19 +3,22 @@
 //! An object that a kustomization can patch gets an overlay. Otherwise, leeward edits in place the
 //! highest layer with backup settings, or the next one above it that no other release reads.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
 use super::caveats::{describe_assumptions, describe_missing_values, describe_renaming};
-use super::chart::{LocalChart, LocalCharts};
+use super::chart::LocalCharts;
+use super::inputs::HelmInputs;
 use super::installation::Slot;
 use super::layer::ValuesLayer;
-use super::release::{Release, find_obstacle, split_umbrella};
+use super::local_chart::LocalChart;
+use super::release::{ChartUse, Release, ReleaseKey, find_obstacle, split_umbrella};
 use super::sharing::LayerReaders;
-use super::{HelmErrors, PXC_CHART, ReleaseKey};
+use crate::discovery::Controller;
+use crate::discovery::helm_markers::PXC_CHART;
+use crate::discovery::plain::applies_plain_file;
 use crate::discovery::read_error::{UnreadableFile, decode, is_template};
-use crate::discovery::{Controller, IndexedTree};
 use crate::failure::Failure;
 use crate::kustomize::encoding;
 use crate::model::cluster::{Cluster, ClusterId};
@@ -35,13 +38,14 @@ pub(in crate::discovery) struct ManagedRelease {
     pub(in crate::discovery) key: ReleaseKey,
 }
 
-/// One use of Percona's chart in a release.
-pub(super) struct ChartUse {
-    /// The JSON pointer to the chart's part of the values.
-    pub(super) key: String,
-    pub(super) version: Option<String>,
-    /// Whether the umbrella chart redefines the template that names the cluster.
-    pub(super) may_rename_cluster: bool,
+/// The inputs of releases that could not be read.
+#[derive(Default)]
+pub(in crate::discovery) struct HelmErrors {
+    pub(in crate::discovery) files: Vec<UnreadableFile>,
+    /// The roots with a release of a cluster that the built-in builder cannot build.
+    pub(in crate::discovery) unbuilt_roots: BTreeSet<RepoPath>,
+    /// The reason why a release gives no valid cluster.
+    pub(super) rejected: BTreeMap<ReleaseKey, UnreadableFile>,
 }
 
 /// A use of the chart whose values leeward understands.
@@ -61,7 +65,7 @@ struct WritableLayer {
 }
 
 pub(super) fn find_managed(
-    tree: &IndexedTree<'_>,
+    tree: &HelmInputs<'_>,
     releases: &[Release],
     charts: &LocalCharts,
     errors: &mut HelmErrors,
@@ -140,7 +144,7 @@ fn find_candidates<'a>(release: &'a Release, chart: Option<&LocalChart>) -> Vec<
 
 /// Returns whether the overlay folder of an in-place edit is usable. A controller that applies every
 /// YAML file below a folder would also apply `incident.yaml`.
-fn check_overlay_folder(tree: &IndexedTree<'_>, managed: &mut ManagedRelease) -> bool {
+fn check_overlay_folder(tree: &HelmInputs<'_>, managed: &mut ManagedRelease) -> bool {
     let root = &managed.cluster.root;
     let Ok(record) = root.join("recovery/incident/incident.yaml") else {
         return false;
@@ -149,14 +153,11 @@ fn check_overlay_folder(tree: &IndexedTree<'_>, managed: &mut ManagedRelease) ->
         return false;
     }
 
-    for sync in tree
-        .owners
-        .syncs_reaching(&record, &std::collections::BTreeSet::new())
-    {
+    for sync in tree.owners.syncs_reaching(&record, &BTreeSet::new()) {
         if sync.folder == *root {
             return false;
         }
-        if !tree.applies_plain_file(sync, &record) {
+        if !applies_plain_file(sync, &record, tree.scan, tree.graph) {
             continue;
         }
         if sync.spec.owner.controller == Controller::Flux {
@@ -210,7 +211,7 @@ impl Candidate<'_> {
 
     fn editable_layer(
         &self,
-        tree: &IndexedTree<'_>,
+        tree: &HelmInputs<'_>,
         readers: &LayerReaders,
         errors: &mut HelmErrors,
     ) -> anyhow::Result<Option<WritableLayer>> {

@@ -7,13 +7,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
-use super::PXC_CHART;
-use super::ReleaseKey;
-use super::chart::{LocalChart, PxcDependency};
 use super::installation::{Installation, Slot};
 use super::layer::ValuesLayer;
-use super::managed::ChartUse;
+use super::local_chart::{LocalChart, PxcDependency};
 use crate::discovery::documents::items;
+use crate::discovery::helm_markers::PXC_CHART;
 use crate::discovery::read_error::UnreadableFile;
 use crate::discovery::unmanaged::{ClusterOrigin, UnmanagedCluster};
 use crate::model::backup::BackupSpec;
@@ -36,6 +34,27 @@ pub(super) fn split_umbrella(layers: &[ValuesLayer]) -> (Option<&ValuesLayer>, &
         Some((first, others)) if first.is_chart_default => (Some(first), others),
         _ => (None, layers),
     }
+}
+
+/// Identifies one cluster of one release.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(in crate::discovery) struct ReleaseKey {
+    /// The file that declares the release.
+    pub(in crate::discovery) file: RepoPath,
+    pub(super) name: Option<String>,
+    pub(super) values_files: Vec<RepoPath>,
+    pub(super) root: Option<RepoPath>,
+    /// The JSON pointer to the backup settings in the values.
+    pub(super) pointer: String,
+}
+
+/// One use of Percona's chart in a release.
+pub(super) struct ChartUse {
+    /// The JSON pointer to the chart's part of the values.
+    pub(super) key: String,
+    pub(super) version: Option<String>,
+    /// Whether the umbrella chart redefines the template that names the cluster.
+    pub(super) may_rename_cluster: bool,
 }
 
 /// An installation of a chart.

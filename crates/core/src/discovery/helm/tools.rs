@@ -3,11 +3,12 @@
 use serde_json::Value;
 
 use super::chart::has_file;
+use super::inputs::CandidateFiles;
 use super::installation::{Installation, Slot, overriding_field};
 use super::layer::ValuesLayer;
 use super::release::Release;
-use super::{CandidateFiles, has_releases_key};
 use crate::discovery::documents::{self, items, strings, text_field};
+use crate::discovery::helm_markers::has_releases_key;
 use crate::discovery::scan::TreeScan;
 use crate::discovery::unmanaged::qualified_name;
 use crate::model::path::RepoPath;

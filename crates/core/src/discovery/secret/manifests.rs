@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use super::{CandidateObject, SecretTree};
 use crate::discovery::kustomization::{self, Kustomization};
-use crate::discovery::{Owner, Root, argo, documents, list_build_inputs, scan};
+use crate::discovery::{Owner, Root, documents, list_build_inputs, scan};
 use crate::failure::Failure;
 use crate::kustomize::encoding::likely_text;
 use crate::kustomize::files::{Entry, Files};
@@ -308,7 +308,7 @@ impl CandidateObject<'_> {
                 || lists.into_iter().flatten().flatten().any(may_match)
         };
 
-        let by_argo = argo::sources(spec)
+        let by_argo = documents::argo_sources(spec)
             .iter()
             .any(|(_, source)| may_change(&source["kustomize"]));
         (by_argo || may_change(spec)).then_some(owner)

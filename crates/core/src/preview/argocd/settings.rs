@@ -6,7 +6,8 @@
 use serde_json::Value;
 
 use super::tracking::Tracking;
-use crate::discovery::argo::{hydrator_branches, sources};
+use crate::discovery::argo::hydrator_branches;
+use crate::discovery::argo_sources;
 use crate::model::object::ObjectId;
 use crate::model::path::RepoPath;
 use crate::preview::controller::git_source::{FollowedSource, Revision};
@@ -123,7 +124,7 @@ impl ArgoSettings {
             forbids_empty: is_automated && !is_policy_on("allowEmpty"),
             self_heal: is_automated && is_policy_on("selfHeal"),
             pause_reason: pause_reason(owner, is_automated),
-            sources: sources(spec)
+            sources: argo_sources(spec)
                 .into_iter()
                 .filter_map(|(_, source)| parse_source(source))
                 .collect(),
@@ -250,7 +251,7 @@ fn unmodelled_settings(spec: &Value) -> Vec<UnmodelledSetting> {
         settings.push(UnmodelledSetting::new(field, target));
     }
 
-    for (field, source) in sources(spec) {
+    for (field, source) in argo_sources(spec) {
         for (name, value) in source
             .get("kustomize")
             .and_then(Value::as_object)
