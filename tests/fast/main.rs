@@ -24,6 +24,7 @@ mod preview;
 mod project;
 mod propose;
 mod reads;
+mod recorded;
 mod released;
 mod setup;
 mod status;

@@ -7,7 +7,7 @@ use super::world::World;
 use crate::support::repo::TestRepo;
 use crate::support::two_sites::MANIFEST;
 
-pub(super) fn install_with_helm(repo: &TestRepo) {
+pub(crate) fn install_with_helm(repo: &TestRepo) {
     let mut cluster: Value = serde_yaml::from_str(&repo.read(MANIFEST)).unwrap();
     let mut backup = cluster["spec"]["backup"].take();
     backup.as_object_mut().unwrap().remove("image");

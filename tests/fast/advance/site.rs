@@ -13,13 +13,13 @@ const BACKUPS: &str = "perconaxtradbclusterbackups";
 const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 const DEPLOYMENTS: &str = "/apis/apps/v1/namespaces/shop/deployments";
 
-pub(super) struct Site {
-    pub(super) name: &'static str,
-    pub(super) api: FakeKubeApi,
+pub(crate) struct Site {
+    pub(crate) name: &'static str,
+    pub(crate) api: FakeKubeApi,
 }
 
 impl Site {
-    pub(super) fn start(name: &'static str) -> Self {
+    pub(crate) fn start(name: &'static str) -> Self {
         let api = FakeKubeApi::start(Vec::new());
         api.put(json!({
             "apiVersion": "v1",
@@ -31,7 +31,7 @@ impl Site {
     }
 
     /// Returns the cluster `db`, which every site has.
-    pub(super) fn cluster(&self) -> Value {
+    pub(crate) fn cluster(&self) -> Value {
         self.cluster_named("db")
     }
 
@@ -40,28 +40,28 @@ impl Site {
         (clusters.find(|cluster| cluster["metadata"]["name"] == name)).unwrap()
     }
 
-    pub(super) fn backup_spec(&self) -> Value {
+    pub(crate) fn backup_spec(&self) -> Value {
         self.cluster()["spec"]["backup"].take()
     }
 
-    pub(super) fn scheduled_storage(&self) -> String {
+    pub(crate) fn scheduled_storage(&self) -> String {
         let spec = self.backup_spec();
         let storage = &spec["schedule"][0]["storageName"];
         storage.as_str().unwrap().to_owned()
     }
 
-    pub(super) fn backups(&self) -> Vec<Value> {
+    pub(crate) fn backups(&self) -> Vec<Value> {
         self.api.objects(BACKUPS)
     }
 
-    pub(super) fn test_backups(&self) -> Vec<Value> {
+    pub(crate) fn test_backups(&self) -> Vec<Value> {
         let mut backups = self.backups();
         backups.retain(|backup| backup["metadata"]["labels"]["leeward/incident"].is_string());
         backups
     }
 
     /// Stores the cluster as ready, and starts or removes its binlog collector. Only `db` may have one.
-    pub(super) fn apply(&self, mut cluster: Value) {
+    pub(crate) fn apply(&self, mut cluster: Value) {
         cluster["metadata"]["annotations"][LAST_APPLIED] = cluster.to_string().into();
         cluster["metadata"]["generation"] = 1.into();
         cluster["metadata"]["creationTimestamp"] = "2026-09-01T09:00:00Z".into();
@@ -81,7 +81,7 @@ impl Site {
     }
 
     /// Stores a `HelmRelease` whose upgrade has succeeded.
-    pub(super) fn apply_release(&self, mut release: Value) {
+    pub(crate) fn apply_release(&self, mut release: Value) {
         let ready = json!({"type": "Ready", "status": "True", "observedGeneration": 1});
         release["metadata"]["generation"] = 1.into();
         release["status"] = json!({"observedGeneration": 1, "conditions": [ready]});
@@ -102,7 +102,7 @@ impl Site {
     }
 
     /// Creates the Backup of each cluster's schedule, without running it.
-    pub(super) fn schedule_backup(&self, now: Timestamp) {
+    pub(crate) fn schedule_backup(&self, now: Timestamp) {
         for cluster in self.api.objects(CLUSTERS) {
             let name = cluster["metadata"]["name"].as_str().unwrap();
             let storage = &cluster["spec"]["backup"]["schedule"][0]["storageName"];
@@ -116,7 +116,7 @@ impl Site {
     }
 
     /// Lets each new Backup run, without ending it.
-    pub(super) fn start_backups(&self) {
+    pub(crate) fn start_backups(&self) {
         for mut backup in self.backups() {
             if backup["status"].is_null() {
                 backup["status"] = json!({"state": "Running"});
@@ -126,7 +126,7 @@ impl Site {
     }
 
     /// Ends each unfinished Backup. `find_error` returns the log of a backup to an S3 storage that fails.
-    pub(super) fn run_backups(
+    pub(crate) fn run_backups(
         &self,
         now: Timestamp,
         find_error: impl Fn(&Value) -> Option<String>,
@@ -171,7 +171,7 @@ impl Site {
         self.api.set_pod_log(&name, log);
     }
 
-    pub(super) fn delete_backup(&self, name: &str) {
+    pub(crate) fn delete_backup(&self, name: &str) {
         let path = format!("/apis/pxc.percona.com/v1/namespaces/shop/{BACKUPS}/{name}");
         self.api.remove(&path);
     }

@@ -20,12 +20,12 @@ use crate::support::suggestions::parse_leeward_args;
 use crate::support::two_sites::{CONTEXTS, SITES, files, merge_kubeconfigs};
 
 /// A bucket that a probe with keys does not find.
-pub(super) const LOST_BUCKET: &str = "lost";
+pub(crate) const LOST_BUCKET: &str = "lost";
 
 /// An S3 server that denies anonymous requests, as MinIO does, unless it is down. A probe with keys
 /// passes only for the bucket `pxc`.
-pub(super) struct Storage {
-    server: Server,
+pub(crate) struct Storage {
+    pub(crate) server: Server,
     is_down: Arc<AtomicBool>,
 }
 
@@ -58,45 +58,45 @@ impl Storage {
         Self { server, is_down }
     }
 
-    pub(super) fn url(&self) -> String {
+    pub(crate) fn url(&self) -> String {
         self.server.url()
     }
 
-    pub(super) fn set_down(&self, is_down: bool) {
+    pub(crate) fn set_down(&self, is_down: bool) {
         self.is_down.store(is_down, Ordering::SeqCst);
     }
 }
 
-pub(super) struct World {
-    pub(super) hosted: HostedRepo,
+pub(crate) struct World {
+    pub(crate) hosted: HostedRepo,
     /// The clone of the person who merges. It pushes to the bare repository directly.
-    pub(super) person: TestRepo,
-    pub(super) sites: [Site; 2],
-    pub(super) old: Storage,
-    pub(super) new: Storage,
-    pub(super) now: Timestamp,
+    pub(crate) person: TestRepo,
+    pub(crate) sites: [Site; 2],
+    pub(crate) old: Storage,
+    pub(crate) new: Storage,
+    pub(crate) now: Timestamp,
     clone_count: usize,
 }
 
 impl World {
     /// Starts a world in which both clusters have just backed up to the storage `old`.
-    pub(super) fn healthy() -> Self {
+    pub(crate) fn healthy() -> Self {
         Self::healthy_with(|_| {})
     }
 
     /// Like [`Self::healthy`], but first edits the files.
-    pub(super) fn healthy_with(edit: impl FnOnce(&TestRepo)) -> Self {
+    pub(crate) fn healthy_with(edit: impl FnOnce(&TestRepo)) -> Self {
         let mut world = Self::without_backups(edit);
         world.run_schedules();
         world
     }
 
-    pub(super) fn without_backups(edit: impl FnOnce(&TestRepo)) -> Self {
+    pub(crate) fn without_backups(edit: impl FnOnce(&TestRepo)) -> Self {
         Self::on_forge(ForgeKind::Gitea, edit)
     }
 
     /// Starts a world without backups on a forge of this kind.
-    pub(super) fn on_forge(kind: ForgeKind, edit: impl FnOnce(&TestRepo)) -> Self {
+    pub(crate) fn on_forge(kind: ForgeKind, edit: impl FnOnce(&TestRepo)) -> Self {
         let (old, new) = (Storage::start(), Storage::start());
         let mut repo = TestRepo::empty();
         for (path, text) in files(&format!("forge: {}\n{CONTEXTS}", kind.name())) {
@@ -128,21 +128,21 @@ impl World {
     }
 
     /// Starts a world in which `old` is down, and the last backup of both clusters has failed.
-    pub(super) fn in_outage() -> Self {
+    pub(crate) fn in_outage() -> Self {
         let mut world = Self::healthy();
         world.start_outage();
         world
     }
 
     /// Starts a world in which backups and binlogs go to `new`, and `old` is still down.
-    pub(super) fn failed_over() -> Self {
+    pub(crate) fn failed_over() -> Self {
         let mut world = Self::in_outage();
         world.fail_over();
         world
     }
 
     /// Takes an outage through the stages protect and resume.
-    pub(super) fn fail_over(&mut self) {
+    pub(crate) fn fail_over(&mut self) {
         self.advance();
         self.merge_and_apply();
         self.advance();
@@ -151,17 +151,17 @@ impl World {
         self.merge_and_apply();
     }
 
-    pub(super) fn start_outage(&mut self) {
+    pub(crate) fn start_outage(&mut self) {
         self.old.set_down(true);
         self.run_schedules();
     }
 
-    pub(super) fn pass_minutes(&mut self, minutes: i64) {
+    pub(crate) fn pass_minutes(&mut self, minutes: i64) {
         self.now += SignedDuration::from_mins(minutes);
     }
 
     /// Lets the schedule of each cluster run once.
-    pub(super) fn run_schedules(&mut self) {
+    pub(crate) fn run_schedules(&mut self) {
         self.pass_minutes(1);
         for site in &self.sites {
             site.schedule_backup(self.now);
@@ -169,12 +169,12 @@ impl World {
         self.run_backups();
     }
 
-    pub(super) fn run_backups(&mut self) {
+    pub(crate) fn run_backups(&mut self) {
         self.run_backups_of(&SITES);
     }
 
     /// Ends the new Backups of some sites. One fails if its storage is down.
-    pub(super) fn run_backups_of(&mut self, names: &[&str]) {
+    pub(crate) fn run_backups_of(&mut self, names: &[&str]) {
         self.pass_minutes(1);
         let find_error = |s3: &Value| {
             let url = s3["endpointUrl"].as_str()?;
@@ -193,7 +193,7 @@ impl World {
     }
 
     /// Returns a command that runs leeward in a new clone, as a CI job does.
-    pub(super) fn command(&mut self, args: &[&str]) -> Command {
+    pub(crate) fn command(&mut self, args: &[&str]) -> Command {
         self.clone_count += 1;
         let clone = self
             .hosted
@@ -208,14 +208,14 @@ impl World {
         command
     }
 
-    pub(super) fn run(&mut self, args: &[&str]) -> Run {
+    pub(crate) fn run(&mut self, args: &[&str]) -> Run {
         let run = run_without_leak(&mut self.command(args));
         self.date_new_backups();
         run
     }
 
     /// Corrects the creation time of new Backups, because the fake API server has no clock.
-    pub(super) fn date_new_backups(&self) {
+    pub(crate) fn date_new_backups(&self) {
         for site in &self.sites {
             for mut backup in site.test_backups() {
                 if backup["metadata"]["creationTimestamp"] == NOW {
@@ -228,12 +228,12 @@ impl World {
 
     /// Runs `advance`, and checks that its exit code fits its state and that its hints parse.
     #[track_caller]
-    pub(super) fn advance(&mut self) -> Advance {
+    pub(crate) fn advance(&mut self) -> Advance {
         self.advance_with(&[])
     }
 
     #[track_caller]
-    pub(super) fn advance_with(&mut self, flags: &[&str]) -> Advance {
+    pub(crate) fn advance_with(&mut self, flags: &[&str]) -> Advance {
         let run = self.run(&[&["advance", "--format", "json"], flags].concat());
         let report = Advance(run.json());
         let expected_code = match report.0["state"].as_str() {
@@ -254,7 +254,7 @@ impl World {
         report
     }
 
-    pub(super) fn advance_text(&mut self) -> String {
+    pub(crate) fn advance_text(&mut self) -> String {
         let run = self.run(&["advance"]);
         assert_eq!(run.stderr, "", "{run:?}");
         run.stdout
@@ -262,13 +262,13 @@ impl World {
 
     /// Runs a hint that starts with `leeward`.
     #[track_caller]
-    pub(super) fn follow(&mut self, hint: &str) -> Run {
+    pub(crate) fn follow(&mut self, hint: &str) -> Run {
         let args: Vec<&str> = hint.split(' ').skip(1).collect();
         self.run(&args)
     }
 
     /// Runs the printed `kubectl delete` commands. Returns whether there were any.
-    pub(super) fn run_deletions(&self, report: &Advance) -> bool {
+    pub(crate) fn run_deletions(&self, report: &Advance) -> bool {
         let hints = report.hints();
         let commands = hints.iter().flat_map(|hint| hint.split(['\n', ';', '&']));
         let deletions: Vec<&str> = commands
@@ -285,31 +285,31 @@ impl World {
         !deletions.is_empty()
     }
 
-    pub(super) fn pulls(&self) -> Vec<StoredPull> {
+    pub(crate) fn pulls(&self) -> Vec<StoredPull> {
         self.hosted.forge.state().pulls
     }
 
-    pub(super) fn open_pulls(&self) -> Vec<StoredPull> {
+    pub(crate) fn open_pulls(&self) -> Vec<StoredPull> {
         let mut pulls = self.pulls();
         pulls.retain(|pull| pull.is_open);
         pulls
     }
 
     #[track_caller]
-    pub(super) fn only_open_pull(&self) -> StoredPull {
+    pub(crate) fn only_open_pull(&self) -> StoredPull {
         let mut pulls = self.open_pulls();
         assert_eq!(pulls.len(), 1, "{pulls:?}");
         pulls.remove(0)
     }
 
     #[track_caller]
-    pub(super) fn merge_and_apply(&mut self) {
+    pub(crate) fn merge_and_apply(&mut self) {
         self.merge(&self.only_open_pull());
         self.apply();
     }
 
     /// Merges a pull request and deletes its branch, as forges do.
-    pub(super) fn merge(&mut self, pull: &StoredPull) {
+    pub(crate) fn merge(&mut self, pull: &StoredPull) {
         self.pass_minutes(1);
         self.person.git(&["fetch", "-q"]);
         let branch = format!("origin/{}", pull.head);
@@ -331,13 +331,13 @@ impl World {
     }
 
     /// Pushes the person's newest commit, dated now, and returns its id.
-    pub(super) fn push(&self) -> String {
+    pub(crate) fn push(&self) -> String {
         let commit = self.person.backdate(&self.now.to_string());
         self.person.git(&["push", "-q", "origin", "main"]);
         commit
     }
 
-    pub(super) fn close(&self, pull: &StoredPull) {
+    pub(crate) fn close(&self, pull: &StoredPull) {
         self.hosted.forge.edit(|state| {
             let stored = state
                 .pulls
@@ -347,12 +347,12 @@ impl World {
         });
     }
 
-    pub(super) fn delete_branch(&self, pull: &StoredPull) {
+    pub(crate) fn delete_branch(&self, pull: &StoredPull) {
         self.hosted.origin.git(&["branch", "-q", "-D", &pull.head]);
     }
 
     /// Deploys `main` on both sites.
-    pub(super) fn apply(&self) {
+    pub(crate) fn apply(&self) {
         for site in &self.sites {
             let folder = self.person.path().join(site.name);
             if let Ok(values) = std::fs::read_to_string(folder.join("values.yaml")) {
@@ -373,7 +373,7 @@ impl World {
     }
 
     /// Returns the cluster that Helm renders from `values`.
-    pub(super) fn render_chart(&self, values: &str) -> Value {
+    pub(crate) fn render_chart(&self, values: &str) -> Value {
         let home = self.person.temp_dir();
         let file = home.join("values.yaml");
         std::fs::write(&file, values).unwrap();
@@ -384,7 +384,7 @@ impl World {
     }
 
     /// Returns everything that `advance` can create or change, for comparing two moments.
-    pub(super) fn contents(&self) -> String {
+    pub(crate) fn contents(&self) -> String {
         let pulls = self.pulls();
         let backups = self.sites.each_ref().map(|site| {
             let names = site.backups().into_iter();
@@ -398,18 +398,18 @@ impl World {
 }
 
 /// The JSON report of `advance`.
-pub(super) struct Advance(pub(super) Value);
+pub(crate) struct Advance(pub(super) Value);
 
 impl Advance {
-    pub(super) fn state(&self) -> &str {
+    pub(crate) fn state(&self) -> &str {
         self.0["state"].as_str().unwrap()
     }
 
-    pub(super) fn clusters(&self) -> &[Value] {
+    pub(crate) fn clusters(&self) -> &[Value] {
         self.0["clusters"].as_array().unwrap()
     }
 
-    pub(super) fn reasons(&self) -> Vec<&str> {
+    pub(crate) fn reasons(&self) -> Vec<&str> {
         let clusters = self.clusters().iter();
         clusters
             .map(|cluster| cluster["reason"].as_str().unwrap())
@@ -418,12 +418,12 @@ impl Advance {
 
     /// Asserts the reasons of `eu` and `us`.
     #[track_caller]
-    pub(super) fn assert_reasons(&self, expected: [&str; 2]) -> &Self {
+    pub(crate) fn assert_reasons(&self, expected: [&str; 2]) -> &Self {
         assert_eq!(self.reasons(), expected, "{:#}", self.0);
         self
     }
 
-    pub(super) fn hints(&self) -> Vec<String> {
+    pub(crate) fn hints(&self) -> Vec<String> {
         let lists = self.clusters().iter().map(|cluster| &cluster["hints"]);
         let hints = lists.flat_map(|hints| hints.as_array().unwrap());
         hints

@@ -4,6 +4,6 @@ mod create;
 mod expiry;
 mod external_secrets;
 mod partial_revoke;
-mod revoke;
+pub(crate) mod revoke;
 mod secret_commands;
 mod sites;

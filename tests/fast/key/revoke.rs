@@ -82,15 +82,15 @@ fn start_minio() -> FakeS3 {
 }
 
 /// A key rotation just before its last step, which revokes the old key.
-struct Rotation {
-    api: FakeKubeApi,
-    repo: TestRepo,
-    storage: FakeS3,
+pub(crate) struct Rotation {
+    pub(crate) api: FakeKubeApi,
+    pub(crate) repo: TestRepo,
+    pub(crate) storage: FakeS3,
 }
 
 impl Rotation {
     /// The Secret got the new key at 08:00, and the binlog collector restarted at 09:00.
-    fn ready() -> Self {
+    pub(crate) fn ready() -> Self {
         Self::with_cluster(|_| {})
     }
 

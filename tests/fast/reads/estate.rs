@@ -12,17 +12,17 @@ use crate::support::stored_sites::StoredSites;
 use crate::support::two_sites::{SITES, flux_kustomization};
 
 /// The kubeconfig of a job, in its clone.
-pub(super) const KUBECONFIG: &str = "kubeconfig";
+pub(crate) const KUBECONFIG: &str = "kubeconfig";
 
-pub(super) struct Estate {
-    pub(super) stored: StoredSites,
-    pub(super) hosted: HostedRepo,
+pub(crate) struct Estate {
+    pub(crate) stored: StoredSites,
+    pub(crate) hosted: HostedRepo,
     first_commit: String,
 }
 
 impl Estate {
     /// Starts sites whose backups and binlogs are complete. `layouts` are those of `eu` and `us`.
-    pub(super) fn healthy(layouts: [Layout; 2], forge: ForgeKind) -> Self {
+    pub(crate) fn healthy(layouts: [Layout; 2], forge: ForgeKind) -> Self {
         let stored = StoredSites::start();
         let repo = stored.sites.repo.clone_to("author", &[]);
         repo.git(&["remote", "remove", "origin"]);
@@ -50,7 +50,7 @@ impl Estate {
     }
 
     /// Stops the storage `old`, and lets a backup of each cluster fail.
-    pub(super) fn start_outage(&self) {
+    pub(crate) fn start_outage(&self) {
         const FAILED_AT: &str = "2026-11-22T09:50:00Z";
 
         for name in SITES {
@@ -78,7 +78,7 @@ impl Estate {
     }
 
     /// Returns each server with its name.
-    pub(super) fn servers(&self) -> [(&'static str, &Server); 5] {
+    pub(crate) fn servers(&self) -> [(&'static str, &Server); 5] {
         [
             ("eu", &self.stored.site("eu").api.server),
             ("us", &self.stored.site("us").api.server),
@@ -89,14 +89,14 @@ impl Estate {
     }
 
     /// Commits a change to `main` on the forge.
-    pub(super) fn change(&self, edit: impl FnOnce(&TestRepo)) {
+    pub(crate) fn change(&self, edit: impl FnOnce(&TestRepo)) {
         edit(&self.hosted.local);
         self.hosted.local.commit_at("Change a file", LONG_AGO);
         self.publish();
     }
 
     /// Undoes all commits, branches, pull requests and interceptions.
-    pub(super) fn reset(&self) {
+    pub(crate) fn reset(&self) {
         self.hosted
             .local
             .git(&["reset", "-q", "--hard", &self.first_commit]);
@@ -120,12 +120,12 @@ impl Estate {
     }
 
     /// Runs leeward in a new clone, as a CI job does, and asks for JSON.
-    pub(super) fn run(&self, args: &[&str]) -> Run {
+    pub(crate) fn run(&self, args: &[&str]) -> Run {
         self.run_after(args, |_| {})
     }
 
     /// Like [`Self::run`], but first passes the clone to `prepare`.
-    pub(super) fn run_after(&self, args: &[&str], prepare: impl FnOnce(&TestRepo)) -> Run {
+    pub(crate) fn run_after(&self, args: &[&str], prepare: impl FnOnce(&TestRepo)) -> Run {
         let local = &self.hosted.local;
         self.hosted.origin.clone_to("job", &[]);
         let job = local.sibling("job");

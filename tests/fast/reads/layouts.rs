@@ -6,7 +6,7 @@ use crate::support::repo::TestRepo;
 use crate::support::two_sites::flux_kustomization;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Layout {
+pub(crate) enum Layout {
     /// A kustomization with the manifest, which Flux deploys.
     Manifest,
     /// A `HelmRelease` whose values are in a generated `ConfigMap`.
@@ -19,7 +19,7 @@ pub(super) enum Layout {
 }
 
 impl Layout {
-    pub(super) const HELM: [Self; 4] = [
+    pub(crate) const HELM: [Self; 4] = [
         Self::HelmRelease,
         Self::Application,
         Self::DeclaredValues,
@@ -28,7 +28,7 @@ impl Layout {
 
     /// Converts a site that has `SITE/db.yaml`. A release has the files `SITE/values.yaml` and,
     /// unless `leeward.yaml` declares it, `SITE/release.yaml`. Does not commit.
-    pub(super) fn apply(self, repo: &TestRepo, site: &str) {
+    pub(crate) fn apply(self, repo: &TestRepo, site: &str) {
         if matches!(self, Self::Manifest | Self::HelmRelease) {
             write_yaml(
                 repo,

@@ -1,9 +1,9 @@
 //! Tests that no command reports good news about something that it could not read.
 
-mod estate;
+pub(crate) mod estate;
 mod files;
 mod helm_syntax;
-mod layouts;
+pub(crate) mod layouts;
 mod outcome;
 mod sites;
 mod sweep;
