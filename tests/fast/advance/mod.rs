@@ -1,6 +1,7 @@
 //! Tests of `leeward advance` on two sites with same-named clusters. `kustomize` decides what each
 //! merge deploys. The forge, the API servers, the operator and the storages are fakes.
 
+mod builds;
 mod central_controller;
 mod failback;
 mod generated;
