@@ -14,6 +14,7 @@
 //! Items that are hidden from this documentation are not an interface, and can change in any release.
 
 mod atomic_file;
+mod backoff;
 pub mod builder;
 pub mod cli;
 pub mod commands;

@@ -15,13 +15,13 @@ use super::body::{has_marker, has_other_plan};
 use super::error::{ApiError, ApiErrorKind};
 use super::kind::ForgeKind;
 use super::types::{Author, Marker, PullRequest, PullRequestSpec, PullRequestState};
+use crate::backoff::{Backoff, jitter};
 
 /// The number of polls for another run to open the pull request, about six seconds in total.
 const MAX_OPEN_POLLS: u32 = 4;
 /// The number of polls for another run to add the labels, a little over one second in total.
 const MAX_LABEL_POLLS: u32 = 2;
-/// The delay before the first poll. It doubles with each further one.
-const INITIAL_DELAY_MS: u64 = 400;
+const BACKOFF: Backoff = Backoff::doubling(Duration::from_millis(400));
 
 /// The user that the token belongs to.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -204,8 +204,5 @@ pub(super) fn missing_names(wanted: &[String], existing: &[String]) -> Vec<Strin
 /// Sleeps with exponential backoff. Jitter keeps concurrent runs from giving up at the same moment.
 fn back_off(attempt: u32) {
     let _timer = tracing::info_span!("wait for the pull request of another run");
-    let jitter_ms = u64::from(getrandom::u32().unwrap_or_default()) % INITIAL_DELAY_MS;
-    std::thread::sleep(Duration::from_millis(
-        INITIAL_DELAY_MS * 2_u64.pow(attempt) + jitter_ms,
-    ));
+    std::thread::sleep(BACKOFF.delay(attempt) + jitter(BACKOFF.initial));
 }

@@ -10,6 +10,7 @@ use jiff::Timestamp;
 
 use super::error::{ApiError, ApiErrorKind, Retry};
 use super::http::{ForgeResponse, Idempotence};
+use crate::backoff::Backoff;
 
 /// Enough retries to outlast a restart of about ten seconds.
 pub(super) const MAX_RETRIES: u32 = 6;
@@ -17,8 +18,7 @@ pub(super) const MAX_RETRIES: u32 = 6;
 pub(super) const MAX_INITIAL_RETRIES: u32 = 4;
 /// The limit for status 500, which is less likely to pass than a gateway error.
 const MAX_INTERNAL_ERROR_RETRIES: u32 = 3;
-/// The delay doubles with each retry.
-const INITIAL_DELAY: Duration = Duration::from_millis(200);
+const BACKOFF: Backoff = Backoff::doubling(Duration::from_millis(200));
 /// GitHub's recommended wait after a secondary rate limit that specifies no time.
 const SECONDARY_LIMIT_WAIT: Duration = Duration::from_mins(1);
 /// How much of a response is searched for the message of a rate limit.
@@ -58,7 +58,7 @@ pub(super) fn retry_delay(
         }
     };
 
-    should_retry.then(|| wait.max(INITIAL_DELAY * 2_u32.pow(retries)))
+    should_retry.then(|| wait.max(BACKOFF.delay(retries)))
 }
 
 /// Returns the wait that the `Retry-After` or rate limit headers request.

@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-const INITIAL_DELAY: Duration = Duration::from_millis(200);
+use crate::backoff::{Backoff, jitter};
+
+const BACKOFF: Backoff = Backoff::doubling(Duration::from_millis(200));
 const MAX_DOUBLINGS: u32 = 6;
 
 /// Returns the delay before an attempt. Attempt 0 starts at once.
@@ -12,11 +14,8 @@ pub(super) fn retry_delay(attempt: u32) -> Duration {
     let Some(doublings) = attempt.checked_sub(1) else {
         return Duration::ZERO;
     };
-    let delay = INITIAL_DELAY * 2_u32.pow(doublings.min(MAX_DOUBLINGS));
-    // A random fraction of the delay, from 0/128 to 63/128.
-    let jitter = delay * (getrandom::u32().unwrap_or(0) % 64) / 128;
-
-    delay + jitter
+    let delay = BACKOFF.delay(doublings.min(MAX_DOUBLINGS));
+    delay + jitter(delay / 2)
 }
 
 #[cfg(test)]
@@ -27,7 +26,7 @@ mod tests {
     fn delay_starts_after_the_first_attempt_and_doubles() {
         assert_eq!(retry_delay(0), Duration::ZERO);
         for attempt in 1..6 {
-            let minimum = INITIAL_DELAY * 2_u32.pow(attempt - 1);
+            let minimum = BACKOFF.initial * 2_u32.pow(attempt - 1);
             assert!((minimum..minimum * 3 / 2).contains(&retry_delay(attempt)));
         }
     }

@@ -16,6 +16,7 @@ use tokio::time::{sleep, timeout, timeout_at};
 use super::access::KubeOptions;
 use super::response::{self, ApiResponse, RequestLabel};
 use super::send_error::{self, SendError};
+use crate::backoff::Backoff;
 use crate::model::live::{ErrorReason, RequestError};
 use crate::suggestion::{Flag, Hint};
 
@@ -23,8 +24,7 @@ pub(super) const MAX_IN_FLIGHT: usize = 32;
 const MAX_RETRIES: u32 = 4;
 /// Throttling, and a gateway or server that is unavailable for the moment.
 const RETRIED_STATUSES: [u16; 4] = [429, 502, 503, 504];
-/// The delay before the first retry. It doubles with each further one.
-const INITIAL_BACKOFF: Duration = Duration::from_millis(100);
+const BACKOFF: Backoff = Backoff::doubling(Duration::from_millis(100));
 const MAX_RESPONSE_BYTES: usize = 64 * 1024 * 1024;
 /// Caps the configured time limit, so that adding it to an `Instant` cannot overflow.
 const MAX_TIME_LIMIT: Duration = Duration::from_hours(24);
@@ -356,7 +356,7 @@ fn too_large_error() -> SendError {
 
 /// Returns the delay before the next attempt, or `None` if the outcome is final.
 fn retry_delay(outcome: &Result<RawResponse, SendError>, retries: u32) -> Option<Duration> {
-    let backoff = INITIAL_BACKOFF * 2_u32.pow(retries);
+    let backoff = BACKOFF.delay(retries);
     match outcome {
         _ if retries == MAX_RETRIES => None,
         Ok(response) if RETRIED_STATUSES.contains(&response.code) => {

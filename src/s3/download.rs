@@ -17,13 +17,18 @@ use super::refusal::{ReadKind, refusal_error};
 use super::request::S3Request;
 use super::response::S3Response;
 use super::send::without_query;
+use crate::backoff::Backoff;
 use crate::model::live::{ErrorReason, RequestError};
 use crate::model::quantity::format_size;
 
 const MAX_THREADS: usize = 4;
 const REQUESTS_PER_THREAD: usize = 8;
-/// The pauses before the second and third attempt after a server error or a broken connection.
-const RETRY_PAUSES: [Duration; 2] = [Duration::from_millis(100), Duration::from_secs(1)];
+/// How often a download is retried after a server error or a broken connection.
+const MAX_RETRIES: u32 = 2;
+const BACKOFF: Backoff = Backoff {
+    initial: Duration::from_millis(100),
+    factor: 10,
+};
 
 /// Consumes the content of one object.
 pub trait ObjectSink {
@@ -187,7 +192,7 @@ impl Bucket {
         request: impl Fn() -> S3Request,
         new_sink: impl Fn() -> S,
     ) -> Result<S::Output, RequestError> {
-        let mut pauses = RETRY_PAUSES.into_iter();
+        let mut pauses = (0..MAX_RETRIES).map(|retries| BACKOFF.delay(retries));
         loop {
             let error = match self.attempt(client, request(), new_sink()).await {
                 Ok(output) => return Ok(output),

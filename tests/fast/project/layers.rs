@@ -31,8 +31,8 @@ fn may_import(importer: &str, imported: &str) -> bool {
             return !["cli", "commands", "compat", "console", "workflow"].contains(&imported);
         }
         "files" => &["s3"],
-        "atomic_file" | "errors" | "memo" | "parallel" | "process" | "http_client" | "verbose"
-        | "setup" | "backups" | "integrity" => &[],
+        "atomic_file" | "backoff" | "errors" | "memo" | "parallel" | "process" | "http_client"
+        | "verbose" | "setup" | "backups" | "integrity" => &[],
         "advance" => &["diagnose", "integrity", "verify"],
         "readiness" => &["advance", "diagnose", "integrity", "plan"],
         "diagnose" => &["integrity"],
@@ -56,9 +56,9 @@ fn may_import(importer: &str, imported: &str) -> bool {
             "setup",
             "verify",
         ],
-        "git" => &["atomic_file", "kustomize", "process"],
-        "download" | "kubernetes" | "forge" => &["http_client"],
-        "s3" => &["http_client", "parallel"],
+        "git" => &["atomic_file", "backoff", "kustomize", "process"],
+        "download" | "kubernetes" | "forge" => &["backoff", "http_client"],
+        "s3" => &["backoff", "http_client", "parallel"],
         "builder" => &["atomic_file", "discovery", "kustomize", "process"],
         "cli" => &[
             "builder",
