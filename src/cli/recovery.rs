@@ -16,6 +16,7 @@ use super::build::{BuilderArgs, LoadRestrictor};
 use super::help::describe_context;
 use super::publish::{PipelineArgs, PullArgs, PushArgs};
 use crate::model::incident::{Action, Stage};
+use crate::model::setting::Setting;
 
 /// Arguments of `plan`.
 #[derive(Debug, Args)]
@@ -262,6 +263,24 @@ pub struct RepairArgs {
     /// Time between two runs of the binlog collector. With 1.14 to 1.16, also their time limit
     #[arg(long, env = "LEEWARD_UPLOAD_INTERVAL", value_name = "SECONDS")]
     pub upload_interval: Option<String>,
+}
+
+impl RecoveryArgs {
+    /// Returns the value of the flag that changes `setting`.
+    pub(crate) fn value_of(&self, setting: Setting) -> Option<&str> {
+        let value = match setting {
+            Setting::Region => &self.target.region,
+            Setting::Endpoint => &self.target.endpoint,
+            Setting::CaBundle => &self.target.ca_secret,
+            Setting::ChecksumAlgorithm => &self.repair.checksum_algorithm,
+            Setting::PathStyle => &self.repair.path_style,
+            Setting::SkipBucketCheck => &self.repair.skip_bucket_check,
+            Setting::VerifyTls => &self.repair.verify_tls,
+            Setting::CollectorTimeout => &self.repair.collector_timeout,
+            Setting::UploadInterval => &self.repair.upload_interval,
+        };
+        value.as_deref()
+    }
 }
 
 /// Selects the incident and its stage.

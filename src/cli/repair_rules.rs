@@ -4,21 +4,16 @@
 //! Pipelines set `LEEWARD_*` variables for the target of a failover. Those must not become the new
 //! values of the existing storage.
 
+use std::sync::LazyLock;
+
 use clap::ArgMatches;
 use clap::error::ErrorKind;
 
 use super::flag_rules::{find_on_command_line, is_on_command_line, is_set, long_name};
 use crate::model::incident::Action;
+use crate::model::setting::Setting;
 
 const SHARED_FLAGS: &[&str] = &["endpoint", "region", "ca_secret"];
-const REPAIR_FLAGS: &[&str] = &[
-    "checksum_algorithm",
-    "path_style",
-    "skip_bucket_check",
-    "verify_tls",
-    "collector_timeout",
-    "upload_interval",
-];
 /// The flags that only the other actions use.
 const TARGET_FLAGS: &[&str] = &[
     "to",
@@ -31,11 +26,22 @@ const TARGET_FLAGS: &[&str] = &[
     "retention",
 ];
 
+/// Returns the ids of the flags that only a repair uses.
+fn repair_flags() -> Vec<&'static str> {
+    static IDS: LazyLock<Vec<String>> = LazyLock::new(|| {
+        Setting::all()
+            .filter(|setting| !setting.has_shared_flag())
+            .map(|setting| setting.flag().0.trim_start_matches('-').replace('-', "_"))
+            .collect()
+    });
+    IDS.iter().map(String::as_str).collect()
+}
+
 /// Returns whether the flags ask for a repair: by `--action`, or by a diagnosis and a new value.
 pub(super) fn is_repair(command: &str, matches: &ArgMatches) -> bool {
     let has_typed_value = || {
         find_on_command_line(matches, SHARED_FLAGS).is_some()
-            || find_on_command_line(matches, REPAIR_FLAGS).is_some()
+            || find_on_command_line(matches, &repair_flags()).is_some()
     };
     may_repair(command, matches) && (is_set(matches, "action") || has_typed_value())
 }
@@ -76,14 +82,14 @@ pub(super) fn find_variable_to_ignore(
     };
 
     if !is_repair(command, matches) {
-        if let Some(flag) = find_on_command_line(matches, REPAIR_FLAGS) {
+        if let Some(flag) = find_on_command_line(matches, &repair_flags()) {
             let message = format!("the argument '{}' needs '--action repair'", long_name(flag));
             return Err(clap::Error::raw(
                 ErrorKind::MissingRequiredArgument,
                 message,
             ));
         }
-        return Ok(find_variable(REPAIR_FLAGS));
+        return Ok(find_variable(&repair_flags()));
     }
 
     let turns_off_tls = matches

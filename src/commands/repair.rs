@@ -2,7 +2,7 @@
 
 use anyhow::Context as _;
 
-use crate::cli::{RecoveryArgs, RepairArgs, TargetArgs};
+use crate::cli::{RecoveryArgs, TargetArgs};
 use crate::failure::{Failure, usage};
 use crate::model::incident::{Action, Stage};
 use crate::model::repair::RepairSettings;
@@ -17,7 +17,7 @@ pub(super) fn parse_repair(
     let RecoveryArgs {
         target, incident, ..
     } = args;
-    let flags = given_values(target, &args.repair);
+    let flags = given_values(args);
     let suggested = diagnosis.and_then(SavedDiagnosis::suggested_setting);
 
     let is_repair = match incident.action {
@@ -59,21 +59,10 @@ fn has_target(target: &TargetArgs) -> bool {
         .any(|value| value.is_some())
 }
 
-fn given_values<'a>(target: &'a TargetArgs, repair: &'a RepairArgs) -> Vec<(Setting, &'a str)> {
-    let flags = [
-        (Setting::Region, &target.region),
-        (Setting::Endpoint, &target.endpoint),
-        (Setting::CaBundle, &target.ca_secret),
-        (Setting::ChecksumAlgorithm, &repair.checksum_algorithm),
-        (Setting::PathStyle, &repair.path_style),
-        (Setting::SkipBucketCheck, &repair.skip_bucket_check),
-        (Setting::VerifyTls, &repair.verify_tls),
-        (Setting::CollectorTimeout, &repair.collector_timeout),
-        (Setting::UploadInterval, &repair.upload_interval),
-    ];
-    flags
+fn given_values(args: &RecoveryArgs) -> Vec<(Setting, &str)> {
+    Setting::in_flag_order()
         .into_iter()
-        .filter_map(|(setting, value)| Some((setting, value.as_deref()?)))
+        .filter_map(|setting| Some((setting, args.value_of(setting)?)))
         .collect()
 }
 

@@ -199,7 +199,7 @@ fn the_steps_of_a_diagnosis_are_in_folders() {
 
     assert_eq!(
         loose_files,
-        BTreeSet::from(["cause.rs", "diagnosis.rs", "evidence.rs", "mod.rs"]),
+        BTreeSet::from(["diagnosis.rs", "evidence.rs", "mod.rs"]),
         "put a new file into the folder for its job; `diagnose/mod.rs` lists them"
     );
 }

@@ -7,7 +7,6 @@
 
 use std::cmp::Reverse;
 
-use super::cause::{Cause, Confidence};
 use super::context::failure_context::FailureContext;
 use super::evidence::{DatedLog, Evidence, Log, LogOrigin};
 use super::objects::history::{
@@ -28,6 +27,7 @@ use super::weigh::unrestorable::apply_restorability;
 use super::weigh::unused_storages::{
     is_failed_unused_probe, retired_locations, unused_storage_notes, without_unused_endpoints,
 };
+use crate::model::cause::{Cause, Confidence};
 use crate::model::probe::ProbeLog;
 
 /// The result of [`diagnose`].

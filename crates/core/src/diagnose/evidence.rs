@@ -6,13 +6,13 @@
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use super::cause::Confidence;
 use super::classify::signature::{LineMeaning, Signature, Specificity};
 use super::objects::observed::Observed;
 use super::parse::ErrorFields;
 use super::scan::line_match::LineMatch;
 use super::scan::line_subject::LineSubject;
 use super::text::log_time::LogTime;
+use crate::model::cause::Confidence;
 
 /// All input of one diagnosis.
 #[derive(Debug, Clone, Default)]

@@ -17,7 +17,6 @@
 //!
 //! This module does no I/O and does not depend on [`crate::plan`].
 
-mod cause;
 mod classify;
 pub mod clock;
 mod context;
@@ -34,7 +33,7 @@ mod tests;
 mod text;
 mod weigh;
 
-pub use cause::{Cause, Confidence, Remedy, Side};
+pub use crate::model::cause::{Cause, Confidence, Remedy, Side};
 pub use context::failure_context::{
     FailureContext, FailurePeriod, LastGoodBackup, PendingDeletion,
 };

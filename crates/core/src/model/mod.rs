@@ -6,6 +6,7 @@
 pub mod backup;
 pub mod backup_source;
 pub mod binlog;
+pub(crate) mod cause;
 pub mod cluster;
 pub mod config;
 pub mod cron;

@@ -6,14 +6,12 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::backup::{BackupSpec, Storage};
+use super::cause::Cause;
 use super::location::{Endpoint, EndpointError, mask_user_info};
-use super::setting::Setting;
+use super::setting::{Setting, ValueType};
 use super::target::{SecretKeyRef, parse_region};
 use crate::failure::{Failure, refused};
-use crate::suggestion::{Arguments, Flag, Hint, placeholder};
-
-/// The values that the CRD accepts for `s3.checksumAlgorithm`.
-const CHECKSUM_ALGORITHMS: [&str; 6] = ["MD5", "CRC32", "CRC32C", "CRC64NVME", "SHA1", "SHA256"];
+use crate::suggestion::{Arguments, Flag, Hint};
 
 /// New values for settings, in the form that their flags take. Every value is valid.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -51,6 +49,14 @@ impl RepairSettings {
     /// Returns whether there are settings, and all of them belong to the binlog collector.
     pub fn are_all_of_collector(&self) -> bool {
         !self.is_empty() && self.0.keys().all(|setting| setting.is_of_collector())
+    }
+
+    /// Returns whether one of the settings may remove `cause`.
+    #[doc(hidden)]
+    pub fn may_fix(&self, cause: Cause) -> bool {
+        self.0
+            .keys()
+            .any(|setting| setting.definition().fixes.contains(&cause))
     }
 
     /// Returns a copy of a storage with these settings.
@@ -134,43 +140,27 @@ impl Storage {
 }
 
 impl Setting {
-    /// Returns whether the setting is in `pitr`, and not in a storage.
-    pub fn is_of_collector(self) -> bool {
-        matches!(self, Self::CollectorTimeout | Self::UploadInterval)
-    }
-
-    /// Returns the name of the field, without its parents.
-    pub fn key(self) -> &'static str {
-        let path = self.as_str();
-        path.rsplit('.').next().unwrap_or(path)
-    }
-
-    /// Returns the flag with a placeholder for its value.
-    pub fn flag_hint(self) -> Hint {
-        let (flag, value) = self.flag();
-        Hint::flag(flag, placeholder(value))
-    }
-
     /// Returns the value that a storage has, as the flag takes it. A missing boolean has the
     /// operator's default.
     pub fn value_in(self, storage: &Storage) -> Option<String> {
         let field = &storage.value["s3"][self.key()];
-        match self {
-            Self::Region | Self::ChecksumAlgorithm => {
+        match self.definition().value_type {
+            _ if self.is_of_collector() => None,
+            _ if self == Self::VerifyTls => Some(storage.verifies_tls().to_string()),
+            ValueType::Region | ValueType::OneOf(_) => {
                 storage.string_field(self.key()).map(str::to_owned)
             }
-            Self::Endpoint => {
+            ValueType::Url => {
                 let (url, _) = storage.url_and_bucket();
                 url.map(|url| url.trim_end_matches('/').to_owned())
             }
-            Self::PathStyle | Self::SkipBucketCheck => Some((*field == true).to_string()),
-            Self::CaBundle => Some(format!(
+            ValueType::Bool => Some((*field == true).to_string()),
+            ValueType::SecretKey => Some(format!(
                 "{}/{}",
                 field["name"].as_str()?,
                 field["key"].as_str()?
             )),
-            Self::VerifyTls => Some(storage.verifies_tls().to_string()),
-            Self::CollectorTimeout | Self::UploadInterval => None,
+            ValueType::Seconds { .. } => field.as_f64().map(|seconds| seconds.to_string()),
         }
     }
 
@@ -181,8 +171,8 @@ impl Setting {
     /// Returns whether the binlog collector has `value`, in seconds, for this setting.
     pub fn is_set_in_pitr(self, spec: &BackupSpec, value: &str) -> bool {
         // The operator replaces zero by its default.
-        let default = match self {
-            Self::CollectorTimeout => 3600.0,
+        let default = match self.definition().value_type {
+            ValueType::Seconds { default } => f64::from(default),
             _ => 60.0,
         };
         let seconds = spec.pitr.value[self.key()].as_f64();
@@ -193,13 +183,13 @@ impl Setting {
     /// Writes a valid value into `entry`, which is an edited copy of `storage`.
     fn write(self, value: &str, storage: &Storage, entry: &mut Value) {
         match (self, self.to_json(value)) {
-            (Self::CollectorTimeout | Self::UploadInterval, _) => {}
+            _ if self.is_of_collector() => {}
             (Self::VerifyTls, value) => entry[self.key()] = value,
             (Self::Endpoint, _) => {
                 entry["s3"][self.key()] = json!(format!("{value}{}", bucket_path_in_url(storage)));
             }
             // Other fields of the reference, such as `optional`, stay.
-            (Self::CaBundle, Value::Object(reference)) => {
+            (_, Value::Object(reference)) => {
                 for (name, value) in reference {
                     entry["s3"][self.key()][name] = value;
                 }
@@ -210,14 +200,14 @@ impl Setting {
 
     /// Converts a valid value to the type that the CRD has for the field.
     fn to_json(self, value: &str) -> Value {
-        match self {
-            Self::Region | Self::Endpoint | Self::ChecksumAlgorithm => json!(value),
-            Self::PathStyle | Self::SkipBucketCheck | Self::VerifyTls => json!(value == "true"),
-            Self::CaBundle => {
+        match self.definition().value_type {
+            ValueType::Region | ValueType::Url | ValueType::OneOf(_) => json!(value),
+            ValueType::Bool => json!(value == "true"),
+            ValueType::SecretKey => {
                 let (name, key) = value.split_once('/').unwrap_or_default();
                 json!({"name": name, "key": key})
             }
-            Self::CollectorTimeout | Self::UploadInterval => json!(value.parse::<u32>().ok()),
+            ValueType::Seconds { .. } => json!(value.parse::<u32>().ok()),
         }
     }
 }
@@ -241,21 +231,22 @@ fn parse_value(setting: Setting, text: &str) -> Result<String, Failure> {
         .hint(Hint::flag(flag, example))
     };
 
-    match setting {
-        Setting::Region => parse_region(text).map_err(|error| error.hint(setting.flag_hint())),
-        Setting::Endpoint => parse_endpoint(text),
-        Setting::ChecksumAlgorithm => CHECKSUM_ALGORITHMS
-            .into_iter()
+    match setting.definition().value_type {
+        ValueType::Region => parse_region(text).map_err(|error| error.hint(setting.flag_hint())),
+        ValueType::Url => parse_endpoint(text),
+        ValueType::OneOf(names) => names
+            .iter()
+            .copied()
             .find(|name| name.eq_ignore_ascii_case(text))
             .map(str::to_owned)
-            .ok_or_else(|| invalid(&format!("use {}", CHECKSUM_ALGORITHMS.join(", ")), "MD5")),
-        Setting::PathStyle | Setting::SkipBucketCheck | Setting::VerifyTls => text
+            .ok_or_else(|| invalid(&format!("use {}", names.join(", ")), names[0])),
+        ValueType::Bool => text
             .to_ascii_lowercase()
             .parse::<bool>()
             .map(|value| value.to_string())
             .map_err(|_| invalid("use true or false", "true")),
-        Setting::CaBundle => SecretKeyRef::parse(text).map(|_| text.to_owned()),
-        Setting::CollectorTimeout | Setting::UploadInterval => text
+        ValueType::SecretKey => SecretKeyRef::parse(text).map(|_| text.to_owned()),
+        ValueType::Seconds { .. } => text
             .parse::<u32>()
             .ok()
             .filter(|seconds| *seconds > 0)

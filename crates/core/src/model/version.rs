@@ -8,6 +8,7 @@ use std::fmt;
 
 use serde::Serialize;
 
+use super::setting::Setting;
 use crate::failure::{Failure, refused};
 use crate::suggestion::{Flag, Hint};
 
@@ -25,6 +26,7 @@ const NEWEST_KNOWN: Version = Version {
 };
 
 /// A field of a storage, schedule, Backup or `pitr` that was added after 1.10 (docs/operator.md 1).
+#[derive(Clone, Copy)]
 struct NewerField {
     name: &'static str,
     /// The first minor version of the operator whose CRD has the field.
@@ -33,12 +35,8 @@ struct NewerField {
     min_cr_minor: u32,
 }
 
+/// The newer fields that are not in the table of [`Setting`].
 const NEWER_FIELDS: &[NewerField] = &[
-    NewerField {
-        name: "verifyTLS",
-        min_operator_minor: 11,
-        min_cr_minor: 0,
-    },
     NewerField {
         name: "azure",
         min_operator_minor: 12,
@@ -56,11 +54,6 @@ const NEWER_FIELDS: &[NewerField] = &[
     },
     NewerField {
         name: "topologySpreadConstraints",
-        min_operator_minor: 14,
-        min_cr_minor: 0,
-    },
-    NewerField {
-        name: "timeoutSeconds",
         min_operator_minor: 14,
         min_cr_minor: 0,
     },
@@ -95,27 +88,7 @@ const NEWER_FIELDS: &[NewerField] = &[
         min_cr_minor: 0,
     },
     NewerField {
-        name: "caBundle",
-        min_operator_minor: 19,
-        min_cr_minor: 19,
-    },
-    NewerField {
         name: "prefix",
-        min_operator_minor: 20,
-        min_cr_minor: 0,
-    },
-    NewerField {
-        name: "forcePathStyle",
-        min_operator_minor: 20,
-        min_cr_minor: 0,
-    },
-    NewerField {
-        name: "skipBucketExistsCheck",
-        min_operator_minor: 20,
-        min_cr_minor: 0,
-    },
-    NewerField {
-        name: "checksumAlgorithm",
         min_operator_minor: 20,
         min_cr_minor: 0,
     },
@@ -326,8 +299,19 @@ impl VersionRules {
     }
 }
 
-fn find_newer_field(name: &str) -> Option<&'static NewerField> {
-    NEWER_FIELDS.iter().find(|field| field.name == name)
+fn find_newer_field(name: &str) -> Option<NewerField> {
+    let Some(setting) = Setting::all().find(|setting| setting.key() == name) else {
+        return NEWER_FIELDS
+            .iter()
+            .find(|field| field.name == name)
+            .copied();
+    };
+    let definition = setting.definition();
+    Some(NewerField {
+        name: setting.key(),
+        min_operator_minor: definition.min_operator_minor,
+        min_cr_minor: definition.min_cr_minor,
+    })
 }
 
 fn resolve_version(given: Option<Version>, fallback: Option<Version>) -> (Version, VersionSource) {

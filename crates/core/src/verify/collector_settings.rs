@@ -9,7 +9,7 @@ use super::verdict::{Check, CheckName};
 use crate::model::backup::Storage;
 use crate::model::incident::{Incident, Stage};
 use crate::model::repair::RepairedSetting;
-use crate::model::setting::Setting;
+use crate::model::setting::{Setting, ValueType};
 use crate::suggestion::{Flag, Subcommand, SuggestedCommand, placeholder};
 
 /// Returns a waiting check if the Deployment `name`, which uploads to `storage`, lacks a setting.
@@ -45,36 +45,31 @@ pub fn check_collector_settings(
 /// Compares a setting with the pod template, in the form that the operator gives it.
 fn has_setting(pod: &Value, setting: &RepairedSetting) -> bool {
     let value = setting.value.as_str();
-    let variable = |name: &str| {
+    let definition = setting.field.definition();
+    let variable = definition.collector_variable.and_then(|name| {
         let mut variables =
             items(&pod["containers"]).flat_map(|container| items(&container["env"]));
         variables.find(|variable| variable["name"] == name)?["value"].as_str()
-    };
-    // Older operators do not pass every setting, so there is nothing to wait for.
-    let has_seconds = |name: &str| {
-        variable(name).is_none_or(|seconds| seconds.strip_suffix(".00").unwrap_or(seconds) == value)
-    };
+    });
 
-    match setting.field {
-        Setting::Region => variable("DEFAULT_REGION") == Some(value),
-        Setting::Endpoint => {
-            variable("ENDPOINT").map(|url| url.trim_end_matches('/')) == Some(value)
+    match definition.value_type {
+        ValueType::Region | ValueType::OneOf(_) => variable == Some(value),
+        ValueType::Url => variable.map(|url| url.trim_end_matches('/')) == Some(value),
+        // Older operators do not pass these settings, so there may be nothing to wait for.
+        ValueType::Seconds { .. } => {
+            variable.is_none_or(|seconds| seconds.strip_suffix(".00").unwrap_or(seconds) == value)
         }
-        Setting::ChecksumAlgorithm => variable("S3_CHECKSUM_ALGORITHM") == Some(value),
-        Setting::PathStyle => variable("S3_FORCE_PATH").unwrap_or("false") == value,
-        Setting::SkipBucketCheck => {
-            variable("S3_SKIP_BUCKET_EXISTS_CHECK").unwrap_or("false") == value
+        ValueType::Bool if setting.field == Setting::VerifyTls => {
+            variable.is_none_or(|verifies| verifies == value)
         }
-        Setting::VerifyTls => variable("VERIFY_TLS").is_none_or(|verifies| verifies == value),
-        Setting::CaBundle => items(&pod["volumes"]).any(|volume| {
+        ValueType::Bool => variable.unwrap_or("false") == value,
+        ValueType::SecretKey => items(&pod["volumes"]).any(|volume| {
             let secret = &volume["secret"];
             let reference = secret["secretName"]
                 .as_str()
                 .zip(secret["items"][0]["key"].as_str());
             reference == value.split_once('/')
         }),
-        Setting::CollectorTimeout => has_seconds("TIMEOUT_SECONDS"),
-        Setting::UploadInterval => has_seconds("COLLECT_SPAN_SEC"),
     }
 }
 

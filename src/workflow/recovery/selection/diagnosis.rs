@@ -290,7 +290,9 @@ impl SavedDiagnosis {
             }
             // Nothing is broken, so only a planned move makes sense.
             Remedy::Nothing => action == Action::Move,
-            Remedy::FixWiring if action == Action::Repair => may_fix(settings, cause),
+            Remedy::FixWiring if action == Action::Repair => {
+                settings.is_empty() || settings.may_fix(cause)
+            }
             _ => remedy.action() == Some(action),
         };
         if is_recommended {
@@ -352,20 +354,6 @@ fn check_repair(suggested: &SuggestedSetting, settings: &RepairSettings) -> Opti
         suggested.field.as_str()
     );
     Some(Finding::warn("diagnosis-contradicts", message).hint(suggested.field.flag_hint()))
-}
-
-/// Returns whether one of the settings can remove a cause, for a diagnosis that blames no setting.
-fn may_fix(settings: &RepairSettings, cause: Cause) -> bool {
-    let fitting: &[Setting] = match cause {
-        Cause::RegionMismatch => &[Setting::Region, Setting::Endpoint],
-        Cause::TlsUnknownCa => &[Setting::CaBundle, Setting::VerifyTls],
-        Cause::TlsExpired => &[Setting::VerifyTls],
-        Cause::TlsNameMismatch => &[Setting::Endpoint, Setting::PathStyle, Setting::VerifyTls],
-        Cause::TlsPlainHttp => &[Setting::Endpoint],
-        Cause::BucketMissing => &[Setting::Endpoint, Setting::Region, Setting::PathStyle],
-        _ => &[],
-    };
-    settings.is_empty() || settings.iter().any(|(field, _)| fitting.contains(&field))
 }
 
 /// Warns if a diagnosis is about a different cluster, storage or endpoint than the run.

@@ -159,11 +159,7 @@ pub(super) fn resolve_settings(
     }
 
     let Some(continued) = continued else {
-        return Err(usage(
-            "a repair needs a new value: --region, --endpoint, --ca-secret, --checksum-algorithm, --path-style, \
-             --skip-bucket-check, --verify-tls, --collector-timeout or --upload-interval",
-        )
-        .hint(Setting::Region.flag_hint()));
+        return Err(missing_value_error());
     };
     let is_merged = |selected: &SelectedCluster| {
         let mut overlays = state.incidents_of(&selected.id).into_iter();
@@ -208,4 +204,13 @@ fn typed_again(settings: &RepairSettings) -> Arguments {
     Arguments::new()
         .flag(Flag::ACTION, Action::Repair.as_str())
         .append(&settings.to_flags())
+}
+
+/// Returns the error for a repair without a new value, which lists the flag of every setting.
+fn missing_value_error() -> Failure {
+    let settings = Setting::in_flag_order();
+    let mut flags: Vec<&str> = settings.iter().map(|setting| setting.flag().0).collect();
+    let last = flags.pop().unwrap_or_default();
+    let message = format!("a repair needs a new value: {} or {last}", flags.join(", "));
+    usage(message).hint(Setting::Region.flag_hint())
 }

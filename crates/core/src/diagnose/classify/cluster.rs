@@ -1,15 +1,15 @@
 //! Errors that arise in the Kubernetes cluster, before any request reaches a storage.
 
-use crate::diagnose::cause::Cause::{
-    BufferFull, ClusterWiring, DatabaseSide, SecretMissing, VolumeUnschedulable,
-};
-use crate::diagnose::cause::Confidence::{Certain, Likely};
-use crate::diagnose::cause::Remedy::{FixWiring, LookAtDatabase};
 use crate::diagnose::classify::signature::source::{
     BUG_REPORTS, LIBRARIES, OPERATOR_CODE, OPERATOR_DOCS,
 };
 use crate::diagnose::classify::signature::{Signature, cause};
 use crate::diagnose::parse::Step;
+use crate::model::cause::Cause::{
+    BufferFull, ClusterWiring, DatabaseSide, SecretMissing, VolumeUnschedulable,
+};
+use crate::model::cause::Confidence::{Certain, Likely};
+use crate::model::cause::Remedy::{FixWiring, LookAtDatabase};
 use crate::model::setting::Setting;
 
 const NOT_FOUND: &str = "not found|doesn't exist|does not exist";

@@ -1,11 +1,11 @@
 //! Errors of the database, of Galera and of `xtrabackup`. Another storage would not help with any of
 //! them.
 
-use crate::diagnose::cause::Cause::{ClientTimeout, DatabaseSide};
-use crate::diagnose::cause::Confidence::{Certain, Likely, Possible};
-use crate::diagnose::cause::Remedy::{LookAtDatabase, TakeBackup};
 use crate::diagnose::classify::signature::source::{BUG_REPORTS, LIBRARIES, OPERATOR_DOCS};
 use crate::diagnose::classify::signature::{Signature, cause};
+use crate::model::cause::Cause::{ClientTimeout, DatabaseSide};
+use crate::model::cause::Confidence::{Certain, Likely, Possible};
+use crate::model::cause::Remedy::{LookAtDatabase, TakeBackup};
 use crate::model::setting::Setting;
 
 pub(super) static SIGNATURES: &[Signature] = &[

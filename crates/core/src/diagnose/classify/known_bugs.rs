@@ -1,12 +1,12 @@
 //! Bugs of the operator and of xbcloud that have a distinctive error. The advice names the release
 //! that fixes each.
 
-use crate::diagnose::cause::Cause::{ClientTimeout, ClusterWiring, DatabaseSide, S3Dialect};
-use crate::diagnose::cause::Confidence::{Certain, Likely};
-use crate::diagnose::cause::Remedy::FixWiring;
 use crate::diagnose::classify::signature::source::{BUG_REPORTS, OPERATOR_CODE};
 use crate::diagnose::classify::signature::{Signature, cause};
 use crate::diagnose::parse::Client;
+use crate::model::cause::Cause::{ClientTimeout, ClusterWiring, DatabaseSide, S3Dialect};
+use crate::model::cause::Confidence::{Certain, Likely};
+use crate::model::cause::Remedy::FixWiring;
 use crate::model::setting::Setting;
 
 pub(super) static SIGNATURES: &[Signature] = &[

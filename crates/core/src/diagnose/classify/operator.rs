@@ -1,13 +1,13 @@
 //! The states in which the operator holds a backup back, as its log and a Backup's status name them.
 
-use crate::diagnose::cause::Cause::{BackupWaiting, DatabaseSide};
-use crate::diagnose::cause::Confidence::{Certain, Likely, Possible};
-use crate::diagnose::cause::Remedy::{LookAtDatabase, Wait};
 use crate::diagnose::classify::signature::LineMeaning::{Failed, WaitEnded};
 use crate::diagnose::classify::signature::source::{OPERATOR_CODE, OPERATOR_DOCS};
 use crate::diagnose::classify::signature::{Signature, cause, signature};
 use crate::diagnose::parse::Client;
 use crate::diagnose::remedy::advice::Check;
+use crate::model::cause::Cause::{BackupWaiting, DatabaseSide};
+use crate::model::cause::Confidence::{Certain, Likely, Possible};
+use crate::model::cause::Remedy::{LookAtDatabase, Wait};
 
 /// The ids of the states that end when the operator starts or resumes a backup.
 pub(in crate::diagnose) const WAITING_STATES: [&str; 3] =

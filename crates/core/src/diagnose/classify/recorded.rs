@@ -1,13 +1,13 @@
 //! Signatures for what leeward observes itself: the states of objects and the results of probes.
 //! They have no pattern, and are recorded by id.
 
-use crate::diagnose::cause::Cause::{ClockSkew, ClusterWiring, EndpointUnreachable};
-use crate::diagnose::cause::Confidence::{Certain, Likely, Possible};
 use crate::diagnose::classify::signature::LineMeaning::{
     Failed, ProbeNote, Proves, Succeeded, UnusedStorage, UsedEnvironmentKeys,
 };
 use crate::diagnose::classify::signature::source::{LIBRARIES, OPERATOR_CODE, S3_ERRORS};
 use crate::diagnose::classify::signature::{AccessLevel, Signature, Specificity, cause, signature};
+use crate::model::cause::Cause::{ClockSkew, ClusterWiring, EndpointUnreachable};
+use crate::model::cause::Confidence::{Certain, Likely, Possible};
 
 pub(super) static SIGNATURES: &[Signature] = &[
     signature("backup-succeeded", Succeeded, OPERATOR_CODE),

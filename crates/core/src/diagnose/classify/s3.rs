@@ -4,13 +4,6 @@
 //! to the least telling part of a response: a distinctive message, a specific code, a keyword in
 //! the message, a general code, and the status.
 
-use crate::diagnose::cause::Cause::{
-    AccessDenied, AccessKeyUnknown, BucketMissing, ClockSkew, ClusterWiring, QuorumLost,
-    QuotaExceeded, RegionMismatch, RequestRefused, S3Dialect, SecretKeyWrong, SecretMissing,
-    ServerError, ServerStarting, StorageFull, Throttled, TlsPlainHttp, TokenExpired,
-};
-use crate::diagnose::cause::Confidence::{Certain, Likely, Possible};
-use crate::diagnose::cause::Remedy::{FixPolicy, FixWiring, Wait};
 use crate::diagnose::classify::signature::LineMeaning::ConnectionBroke;
 use crate::diagnose::classify::signature::Specificity::General;
 use crate::diagnose::classify::signature::source::{
@@ -19,6 +12,13 @@ use crate::diagnose::classify::signature::source::{
 use crate::diagnose::classify::signature::{Signature, cause, signature};
 use crate::diagnose::parse::{Client, Step};
 use crate::diagnose::remedy::advice::Check;
+use crate::model::cause::Cause::{
+    AccessDenied, AccessKeyUnknown, BucketMissing, ClockSkew, ClusterWiring, QuorumLost,
+    QuotaExceeded, RegionMismatch, RequestRefused, S3Dialect, SecretKeyWrong, SecretMissing,
+    ServerError, ServerStarting, StorageFull, Throttled, TlsPlainHttp, TokenExpired,
+};
+use crate::model::cause::Confidence::{Certain, Likely, Possible};
+use crate::model::cause::Remedy::{FixPolicy, FixWiring, Wait};
 use crate::model::setting::Setting;
 
 const SIGNATURE_MISMATCH: &str = "signature mismatch|invalid signature|signature validation failed";

@@ -1,9 +1,6 @@
 //! The lines that frame a backup's log: normal output, and the lines that report a failure without
 //! its reason.
 
-use crate::diagnose::cause::Cause::{BufferFull, ClusterWiring, DatabaseSide};
-use crate::diagnose::cause::Confidence::{Likely, Possible};
-use crate::diagnose::cause::Remedy::{FixWiring, LookAtDatabase};
 use crate::diagnose::classify::signature::LineMeaning::{
     Connected, Failed, FalseAlarm, ManualCommand, ScriptCommand, Succeeded, UploadAbandoned,
 };
@@ -13,6 +10,9 @@ use crate::diagnose::classify::signature::source::{
 };
 use crate::diagnose::classify::signature::{Signature, cause, signature};
 use crate::diagnose::remedy::advice::Check;
+use crate::model::cause::Cause::{BufferFull, ClusterWiring, DatabaseSide};
+use crate::model::cause::Confidence::{Likely, Possible};
+use crate::model::cause::Remedy::{FixWiring, LookAtDatabase};
 
 /// Lines that report no failure, whatever else they contain.
 pub(super) static NORMAL_LINES: &[Signature] = &[

@@ -1,10 +1,10 @@
 //! A signature is a class of log lines: how to recognize it in a parsed line, what it means, and
 //! what to do about it. The signatures are in [`crate::diagnose::classify`].
 
-use crate::diagnose::cause::{Cause, Confidence, Remedy};
 use crate::diagnose::parse::{Client, ParsedLine, Step};
 use crate::diagnose::remedy::advice::Check;
 use crate::diagnose::text::line_text::contains_any;
+use crate::model::cause::{Cause, Confidence, Remedy};
 use crate::model::setting::Setting;
 
 /// The meaning of a line that matches a signature.

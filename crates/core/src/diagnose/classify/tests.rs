@@ -1,6 +1,6 @@
 use super::*;
-use crate::diagnose::cause::Cause;
 use crate::diagnose::classify::signature::LineMeaning;
+use crate::model::cause::Cause;
 
 fn signature_id(line: &str) -> Option<&'static str> {
     classify(&ParsedLine::parse(line)).map(|signature| signature.id)

@@ -1,17 +1,17 @@
 //! Errors below HTTP on the way to a storage: proxies, DNS, TLS, TCP and time limits.
 
-use crate::diagnose::cause::Cause::{
-    ClientTimeout, ClockSkew, ClusterWiring, DnsFailure, EndpointUnreachable, S3Dialect,
-    TlsExpired, TlsNameMismatch, TlsPlainHttp, TlsUnknownCa,
-};
-use crate::diagnose::cause::Confidence::{Certain, Likely, Possible};
-use crate::diagnose::cause::Remedy::FixWiring;
 use crate::diagnose::classify::signature::LineMeaning::{ConnectionBroke, UnresolvedBucketHost};
 use crate::diagnose::classify::signature::Specificity::General;
 use crate::diagnose::classify::signature::source::{BUG_REPORTS, LIBRARIES, OPERATOR_DOCS};
 use crate::diagnose::classify::signature::{Signature, cause, signature};
 use crate::diagnose::parse::{Client, Step};
 use crate::diagnose::remedy::advice::Check;
+use crate::model::cause::Cause::{
+    ClientTimeout, ClockSkew, ClusterWiring, DnsFailure, EndpointUnreachable, S3Dialect,
+    TlsExpired, TlsNameMismatch, TlsPlainHttp, TlsUnknownCa,
+};
+use crate::model::cause::Confidence::{Certain, Likely, Possible};
+use crate::model::cause::Remedy::FixWiring;
 use crate::model::setting::Setting;
 
 pub(super) const ADVICE_COLLECTOR_TIMEOUT: &str = "the binlog collector stopped at its own time limit, which does not show \

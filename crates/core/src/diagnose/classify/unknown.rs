@@ -1,8 +1,5 @@
 //! Classifies an error that matches no row of the tables, by its parsed parts alone.
 
-use crate::diagnose::cause::Cause::{DatabaseSide, RequestRefused, ServerError};
-use crate::diagnose::cause::Confidence::{Certain, Likely, Possible};
-use crate::diagnose::cause::Remedy::LookAtDatabase;
 use crate::diagnose::classify::signature::LineMeaning::Failed;
 use crate::diagnose::classify::signature::Specificity::General;
 use crate::diagnose::classify::signature::source::{
@@ -12,6 +9,9 @@ use crate::diagnose::classify::signature::{Signature, cause, signature};
 use crate::diagnose::parse::{Client, ParsedLine, Peer, Step};
 use crate::diagnose::remedy::advice::Check;
 use crate::diagnose::text::line_text::contains_any;
+use crate::model::cause::Cause::{DatabaseSide, RequestRefused, ServerError};
+use crate::model::cause::Confidence::{Certain, Likely, Possible};
+use crate::model::cause::Remedy::LookAtDatabase;
 
 const NETWORK_ERRORS: &str = "connection refused|i/o timeout|no such host|no route to host|connection reset by peer|\
      connection timed out|context deadline exceeded|certificate|name or service not known|server misbehaving";

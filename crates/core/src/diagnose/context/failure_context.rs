@@ -7,11 +7,11 @@ use serde::{Deserialize, Serialize};
 
 use super::obstacle::find_obstacles;
 use super::waiting::check_deletions;
-use crate::diagnose::cause::{Cause, Side};
 use crate::diagnose::objects::history::{LocationHistory, all_locations, is_collector_failing};
 use crate::diagnose::objects::observed::{FailedRead, Observed};
 use crate::diagnose::weigh::suspect::Suspect;
 use crate::diagnose::weigh::unused_storages::retired_locations;
+use crate::model::cause::{Cause, Side};
 use crate::model::finding::Finding;
 use crate::model::observed::{BackupObject, BackupState, ClusterState};
 

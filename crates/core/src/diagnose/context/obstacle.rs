@@ -5,7 +5,6 @@
 use jiff::SignedDuration;
 
 use super::waiting::{check_deadline, check_waiting, is_waiting};
-use crate::diagnose::cause::Cause;
 use crate::diagnose::evidence::PodRole;
 use crate::diagnose::objects::history::{
     LocationHistory, find_overrun, is_collector_failing, is_failed_or_stuck, is_failing,
@@ -13,6 +12,7 @@ use crate::diagnose::objects::history::{
 };
 use crate::diagnose::objects::observed::{BACKUPS_LABEL, Observed};
 use crate::diagnose::weigh::suspect::Suspect;
+use crate::model::cause::Cause;
 use crate::model::finding::Finding;
 use crate::model::observed::{BackupObject, BackupState, ContainerState, JobState, LeaseState};
 use crate::suggestion::{Flag, Subcommand, SuggestedCommand, placeholder};

@@ -6,12 +6,12 @@
 use jiff::{SignedDuration, Timestamp};
 
 use super::failure_context::DELETION_GRACE;
-use crate::diagnose::cause::{Cause, Remedy};
 use crate::diagnose::objects::history::{
     is_collector_failing, is_failed_or_stuck, lacks_collector,
 };
 use crate::diagnose::objects::observed::{JOBS_LABEL, LEASE_LABEL, Observed};
 use crate::diagnose::settings::settings_evidence::format_time;
+use crate::model::cause::{Cause, Remedy};
 use crate::model::finding::Finding;
 use crate::model::observed::{BackupObject, BackupState, JobState};
 

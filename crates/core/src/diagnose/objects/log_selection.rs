@@ -5,9 +5,9 @@ use jiff::Timestamp;
 
 use super::history::{LocationHistory, all_locations};
 use super::observed::{BACKUPS_LABEL, Observed};
-use crate::diagnose::cause::Confidence;
 use crate::diagnose::evidence::{ContainerLogId, LogContext, LogOrigin, PodRole};
 use crate::diagnose::text::log_time::LogTime;
+use crate::model::cause::Confidence;
 use crate::model::observed::{BackupState, ContainerState, PodState};
 
 /// How many failing Backups are inspected for each location.

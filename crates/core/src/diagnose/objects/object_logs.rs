@@ -9,9 +9,9 @@ use super::history::{
     LocationHistory, all_locations, is_collector_failing, is_failing, is_stuck, lacks_collector,
 };
 use super::observed::{FailedRead, Observed};
-use crate::diagnose::cause::Confidence;
 use crate::diagnose::evidence::{Log, LogContext, LogOrigin, PodRole};
 use crate::diagnose::scan::scanner::Scanner;
+use crate::model::cause::Confidence;
 use crate::model::observed::{BackupObject, BackupState, ContainerState, ObservedEvent, PodState};
 
 /// One line of an object's log.

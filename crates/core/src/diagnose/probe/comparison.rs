@@ -7,12 +7,12 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::results::{has_failed_request, is_probe, probed_storage, proven_access};
-use crate::diagnose::cause::{Cause, Confidence, Side};
 use crate::diagnose::classify::signature::AccessLevel;
 use crate::diagnose::evidence::{DatedLog, Log};
 use crate::diagnose::scan::line_subject::StorageHosts;
 use crate::diagnose::weigh::judge::judge_logs;
 use crate::diagnose::weigh::suspect::Suspect;
+use crate::model::cause::{Cause, Confidence, Side};
 
 /// The result of probing one location.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

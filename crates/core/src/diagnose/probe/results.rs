@@ -4,12 +4,12 @@
 //! Each probe becomes a [`Log`], which is recognized by its name. A probe of one storage is never
 //! evidence about another.
 
-use crate::diagnose::cause::{Cause, Confidence};
 use crate::diagnose::classify::signature::{AccessLevel, LineMeaning};
 use crate::diagnose::evidence::{Log, LogOrigin, MatchedLines};
 use crate::diagnose::parse::Client;
 use crate::diagnose::scan::scanner::Scanner;
 use crate::diagnose::text::line_text::{endpoint, truncate_for_display};
+use crate::model::cause::{Cause, Confidence};
 use crate::model::probe::{ProbeFinding, ProbeLog};
 use crate::redact::line::redact_line;
 

@@ -1,7 +1,7 @@
 //! The advice for a cause, which can depend on the error that shows it.
 
-use crate::diagnose::cause::{Cause, Remedy};
 use crate::diagnose::classify::signature::SignatureAdvice;
+use crate::model::cause::{Cause, Remedy};
 use crate::model::setting::{Setting, SuggestedSetting};
 
 /// The remedy for one suspect.

@@ -5,7 +5,6 @@
 
 use super::advice::{Advice, Check};
 use super::repair::{fill_value, fit_to_cluster};
-use crate::diagnose::cause::{Cause, Confidence, Remedy};
 use crate::diagnose::clock::PitrState;
 use crate::diagnose::context::waiting::advice_for_waiting;
 use crate::diagnose::diagnosis::Diagnosis;
@@ -18,6 +17,7 @@ use crate::diagnose::settings::settings_evidence::SettingsEvidence;
 use crate::diagnose::settings::worked_before::{
     TrackRecord, WorkedBefore, find_track_record, find_untried_changes, list_changes,
 };
+use crate::model::cause::{Cause, Confidence, Remedy};
 use crate::model::incident::Action;
 use crate::model::setting::SuggestedSetting;
 use crate::model::version::{Version, VersionSource};

@@ -5,9 +5,9 @@ use std::sync::LazyLock;
 use regex::Regex;
 
 use super::advice::{Advice, Check};
-use crate::diagnose::cause::{Cause, Remedy};
 use crate::diagnose::evidence::MatchedLines;
 use crate::diagnose::text::line_text::regex;
+use crate::model::cause::{Cause, Remedy};
 use crate::model::setting::{Setting, SuggestedSetting};
 
 /// The domains of storages that are rarely down, so that a failed connection more often means

@@ -2,11 +2,11 @@
 
 use super::advice::{Advice, Check};
 use super::endpoint_mistakes::advice_for_address;
-use crate::diagnose::cause::{Cause, Remedy, Side};
 use crate::diagnose::classify::signature::LineMeaning;
 use crate::diagnose::probe::results::is_probe;
 use crate::diagnose::scan::line_subject::Relevance;
 use crate::diagnose::weigh::ranking::ClassifiedMatch;
+use crate::model::cause::{Cause, Remedy, Side};
 use crate::model::region::expected_region;
 use crate::model::setting::Setting;
 

@@ -2,11 +2,11 @@
 //! suggestion that the operator cannot follow or that is already in effect.
 
 use super::advice::Advice;
-use crate::diagnose::cause::{Cause, Remedy};
 use crate::diagnose::probe::results::{PROBE_LOG_NAME, probe_log_name};
 use crate::diagnose::settings::failing_storage::FailingStorage;
 use crate::diagnose::settings::settings_evidence::SettingsEvidence;
 use crate::diagnose::weigh::suspect::Suspect;
+use crate::model::cause::{Cause, Remedy};
 use crate::model::setting::{Setting, SuggestedSetting};
 use crate::model::version::{Quirk, VersionRules};
 use crate::redact::REDACTED;
@@ -93,7 +93,7 @@ fn has_effect(field: Setting, rules: &VersionRules) -> bool {
 /// Returns whether a time limit is already as high as `suggested`.
 fn is_limit_reached(field: Setting, current: &str, suggested: &str) -> bool {
     let seconds = |text: &str| text.parse::<f64>().ok();
-    matches!(field, Setting::CollectorTimeout | Setting::UploadInterval)
+    field.is_of_collector()
         && (seconds(current).zip(seconds(suggested)))
             .is_some_and(|(current, suggested)| current >= suggested)
 }

@@ -9,11 +9,11 @@ use std::sync::LazyLock;
 use aho_corasick::{AhoCorasick, AhoCorasickKind};
 use regex::Regex;
 
-use crate::diagnose::cause::Cause::{self, ClusterWiring, DatabaseSide, SecretMissing};
 use crate::diagnose::objects::observed::Observed;
 use crate::diagnose::text::line_text::{authorities, regex, without_names};
 use crate::diagnose::text::log_metadata::strip_metadata;
 use crate::model::backup::Storage;
+use crate::model::cause::Cause::{self, ClusterWiring, DatabaseSide, SecretMissing};
 use crate::model::observed::BackupObject;
 
 /// How many hosts of one line are kept.

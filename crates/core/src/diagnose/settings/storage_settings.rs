@@ -8,8 +8,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use crate::diagnose::cause::Cause;
 use crate::model::backup::{BackupSpec, Storage};
+use crate::model::cause::Cause;
 use crate::model::location::{canonical_endpoint, mask_user_info};
 use crate::model::observed::BackupObject;
 use crate::model::setting::{Setting, SuggestedSetting};
@@ -53,33 +53,15 @@ impl StorageSettings {
     }
 
     fn new(storage: &Storage, pitr: &Value) -> Self {
-        let seconds = |setting: Setting| {
-            pitr[setting.key()]
+        let value_of = |setting: Setting| match setting {
+            Setting::Endpoint => setting.value_in(storage).map(|url| mask_user_info(&url)),
+            _ if setting.is_of_collector() => pitr[setting.key()]
                 .as_f64()
-                .map(|seconds| seconds.to_string())
+                .map(|seconds| seconds.to_string()),
+            _ => setting.value_in(storage),
         };
-        let of_storage = [
-            Setting::Region,
-            Setting::ChecksumAlgorithm,
-            Setting::PathStyle,
-            Setting::SkipBucketCheck,
-            Setting::CaBundle,
-            Setting::VerifyTls,
-        ];
-        let endpoint = Setting::Endpoint
-            .value_in(storage)
-            .map(|url| mask_user_info(&url));
-
-        let values = (of_storage
-            .map(|setting| (setting, setting.value_in(storage)))
-            .into_iter())
-        .chain(
-            [Setting::CollectorTimeout, Setting::UploadInterval]
-                .map(|setting| (setting, seconds(setting))),
-        )
-        .chain([(Setting::Endpoint, endpoint)]);
-        let values = values
-            .map(|(setting, value)| (setting.as_str(), value))
+        let values = Setting::all()
+            .map(|setting| (setting.as_str(), value_of(setting)))
             .chain([(BUCKET_FIELD, storage.bucket().map(str::to_owned))])
             .filter_map(|(field, value)| Some((field.to_owned(), value?)));
 

@@ -13,11 +13,11 @@ use super::settings_evidence::{
     CommitSummary, DeclaredStorage, EarlierSettings, SettingsEvidence, SettingsHistory, format_time,
 };
 use super::storage_settings::{SettingChange, StorageSettings, may_be_a_setting};
-use crate::diagnose::cause::{Cause, Side};
 use crate::diagnose::diagnosis::Diagnosis;
 use crate::diagnose::evidence::Evidence;
 use crate::diagnose::objects::history::{LocationHistory, is_collector_failing};
 use crate::diagnose::objects::observed::{BACKUPS_LABEL, Observed};
+use crate::model::cause::{Cause, Side};
 use crate::model::cron::Cron;
 use crate::model::observed::{BackupObject, BackupState};
 

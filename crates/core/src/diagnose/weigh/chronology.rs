@@ -9,13 +9,13 @@ use jiff::{SignedDuration, Timestamp};
 
 use super::meaning::interpret;
 use super::outcome::ends_in_success;
-use crate::diagnose::cause::Confidence;
 use crate::diagnose::classify::signature::LineMeaning;
 use crate::diagnose::evidence::{DatedLog, Log, LogOrigin};
 use crate::diagnose::probe::results::is_probe;
 use crate::diagnose::scan::line_subject::StorageHosts;
 use crate::diagnose::scan::uploads::{FirstAndLast, Uploads};
 use crate::diagnose::text::log_time::LogTime;
+use crate::model::cause::Confidence;
 
 /// How much later an error must be to supersede another. Retries of one backup can log both within
 /// this time.

@@ -15,10 +15,10 @@ use super::outcome::{
 };
 use super::ranking::{ClassifiedMatch, MatchesByCause, Ranking};
 use super::suspect::Suspect;
-use crate::diagnose::cause::Confidence;
 use crate::diagnose::evidence::{DatedLog, Log, LogOrigin, MatchedLines};
 use crate::diagnose::remedy::advice::Check;
 use crate::diagnose::scan::line_subject::{Relevance, StorageHosts};
+use crate::model::cause::Confidence;
 
 const MAX_OTHER_HOST_NOTES: usize = 3;
 

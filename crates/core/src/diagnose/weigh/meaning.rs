@@ -10,7 +10,6 @@ use jiff::SignedDuration;
 use regex::Regex;
 
 use super::chronology::SUPERSEDE_AFTER;
-use crate::diagnose::cause::{Cause, Confidence, Side};
 use crate::diagnose::classify::WAITING_STATES;
 use crate::diagnose::classify::signature::{LineMeaning, Specificity};
 use crate::diagnose::evidence::{Log, LogOrigin, MatchedLine, MatchedLines};
@@ -19,6 +18,7 @@ use crate::diagnose::probe::results::{is_probe, max_confidence};
 use crate::diagnose::remedy::endpoint_mistakes::has_unknown_aws_region;
 use crate::diagnose::scan::line_subject::{Relevance, StorageHosts};
 use crate::diagnose::text::line_text::regex;
+use crate::model::cause::{Cause, Confidence, Side};
 
 /// Matches the part number of an upload, in a URL or in xbcloud's format, or the request that
 /// completes an upload.

@@ -8,11 +8,11 @@ use std::cmp::Reverse;
 
 use super::meaning::{Resolution, collector_fails, resolution};
 use super::suspect::{Citation, MAX_CITATIONS, Suspect};
-use crate::diagnose::cause::{Cause, Confidence};
 use crate::diagnose::classify::signature::{LineMeaning, Specificity};
 use crate::diagnose::evidence::{Log, LogOrigin, MatchedLines};
 use crate::diagnose::probe::results::{includes_write, is_probe, is_unused_storage_probe};
 use crate::diagnose::remedy::advice::{Advice, Check};
+use crate::model::cause::{Cause, Confidence};
 
 /// Returns `Healthy` or `CannotTell` for logs that show no current cause, with the supporting
 /// lines.

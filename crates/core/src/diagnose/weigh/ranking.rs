@@ -11,7 +11,6 @@ use std::collections::BTreeMap;
 use super::chronology::{SUPERSEDE_AFTER, time_zone_caveat};
 use super::meaning::{Meaning, has_earlier_upload, is_from_outside};
 use super::suspect::{Citation, MAX_CITATIONS, Suspect};
-use crate::diagnose::cause::{Cause, Confidence, Side};
 use crate::diagnose::classify::signature::Specificity;
 use crate::diagnose::evidence::{Log, LogOrigin, MatchedLines, differ_only_in_digits};
 use crate::diagnose::probe::results::is_probe;
@@ -19,6 +18,7 @@ use crate::diagnose::remedy::match_advice::advise;
 use crate::diagnose::scan::line_subject::Relevance;
 use crate::diagnose::text::line_text::{endpoint, operation};
 use crate::diagnose::text::log_time::LogTime;
+use crate::model::cause::{Cause, Confidence, Side};
 
 /// The maximum number of lines between the code and the message of one error.
 const MAX_ERROR_LINE_DISTANCE: u64 = 2;

@@ -4,11 +4,11 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::quote::quote_error;
-use crate::diagnose::cause::{Cause, Confidence};
 use crate::diagnose::evidence::{Log, LogOrigin, MatchedLine, MatchedLines};
 use crate::diagnose::parse::ErrorFields;
 use crate::diagnose::probe::results::PROBE_LOG_NAME;
 use crate::diagnose::remedy::advice::Advice;
+use crate::model::cause::{Cause, Confidence};
 
 /// How many lines are cited for a cause.
 pub(super) const MAX_CITATIONS: usize = 3;

@@ -2,10 +2,10 @@
 //! present.
 
 use super::suspect::{Citation, Suspect};
-use crate::diagnose::cause::{Cause, Confidence};
 use crate::diagnose::clock::UnusableBackup;
 use crate::diagnose::objects::observed::Observed;
 use crate::diagnose::parse::ErrorFields;
+use crate::model::cause::{Cause, Confidence};
 
 /// Changes `healthy` to `NotRestorable` if the newest backup is damaged or a gap follows it.
 /// Overdue binlogs only lower the confidence, because backups themselves still work.

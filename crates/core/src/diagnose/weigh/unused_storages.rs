@@ -5,7 +5,6 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use super::judge::judge_logs;
-use crate::diagnose::cause::Side;
 use crate::diagnose::evidence::{DatedLog, Evidence, Log, LogOrigin, MatchedLines};
 use crate::diagnose::objects::history::{LocationHistory, all_locations};
 use crate::diagnose::objects::observed::Observed;
@@ -13,6 +12,7 @@ use crate::diagnose::probe::results::{is_unused_storage_probe, probed_storage};
 use crate::diagnose::scan::line_subject::StorageHosts;
 use crate::diagnose::settings::storage_settings::is_same_server;
 use crate::model::backup::Storage;
+use crate::model::cause::Side;
 use crate::model::observed::{BackupObject, BackupState};
 
 /// Returns the locations that backups have left: no schedule and no binlog collector writes there,

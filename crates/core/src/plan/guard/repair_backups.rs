@@ -14,15 +14,6 @@ use crate::model::observed::{BackupObject, BackupState};
 use crate::model::setting::Setting;
 use crate::suggestion::{ArgumentValue, Flag, Subcommand, SuggestedCommand, placeholder};
 
-/// The settings that restores and deletions take from the status of a Backup.
-const RECORDED_SETTINGS: [Setting; 5] = [
-    Setting::Region,
-    Setting::Endpoint,
-    Setting::PathStyle,
-    Setting::SkipBucketCheck,
-    Setting::CaBundle,
-];
-
 /// A storage whose recorded settings the repair changes.
 struct RepairedStorage<'a> {
     storage: &'a Storage,
@@ -58,7 +49,8 @@ fn find_repaired_storages<'a>(context: &'a GuardContext) -> Vec<RepairedStorage<
         };
         RepairedStorage {
             storage: after,
-            fields: (RECORDED_SETTINGS.into_iter())
+            fields: Setting::all()
+                .filter(|field| field.definition().is_read_from_backup)
                 .filter(|field| field.value_in(before) != field.value_in(after))
                 .collect(),
             backups: (subject.repair.backups.as_ref())

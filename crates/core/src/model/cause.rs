@@ -6,7 +6,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::model::incident::Action;
+use super::incident::Action;
 
 /// The part of the system that a cause belongs to.
 #[derive(
@@ -180,7 +180,7 @@ causes! {
 
 impl Cause {
     /// Returns whether the client failed to connect (DNS, TCP or TLS).
-    pub(super) fn is_connection_failure(self) -> bool {
+    pub(crate) fn is_connection_failure(self) -> bool {
         use Cause::{
             DnsFailure, EndpointUnreachable, TlsExpired, TlsNameMismatch, TlsPlainHttp,
             TlsUnknownCa,
@@ -197,7 +197,7 @@ impl Cause {
     }
 
     /// Returns whether the failure depends on the key, so that another key might work.
-    pub(super) fn is_credential_failure(self) -> bool {
+    pub(crate) fn is_credential_failure(self) -> bool {
         matches!(
             self,
             Self::AccessKeyUnknown | Self::SecretKeyWrong | Self::TokenExpired | Self::AccessDenied
@@ -205,7 +205,7 @@ impl Cause {
     }
 
     /// Returns whether the cause is an error response from an S3 server.
-    pub(super) fn is_server_response(self) -> bool {
+    pub(crate) fn is_server_response(self) -> bool {
         self.side() == Side::Storage
             && !self.is_connection_failure()
             && self != Self::ConnectionLost
