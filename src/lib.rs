@@ -35,6 +35,7 @@ mod state;
 pub mod verbose;
 pub mod workflow;
 
+use leeward_core::next;
 pub use leeward_core::{
     advance, backups, diagnose, discovery, failure, fleet, integrity, lifecycle, model, plan,
     preview, publish, readiness, redact, render, report, setup, suggestion, verify,

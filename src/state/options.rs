@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use crate::builder::{Builder, BuilderChoice};
+use crate::next::{FlagOrder, Invocation};
 use crate::suggestion::{Hint, SuggestedCommand};
 
 /// The GitOps repository and the revision to read.
@@ -19,6 +20,11 @@ impl RepositoryOptions {
     /// Points a suggested `leeward` or `git` command at this repository.
     pub fn apply_to(&self, command: SuggestedCommand) -> SuggestedCommand {
         command.in_repository(&self.path, self.base.as_deref())
+    }
+
+    /// Returns an invocation whose commands use this repository.
+    pub(crate) fn invocation(&self, order: FlagOrder) -> Invocation<'_> {
+        Invocation::new(&self.path, self.base.as_deref(), order)
     }
 
     /// Points a hint at this repository, if it needs one.

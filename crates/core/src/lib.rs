@@ -45,6 +45,8 @@ pub mod fleet;
 pub mod integrity;
 pub mod lifecycle;
 pub mod model;
+#[doc(hidden)]
+pub mod next;
 pub mod plan;
 pub mod preview;
 pub mod publish;

@@ -1,11 +1,10 @@
 //! The commands with which a person takes or inspects a single step.
 
-use std::path::Path;
-
 use super::snapshot::Snapshot;
+use crate::kubernetes::KubeOptions;
 use crate::model::cluster::Cluster;
 use crate::model::incident::{Incident, Stage};
-use crate::plan::revoke_command;
+use crate::next::{FlagOrder, Invocation, Keys, Proposal, Step, Verification};
 use crate::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand};
 
 impl Snapshot<'_> {
@@ -14,36 +13,38 @@ impl Snapshot<'_> {
     }
 
     pub(super) fn diagnose_command(&self, cluster: &Cluster) -> SuggestedCommand {
-        self.command(Subcommand::Diagnose)
-            .flag(Flag::CLUSTER, &cluster.id)
-            .append(&self.access(cluster).to_flags())
-            .switch_if(Flag::READ_SECRETS, self.needs_secrets_flag())
+        let step = Step::Diagnose {
+            cluster: cluster.id.to_string(),
+            keys: self.suggested_keys(),
+        };
+        self.invocation(&self.access(cluster)).command(&step)
     }
 
     pub(super) fn verify_command(&self, cluster: &Cluster, incident: &str) -> SuggestedCommand {
-        self.command(Subcommand::Verify)
-            .flag(Flag::INCIDENT, incident)
-            .flag(Flag::CLUSTER, &cluster.id)
-            .append(&self.access(cluster).to_flags())
-            .optional_flag(Flag::SECRETS, self.needs_secrets_flag().then_some("values"))
+        let step = Step::Verify(Verification {
+            incident,
+            cluster: Some(cluster.id.to_string()),
+            keys: self.suggested_keys(),
+            ..Verification::default()
+        });
+        self.invocation(&self.access(cluster)).command(&step)
     }
 
     /// Returns the command that opens a pull request for a stage of all clusters of an incident.
     pub(super) fn propose_command(&self, incident: &str, stage: Stage) -> SuggestedCommand {
-        self.command(Subcommand::Propose)
-            .flag(Flag::INCIDENT, incident)
-            .flag(Flag::STAGE, stage.as_str())
-            .append(&self.access_flags())
-            .switch(Flag::PR)
+        let step = Step::Propose(Proposal {
+            keys: self.suggested_keys(),
+            ..Proposal::new(incident, stage)
+        });
+        self.invocation(&self.request.access).command(&step)
     }
 
     pub(super) fn revoke_command(&self, incident: &Incident) -> SuggestedCommand {
-        let access = self
-            .access_flags()
-            .without(&[Flag::CONTEXT, Flag::READ_SECRETS]);
-        (self.request.repository)
-            .apply_to(revoke_command(incident))
-            .append(&access)
+        let invocation = self.invocation(&self.request.access).without_context();
+        invocation.command(&Step::RevokeKey {
+            incident,
+            ca_file: None,
+        })
     }
 
     /// Gives a hint of another workflow the user's `--base` in place of the fetched one.
@@ -58,13 +59,19 @@ impl Snapshot<'_> {
 
     /// Returns the flags that give a command for several clusters the access of this run.
     pub(super) fn access_flags(&self) -> Arguments {
-        let access = &self.request.access;
-        Arguments::new()
-            .optional_flag(Flag::CONTEXT, access.context.as_ref())
-            .optional_flag(
-                Flag::KUBECONFIG,
-                access.kubeconfig.as_deref().map(Path::display),
-            )
-            .switch_if(Flag::READ_SECRETS, self.needs_secrets_flag())
+        let flags = self.request.access.to_flags();
+        flags.switch_if(Flag::READ_SECRETS, self.needs_secrets_flag())
+    }
+
+    fn invocation(&self, access: &KubeOptions) -> Invocation<'_> {
+        Invocation {
+            access: access.to_flags(),
+            opens_pull_request: true,
+            ..self.request.repository.invocation(FlagOrder::Standard)
+        }
+    }
+
+    fn suggested_keys(&self) -> Keys<'static> {
+        Keys::without_files(self.needs_secrets_flag())
     }
 }

@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 
-use super::next_command::RecoveryCommand;
 use super::shared_reads::SharedReads;
+use super::summary::invocation;
 use super::{DiagnoseOutcome, DiagnoseRequest, diagnose_subject, run_for_one};
 use crate::diagnose::{DeclaredEndpoints, RecoveryNeed, group_recoveries};
 use crate::failure::{Failure, external, refused};
@@ -135,17 +135,12 @@ fn suggest_recoveries(
         }));
     }
 
-    let command = RecoveryCommand::new(request, shared);
+    let invocation = invocation(request, shared.is_on_forge);
     let endpoints = declared.map(list_endpoints).unwrap_or_default();
     let groups = group_recoveries(&needs, &endpoints).into_iter();
     groups
         .map(|group| SuggestedRecovery {
-            next: Some(
-                (request
-                    .repository
-                    .apply_to(command.with_flags(&group.flags)))
-                .into(),
-            ),
+            next: Some(invocation.recovery_command(&group.flags).into()),
             clusters: group.clusters,
             endpoint: group.endpoint,
             left_out: group.left_out,

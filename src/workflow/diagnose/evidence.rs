@@ -7,7 +7,6 @@ use jiff::Timestamp;
 
 use super::bundle::{self, BundleWriter};
 use super::input::LogInput;
-use super::next_command::{URL_PLACEHOLDER, diagnose_log_file};
 use super::probe::{self, StorageSecrets};
 use super::shared_reads::SharedReads;
 use super::stored_backups::StoredBackupCheck;
@@ -17,6 +16,7 @@ use crate::diagnose::{
 };
 use crate::failure::{Failure, refused, usage};
 use crate::model::name::closest_name;
+use crate::next::diagnose::{URL_PLACEHOLDER, diagnose_log_file};
 use crate::parallel;
 use crate::state::sites::ConnectedCluster;
 use crate::suggestion::{ArgumentValue, Flag, Hint, placeholder};

@@ -8,10 +8,10 @@ use std::path::{Path, PathBuf};
 use anyhow::Context as _;
 
 use super::log_sink::LogSink;
-use super::next_command::diagnose_output_of;
 use crate::diagnose::{ContainerLogId, Log, Observed, is_probe, scan_probe};
 use crate::failure::refused;
 use crate::model::probe::ProbeLog;
+use crate::next::diagnose::diagnose_output_of;
 use crate::redact::line::redact_line;
 use crate::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
 

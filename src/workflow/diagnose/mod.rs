@@ -21,12 +21,12 @@ mod known_hosts;
 mod live;
 mod log_sink;
 mod new_backup;
-mod next_command;
 mod probe;
 mod request;
 mod shared_reads;
 mod stored_backups;
 mod subject_checks;
+mod summary;
 
 use jiff::Timestamp;
 
@@ -36,14 +36,13 @@ use crate::diagnose::{
 };
 use crate::failure::{Failure, external};
 use crate::model::cluster::Cluster;
+use crate::next::diagnose::CLUSTER_PLACEHOLDER;
 use crate::report::{ClockReport, DiagnosisReport};
 use crate::state::Workspace;
 use crate::state::sites::ConnectedCluster;
 use crate::suggestion::{Arguments, Flag, Subcommand, SuggestedCommand};
 use defaults::TargetAdvice;
 use evidence::CollectedEvidence;
-use next_command::FollowUps;
-use subject_checks::CLUSTER_PLACEHOLDER;
 
 pub(crate) use all::{AllOutcome, run_all};
 pub(crate) use declared_cluster::ClusterDiagnosis;
@@ -185,13 +184,14 @@ fn diagnose_subject(
     let mut report = DiagnosisReport::new(&diagnosis, &decision, &evidence, None);
     report.set_subject(&known_clusters(&subject), subject.storage.as_ref());
     let context = context.as_deref();
-    let follow_ups = FollowUps::new(request, shared, cluster, observed, context, &subject);
+    let invocation = summary::invocation(request, shared.is_on_forge);
+    let run = summary::summarize(request, invocation, cluster, observed, context, &subject);
     let cause = diagnosis.leading_suspect.cause;
     let next = match (&decision.next_step, observed) {
         (NextStep::TakeBackup, Some(observed)) => {
             new_backup::suggest(request, workspace, &subject.clusters, observed, context)
         }
-        _ => next_command::build(&decision, cause, &subject, &follow_ups),
+        _ => run.command(&decision, cause),
     };
     report.next = next.map(Into::into);
     // The risk clock is the time left until backups or binlogs are lost. A run that saves a bundle
@@ -211,7 +211,7 @@ fn diagnose_subject(
         report.set_access_flags(&observed.namespace, &request.access_flags);
     }
 
-    let mut action_flags = next_command::action_flags(&decision, &subject);
+    let mut action_flags = run.action_flags(&decision);
     if let Some(message) = advice.already_recovered {
         action_flags.take_if(|_| report.remedy.action().is_some());
         let status = SuggestedCommand::leeward(Subcommand::Status);

@@ -2,13 +2,14 @@
 
 use serde_json::json;
 
-use super::{DiagnoseRequest, ProbeOptions};
+use super::DiagnoseRequest;
 use crate::diagnose::Observed;
 use crate::model::incident::{Incident, Stage};
 use crate::model::object::{BACKUP_KIND, PXC_GROUP};
+use crate::next::{BackupChoice, FlagOrder, Keys, Step, Verification};
 use crate::state::Workspace;
-use crate::suggestion::{Arguments, Flag, Subcommand, SuggestedCommand, placeholder};
-use crate::workflow::shared::credentials_file::key_file_flags;
+use crate::suggestion::{Arguments, Flag, SuggestedCommand, placeholder};
+use crate::workflow::shared::credentials_file::find_key_file;
 
 /// Suggests `verify --test-backup` during an incident, and `kubectl create` otherwise.
 /// `context` is the kubeconfig context from which this run read the cluster.
@@ -46,20 +47,22 @@ fn take_test_backup(
     let incidents = declared.incidents.iter().filter(is_open);
     let incident = incidents.max_by_key(|incident| &incident.opened_at)?;
 
-    // Without keys, `verify` would not see the damage, and would reuse the backup.
-    let storages = incident.destination_storages();
-    let ProbeOptions {
-        credentials,
-        ca_file,
-        ..
-    } = &request.probe;
-    let command = SuggestedCommand::leeward(Subcommand::Verify)
-        .flag(Flag::INCIDENT, &incident.id)
-        .flag(Flag::CLUSTER, declared.display_name(&cluster.id))
-        .switch(Flag::TEST_BACKUP)
-        .optional_flag(Flag::SECRETS, request.reads_secrets.then_some("values"))
-        .append(&key_file_flags(credentials, ca_file.as_deref(), &storages));
-    Some(request.repository.apply_to(command))
+    let step = Step::Verify(Verification {
+        incident: &incident.id,
+        cluster: Some(declared.display_name(&cluster.id)),
+        backup: BackupChoice::Test,
+        keys: Keys {
+            reads_secrets: request.reads_secrets,
+            credentials: find_key_file(
+                &request.probe.credentials,
+                &incident.destination_storages(),
+            ),
+            ca_file: request.probe.ca_file.as_deref(),
+        },
+        ..Verification::default()
+    });
+    let invocation = request.repository.invocation(FlagOrder::Diagnosis);
+    Some(invocation.command(&step))
 }
 
 /// Creates a Backup on the storage of the newest Backup that a schedule still writes to.

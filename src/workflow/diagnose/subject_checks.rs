@@ -9,13 +9,10 @@ use std::collections::BTreeSet;
 use super::{DiagnoseRequest, DiagnosisSubject, ProbeScope};
 use crate::diagnose::{Diagnosis, Evidence, Remedy, is_probe};
 use crate::model::backup::Storage;
+use crate::next::diagnose::CLUSTER_PLACEHOLDER;
 use crate::report::{DiagnosisReport, abbreviate_list};
 use crate::state::Workspace;
 use crate::state::deployment::ClusterSet;
-
-/// Replaces the name of an unknown cluster in the subject, and so in saved evidence and the
-/// suggested command.
-pub(super) const CLUSTER_PLACEHOLDER: &str = "NAMESPACE/NAME";
 
 /// Replaces unknown clusters with a placeholder, removes an unknown storage, and returns a note for
 /// each.

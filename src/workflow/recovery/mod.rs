@@ -18,6 +18,7 @@ mod checks;
 mod cleanup;
 mod direct;
 mod evidence;
+mod follow_up;
 mod inputs;
 mod manual;
 mod overlay;
@@ -25,9 +26,9 @@ mod plain_folder;
 mod rehearsal;
 mod report;
 mod request;
+mod rerun;
 mod sanitize;
 mod selection;
-mod suggestions;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -84,6 +85,7 @@ pub use crate::state::incidents::{
 };
 pub use direct::DirectOptions;
 pub(crate) use evidence::live_backups::has_storages_of_git;
+pub use follow_up::{command_after_merge, pull_request_follow_up};
 pub use manual::ManualOptions;
 pub(crate) use manual::plan_manual_change;
 pub(crate) use rehearsal::{Rehearsal, RehearsedCluster, rehearse};
@@ -93,11 +95,11 @@ pub use request::{
     IncidentOptions, KeyOptions, RecoveryRequest, RepairOptions, SavedVerdict, SelectionOptions,
     TargetOptions,
 };
+pub use rerun::RecoveryFlags;
 pub(crate) use sanitize::sanitize_line;
 pub use selection::diagnosis::SavedDiagnosis;
 pub use selection::outage::storages_in_use;
 pub use selection::undecided::{MissingOption, PossibleAnswer, Question, Undecided};
-pub use suggestions::{RecoveryFlags, command_after_merge, pull_request_follow_up};
 
 /// A planned recovery, with its files unless the plan is refused.
 pub struct Recovery {

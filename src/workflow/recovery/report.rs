@@ -1,9 +1,9 @@
 //! Builds the report of a recovery, with every value that could be a secret redacted.
 
+use super::follow_up::carry_flags;
 use super::overlay::editor::RebuiltCluster;
 use super::request::RecoveryRequest;
 use super::sanitize::sanitize_line;
-use super::suggestions::carry_flags;
 use super::{ProvenChanges, Recovery};
 use crate::failure::{Failure, refused};
 use crate::lifecycle::IncidentState;

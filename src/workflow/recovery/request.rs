@@ -6,8 +6,8 @@ use std::path::PathBuf;
 
 use jiff::civil::Date;
 
+use super::rerun::RecoveryFlags;
 use super::selection::diagnosis::SavedDiagnosis;
-use super::suggestions::RecoveryFlags;
 use crate::kubernetes::KubeOptions;
 use crate::kustomize::restrict::Restrictor;
 use crate::model::cluster::ClusterId;

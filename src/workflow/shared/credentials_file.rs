@@ -2,8 +2,6 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::suggestion::{Arguments, Flag};
-
 /// A file with S3 keys.
 #[derive(Debug, Clone)]
 pub(crate) struct CredentialsFile {
@@ -33,18 +31,13 @@ impl CredentialsFile {
     }
 }
 
-/// Returns `--credentials` and `--ca-file` for a command that takes one file with keys: the
-/// first file that names one of `storages`, or no storage.
-pub(crate) fn key_file_flags(
-    credentials: &[CredentialsFile],
-    ca_file: Option<&Path>,
+/// Returns the first file that names one of `storages`, or no storage.
+pub(crate) fn find_key_file<'a>(
+    files: impl IntoIterator<Item = &'a CredentialsFile>,
     storages: &[String],
-) -> Arguments {
-    let key_file = credentials
-        .iter()
-        .find(|file| (file.storage.as_ref()).is_none_or(|storage| storages.contains(storage)));
-
-    Arguments::new()
-        .optional_flag(Flag::CREDENTIALS, key_file.map(|file| file.path.display()))
-        .optional_flag(Flag::CA_FILE, ca_file.map(Path::display))
+) -> Option<&'a Path> {
+    files
+        .into_iter()
+        .find(|file| (file.storage.as_ref()).is_none_or(|storage| storages.contains(storage)))
+        .map(|file| file.path.as_path())
 }

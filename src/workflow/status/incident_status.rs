@@ -8,9 +8,8 @@ use jiff::Timestamp;
 use super::StatusRequest;
 use super::incident_clusters::IncidentClusters;
 use super::live::LiveClusters;
-use super::next::{CommandContext, StageEvidence, find_step};
-use super::next_commands::StatusRow;
 use super::pull_requests::PullRequests;
+use super::rollout::rollout;
 use crate::diagnose::clock::{self, ClockFacts, ReplacedSchedule};
 use crate::git::{Base, Repository};
 use crate::lifecycle::{first_in_chain, has_resume_stage};
@@ -18,9 +17,14 @@ use crate::model::backup::{BackupSpec, Schedule};
 use crate::model::binlog::BinlogExpiry;
 use crate::model::incident::{Action, Incident, Stage};
 use crate::model::repair::RepairSettings;
+use crate::next::status::{IncidentProgress, StageEvidence, StatusRow, list_commands};
+use crate::next::{FlagOrder, Invocation, Step};
 use crate::redact;
 use crate::report::{ClockReport, IncidentStatus, LiveStatus};
-use crate::state::incidents::{IncidentRecord, IncidentsByCluster, find_backup_bounds};
+use crate::state::incidents::{
+    IncidentRecord, IncidentsByCluster, branch_name, file_history_command, find_backup_bounds,
+};
+use crate::suggestion::Hint;
 
 /// Everything that `status` has read.
 pub(super) struct StatusSources<'a> {
@@ -38,65 +42,86 @@ pub(super) struct StatusSources<'a> {
 }
 
 impl StatusSources<'_> {
+    /// Returns the entry for the report, and the input for [`Self::list_next_commands`].
     pub(super) fn incident_status<'r>(
-        &self,
+        &'r self,
         record: &'r IncidentRecord,
-    ) -> anyhow::Result<StatusRow<'r>> {
-        let incident = record.incident.as_ref();
-        let merged_incidents = incident
-            .map(|incident| self.merged_incidents.of(&incident.cluster))
-            .unwrap_or_default();
-        // A failback can name an earlier incident, which may have more clusters than this one.
-        let first_incident = incident.map(|incident| first_in_chain(incident, &merged_incidents));
-        let needs_cluster_flag = self.multi_cluster_ids.contains(&record.id)
-            || first_incident.is_some_and(|first| self.multi_cluster_ids.contains(&first.id));
-        let selector = incident
-            .filter(|_| needs_cluster_flag)
-            .map(|incident| self.cluster_selector(incident));
-
-        let commands = CommandContext {
-            repository: &self.request.repository,
-            access_flags: incident
-                .map(|incident| self.live.access_flags(incident, &self.roots))
-                .unwrap_or_default(),
-            keys: &self.request.keys,
-            cluster: selector.as_deref(),
-            merged_incidents,
-        };
-
-        let (live, evidence) = self.live_status(record, &commands)?.unzip();
-        let mut evidence = evidence.unwrap_or_default();
-        let clock = self.risk_clock(record);
-        evidence.has_unusable_backup |=
-            (clock.as_ref()).is_some_and(|report| report.clock.unusable_backup.is_some());
-        let state = incident.map(|incident| self.roots.lifecycle_state(incident));
-        let step = find_step(record, state, &evidence);
-        let next = commands.suggest_next(record, state, &evidence);
-
-        let is_live = live.is_some();
+    ) -> anyhow::Result<(IncidentStatus, StatusRow<'r>)> {
+        let (live, evidence) = self.live_status(record)?.unzip();
         let mut status = IncidentStatus {
-            clock,
-            next: next.map(Into::into),
+            clock: self.risk_clock(record),
             live,
             ..self.git_status(record)?
         };
-        let mut proposal = None;
-        if let (Some(incident), Some(state), Some(step)) = (incident, state, step) {
-            status.waiting_for = commands.describe_wait(incident, step, &evidence);
-            status.notes = commands.list_notes(incident, state, step, is_live);
-            if evidence.is_behind_git {
-                status
-                    .notes
-                    .insert(0, commands.describe_missing_rollout(incident));
-            }
-            proposal = commands.find_proposal(incident, step, &evidence);
+
+        let mut step = None;
+        if let Some(progress) = self.progress(record, &status, evidence.unwrap_or_default()) {
+            status.set_next(&progress, &self.invocation(progress.incident));
+            step = progress
+                .next_step()
+                .filter(|_| status.waiting_for.is_none());
+        } else {
+            let history = file_history_command(&record.incident_file());
+            status.next = Some(self.request.repository.apply_to(history).into());
         }
 
-        Ok(StatusRow {
-            record,
-            status,
+        let incident = record.incident.as_ref();
+        let row = StatusRow {
+            incident: &record.id,
+            cluster: incident.map(|incident| self.roots.cluster_id(incident).to_string()),
+            branch: match &step {
+                Some(Step::Propose(next)) => Some(branch_name(next.incident, next.stage)),
+                _ => record.proposed.as_ref().map(|open| open.name.clone()),
+            },
             step,
-            proposal,
+            command: match (&status.next, &status.waiting_for) {
+                (Some(Hint::Command(command)), None) => Some(command.as_ref().clone()),
+                _ => None,
+            },
+        };
+        Ok((status, row))
+    }
+
+    pub(super) fn list_next_commands(&self, rows: &[StatusRow<'_>]) -> Vec<Hint> {
+        let mut invocation = self.request.repository.invocation(FlagOrder::StatusSummary);
+        invocation.access = self.live.requested_flags();
+        list_commands(rows, self.merged_incidents.iter(), &invocation)
+    }
+
+    fn invocation(&self, incident: &Incident) -> Invocation<'_> {
+        let invocation = self.request.repository.invocation(FlagOrder::StatusRow);
+        invocation.with_access(self.live.access_flags(incident, &self.roots))
+    }
+
+    /// Returns `None` if the incident file is unreadable.
+    fn progress<'r>(
+        &'r self,
+        record: &'r IncidentRecord,
+        status: &IncidentStatus,
+        mut evidence: StageEvidence,
+    ) -> Option<IncidentProgress<'r>> {
+        let incident = record.incident.as_ref()?;
+        let clock = status.clock.as_ref();
+        evidence.has_unusable_backup |=
+            clock.is_some_and(|report| report.clock.unusable_backup.is_some());
+
+        // A failback can name an earlier incident, which may have more clusters than this one.
+        let first_incident = first_in_chain(incident, &self.merged_incidents.of(&incident.cluster));
+        let has_several_clusters = self.multi_cluster_ids.contains(&record.id)
+            || self.multi_cluster_ids.contains(&first_incident.id);
+
+        Some(IncidentProgress {
+            incident,
+            first_incident,
+            state: self.roots.lifecycle_state(incident),
+            rollout: rollout(record, evidence.summarize())?,
+            cluster: has_several_clusters.then(|| self.cluster_selector(incident)),
+            proposed_revision: record.proposed.as_ref().map(|open| open.revision.as_str()),
+            superseded_by: record.superseded_by.as_deref(),
+            is_live: status.live.is_some(),
+            evidence,
+            current_keys: self.request.keys.for_current_storages(incident),
+            original_keys: self.request.keys.for_original_storages(incident),
         })
     }
 
@@ -172,7 +197,6 @@ impl StatusSources<'_> {
     fn live_status(
         &self,
         record: &IncidentRecord,
-        commands: &CommandContext<'_>,
     ) -> anyhow::Result<Option<(LiveStatus, StageEvidence)>> {
         let Some(incident) = &record.incident else {
             return Ok(None);
@@ -183,16 +207,19 @@ impl StatusSources<'_> {
 
         let bounds =
             find_backup_bounds(self.repository, &self.base.commit, &record.folder, incident)?;
+        let merged = self.merged_incidents.of(&incident.cluster);
         let Some((mut status, evidence)) =
-            self.live
-                .to_report(incident, &commands.merged_incidents, &self.roots, &bounds)
+            self.live.to_report(incident, &merged, &self.roots, &bounds)
         else {
             return Ok(None);
         };
 
         if !status.old_backups.is_empty() {
             let cluster = self.cluster_selector(incident);
-            status.list_old_backups_command = Some(commands.list_backups(&cluster).to_string());
+            let command = self
+                .invocation(incident)
+                .command(&Step::ListBackups { cluster });
+            status.list_old_backups_command = Some(command.to_string());
         }
 
         Ok(Some((status, evidence)))

@@ -10,7 +10,6 @@ use jiff::Timestamp;
 
 use super::StatusRequest;
 use super::incident_clusters::IncidentClusters;
-use super::next::StageEvidence;
 use super::stored_backups::{ClusterToCheck, KeyOptions, check_clusters};
 use crate::diagnose::clock::LiveBackupState;
 use crate::failure::Failure;
@@ -23,6 +22,7 @@ use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::finding::Finding;
 use crate::model::incident::{Action, Incident};
 use crate::model::observed::{BackupObject, BackupState, ClusterState};
+use crate::next::status::StageEvidence;
 use crate::plan::failback_proof_storages;
 use crate::report::{LiveBackup, LiveStatus};
 use crate::state::config::config_or_warning;

@@ -7,7 +7,6 @@
 //! If one part cannot be read, the report still has the others, and a failure is returned beside
 //! it.
 
-mod advice;
 mod drift;
 mod effect;
 mod filter;
@@ -16,12 +15,11 @@ mod incident_status;
 mod key_expiry;
 mod kustomizations;
 mod live;
-mod next;
-mod next_commands;
 mod open_incidents;
 mod overview;
 mod pull_requests;
 mod review;
+mod rollout;
 mod stored_backups;
 
 use jiff::Timestamp;
@@ -119,13 +117,11 @@ pub(crate) fn read_status(
         live,
     };
 
-    let rows: Vec<_> = records
+    let (incidents, rows): (Vec<_>, Vec<_>) = records
         .iter()
         .map(|record| sources.incident_status(record))
         .collect::<anyhow::Result<_>>()?;
     let next_commands = sources.list_next_commands(&rows);
-    let incidents: Vec<_> = rows.into_iter().map(|row| row.status).collect();
-
     let report = StatusReport {
         base: sources.base.name,
         commit: sources.base.commit.id,

@@ -1,7 +1,7 @@
 //! The reviewed incidents, with the data that `advance` needs to continue them.
 
-use super::next::rollout_in_base;
 use super::review::IncidentReview;
+use super::rollout::rollout_in_base;
 use crate::git::Repository;
 use crate::lifecycle::{
     BackupEvidence, IncidentState, NextStep, Rollout, first_in_chain, next_step,

@@ -13,10 +13,11 @@ use crate::model::backup::{BackupSpec, Storage};
 use crate::model::cluster::ClusterId;
 use crate::model::incident::Incident;
 use crate::model::observed::BackupObject;
+use crate::next::Keys;
 use crate::s3::{S3Credentials, TimeLimits};
 use crate::state::Sites;
-use crate::suggestion::{Arguments, Flag, Hint, placeholder};
-use crate::workflow::shared::credentials_file::{CredentialsFile, key_file_flags};
+use crate::suggestion::{Flag, Hint, placeholder};
+use crate::workflow::shared::credentials_file::{CredentialsFile, find_key_file};
 use crate::workflow::shared::integrity::{
     BackupChecker, CheckOptions, ClusterStorages, StorageKeys,
 };
@@ -40,16 +41,22 @@ impl KeyOptions {
         self.reads_secrets || !self.credentials.is_empty()
     }
 
-    /// Returns `--credentials` and `--ca-file` for a command that reads one of `storages`.
-    pub(super) fn file_flags(&self, storages: &[String]) -> Arguments {
-        key_file_flags(&self.credentials, self.ca_file.as_deref(), storages)
+    pub(super) fn for_current_storages(&self, incident: &Incident) -> Keys<'_> {
+        Keys {
+            reads_secrets: self.reads_secrets,
+            credentials: find_key_file(&self.credentials, &incident.destination_storages()),
+            ca_file: self.ca_file.as_deref(),
+        }
     }
 
-    /// Like [`Self::file_flags`], but only with a file that names one of `storages`.
-    pub(super) fn named_file_flags(&self, storages: &[String]) -> Arguments {
-        let mut named = self.credentials.clone();
-        named.retain(|file| file.storage.is_some());
-        key_file_flags(&named, self.ca_file.as_deref(), storages)
+    pub(super) fn for_original_storages(&self, incident: &Incident) -> Keys<'_> {
+        // A file that names no storage has the keys of another server.
+        let files = self.credentials.iter();
+        let named = files.filter(|file| file.storage.is_some());
+        Keys {
+            credentials: find_key_file(named, &incident.affected.storages),
+            ..self.for_current_storages(incident)
+        }
     }
 }
 

@@ -15,7 +15,6 @@ mod desired;
 mod git_snapshot;
 mod lock;
 mod merged_stage;
-mod next;
 mod operator;
 mod poll;
 mod proposals;
@@ -25,8 +24,8 @@ mod request;
 mod restores;
 mod run;
 mod site;
-mod step;
 mod stored_backup;
+mod summary;
 mod wait;
 
 use jiff::Timestamp;

@@ -1,12 +1,15 @@
 //! Turns the last polls of a run into its report.
 
 use super::VerifyRequest;
-use super::next::{NextCommand, adapt_hint};
 use super::run::{FinishedCluster, FinishedRun};
 use super::site::PolledCluster;
+use super::summary::summarize;
 use crate::errors::to_failure;
-use crate::report::{ClusterVerdict, VerdictListReport, VerdictReport, VerifiedCluster};
+use crate::report::{
+    ClusterVerdict, VerdictListReport, VerdictReport, VerifiedCluster, suggest_after_verify,
+};
 use crate::state::sites::access_for;
+use crate::suggestion::{Flag, Hint};
 use crate::verify::Outcome;
 
 pub(super) fn single_report(
@@ -14,13 +17,7 @@ pub(super) fn single_report(
     run: &FinishedRun,
     polled: &PolledCluster,
 ) -> VerdictReport {
-    let next = NextCommand {
-        request,
-        run,
-        polled: &[polled],
-        has_unverified: false,
-    };
-    let (next, next_advice) = next.suggest();
+    let (next, next_advice) = suggest_after_verify(&summarize(request, run, &[polled]));
 
     VerdictReport {
         next,
@@ -41,12 +38,7 @@ pub(super) fn list_report(
 
     let results = run.clusters.iter().map(|cluster| cluster.result.as_ref());
     let polled: Vec<&PolledCluster> = results.filter_map(Result::ok).collect();
-    let next = NextCommand {
-        request,
-        run: &run,
-        polled: &polled,
-        has_unverified: polled.len() < run.clusters.len(),
-    };
+    let summary = summarize(request, &run, &polled);
 
     let to_row = |FinishedCluster { recorded, result }: &FinishedCluster| match result {
         Ok(polled) => {
@@ -61,8 +53,8 @@ pub(super) fn list_report(
     };
     let rows = run.clusters.iter().map(to_row).collect();
 
-    let mut report = VerdictListReport::new(next.incident_id().to_owned(), rows);
-    (report.next, report.next_advice) = next.suggest();
+    let mut report = VerdictListReport::new(summary.incident_id().to_owned(), rows);
+    (report.next, report.next_advice) = suggest_after_verify(&summary);
     Ok(report)
 }
 
@@ -103,4 +95,20 @@ pub(super) fn cluster_report(request: &VerifyRequest, polled: &PolledCluster) ->
     }
 
     report
+}
+
+/// Adapts the hint of a check to this run. Returns `None` if it would not help.
+fn adapt_hint(hint: Hint, request: &VerifyRequest) -> Option<Hint> {
+    if let Hint::Flags(flags) = &hint {
+        // In `verify`, `--timeout` limits the whole wait, so it does not help with one slow
+        // request.
+        if flags.has_flag(Flag::TIMEOUT) || (flags.has_flag(Flag::RECONCILE) && request.reconcile) {
+            return None;
+        }
+        if flags.has_flag(Flag::TEST_BACKUP) && request.backup.name().is_some() {
+            return Some("leave out --backup".into());
+        }
+    }
+
+    Some(request.proposal.repository.apply_to_hint(hint))
 }

@@ -12,6 +12,7 @@ mod cycles;
 mod discarded_errors;
 mod examples;
 mod findings;
+mod flags;
 mod layers;
 mod pages;
 mod readme;

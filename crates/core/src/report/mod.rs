@@ -16,6 +16,7 @@ mod init;
 mod json;
 mod key;
 mod markdown;
+mod next_advice;
 mod next_step;
 mod overview;
 mod phrases;
@@ -49,6 +50,8 @@ pub use finding::FindingReport;
 pub use init::{FileOutcome, InitFile, InitReport, Requirement, RequirementKind, SetupStep};
 pub use json::failure_json;
 pub use key::{KeyCall, KeyFolder, KeyOperation, KeyReport};
+#[doc(hidden)]
+pub use next_advice::suggest_after_verify;
 pub use overview::{Overview, OverviewError, render_overview};
 pub use phrases::abbreviate_list;
 pub use plan::{

@@ -1,8 +1,9 @@
 //! The flags and operands of a suggested command.
 
 use std::fmt;
+use std::path::Path;
 
-use super::quoted;
+use super::{Flag, quoted};
 
 /// The unquoted value of a flag or an operand. Anything that implements `Display` converts into it.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -83,6 +84,14 @@ pub struct Arguments(Vec<Argument>);
 impl Arguments {
     pub fn new() -> Self {
         Self::default()
+    }
+
+    /// Returns `--repo` and `--base`, unless they have their default values.
+    #[doc(hidden)]
+    pub fn repository(path: &Path, base: Option<&str>) -> Self {
+        Self::new()
+            .optional_flag(Flag::REPO, (path != Path::new(".")).then(|| path.display()))
+            .optional_flag(Flag::BASE, base)
     }
 
     pub fn flag(mut self, name: &str, value: impl Into<ArgumentValue>) -> Self {

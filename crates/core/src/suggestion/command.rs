@@ -203,6 +203,14 @@ impl SuggestedCommand {
         self.program == Program::Leeward(subcommand)
     }
 
+    /// Returns `None` for a command of another program.
+    pub(crate) fn subcommand(&self) -> Option<Subcommand> {
+        match self.program {
+            Program::Leeward(subcommand) => Some(subcommand),
+            _ => None,
+        }
+    }
+
     /// Returns whether the command cannot work without the user's repository.
     pub(super) fn requires_repository(&self) -> bool {
         use Subcommand::{

@@ -3,10 +3,12 @@
 use std::fmt;
 use std::ops::Deref;
 
+use super::{ArgumentValue, Arguments};
+
 /// A flag of leeward's command line.
 ///
 /// A flag dereferences to its name, so the constants can be passed to the methods of
-/// [`Arguments`](super::Arguments), which also accept the flags of other programs.
+/// [`Arguments`], which also accept the flags of other programs.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Flag(&'static str);
 
@@ -14,6 +16,17 @@ impl Flag {
     /// Returns the name, including its dashes.
     pub const fn name(&self) -> &'static str {
         self.0
+    }
+
+    /// Returns this flag with a value.
+    pub fn with(&self, value: impl Into<ArgumentValue>) -> Arguments {
+        Arguments::new().flag(self, value)
+    }
+
+    /// Returns this flag once for each of `values`.
+    pub fn with_each(&self, values: impl IntoIterator<Item: Into<ArgumentValue>>) -> Arguments {
+        let values = values.into_iter();
+        values.fold(Arguments::new(), |flags, value| flags.flag(self, value))
     }
 }
 

@@ -17,9 +17,9 @@ use crate::model::backup::Storage;
 use crate::model::live::{Absence, ErrorReason, ReadResult, RequestError};
 use crate::model::object::{BACKUP_KIND, ObjectId, PXC_GROUP, PXC_KIND};
 use crate::model::observed::PodState;
+use crate::next::diagnose::diagnose_log_file;
 use crate::state::sites::cluster_lookup;
 use crate::suggestion::{Flag, Hint, placeholder};
-use crate::workflow::diagnose::next_command::diagnose_log_file;
 
 /// The API group of pods, events and volume claims.
 const CORE_GROUP: &str = "";

@@ -10,10 +10,10 @@ use crate::files::{decode_secret_entry, read_ca_file};
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::name::closest_name;
 use crate::model::probe::{ProbeFinding, ProbeLog};
+use crate::next::diagnose::URL_PLACEHOLDER;
 use crate::s3::{S3Location, StorageProbe, TlsTrust, UnsupportedStorage, probe};
 use crate::suggestion::{ArgumentValue, Flag, Hint, placeholder};
 use crate::workflow::diagnose::input::LogInput;
-use crate::workflow::diagnose::next_command::URL_PLACEHOLDER;
 use crate::workflow::diagnose::shared_reads::SharedReads;
 use crate::workflow::diagnose::{DiagnosisSubject, ProbeOptions};
 

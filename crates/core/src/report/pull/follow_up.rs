@@ -2,12 +2,15 @@
 //!
 //! [`crate::lifecycle`] decides both. This module only puts its results into words.
 
+use std::path::Path;
+
 use super::document::Document;
 use super::group;
 use crate::lifecycle::{
     self, BackupEvidence, FailbackCondition, IncidentState, NextStep, Rollout, Undo,
 };
 use crate::model::incident::{Action, Stage};
+use crate::next::{FlagOrder, Invocation, Proposal, Step};
 use crate::plan::new_incident_command;
 use crate::report::escape::escaped;
 use crate::report::phrases::pluralize;
@@ -65,13 +68,7 @@ impl FollowUp {
                 .operand(&report.incident)
                 .flag(Flag::STAGE, report.stage.as_str())
                 .optional_flag(Flag::FORGE, self.forge.as_ref()),
-            Undo::Failback(_) => SuggestedCommand::leeward(Subcommand::Propose)
-                .flag(Flag::INCIDENT, &self.incident_to_undo)
-                .flag(Flag::STAGE, Stage::Failback.as_str())
-                .append(&self.cluster_flags)
-                .append(&self.access_flags)
-                .switch(Flag::PR)
-                .optional_flag(Flag::FORGE, self.forge.as_ref()),
+            Undo::Failback(_) => return Some(self.failback_command()),
             Undo::NewIncident => new_incident_command(
                 report.action,
                 &report.storage,
@@ -83,6 +80,18 @@ impl FollowUp {
         };
 
         Some(command.optional_flag(Flag::BASE, self.base.as_ref()))
+    }
+
+    fn failback_command(&self) -> SuggestedCommand {
+        let invocation = Invocation {
+            access: self.access_flags.clone(),
+            propose_flags: self.cluster_flags.clone(),
+            opens_pull_request: true,
+            forge: Flag::FORGE.with_each(&self.forge),
+            ..Invocation::new(Path::new("."), self.base.as_deref(), FlagOrder::PullRequest)
+        };
+        let failback = Proposal::new(&self.incident_to_undo, Stage::Failback);
+        invocation.command(&Step::Propose(failback))
     }
 }
 

@@ -1,0 +1,201 @@
+//! Converts the step after a diagnosis into a command.
+
+use super::Invocation;
+use crate::diagnose::{Cause, Check, Decision, NextStep};
+use crate::model::incident::Action;
+use crate::next::diagnose::{DiagnoseRun, Source};
+use crate::suggestion::Subcommand::{Diagnose, Plan, Propose};
+use crate::suggestion::{ArgumentValue, Arguments, Flag, SuggestedCommand, placeholder};
+
+/// Stands for a cluster whose name is unknown.
+pub const CLUSTER_PLACEHOLDER: &str = "NAMESPACE/NAME";
+pub const URL_PLACEHOLDER: &str = "https://HOST:PORT/BUCKET";
+
+impl Invocation<'_> {
+    /// Returns `propose --pr` or `plan` with `flags`, which select the clusters and the action.
+    pub fn recovery_command(&self, flags: &Arguments) -> SuggestedCommand {
+        let subcommand = if self.opens_pull_request {
+            Propose
+        } else {
+            Plan
+        };
+        let command = SuggestedCommand::leeward(subcommand)
+            .append(flags)
+            .append(&self.access)
+            .append(&self.forge_flags());
+        self.in_repository(command)
+    }
+}
+
+impl DiagnoseRun<'_> {
+    /// Returns the next command, or `None` if there is nothing to do.
+    pub fn command(&self, decision: &Decision, cause: Cause) -> Option<SuggestedCommand> {
+        match &decision.next_step {
+            NextStep::Recover(_) | NextStep::Repair(_) => {
+                let flags = Flag::CLUSTER
+                    .with_each(self.cluster_values())
+                    .flag(
+                        Flag::STORAGE,
+                        ArgumentValue::known_or(self.storage, "STORAGE"),
+                    )
+                    .append(&self.action_flags(decision)?);
+                Some(self.invocation.recovery_command(&flags))
+            }
+            NextStep::ReviewCommit(id) => {
+                let show = SuggestedCommand::git("show").operand(id);
+                Some(self.invocation.in_repository(show))
+            }
+            NextStep::ListNetworkPolicies => Some(self.list_network_policies()),
+            step => self.diagnose_again(step, cause),
+        }
+    }
+
+    /// Returns the flags that choose the action and its target or setting, or `None` if the next
+    /// step is no recovery.
+    pub fn action_flags(&self, decision: &Decision) -> Option<Arguments> {
+        let action = |action: Action| Flag::ACTION.with(action.as_str());
+        Some(match &decision.next_step {
+            NextStep::Recover(Action::Rotate) => action(Action::Rotate),
+            NextStep::Recover(Action::Buffer) if self.target.is_none() => {
+                action(Action::Buffer).flag(Flag::SIZE, placeholder("SIZE"))
+            }
+            NextStep::Recover(_) => Flag::TO.with(ArgumentValue::known_or(self.target, "TARGET")),
+            NextStep::Repair(repair) => {
+                let (flag, name) = repair.field.flag();
+                action(Action::Repair)
+                    .flag(flag, ArgumentValue::known_or(repair.value.as_ref(), name))
+                    .optional_flag(Flag::OPERATOR_VERSION, decision.operator_version)
+            }
+            _ => return None,
+        })
+    }
+
+    pub(in crate::next) fn diagnose_again(
+        &self,
+        step: &NextStep,
+        cause: Cause,
+    ) -> Option<SuggestedCommand> {
+        let command = match self.choose_source(step, cause)? {
+            Source::Cluster => self.read_cluster(),
+            Source::ClusterWithSecrets => self.read_cluster().switch(Flag::READ_SECRETS),
+            Source::Probe => self.diagnose_with(&match self.probe.url {
+                Some(url) => Flag::PROBE.with(url),
+                None => Arguments::new().switch(Flag::PROBE),
+            }),
+            Source::BackupLogs => {
+                self.diagnose_pods(backup_pods, &Arguments::new().switch("--all-containers"))
+            }
+            Source::SidecarLogs => {
+                self.diagnose_pods(database_pods, &Arguments::new().flag("-c", "xtrabackup"))
+            }
+            Source::Same => self.rerun(),
+            Source::SameWithKeys => self.rerun_with_keys(),
+        };
+
+        let has_to_write = *step == NextStep::Collect(Check::WriteProbe);
+        Some(command.switch_if(Flag::WRITE_PROBE, has_to_write && !self.probe.writes))
+    }
+
+    fn diagnose_with(&self, source: &Arguments) -> SuggestedCommand {
+        let command = SuggestedCommand::leeward(Diagnose)
+            .optional_flag(Flag::CLUSTER, self.cluster_values().next())
+            .optional_flag(Flag::STORAGE, self.storage)
+            .append(source)
+            .append(&self.probe.flags);
+        self.invocation.in_repository(command)
+    }
+
+    fn rerun(&self) -> SuggestedCommand {
+        let url = self.probe.url;
+        let source = if self.clusters.is_empty() {
+            Flag::PROBE.with(ArgumentValue::known_or(url, URL_PLACEHOLDER))
+        } else {
+            let access = self.invocation.access.clone();
+            access.optional_flag(Flag::PROBE, url)
+        };
+        self.diagnose_with(&source)
+    }
+
+    /// Replaces the file of the failing storage, because only the first one for a storage is read.
+    fn rerun_with_keys(&self) -> SuggestedCommand {
+        let other_files = self
+            .probe
+            .named_credentials
+            .iter()
+            .filter(|(storage, _)| Some(*storage) != self.storage)
+            .map(|(storage, path)| format!("{storage}={}", path.display()));
+        let files = Flag::CREDENTIALS
+            .with_each(other_files)
+            .flag(Flag::CREDENTIALS, placeholder("FILE"));
+        self.rerun().replace_flags(&files)
+    }
+
+    fn read_cluster(&self) -> SuggestedCommand {
+        if self.has_read_cluster() {
+            return self.rerun();
+        }
+
+        // `--cluster` alone uses the default context. If this run had nothing else, there is none.
+        let had_nothing_else = !self.has_files && self.probe.url.is_none();
+        let context = (self.clusters.is_empty() || had_nothing_else).then(|| placeholder("NAME"));
+        self.diagnose_with(&Flag::CONTEXT.with_each(context))
+    }
+
+    fn diagnose_pods(
+        &self,
+        selector: fn(&str) -> String,
+        containers: &Arguments,
+    ) -> SuggestedCommand {
+        let logs = SuggestedCommand::kubectl("logs").optional_flag("--context", self.context);
+        let Some((namespace, name)) = self.object else {
+            let pod = logs.append(containers).switch("--prefix");
+            return diagnose_output_of(pod.operand(placeholder("POD")));
+        };
+
+        let pods = logs
+            .flag("-n", namespace)
+            .flag("-l", selector(name))
+            .append(containers)
+            .switch("--prefix")
+            .flag("--tail", -1);
+        let command = diagnose_output_of(pods)
+            .optional_flag(Flag::CLUSTER, self.cluster_values().next())
+            .optional_flag(Flag::STORAGE, self.requested_storage);
+        self.invocation.in_repository(command)
+    }
+
+    fn list_network_policies(&self) -> SuggestedCommand {
+        let namespace = self.object.map(|(namespace, _)| namespace);
+        SuggestedCommand::kubectl("describe")
+            .operand("networkpolicies")
+            .flag("-n", ArgumentValue::known_or(namespace, "NAMESPACE"))
+            .optional_flag("--context", self.context)
+    }
+
+    fn cluster_values(&self) -> impl Iterator<Item = ArgumentValue> {
+        self.clusters.iter().map(|name| match name.as_str() {
+            CLUSTER_PLACEHOLDER => placeholder(name),
+            _ => name.into(),
+        })
+    }
+}
+
+/// Returns the label selector for the backup pods of a cluster.
+fn backup_pods(cluster: &str) -> String {
+    format!("percona.com/cluster={cluster},percona.com/backup-type=xtrabackup")
+}
+
+/// Returns the label selector for the database pods of a cluster.
+fn database_pods(cluster: &str) -> String {
+    format!("app.kubernetes.io/instance={cluster},app.kubernetes.io/component=pxc")
+}
+
+pub fn diagnose_output_of(input: SuggestedCommand) -> SuggestedCommand {
+    SuggestedCommand::leeward(Diagnose)
+        .flag(Flag::LOG, "-")
+        .piped_from(input)
+}
+
+pub fn diagnose_log_file() -> SuggestedCommand {
+    SuggestedCommand::leeward(Diagnose).flag(Flag::LOG, placeholder("FILE"))
+}

@@ -1,0 +1,15 @@
+//! Chooses what the user should do after a command, and converts that into a command line.
+//!
+//! Each public module takes the results of one command as plain values, and chooses a step.
+//! [`Invocation::command`] converts a [`Step`] into a command that repeats the flags of the current
+//! run. [`crate::report`] adds the explanations.
+
+mod command;
+pub mod diagnose;
+pub mod recovery;
+pub mod status;
+mod step;
+pub mod verify;
+
+pub use command::{FlagOrder, Invocation};
+pub use step::{BackupChoice, BackupProof, Keys, Proposal, Step, Verification};
