@@ -30,7 +30,7 @@ fn may_import(importer: &str, imported: &str) -> bool {
         "state" => {
             return !["cli", "commands", "compat", "console", "workflow"].contains(&imported);
         }
-        "files" => &["s3"],
+        "files" => &["kustomize", "s3"],
         "atomic_file" | "backoff" | "errors" | "memo" | "parallel" | "process" | "http_client"
         | "verbose" | "setup" | "backups" | "integrity" => &[],
         "advance" => &["diagnose", "integrity", "verify"],
