@@ -9,6 +9,7 @@ pub(super) mod instances;
 mod live;
 mod load;
 mod observe;
+mod prerequisites;
 pub(super) mod root;
 mod stale_overlay;
 pub(super) mod without_incident;

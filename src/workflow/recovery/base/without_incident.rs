@@ -181,63 +181,6 @@ impl PlanContext<'_> {
         })
     }
 
-    /// Removes and returns the overlays of earlier incidents, if the overlay of `id` does not build
-    /// without them. A cleanup moves the changes of `id` into the manifests, and after that the
-    /// earlier overlays could no longer be cleaned up on their own.
-    fn remove_prerequisite_overlays(
-        &self,
-        id: &IncidentId,
-        selected: &BTreeSet<ClusterId>,
-        changes: &mut FileChanges,
-    ) -> anyhow::Result<Vec<&FoundIncident>> {
-        let mut prerequisites = Vec::new();
-        for cluster in selected {
-            let Some(current) = self
-                .merged_overlay(id, cluster)
-                .map(|merged| &merged.incident)
-            else {
-                continue;
-            };
-
-            let mut earlier = self.incidents_of(cluster);
-            earlier.retain(|overlay| {
-                overlay.incident.id != current.id && overlay.incident.opened_at <= current.opened_at
-            });
-            earlier.sort_by_key(|overlay| &overlay.incident.opened_at);
-            if earlier.is_empty() || current.stage == Stage::Failback {
-                continue;
-            }
-
-            let root = &self.root(&cluster.root)?.root;
-            let host = self.overlay_host(&cluster.root)?;
-            let remove_earlier = |changes: &mut FileChanges| {
-                earlier
-                    .iter()
-                    .rev()
-                    .try_for_each(|overlay| remove_overlay(overlay, &host, self.files, changes))
-            };
-
-            let depends_on_earlier = if root.is_values_file() {
-                (earlier.iter()).any(|overlay| current.affects_target_of(&overlay.incident))
-            } else {
-                // Try a build that keeps the overlay of `id` and lacks the earlier ones. ClusterSet
-                // with the same incidents can differ in this, so each needs a build of its own.
-                let mut trial = self.created_kustomizations.clone();
-                let built = remove_earlier(&mut trial).and_then(|()| {
-                    let files = with_changes(self.files, &trial);
-                    self.builder.build_root(&files, root, Extent::Whole)
-                });
-                built.is_err_and(|error| kind_of(&error) == FailureKind::Refused)
-            };
-            if depends_on_earlier {
-                remove_earlier(changes)?;
-                prerequisites.extend(earlier.into_iter().rev());
-            }
-        }
-
-        Ok(prerequisites)
-    }
-
     /// Removes the overlays of later incidents that moved the same backups again, because a
     /// failback undoes the whole chain. Incidents about other storages stay.
     pub(crate) fn remove_later_overlays(
