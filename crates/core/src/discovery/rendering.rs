@@ -328,6 +328,16 @@ impl<'a> SourceFiles<'a> {
             .get(rendered.id.name.as_str())
             .into_iter()
             .flatten();
+
+        // Comparing specs is slow, and an object that the build has not changed is the best match.
+        let is_unchanged = |(_, object): &&(&RepoPath, &Object)| {
+            object.id.namespace == rendered.id.namespace
+                && object.value["spec"] == rendered.value["spec"]
+        };
+        if let Some((file, _)) = same_name.clone().filter(has_kind).rfind(is_unchanged) {
+            return Some(*file);
+        }
+
         let any_name = self.by_name.values().flatten();
         let (file, _) = same_name
             .filter(has_kind)

@@ -57,7 +57,7 @@ impl PermanentWriter<'_> {
         for (pending, open_overlays) in pending.into_iter().zip(open_overlays) {
             let patch_input = self
                 .editor
-                .find_patch_input(&patch_inputs, &pending.plan.cluster, changes)?
+                .find_patch_input(&patch_inputs, &pending.plan.cluster)?
                 .map_err(refused)?;
 
             self.write_patch(pending, &patch_input, strategy, changes)?;

@@ -20,7 +20,7 @@ use crate::render::overlay::{
     ActivationMethod, OVERLAY_FILES, Overlay, OverlayPlacement, patch_target, render_overlay,
 };
 use crate::render::proof::ProofMismatch;
-use crate::render::yaml_edit;
+use crate::render::yaml_edit::{self, PatchTarget};
 use crate::state::changes::{FileChanges, read_with_changes, with_changes};
 use crate::suggestion::{Flag, Hint, placeholder};
 
@@ -86,22 +86,43 @@ impl RootEditor<'_> {
         let inputs = self.build_patch_inputs(method, &without_overlays)?;
 
         let mut changes = FileChanges::new();
+        // The entries of new overlays are added in one edit, because each edit parses the kustomization.
+        let mut new_entries = Vec::new();
         for overlay in overlays {
-            let Ok(input) =
-                self.find_patch_input(&inputs, &overlay.plan.cluster, &without_overlays)?
-            else {
+            let Ok(input) = self.find_patch_input(&inputs, &overlay.plan.cluster)? else {
                 return Ok(None);
             };
+            if overlay.merged_overlay.is_none() {
+                self.refuse_occupied(&overlay.folder, &FileChanges::new())?;
+                let rendered = self.render(overlay, &input, method, self.choose_target(&input))?;
+                changes.extend(
+                    rendered
+                        .files
+                        .into_iter()
+                        .map(|(path, bytes)| (path, Some(bytes))),
+                );
+                new_entries.push(rendered.item);
+                continue;
+            }
 
             let candidate = ActivationCandidate {
                 method,
-                keeps_position: overlay.merged_overlay.is_some(),
+                keeps_position: true,
             };
             let without_overlay = self.vacate_folder(overlay, &changes)?;
             match self.add_overlay(overlay, &input, candidate, &changes, without_overlay)? {
                 Some(with_overlay) => changes = with_overlay,
                 None => return Ok(None),
             }
+        }
+
+        if !new_entries.is_empty() {
+            let file = self.root.host.kustomization()?;
+            let bytes = read_with_changes(self.files, file, &changes)?;
+            changes.insert(
+                file.clone(),
+                Some(yaml_edit::insert_items(&bytes, &new_entries)?),
+            );
         }
 
         let built = self.build(&changes, Extent::Whole)?;
@@ -248,26 +269,7 @@ impl RootEditor<'_> {
         changes: &FileChanges,
         without_overlay: FileChanges,
     ) -> anyhow::Result<Option<FileChanges>> {
-        let PlannedOverlay { plan, folder, .. } = planned;
-        let incident = plan.incident.as_ref().context("the plan was refused")?;
-        let cluster_name = plan.cluster.id.namespaced_name();
-        let spec_changes = self.restore_variables(plan, &patch_input.backup.value)?;
-        let render_with = |target| {
-            let placement = OverlayPlacement {
-                root: &plan.cluster.id.root,
-                folder,
-                cluster_name: &cluster_name,
-                target,
-            };
-
-            render_overlay(
-                &placement,
-                incident,
-                &spec_changes,
-                patch_input,
-                candidate.method,
-            )
-        };
+        let render_with = |target| self.render(planned, patch_input, candidate.method, target);
 
         let kustomization = self.root.host.kustomization()?;
         let prior_changes = if candidate.keeps_position {
@@ -319,6 +321,25 @@ impl RootEditor<'_> {
         );
         changes.insert(kustomization.clone(), Some(edited));
         Ok(Some(changes))
+    }
+
+    fn render(
+        &self,
+        planned: &PlannedOverlay,
+        patch_input: &Cluster,
+        method: ActivationMethod,
+        target: PatchTarget,
+    ) -> anyhow::Result<Overlay> {
+        let PlannedOverlay { plan, folder, .. } = planned;
+        let incident = plan.incident.as_ref().context("the plan was refused")?;
+        let spec_changes = self.restore_variables(plan, &patch_input.backup.value)?;
+        let placement = OverlayPlacement {
+            root: &plan.cluster.id.root,
+            folder,
+            cluster_name: &plan.cluster.id.namespaced_name(),
+            target,
+        };
+        render_overlay(&placement, incident, &spec_changes, patch_input, method)
     }
 
     /// Returns whether the base has the files of an overlay, in any formatting.

@@ -9,6 +9,7 @@ use anyhow::Context as _;
 use serde_json::Value;
 
 use super::editor::RootEditor;
+use super::removal::OverlayHost;
 use crate::builder::Extent;
 use crate::discovery::Controller;
 use crate::discovery::kustomization::Kustomization;
@@ -21,6 +22,17 @@ use crate::render::overlay::{ActivationMethod, lenient_patch_target, patch_targe
 use crate::render::variables::Variables;
 use crate::render::yaml_edit::PatchTarget;
 use crate::state::changes::{FileChanges, read_with_changes};
+
+/// The objects of a root as they are when a patch is applied.
+pub(crate) struct PatchInputs(Vec<Candidate>);
+
+/// An object, with the identity that the rest of the build is expected to give it.
+struct Candidate {
+    object: Object,
+    final_name: String,
+    /// `None` if the namespace is set later, so that it cannot tell candidates apart.
+    final_namespace: Option<String>,
+}
 
 impl RootEditor<'_> {
     /// Returns the target of a new patch. It requires the namespace only if that tells clusters of
@@ -75,7 +87,7 @@ impl RootEditor<'_> {
         cluster: &Cluster,
         changes: &FileChanges,
     ) -> anyhow::Result<Result<Cluster, String>> {
-        self.find_patch_input(&self.build_patch_inputs(method, changes)?, cluster, changes)
+        self.find_patch_input(&self.build_patch_inputs(method, changes)?, cluster)
     }
 
     /// Builds the objects of the root as they are when `method` applies a patch.
@@ -83,80 +95,81 @@ impl RootEditor<'_> {
         &self,
         method: ActivationMethod,
         changes: &FileChanges,
-    ) -> anyhow::Result<Vec<Object>> {
+    ) -> anyhow::Result<PatchInputs> {
         let extent = match method {
             ActivationMethod::Component => Extent::Accumulated,
             ActivationMethod::Append => Extent::Patched,
         };
         let partial_build = self.build(changes, extent)?;
-        Ok((partial_build.objects.into_iter())
-            .map(|built| built.object)
-            .collect())
-    }
 
-    /// Returns the candidate that becomes the backup source of `cluster`. The inner error means that it cannot be
-    /// identified.
-    pub(crate) fn find_patch_input(
-        &self,
-        candidates: &[Object],
-        cluster: &Cluster,
-        changes: &FileChanges,
-    ) -> anyhow::Result<Result<Cluster, String>> {
-        let id = &cluster.backup_source.object;
-        let candidates: Vec<&Object> = (candidates.iter())
-            .filter(|object| object.id.group == id.group && object.id.kind == id.kind)
-            .filter(|object| !self.root.in_base.root.is_values_file() || object.id == *id)
-            .collect();
-        if let [only] = candidates[..] {
-            return Ok(Ok(self.read_patch_input(cluster, only)?));
-        }
-
-        // Predict the final name and namespace of each candidate, and compare them with `id`.
-        let file = self.root.host.kustomization()?;
-        let kustomization =
-            Kustomization::parse(file, &read_with_changes(self.files, file, changes)?)?;
-        let read_field = |field: &str| {
-            kustomization
-                .field(field)
-                .and_then(Value::as_str)
-                .unwrap_or_default()
-                .to_owned()
+        let root = &self.root.in_base.root;
+        let kustomization = match &self.root.host {
+            OverlayHost::Kustomization(file) => Some(Kustomization::parse(
+                file,
+                &read_with_changes(self.files, file, changes)?,
+            )?),
+            OverlayHost::Values(_) => None,
         };
-
+        let read_field = |name: &str| {
+            let value = kustomization.as_ref().and_then(|parsed| parsed.field(name));
+            value.and_then(Value::as_str).unwrap_or_default()
+        };
         let prefix = read_field("namePrefix");
         let suffix = read_field("nameSuffix");
-        let namespace = read_field("namespace");
-
-        let substitution = self
-            .root
-            .in_base
-            .root
+        let has_target_namespace = root
             .owners()
-            .find_map(|owner| owner.substitution.as_ref());
+            .any(|owner| owner.controller == Controller::Flux && owner.namespace.is_some());
+        let keeps_namespace = read_field("namespace").is_empty() && !has_target_namespace;
+
+        let substitution = root.owners().find_map(|owner| owner.substitution.as_ref());
         let substitute = |value: &str| {
             substitution.map_or_else(
                 || value.to_owned(),
                 |substitution| substitution.apply_to_str(value),
             )
         };
+        let candidates = partial_build.objects.into_iter().map(|built| {
+            let id = &built.object.id;
+            Candidate {
+                final_name: substitute(&format!("{prefix}{}{suffix}", id.name)),
+                final_namespace: id
+                    .namespace
+                    .as_deref()
+                    .filter(|_| keeps_namespace)
+                    .map(substitute),
+                object: built.object,
+            }
+        });
+        Ok(PatchInputs(candidates.collect()))
+    }
 
-        let mut owners = self.root.in_base.root.owners();
-        let has_target_namespace =
-            owners.any(|owner| owner.controller == Controller::Flux && owner.namespace.is_some());
-        let keeps_namespace = namespace.is_empty() && !has_target_namespace;
-        let becomes_source = |object: &&Object| {
-            let final_name = substitute(&format!("{prefix}{}{suffix}", object.id.name));
-            let has_namespace = match object.id.namespace.as_deref() {
-                Some(declared) if keeps_namespace => Some(substitute(declared)) == id.namespace,
-                // The namespace is set later, so it cannot tell candidates apart.
-                _ => true,
-            };
-            final_name == id.name && has_namespace
-        };
+    /// Returns the input that becomes the backup source of `cluster`. The inner error means that it
+    /// cannot be identified.
+    pub(crate) fn find_patch_input(
+        &self,
+        inputs: &PatchInputs,
+        cluster: &Cluster,
+    ) -> anyhow::Result<Result<Cluster, String>> {
+        let id = &cluster.backup_source.object;
+        let is_values_file = matches!(self.root.host, OverlayHost::Values(_));
+        let mut matching: Vec<&Candidate> = inputs
+            .0
+            .iter()
+            .filter(|Candidate { object, .. }| {
+                object.id.group == id.group && object.id.kind == id.kind
+            })
+            .filter(|candidate| !is_values_file || candidate.object.id == *id)
+            .collect();
+        if matching.len() > 1 {
+            matching.retain(|candidate| {
+                candidate.final_name == id.name
+                    && (candidate.final_namespace.is_none()
+                        || candidate.final_namespace == id.namespace)
+            });
+        }
 
-        let matching: Vec<&Object> = candidates.into_iter().filter(becomes_source).collect();
         Ok(match matching[..] {
-            [only] => Ok(self.read_patch_input(cluster, only)?),
+            [only] => Ok(self.read_patch_input(cluster, &only.object)?),
             _ => Err(format!(
                 "cannot tell which cluster of `{}` becomes `{}` before its transformers run",
                 cluster.id.root, cluster.id.name

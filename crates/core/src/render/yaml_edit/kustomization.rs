@@ -32,18 +32,21 @@ const CREATED_MARKER: &str = "# added by leeward";
 /// Refuses invalid YAML, several documents, a list that is shared through an anchor, and
 /// `components` in flow style.
 pub fn insert_item(file: &[u8], item: &KustomizationItem) -> Result<Vec<u8>, Failure> {
-    let is_hidden = |c: char| c.is_control() || matches!(c, '\u{2028}' | '\u{2029}' | '\u{feff}');
-    if item.lines().concat().contains(is_hidden) {
-        return Err(refused(format!(
-            "`{}` or its target has a hidden character",
-            item.path.escape_debug()
-        )));
-    }
+    insert_items(file, std::slice::from_ref(item))
+}
+
+/// Like [`insert_item`] for each of `items`, in one edit. They must be distinct entries of one list.
+#[doc(hidden)]
+pub fn insert_items(file: &[u8], items: &[KustomizationItem]) -> Result<Vec<u8>, Failure> {
+    let Some(first) = items.first() else {
+        return Ok(file.to_vec());
+    };
+    items.iter().try_for_each(check_characters)?;
 
     let text = encoding::text(file).map_err(refused)?;
     // Make the change on the parsed value first. The edited text must parse to that value.
     let mut expected = parse_mapping(&text)?;
-    let key = find_key_spelling(&expected, item.key());
+    let key = find_key_spelling(&expected, first.key());
     let list = &mut expected[&key];
     if list.is_null() {
         *list = Value::Array(Vec::new());
@@ -51,26 +54,49 @@ pub fn insert_item(file: &[u8], item: &KustomizationItem) -> Result<Vec<u8>, Fai
 
     let entries = list
         .as_array_mut()
-        .ok_or_else(|| cannot_insert_error(&text, item))?;
+        .ok_or_else(|| cannot_insert_error(&text, first))?;
+    let mut missing = Vec::new();
+    for item in items {
+        if !is_listed(entries, item)? {
+            missing.push(item);
+        }
+    }
+    if missing.is_empty() {
+        return Ok(file.to_vec());
+    }
+    entries.extend(missing.iter().map(|item| item.value()));
+
+    let edited = append_to_list(&SourceText::new(&text), &key, &missing, &expected);
+    edited
+        .map(|edited| encode_preserving_bom(file, &edited))
+        .ok_or_else(|| cannot_insert_error(&text, first))
+}
+
+fn check_characters(item: &KustomizationItem) -> Result<(), Failure> {
+    let is_hidden = |c: char| c.is_control() || matches!(c, '\u{2028}' | '\u{2029}' | '\u{feff}');
+    if item.lines().concat().contains(is_hidden) {
+        return Err(refused(format!(
+            "`{}` or its target has a hidden character",
+            item.path.escape_debug()
+        )));
+    }
+    Ok(())
+}
+
+/// Refuses an entry that has the path of `item` and another target.
+fn is_listed(entries: &[Value], item: &KustomizationItem) -> Result<bool, Failure> {
     match entries.iter().find(|entry| has_path(entry, &item.path)) {
-        Some(entry) if item.target.is_none() || *entry == item.value() => return Ok(file.to_vec()),
+        None => Ok(false),
+        Some(entry) if item.target.is_none() || *entry == item.value() => Ok(true),
         Some(_) => {
             let message = format!(
                 "`{}` is listed in `{}` with another target",
                 item.path,
                 item.key()
             );
-            return Err(
-                refused(message).hint(format!("restore the `target` of `{}` from Git", item.path))
-            );
+            Err(refused(message).hint(format!("restore the `target` of `{}` from Git", item.path)))
         }
-        None => entries.push(item.value()),
     }
-
-    let edited = append_to_list(&SourceText::new(&text), &key, item, &expected);
-    edited
-        .map(|edited| encode_preserving_bom(file, &edited))
-        .ok_or_else(|| cannot_insert_error(&text, item))
 }
 
 /// Returns `file` without the entry for `path`, or `None` if there is no such entry.
@@ -104,12 +130,12 @@ pub fn remove_item(file: &[u8], path: &str) -> Result<Option<Vec<u8>>, Failure> 
     Ok(None)
 }
 
-/// Returns the text with `item` at the end of the list `key`, provided that it parses to
+/// Returns the text with `items` at the end of the list `key`, provided that it parses to
 /// `expected`.
 fn append_to_list(
     source: &SourceText,
     key: &str,
-    item: &KustomizationItem,
+    items: &[&KustomizationItem],
     expected: &Value,
 ) -> Option<String> {
     let text = &source.text;
@@ -120,15 +146,15 @@ fn append_to_list(
     if let Some(list) = list.filter(|list| list.style == CollectionStyle::Flow) {
         // Adding to `[...]` changes a line that the user wrote, so it is the last resort. Refuse it
         // for a component, because the caller can then try an entry in `patches` instead.
-        if item.key() == item::COMPONENTS {
+        if items.first()?.key() == item::COMPONENTS {
             return None;
         }
+        let entries: Vec<String> = items
+            .iter()
+            .map(|item| format_flow_entry(None, &item.value(), root.is_json(text)))
+            .collect();
         let mut editor = source.edit();
-        editor.edit_flow(
-            &list,
-            &[],
-            &[format_flow_entry(None, &item.value(), root.is_json(text))],
-        );
+        editor.edit_flow(&list, &[], &entries);
         return Some(editor.finish()).filter(|edited| parses_to(edited, expected));
     }
 
@@ -138,12 +164,13 @@ fn append_to_list(
     let dash_column =
         placement::find_dash_column(text, &root, preceding_index).unwrap_or(key_column);
 
+    let lines: Vec<String> = items.iter().flat_map(|item| item.lines()).collect();
     for offset in placement::find_offsets(text, &root.entries[preceding_index], is_new_list) {
         let mut editor = source.edit();
         if is_new_list {
             editor.insert_lines(offset, key_column, &[format!("{key}: {CREATED_MARKER}")]);
         }
-        editor.insert_lines(offset, dash_column, &item.lines());
+        editor.insert_lines(offset, dash_column, &lines);
 
         let edited = editor.finish();
         if parses_to(&edited, expected) {

@@ -19,6 +19,8 @@ mod write;
 
 pub use diff::KeyRename;
 pub use file::{YamlFile, apply_difference};
+#[doc(hidden)]
+pub use kustomization::insert_items;
 pub use kustomization::{KustomizationItem, PatchTarget, insert_item, remove_item};
 pub(super) use write::write_document;
 

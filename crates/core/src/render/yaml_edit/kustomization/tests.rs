@@ -33,6 +33,21 @@ fn assert_round_trip(item: &KustomizationItem, before: &str, after: &str) {
     let restored = remove_item(&edited, &item.path).unwrap().unwrap();
     assert_eq!(String::from_utf8_lossy(&restored), before);
     assert_eq!(remove_item(before.as_bytes(), &item.path).unwrap(), None);
+    assert_same_in_one_edit(item, before.as_bytes());
+}
+
+/// Asserts that inserting two items together gives the same text as inserting them in turn.
+fn assert_same_in_one_edit(item: &KustomizationItem, file: &[u8]) {
+    let second = KustomizationItem {
+        path: "recovery/second".to_owned(),
+        ..item.clone()
+    };
+    let in_turn = insert_item(&insert_item(file, item).unwrap(), &second).unwrap();
+    let together = insert_items(file, &[item.clone(), second]).unwrap();
+    assert_eq!(
+        String::from_utf8_lossy(&together),
+        String::from_utf8_lossy(&in_turn)
+    );
 }
 
 /// Asserts that inserting a component fails with this message and hint.
