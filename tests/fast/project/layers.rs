@@ -2,6 +2,7 @@
 
 use regex::Regex;
 
+use super::cycles::assert_no_cycles;
 use super::sources::{SourceFile, searchable_lines, source_files};
 
 /// The modules that most others build on. Each may import only those before it.
@@ -160,6 +161,22 @@ fn advance_passes_values_to_other_workflows() {
 fn workflows_run_parallel_work_through_one_module() {
     assert_absent("thread::scope", |file| {
         ["commands", "state", "workflow"].contains(&file.module.as_str())
+    });
+}
+
+#[test]
+fn workflows_and_state_have_no_import_cycles() {
+    assert_no_cycles("src/state");
+    assert_no_cycles("src/workflow");
+}
+
+#[test]
+fn only_the_planning_workflows_import_recovery() {
+    let planners = ["advance", "check", "plan", "propose", "recovery"];
+    assert_absent(r"\b(workflow|super)::recovery\b", |file| {
+        file.path
+            .strip_prefix("src/workflow")
+            .is_ok_and(|path| !planners.iter().any(|name| path.starts_with(name)))
     });
 }
 
