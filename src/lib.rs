@@ -35,10 +35,10 @@ mod state;
 pub mod verbose;
 pub mod workflow;
 
-use leeward_core::next;
 pub use leeward_core::{
     advance, backups, diagnose, discovery, failure, fleet, integrity, lifecycle, model, plan,
     preview, publish, readiness, redact, render, report, setup, suggestion, verify,
 };
+use leeward_core::{direct, keys, next};
 /// The built-in implementation of kustomize.
 pub use leeward_kustomize as kustomize;

@@ -39,10 +39,14 @@ macro_rules! impl_as_str {
 pub mod advance;
 pub mod backups;
 pub mod diagnose;
+#[doc(hidden)]
+pub mod direct;
 pub mod discovery;
 pub mod failure;
 pub mod fleet;
 pub mod integrity;
+#[doc(hidden)]
+pub mod keys;
 pub mod lifecycle;
 pub mod model;
 #[doc(hidden)]

@@ -10,10 +10,11 @@ use secrecy::SecretString;
 use serde_json::json;
 
 use super::live::{DeployedCluster, DeployedClusters};
-use super::scope::{KeyScope, ScopedCluster, backup_location, storage_locations, target_storage};
+use super::scope::{KeyScope, backup_location, storage_locations, target_storage};
 use super::secrets;
 use super::users::KeyUsers;
 use crate::failure::Failure;
+use crate::keys::ScopedCluster;
 use crate::model::backup::Storage;
 use crate::model::observed::BackupObject;
 use crate::model::target::Target;

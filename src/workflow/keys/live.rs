@@ -11,9 +11,10 @@ use std::time::Duration;
 use serde_json::Value;
 
 use super::KeyRequest;
-use super::scope::{KeyScope, ScopedCluster};
+use super::scope::KeyScope;
 use super::users::KeyUsers;
 use crate::failure::{Failure, refused};
+use crate::keys::ScopedCluster;
 use crate::kubernetes::{KubeOptions, ReadDetail, ReadRequest};
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::cluster::ClusterId;

@@ -21,7 +21,6 @@ mod revoke;
 mod scope;
 mod secrets;
 mod selection;
-mod sharing;
 mod users;
 mod warnings;
 

@@ -5,25 +5,19 @@
 
 use std::path::Path;
 
-use jiff::Timestamp;
 use secrecy::SecretString;
-use serde_json::Value;
 
 use super::KeyContext;
 use super::live::DeployedCluster;
-use super::scope::ScopedCluster;
 use super::secrets::{contains_key, is_inexact_copy};
 use super::users::KeyUsers;
 use crate::discovery::SecretLookup;
 use crate::failure::{Failure, external, refused};
+use crate::keys::{ScopedCluster, check_backups, check_collector};
 use crate::kubernetes::ListRequest;
 use crate::model::live::RequestError;
-use crate::model::observed::PodState;
 use crate::s3::S3Credentials;
-use crate::suggestion::{Arguments, Flag, Subcommand, SuggestedCommand};
-
-/// The container that collects binlogs.
-const COLLECTOR_CONTAINER: &str = "pitr";
+use crate::suggestion::{Arguments, Flag};
 
 impl KeyContext<'_> {
     /// Checks that no cluster uses an old key. Returns `NAMESPACE/NAME` of each Secret that was
@@ -64,7 +58,7 @@ impl KeyContext<'_> {
 
             for live in self.live.found.get(&cluster.id).into_iter().flatten() {
                 self.check_secrets(live, old_keys, new_key)?;
-                self.check_backups(live)?;
+                check_backups(&live.state, &live.backups, &self.access_flags(live))?;
                 self.check_collector(live)?;
                 checked_secrets.extend(
                     live.secrets
@@ -144,27 +138,7 @@ impl KeyContext<'_> {
         Ok(())
     }
 
-    /// Refuses while a Backup is unfinished, because its pod may have started with the old key.
-    fn check_backups(&self, cluster: &DeployedCluster) -> Result<(), Failure> {
-        let running = cluster.backups.iter().find(|backup| {
-            !backup.state.is_finished() && backup.meta.deletion_requested_at.is_none()
-        });
-        let Some(backup) = running else { return Ok(()) };
-        let meta = &cluster.state.meta;
-
-        let hint = SuggestedCommand::leeward(Subcommand::Backups)
-            .flag(Flag::CLUSTER, format!("{}/{}", meta.namespace, meta.name))
-            .append(&self.access_flags(cluster));
-
-        let message = format!(
-            "Backup `{}/{}` is not finished, and may use the old key",
-            meta.namespace, backup.meta.name
-        );
-        Err(refused(message).hint(hint))
-    }
-
-    /// Refuses while the binlog collector is older than its Secret, which it reads only at its
-    /// start.
+    /// Reads the pods of the binlog collector, and refuses if one may use the old key.
     fn check_collector(&self, cluster: &DeployedCluster) -> Result<(), Failure> {
         let secret_name = cluster
             .spec
@@ -191,32 +165,7 @@ impl KeyContext<'_> {
                 ..external(error.message)
             })?;
 
-        let secret_changed_at = last_modified(secret);
-        let is_outdated = pods
-            .iter()
-            .flat_map(|pod| PodState::from_value(pod).containers)
-            .any(|container| {
-                container.name == COLLECTOR_CONTAINER
-                    && container.is_running
-                    // An unknown start time is `None`, which counts as earlier than any change.
-                    && container.started_at < secret_changed_at
-            });
-
-        if !is_outdated {
-            return Ok(());
-        }
-
-        let restart = SuggestedCommand::program("kubectl")
-            .append(&self.access_flags(cluster))
-            .operand("rollout")
-            .operand("restart")
-            .flag("-n", namespace)
-            .operand(format!("deployment/{name}-pitr"));
-
-        let message = format!(
-            "the binlog collector of {namespace}/{name} may use the old key: it started before its Secret changed"
-        );
-        Err(refused(message).hint(restart))
+        check_collector(&cluster.state, &pods, secret, &self.access_flags(cluster))
     }
 
     fn access_flags(&self, cluster: &DeployedCluster) -> Arguments {
@@ -227,18 +176,4 @@ impl KeyContext<'_> {
                 self.request.kubeconfig.as_deref().map(Path::display),
             )
     }
-}
-
-/// Returns the latest time in an object's `managedFields` and `creationTimestamp`.
-fn last_modified(object: &Value) -> Option<Timestamp> {
-    let meta = &object["metadata"];
-    let writes = meta["managedFields"]
-        .as_array()
-        .into_iter()
-        .flatten()
-        .map(|entry| &entry["time"]);
-    writes
-        .chain([&meta["creationTimestamp"]])
-        .filter_map(|time| time.as_str()?.parse().ok())
-        .max()
 }

@@ -6,40 +6,9 @@
 
 use crate::builder::Builder;
 use crate::discovery::{Inventory, Root};
-use crate::model::backup::BackupSpec;
+use crate::keys::{OtherCluster, SecretReach};
 use crate::model::cluster::Cluster;
-use crate::model::path::RepoPath;
 use crate::state::Deployment;
-
-pub(super) struct OtherCluster {
-    pub(super) description: String,
-    /// The backup settings, if they can be read.
-    pub(super) backup: Option<BackupSpec>,
-    /// Whether an input that leeward cannot read, such as Helm values in a Secret, may change
-    /// `backup`.
-    pub(super) has_unread_input: bool,
-    pub(super) reach: SecretReach,
-}
-
-/// The selectable clusters with which an [`OtherCluster`] may share a Secret.
-pub(super) enum SecretReach {
-    /// The clusters of the root of which it is a further installation. `--revoke` can find it
-    /// through them.
-    Root(RepoPath),
-    /// The clusters in this namespace, or all clusters if the namespace is unknown.
-    Namespace(Option<String>),
-}
-
-impl SecretReach {
-    pub(super) fn includes(&self, cluster: &Cluster) -> bool {
-        match self {
-            Self::Root(root) => cluster.id.root == *root,
-            Self::Namespace(namespace) => namespace
-                .as_deref()
-                .is_none_or(|name| cluster.id.may_be_in(name)),
-        }
-    }
-}
 
 pub(super) fn find_other_clusters(
     base: &Deployment,

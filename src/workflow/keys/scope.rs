@@ -6,10 +6,9 @@
 
 use std::collections::BTreeMap;
 
-use super::other_clusters::{OtherCluster, SecretReach};
-use super::sharing::{self, SecretRef};
 use super::users::KeyUsers;
 use crate::failure::{Failure, refused};
+use crate::keys::{OtherCluster, ScopedCluster, SecretRef, find_groups, list_secrets};
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::cluster::Cluster;
 use crate::model::target::S3Target;
@@ -32,25 +31,6 @@ pub(super) struct KeyScope {
     pub(super) conflicts: BTreeMap<SecretRef, String>,
 }
 
-/// A cluster that gets the key.
-#[derive(Clone)]
-pub(super) struct ScopedCluster {
-    pub(super) cluster: Cluster,
-    /// The name of the cluster in reports and commands.
-    pub(super) name: String,
-    /// The storages that use the key.
-    pub(super) storages: Vec<Storage>,
-}
-
-impl ScopedCluster {
-    /// Returns whether the cluster's binlog collector uses the key.
-    pub(super) fn has_collector(&self) -> bool {
-        self.storages
-            .iter()
-            .any(|storage| self.cluster.backup.active_pitr_storage() == Some(storage.name.as_str()))
-    }
-}
-
 impl KeyScope {
     /// Returns a location whose endpoint and TLS settings stand for all, as they share one server.
     pub(super) fn server(&self) -> &S3Location {
@@ -59,16 +39,7 @@ impl KeyScope {
 
     /// Returns the names of the Secrets that get the key, each with its cluster.
     pub(super) fn secrets(&self) -> impl Iterator<Item = (&Cluster, &str)> {
-        self.clusters.iter().flat_map(
-            |ScopedCluster {
-                 cluster, storages, ..
-             }| {
-                storages
-                    .iter()
-                    .filter_map(Storage::credentials_secret)
-                    .map(move |secret| (cluster, secret))
-            },
-        )
+        list_secrets(&self.clusters)
     }
 
     /// Adds the storages that share a Secret with the selected ones. If one is on another server,
@@ -83,7 +54,7 @@ impl KeyScope {
             .collect();
 
         // The storages of a group always have the same key. Each is a "reader" of a shared Secret.
-        for group in sharing::find_groups(git, &selected) {
+        for group in find_groups(&git.sources, &git.declared.clusters, &selected) {
             let (on_same_server, on_other_servers): (Vec<_>, Vec<_>) = group
                 .into_iter()
                 .partition(|reader| reader.storage.endpoint() == self.endpoint);
@@ -132,55 +103,23 @@ impl KeyScope {
     /// folders if it may share a Secret, and adds to `unchecked_messages` if it may use the key
     /// unnoticed.
     pub(super) fn add_other_cluster(&mut self, other: &OtherCluster) {
-        let name = &other.description;
-        let Some(backup) = &other.backup else {
-            self.unchecked_messages
-                .push(format!("leeward cannot read the backup settings of {name}"));
-            return;
-        };
+        let reason = other.explain_unchecked(&self.endpoint, &self.clusters);
+        self.unchecked_messages.extend(reason);
+        let Some(backup) = &other.backup else { return };
 
-        let storages_on_endpoint: Vec<_> = backup
-            .storages
-            .values()
-            .filter(|storage| storage.endpoint() == self.endpoint)
-            .collect();
-
-        // If a Git folder in scope is deployed twice, `--revoke` checks both deployments.
-        let is_checked = matches!(other.reach, SecretReach::Root(_))
-            && self
-                .secrets()
-                .any(|(cluster, _)| other.reach.includes(cluster));
-
-        if !is_checked {
-            let has_unknown_endpoint = other.has_unread_input
-                || backup
-                    .storages
-                    .values()
-                    .any(Storage::has_unresolved_endpoint);
-            if !storages_on_endpoint.is_empty() {
-                self.unchecked_messages.push(format!(
-                    "{name} uses the same endpoint, and leeward cannot check it"
-                ));
-            } else if has_unknown_endpoint {
-                self.unchecked_messages
-                    .push(format!("Git does not show which endpoint {name} uses"));
+        for storage in backup.storages.values() {
+            if storage.endpoint() != self.endpoint
+                || !other.may_share_secret(storage, &self.clusters)
+            {
+                continue;
             }
-        }
-
-        for storage in storages_on_endpoint {
-            let secret = storage.credentials_secret();
-            let may_share_secret = self.secrets().any(|(cluster, secret_name)| {
-                secret == Some(secret_name) && other.reach.includes(cluster)
-            });
-            if may_share_secret {
-                match storage_locations(storage, backup) {
-                    Ok(locations) => locations
-                        .into_iter()
-                        .for_each(|location| self.add_location(location)),
-                    Err(failure) => self
-                        .unchecked_messages
-                        .push(format!("{name}: {}", failure.message)),
-                }
+            match storage_locations(storage, backup) {
+                Ok(locations) => locations
+                    .into_iter()
+                    .for_each(|location| self.add_location(location)),
+                Err(failure) => self
+                    .unchecked_messages
+                    .push(format!("{}: {}", other.description, failure.message)),
             }
         }
     }

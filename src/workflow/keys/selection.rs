@@ -3,11 +3,12 @@
 
 use std::collections::BTreeSet;
 
-use super::scope::{KeyScope, ScopedCluster, backup_location, storage_locations, target_storage};
+use super::scope::{KeyScope, backup_location, storage_locations, target_storage};
 use super::users::KeyUsers;
 use super::{KeyRequest, KeyStorage};
 use crate::failure::{Failure, refused};
 use crate::files::read_ca_file;
+use crate::keys::ScopedCluster;
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::cluster::Cluster;
 use crate::model::location::Endpoint;

@@ -4,9 +4,10 @@
 
 use std::collections::BTreeSet;
 
-use super::other_clusters::{OtherCluster, find_other_clusters};
+use super::other_clusters::find_other_clusters;
 use crate::discovery::{Inventory, Root, SecretSources, SecretTree};
 use crate::fleet::Fleet;
+use crate::keys::{OtherCluster, count_deployments};
 use crate::model::cluster::ClusterId;
 use crate::state::Workspace;
 use crate::state::deployment::{ClusterSet, apply_flux_changes};
@@ -23,7 +24,7 @@ pub(super) struct KeyUsers<'a> {
     pub(super) paths: BTreeSet<&'a str>,
     /// Clusters that may use the key but cannot be selected, such as those from Terraform.
     pub(super) other_clusters: Vec<OtherCluster>,
-    inventory: &'a Inventory,
+    pub(super) inventory: &'a Inventory,
 }
 
 impl<'a> KeyUsers<'a> {
@@ -90,24 +91,8 @@ impl<'a> KeyUsers<'a> {
         })
     }
 
-    /// Returns how often a cluster in Git is deployed: several sites can deploy one folder.
-    /// Returns `None` if an `ApplicationSet` generates any number of them.
+    /// See [`count_deployments`].
     pub(super) fn count_deployments(&self, cluster: &ClusterId) -> Option<usize> {
-        let installations = self.inventory.installations(&cluster.root);
-        if installations
-            .iter()
-            .any(|installation| installation.is_template)
-        {
-            return None;
-        }
-
-        // The owner is the Argo CD Application or Flux Kustomization that deploys the folder.
-        let deployments: BTreeSet<_> = installations
-            .iter()
-            .map(|installation| (&installation.site, &installation.owner.display_name))
-            .collect();
-
-        // A folder without a known owner counts as deployed once.
-        Some(deployments.len().max(1))
+        count_deployments(self.inventory, cluster)
     }
 }

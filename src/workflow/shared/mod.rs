@@ -4,7 +4,6 @@ pub(crate) mod broken_roots;
 pub(crate) mod comments;
 pub(crate) mod credentials_file;
 pub(crate) mod forges;
-pub(crate) mod full_backup;
 pub(crate) mod integrity;
 pub(crate) mod output_files;
 pub(crate) mod probes;

@@ -43,7 +43,9 @@ fn may_import(importer: &str, imported: &str) -> bool {
         "preview" | "publish" => &["discovery"],
         "render" => &["kustomize", "plan", "setup"],
         "fleet" => &["discovery", "preview"],
-        "next" => &["diagnose", "fleet", "plan", "verify"],
+        "direct" => &["discovery", "fleet", "kustomize", "plan", "render"],
+        "keys" => &["discovery", "fleet", "publish"],
+        "next" => &["diagnose", "fleet", "keys", "plan", "verify"],
         "report" => &[
             "advance",
             "backups",

@@ -6,10 +6,12 @@
 
 mod command;
 pub mod diagnose;
+pub mod key;
+pub mod manual;
 pub mod recovery;
 pub mod status;
 mod step;
 pub mod verify;
 
-pub use command::{FlagOrder, Invocation};
+pub use command::{FlagOrder, Invocation, full_backup_command};
 pub use step::{BackupChoice, BackupProof, Keys, Proposal, Step, Verification};

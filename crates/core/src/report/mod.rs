@@ -15,6 +15,7 @@ mod finding;
 mod init;
 mod json;
 mod key;
+mod manual_steps;
 mod markdown;
 mod next_advice;
 mod next_step;
@@ -50,6 +51,8 @@ pub use finding::FindingReport;
 pub use init::{FileOutcome, InitFile, InitReport, Requirement, RequirementKind, SetupStep};
 pub use json::failure_json;
 pub use key::{KeyCall, KeyFolder, KeyOperation, KeyReport};
+#[doc(hidden)]
+pub use manual_steps::list_manual_steps;
 #[doc(hidden)]
 pub use next_advice::suggest_after_verify;
 pub use overview::{Overview, OverviewError, render_overview};

@@ -13,6 +13,7 @@ use crate::model::backup::{BackupSpec, Storage};
 use crate::model::live::{ErrorReason, ReadResult};
 use crate::model::object::{BACKUP_KIND, ObjectId, PXC_GROUP};
 use crate::model::observed::{BackupObject, BackupState};
+use crate::next::full_backup_command;
 use crate::report::{
     BackupVerificationReport, CheckedCluster, ClusterVerification, SkippedBackup, VerifiedBackup,
 };
@@ -20,7 +21,6 @@ use crate::state::unread::UnreadSource;
 use crate::state::{Sites, Workspace};
 use crate::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
 use crate::workflow::backups::check_storage_names;
-use crate::workflow::shared::full_backup::full_backup_command;
 use crate::workflow::shared::integrity::{BackupChecker, ClusterStorages, StorageKeys};
 
 /// The state of a skipped Backup that is being deleted.
@@ -308,5 +308,10 @@ fn former_binlog_storages(spec: &BackupSpec) -> Vec<&str> {
 pub(crate) fn suggest_full_backup(cluster: &SelectedCluster) -> SuggestedCommand {
     let scheduled = (cluster.spec.schedules.first()).map(|schedule| &schedule.storage);
     let storage = scheduled.or(cluster.backups.last().map(|backup| &backup.storage));
-    full_backup_command(&cluster.namespace, &cluster.name, storage, &cluster.access)
+    full_backup_command(
+        &cluster.namespace,
+        &cluster.name,
+        storage,
+        &cluster.access.to_flags(),
+    )
 }

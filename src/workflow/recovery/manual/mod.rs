@@ -6,7 +6,6 @@
 mod clusters;
 mod definition;
 mod script;
-mod steps;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -32,14 +31,15 @@ use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::finding::Finding;
 use crate::model::incident::{Action, Stage};
 use crate::model::path::RepoPath;
+use crate::next::FlagOrder;
+use crate::next::manual::{ManualCommands, plan_accepted};
 use crate::plan::{self, ClusterPlan};
 use crate::redact::{Redactor, secret_values};
 use crate::render::manual::{BlockForm, PastedBlock};
-use crate::report::{ManualChange, ManualForm};
+use crate::report::{ManualChange, ManualForm, list_manual_steps};
 use crate::state::Workspace;
 use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
 use clusters::{ManualCluster, find_live_clusters};
-use steps::StepWriter;
 
 type ManualClusters = BTreeMap<ClusterId, ManualCluster>;
 
@@ -83,19 +83,17 @@ pub(crate) fn plan_manual_change(
     declared.retain(|cluster| !clusters.contains_key(&cluster.id));
 
     let mut recovery = plan_stage(&mut state, &clusters, declared, now)?;
-    let steps = StepWriter {
-        request,
-        access: &access,
-    };
     let mut changes = Vec::new();
     for plan in &mut recovery.plan.clusters {
         let live = &clusters[&plan.cluster.id];
-        steps.replace_hints(plan, live);
-        changes.push(describe_change(plan, live, &steps));
+        let commands = commands_for(live, request, &access);
+        commands.replace_hints(plan);
+        changes.push(describe_change(plan, live, &commands));
     }
 
     if let Some(failure) = failure_if_refused(&recovery, request) {
-        let hint = steps.plan_accepted(&recovery.plan).map(Hint::from);
+        let command = request.plan_command(&request.repository);
+        let hint = plan_accepted(&recovery.plan, command).map(Hint::from);
         let failure = Failure {
             hint: hint.or(failure.hint),
             ..failure
@@ -114,10 +112,34 @@ pub(crate) fn plan_manual_change(
         ));
     }
     report.next = (recovery.plan.clusters.first())
-        .and_then(|plan| steps.next_stage(plan, &clusters[&plan.cluster.id]))
+        .and_then(|plan| {
+            commands_for(&clusters[&plan.cluster.id], request, &access).next_stage(plan)
+        })
         .map(Hint::from);
     report.manual = changes;
     Ok(Some(RecoveryOutcome::success(report)))
+}
+
+fn commands_for<'a>(
+    live: &'a ManualCluster,
+    request: &'a RecoveryRequest,
+    access: &KubeOptions,
+) -> ManualCommands<'a> {
+    let invocation = request.repository.invocation(FlagOrder::Plan);
+    let config = request.config.as_ref().filter(|file| !file.is_implicit);
+    let settings = request.flags.settings.clone();
+
+    ManualCommands {
+        invocation: invocation.with_access(access.to_flags()),
+        plan_flags: Flag::CONFIG
+            .with_each(config.map(|file| file.path.display()))
+            .append(&settings.only(&[Flag::OPERATOR_VERSION]))
+            .switch_if(Flag::READ_SECRETS, request.keys.reads_secrets)
+            .append(&request.flags.plan_only),
+        selector: &live.selector,
+        spec: &live.cluster.backup,
+        open_incidents: &live.records.open,
+    }
 }
 
 fn check_options(request: &RecoveryRequest, options: &ManualOptions) -> Result<(), Failure> {
@@ -239,7 +261,7 @@ fn create_redactor(plan: &ClusterPlan) -> Redactor {
 fn describe_change(
     plan: &mut ClusterPlan,
     live: &ManualCluster,
-    steps: &StepWriter,
+    commands: &ManualCommands<'_>,
 ) -> ManualChange {
     let form = &live.definition.form;
     let name = &live.cluster.id.name;
@@ -280,7 +302,7 @@ fn describe_change(
         },
         block: value,
         yaml,
-        steps: steps.after_change(plan, live),
+        steps: list_manual_steps(commands, plan),
     }
 }
 

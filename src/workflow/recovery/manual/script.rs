@@ -4,15 +4,14 @@
 use serde_json::Value;
 
 use super::{ManualClusters, create_redactor};
+use crate::direct::{EXIT_STATUS, ScriptBlock, patch_without_ownership, render_blocks};
 use crate::failure::{Failure, refused};
 use crate::kubernetes::KubeOptions;
 use crate::model::object::{ObjectId, PXC_GROUP, PXC_KIND};
 use crate::plan::Plan;
 use crate::render::manual::render_live_patch;
 use crate::report::ManualChange;
-use crate::workflow::recovery::direct::kubectl::Kubectl;
-use crate::workflow::recovery::direct::ownership::patch_without_ownership;
-use crate::workflow::recovery::direct::script::{EXIT_STATUS, ScriptBlock, render_blocks};
+use crate::workflow::recovery::direct::to_kubectl;
 
 /// Ends the text that the script prints.
 const DELIMITER: &str = "LEEWARD_NEXT_STEPS";
@@ -24,10 +23,7 @@ pub(super) fn render(
     changes: &[ManualChange],
     access: &KubeOptions,
 ) -> Result<Vec<String>, Failure> {
-    let kubectl = Kubectl {
-        context: access.context.as_deref(),
-        kubeconfig: access.kubeconfig.as_deref(),
-    };
+    let kubectl = to_kubectl(access);
 
     let mut blocks = Vec::new();
     for plan in &plan.clusters {

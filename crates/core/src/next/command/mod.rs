@@ -1,6 +1,7 @@
 //! Converts a [`Step`] into a command.
 
 pub(super) mod diagnosis;
+mod full_backup;
 mod order;
 
 use std::path::Path;
@@ -13,6 +14,7 @@ use crate::suggestion::Subcommand::{
     self, Backups, Build, Diagnose, Plan, Preview, Propose, Status, Verify,
 };
 use crate::suggestion::{Arguments, Flag, SuggestedCommand, placeholder};
+pub use full_backup::full_backup_command;
 use order::FlagGroups;
 pub use order::FlagOrder;
 

@@ -10,7 +10,7 @@ use crate::model::object::ObjectId;
 const FIELD_MANAGER: &str = "leeward-direct";
 
 /// Returns the commands that apply a JSON patch, and leave the changed fields without an owner.
-pub(in crate::workflow::recovery) fn patch_without_ownership(
+pub fn patch_without_ownership(
     kubectl: Kubectl<'_>,
     cluster: &ObjectId,
     patch: &str,

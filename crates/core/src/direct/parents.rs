@@ -13,12 +13,12 @@ use crate::model::object::Object;
 use crate::model::path::RepoPath;
 
 /// The installations of a repository, by the files that they apply.
-pub(super) struct Parents<'a> {
+pub struct Parents<'a> {
     by_file: HashMap<RepoPath, Vec<&'a Installation>>,
 }
 
 impl<'a> Parents<'a> {
-    pub(super) fn new(files: &dyn Files, roots: &[Root], inventory: &'a Inventory) -> Self {
+    pub fn new(files: &dyn Files, roots: &[Root], inventory: &'a Inventory) -> Self {
         let mut by_file: HashMap<_, Vec<_>> = HashMap::new();
 
         for root in roots {

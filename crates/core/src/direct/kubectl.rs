@@ -9,7 +9,7 @@ use crate::suggestion::quoted;
 
 /// The flags that select an API server.
 #[derive(Clone, Copy)]
-pub(in crate::workflow::recovery) struct Kubectl<'a> {
+pub struct Kubectl<'a> {
     /// `None` stands for the current context.
     pub context: Option<&'a str>,
     pub kubeconfig: Option<&'a Path>,
@@ -17,12 +17,7 @@ pub(in crate::workflow::recovery) struct Kubectl<'a> {
 
 impl Kubectl<'_> {
     /// Returns a command for one object, with all arguments quoted.
-    pub(in crate::workflow::recovery) fn command(
-        self,
-        verb: &str,
-        id: &ObjectId,
-        arguments: &[&str],
-    ) -> Result<String, Failure> {
+    pub fn command(self, verb: &str, id: &ObjectId, arguments: &[&str]) -> Result<String, Failure> {
         let kubeconfig = self.kubeconfig.map(Path::to_string_lossy);
         let mut words: Vec<&str> = Vec::new();
         if let Some(context) = self.context {

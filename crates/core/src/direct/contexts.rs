@@ -3,10 +3,10 @@
 
 use std::collections::BTreeMap;
 
+use super::Kubectl;
 use crate::discovery::Root;
 use crate::failure::{Failure, refused};
 use crate::fleet::Fleet;
-use crate::kubernetes::KubeOptions;
 use crate::model::cluster::ClusterId;
 use crate::suggestion::{Arguments, Flag, placeholder};
 
@@ -17,12 +17,12 @@ use crate::suggestion::{Arguments, Flag, placeholder};
 /// `root` is the folder that deploys the cluster `id`.
 pub(super) fn check_context(
     fleet: &Fleet,
-    patched_clusters: &BTreeMap<&ClusterId, KubeOptions>,
+    patched_clusters: &BTreeMap<&ClusterId, Kubectl<'_>>,
     id: &ClusterId,
     root: &Root,
 ) -> Result<(), Failure> {
     let context_of = |id| match patched_clusters.get(id) {
-        Some(access) => access.context.as_deref(),
+        Some(kubectl) => kubectl.context,
         None => fleet.config().context(id),
     };
     let context = context_of(id);

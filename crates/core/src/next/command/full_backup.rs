@@ -2,16 +2,15 @@
 
 use serde_json::json;
 
-use crate::kubernetes::KubeOptions;
 use crate::model::object::{BACKUP_KIND, PXC_GROUP};
-use crate::suggestion::SuggestedCommand;
+use crate::suggestion::{Arguments, SuggestedCommand};
 
 /// Returns the command that starts a full backup of a cluster.
-pub(crate) fn full_backup_command(
+pub fn full_backup_command(
     namespace: &str,
     name: &str,
     storage: Option<&String>,
-    access: &KubeOptions,
+    access: &Arguments,
 ) -> SuggestedCommand {
     let backup = json!({
         "apiVersion": format!("{PXC_GROUP}/v1"),
@@ -22,7 +21,7 @@ pub(crate) fn full_backup_command(
 
     SuggestedCommand::kubectl("create")
         .flag("--namespace", namespace)
-        .append(&access.to_flags())
+        .append(access)
         .flag("-f", "-")
         .piped_from(SuggestedCommand::program("echo").operand(backup.to_string()))
 }

@@ -20,7 +20,7 @@ use crate::model::object::ObjectId;
 use crate::suggestion::{Flag, Hint, placeholder};
 
 /// Writes the commands that keep controllers from reverting a patch.
-pub(super) struct Suspender<'a> {
+pub struct Suspender<'a> {
     pub parents: Parents<'a>,
     pub inventory: &'a Inventory,
     /// The context of controllers that deploy to another API server.

@@ -6,33 +6,33 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::scope::ScopedCluster;
-use super::users::KeyUsers;
-use crate::discovery::SecretLookup;
+use super::scoped_cluster::ScopedCluster;
+use crate::discovery::{SecretLookup, SecretSources};
 use crate::model::backup::Storage;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::publish::source_id;
 
 /// A Secret as one cluster reads it.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct SecretRef {
-    pub(super) cluster: ClusterId,
-    pub(super) name: String,
+pub struct SecretRef {
+    pub cluster: ClusterId,
+    pub name: String,
 }
 
 /// A storage that reads a Secret.
-pub(super) struct SecretReader<'a> {
-    pub(super) cluster: &'a Cluster,
-    pub(super) storage: &'a Storage,
-    pub(super) secret: SecretRef,
+pub struct SecretReader<'a> {
+    pub cluster: &'a Cluster,
+    pub storage: &'a Storage,
+    pub secret: SecretRef,
     /// Identifies the Secret's source, if Git shows it.
     source: Option<String>,
 }
 
 /// Returns groups of storages that always have the same key. Each group has at least one of the
 /// selected storages.
-pub(super) fn find_groups<'a>(
-    git: &'a KeyUsers<'a>,
+pub fn find_groups<'a>(
+    sources: &SecretSources,
+    declared: &'a [Cluster],
     selected: &'a [ScopedCluster],
 ) -> Vec<Vec<SecretReader<'a>>> {
     let mut readers = Vec::new();
@@ -43,30 +43,30 @@ pub(super) fn find_groups<'a>(
         readers.extend(
             storages
                 .iter()
-                .filter_map(|storage| SecretReader::new(git, cluster, storage)),
+                .filter_map(|storage| SecretReader::new(sources, cluster, storage)),
         );
     }
 
     // The selected storages come first, because only they start a group.
     let selected_count = readers.len();
-    for cluster in &git.declared.clusters {
+    for cluster in declared {
         readers.extend(
             cluster
                 .backup
                 .storages
                 .values()
-                .filter_map(|storage| SecretReader::new(git, cluster, storage)),
+                .filter_map(|storage| SecretReader::new(sources, cluster, storage)),
         );
     }
 
-    connected_groups(git, readers, selected_count)
+    connected_groups(sources, readers, selected_count)
 }
 
 /// Returns the groups of linked readers that contain one of the first `selected_count` readers.
 ///
 /// Two readers are linked if their Secrets have the same source, or may be the same object.
 fn connected_groups<'a>(
-    git: &KeyUsers,
+    sources: &SecretSources,
     readers: Vec<SecretReader<'a>>,
     selected_count: usize,
 ) -> Vec<Vec<SecretReader<'a>>> {
@@ -105,7 +105,7 @@ fn connected_groups<'a>(
             let is_grouped_or_linked = |other_index: &usize| {
                 remaining
                     .get(other_index)
-                    .is_none_or(|other| reader.may_be_same_object(other, git))
+                    .is_none_or(|other| reader.may_be_same_object(other, sources))
             };
             let same_name = by_name.entry(reader.qualified_name()).or_default();
             pending.extend(same_name.extract_if(.., is_grouped_or_linked));
@@ -122,12 +122,12 @@ fn connected_groups<'a>(
 }
 
 impl<'a> SecretReader<'a> {
-    fn new(git: &KeyUsers, cluster: &'a Cluster, storage: &'a Storage) -> Option<Self> {
+    fn new(sources: &SecretSources, cluster: &'a Cluster, storage: &'a Storage) -> Option<Self> {
         if storage.kind() != "s3" {
             return None;
         }
         let name = storage.credentials_secret()?;
-        let source = match git.sources.find(&cluster.id, name) {
+        let source = match sources.find(&cluster.id, name) {
             SecretLookup::Found(source) => Some(source_id(&source)),
             SecretLookup::Absent | SecretLookup::Ambiguous(_) => None,
         };
@@ -153,10 +153,8 @@ impl<'a> SecretReader<'a> {
 
     /// Returns whether two Secrets with the same namespace and name may be on the same API server.
     /// Returns `false` if both sources are known, because the caller links those by source alone.
-    fn may_be_same_object(&self, other: &Self, git: &KeyUsers) -> bool {
+    fn may_be_same_object(&self, other: &Self, sources: &SecretSources) -> bool {
         (self.source.is_none() || other.source.is_none())
-            && git
-                .sources
-                .may_share_site(&self.cluster.id, &other.cluster.id)
+            && sources.may_share_site(&self.cluster.id, &other.cluster.id)
     }
 }

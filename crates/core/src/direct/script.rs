@@ -14,11 +14,11 @@ use crate::model::shell::comment;
 use crate::suggestion::quoted;
 
 /// The last line of a script, which fails if a block has failed.
-pub(in crate::workflow::recovery) const EXIT_STATUS: &str = r#"test -z "$leeward_failed""#;
+pub const EXIT_STATUS: &str = r#"test -z "$leeward_failed""#;
 
 /// The steps for one cluster.
 #[derive(Default)]
-pub(in crate::workflow::recovery) struct ScriptBlock {
+pub struct ScriptBlock {
     /// The cluster with its root.
     pub cluster: String,
     /// Comments above the commands.
@@ -35,7 +35,7 @@ pub(in crate::workflow::recovery) struct ScriptBlock {
 
 /// Returns the commands of all clusters. A failure ends the block of one cluster and sets the exit
 /// status.
-pub(in crate::workflow::recovery) fn render_blocks(blocks: &[ScriptBlock]) -> Vec<String> {
+pub fn render_blocks(blocks: &[ScriptBlock]) -> Vec<String> {
     let mut lines = vec!["leeward_failed=".to_owned()];
 
     for block in blocks {

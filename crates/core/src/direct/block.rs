@@ -1,0 +1,99 @@
+//! The commands that suspend the controllers of one cluster and patch it.
+
+use serde_json::json;
+
+use super::{Kubectl, ScriptBlock, Suspender, patch_without_ownership, release};
+use crate::discovery::Root;
+use crate::failure::refused;
+use crate::model::cluster::Cluster;
+use crate::model::yaml;
+use crate::plan::ClusterPlan;
+use crate::redact::{Redactor, secret_values};
+use crate::render::patch::render_backup_patch;
+
+/// Returns the steps for one cluster. `current` is the cluster as the base has it.
+pub(super) fn build_block(
+    plan: &ClusterPlan,
+    current: &Cluster,
+    root: &Root,
+    kubectl: Kubectl<'_>,
+    suspender: &Suspender<'_>,
+) -> anyhow::Result<ScriptBlock> {
+    let deployed = release::as_deployed(current)?;
+    let mut object = deployed.backup_source.object.clone();
+    object.namespace = object.namespace.or_else(|| current.id.namespace.clone());
+
+    let mut block = ScriptBlock {
+        cluster: current.id.to_string(),
+        ..ScriptBlock::default()
+    };
+    block.notes.push(format!(
+        "{}: stop the controller, then patch the cluster if it has the old values.",
+        current.id
+    ));
+
+    if kubectl.context.is_none() {
+        block.notes.push(
+            "These commands use the current context. To name one, plan with --context NAME."
+                .to_owned(),
+        );
+    }
+
+    if object.namespace.is_none() {
+        block.notes.push(
+            "Git names no namespace for this cluster, so that of the context is used.".to_owned(),
+        );
+    }
+
+    let source = &current.backup_source;
+    let patch = json_patch(plan, current, &deployed)?;
+    if let Some(release) = source.release() {
+        suspender.add_release_commands(&mut block, root, source, release, &object, kubectl)?;
+        (block.commands).extend(patch_without_ownership(kubectl, &object, &patch)?);
+    } else {
+        suspender.add_commands(&mut block, root, &object, kubectl)?;
+        // The default field manager lets Flux take these fields over after the merge.
+        let arguments = ["--type", "json", "-p", &patch];
+        (block.commands).push(kubectl.command("patch", &object, &arguments)?);
+    }
+    Ok(block)
+}
+
+/// Returns the JSON patch of a cluster, which tests each old value before it replaces it.
+fn json_patch(plan: &ClusterPlan, current: &Cluster, deployed: &Cluster) -> anyhow::Result<String> {
+    let name = current.id.namespaced_name();
+    let incident = plan
+        .incident
+        .as_ref()
+        .ok_or_else(|| refused("the plan was refused"))?;
+    if let Some(location) = plan.find_site_dependent_location() {
+        let message = format!(
+            "the new location `{location}` of `{name}` depends on the site, and kubectl fills in no variables"
+        );
+        return Err(refused(message).hint("leave out --direct").into());
+    }
+
+    let rendered = render_backup_patch(incident, &plan.changes_on_merge, deployed, &name)?;
+    let mut steps = yaml::parse_documents(&String::from_utf8_lossy(&rendered))?
+        .pop()
+        .unwrap_or_else(|| json!([]));
+    if let Some(operations) = steps.as_array_mut() {
+        release::adjust_pitr(operations, plan, current);
+    }
+    let text = steps.to_string();
+
+    let redactor = Redactor::new(
+        secret_values(&steps)
+            .into_iter()
+            .chain(secret_values(&plan.desired_spec.value)),
+    );
+    let contains_secret = redactor.redact(&text) != text;
+    if contains_secret {
+        let message = format!(
+            "a value of the change of `{name}` may be a secret, which leeward does not print"
+        );
+        return Err(refused(message).hint("leave out --direct").into());
+    }
+
+    Ok(text)
+}

@@ -1,0 +1,87 @@
+//! Decides whether a running pod may have started with an old key. `access` has the flags that
+//! select the cluster's API server in a hint.
+
+use jiff::Timestamp;
+use serde_json::Value;
+
+use crate::failure::{Failure, refused};
+use crate::model::observed::{BackupObject, ClusterState, PodState};
+use crate::suggestion::{Arguments, Flag, Subcommand, SuggestedCommand};
+
+/// The container that collects binlogs.
+const COLLECTOR_CONTAINER: &str = "pitr";
+
+/// Refuses while a Backup is unfinished, because its pod may have started with the old key.
+pub fn check_backups(
+    cluster: &ClusterState,
+    backups: &[BackupObject],
+    access: &Arguments,
+) -> Result<(), Failure> {
+    let running = backups
+        .iter()
+        .find(|backup| !backup.state.is_finished() && backup.meta.deletion_requested_at.is_none());
+    let Some(backup) = running else { return Ok(()) };
+    let meta = &cluster.meta;
+
+    let hint = SuggestedCommand::leeward(Subcommand::Backups)
+        .flag(Flag::CLUSTER, format!("{}/{}", meta.namespace, meta.name))
+        .append(access);
+
+    let message = format!(
+        "Backup `{}/{}` is not finished, and may use the old key",
+        meta.namespace, backup.meta.name
+    );
+    Err(refused(message).hint(hint))
+}
+
+/// Refuses while the binlog collector is older than its Secret, which it reads only at its
+/// start.
+pub fn check_collector(
+    cluster: &ClusterState,
+    pods: &[Value],
+    secret: &Value,
+    access: &Arguments,
+) -> Result<(), Failure> {
+    let namespace = &cluster.meta.namespace;
+    let name = &cluster.meta.name;
+    let secret_changed_at = last_modified(secret);
+    let is_outdated = pods
+        .iter()
+        .flat_map(|pod| PodState::from_value(pod).containers)
+        .any(|container| {
+            container.name == COLLECTOR_CONTAINER
+                && container.is_running
+                // An unknown start time is `None`, which counts as earlier than any change.
+                && container.started_at < secret_changed_at
+        });
+
+    if !is_outdated {
+        return Ok(());
+    }
+
+    let restart = SuggestedCommand::program("kubectl")
+        .append(access)
+        .operand("rollout")
+        .operand("restart")
+        .flag("-n", namespace)
+        .operand(format!("deployment/{name}-pitr"));
+
+    let message = format!(
+        "the binlog collector of {namespace}/{name} may use the old key: it started before its Secret changed"
+    );
+    Err(refused(message).hint(restart))
+}
+
+/// Returns the latest time in an object's `managedFields` and `creationTimestamp`.
+fn last_modified(object: &Value) -> Option<Timestamp> {
+    let meta = &object["metadata"];
+    let writes = meta["managedFields"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .map(|entry| &entry["time"]);
+    writes
+        .chain([&meta["creationTimestamp"]])
+        .filter_map(|time| time.as_str()?.parse().ok())
+        .max()
+}
