@@ -11,6 +11,8 @@ pub mod manual;
 pub mod recovery;
 pub mod status;
 mod step;
+#[cfg(test)]
+mod tests;
 pub mod verify;
 
 pub use command::{FlagOrder, Invocation, full_backup_command};
