@@ -14,6 +14,7 @@ use crate::model::target::{SecretKeyRef, Target};
 use crate::model::target_entry::{CaEntry, TargetEntry, TargetSyntax, TargetType};
 use crate::model::version::Version;
 use crate::plan::StorageScope;
+use crate::redact::sanitize_line;
 use crate::render::overlay::ActivationMethod;
 use crate::report::parse_verdicts;
 use crate::state::config::ConfigFile;
@@ -21,7 +22,7 @@ use crate::state::{RepositoryOptions, Workspace};
 use crate::suggestion::{Arguments, Subcommand, SuggestedCommand, placeholder};
 use crate::workflow::recovery::{
     IncidentOptions, KeyOptions, MissingOption, RecoveryFlags, RecoveryOutcome, RecoveryRequest,
-    SavedDiagnosis, SavedVerdict, SelectionOptions, TargetOptions, sanitize_line,
+    SavedDiagnosis, SavedVerdict, SelectionOptions, TargetOptions,
 };
 use crate::workflow::shared::output_files::MAX_VERDICT_BYTES;
 use crate::{files, redact};

@@ -15,11 +15,12 @@ use crate::model::location::Endpoint;
 use crate::model::name::closest_name;
 use crate::model::target::Target;
 use crate::model::target_entry::TargetSyntax;
+use crate::plan::selection::unknown_storage_error;
 use crate::plan::storage_endpoint;
 use crate::s3::{AddressingStyle, S3Location, TlsTrust};
 use crate::state::Workspace;
 use crate::state::deployment::{ClusterSet, select_one_cluster};
-use crate::suggestion::{ArgumentValue, Arguments, Flag, Hint, placeholder};
+use crate::suggestion::{Arguments, Flag, Hint, placeholder};
 use crate::workflow::recovery::storages_in_use;
 
 /// Returns the scope of the key, and the state of Git. A [`KeyStorage::NewTarget`] needs no
@@ -167,7 +168,7 @@ fn scope_of_storage(
         .iter()
         .filter(|cluster| cluster.backup.storages.contains_key(&name));
     let Some(first_cluster) = with_storage.next() else {
-        return Err(unknown_storage(&name, &clusters));
+        return Err(unknown_storage_error(&name, clusters));
     };
 
     // A key belongs to one server, so the name has to mean the same endpoint in every cluster.
@@ -292,24 +293,4 @@ fn scope_of_target(
     }
 
     Ok(scope)
-}
-
-fn unknown_storage(name: &str, clusters: &[&Cluster]) -> Failure {
-    let mut names: Vec<&str> = clusters
-        .iter()
-        .flat_map(|cluster| cluster.backup.storages.keys())
-        .map(String::as_str)
-        .collect();
-    names.sort_unstable();
-    names.dedup();
-    let message = format!(
-        "no storage `{}`; the clusters have `{}`",
-        name.escape_debug(),
-        names.join("`, `")
-    );
-
-    refused(message).hint(Hint::flag(
-        Flag::STORAGE,
-        ArgumentValue::known_or(closest_name(name, names), "NAME"),
-    ))
 }

@@ -27,7 +27,6 @@ mod rehearsal;
 mod report;
 mod request;
 mod rerun;
-mod sanitize;
 mod selection;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -74,6 +73,7 @@ use selection::target::choose_target;
 
 #[expect(deprecated, reason = "these are the released paths")]
 pub use crate::compat::{load_fleet, plan_by_hand, recover};
+pub use crate::plan::selection::storages_in_use;
 pub use crate::state::config::{
     ConfigFile, config_or_warning, config_text, read_committed_config, uncommitted_config,
 };
@@ -96,9 +96,7 @@ pub use request::{
     TargetOptions,
 };
 pub use rerun::RecoveryFlags;
-pub(crate) use sanitize::sanitize_line;
 pub use selection::diagnosis::SavedDiagnosis;
-pub use selection::outage::storages_in_use;
 pub use selection::undecided::{MissingOption, PossibleAnswer, Question, Undecided};
 
 /// A planned recovery, with its files unless the plan is refused.

@@ -3,7 +3,6 @@
 use super::follow_up::carry_flags;
 use super::overlay::editor::RebuiltCluster;
 use super::request::RecoveryRequest;
-use super::sanitize::sanitize_line;
 use super::{ProvenChanges, Recovery};
 use crate::failure::{Failure, refused};
 use crate::lifecycle::IncidentState;
@@ -11,6 +10,7 @@ use crate::model::backup::Schedule;
 use crate::model::finding::{Finding, Level};
 use crate::model::path::RepoPath;
 use crate::plan::ClusterPlan;
+use crate::redact::sanitize_line;
 use crate::redact::{self, Redactor, secret_values};
 use crate::render::overlay::ActivationMethod;
 use crate::render::proof::CONDITIONS;

@@ -11,6 +11,7 @@ mod build_script;
 mod cycles;
 mod discarded_errors;
 mod examples;
+mod finding_sources;
 mod findings;
 mod flags;
 mod layers;

@@ -52,8 +52,7 @@ impl RepairSettings {
     }
 
     /// Returns whether one of the settings may remove `cause`.
-    #[doc(hidden)]
-    pub fn may_fix(&self, cause: Cause) -> bool {
+    pub(crate) fn may_fix(&self, cause: Cause) -> bool {
         self.0
             .keys()
             .any(|setting| setting.definition().fixes.contains(&cause))

@@ -25,6 +25,8 @@ mod request;
 mod retention;
 mod rotate;
 mod schedule_name;
+#[doc(hidden)]
+pub mod selection;
 mod site_check;
 mod site_folder;
 mod stage;
@@ -46,6 +48,8 @@ pub use drift::{
 };
 pub(crate) use failover::POD_FIELDS;
 pub use failover::target_from_patch;
+#[doc(hidden)]
+pub use guard::installations::{check_revisions, warn_shared_root};
 pub(crate) use guard::schedule::check_cron;
 pub use guard::shared_root::{ClusterInstance, check_instances, describe_instances};
 pub(crate) use guard::storage::check_storage_references;

@@ -11,6 +11,7 @@ mod helm_values;
 pub mod line;
 #[cfg(test)]
 mod properties;
+mod sanitize;
 mod secrets;
 
 use std::collections::HashSet;
@@ -23,6 +24,8 @@ use serde_json::Value;
 use encoding::{decodings, encodings};
 use find::SecretFinder;
 pub use line::redact_lines;
+#[doc(hidden)]
+pub use sanitize::sanitize_line;
 pub use secrets::{FORGE_TOKENS, is_secret, is_sensitive_key, secret_values};
 
 /// The placeholder for a secret.

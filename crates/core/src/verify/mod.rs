@@ -11,6 +11,7 @@ mod applied;
 mod argo;
 mod backup;
 mod binlogs;
+pub(crate) mod claim;
 mod collector;
 mod collector_settings;
 mod controller_lookup;
@@ -27,9 +28,11 @@ mod missing_change;
 mod object_status;
 mod objects;
 mod observed;
+mod overlay_effect;
 mod pod_health;
 mod proof;
 mod remote_controller;
+mod requirement;
 mod restore_selection;
 mod revert_effects;
 mod revision;
@@ -42,6 +45,8 @@ pub use applied::{ControllerState, check_applied};
 pub use argo::ArgoApplication;
 pub use backup::{BackupPods, FailingPod, FollowedBackup, check_backup, describe_progress};
 pub use binlogs::check_binlogs;
+#[doc(hidden)]
+pub use claim::{OverlayHistory, VerdictClaim};
 pub use collector::{
     CollectorDeployment, CollectorFailure, CollectorPod, ExpectedCollector, MIN_COLLECTOR_UPTIME,
     check_collector, has_reached_storage,
@@ -59,9 +64,13 @@ pub use merged::{MergedState, ProposalMerge, check_merged};
 pub use missing_change::find_missing_change;
 pub use objects::check_objects;
 pub use observed::{ObservedCheckInput, UnfinishedRestore, check_observed};
+#[doc(hidden)]
+pub use overlay_effect::check_overlay_effect;
 pub use pod_health::{PodHealth, explain_crash};
 pub use proof::ProofCriteria;
 pub use remote_controller::RemoteRollout;
+#[doc(hidden)]
+pub use requirement::{BackupRequirement, check_without_api_server};
 pub use restore_selection::{RestoreCandidate, select_restores};
 pub use revert_effects::describe_revert_effects;
 pub use revision::{ContainsChange, commit_id};

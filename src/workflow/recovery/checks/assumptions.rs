@@ -6,13 +6,11 @@ use crate::model::incident::Stage;
 use crate::model::path::RepoPath;
 use crate::model::selector::Selector;
 use crate::model::target::Target;
-use crate::plan::PlanSubject;
-use crate::suggestion::{Flag, Hint};
+use crate::plan::{PlanSubject, selection};
 use crate::workflow::recovery::ProvenChanges;
 use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::recovery::request::RecoveryRequest;
 use crate::workflow::recovery::selection::clusters::SelectedCluster;
-use crate::workflow::recovery::selection::outage::storages_in_use;
 
 /// Returns the warnings about Flux variables without a value in the selected clusters' folders.
 pub(crate) fn warn_unset_variables(
@@ -72,10 +70,5 @@ pub(crate) fn warn_assumed_storage(
         .iter()
         .filter_map(|selected_cluster| state.cluster(&selected_cluster.id))
         .collect();
-    let busiest_storage = storages_in_use(&clusters).into_iter().next()?;
-    let assumed_storage = &selected.first()?.storage;
-    let message = format!(
-        "the base already has this recovery of `{assumed_storage}`; if another storage failed, name it"
-    );
-    Some(Finding::warn("storage-assumed", message).hint(Hint::flag(Flag::STORAGE, busiest_storage)))
+    selection::warn_assumed_storage(&selected.first()?.storage, &clusters)
 }

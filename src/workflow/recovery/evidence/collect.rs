@@ -10,12 +10,12 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 
 use super::live_backups::{BackupLookup, LiveBackups};
-use super::requirement::{BackupRequirement, refuted};
-use crate::lifecycle::has_resume_stage;
+use super::overlay_history::read_overlay_history;
 use crate::model::cluster::ClusterId;
 use crate::model::incident::Stage;
 use crate::plan::{BackupProof, PlanSubject};
 use crate::state::incidents::find_backup_bounds;
+use crate::verify::{BackupRequirement, check_without_api_server};
 use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::recovery::selection::incident::ResolvedIncident;
 
@@ -41,11 +41,16 @@ pub(crate) fn attach_backup_proofs(
         )?);
     }
 
-    let verdicts = &state.request.verdicts;
+    let verdicts: Vec<_> = state
+        .request
+        .verdicts
+        .iter()
+        .map(|saved| saved.report.to_claim(&saved.file))
+        .collect();
     let confirmed_backup = state.request.incident.confirmed_backup.as_deref();
     let merge_times: BTreeMap<&ClusterId, Option<Timestamp>> = requirements
         .iter()
-        .map(|requirement| (&requirement.cluster.id, requirement.bounds.merged_at))
+        .map(|requirement| (&requirement.cluster.id, requirement.merged_at))
         .collect();
     let mut proofs = BTreeMap::new();
     for requirement in &requirements {
@@ -63,14 +68,18 @@ pub(crate) fn attach_backup_proofs(
                         .as_ref()
                         .map(|hint| format!(" ({hint})"))
                         .unwrap_or_default();
-                    refuted(format!(
-                        "the cluster's Backups were not read: {}{advice}",
-                        reason.message
-                    ))
+                    BackupProof::Refuted {
+                        message: format!(
+                            "the cluster's Backups were not read: {}{advice}",
+                            reason.message
+                        ),
+                    }
                 }
             }
         } else {
-            requirement.check_verdict(verdicts, confirmed_backup)?
+            requirement.check_verdict(&verdicts, confirmed_backup, |verdict, overlay| {
+                read_overlay_history(state.repository, state.base, verdict, overlay)
+            })?
         };
 
         proofs.insert(requirement.cluster.id.clone(), proof);
@@ -116,30 +125,10 @@ fn find_requirement<'a>(
     Ok(Some(BackupRequirement {
         later_incidents,
         stage: incident.stage,
-        repository: state.repository,
-        base: state.base,
         merged_incident: overlay,
         cluster,
-        bounds,
+        merged_at: bounds.merged_at,
+        change_digest: bounds.change_digest,
         now,
     }))
-}
-
-/// Handles `--confirmed-backup` if no API server is selected. The Backup cannot be looked up, but
-/// it is refuted if several clusters need one.
-fn check_without_api_server(
-    requirements: &[BackupRequirement<'_>],
-    confirmed_backup: Option<&str>,
-) -> BackupProof {
-    let resuming_count = requirements
-        .iter()
-        .filter(|requirement| has_resume_stage(&requirement.merged_incident.incident))
-        .count();
-    match confirmed_backup {
-        Some(name) if resuming_count > 1 => refuted(format!(
-            "Backup `{name}` belongs to one cluster, but {resuming_count} clusters resume: \
-             name one with `--cluster`, or give a verdict for each"
-        )),
-        _ => BackupProof::Unchecked,
-    }
 }

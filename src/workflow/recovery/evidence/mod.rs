@@ -6,7 +6,7 @@ pub(super) mod collect;
 pub(super) mod failed_storages;
 pub(super) mod live_backups;
 mod new_endpoint;
+mod overlay_history;
 pub(super) mod repair;
-mod requirement;
 pub(super) mod site;
 pub(super) mod storage_reader;

@@ -8,20 +8,18 @@ use super::removal::{OverlayHost, deactivate_overlay};
 use crate::builder::Extent;
 use crate::model::backup::BackupSpec;
 use crate::model::cluster::{Cluster, ClusterId};
-use crate::model::finding::{Finding, Level};
+use crate::model::finding::Finding;
 use crate::model::incident::{FoundIncident, Incident, Stage};
-use crate::plan::{Plan, find_returned_schedule, repair_command};
+use crate::plan::Plan;
 use crate::render::overlay::{ActivationMethod, OVERLAY_FILES};
 use crate::render::rebase::rebase_patch;
 use crate::render::yaml_edit::{self, KustomizationItem};
 use crate::state::changes::{FileChanges, read_with_changes};
 use crate::state::deployment::read_clusters;
 use crate::state::incidents::branch_name;
-use crate::verify::find_missing_change;
+use crate::verify::{check_overlay_effect, find_missing_change};
 use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::recovery::selection::incident::ResolvedIncident;
-
-const FINDING_ID: &str = "overlay-without-effect";
 
 /// The overlays of this run's incident that have no effect, by cluster.
 pub(crate) struct IneffectiveOverlays {
@@ -146,77 +144,28 @@ fn inspect_overlay(
     cluster: &Cluster,
 ) -> Option<IneffectiveOverlay> {
     let overlay = state.merged_overlay(&requested.id, &cluster.id)?;
-    let incident = &overlay.incident;
-    let reason = find_missing_change(incident, &cluster.backup)?;
     let cluster_incidents: Vec<Incident> = state
         .incidents_of(&cluster.id)
         .iter()
         .map(|other| other.incident.clone())
         .collect();
 
-    // A later incident that moved the backups again overrides this overlay on purpose.
-    if cluster_incidents
-        .iter()
-        .any(|later| later.opened_at > incident.opened_at && later.affects_target_of(incident))
-    {
-        return None;
-    }
-
-    let message = format!(
-        "the overlay of incident `{}` is not in effect: {reason}",
-        incident.id
-    );
-    let actual = cluster.backup.clone();
-    if requested.stage == Stage::Cleanup {
-        let is_back_on_old_storage =
-            find_returned_schedule(incident, &actual, &cluster_incidents).is_some();
-        let level = if is_back_on_old_storage {
-            Level::Refuse
-        } else {
-            Level::Warn
-        };
-        let finding = Finding::new(
-            FINDING_ID,
-            level,
-            format!("{message}; a cleanup makes that permanent"),
-        );
-
-        return Some(IneffectiveOverlay {
-            finding: finding.hint(repair_command(incident)),
-            actual,
-            intended: None,
-        });
-    }
-
-    let needs_effect = match requested.stage {
-        // Protect, the first stage, is rendered from the manifests. It needs the old overlay only
-        // for new storages that the build lacks, since a target from flags is stored nowhere else.
-        Stage::Protect => {
-            incident.stage == Stage::Protect
-                && incident
-                    .destination
-                    .storages
-                    .iter()
-                    .any(|name| !actual.storages.contains_key(name))
-        }
-
-        // Repeating the merged stage and failing back both continue from the patched cluster.
-        later => later == incident.stage || later == Stage::Failback,
+    let stage = requested.stage;
+    let finding = check_overlay_effect(
+        &overlay.incident,
+        &cluster.backup,
+        &cluster_incidents,
+        stage,
+    )?;
+    // A cleanup continues from the cluster as it is.
+    let intended = match stage {
+        Stage::Cleanup => None,
+        _ => Some(build_with_overlay(state, overlay, &cluster.id)?),
     };
-
-    if !needs_effect {
-        return None;
-    }
-
-    let intended = build_with_overlay(state, overlay, &cluster.id)?;
-    let finding = Finding::warn(
-        FINDING_ID,
-        format!("{message}; take a full backup after merging this repair"),
-    );
     Some(IneffectiveOverlay {
         finding,
-        actual,
-        intended: Some(intended),
+        actual: cluster.backup.clone(),
+        intended,
     })
 }
 

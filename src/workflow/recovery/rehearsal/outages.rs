@@ -6,9 +6,9 @@ use super::{RehearsedCluster, ServerFailure, ServerFailures};
 use crate::model::backup::Storage;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::incident::Action;
+use crate::plan::selection::storages_in_use;
 use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::recovery::selection::clusters::SelectedCluster;
-use crate::workflow::recovery::selection::outage::storages_in_use;
 use crate::workflow::recovery::selection::target::rank_targets;
 
 /// The failure of one server, with the target for its backups.

@@ -8,13 +8,14 @@ use std::collections::BTreeSet;
 
 use anyhow::Context as _;
 
-use super::outage::{Outage, resolve_storage_name};
+use super::outage::infer_outage;
 use super::undecided::Question;
 use super::unmanaged::{live_plan_command, mention_unmanaged, refuse_unmanaged};
 use crate::failure::{Failure, refused};
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::finding::Finding;
 use crate::model::incident::Stage;
+use crate::plan::selection::{Outage, resolve_storage_name};
 use crate::state::deployment::select_one_cluster;
 use crate::suggestion::{Flag, Hint, placeholder};
 use crate::workflow::recovery::base::PlanContext;
@@ -74,7 +75,7 @@ pub(crate) fn select_clusters(state: &PlanContext) -> anyhow::Result<ClusterSele
         .storage
         .as_ref()
         .or(state.requested.storage.as_ref())
-        .map(|name| resolve_storage_name(state, name))
+        .map(|name| resolve_storage_name(name, &state.clusters, state.incidents_in_base()))
     {
         // The planner reports any named cluster that lacks this storage.
         Some(storage) if are_named => (
@@ -85,16 +86,22 @@ pub(crate) fn select_clusters(state: &PlanContext) -> anyhow::Result<ClusterSele
             None,
         ),
         Some(storage) => {
-            let outage = Outage::from_name(state, &storage)
+            let outage = Outage::from_name(&state.clusters, &storage)
                 .map_err(|failure| mention_unmanaged(state, failure))?;
             (outage, None)
         }
-        None => Outage::find(state, &clusters)?,
+        None => infer_outage(state, &clusters)?,
     };
 
     let mut affected = Vec::new();
     for cluster in clusters {
-        let storage = match outage.failed_storage_in(state, cluster) {
+        let failed_storage = outage.failed_storage_in(
+            cluster,
+            state.request.incident.stage,
+            &state.incidents_of(&cluster.id),
+            state.requested.id.as_deref(),
+        );
+        let storage = match failed_storage {
             Some(storage) => storage,
             None if are_named => outage.storage.clone(),
             None => continue,

@@ -6,8 +6,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value;
 
 use super::clusters::SelectedCluster;
-use super::outage::Outage;
-use crate::diagnose::{Cause, Remedy};
 use crate::failure::{Failure, refused};
 use crate::model::backup::Storage;
 use crate::model::cluster::{Cluster, ClusterId};
@@ -16,13 +14,15 @@ use crate::model::incident::Action;
 use crate::model::live::ErrorReason;
 use crate::model::repair::RepairSettings;
 use crate::model::selector::Selector;
-use crate::model::setting::{Setting, SuggestedSetting};
-use crate::plan::{ClusterReadiness, ReadinessSource, storage_endpoint};
-use crate::redact::{self, redact_lines};
-use crate::report::{
-    ClockReport, DiagnosisFilter, DiagnosisReport, abbreviate_list, select_supporting,
+use crate::model::setting::SuggestedSetting;
+use crate::plan::selection::{
+    ComparedCluster, DiagnosedSubject, Outage, Recommendation, Support, diagnosis_command,
+    is_host_of,
 };
-use crate::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand, placeholder};
+use crate::plan::{ClusterReadiness, ReadinessSource};
+use crate::redact::redact_lines;
+use crate::report::{ClockReport, DiagnosisFilter, DiagnosisReport, select_supporting};
+use crate::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
 use crate::workflow::recovery::base::PlanContext;
 
 /// The findings of a diagnosis that show a failing binlog collector or a cluster that is not ready.
@@ -51,9 +51,7 @@ fn redact_strings(value: &mut Value) {
 impl SavedDiagnosis {
     /// Returns the command that prints a diagnosis in the expected format.
     pub fn source_command() -> SuggestedCommand {
-        SuggestedCommand::leeward(Subcommand::Diagnose)
-            .flag(Flag::LOG, placeholder("FILE"))
-            .flag(Flag::FORMAT, "json")
+        diagnosis_command()
     }
 
     /// Parses the output of `diagnose --format json`.
@@ -265,95 +263,15 @@ impl SavedDiagnosis {
         action: Action,
         settings: &RepairSettings,
     ) -> Option<Finding> {
-        if action == Action::Repair
-            && let Some(suggested) = self.suggested_setting()
-        {
-            return check_repair(suggested, settings);
-        }
-
-        let cause = self.report.leading_suspect.cause;
-        let confidence = self.report.leading_suspect.confidence.as_str();
-        let remedy = match self.report.remedy {
-            // The diagnosis asked for a check, which the user may have made since.
-            Remedy::LookFurther if cause.remedy().action().is_some() => cause.remedy(),
-            remedy => remedy,
+        let recommendation = Recommendation {
+            cause: self.report.leading_suspect.cause,
+            confidence: self.report.leading_suspect.confidence,
+            remedy: self.report.remedy,
+            advice: &self.report.advice,
+            repair: self.suggested_setting(),
         };
-        // Redaction masks the placeholders in the saved advice, so prefer the original text.
-        let advice = if remedy == cause.remedy() {
-            cause.advice()
-        } else {
-            &self.report.advice
-        };
-        let is_recommended = match remedy {
-            Remedy::Failover | Remedy::Buffer => {
-                matches!(action, Action::Failover | Action::Buffer)
-            }
-            // Nothing is broken, so only a planned move makes sense.
-            Remedy::Nothing => action == Action::Move,
-            Remedy::FixWiring if action == Action::Repair => {
-                settings.is_empty() || settings.may_fix(cause)
-            }
-            _ => remedy.action() == Some(action),
-        };
-        if is_recommended {
-            return None;
-        }
-
-        if cause == Cause::CannotTell {
-            let message =
-                "the diagnosis names no cause, so it neither supports nor contradicts this action";
-            return Some(Finding::note("diagnosis-open", message).hint(Self::source_command()));
-        }
-
-        let message = format!(
-            "the diagnosis is {} ({confidence}), which calls for {}, not for a {}: {advice}",
-            cause.name(),
-            remedy.as_str(),
-            action.as_str(),
-        );
-        let finding = Finding::warn("diagnosis-contradicts", message);
-
-        if self.suggested_setting().is_some() {
-            let repair = SuggestedCommand::leeward(Subcommand::Plan)
-                .flag(Flag::ACTION, Action::Repair.as_str())
-                .flag(Flag::DIAGNOSIS, placeholder("FILE"));
-            return Some(finding.hint(repair));
-        }
-        Some(match remedy.action() {
-            Some(Action::Rotate) => finding.hint(Hint::flag(Flag::ACTION, "rotate")),
-            Some(Action::Buffer) => finding.hint(
-                Arguments::new()
-                    .flag(Flag::ACTION, Action::Buffer.as_str())
-                    .flag(Flag::SIZE, placeholder("QUANTITY")),
-            ),
-            Some(other) => finding.hint(
-                Arguments::new()
-                    .flag(Flag::ACTION, other.as_str())
-                    .flag(Flag::TO, placeholder("TARGET")),
-            ),
-            None => finding,
-        })
+        recommendation.check_action(action, settings)
     }
-}
-
-/// Warns if a repair leaves the setting alone that the diagnosis blames. Later stages have no
-/// `settings`.
-fn check_repair(suggested: &SuggestedSetting, settings: &RepairSettings) -> Option<Finding> {
-    let is_covered = |(field, _): (Setting, &str)| {
-        field == suggested.field
-            // Turning verification off replaces a CA, and either time can be the collector's limit.
-            || (field, suggested.field) == (Setting::VerifyTls, Setting::CaBundle)
-            || (field.is_of_collector() && suggested.field.is_of_collector())
-    };
-    if settings.is_empty() || settings.iter().any(is_covered) {
-        return None;
-    }
-
-    let message = format!(
-        "the diagnosis blames `{}`, which this repair does not change",
-        suggested.field.as_str()
-    );
-    Some(Finding::warn("diagnosis-contradicts", message).hint(suggested.field.flag_hint()))
 }
 
 /// Warns if a diagnosis is about a different cluster, storage or endpoint than the run.
@@ -362,120 +280,30 @@ pub(crate) fn check_diagnosis_subject(
     state: &PlanContext,
     selected: &[SelectedCluster],
 ) -> Option<Finding> {
-    let subject = &diagnosis.report.subject;
-    let first_cluster = selected.first()?;
-    let hint = SuggestedCommand::leeward(Subcommand::Diagnose)
-        .flag(Flag::CLUSTER, state.display_name(&first_cluster.id))
-        .flag(Flag::STORAGE, &first_cluster.storage)
-        .flag(Flag::FORMAT, "json");
-    let warn = |diagnosed: &str, planned: &str| {
-        let message = format!(
-            "the diagnosis is about {}, not about {planned}: it does not support this plan",
-            redact::redact_url_credentials(diagnosed)
-        );
-        Finding::warn("diagnosis-foreign", message).hint(hint.clone())
+    let report = &diagnosis.report;
+    let subject = DiagnosedSubject {
+        clusters: &report.subject.clusters,
+        storages: &report.subject.storages,
+        host: report.leading_suspect.endpoint.as_deref(),
     };
-
-    let is_diagnosed = |selected_cluster: &&SelectedCluster| {
-        subject.clusters.is_empty() || diagnosis.is_about(&selected_cluster.id)
-    };
-    if let Some(finding) = check_unsupported_clusters(diagnosis, state, selected) {
-        return Some(finding);
-    }
-    let diagnosed_clusters: Vec<&SelectedCluster> = selected.iter().filter(is_diagnosed).collect();
-
-    if diagnosed_clusters.is_empty() {
-        let diagnosed = format!("cluster `{}`", subject.clusters.join("`, `"));
-        return Some(warn(
-            &diagnosed,
-            &format!("`{}`", state.display_name(&first_cluster.id)),
-        ));
-    }
-
-    let find_endpoint = |selected_cluster: &SelectedCluster, storage: &str| {
-        state
-            .cluster(&selected_cluster.id)
-            .and_then(|cluster| storage_endpoint(cluster, storage))
-    };
-
-    // A diagnosis that names no storage can only be compared by its host.
-    if subject.storages.is_empty() {
-        let host = diagnosis.report.leading_suspect.endpoint.as_ref()?;
-        let endpoints: Vec<String> = diagnosed_clusters
-            .iter()
-            .filter_map(|selected_cluster| {
-                find_endpoint(selected_cluster, &selected_cluster.storage)
-            })
-            .collect();
-        if endpoints.iter().any(|endpoint| is_host_of(host, endpoint)) {
-            return None;
-        }
-        let planned_endpoint = endpoints.first()?;
-        return Some(warn(&format!("`{host}`"), &format!("`{planned_endpoint}`")));
-    }
-
-    // Another storage on the same endpoint counts as the failed one too.
-    let is_failed_storage = |selected_cluster: &SelectedCluster, storage: &String| {
-        let endpoint = find_endpoint(selected_cluster, storage);
-        *storage == selected_cluster.storage
-            || (endpoint.is_some()
-                && endpoint == find_endpoint(selected_cluster, &selected_cluster.storage))
-    };
-    let has_diagnosed_storage = |selected_cluster: &&SelectedCluster| {
-        subject
-            .storages
-            .iter()
-            .any(|storage| is_failed_storage(selected_cluster, storage))
-    };
-
-    if diagnosed_clusters.iter().any(has_diagnosed_storage) {
-        return None;
-    }
-
-    let diagnosed = format!("storage `{}`", subject.storages.join("`, `"));
-    Some(warn(&diagnosed, &format!("`{}`", first_cluster.storage)))
-}
-
-/// Warns about selected clusters whose own diagnosis in a list calls for something else.
-fn check_unsupported_clusters(
-    diagnosis: &SavedDiagnosis,
-    state: &PlanContext,
-    selected: &[SelectedCluster],
-) -> Option<Finding> {
-    let mut descriptions = Vec::new();
-    let mut flags = Arguments::new();
-    for cluster in selected {
-        if let Some((report, false)) = diagnosis.entry(&cluster.id) {
-            let name = state.display_name(&cluster.id);
-            descriptions.push(format!(
-                "`{name}` ({})",
-                report.leading_suspect.cause.name()
-            ));
-            flags = flags.flag(Flag::EXCLUDE, name);
-        }
-    }
-    if descriptions.is_empty() {
-        return None;
-    }
-
-    let message = format!(
-        "the diagnosis does not support this plan for {}",
-        abbreviate_list(&descriptions)
-    );
-    let leaves_a_cluster = descriptions.len() < selected.len();
-    Some(
-        Finding::warn("diagnosis-foreign", message)
-            .optional_hint(leaves_a_cluster.then_some(flags)),
-    )
+    let planned: Vec<ComparedCluster<'_>> = selected
+        .iter()
+        .map(|selected| ComparedCluster {
+            name: state.display_name(&selected.id),
+            cluster: state.cluster(&selected.id),
+            storage: &selected.storage,
+            support: match diagnosis.entry(&selected.id) {
+                None => Support::NotDiagnosed,
+                Some((_, true)) => Support::Supported,
+                Some((other, false)) => Support::OtherCause(other.leading_suspect.cause),
+            },
+        })
+        .collect();
+    subject.check(&planned)
 }
 
 fn names_cluster(report: &DiagnosisReport, cluster: &ClusterId) -> bool {
     (report.subject.clusters.iter()).any(|text| matches_name(cluster, text))
-}
-
-/// Returns whether `host` is the endpoint or a subdomain of it, as with virtual-hosted buckets.
-fn is_host_of(host: &str, endpoint: &str) -> bool {
-    host == endpoint || host.ends_with(&format!(".{endpoint}"))
 }
 
 /// Returns whether `text` names the cluster. If Git has no namespace for the cluster, any namespace

@@ -19,14 +19,15 @@ use crate::model::name::IncidentId;
 use crate::model::repair::RepairSettings;
 use crate::model::target::Target;
 use crate::model::target_entry::TargetType;
+use crate::plan::selection::describe_open_incidents;
 use crate::plan::{find_open_incident, generate_incident_id, storage_endpoint};
+use crate::redact::sanitize_line;
 use crate::report::ClockReport;
 use crate::state::incidents::branch_name;
 use crate::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand};
 use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::recovery::overlay::ineffective::find_proposed_repairs;
 use crate::workflow::recovery::request::{IncidentOptions, RecoveryRequest};
-use crate::workflow::recovery::sanitize::sanitize_line;
 
 /// The incident of this run.
 #[derive(Debug, Clone)]
@@ -313,43 +314,6 @@ fn refuse_dropping_clusters(
         dropped.join("`, `")
     );
     Err(refused(message).hint(flags).into())
-}
-
-/// Reports the incident that this run continues, and any others that are open for the same
-/// endpoint.
-fn describe_open_incidents(
-    open_incidents: &[Incident],
-    continued: Option<&Incident>,
-    endpoint: &str,
-) -> Vec<Finding> {
-    let continued_note = continued.map(|incident| {
-        Finding::note(
-            "incident-continued",
-            format!(
-                "incident `{}`, opened {}, is continued",
-                incident.id, incident.opened_at
-            ),
-        )
-    });
-
-    let is_other = |incident: &&Incident| {
-        incident.affected.endpoint == endpoint
-            && !incident.stage.has_reached(Stage::Failback)
-            && continued.is_none_or(|continued| continued.id != incident.id)
-    };
-    let mut others: Vec<&Incident> = open_incidents.iter().filter(is_other).collect();
-    others.sort_by_key(|incident| &incident.id);
-    others.dedup_by(|a, b| a.id == b.id);
-
-    let mut findings = Vec::from_iter(continued_note);
-    for Incident { id, action, .. } in others {
-        let message = format!(
-            "incident `{id}` ({}) is open for the same endpoint too",
-            action.as_str()
-        );
-        findings.push(Finding::warn("incident-open", message));
-    }
-    findings
 }
 
 /// Returns the requested action, or else that of the open incident.

@@ -1,14 +1,12 @@
 //! Chooses the target, the new destination of backups, if the request has none: that of the open
 //! incident, else the only suitable one in `leeward.yaml`.
 
-use std::collections::BTreeSet;
-
 use super::clusters::SelectedCluster;
 use super::incident::{find_failed_endpoint, known_action};
 use super::undecided::{MissingOption, PossibleAnswer, Question, Undecided};
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::incident::{Action, Incident, Stage};
-use crate::model::target_entry::{TargetEntry, TargetType};
+use crate::plan::selection::TargetRanking;
 use crate::suggestion::{Arguments, Flag, placeholder};
 use crate::workflow::recovery::base::PlanContext;
 
@@ -54,30 +52,15 @@ fn infer_target_name(
     }
 }
 
-/// The targets in `leeward.yaml` that suit a recovery.
-pub(crate) struct TargetRanking {
-    pub preferred: Vec<PossibleAnswer>,
-    /// These are never chosen automatically, only offered in a question.
-    others: Vec<PossibleAnswer>,
-}
-
-/// Prefers volumes only on request (action buffer), or if there is no S3 target.
+/// Ranks the targets of `leeward.yaml` for those of `ids` that the base has.
 pub(crate) fn rank_targets(
     state: &PlanContext,
     ids: &[ClusterId],
     action: Option<Action>,
     failed_endpoint: &str,
 ) -> TargetRanking {
-    let s3 = suitable_targets(state, ids, TargetType::S3, failed_endpoint);
-    let volumes = suitable_targets(state, ids, TargetType::Filesystem, failed_endpoint);
-    let (preferred, others) = match action {
-        Some(Action::Buffer) => (volumes, Vec::new()),
-        Some(_) => (s3, Vec::new()),
-        None if s3.is_empty() => (volumes, Vec::new()),
-        None => (s3, volumes),
-    };
-
-    TargetRanking { preferred, others }
+    let clusters: Vec<&Cluster> = ids.iter().filter_map(|id| state.cluster(id)).collect();
+    TargetRanking::new(&state.config, &clusters, action, failed_endpoint)
 }
 
 /// Asks the user to define a target with flags, because `leeward.yaml` has no suitable one.
@@ -136,65 +119,6 @@ fn target_of_open_incident(
         || cluster.backup.storages.contains_key(name)
         || state.config.target(&cluster.id, name).is_some();
     is_defined.then(|| name.clone())
-}
-
-/// Returns the targets of one type that are configured for every cluster and are not on the failed
-/// endpoint.
-fn suitable_targets(
-    state: &PlanContext,
-    ids: &[ClusterId],
-    target_type: TargetType,
-    failed_endpoint: &str,
-) -> Vec<PossibleAnswer> {
-    let clusters: Vec<&Cluster> = ids.iter().filter_map(|id| state.cluster(id)).collect();
-    let cluster_targets = |cluster: &&Cluster| {
-        state
-            .config
-            .cluster(&cluster.id)
-            .map(|entry| entry.targets.keys())
-    };
-
-    let names: BTreeSet<&String> = state
-        .config
-        .targets
-        .keys()
-        .chain(clusters.iter().filter_map(cluster_targets).flatten())
-        .collect();
-    let is_suitable = |entry: &&TargetEntry| {
-        entry.r#type == target_type
-            && entry
-                .canonical_endpoint()
-                .is_none_or(|endpoint| endpoint != failed_endpoint)
-    };
-
-    let mut targets = Vec::new();
-    for name in names {
-        // This is `None` as soon as one cluster has no suitable target of that name.
-        let entries: Option<Vec<&TargetEntry>> = clusters
-            .iter()
-            .map(|cluster| state.config.target(&cluster.id, name).filter(is_suitable))
-            .collect();
-        if let Some(entries) = entries {
-            let description = entries
-                .first()
-                .map(|entry| describe_target(entry))
-                .unwrap_or_default();
-            targets.push(PossibleAnswer {
-                value: name.clone(),
-                description,
-            });
-        }
-    }
-
-    targets
-}
-
-fn describe_target(entry: &TargetEntry) -> String {
-    match (entry.canonical_endpoint(), &entry.size) {
-        (Some(endpoint), _) => endpoint,
-        (None, Some(size)) => format!("a volume of {size} for each backup"),
-        (None, None) => String::new(),
-    }
 }
 
 /// Returns the target's name, or an error with every question for the user. `storage_question` is

@@ -4,6 +4,7 @@
 //! all missing options.
 
 use crate::failure::{Failure, usage};
+pub use crate::plan::selection::PossibleAnswer;
 use crate::suggestion::{Arguments, Flag};
 use crate::workflow::recovery::request::RecoveryRequest;
 
@@ -41,12 +42,6 @@ pub struct Question {
     pub(crate) reason: String,
     /// Flags that would answer the question.
     pub(crate) example: Arguments,
-}
-
-#[derive(Debug, Clone)]
-pub struct PossibleAnswer {
-    pub value: String,
-    pub description: String,
 }
 
 /// The error of a run with open questions.

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use crate::discovery::{ClusterOrigin, UnmanagedCluster};
 use crate::failure::{Failure, refused};
-use crate::redact;
+use crate::plan::selection::list_unmanaged;
 use crate::suggestion::{ArgumentValue, Flag, Hint, SuggestedCommand, quoted};
 use crate::workflow::recovery::base::PlanContext;
 
@@ -27,7 +27,7 @@ pub(crate) fn refuse_unmanaged(
     Some(
         refused(format!(
             "leeward cannot change {}",
-            list_clusters(&clusters)
+            list_unmanaged(&clusters)
         ))
         .hint(manual_change_advice(state, &clusters)),
     )
@@ -41,15 +41,6 @@ pub(crate) fn mention_unmanaged(state: &PlanContext, mut failure: Failure) -> Fa
         failure.hint = failure.hint.or(refusal.hint);
     }
     failure
-}
-
-/// Names each cluster with its files.
-pub(crate) fn list_clusters(clusters: &[&UnmanagedCluster]) -> String {
-    let descriptions: BTreeSet<String> = clusters
-        .iter()
-        .map(|cluster| redact::redact_url_credentials(&cluster.to_string()))
-        .collect();
-    Vec::from_iter(descriptions).join("; ")
 }
 
 /// Says how to carry out the request for clusters that leeward cannot change.

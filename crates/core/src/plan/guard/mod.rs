@@ -4,6 +4,7 @@
 //! A condition that only the API server could confirm is reported as not checked.
 
 mod cluster;
+pub(super) mod installations;
 pub(super) mod integrity;
 mod merged_incident;
 pub(super) mod missing_location;

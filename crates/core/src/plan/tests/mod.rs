@@ -1,5 +1,6 @@
 //! Tests that trigger each finding of a plan, and check its level, message and hint.
 
+mod backup_requirement;
 mod binlog_switch;
 mod cleanup;
 mod cluster;
@@ -14,6 +15,7 @@ mod repair;
 mod repository;
 mod resume;
 mod schedule;
+mod selection;
 mod shared_names;
 mod shared_root;
 mod site_check;

@@ -16,7 +16,8 @@ use crate::model::incident::{Action, Stage};
 use crate::model::name::parse_object_name;
 use crate::redact::{self, redact_lines};
 use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
-use crate::verify::{Check, Outcome, Verdict};
+pub use crate::verify::claim::{CheckedBackup, VerifiedCluster};
+use crate::verify::{Check, Outcome, Verdict, VerdictClaim};
 pub use list::{ClusterVerdict, VerdictListReport};
 
 /// The result of `leeward verify` for one cluster.
@@ -87,53 +88,25 @@ pub struct LaterCommand {
     pub command: Hint,
 }
 
-/// The cluster of a verdict.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[schemars(rename = "ClusterLine")]
-pub struct VerifiedCluster {
-    /// The root that deploys it.
-    pub root: String,
-    /// Its namespace.
-    pub namespace: String,
-    /// Its name.
-    pub name: String,
-}
-
-impl VerifiedCluster {
-    /// Returns `ROOT:NAMESPACE/NAME`.
-    pub fn qualified_name(&self) -> String {
-        let root = if self.root.is_empty() {
-            "."
-        } else {
-            &self.root
-        };
-        format!("{root}:{}/{}", self.namespace, self.name)
-    }
-}
-
-/// The backup that was checked.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[schemars(rename = "BackupLine")]
-pub struct CheckedBackup {
-    /// The Backup object.
-    pub name: String,
-    /// The storage that it writes to.
-    pub storage: String,
-    /// `status.state`: `Succeeded`, `Failed`, `Running`, `Starting`, `Suspended`, `new`.
-    pub state: String,
-    /// Its location, such as `s3://bucket/prefix/name`; empty until it is known.
-    pub destination: String,
-    /// When it ended, RFC 3339; null until then.
-    pub completed: Option<String>,
-}
-
-impl CheckedBackup {
-    pub fn completed_at(&self) -> Option<Timestamp> {
-        self.completed.as_ref()?.parse().ok()
-    }
-}
-
 impl VerdictReport {
+    /// Returns what this report claims, given the `file` that it was read from.
+    #[doc(hidden)]
+    pub fn to_claim<'a>(&'a self, file: &'a str) -> VerdictClaim<'a> {
+        VerdictClaim {
+            file,
+            incident: &self.incident,
+            opened_at: &self.opened_at,
+            stage: self.stage,
+            cluster: &self.cluster,
+            outcome: self.verdict,
+            checks: &self.checks,
+            backup: self.backup.as_ref(),
+            commit: &self.commit,
+            change_digest: self.change_digest.as_deref(),
+            read_at: &self.read_at,
+        }
+    }
+
     /// Adds the checks and redacts them, because their messages quote controllers, the operator and
     /// forges.
     #[must_use]

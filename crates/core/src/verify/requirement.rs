@@ -9,78 +9,71 @@
 
 use jiff::{SignedDuration, Timestamp};
 
-use crate::git::{Base, Repository};
+use super::claim::{CheckedBackup, OverlayHistory, VerdictClaim};
+use super::{ProofCriteria, location_mismatch};
+use crate::lifecycle::has_resume_stage;
 use crate::model::backup::Storage;
 use crate::model::cluster::Cluster;
+use crate::model::duration::format_duration;
 use crate::model::incident::{Action, FoundIncident, Incident, Stage};
 use crate::model::observed::BackupObject;
 use crate::plan::{BackupProof, failback_proof_storages};
-use crate::report::{CheckedBackup, VerdictReport, format_duration};
-use crate::state::incidents::{BackupBounds, overlay_digest};
-use crate::verify::{self, BlockingCheck, CheckName, Outcome};
-use crate::workflow::recovery::request::SavedVerdict;
-use crate::workflow::recovery::sanitize::sanitize_line;
+use crate::redact::sanitize_line;
 
 /// The tolerated difference between this clock and that of the machine that wrote a verdict.
 const MAX_CLOCK_SKEW: SignedDuration = SignedDuration::from_mins(5);
 
 /// The backup that a cluster needs before it can enter a stage.
-pub(crate) struct BackupRequirement<'a> {
+pub struct BackupRequirement<'a> {
     /// The stage that needs the proof.
-    pub(crate) stage: Stage,
-    pub(crate) repository: &'a Repository,
-    pub(crate) base: &'a Base,
+    pub stage: Stage,
     /// The incident as the base has it.
-    pub(crate) merged_incident: &'a FoundIncident,
+    pub merged_incident: &'a FoundIncident,
     /// For a failback, the cluster's later incidents. `verify` reports on the latest one, even for
     /// a backup on the original storage.
-    pub(crate) later_incidents: Vec<&'a FoundIncident>,
+    pub later_incidents: Vec<&'a FoundIncident>,
     /// The cluster as the base has it.
-    pub(crate) cluster: &'a Cluster,
-    pub(crate) bounds: BackupBounds,
-    pub(crate) now: Timestamp,
+    pub cluster: &'a Cluster,
+    /// When the incident's current storages reached the base.
+    pub merged_at: Option<Timestamp>,
+    /// The digest of the overlay's settings that decide where backups go.
+    pub change_digest: String,
+    pub now: Timestamp,
 }
 
 impl BackupRequirement<'_> {
     /// Checks the cluster's verdict. If `confirmed_backup` is given, the verdict has to be about
-    /// that Backup.
-    pub(crate) fn check_verdict(
+    /// that Backup. `read_history` is called only if the result depends on it.
+    pub fn check_verdict(
         &self,
-        verdicts: &[SavedVerdict],
+        verdicts: &[VerdictClaim<'_>],
         confirmed_backup: Option<&str>,
+        read_history: impl FnOnce(&VerdictClaim<'_>, &FoundIncident) -> anyhow::Result<OverlayHistory>,
     ) -> anyhow::Result<BackupProof> {
         let recorded_cluster = &self.incident().cluster;
-        let is_for_cluster = |saved: &&SavedVerdict| {
-            let cluster = &saved.report.cluster;
+        let is_for_cluster = |verdict: &&VerdictClaim<'_>| {
+            let cluster = verdict.cluster;
             cluster.root == recorded_cluster.root
                 && cluster.name == recorded_cluster.name
                 && cluster.namespace == self.namespace()
         };
 
-        let Some(SavedVerdict {
-            file,
-            report: verdict,
-        }) = verdicts.iter().find(is_for_cluster)
-        else {
+        let Some(verdict) = verdicts.iter().find(is_for_cluster) else {
             return Ok(refuted(format!(
                 "no verdict is for `{}`",
                 recorded_cluster.to_selector()
             )));
         };
 
-        let reject = |reason: String| refuted(format!("verdict `{file}` {reason}"));
+        let reject = |reason: String| refuted(format!("verdict `{}` {reason}", verdict.file));
         if let Some(reason) = self
             .find_identity_mismatch(verdict)
-            .or_else(|| find_check_problem(verdict))
+            .or_else(|| verdict.find_check_problem())
         {
             return Ok(reject(reason));
         }
 
-        let Some(backup) = verdict
-            .backup
-            .as_ref()
-            .filter(|backup| backup.state == "Succeeded")
-        else {
+        let Some(backup) = verdict.backup.filter(|backup| backup.state == "Succeeded") else {
             return Ok(reject("names no successful Backup".to_owned()));
         };
 
@@ -100,20 +93,21 @@ impl BackupRequirement<'_> {
 
         // Without a time, the backup may be as old as the change that it tests.
         let age_problem = self
-            .find_age_problem(backup.completed_at().or(self.bounds.merged_at))
+            .find_age_problem(backup.completed_at().or(self.merged_at))
             .map(|reason| format!("is for Backup `{}`, which {reason}", backup.name));
-        Ok(match self.find_change_mismatch(verdict)?.or(age_problem) {
+        let history = read_history(verdict, self.verified_overlay(verdict))?;
+        Ok(match history.find_mismatch().or(age_problem) {
             Some(reason) => reject(reason),
             None => BackupProof::Verdict {
                 backup: backup.name.clone(),
                 storage: backup.storage.clone(),
-                at: verdict.read_at.clone(),
+                at: verdict.read_at.to_owned(),
             },
         })
     }
 
     /// Returns the overlay that `verdict` has to match.
-    fn verified_overlay(&self, verdict: &VerdictReport) -> &FoundIncident {
+    fn verified_overlay(&self, verdict: &VerdictClaim<'_>) -> &FoundIncident {
         let mut later = self.later_incidents.iter().copied();
         later
             .find(|overlay| overlay.incident.id == verdict.incident)
@@ -121,11 +115,11 @@ impl BackupRequirement<'_> {
     }
 
     /// Rejects a verdict for another incident or stage, or with an impossible date.
-    fn find_identity_mismatch(&self, verdict: &VerdictReport) -> Option<String> {
+    fn find_identity_mismatch(&self, verdict: &VerdictClaim<'_>) -> Option<String> {
         let incident = &self.verified_overlay(verdict).incident;
         if verdict.incident != incident.id || verdict.opened_at != incident.opened_at {
-            let id = sanitize_line(&verdict.incident);
-            let opened_at = sanitize_line(&verdict.opened_at);
+            let id = sanitize_line(verdict.incident);
+            let opened_at = sanitize_line(verdict.opened_at);
             let expected = format!("`{}` ({})", incident.id, incident.opened_at);
             return Some(format!(
                 "is for incident `{id}` ({opened_at}), not for {expected}"
@@ -158,51 +152,19 @@ impl BackupRequirement<'_> {
         None
     }
 
-    /// Rejects a verdict from before the overlay's storages or keys changed. For a verdict without
-    /// a digest, the digest is computed from its commit.
-    fn find_change_mismatch(&self, verdict: &VerdictReport) -> anyhow::Result<Option<String>> {
-        let FoundIncident { folder, incident } = self.verified_overlay(verdict);
-        let digest_at =
-            |commit| overlay_digest(&self.repository.tree(commit)?, folder, incident.action);
-        let commit = sanitize_line(&verdict.commit);
-        let local_commit = self.repository.commit_by_id(&verdict.commit);
-        let short_id = local_commit
-            .as_ref()
-            .map_or(commit.as_str(), |commit| commit.short_id());
-        let digest = match (&verdict.change_digest, &local_commit) {
-            (Some(digest), _) => digest.clone(),
-            (None, None) => {
-                return Ok(Some(format!(
-                    "is for commit `{short_id}`, which this repository does not have"
-                )));
-            }
-            (None, Some(commit)) if !self.repository.is_ancestor(commit, &self.base.commit)? => {
-                return Ok(Some(format!(
-                    "is for commit `{short_id}`, which is not in `{}`",
-                    self.base.name
-                )));
-            }
-            (None, Some(commit)) => digest_at(commit)?,
-        };
-
-        let message =
-            format!("is for commit `{short_id}`: the storages or their keys changed since then");
-        Ok((digest != digest_at(&self.base.commit)?).then_some(message))
-    }
-
     /// Checks the Backup called `confirmed_backup`, or else the newest valid one.
-    pub(crate) fn check_backups(
+    pub fn check_backups(
         &self,
         backups: &[BackupObject],
         confirmed_backup: Option<&str>,
     ) -> BackupProof {
         let accepted_storages = self.accepted_storages();
-        let criteria = verify::ProofCriteria {
+        let criteria = ProofCriteria {
             incident: &self.incident().id,
             cluster: &self.cluster.id.name,
             storages: &accepted_storages,
-            merged_at: self.bounds.merged_at,
-            change_digest: &self.bounds.change_digest,
+            merged_at: self.merged_at,
+            change_digest: &self.change_digest,
             spec: &self.cluster.backup,
             settings: self.incident().settings_in_use(),
         };
@@ -244,7 +206,7 @@ impl BackupRequirement<'_> {
             };
         }
 
-        let since = self.bounds.merged_at.map_or_else(
+        let since = self.merged_at.map_or_else(
             || self.incident().opened_at.clone(),
             |since| since.to_string(),
         );
@@ -283,7 +245,7 @@ impl BackupRequirement<'_> {
         if let Some(s3_storage) = s3_storage
             && destination.starts_with("s3://")
         {
-            return verify::location_mismatch(destination, None, s3_storage)
+            return location_mismatch(destination, None, s3_storage)
                 .map(|reason| sanitize_line(&reason));
         }
 
@@ -347,55 +309,25 @@ impl BackupRequirement<'_> {
     }
 }
 
-/// Rejects a verdict in which a required check did not pass, or whose overall result contradicts
-/// its checks.
-fn find_check_problem(verdict: &VerdictReport) -> Option<String> {
-    let checks: Vec<(CheckName, Outcome)> = verdict
-        .checks
+/// Handles `--confirmed-backup` if no API server is selected. The Backup cannot be looked up, but
+/// it is refuted if several clusters need one.
+pub fn check_without_api_server(
+    requirements: &[BackupRequirement<'_>],
+    confirmed_backup: Option<&str>,
+) -> BackupProof {
+    let resuming_count = requirements
         .iter()
-        .map(|check| (check.name, check.outcome))
-        .collect();
-    let check_message = |name: CheckName| {
-        let check = verdict
-            .checks
-            .iter()
-            .find(|check| check.name == name && check.outcome != Outcome::Passed);
-        check
-            .map(|check| sanitize_line(&check.message))
-            .unwrap_or_default()
-    };
-
-    match verify::find_blocking_check(&checks) {
-        Some(BlockingCheck::Missing(name)) => {
-            Some(format!("does not have check `{}`", name.as_str()))
-        }
-        Some(BlockingCheck::NotPassed(name, outcome)) => {
-            let check = name.as_str();
-            let message = check_message(name);
-            Some(match outcome {
-                Outcome::Failed => format!("says that check `{check}` failed: {message}"),
-                Outcome::Waiting => {
-                    format!("says that check `{check}` was still waiting: {message}")
-                }
-                Outcome::CannotTell | Outcome::Passed => {
-                    format!("could not tell check `{check}`: {message}")
-                }
-            })
-        }
-        None => {
-            let worst = checks.iter().map(|(_, outcome)| *outcome).max()?;
-            let overall = verdict.verdict;
-            (overall != worst).then(|| {
-                format!(
-                    "says `{}`, but its checks say `{}`",
-                    overall.as_str(),
-                    worst.as_str()
-                )
-            })
-        }
+        .filter(|requirement| has_resume_stage(&requirement.merged_incident.incident))
+        .count();
+    match confirmed_backup {
+        Some(name) if resuming_count > 1 => refuted(format!(
+            "Backup `{name}` belongs to one cluster, but {resuming_count} clusters resume: \
+             name one with `--cluster`, or give a verdict for each"
+        )),
+        _ => BackupProof::Unchecked,
     }
 }
 
-pub(crate) fn refuted(message: String) -> BackupProof {
+fn refuted(message: String) -> BackupProof {
     BackupProof::Refuted { message }
 }

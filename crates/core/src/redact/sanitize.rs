@@ -1,10 +1,10 @@
 //! Makes untrusted text safe to put into messages and commits.
 
-use crate::redact::redact_lines;
+use super::line::redact_lines;
 
 /// Returns `text` on one line with secrets redacted. Control, zero-width and bidirectional
 /// characters become spaces.
-pub(crate) fn sanitize_line(text: &str) -> String {
+pub fn sanitize_line(text: &str) -> String {
     redact_lines(text)
         .replace(is_invisible, " ")
         .split_whitespace()

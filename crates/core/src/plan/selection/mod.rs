@@ -1,0 +1,22 @@
+//! Chooses what a plan is about: the failed storage and the target. Also checks that choice against
+//! the diagnosis, the open incidents and the clusters that were not selected.
+
+mod diagnosed_subject;
+mod endpoint_usage;
+mod left_behind;
+mod open_incidents;
+mod outage;
+mod recommendation;
+mod targets;
+
+pub use diagnosed_subject::{ComparedCluster, DiagnosedSubject, Support, is_host_of};
+pub use endpoint_usage::{
+    EndpointUsage, candidate_endpoints, storages_in_use, warn_assumed_storage,
+};
+pub use left_behind::{OldStorage, UnselectedCluster, list_unmanaged};
+pub use open_incidents::describe_open_incidents;
+pub use outage::{
+    Outage, cluster_flags, list_cluster_ids, resolve_storage_name, unknown_storage_error,
+};
+pub use recommendation::{Recommendation, diagnosis_command};
+pub use targets::{PossibleAnswer, TargetRanking};

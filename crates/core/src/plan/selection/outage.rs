@@ -1,0 +1,203 @@
+//! Identifies the storage that failed, by its name or by the incidents that record it.
+
+use std::collections::BTreeMap;
+
+use crate::failure::{Failure, refused, usage};
+use crate::model::cluster::{Cluster, ClusterId};
+use crate::model::incident::{FoundIncident, Incident, Stage};
+use crate::model::name::{abbreviate_list, closest_name};
+use crate::plan::storage_endpoint;
+use crate::suggestion::{ArgumentValue, Arguments, Flag, Hint};
+
+/// The storage that failed.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Outage {
+    /// The storage's name. Other clusters may call it differently.
+    pub storage: String,
+    /// Every storage on this endpoint counts as failed. `None` restricts the outage to the name.
+    pub endpoint: Option<String>,
+}
+
+impl Outage {
+    /// Looks up a storage by name. It has to have the same endpoint in all clusters.
+    pub fn from_name(clusters: &[Cluster], storage: &str) -> Result<Self, Failure> {
+        let mut by_endpoint: BTreeMap<String, Vec<&ClusterId>> = BTreeMap::new();
+        for cluster in clusters {
+            if let Some(endpoint) = storage_endpoint(cluster, storage) {
+                by_endpoint.entry(endpoint).or_default().push(&cluster.id);
+            }
+        }
+
+        let Some((first_endpoint, first_clusters)) = by_endpoint.first_key_value() else {
+            if clusters
+                .iter()
+                .all(|cluster| cluster.backup.storages.is_empty())
+            {
+                return Err(refused(
+                    "no cluster lists a storage: there are no backups to move",
+                ));
+            }
+            return Err(unknown_storage_error(storage, clusters));
+        };
+        if by_endpoint.len() == 1 {
+            return Ok(Self {
+                storage: storage.to_owned(),
+                endpoint: Some(first_endpoint.clone()),
+            });
+        }
+
+        let groups: Vec<String> = by_endpoint
+            .iter()
+            .map(|(endpoint, ids)| {
+                format!("`{endpoint}` in {}", list_cluster_ids(ids.iter().copied()))
+            })
+            .collect();
+        let message = format!(
+            "storage `{storage}` has different endpoints in different clusters: {}; \
+             a run handles one endpoint, and the hint selects the first",
+            groups.join("; ")
+        );
+        Err(refused(message).hint(cluster_flags(first_clusters.iter().copied())))
+    }
+
+    /// Returns the outage that open `incidents` record, or `None` if there are none or they
+    /// disagree. `merged` are all incidents in the base.
+    ///
+    /// # Errors
+    /// Fails if a stage after protect could continue several incidents.
+    pub fn from_incidents(
+        incidents: &[&Incident],
+        merged: &[&Incident],
+        stage: Stage,
+    ) -> Result<Option<Self>, Failure> {
+        let Some(first) = incidents.first() else {
+            return Ok(None);
+        };
+
+        if stage != Stage::Protect && incidents.iter().any(|incident| incident.id != first.id) {
+            // Incidents form a chain if each moves the backups on from the target of the one before. A
+            // failback undoes the chain from its start. Other stages continue at its end.
+            let suggested = match stage {
+                Stage::Failback => incidents.iter().min_by_key(|incident| &incident.opened_at),
+                _ => incidents
+                    .iter()
+                    .find(|incident| !merged.iter().any(|later| later.supersedes(incident))),
+            };
+            return Err(usage("several incidents are open")
+                .hint(Hint::flag(Flag::INCIDENT, &suggested.unwrap_or(first).id)));
+        }
+
+        if incidents
+            .iter()
+            .any(|incident| incident.affected.endpoint != first.affected.endpoint)
+        {
+            return Ok(None);
+        }
+
+        let endpoint = Some(first.affected.endpoint.clone());
+        Ok(first
+            .original_storages()
+            .into_iter()
+            .next()
+            .map(|storage| Self { storage, endpoint }))
+    }
+
+    /// Returns this cluster's name for the failed storage, or `None` if the outage has no endpoint
+    /// or does not affect the cluster. `merged` are the cluster's incidents in the base.
+    pub fn failed_storage_in(
+        &self,
+
+        cluster: &Cluster,
+        stage: Stage,
+        merged: &[&FoundIncident],
+        requested_id: Option<&str>,
+    ) -> Option<String> {
+        let backup = &cluster.backup;
+        let endpoint = self.endpoint.as_ref()?;
+        let is_on_endpoint = |name: &&String| backup.storages[*name].endpoint() == *endpoint;
+        let used_storage = backup
+            .storages
+            .keys()
+            .filter(is_on_endpoint)
+            .find(|name| backup.uses(name));
+        let named_storage = backup
+            .storages
+            .keys()
+            .filter(is_on_endpoint)
+            .find(|name| **name == self.storage);
+        // Any storage in use on the endpoint makes the cluster affected. Prefer the outage's name.
+        if let Some(used_storage) = used_storage {
+            return Some(named_storage.unwrap_or(used_storage).clone());
+        }
+
+        // A cleanup removes a storage that is no longer in use.
+        if named_storage.is_some() && stage == Stage::Cleanup {
+            return named_storage.cloned();
+        }
+
+        // A merged incident may already have moved the backups away from the endpoint.
+        let incident = merged
+            .iter()
+            .map(|overlay| &overlay.incident)
+            .find(|incident| {
+                requested_id == Some(&*incident.id) || incident.affected.endpoint == *endpoint
+            })?;
+        incident.original_storages().into_iter().next()
+    }
+}
+
+/// Resolves the value of `--storage`. It may also be the target of a merged incident, because
+/// `status` shows that name.
+pub fn resolve_storage_name<'a>(
+    name: &str,
+    clusters: &[Cluster],
+    merged: impl Iterator<Item = &'a Incident>,
+) -> String {
+    if clusters
+        .iter()
+        .any(|cluster| cluster.backup.storages.contains_key(name))
+    {
+        return name.to_owned();
+    }
+
+    let mut moved_to_target = merged
+        .filter(|incident| incident.writes_to_target() && incident.destination.target == name);
+    let storage = moved_to_target.find_map(|incident| incident.destination.storages.first());
+    storage.map_or(name, String::as_str).to_owned()
+}
+
+/// Returns the error for a storage that none of the clusters has. Its hint has the closest name.
+pub fn unknown_storage_error<'a>(
+    name: &str,
+    clusters: impl IntoIterator<Item = &'a Cluster>,
+) -> Failure {
+    let mut names: Vec<&str> = clusters
+        .into_iter()
+        .flat_map(|cluster| cluster.backup.storages.keys())
+        .map(String::as_str)
+        .collect();
+    names.sort_unstable();
+    names.dedup();
+    let message = format!(
+        "no storage `{}`; the clusters have `{}`",
+        name.escape_debug(),
+        names.join("`, `")
+    );
+
+    refused(message).hint(Hint::flag(
+        Flag::STORAGE,
+        ArgumentValue::known_or(closest_name(name, names), "NAME"),
+    ))
+}
+
+/// Names the first few clusters and counts the rest.
+pub fn list_cluster_ids<'a>(ids: impl IntoIterator<Item = &'a ClusterId>) -> String {
+    let names: Vec<String> = ids.into_iter().map(|id| format!("`{id}`")).collect();
+    abbreviate_list(&names)
+}
+
+/// Returns the flags that select these clusters.
+pub fn cluster_flags<'a>(ids: impl IntoIterator<Item = &'a ClusterId>) -> Arguments {
+    ids.into_iter()
+        .fold(Arguments::new(), |flags, id| flags.flag(Flag::CLUSTER, id))
+}

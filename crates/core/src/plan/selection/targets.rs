@@ -1,0 +1,99 @@
+//! Ranks the targets in `leeward.yaml` as the new destination of backups.
+
+use std::collections::BTreeSet;
+
+use crate::model::cluster::Cluster;
+use crate::model::config::Config;
+use crate::model::incident::Action;
+use crate::model::target_entry::{TargetEntry, TargetType};
+
+/// A value that the user can choose for an option that the request omits.
+#[derive(Debug, Clone)]
+pub struct PossibleAnswer {
+    pub value: String,
+    pub description: String,
+}
+
+/// The targets in `leeward.yaml` that suit a recovery.
+pub struct TargetRanking {
+    pub preferred: Vec<PossibleAnswer>,
+    /// These are never chosen automatically, only offered in a question.
+    pub others: Vec<PossibleAnswer>,
+}
+
+impl TargetRanking {
+    /// Prefers volumes only on request (action buffer), or if there is no S3 target.
+    pub fn new(
+        config: &Config,
+        clusters: &[&Cluster],
+        action: Option<Action>,
+        failed_endpoint: &str,
+    ) -> Self {
+        let s3 = suitable_targets(config, clusters, TargetType::S3, failed_endpoint);
+        let volumes = suitable_targets(config, clusters, TargetType::Filesystem, failed_endpoint);
+        let (preferred, others) = match action {
+            Some(Action::Buffer) => (volumes, Vec::new()),
+            Some(_) => (s3, Vec::new()),
+            None if s3.is_empty() => (volumes, Vec::new()),
+            None => (s3, volumes),
+        };
+
+        Self { preferred, others }
+    }
+}
+
+/// Returns the targets of one type that are configured for every cluster and are not on the failed
+/// endpoint.
+fn suitable_targets(
+    config: &Config,
+    clusters: &[&Cluster],
+    target_type: TargetType,
+    failed_endpoint: &str,
+) -> Vec<PossibleAnswer> {
+    let cluster_targets = |cluster: &&Cluster| {
+        config
+            .cluster(&cluster.id)
+            .map(|entry| entry.targets.keys())
+    };
+
+    let names: BTreeSet<&String> = config
+        .targets
+        .keys()
+        .chain(clusters.iter().filter_map(cluster_targets).flatten())
+        .collect();
+    let is_suitable = |entry: &&TargetEntry| {
+        entry.r#type == target_type
+            && entry
+                .canonical_endpoint()
+                .is_none_or(|endpoint| endpoint != failed_endpoint)
+    };
+
+    let mut targets = Vec::new();
+    for name in names {
+        // This is `None` as soon as one cluster has no suitable target of that name.
+        let entries: Option<Vec<&TargetEntry>> = clusters
+            .iter()
+            .map(|cluster| config.target(&cluster.id, name).filter(is_suitable))
+            .collect();
+        if let Some(entries) = entries {
+            let description = entries
+                .first()
+                .map(|entry| describe_target(entry))
+                .unwrap_or_default();
+            targets.push(PossibleAnswer {
+                value: name.clone(),
+                description,
+            });
+        }
+    }
+
+    targets
+}
+
+fn describe_target(entry: &TargetEntry) -> String {
+    match (entry.canonical_endpoint(), &entry.size) {
+        (Some(endpoint), _) => endpoint,
+        (None, Some(size)) => format!("a volume of {size} for each backup"),
+        (None, None) => String::new(),
+    }
+}
