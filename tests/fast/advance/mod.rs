@@ -10,7 +10,7 @@ pub(crate) mod helm;
 mod helm_commands;
 mod incident;
 mod input;
-mod pipelines;
+pub(crate) mod pipelines;
 mod readiness;
 mod rescue;
 pub(crate) mod site;

@@ -19,14 +19,14 @@ use crate::support::release::ReleaseServer;
 use crate::support::repo::{Run, isolated_command};
 
 #[derive(Clone, Copy, PartialEq)]
-enum Job {
+pub(crate) enum Job {
     Advance,
     Check,
     Preview,
     PreviewOfFork,
 }
 
-struct Pipeline {
+pub(crate) struct Pipeline {
     world: World,
     definition: Value,
     /// The value of both kubeconfig secrets.
@@ -35,7 +35,7 @@ struct Pipeline {
 }
 
 impl Pipeline {
-    fn in_outage(kind: ForgeKind) -> Self {
+    pub(crate) fn in_outage(kind: ForgeKind) -> Self {
         let mut world = World::on_forge(kind, |_| {});
         world.run_schedules();
         world.start_outage();
@@ -57,8 +57,23 @@ impl Pipeline {
         }
     }
 
+    /// Replaces a generated file with one whose archive is left to fill in, and fills it in.
+    pub(crate) fn replace_file(&mut self, path: &str, text: &str) {
+        let local = &self.world.hosted.local;
+        let generated = local.read(path);
+        local.write(path, text);
+        for key in ["LEEWARD_ARCHIVE_URL: ", "LEEWARD_ARCHIVE_SHA256: "] {
+            let line = generated.lines().find(|line| line.contains(key)).unwrap();
+            local.replace(path, &format!("{key}\"\""), line.trim());
+        }
+
+        if path.ends_with("/leeward.yml") {
+            self.definition = serde_yaml::from_str(&local.read(path)).unwrap();
+        }
+    }
+
     /// Runs a job until a step fails, and returns the last step's run.
-    fn run(&self, job: Job) -> Run {
+    pub(crate) fn run(&self, job: Job) -> Run {
         let home = tempfile::tempdir_in(self.world.hosted.local.temp_dir()).unwrap();
         let shell = || {
             let mut bash = isolated_command("bash", home.path());
@@ -207,8 +222,7 @@ fn strings(map: &Value) -> impl Iterator<Item = (&str, &str)> {
     entries.map(|(name, value)| (name.as_str(), value.as_str().unwrap()))
 }
 
-fn resumes_point_in_time_recovery(kind: ForgeKind) {
-    let mut pipeline = Pipeline::in_outage(kind);
+pub(crate) fn resumes_point_in_time_recovery(mut pipeline: Pipeline) {
     pipeline.run(Job::Advance).success();
 
     let fork = pipeline.run(Job::PreviewOfFork).success();
@@ -236,13 +250,13 @@ fn resumes_point_in_time_recovery(kind: ForgeKind) {
 #[test_with::executable(curl)]
 #[test]
 fn the_github_workflow_resumes_point_in_time_recovery() {
-    resumes_point_in_time_recovery(ForgeKind::GitHub);
+    resumes_point_in_time_recovery(Pipeline::in_outage(ForgeKind::GitHub));
 }
 
 #[test_with::executable(curl)]
 #[test]
 fn the_gitlab_jobs_resume_point_in_time_recovery() {
-    resumes_point_in_time_recovery(ForgeKind::GitLab);
+    resumes_point_in_time_recovery(Pipeline::in_outage(ForgeKind::GitLab));
 }
 
 #[test_with::executable(curl)]

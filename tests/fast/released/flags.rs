@@ -1,4 +1,4 @@
-//! Checks that every flag of release a4733b46 still exists, including the hidden ones.
+//! Checks that every flag of releases a4733b46 and d70c08c5 still exists, including hidden ones.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -49,11 +49,12 @@ fn current_arguments() -> BTreeMap<String, BTreeSet<String>> {
 fn every_flag_keeps_its_variable_default_and_values() {
     let current = current_arguments();
     // Each line is a command, an argument, and that argument's properties.
-    let released = std::fs::read_to_string(fixture("a4733b46", "flags.txt")).unwrap();
-    assert!(!released.is_empty());
+    let released = ["a4733b46", "d70c08c5"]
+        .map(|release| std::fs::read_to_string(fixture(release, "flags.txt")).unwrap());
+    assert!(!released.iter().any(String::is_empty));
 
     let mut missing = Vec::new();
-    for line in released.lines() {
+    for line in released.concat().lines() {
         let mut words = line.split(' ');
         let key = format!("{} {}", words.next().unwrap(), words.next().unwrap());
         let Some(properties) = current.get(&key) else {

@@ -3,9 +3,11 @@
 //! The fixtures were written by the released programs, and never change. Each release is named by
 //! its commit.
 
+mod automation;
 mod first_release;
 mod flags;
 mod incidents;
+mod json;
 
 use std::path::{Path, PathBuf};
 

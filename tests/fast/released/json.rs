@@ -1,0 +1,45 @@
+//! Compares the JSON of a release with today's.
+
+use serde_json::Value;
+
+/// The JSON fields whose text is for people. They have to exist, but their wording may change.
+const TEXT_FIELDS: [&str; 6] = ["advice", "error", "fact", "hint", "message", "waiting_for"];
+
+/// Returns the JSON pointer of the first value of `released` that `current` lacks. New fields,
+/// findings and checks are allowed.
+pub(super) fn find_lost_value(released: &Value, current: &Value, pointer: &str) -> Option<String> {
+    let field = pointer.rsplit('/').next().unwrap();
+    // A commit id depends on the wording of the message. `assert_same_commit` checks the rest.
+    let may_differ = TEXT_FIELDS.contains(&field) || pointer == "/proposal/commit";
+
+    match (released, current) {
+        (Value::String(_), Value::String(_)) if may_differ => None,
+        (Value::Object(released), Value::Object(current)) => {
+            released.iter().find_map(|(name, released)| {
+                let pointer = format!("{pointer}/{name}");
+                match current.get(name) {
+                    Some(current) => find_lost_value(released, current, &pointer),
+                    None => Some(pointer),
+                }
+            })
+        }
+        (Value::Array(released), Value::Array(current))
+            if matches!(field, "findings" | "checks") =>
+        {
+            let is_reported = |finding: &Value| {
+                current
+                    .iter()
+                    .any(|candidate| find_lost_value(finding, candidate, "").is_none())
+            };
+            let index = released.iter().position(|finding| !is_reported(finding))?;
+            Some(format!("{pointer}/{index}"))
+        }
+        (Value::Array(released), Value::Array(current)) if released.len() == current.len() => {
+            (0..released.len()).find_map(|index| {
+                let pointer = format!("{pointer}/{index}");
+                find_lost_value(&released[index], &current[index], &pointer)
+            })
+        }
+        _ => (released != current).then(|| pointer.to_owned()),
+    }
+}
