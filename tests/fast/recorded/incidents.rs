@@ -93,7 +93,7 @@ fn incident_through_advance() {
         advance_after("the failover is merged", merge_without_applying);
         advance_after("it is applied", |world| world.apply());
         advance_after("one test backup has ended", |world| {
-            world.run_backups_of(&["eu"])
+            world.run_backups_of(&["eu"]);
         });
         advance_after("both have ended", World::run_backups);
         advance_after("stage resume is applied", World::merge_and_apply);
