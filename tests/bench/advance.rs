@@ -4,9 +4,12 @@
 //! The API server is a fake that responds at once. The remote is a local folder, so the run needs
 //! `--dry-run`. Neither state needs a request to the forge.
 
+use std::path::Path;
+use std::process::Command;
+
 use serde_json::{Value, json};
 
-use super::fleet::{Layout, generate_repo, measure_kubectl};
+use super::fleet::{Layout, OUTAGE, generate_repo, measure_kubectl};
 use super::http::{Request, Response, Server};
 use super::merged_incident::{SIZES, merge_failover};
 use super::{git, measure, print_row, write};
@@ -20,18 +23,11 @@ const BACKUPS_PER_CLUSTER: usize = 7;
 
 pub(super) fn bench_advance(program: &str) {
     println!("advance; the baseline is kubectl kustomize of one cluster");
-    let api_server = Server::start(respond);
+    let api_server = start_api_server();
 
     for (clusters, runs) in SIZES {
-        let (temp_dir, repo) = generate_repo(clusters, Layout::RootPerCluster);
-        git::run(&repo, &["clone", "-q", "--bare", ".", "../remote.git"]);
-        git::run(&repo, &["remote", "add", "origin", "../remote.git"]);
-        let kubeconfig = json!({
-            "current-context": "bench",
-            "clusters": [{"name": "bench", "cluster": {"server": api_server.url()}}],
-            "contexts": [{"name": "bench", "context": {"cluster": "bench"}}],
-        });
-        write(&temp_dir.path().join("kubeconfig"), &kubeconfig.to_string());
+        let (_temp_dir, repo) = generate_repo(clusters, Layout::RootPerCluster);
+        connect(&repo, &api_server);
 
         let baseline = measure_kubectl(&repo, clusters);
         let name = format!("kubectl kustomize, one of {clusters}");
@@ -47,12 +43,60 @@ pub(super) fn bench_advance(program: &str) {
         ];
         let name = format!("leeward idle, {clusters} clusters");
         print_row(&name, measure(&repo, "env", &args, runs), baseline);
+        print_builds(&repo, &args, clusters);
+
+        let plan = measure(
+            &repo,
+            program,
+            &[&["plan", "--all"], &OUTAGE[..]].concat(),
+            runs,
+        );
+        print_row(
+            &format!("leeward plan, {clusters} clusters"),
+            plan,
+            baseline,
+        );
 
         merge_failover(&repo, program);
         git::run(&repo, &["push", "-q", "origin", "HEAD"]);
         let name = format!("leeward rollout, {clusters} clusters");
-        print_row(&name, measure(&repo, "env", &args, runs), baseline);
+        let rollout = measure(&repo, "env", &args, runs);
+        print_row(&name, rollout, baseline);
+        print_row("  compared with plan --all", rollout, plan);
+        print_builds(&repo, &args, clusters);
     }
+}
+
+/// Prints how often a run builds each root, according to `--verbose`.
+fn print_builds(repo: &Path, args: &[&str], roots: usize) {
+    let mut command = Command::new("env");
+    let output = command
+        .args(args)
+        .arg("--verbose")
+        .current_dir(repo)
+        .output()
+        .unwrap();
+    let log = String::from_utf8(output.stderr).unwrap();
+    let builds = log.matches(" build clusters/").count();
+    assert!(output.status.success() && builds >= roots, "{log}");
+
+    println!("  {builds} builds, {} of each root", builds.div_ceil(roots));
+}
+
+pub(super) fn start_api_server() -> Server {
+    Server::start(respond)
+}
+
+/// Gives a repository a remote, and writes `../kubeconfig`.
+pub(super) fn connect(repo: &Path, api_server: &Server) {
+    git::run(repo, &["clone", "-q", "--bare", ".", "../remote.git"]);
+    git::run(repo, &["remote", "add", "origin", "../remote.git"]);
+    let kubeconfig = json!({
+        "current-context": "bench",
+        "clusters": [{"name": "bench", "cluster": {"server": api_server.url()}}],
+        "contexts": [{"name": "bench", "context": {"cluster": "bench"}}],
+    });
+    write(&repo.with_file_name("kubeconfig"), &kubeconfig.to_string());
 }
 
 /// Serves a ready cluster with successful Backups in every namespace.

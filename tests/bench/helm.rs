@@ -46,7 +46,7 @@ pub(super) fn bench_plan_all(program: &str) {
     }
 }
 
-fn values(name: &str) -> Value {
+pub(super) fn values(name: &str) -> Value {
     let storage = |folder: &str| {
         let s3 = json!({
             "endpointUrl": "https://minio-a.example",
@@ -64,16 +64,18 @@ fn values(name: &str) -> Value {
     }})
 }
 
-fn write_helm_release(repo: &Path, name: &str) {
-    let release = json!({
+pub(super) fn helm_release(name: &str) -> Value {
+    json!({
         "apiVersion": "helm.toolkit.fluxcd.io/v2",
         "kind": "HelmRelease",
         "metadata": {"name": "db", "namespace": name},
         "spec": {"chart": {"spec": {"chart": "pxc-db", "version": "1.20.0"}}, "values": values(name)},
-    });
+    })
+}
 
+fn write_helm_release(repo: &Path, name: &str) {
     let root = format!("apps/{name}");
-    write_yaml(&repo.join(&root).join("release.yaml"), &release);
+    write_yaml(&repo.join(&root).join("release.yaml"), &helm_release(name));
     write(
         &repo.join(&root).join("kustomization.yaml"),
         "resources:\n- release.yaml\n",
@@ -98,6 +100,6 @@ fn write_helmfile(repo: &Path, name: &str) {
     write_yaml(&folder.join("values.yaml"), &values(name));
 }
 
-fn write_yaml(path: &Path, document: &Value) {
+pub(super) fn write_yaml(path: &Path, document: &Value) {
     write(path, &serde_yaml::to_string(document).unwrap());
 }

@@ -7,9 +7,14 @@
 //! - `plans` and `incidents`: many clusters at once, see [`fleet`].
 //! - `check`: `check` from Git alone, see [`check`].
 //! - `helm`: many clusters that Helm installs, see [`helm`].
+//! - `helm-root`: many Helm releases in one kustomization, see [`helm_root`].
+//! - `cleanup`: the cleanup of chained incidents, see [`cleanup`].
 //! - `merged`: one merged incident with many clusters, see [`merged_incident`].
 //! - `advance`: `advance` with many clusters, see [`advance`].
 //! - `outage`: `advance` while storage servers hang, see [`outage`].
+//!
+//! `LEEWARD_BENCH=PROGRAM cargo test --bench main_job -- NAME` measures another build of leeward.
+//! With `LEEWARD_BENCH_INPUTS=FOLDER`, the run only saves repositories, see [`inputs`].
 
 #![expect(
     clippy::print_stdout,
@@ -20,6 +25,7 @@
 
 mod advance;
 mod check;
+mod cleanup;
 mod fleet;
 #[path = "../support/git.rs"]
 #[allow(
@@ -32,9 +38,11 @@ mod git;
 #[expect(dead_code, reason = "the benchmark uses only a part of this module")]
 mod git_http;
 mod helm;
+mod helm_root;
 #[path = "../support/http.rs"]
 #[expect(dead_code, reason = "the benchmark uses only a part of this module")]
 mod http;
+mod inputs;
 mod merged_incident;
 mod outage;
 #[path = "../support/programs.rs"]
@@ -85,7 +93,13 @@ impl Measurement {
 }
 
 fn main() {
-    let program = env!("CARGO_BIN_EXE_leeward");
+    let program = path_from_env("LEEWARD_BENCH").unwrap_or(env!("CARGO_BIN_EXE_leeward").into());
+    let program = program.to_str().unwrap();
+    if let Some(folder) = path_from_env("LEEWARD_BENCH_INPUTS") {
+        inputs::save_all(program, &folder);
+        return;
+    }
+
     let selected: Vec<String> = std::env::args()
         .skip(1)
         .filter(|arg| !arg.starts_with('-'))
@@ -95,6 +109,8 @@ fn main() {
         ("plans", fleet::bench_plan_all),
         ("check", check::bench_check),
         ("helm", helm::bench_plan_all),
+        ("helm-root", helm_root::bench_growth),
+        ("cleanup", cleanup::bench_chained_incidents),
         ("incidents", fleet::bench_status),
         ("merged", merged_incident::bench_commands),
         ("advance", advance::bench_advance),
@@ -104,6 +120,14 @@ fn main() {
             run(program);
         }
     }
+}
+
+#[expect(
+    clippy::disallowed_methods,
+    reason = "the benchmark is configured through the environment"
+)]
+fn path_from_env(name: &str) -> Option<PathBuf> {
+    std::env::var_os(name).map(|path| std::path::absolute(path).unwrap())
 }
 
 fn bench_one_cluster(program: &str) {

@@ -46,19 +46,23 @@ pub(super) fn bench_commands(program: &str) {
 
 /// Proposes a failover of all clusters, and merges it as a forge does.
 pub(super) fn merge_failover(repo: &Path, program: &str) {
+    merge_incident(repo, program, "outage", &OUTAGE);
+}
+
+pub(super) fn merge_incident(repo: &Path, program: &str, incident: &str, flags: &[&str]) {
     git::run(repo, &["config", "user.name", "bench"]);
     git::run(repo, &["config", "user.email", "bench@example.org"]);
 
     let status = Command::new(program)
-        .args(["propose", "--all", "--incident", "outage"])
-        .args(OUTAGE)
+        .args(["propose", "--all", "--incident", incident])
+        .args(flags)
         .current_dir(repo)
         .stdout(Stdio::null())
         .status()
         .unwrap();
     assert!(status.success(), "propose: {status}");
 
-    let branch = "leeward/outage/protect";
-    git::run(repo, &["merge", "-q", "--no-ff", "--no-edit", branch]);
+    let branch = format!("leeward/{incident}/protect");
+    git::run(repo, &["merge", "-q", "--no-ff", "--no-edit", &branch]);
     git::run(repo, &["repack", "-q", "-a", "-d"]);
 }

@@ -1,0 +1,94 @@
+//! Benchmarks how commands grow from 100 to 1,000 Helm releases that one kustomization lists.
+
+use std::fmt::Write as _;
+use std::path::{Path, PathBuf};
+
+use serde_json::{Value, json};
+use tempfile::TempDir;
+
+use super::helm::{helm_release, values, write_yaml};
+use super::{advance, commit_all, measure, print_row, write, write_flux_kustomization};
+
+/// Returns the object that installs one release, and writes the files that it refers to.
+type Declare = fn(repo: &Path, name: &str) -> Value;
+
+pub(super) const FORMS: [(&str, Declare); 2] = [
+    ("HelmReleases", |_, name| helm_release(name)),
+    ("Applications", application),
+];
+pub(super) const SIZES: [usize; 2] = [100, 1000];
+const RUNS: usize = 3;
+
+const COMMANDS: [&str; 5] = [
+    "check --git-only",
+    "plan --all --storage minio-a --to minio-b",
+    "init --offline",
+    "status",
+    "advance --dry-run --kubeconfig ../kubeconfig",
+];
+
+pub(super) fn bench_growth(program: &str) {
+    println!("Helm releases in one kustomization; the baseline is the smaller size");
+    let api_server = advance::start_api_server();
+
+    for (form, declare) in FORMS {
+        let repos = SIZES.map(|releases| generate_repo(releases, declare));
+        for (_, repo) in &repos {
+            advance::connect(repo, &api_server);
+        }
+
+        for command in COMMANDS {
+            let args: Vec<&str> = command.split(' ').collect();
+            let mut baseline = None;
+            for (releases, (_, repo)) in SIZES.iter().zip(&repos) {
+                let measurement = measure(repo, program, &args, RUNS);
+                let name = format!("leeward {}, {releases} {form}", args[0]);
+                print_row(&name, measurement, *baseline.get_or_insert(measurement));
+            }
+        }
+    }
+}
+
+pub(super) fn generate_repo(releases: usize, declare: Declare) -> (TempDir, PathBuf) {
+    let temp_dir = TempDir::new().unwrap();
+    let repo = temp_dir.path().join("repo");
+    write(
+        &repo.join("leeward.yaml"),
+        include_str!("../../overlays/gitops/leeward.yaml"),
+    );
+
+    let mut kustomization = "resources:\n".to_owned();
+    for number in 0..releases {
+        let name = format!("shop{number}");
+        write_yaml(
+            &repo.join(format!("apps/{name}.yaml")),
+            &declare(&repo, &name),
+        );
+        writeln!(kustomization, "- {name}.yaml").unwrap();
+    }
+    write(&repo.join("apps/kustomization.yaml"), &kustomization);
+    write_flux_kustomization(&repo, "apps", "apps");
+
+    commit_all(&repo);
+    (temp_dir, repo)
+}
+
+fn application(repo: &Path, name: &str) -> Value {
+    let file = format!("values/{name}.yaml");
+    write_yaml(&repo.join(&file), &values(name));
+
+    let helm = json!({"releaseName": "db", "valueFiles": [format!("$git/{file}")]});
+    json!({
+        "apiVersion": "argoproj.io/v1alpha1",
+        "kind": "Application",
+        "metadata": {"name": name, "namespace": "argocd"},
+        "spec": {
+            "destination": {"name": "in-cluster", "namespace": name},
+            "syncPolicy": {"automated": {}},
+            "sources": [
+                {"chart": "pxc-db", "targetRevision": "1.20.0", "helm": helm},
+                {"ref": "git"},
+            ],
+        },
+    })
+}
