@@ -35,6 +35,4 @@ jobs:
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
           rustup component add clippy rustfmt
       - name: Run the checks
-        env:
-          LEEWARD_CI_WITHOUT_DATA: "1"
         run: .ci/run

@@ -46,7 +46,6 @@ fn render_backup(repo: &TestRepo) -> Value {
 }
 
 #[test_with::executable(helm)]
-#[test_with::path(../shared/data/pxc-db-chart)]
 #[test]
 fn a_failover_edits_the_last_of_two_equal_keys() {
     const OVERRIDDEN: &str = "pxc:\n  size: 3\n  size: 5\nbackup:\n  enabled: false\n";

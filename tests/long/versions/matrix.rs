@@ -309,43 +309,43 @@ fn fails_over_on_every_operator_version() {
 }
 
 #[test]
-#[ignore = "slow; CI runs it with --include-ignored"]
+#[ignore = "slow, and needs ../shared/data/pxc-operator"]
 fn recovers_on_operator_1_10() {
     run_all_scenarios("1.10.0");
 }
 
 #[test]
-#[ignore = "slow; CI runs it with --include-ignored"]
+#[ignore = "slow, and needs ../shared/data/pxc-operator"]
 fn recovers_on_operator_1_11() {
     run_all_scenarios("1.11.0");
 }
 
 #[test]
-#[ignore = "slow; CI runs it with --include-ignored"]
+#[ignore = "slow, and needs ../shared/data/pxc-operator"]
 fn recovers_on_operator_1_12() {
     run_all_scenarios("1.12.0");
 }
 
 #[test]
-#[ignore = "slow; CI runs it with --include-ignored"]
+#[ignore = "slow, and needs ../shared/data/pxc-operator"]
 fn recovers_on_operator_1_13() {
     run_all_scenarios("1.13.0");
 }
 
 #[test]
-#[ignore = "slow; CI runs it with --include-ignored"]
+#[ignore = "slow, and needs ../shared/data/pxc-operator"]
 fn recovers_on_operator_1_14() {
     run_all_scenarios("1.14.1");
 }
 
 #[test]
-#[ignore = "slow; CI runs it with --include-ignored"]
+#[ignore = "slow, and needs ../shared/data/pxc-operator"]
 fn recovers_on_operator_1_15() {
     run_all_scenarios("1.15.1");
 }
 
 #[test]
-#[ignore = "slow; CI runs it with --include-ignored"]
+#[ignore = "slow, and needs ../shared/data/pxc-operator"]
 fn recovers_on_operator_1_16() {
     run_all_scenarios("1.16.1");
 }
@@ -358,13 +358,13 @@ fn recovers_on_operator_1_17() {
 }
 
 #[test]
-#[ignore = "slow; CI runs it with --include-ignored"]
+#[ignore = "slow, and needs ../shared/data/pxc-operator"]
 fn recovers_on_operator_1_18() {
     run_all_scenarios("1.18.0");
 }
 
 #[test]
-#[ignore = "slow; CI runs it with --include-ignored"]
+#[ignore = "slow, and needs ../shared/data/pxc-operator"]
 fn recovers_on_operator_1_19() {
     run_all_scenarios("1.19.0");
 }
