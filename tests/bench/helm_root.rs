@@ -19,12 +19,11 @@ pub(super) const FORMS: [(&str, Declare); 2] = [
 pub(super) const SIZES: [usize; 2] = [100, 1000];
 const RUNS: usize = 3;
 
-const COMMANDS: [&str; 5] = [
+const GIT_COMMANDS: [&str; 4] = [
     "check --git-only",
     "plan --all --storage minio-a --to minio-b",
     "init --offline",
     "status",
-    "advance --dry-run --kubeconfig ../kubeconfig",
 ];
 
 pub(super) fn bench_growth(program: &str) {
@@ -33,11 +32,7 @@ pub(super) fn bench_growth(program: &str) {
 
     for (form, declare) in FORMS {
         let repos = SIZES.map(|releases| generate_repo(releases, declare));
-        for (_, repo) in &repos {
-            advance::connect(repo, &api_server);
-        }
-
-        for command in COMMANDS {
+        let compare_sizes = |command: &str| {
             let args: Vec<&str> = command.split(' ').collect();
             let mut baseline = None;
             for (releases, (_, repo)) in SIZES.iter().zip(&repos) {
@@ -45,7 +40,17 @@ pub(super) fn bench_growth(program: &str) {
                 let name = format!("leeward {}, {releases} {form}", args[0]);
                 print_row(&name, measurement, *baseline.get_or_insert(measurement));
             }
+        };
+
+        for command in GIT_COMMANDS {
+            compare_sizes(command);
         }
+
+        // The remote comes last, because `check` fails for one that is not on a forge.
+        for (_, repo) in &repos {
+            advance::connect(repo, &api_server);
+        }
+        compare_sizes("advance --dry-run --kubeconfig ../kubeconfig");
     }
 }
 
