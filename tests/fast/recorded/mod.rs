@@ -11,4 +11,5 @@ mod keys;
 mod masks;
 mod stored_backups;
 mod transcript;
+mod verdicts;
 mod world;
