@@ -13,8 +13,8 @@ use crate::advance::{Outage, Progress, Reason};
 use crate::lifecycle::Rollout;
 use crate::model::cluster::Cluster;
 use crate::model::incident::{Incident, Stage};
+use crate::plan::selection::storages_in_use;
 use crate::suggestion::Flag;
-use crate::workflow::recovery::storages_in_use;
 use crate::workflow::status::OpenIncident;
 
 /// A cluster's storage on a server that has failed for other clusters.

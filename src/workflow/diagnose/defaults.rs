@@ -13,8 +13,8 @@ use crate::model::cluster::Cluster;
 use crate::model::incident::Incident;
 use crate::model::observed::BackupState;
 use crate::model::target_entry::TargetType;
+use crate::plan::selection::storages_in_use;
 use crate::state::deployment::ClusterSet;
-use crate::workflow::recovery::storages_in_use;
 
 /// The results of the search for a recovery target that go into the report.
 #[derive(Debug, Default, PartialEq, Eq)]

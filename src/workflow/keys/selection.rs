@@ -15,13 +15,13 @@ use crate::model::location::Endpoint;
 use crate::model::name::closest_name;
 use crate::model::target::Target;
 use crate::model::target_entry::TargetSyntax;
+use crate::plan::selection::storages_in_use;
 use crate::plan::selection::unknown_storage_error;
 use crate::plan::storage_endpoint;
 use crate::s3::{AddressingStyle, S3Location, TlsTrust};
 use crate::state::Workspace;
 use crate::state::deployment::{ClusterSet, select_one_cluster};
 use crate::suggestion::{Arguments, Flag, Hint, placeholder};
-use crate::workflow::recovery::storages_in_use;
 
 /// Returns the scope of the key, and the state of Git. A [`KeyStorage::NewTarget`] needs no
 /// repository.

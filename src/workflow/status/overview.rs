@@ -11,11 +11,11 @@ use crate::errors::error_messages;
 use crate::failure::hint_of;
 use crate::model::cluster::Cluster;
 use crate::model::finding::Level;
+use crate::plan::selection::storages_in_use;
 use crate::redact;
 use crate::report::{Overview, OverviewError, StatusReport};
 use crate::state::{Deployment, Workspace};
 use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
-use crate::workflow::recovery::storages_in_use;
 
 /// The ids of the findings that are shown even if no incident is open.
 const URGENT_FINDINGS: [&str; 2] = [key_expiry::FINDING_ID, "kustomization-incomplete"];
