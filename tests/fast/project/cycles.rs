@@ -185,6 +185,7 @@ fn absolute_path(module: &[String], path: &str) -> Vec<String> {
 fn discovery_has_no_import_cycles() {
     assert_no_cycles("crates/core/src/discovery");
     assert_no_cycles("crates/core/src/discovery/helm");
+    assert_no_cycles("crates/core/src/discovery/secret");
 }
 
 #[test]

@@ -8,18 +8,21 @@ mod manifests;
 mod origin;
 mod same_site;
 mod sealing;
+mod source;
+mod tree;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::Root;
-use crate::kustomize::files::{Entry, Files};
+use crate::kustomize::files::Entry;
 use crate::model::backup::Storage;
-use crate::model::cluster::{Cluster, ClusterId};
+use crate::model::cluster::ClusterId;
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
-use manifests::{DeployUnit, Manifests, SecretPurpose};
-use same_site::{SiteMap, SiteRelation};
+use manifests::{CandidateObject, Manifests, SecretPurpose};
+use same_site::{SiteMap, SiteRelation, ancestors};
 pub use sealing::{Sealing, SealingController};
+pub use source::{SecretForm, SecretSource};
+pub use tree::SecretTree;
 
 /// The result of looking for a Secret in Git.
 #[derive(Debug, Clone, PartialEq)]
@@ -30,57 +33,6 @@ pub enum SecretLookup {
     /// applies.
     Ambiguous(Vec<RepoPath>),
     Found(Box<SecretSource>),
-}
-
-/// The definition of a Secret in Git.
-#[derive(Debug, Clone, PartialEq)]
-pub struct SecretSource {
-    pub file: RepoPath,
-    /// The Secret, or the object that an operator creates it from, as it is deployed.
-    pub object: Object,
-    pub form: SecretForm,
-}
-
-/// How a file defines a Secret.
-#[derive(Debug, Clone, PartialEq)]
-pub enum SecretForm {
-    /// A `Secret` or `SealedSecret` manifest.
-    Manifest {
-        /// The object before kustomize changes it.
-        written: Object,
-        /// Whether the file holds other objects too.
-        is_shared: bool,
-        /// Whether the build merges it with another manifest.
-        is_merged: bool,
-    },
-    /// An env file of a `secretGenerator`.
-    EnvFile { is_encrypted: bool },
-    /// A `secretGenerator` with literals, whole files or a name that depends on the content.
-    Generator,
-    /// An `ExternalSecret`, with its store or the reason why the store is not known.
-    External(Result<Object, String>),
-    /// An object of another operator.
-    Other,
-}
-
-/// The input of [`SecretSources::read`].
-pub struct SecretTree<'a> {
-    pub files: &'a dyn Files,
-    pub paths: &'a [(String, Entry)],
-    /// Every root (folder that is deployed as a unit), with or without a cluster.
-    pub roots: &'a [Root],
-    pub clusters: &'a [Cluster],
-    /// The kubeconfig contexts of the clusters, where they are known.
-    pub contexts: &'a BTreeMap<ClusterId, String>,
-    /// Builds a root as its controller applies it. Returns `None` if the build fails.
-    pub build: &'a dyn Fn(&Root) -> Option<Vec<Object>>,
-}
-
-/// An object that may be the one searched for, with the root or file that it comes from.
-#[derive(Clone, Copy)]
-struct CandidateObject<'a> {
-    unit: &'a DeployUnit,
-    object: &'a Object,
 }
 
 /// A Secret name, as used by the clusters below one folder.
@@ -136,7 +88,7 @@ impl SecretSources {
             manifests: Manifests::read(tree, &inputs)?,
             sites: SiteMap::new(tree, &inputs),
             readers,
-            certificates: sealing::find_certificates(tree)?,
+            certificates: find_certificates(tree)?,
         })
     }
 
@@ -304,9 +256,24 @@ fn unique_candidate<'a>(candidates: &[CandidateObject<'a>]) -> Option<CandidateO
         .then_some(first)
 }
 
-/// Returns a folder and its parents, up to the top of the repository.
-fn ancestors(folder: &RepoPath) -> impl Iterator<Item = RepoPath> + use<> {
-    std::iter::successors(Some(folder.clone()), |folder| {
-        (!folder.as_str().is_empty()).then(|| folder.parent())
-    })
+/// Returns the files that may be sealing certificates, by folder.
+fn find_certificates(tree: &SecretTree<'_>) -> anyhow::Result<BTreeMap<RepoPath, Vec<RepoPath>>> {
+    let mut found: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for (path, entry) in tree.paths {
+        let has_extension = matches!(path.rsplit('.').next(), Some("pem" | "crt" | "cert"));
+        let is_candidate =
+            has_extension && path.contains("seal") && matches!(entry, Entry::File { .. });
+
+        if is_candidate
+            && tree
+                .files
+                .read(path)?
+                .starts_with(b"-----BEGIN CERTIFICATE")
+        {
+            let file = RepoPath::parse(path)?;
+            found.entry(file.parent()).or_default().push(file);
+        }
+    }
+
+    Ok(found)
 }

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 
-use super::{CandidateObject, SecretTree};
+use super::tree::SecretTree;
 use crate::discovery::kustomization::{self, Kustomization};
 use crate::discovery::{Owner, Root, documents, list_build_inputs, scan};
 use crate::failure::Failure;
@@ -59,6 +59,13 @@ pub(super) struct SecretFile {
 struct Position {
     unit: usize,
     object: usize,
+}
+
+/// An object that may be the one searched for, with the root or file that it comes from.
+#[derive(Clone, Copy)]
+pub(super) struct CandidateObject<'a> {
+    pub(super) unit: &'a DeployUnit,
+    pub(super) object: &'a Object,
 }
 
 #[derive(Default)]

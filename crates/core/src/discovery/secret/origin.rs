@@ -7,8 +7,8 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::Value;
 
-use super::manifests::{GENERATOR_KIND, Manifests, list_env_files};
-use super::{CandidateObject, SecretForm, SecretSource};
+use super::manifests::{CandidateObject, GENERATOR_KIND, Manifests, list_env_files};
+use super::source::{SecretForm, SecretSource};
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
 

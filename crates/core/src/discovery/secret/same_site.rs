@@ -9,7 +9,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::manifests::DeployUnit;
-use super::{SecretTree, ancestors};
+use super::tree::SecretTree;
 use crate::discovery::Owner;
 use crate::model::cluster::ClusterId;
 use crate::model::path::RepoPath;
@@ -282,4 +282,11 @@ impl SiteMap {
 
         entry_points
     }
+}
+
+/// Returns a folder and its parents, up to the top of the repository.
+pub(super) fn ancestors(folder: &RepoPath) -> impl Iterator<Item = RepoPath> + use<> {
+    std::iter::successors(Some(folder.clone()), |folder| {
+        (!folder.as_str().is_empty()).then(|| folder.parent())
+    })
 }

@@ -3,11 +3,8 @@
 //! Each controller has its own key, so a certificate is only used if it clearly belongs to that
 //! site.
 
-use std::collections::BTreeMap;
-
 use super::manifests::SecretPurpose;
-use super::{CandidateObject, SecretSources, SecretTree, unique_candidate};
-use crate::kustomize::files::Entry;
+use super::{CandidateObject, SecretSources, unique_candidate};
 use crate::model::cluster::ClusterId;
 use crate::model::path::RepoPath;
 
@@ -62,30 +59,6 @@ impl SecretSources {
             controller: unique_candidate(&releases).and_then(read_controller),
         }
     }
-}
-
-/// Returns the files that may be sealing certificates, by folder.
-pub(super) fn find_certificates(
-    tree: &SecretTree<'_>,
-) -> anyhow::Result<BTreeMap<RepoPath, Vec<RepoPath>>> {
-    let mut found: BTreeMap<_, Vec<_>> = BTreeMap::new();
-    for (path, entry) in tree.paths {
-        let has_extension = matches!(path.rsplit('.').next(), Some("pem" | "crt" | "cert"));
-        let is_candidate =
-            has_extension && path.contains("seal") && matches!(entry, Entry::File { .. });
-
-        if is_candidate
-            && tree
-                .files
-                .read(path)?
-                .starts_with(b"-----BEGIN CERTIFICATE")
-        {
-            let file = RepoPath::parse(path)?;
-            found.entry(file.parent()).or_default().push(file);
-        }
-    }
-
-    Ok(found)
 }
 
 fn has_generic_name(file: &RepoPath) -> bool {
