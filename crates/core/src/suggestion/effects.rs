@@ -7,7 +7,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::command::Program;
-use super::{Subcommand, SuggestedCommand};
+use super::{Flag, Subcommand, SuggestedCommand};
 
 /// Something that a command can modify.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
@@ -50,45 +50,56 @@ fn unconditional_writes(subcommand: Subcommand) -> &'static [Writes] {
     }
 }
 
+/// The names of flags, each with the effects that it adds.
+type WritingFlags = &'static [(&'static str, &'static [Writes])];
+
+const DIAGNOSE_FLAGS: WritingFlags = &[
+    (Flag::SAVE.name(), &[Files]),
+    (Flag::WRITE_PROBE.name(), &[Storage]),
+    (Flag::AS_TARGET.name(), &[Storage]),
+];
+const CHECK_FLAGS: WritingFlags = &[(Flag::WRITE_PROBE.name(), &[Storage])];
+const PLAN_FLAGS: WritingFlags = &[(Flag::OUT.name(), &[Files])];
+const PREVIEW_FLAGS: WritingFlags = &[
+    (Flag::COMMENT.name(), &[PullRequest]),
+    (Flag::GITHUB_OUTPUT.name(), &[Files]),
+    (Flag::GITHUB_STEP_SUMMARY.name(), &[Files]),
+    (Flag::DOTENV.name(), &[Files]),
+    (Flag::ANNOTATIONS.name(), &[Files]),
+];
+const PROPOSE_FLAGS: WritingFlags = &[
+    (Flag::PUSH.name(), &[Remote]),
+    (Flag::PUSH_TO.name(), &[Remote]),
+    (Flag::PR.name(), &[Remote, PullRequest]),
+    (Flag::GITHUB_OUTPUT.name(), &[Files]),
+    (Flag::GITHUB_STEP_SUMMARY.name(), &[Files]),
+    (Flag::DOTENV.name(), &[Files]),
+    (Flag::ANNOTATIONS.name(), &[Files]),
+];
+const VERIFY_FLAGS: WritingFlags = &[
+    (Flag::VERDICT_OUT.name(), &[Files]),
+    (Flag::RESTORE_MANIFEST.name(), &[Files]),
+    (Flag::FETCH.name(), &[Repository]),
+    (Flag::COMMENT.name(), &[PullRequest]),
+    (Flag::RECONCILE.name(), &[Cluster]),
+    (Flag::TEST_BACKUP.name(), &[Cluster, Storage]),
+    (Flag::GITHUB_OUTPUT.name(), &[Files]),
+    (Flag::GITHUB_STEP_SUMMARY.name(), &[Files]),
+    (Flag::DOTENV.name(), &[Files]),
+    (Flag::ANNOTATIONS.name(), &[Files]),
+];
+const BACKUPS_FLAGS: WritingFlags = &[(Flag::RESTORE_MANIFEST.name(), &[Files])];
+
 /// Returns the flags that add effects to a subcommand.
 pub fn writing_flags(subcommand: Subcommand) -> &'static [(&'static str, &'static [Writes])] {
     match subcommand {
-        Subcommand::Diagnose => &[
-            ("--save", &[Files]),
-            ("--write-probe", &[Storage]),
-            ("--as-target", &[Storage]),
-        ],
-        Subcommand::Check => &[("--write-probe", &[Storage])],
-        Subcommand::Plan => &[("--out", &[Files])],
-        Subcommand::Preview => &[
-            ("--comment", &[PullRequest]),
-            ("--github-output", &[Files]),
-            ("--github-step-summary", &[Files]),
-            ("--dotenv", &[Files]),
-            ("--annotations", &[Files]),
-        ],
-        Subcommand::Propose => &[
-            ("--push", &[Remote]),
-            ("--push-to", &[Remote]),
-            ("--pr", &[Remote, PullRequest]),
-            ("--github-output", &[Files]),
-            ("--github-step-summary", &[Files]),
-            ("--dotenv", &[Files]),
-            ("--annotations", &[Files]),
-        ],
-        Subcommand::Verify => &[
-            ("--verdict-out", &[Files]),
-            ("--restore-manifest", &[Files]),
-            ("--fetch", &[Repository]),
-            ("--comment", &[PullRequest]),
-            ("--reconcile", &[Cluster]),
-            ("--test-backup", &[Cluster, Storage]),
-            ("--github-output", &[Files]),
-            ("--github-step-summary", &[Files]),
-            ("--dotenv", &[Files]),
-            ("--annotations", &[Files]),
-        ],
-        Subcommand::Backups => &[("--restore-manifest", &[Files])],
+        Subcommand::Diagnose => DIAGNOSE_FLAGS,
+        Subcommand::Check => CHECK_FLAGS,
+        Subcommand::Plan => PLAN_FLAGS,
+        Subcommand::Preview => PREVIEW_FLAGS,
+        Subcommand::Propose => PROPOSE_FLAGS,
+        Subcommand::Verify => VERIFY_FLAGS,
+        Subcommand::Backups => BACKUPS_FLAGS,
         Subcommand::Advance
         | Subcommand::Build
         | Subcommand::Demo
