@@ -146,6 +146,14 @@ impl Recovery {
     }
 }
 
+impl Repository {
+    /// Opens a handle for reading trees on another thread.
+    #[deprecated(note = "call `Repository::open` on that thread")]
+    pub fn reopen_for_thread(&self) -> anyhow::Result<Self> {
+        Self::open(self.git_folder())
+    }
+}
+
 impl Builder {
     /// Adds the records of a builder from [`Self::fork`] to this one.
     #[deprecated(note = "threads can share one builder")]

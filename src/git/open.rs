@@ -103,19 +103,6 @@ impl Repository {
         })
     }
 
-    /// Opens a handle for reading trees on another thread. It shares the blob cache, but not a
-    /// linked `HEAD`.
-    pub fn reopen_for_thread(&self) -> anyhow::Result<Self> {
-        Ok(Self {
-            raw: open_git_folder(self.raw.path())?,
-            blobs: self.blobs.clone(),
-            folders: FolderCache::default(),
-            commits: CommitCache::default(),
-            history_cache: RefCell::default(),
-            linked_work_tree: None,
-        })
-    }
-
     /// Returns the handle that has the `HEAD` and the configuration of the user's work tree.
     pub(super) fn work_tree_handle(&self) -> &git2::Repository {
         self.linked_work_tree.as_ref().unwrap_or(&self.raw)

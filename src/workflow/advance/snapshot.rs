@@ -30,7 +30,7 @@ pub(super) struct Snapshot<'a> {
     pub(super) repository: &'a Repository,
     pub(super) now: Timestamp,
     pub(super) base: Base,
-    /// The options that select `base`.
+    /// Selects `base` in the commands that other workflows suggest.
     pub(super) fetched: RepositoryOptions,
     /// The name of the base without its remote.
     pub(super) base_branch: String,

@@ -137,10 +137,7 @@ fn commands_do_not_import_each_other() {
 
 #[test]
 fn only_state_opens_repositories_creates_builders_and_connects() {
-    assert_absent(
-        r"Repository::open\(|reopen_for_thread",
-        outside_of(&["git", "state"]),
-    );
+    assert_absent(r"Repository::open\(", outside_of(&["git", "state"]));
     assert_absent(r"create_builder|[^:\w]Builder::new\(", |file| {
         file.path.starts_with("src") && outside_of(&["builder", "state"])(file)
     });

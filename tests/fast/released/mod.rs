@@ -8,6 +8,7 @@ mod first_release;
 mod flags;
 mod incidents;
 mod json;
+mod library;
 
 use std::path::{Path, PathBuf};
 
