@@ -22,6 +22,8 @@
 //! - [`publish`] generates the commands that store a new S3 key in a Secret.
 //! - [`failure`] has the errors that the user can fix, and [`suggestion`] the hints for them.
 //! - [`report`] formats the results, and [`redact`] removes secrets from them.
+//!
+//! Items that are hidden from this documentation are not an interface, and can change in any release.
 
 /// Implements `as_str` for an enum, from the name that reports use for each variant.
 #[macro_export]

@@ -27,6 +27,8 @@
 //!
 //! Implement [`Files`] to read from a folder or a Git tree. Share one [`Cache`] between builds to
 //! parse each file once.
+//!
+//! Items that are hidden from this documentation are not an interface, and can change in any release.
 
 mod accumulate;
 mod affix;

@@ -11,10 +11,9 @@ use crate::model::finding::Finding;
 use crate::model::version::VersionRules;
 use crate::readiness::{
     CheckKind, CheckResult, Readiness, RestoreFacts, check_backup_age, check_schedules,
+    warn_damaged_backups,
 };
-use crate::report::{
-    BackupHistory, BackupSummary, ClusterVerification, VerifiedBackup, abbreviate_list,
-};
+use crate::report::{BackupHistory, BackupSummary, ClusterVerification, VerifiedBackup};
 use crate::s3::TimeLimits;
 use crate::suggestion::{Flag, Subcommand, SuggestedCommand};
 use crate::workflow::backups::verify::{suggest_full_backup, verify_connected};
@@ -222,17 +221,8 @@ fn probe_if_unread(
 
 /// Warns about damage to the backups that the newest one has superseded.
 fn warn_damaged(older: &[&VerifiedBackup], verify_all: SuggestedCommand) -> Option<Finding> {
-    let names: Vec<String> = older
+    let results = older
         .iter()
-        .filter(|backup| backup.restorability.damage().is_some())
-        .map(|backup| format!("`{}`", backup.name))
-        .collect();
-
-    (!names.is_empty()).then(|| {
-        let message = format!(
-            "older backups cannot be restored: {}",
-            abbreviate_list(&names)
-        );
-        Finding::warn("backup-damaged", message).hint(verify_all)
-    })
+        .map(|backup| (backup.name.as_str(), &backup.restorability));
+    warn_damaged_backups(results).map(|warning| warning.hint(verify_all))
 }

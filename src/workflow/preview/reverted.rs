@@ -11,8 +11,7 @@ use crate::model::cluster::Cluster;
 use crate::model::finding::Finding;
 use crate::model::incident::Incident;
 use crate::preview::changed_roots::ChangedRoot;
-use crate::verify::describe_revert_effects;
-use crate::workflow::shared::reverted::{HarmfulRevert, revert_warnings};
+use crate::verify::{HarmfulRevert, describe_revert_effects, revert_warnings};
 
 struct RevertedIncident {
     /// The incident in the base revision.

@@ -84,7 +84,6 @@ pub use crate::state::incidents::{
     BackupBounds, describe_misplaced, find_backup_bounds, is_overlay_folder,
 };
 pub use direct::DirectOptions;
-pub(crate) use evidence::live_backups::has_storages_of_git;
 pub use follow_up::{command_after_merge, pull_request_follow_up};
 pub use manual::ManualOptions;
 pub(crate) use manual::plan_manual_change;

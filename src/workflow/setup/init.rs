@@ -25,6 +25,7 @@ use crate::report::{FileOutcome, FindingReport, InitFile, InitReport};
 use crate::setup::{
     Account, CiSystem, ContextChoice, ContextSource, DeployedKinds, GITLAB_ENTRY_FILE,
     GITLAB_JOBS_FILE, PinnedArchive, ReleaseUrl, gitlab_stage, namespace_access, parse_branch,
+    warn_deployed_top_folder,
 };
 use crate::state::config::find_work_tree_config;
 use crate::state::{BuildOptions, RepositoryOptions, Workspace};
@@ -73,7 +74,9 @@ pub(crate) fn run(request: &InitRequest) -> anyhow::Result<InitReport> {
         files: Vec::new(),
         findings: repository.findings.clone(),
     };
-    initializer.findings.extend(repository.top_folder_warning());
+    initializer
+        .findings
+        .extend(warn_deployed_top_folder(repository.deployed_roots));
 
     let pipeline = (request.ci.map(|ci| initializer.add_pipeline(ci))).transpose()?;
     let (config, clusters) = initializer.add_config()?;

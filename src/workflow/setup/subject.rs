@@ -12,9 +12,8 @@ use crate::model::cluster::Cluster;
 use crate::model::config::Config;
 use crate::model::finding::Finding;
 use crate::model::git_address::GitAddress;
-use crate::model::path::RepoPath;
 use crate::report::abbreviate_list;
-use crate::setup::{DeployedKinds, account_namespace};
+use crate::setup::{DeployedKinds, account_namespace, warn_unwatched_clusters};
 use crate::state::config::{ConfigFile, find_work_tree_config, read_committed_config};
 use crate::state::{Deployment, RepositoryOptions, Sites, Workspace};
 use crate::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
@@ -33,7 +32,7 @@ pub(super) struct SetupSubject<'a> {
     /// Whether a root builds only without a load restrictor.
     pub(super) reads_outside_files: bool,
     pub(super) findings: Vec<Finding>,
-    deployed_roots: &'a [Root],
+    pub(super) deployed_roots: &'a [Root],
     builder: Builder,
 }
 
@@ -74,13 +73,8 @@ impl<'a> SetupSubject<'a> {
             }
         }
 
-        let unmanaged = inventory.unmanaged.iter().map(ToString::to_string);
-        let unowned = (inventory.unowned_roots.iter())
-            .map(|root| format!("the clusters of `{}`, which nothing deploys", root.path));
-        findings.extend(unmanaged.chain(unowned).map(|cluster| {
-            let message = format!("`advance` does not watch {cluster}");
-            Finding::warn("cluster-not-watched", message)
-        }));
+        findings.extend(warn_unwatched_clusters(inventory));
+
         if clusters.is_empty() {
             return Err(no_cluster_error(&base.revision, &findings).into());
         }
@@ -147,20 +141,6 @@ impl<'a> SetupSubject<'a> {
             format!("{roots} could not be built, so a preview may lack rights for its objects")
         });
         (kinds, note)
-    }
-
-    /// Warns if a controller would take the files that leeward adds for manifests.
-    pub(super) fn top_folder_warning(&self) -> Option<Finding> {
-        let is_plain_top =
-            |root: &&Root| root.path == RepoPath::default() && root.kustomization.is_none();
-        let owner = (self.deployed_roots.iter().find(is_plain_top)?.owner).as_ref()?;
-
-        let message = format!(
-            "`{}` applies the YAML files at the top of the repository, and may fail on leeward's",
-            owner.display_name
-        );
-        let hint = "before you commit them, exclude them: in `.sourceignore` for Flux, or with `directory.exclude` for Argo CD";
-        Some(Finding::warn("files-deployed", message).hint(hint))
     }
 }
 

@@ -7,4 +7,3 @@ pub(crate) mod forges;
 pub(crate) mod integrity;
 pub(crate) mod output_files;
 pub(crate) mod probes;
-pub(crate) mod reverted;

@@ -10,8 +10,7 @@ use crate::model::finding::Finding;
 use crate::model::incident::{IncidentCluster, Stage};
 use crate::report::IncidentGitState;
 use crate::state::incidents::IncidentRecord;
-use crate::verify;
-use crate::workflow::shared::reverted::{self, HarmfulRevert};
+use crate::verify::{self, HarmfulRevert};
 
 /// Marks the merged incidents whose overlay has no effect, whose cluster is gone, or whose root
 /// does not build.
@@ -105,7 +104,7 @@ pub(super) fn warn_and_mark_harmful_reverts(
     }
 
     // The report already has a next command for each incident, so the warnings need no hints.
-    reverted::revert_warnings(&harmful_reverts)
+    verify::revert_warnings(&harmful_reverts)
         .into_iter()
         .map(|finding| Finding {
             hint: None,

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use jiff::Timestamp;
 
-use super::{StatusOutcome, StatusRequest, key_expiry, read_status};
+use super::{StatusOutcome, StatusRequest, read_status};
 use crate::discovery::Inventory;
 use crate::errors::error_messages;
 use crate::failure::hint_of;
@@ -18,7 +18,7 @@ use crate::state::{Deployment, Workspace};
 use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
 
 /// The ids of the findings that are shown even if no incident is open.
-const URGENT_FINDINGS: [&str; 2] = [key_expiry::FINDING_ID, "kustomization-incomplete"];
+const URGENT_FINDINGS: [&str; 2] = ["key-expires", "kustomization-incomplete"];
 
 pub(crate) enum OverviewOutcome {
     Incidents {

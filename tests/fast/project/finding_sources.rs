@@ -42,17 +42,6 @@ const ABOUT_WRITING: &[&str] = &[
     "workflow/recovery/selection/clusters.rs",
 ];
 
-/// These still have a rule that belongs in the core. Do not add to this list.
-const EXCEPTIONS: &[&str] = &[
-    "workflow/check/restore.rs",
-    "workflow/check/warnings.rs",
-    "workflow/recovery/manual/mod.rs",
-    "workflow/setup/subject.rs",
-    "workflow/shared/reverted.rs",
-    "workflow/status/drift.rs",
-    "workflow/status/key_expiry.rs",
-];
-
 #[test]
 fn only_the_listed_files_create_findings_outside_the_core() {
     let constructor = Regex::new(r"\bFinding::(new|refuse|warn|note)\b").unwrap();
@@ -62,7 +51,7 @@ fn only_the_listed_files_create_findings_outside_the_core() {
         .filter(|file| constructor.is_match(&file.text))
         .filter_map(|file| file.path.to_str()?.strip_prefix("src/"))
         .collect();
-    let listed = BTreeSet::from_iter([ABOUT_READING, ABOUT_WRITING, EXCEPTIONS].concat());
+    let listed = BTreeSet::from_iter([ABOUT_READING, ABOUT_WRITING].concat());
 
     let unlisted: Vec<_> = actual.difference(&listed).collect();
     let obsolete: Vec<_> = listed.difference(&actual).collect();

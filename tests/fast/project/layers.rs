@@ -33,7 +33,7 @@ fn may_import(importer: &str, imported: &str) -> bool {
         }
         "files" => &["kustomize", "s3"],
         "atomic_file" | "backoff" | "errors" | "memo" | "parallel" | "process" | "http_client"
-        | "verbose" | "setup" | "backups" | "integrity" => &[],
+        | "verbose" | "backups" | "integrity" => &[],
         "advance" => &["diagnose", "integrity", "verify"],
         "readiness" => &["advance", "diagnose", "integrity", "plan"],
         "diagnose" => &["integrity"],
@@ -47,7 +47,7 @@ fn may_import(importer: &str, imported: &str) -> bool {
         ],
         "discovery" => &["kustomize"],
         "plan" => &["backups", "discovery", "integrity"],
-        "preview" | "publish" => &["discovery"],
+        "preview" | "publish" | "setup" => &["discovery"],
         "render" => &["kustomize", "plan", "setup"],
         "fleet" => &["discovery", "preview"],
         "direct" => &["discovery", "fleet", "kustomize", "plan", "render"],

@@ -19,6 +19,7 @@ mod guard;
 mod hints;
 mod incident_id;
 mod live_records;
+mod live_storages;
 mod prediction;
 mod repair;
 mod request;
@@ -56,6 +57,8 @@ pub(crate) use guard::storage::check_storage_references;
 pub use hints::{new_incident_command, protect_command, repair_command, revoke_command};
 pub use incident_id::{find_open_incident, generate_incident_id};
 pub use live_records::LiveRecords;
+#[doc(hidden)]
+pub use live_storages::has_storages_of_git;
 pub use repair::{
     AddressEvidence, ClusterReadiness, OtherServer, ReadinessSource, RepairFacts,
     depends_on_bucket, find_other_server, has_same_host, shares_setting, would_change,

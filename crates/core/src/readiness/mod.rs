@@ -6,6 +6,7 @@
 //! and for expiry dates.
 
 mod access;
+mod expiring_keys;
 mod expiry;
 mod failover;
 mod restore;
@@ -13,8 +14,11 @@ mod result;
 mod schedule;
 mod storage_class;
 mod target;
+mod warnings;
 
 pub use access::{check_access, check_write};
+#[doc(hidden)]
+pub use expiring_keys::warn_expiring_keys;
 pub use expiry::{KeyExpiry, check_certificate, check_key_expiry, describe_key_expiry};
 pub use failover::{
     OutageRehearsal, ProvenRecovery, RehearsalError, check_missing_target, check_target_choice,
@@ -24,3 +28,5 @@ pub use result::{CheckKind, CheckResult, Question, Readiness};
 pub use schedule::{check_backup_age, check_schedules, missing_schedule};
 pub use storage_class::check_storage_class;
 pub use target::{judge_target, unchecked_target};
+#[doc(hidden)]
+pub use warnings::{warn_ambiguous_target, warn_damaged_backups, warn_drift, warn_failing_backups};

@@ -7,6 +7,8 @@
 pub mod copy;
 pub mod json_patch;
 pub mod manual;
+#[doc(hidden)]
+pub mod manual_findings;
 pub mod merge_patch;
 pub mod overlay;
 pub mod patch;

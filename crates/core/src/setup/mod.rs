@@ -5,6 +5,7 @@ mod access;
 mod contexts;
 mod pipeline;
 mod release;
+mod warnings;
 
 pub use access::{
     Account, DeployedKinds, NamespaceAccess, account_namespace, namespace_access, to_label,
@@ -15,3 +16,5 @@ pub use pipeline::{
     parse_image,
 };
 pub use release::{PinnedArchive, ReleaseUrl};
+#[doc(hidden)]
+pub use warnings::{warn_deployed_top_folder, warn_unwatched_clusters};

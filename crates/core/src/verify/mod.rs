@@ -29,12 +29,14 @@ mod object_status;
 mod objects;
 mod observed;
 mod overlay_effect;
+mod patch_reach;
 mod pod_health;
 mod proof;
 mod remote_controller;
 mod requirement;
 mod restore_selection;
 mod revert_effects;
+mod revert_warnings;
 mod revision;
 mod secret;
 mod stage_gate;
@@ -66,6 +68,8 @@ pub use objects::check_objects;
 pub use observed::{ObservedCheckInput, UnfinishedRestore, check_observed};
 #[doc(hidden)]
 pub use overlay_effect::check_overlay_effect;
+#[doc(hidden)]
+pub use patch_reach::{Writers, check_shared_location, check_values_text};
 pub use pod_health::{PodHealth, explain_crash};
 pub use proof::ProofCriteria;
 pub use remote_controller::RemoteRollout;
@@ -73,6 +77,8 @@ pub use remote_controller::RemoteRollout;
 pub use requirement::{BackupRequirement, check_without_api_server};
 pub use restore_selection::{RestoreCandidate, select_restores};
 pub use revert_effects::describe_revert_effects;
+#[doc(hidden)]
+pub use revert_warnings::{HarmfulRevert, revert_warnings};
 pub use revision::{ContainsChange, commit_id};
 pub use secret::{ObservedSecret, REQUIRED_SECRET_KEYS, SecretState, check_secrets};
 pub use stage_gate::{BlockingCheck, find_blocking_check, must_pass};

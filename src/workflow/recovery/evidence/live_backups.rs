@@ -9,11 +9,10 @@ use anyhow::Context as _;
 
 use crate::failure::{Failure, refused};
 use crate::kubernetes::KubeOptions;
-use crate::model::backup::{BackupSpec, Storage};
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::incident::{Action, Stage};
 use crate::model::observed::{BackupObject, ClusterState};
-use crate::plan::PlanSubject;
+use crate::plan::{PlanSubject, has_storages_of_git};
 use crate::state::sites::{Observation, Observations, Unobserved, access_for};
 use crate::suggestion::{Flag, Hint, placeholder};
 use crate::workflow::recovery::base::PlanContext;
@@ -215,35 +214,6 @@ impl<'a> LiveBackups<'a> {
     }
 }
 
-/// Returns whether the live cluster writes to every storage that is in use in Git. Otherwise it is
-/// behind Git, and may still write to the old storage, or it is a cluster from another repository.
-///
-/// If Git has no storage in use, the live cluster has to define all of them instead.
-pub(crate) fn has_storages_of_git(live: &BackupSpec, git: &BackupSpec) -> bool {
-    let is_git_idle = !git.storages.keys().any(|name| git.uses(name));
-    let is_compared =
-        |spec: &BackupSpec, storage: &Storage| is_git_idle || spec.uses(&storage.name);
-    let is_live = |git_storage: &Storage| {
-        live.storages
-            .values()
-            .filter(|storage| is_compared(live, storage))
-            .any(|live_storage| is_same_storage(live_storage, git_storage))
-    };
-
-    git.storages
-        .values()
-        .filter(|storage| is_compared(git, storage))
-        .all(is_live)
-}
-
-fn is_same_storage(live: &Storage, git: &Storage) -> bool {
-    match git.resolved_location() {
-        Some(location) => live.location() == Some(location),
-        // A volume has no location, and one with a Flux variable cannot be compared.
-        None => live.name == git.name,
-    }
-}
-
 /// Returns the advice for running a stage without the API server that the flags select. A verdict
 /// is a saved report of `leeward verify`.
 fn offline_hint(stage: Stage, verdicts: &[SavedVerdict]) -> Option<Hint> {
@@ -273,63 +243,4 @@ fn record_backups(subject: &mut PlanSubject, backups: &[BackupObject]) {
     }
 
     subject.live_backups = Some(backups.to_vec());
-}
-
-#[cfg(test)]
-mod tests {
-    use serde_json::json;
-
-    use super::*;
-
-    /// Returns a spec with one S3 storage and no schedule.
-    fn idle_spec(storage: &str, bucket: &str) -> BackupSpec {
-        let s3 = json!({"bucket": bucket, "endpointUrl": "https://minio.example"});
-        BackupSpec::from_value(&json!({"storages": {storage: {"type": "s3", "s3": s3}}})).unwrap()
-    }
-
-    /// Returns a spec with one S3 storage and a schedule that writes there.
-    fn active_spec(storage: &str, bucket: &str) -> BackupSpec {
-        let mut value = idle_spec(storage, bucket).value;
-        value["schedule"] =
-            json!([{"name": "daily", "schedule": "0 3 * * *", "storageName": storage}]);
-        BackupSpec::from_value(&value).unwrap()
-    }
-
-    #[test]
-    fn the_live_cluster_has_to_write_to_the_location_in_git() {
-        let git = active_spec("new", "ours");
-
-        assert!(has_storages_of_git(&active_spec("new", "ours"), &git));
-        assert!(!has_storages_of_git(&active_spec("new", "theirs"), &git));
-        assert!(!has_storages_of_git(&idle_spec("new", "theirs"), &git));
-        assert!(!has_storages_of_git(&idle_spec("new", "ours"), &git));
-    }
-
-    #[test]
-    fn a_location_with_a_variable_is_compared_by_the_name_of_its_storage() {
-        let git = active_spec("new", "${BUCKET}");
-
-        assert!(has_storages_of_git(&active_spec("new", "ours"), &git));
-        assert!(!has_storages_of_git(&active_spec("old", "ours"), &git));
-    }
-
-    #[test]
-    fn a_cluster_that_is_idle_in_git_is_compared_by_the_storages_that_it_defines() {
-        let git = idle_spec("new", "ours");
-
-        assert!(has_storages_of_git(&idle_spec("new", "ours"), &git));
-        assert!(!has_storages_of_git(&idle_spec("new", "theirs"), &git));
-    }
-
-    #[test]
-    fn the_offline_hint_of_a_failback_drops_the_flags_for_the_api_server() {
-        let hint = |stage| offline_hint(stage, &[]).map(|hint| hint.to_string());
-
-        assert_eq!(hint(Stage::Resume).as_deref(), Some("--verdict FILE"));
-        assert_eq!(
-            hint(Stage::Failback).as_deref(),
-            Some("replace --context and --kubeconfig with --verdict FILE")
-        );
-        assert_eq!(hint(Stage::Cleanup), None);
-    }
 }

@@ -28,14 +28,14 @@ use super::{Recovery, RecoveryRequest};
 use crate::failure::{Failure, refused, usage};
 use crate::kubernetes::KubeOptions;
 use crate::model::cluster::{Cluster, ClusterId};
-use crate::model::finding::Finding;
-use crate::model::incident::{Action, Stage};
+use crate::model::incident::Stage;
 use crate::model::path::RepoPath;
 use crate::next::FlagOrder;
 use crate::next::manual::{ManualCommands, plan_accepted};
 use crate::plan::{self, ClusterPlan};
 use crate::redact::{Redactor, secret_values};
 use crate::render::manual::{BlockForm, PastedBlock};
+use crate::render::manual_findings::{refuse_inline_keys, warn_about_omitted, warn_patch_undone};
 use crate::report::{ManualChange, ManualForm, list_manual_steps};
 use crate::state::Workspace;
 use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
@@ -105,11 +105,7 @@ pub(crate) fn plan_manual_change(
     let mut report = build_report(&recovery, request);
     if options.direct_script {
         report.direct_script = script::render(&recovery.plan, &clusters, &changes, &access)?;
-        report.findings.push(Finding::warn(
-            "patch-undone",
-            "the tool that owns the cluster object undoes this patch the next time it runs: make \
-             the same change in its input first, or keep it from running",
-        ));
+        report.findings.push(warn_patch_undone());
     }
     report.next = (recovery.plan.clusters.first())
         .and_then(|plan| {
@@ -275,19 +271,8 @@ fn describe_change(
         &create_redactor(plan),
     );
 
-    let rotated = (plan.incident.iter())
-        .filter(|incident| incident.action == Action::Rotate && incident.stage == Stage::Protect)
-        .flat_map(|incident| &incident.affected.storages)
-        .find(|storage| form.has_inline_keys(&live.cluster.backup.value, name, storage));
-    if let Some(storage) = rotated {
-        let message = format!(
-            "the chart creates the Secret of `{storage}` from a key in the values, and deletes it if that key is removed: \
-             existing backups need it"
-        );
-        let hint = "replace the key in the values, or add a new storage";
-        (plan.findings).push(Finding::refuse("helm-inline-keys", message).hint(hint));
-    }
-
+    plan.findings
+        .extend(refuse_inline_keys(plan, form, &live.cluster));
     if !plan.is_refused() {
         plan.findings.extend(warn_about_omitted(&omitted));
     }
@@ -304,13 +289,4 @@ fn describe_change(
         yaml,
         steps: list_manual_steps(commands, plan),
     }
-}
-
-fn warn_about_omitted(paths: &[String]) -> Option<Finding> {
-    let message = format!(
-        "the block leaves out `{}`, which may hold secrets",
-        paths.join("`, `")
-    );
-    let hint = "keep these fields as they are; for a new storage, copy them from the old one";
-    (!paths.is_empty()).then(|| Finding::warn("block-incomplete", message).hint(hint))
 }

@@ -6,23 +6,23 @@ use std::collections::BTreeMap;
 use crate::lifecycle::{self, IncidentState, NextStep, Rollout};
 use crate::model::finding::Finding;
 use crate::model::incident::Incident;
-use crate::report::abbreviate_list;
+use crate::model::name::abbreviate_list;
 use crate::suggestion::{Flag, Subcommand, SuggestedCommand};
 
 /// A revert that breaks the backups of one cluster.
-pub(crate) struct HarmfulRevert<'a> {
+pub struct HarmfulRevert<'a> {
     /// The incident before the revert.
-    pub(crate) incident: &'a Incident,
+    pub incident: &'a Incident,
     /// Whether an earlier stage of the incident stays in Git.
-    pub(crate) keeps_earlier_stage: bool,
+    pub keeps_earlier_stage: bool,
     /// The display name of the cluster.
-    pub(crate) cluster: String,
+    pub cluster: String,
     /// A description of the damage.
-    pub(crate) harm: String,
+    pub harm: String,
 }
 
 /// Returns one warning for each group of clusters that lose the same stage with the same damage.
-pub(crate) fn revert_warnings(reverts: &[HarmfulRevert<'_>]) -> Vec<Finding> {
+pub fn revert_warnings(reverts: &[HarmfulRevert<'_>]) -> Vec<Finding> {
     let mut groups: BTreeMap<(String, &str), Vec<&HarmfulRevert<'_>>> = BTreeMap::new();
     for revert in reverts {
         let Incident { id, stage, .. } = revert.incident;

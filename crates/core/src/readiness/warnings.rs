@@ -1,0 +1,79 @@
+//! The warnings about a cluster that change neither answer of `check`.
+
+use jiff::Timestamp;
+
+use super::failover::{OutageRehearsal, check_target_choice};
+use crate::advance::has_symptoms;
+use crate::integrity::Restorability;
+use crate::model::backup::BackupSpec;
+use crate::model::cluster::Cluster;
+use crate::model::finding::Finding;
+use crate::model::name::abbreviate_list;
+use crate::model::observed::BackupObject;
+use crate::model::observed::ClusterState;
+use crate::plan::has_storages_of_git;
+
+/// Repeats the problem of several targets, because programs may look for it among the findings.
+pub fn warn_ambiguous_target(outages: &[OutageRehearsal]) -> Option<Finding> {
+    let choice = check_target_choice(outages)?;
+    Some(Finding::warn("target-ambiguous", choice.message).optional_hint(choice.hint))
+}
+
+/// Warns if the live cluster is not the one that was rehearsed.
+pub fn warn_drift(
+    declared: &Cluster,
+    live_spec: &BackupSpec,
+    live_cr_version: &str,
+) -> Option<Finding> {
+    // The planner compares a Helm release with its live cluster itself.
+    if declared.backup_source.release().is_some() {
+        return None;
+    }
+
+    let difference = match &declared.cr_version {
+        Some(version) if version != live_cr_version => "has another `crVersion`",
+        _ if !has_storages_of_git(live_spec, &declared.backup) => "writes to other storages",
+        _ => return None,
+    };
+    let message = format!("the failover was rehearsed from Git, but the live cluster {difference}");
+    Some(
+        Finding::warn("live-differs", message)
+            .hint("check that the controller applies the cluster's folder"),
+    )
+}
+
+/// Warns if `advance` would diagnose the cluster now.
+pub fn warn_failing_backups(
+    state: &ClusterState,
+    backups: &[BackupObject],
+    spec: &BackupSpec,
+    now: Timestamp,
+) -> Option<Finding> {
+    if !has_symptoms(state, backups, spec, None, now) {
+        return None;
+    }
+    let message = if state.state == "error" {
+        "the cluster is in state `error`"
+    } else {
+        "the latest Backup on a storage in use has failed or is stuck"
+    };
+    Some(Finding::warn("backups-failing", message))
+}
+
+/// Names the damaged ones among the backups that the newest one has superseded.
+pub fn warn_damaged_backups<'a>(
+    older: impl Iterator<Item = (&'a str, &'a Restorability)>,
+) -> Option<Finding> {
+    let names: Vec<String> = older
+        .filter(|(_, restorability)| restorability.damage().is_some())
+        .map(|(name, _)| format!("`{name}`"))
+        .collect();
+    if names.is_empty() {
+        return None;
+    }
+    let message = format!(
+        "older backups cannot be restored: {}",
+        abbreviate_list(&names)
+    );
+    Some(Finding::warn("backup-damaged", message))
+}

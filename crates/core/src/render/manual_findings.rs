@@ -1,0 +1,43 @@
+//! The findings about a block that the user pastes by hand.
+
+use super::manual::BlockForm;
+use crate::model::cluster::Cluster;
+use crate::model::finding::Finding;
+use crate::model::incident::{Action, Stage};
+use crate::plan::ClusterPlan;
+
+/// Refuses to rotate a key that is written in the Helm values of the `live` cluster.
+pub fn refuse_inline_keys(plan: &ClusterPlan, form: &BlockForm, live: &Cluster) -> Option<Finding> {
+    let storage = plan
+        .incident
+        .iter()
+        .filter(|incident| incident.action == Action::Rotate && incident.stage == Stage::Protect)
+        .flat_map(|incident| &incident.affected.storages)
+        .find(|storage| form.has_inline_keys(&live.backup.value, &live.id.name, storage))?;
+
+    let message = format!(
+        "the chart creates the Secret of `{storage}` from a key in the values, and deletes it if that key is removed: \
+             existing backups need it"
+    );
+    let hint = "replace the key in the values, or add a new storage";
+    Some(Finding::refuse("helm-inline-keys", message).hint(hint))
+}
+
+/// Warns about the fields that the block leaves out.
+pub fn warn_about_omitted(paths: &[String]) -> Option<Finding> {
+    let message = format!(
+        "the block leaves out `{}`, which may hold secrets",
+        paths.join("`, `")
+    );
+    let hint = "keep these fields as they are; for a new storage, copy them from the old one";
+    (!paths.is_empty()).then(|| Finding::warn("block-incomplete", message).hint(hint))
+}
+
+/// Returns the warning for a script that patches the cluster object instead.
+pub fn warn_patch_undone() -> Finding {
+    Finding::warn(
+        "patch-undone",
+        "the tool that owns the cluster object undoes this patch the next time it runs: make \
+             the same change in its input first, or keep it from running",
+    )
+}

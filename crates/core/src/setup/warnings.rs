@@ -1,0 +1,33 @@
+//! The warnings of `init` about the layout of a repository.
+
+use crate::discovery::{Inventory, Root};
+use crate::model::finding::Finding;
+use crate::model::path::RepoPath;
+
+/// Names the clusters that `advance` will not cover.
+pub fn warn_unwatched_clusters(inventory: &Inventory) -> Vec<Finding> {
+    let unmanaged = inventory.unmanaged.iter().map(ToString::to_string);
+    let unowned = (inventory.unowned_roots.iter())
+        .map(|root| format!("the clusters of `{}`, which nothing deploys", root.path));
+    unmanaged
+        .chain(unowned)
+        .map(|cluster| {
+            let message = format!("`advance` does not watch {cluster}");
+            Finding::warn("cluster-not-watched", message)
+        })
+        .collect()
+}
+
+/// Warns if a controller would take the files that leeward adds for manifests.
+pub fn warn_deployed_top_folder(deployed_roots: &[Root]) -> Option<Finding> {
+    let is_plain_top =
+        |root: &&Root| root.path == RepoPath::default() && root.kustomization.is_none();
+    let owner = (deployed_roots.iter().find(is_plain_top)?.owner).as_ref()?;
+
+    let message = format!(
+        "`{}` applies the YAML files at the top of the repository, and may fail on leeward's",
+        owner.display_name
+    );
+    let hint = "before you commit them, exclude them: in `.sourceignore` for Flux, or with `directory.exclude` for Argo CD";
+    Some(Finding::warn("files-deployed", message).hint(hint))
+}
