@@ -10,6 +10,7 @@ use crate::discovery::{IndexedTree, Root};
 use crate::fleet::Fleet;
 use crate::git::{Repository, Tree};
 use crate::kustomize::Restrictor;
+use crate::model::cluster::Cluster;
 use crate::model::config::Config;
 use crate::state::deployment::{collect_fleet, load_root_clusters};
 use crate::state::{BuildOptions, RepositoryOptions, Workspace};
@@ -132,6 +133,11 @@ pub fn load_fleet(tree: &Tree<'_>, builder: &Builder, config: Config) -> anyhow:
         roots.iter().copied().map(load).collect()
     });
     Ok(fleet)
+}
+
+/// Returns one storage for each endpoint that clusters back up to, the busiest first.
+pub fn storages_in_use(clusters: &[&Cluster]) -> Vec<String> {
+    crate::plan::selection::storages_in_use(clusters)
 }
 
 impl Recovery {

@@ -72,8 +72,7 @@ use selection::repair::narrow_to_repairable;
 use selection::target::choose_target;
 
 #[expect(deprecated, reason = "these are the released paths")]
-pub use crate::compat::{load_fleet, plan_by_hand, recover};
-pub use crate::plan::selection::storages_in_use;
+pub use crate::compat::{load_fleet, plan_by_hand, recover, storages_in_use};
 pub use crate::state::config::{
     ConfigFile, config_or_warning, config_text, read_committed_config, uncommitted_config,
 };

@@ -25,6 +25,7 @@ fn may_import(importer: &str, imported: &str) -> bool {
             "git",
             "kubernetes",
             "kustomize",
+            "plan",
             "state",
             "workflow",
         ],

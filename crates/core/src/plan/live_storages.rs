@@ -77,16 +77,4 @@ mod tests {
         assert!(has_storages_of_git(&idle_spec("new", "ours"), &git));
         assert!(!has_storages_of_git(&idle_spec("new", "theirs"), &git));
     }
-
-    #[test]
-    fn the_offline_hint_of_a_failback_drops_the_flags_for_the_api_server() {
-        let hint = |stage| offline_hint(stage, &[]).map(|hint| hint.to_string());
-
-        assert_eq!(hint(Stage::Resume).as_deref(), Some("--verdict FILE"));
-        assert_eq!(
-            hint(Stage::Failback).as_deref(),
-            Some("replace --context and --kubeconfig with --verdict FILE")
-        );
-        assert_eq!(hint(Stage::Cleanup), None);
-    }
 }

@@ -244,3 +244,20 @@ fn record_backups(subject: &mut PlanSubject, backups: &[BackupObject]) {
 
     subject.live_backups = Some(backups.to_vec());
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_offline_hint_of_a_failback_drops_the_flags_for_the_api_server() {
+        let hint = |stage| offline_hint(stage, &[]).map(|hint| hint.to_string());
+
+        assert_eq!(hint(Stage::Resume).as_deref(), Some("--verdict FILE"));
+        assert_eq!(
+            hint(Stage::Failback).as_deref(),
+            Some("replace --context and --kubeconfig with --verdict FILE")
+        );
+        assert_eq!(hint(Stage::Cleanup), None);
+    }
+}

@@ -97,7 +97,7 @@ impl TargetFinder<'_> {
             ranking
                 .preferred
                 .into_iter()
-                .map(|answer| answer.value)
+                .map(|target| target.name)
                 .collect()
         };
         let own_id = std::slice::from_ref(&cluster.id);

@@ -35,11 +35,15 @@ fn infer_target_name(
     let ids: Vec<ClusterId> = selected.iter().map(|cluster| cluster.id.clone()).collect();
     let TargetRanking { preferred, others } = rank_targets(state, &ids, action, &failed_endpoint);
     match preferred.as_slice() {
-        [only] => Ok(Some(only.value.clone())),
+        [only] => Ok(Some(only.name.clone())),
         [] => Err(missing_target_question(action)),
         [first, ..] => {
-            let example = Arguments::new().flag(Flag::TO, &first.value);
-            let answers: Vec<PossibleAnswer> = preferred.iter().chain(&others).cloned().collect();
+            let example = Arguments::new().flag(Flag::TO, &first.name);
+            let answers: Vec<PossibleAnswer> = preferred
+                .iter()
+                .chain(&others)
+                .map(PossibleAnswer::from_target)
+                .collect();
             let names: Vec<&str> = answers.iter().map(|answer| answer.value.as_str()).collect();
             let reason = format!("`leeward.yaml` has the targets `{}`", names.join("`, `"));
             Err(Question {

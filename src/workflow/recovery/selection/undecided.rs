@@ -4,7 +4,7 @@
 //! all missing options.
 
 use crate::failure::{Failure, usage};
-pub use crate::plan::selection::PossibleAnswer;
+use crate::plan::selection::RankedTarget;
 use crate::suggestion::{Arguments, Flag};
 use crate::workflow::recovery::request::RecoveryRequest;
 
@@ -42,6 +42,22 @@ pub struct Question {
     pub(crate) reason: String,
     /// Flags that would answer the question.
     pub(crate) example: Arguments,
+}
+
+/// A value that the user can choose for an option that the request omits.
+#[derive(Debug, Clone)]
+pub struct PossibleAnswer {
+    pub value: String,
+    pub description: String,
+}
+
+impl PossibleAnswer {
+    pub(super) fn from_target(target: &RankedTarget) -> Self {
+        Self {
+            value: target.name.clone(),
+            description: target.description.clone(),
+        }
+    }
 }
 
 /// The error of a run with open questions.

@@ -19,4 +19,4 @@ pub use outage::{
     Outage, cluster_flags, list_cluster_ids, resolve_storage_name, unknown_storage_error,
 };
 pub use recommendation::{Recommendation, diagnosis_command};
-pub use targets::{PossibleAnswer, TargetRanking};
+pub use targets::{RankedTarget, TargetRanking};

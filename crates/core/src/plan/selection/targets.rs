@@ -7,18 +7,17 @@ use crate::model::config::Config;
 use crate::model::incident::Action;
 use crate::model::target_entry::{TargetEntry, TargetType};
 
-/// A value that the user can choose for an option that the request omits.
-#[derive(Debug, Clone)]
-pub struct PossibleAnswer {
-    pub value: String,
+/// A target that every selected cluster has.
+pub struct RankedTarget {
+    pub name: String,
     pub description: String,
 }
 
 /// The targets in `leeward.yaml` that suit a recovery.
 pub struct TargetRanking {
-    pub preferred: Vec<PossibleAnswer>,
+    pub preferred: Vec<RankedTarget>,
     /// These are never chosen automatically, only offered in a question.
-    pub others: Vec<PossibleAnswer>,
+    pub others: Vec<RankedTarget>,
 }
 
 impl TargetRanking {
@@ -49,7 +48,7 @@ fn suitable_targets(
     clusters: &[&Cluster],
     target_type: TargetType,
     failed_endpoint: &str,
-) -> Vec<PossibleAnswer> {
+) -> Vec<RankedTarget> {
     let cluster_targets = |cluster: &&Cluster| {
         config
             .cluster(&cluster.id)
@@ -80,8 +79,8 @@ fn suitable_targets(
                 .first()
                 .map(|entry| describe_target(entry))
                 .unwrap_or_default();
-            targets.push(PossibleAnswer {
-                value: name.clone(),
+            targets.push(RankedTarget {
+                name: name.clone(),
                 description,
             });
         }

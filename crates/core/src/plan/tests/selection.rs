@@ -101,7 +101,7 @@ targets:
         ranking
             .preferred
             .into_iter()
-            .map(|target| target.value)
+            .map(|target| target.name)
             .collect()
     };
 
