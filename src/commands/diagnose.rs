@@ -53,12 +53,10 @@ pub(super) fn run(
     })
 }
 
-/// If the flags select an API server, its time limit also applies to each build.
+/// A long `--timeout` extends the time for a build. A short one limits only the requests.
 fn create_workspace(request: &DiagnoseRequest) -> Workspace {
     let mut build = BuildOptions::default();
-    if let Some(access) = &request.live {
-        build.timeout = access.time_limit.max(Duration::from_secs(1));
-    }
+    build.timeout = build.timeout.max(request.probe.timeout);
     Workspace::new(&request.repository, build)
 }
 

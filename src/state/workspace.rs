@@ -1,6 +1,6 @@
 //! The repository, the builder and the connections of one command.
 
-use std::sync::{Arc, LazyLock, OnceLock};
+use std::sync::{Arc, LazyLock, Mutex, OnceLock, PoisonError, Weak};
 
 use super::deployment::{ClusterSet, SurveyedFleet};
 use super::shared_repository::SharedRepository;
@@ -11,7 +11,6 @@ use crate::builder::Builder;
 use crate::errors::{borrow_result, clone_error, to_failure};
 use crate::git::{Base, Repository};
 use crate::kubernetes::KubeOptions;
-use crate::memo::Memo;
 use crate::model::config::Config;
 
 /// Opens nothing until it is needed, because some commands also work outside a repository.
@@ -19,8 +18,7 @@ pub(crate) struct Workspace {
     repository: Arc<SharedRepository>,
     builder: Builder,
     sites: Sites,
-    /// By commit id and by the name that messages use for the commit.
-    deployments: Arc<Memo<(String, String), Deployment>>,
+    deployments: Arc<Mutex<Vec<Weak<Deployment>>>>,
     /// The value of `--base`.
     base_revision: Option<String>,
     base: OnceLock<anyhow::Result<Arc<Deployment>>>,
@@ -93,15 +91,33 @@ impl Workspace {
         }))
     }
 
+    /// Returns what a commit deploys. Callers share it for as long as one of them keeps it, so a long
+    /// wait does not accumulate commits.
     pub(crate) fn deployment(&self, revision: &Base) -> Arc<Deployment> {
-        let key = (revision.commit.id.clone(), revision.name.clone());
-        self.deployments.get_or_init(key, || {
-            Deployment::new(
-                Arc::clone(&self.repository),
-                revision.clone(),
-                self.builder(),
-            )
+        let mut known = self
+            .deployments
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        known.retain(|deployment| deployment.strong_count() > 0);
+        let existing = known
+            .iter()
+            .filter_map(Weak::upgrade)
+            .find(|deployment| deployment.revision == *revision);
+
+        existing.unwrap_or_else(|| {
+            let deployment = Arc::new(self.separate_deployment(revision));
+            known.push(Arc::downgrade(&deployment));
+            deployment
         })
+    }
+
+    /// Like [`Self::deployment`], but shares no earlier read, and so none of their errors.
+    pub(crate) fn separate_deployment(&self, revision: &Base) -> Deployment {
+        Deployment::new(
+            Arc::clone(&self.repository),
+            revision.clone(),
+            self.builder(),
+        )
     }
 
     /// Returns the clusters of the base, for a caller that must not miss one.

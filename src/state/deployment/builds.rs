@@ -1,4 +1,4 @@
-//! Builds each root of a commit once.
+//! Builds each root of a commit, as it is committed, at most once.
 //!
 //! The methods take the builder of the caller's report, and add the build to its notes even if the
 //! output comes from the cache.
@@ -10,6 +10,7 @@ use super::{Deployment, read_clusters};
 use crate::builder::{BuildOutput, Builder};
 use crate::discovery::{Controller, Root};
 use crate::errors::{borrow_result, with_hint};
+use crate::failure::{FailureKind, kind_of};
 use crate::kustomize::restrict::Restrictor;
 use crate::memo::Memo;
 use crate::model::cluster::Cluster;
@@ -90,7 +91,7 @@ impl Deployment {
     ) -> anyhow::Result<Vec<Cluster>> {
         match self.build_cluster_manifests(root, builder) {
             Ok(built) => read_clusters(root, &apply_flux_changes(built, root)),
-            Err(error) if self.needs_outside_files(root, builder) => {
+            Err(error) if self.needs_outside_files(root, &error, builder) => {
                 let hint =
                     "if its controller allows that, set `loadRestrictor: none` in leeward.yaml";
                 Err(with_hint(&error, hint))
@@ -103,13 +104,22 @@ impl Deployment {
     /// lists this build.
     pub(crate) fn load_clusters_unrestricted(&self, root: &Root) -> anyhow::Result<Vec<Cluster>> {
         // The restrictor changes no output, so the build that other callers need is tried first.
-        self.load_clusters(root, &self.builder)
-            .or_else(|_| self.load_clusters(&without_restrictor(root), &self.builder))
+        match self.load_clusters(root, &self.builder) {
+            Err(error) if may_be_restricted(root, &error) => {
+                self.load_clusters(&without_restrictor(root), &self.builder)
+            }
+            result => result,
+        }
     }
 
-    /// Returns whether a root that has failed to build does so without its load restrictor.
-    pub(crate) fn needs_outside_files(&self, root: &Root, builder: &Builder) -> bool {
-        root.restrictor != Restrictor::None
+    /// Returns whether a root that has failed with `error` builds without its load restrictor.
+    pub(crate) fn needs_outside_files(
+        &self,
+        root: &Root,
+        error: &anyhow::Error,
+        builder: &Builder,
+    ) -> bool {
+        may_be_restricted(root, error)
             && self
                 .build_cluster_manifests(&without_restrictor(root), builder)
                 .is_ok()
@@ -131,6 +141,11 @@ impl Deployment {
         report_builder.add_usage(&cached.builder);
         borrow_result(&cached.output).cloned()
     }
+}
+
+/// Returns whether the load restrictor may have caused `error`. A timeout would only be repeated.
+fn may_be_restricted(root: &Root, error: &anyhow::Error) -> bool {
+    root.restrictor != Restrictor::None && kind_of(error) == FailureKind::Refused
 }
 
 fn without_restrictor(root: &Root) -> Root {

@@ -57,7 +57,9 @@ impl<'a> SetupSubject<'a> {
         let mut reads_outside_files = false;
         let mut findings = Vec::new();
         for (root, mut result) in base.clusters_by_root()? {
-            if result.is_err() && base.needs_outside_files(root, &builder) {
+            if let Err(error) = &result
+                && base.needs_outside_files(root, error, &builder)
+            {
                 reads_outside_files = true;
                 result = base.load_clusters_unrestricted(root);
             }

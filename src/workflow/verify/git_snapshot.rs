@@ -8,8 +8,9 @@ use super::VerifyRequest;
 use super::desired::build_desired_cluster;
 use crate::fleet::Fleet;
 use crate::git::Base;
-use crate::state::Workspace;
+use crate::memo::Memo;
 use crate::state::incidents::Proposal;
+use crate::state::{Deployment, Workspace};
 use crate::verify::{self, Check, DesiredCluster, ExpectedChange, MergedState};
 
 pub(super) struct GitSnapshot<'a> {
@@ -17,6 +18,8 @@ pub(super) struct GitSnapshot<'a> {
     pub(super) workspace: &'a Workspace,
     pub(super) proposal: &'a Proposal,
     pub(super) desired: &'a DesiredCluster,
+    /// Shared by the clusters of one poll.
+    pub(super) applied_commits: &'a Memo<String, Deployment>,
     /// All clusters of the base.
     pub(super) fleet: &'a Fleet,
 }
@@ -71,9 +74,12 @@ impl GitSnapshot<'_> {
             .repository()?
             .commit_by_id(commit_id)
             .context("the commit was not fetched")?;
-        let deployment = self.workspace.deployment(&Base {
+        let revision = Base {
             name: commit.id.clone(),
             commit,
+        };
+        let deployment = self.applied_commits.get_or_init(revision.name.clone(), || {
+            self.workspace.separate_deployment(&revision)
         });
         build_desired_cluster(
             &deployment,

@@ -13,6 +13,7 @@ use crate::errors::to_failure;
 use crate::failure::Failure;
 use crate::fleet::Fleet;
 use crate::git::{Base, Repository};
+use crate::memo::Memo;
 use crate::model::incident::{Incident, IncidentCluster};
 use crate::state::incidents::{ClusterScope, Proposal, ProposalQuery, Proposals};
 use crate::state::{Deployment, Workspace};
@@ -21,6 +22,11 @@ use crate::verify::DesiredCluster;
 /// What Git says about the selected clusters at one time.
 pub(super) struct ProposalState {
     pub(super) base: Base,
+    /// Keeps the builds of the base for the next poll.
+    _deployment: Arc<Deployment>,
+    /// The other commits that controllers have applied, by id. Each poll starts without any, so that
+    /// it repeats a build that has failed.
+    pub(super) applied_commits: Memo<String, Deployment>,
     /// All clusters of the base.
     pub(super) fleet: Arc<Fleet>,
     /// In the order of [`ProposalWatcher::clusters`].
@@ -136,7 +142,7 @@ impl ProposalState {
     /// # Errors
     /// The error of a cluster fails the whole call only if no other cluster is selected.
     fn build(
-        deployment: &Deployment,
+        deployment: &Arc<Deployment>,
         builder: &Builder,
         request: &VerifyRequest,
         proposals: Proposals,
@@ -183,6 +189,8 @@ impl ProposalState {
 
         Ok(Self {
             base,
+            _deployment: Arc::clone(deployment),
+            applied_commits: Memo::default(),
             fleet,
             clusters,
             unselected,

@@ -213,6 +213,7 @@ impl<'r> SiteRun<'_, 'r> {
             workspace: self.workspace,
             proposal: &cluster.proposal,
             desired: &cluster.desired,
+            applied_commits: &self.state.applied_commits,
             fleet: &self.state.fleet,
         }
     }

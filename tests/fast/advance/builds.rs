@@ -8,7 +8,7 @@ use crate::support::exit_code::USAGE;
 use crate::support::programs;
 use crate::support::repo::{Run, TestRepo, search_path};
 use crate::support::script::write_script;
-use crate::support::two_sites::{MANIFEST, SITES};
+use crate::support::two_sites::{MANIFEST, NO_CONTEXTS, SITES, TwoSites};
 
 /// A line of the manifest that tells the newest commit from earlier ones.
 const NEWEST_IMAGE: &str = "image: newest";
@@ -168,4 +168,24 @@ fn a_run_with_an_open_incident_builds_each_root_of_the_base_once() {
     world.merge_and_apply();
 
     assert_eq!(list_base_builds(&mut world, "Started a test backup"), SITES);
+}
+
+#[test]
+fn a_build_that_times_out_is_not_repeated_without_the_load_restrictor() {
+    let repo = TwoSites::new(NO_CONTEXTS).repo;
+    let folder = tempfile::tempdir().unwrap();
+    write_script(
+        &folder.path().join("kustomize"),
+        "[ \"$1\" = version ] && exec echo v5.6.0\nexec sleep 60\n",
+    );
+    let path = format!("{}:{}", folder.path().display(), search_path().display());
+
+    let line = "plan --cluster eu:shop/db --to new --builder binary --timeout 1 --verbose";
+    let run = repo.leeward_with_env(&line.split(' ').collect::<Vec<_>>(), &[("PATH", &path)]);
+
+    let builds = run
+        .stderr
+        .lines()
+        .filter(|line| line.contains(" build eu") && !line.contains("kustomize"));
+    assert_eq!(builds.count(), 1, "{run:?}");
 }

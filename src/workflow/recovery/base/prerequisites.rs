@@ -54,7 +54,7 @@ impl PlanContext<'_> {
             } else if self.expects_renamed_schedule(&cluster.root, merged, &earlier)? {
                 true
             } else {
-                // Try a build that keeps the overlay of `id` and lacks the earlier ones. ClusterSet
+                // Try a build that keeps the overlay of `id` and lacks the earlier ones. Clusters
                 // with the same incidents can differ in this, so each needs a build of its own.
                 let mut trial = self.created_kustomizations.clone();
                 let built = remove_earlier(&mut trial).and_then(|()| {

@@ -44,7 +44,7 @@ impl LoadedRoot {
         }
         match deployment.build_all_objects(&root, builder) {
             Ok(built) => Self::from_build(root, built),
-            Err(error) if deployment.needs_outside_files(&root, builder) => {
+            Err(error) if deployment.needs_outside_files(&root, &error, builder) => {
                 Err(suggest_restrictor(&error, &root))
             }
             Err(error) => Err(error),
