@@ -14,6 +14,8 @@ use super::profile::UNCLEAR;
 pub(super) fn parse_header(line: &str) -> Option<String> {
     let header = line.split_inclusive(']').next()?;
     let sections = parser().read(header.to_owned()).ok()?;
+    // A header on its own yields an empty section. The parser reads other text as a setting of its
+    // default section, which must not be mistaken for a profile.
     let (name, _) = sections
         .into_iter()
         .find(|(_, settings)| settings.is_empty())?;
@@ -40,11 +42,20 @@ fn parser() -> Ini {
 }
 
 /// Removes the quotes and the trailing comment from a value.
+///
+/// Returns [`UNCLEAR`] if the quote is not closed, occurs inside the value, or is followed by
+/// unexpected text. That sentinel is a control character that stands in for an ambiguous value, so
+/// that the setting is still recorded but its value is not guessed.
 pub(super) fn unquote(value: &str) -> &str {
+    // Captures the text between double or single quotes. One of these may follow:
+    // - `;`, which ends a shell statement.
+    // - An optional `;`, whitespace, and a comment that starts with `#` or `;`.
+    // - An optional `;` and, with no whitespace before it, a `#` comment that has no quotes.
     static QUOTED: LazyLock<Regex> = LazyLock::new(|| {
         Regex::new(r#"^(?:"(.*?)"|'(.*?)')(?:;|;?\s+[#;].*|;?#[^"']*)?$"#)
             .expect("the pattern is valid")
     });
+    // In an unquoted value, `#` or `;` starts a comment only at the start or after whitespace.
     static COMMENT: LazyLock<Regex> =
         LazyLock::new(|| Regex::new(r"(^|\s+)[#;]").expect("the pattern is valid"));
 

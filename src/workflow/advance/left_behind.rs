@@ -25,6 +25,16 @@ pub(super) struct LeftBehind<'a> {
     is_same_site: bool,
 }
 
+/// How far an outage is assumed to reach.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum OutageScope {
+    /// Only the site where the server failed.
+    SameSite,
+    /// Every site that shares the server. [`LeftBehind::is_at_risk`] checks this assumption against
+    /// a probe.
+    AllSites,
+}
+
 /// The outages that are proposed or merged and have not failed back, by endpoint.
 pub(super) struct OpenOutages<'a> {
     snapshot: &'a Snapshot<'a>,
@@ -61,26 +71,29 @@ impl<'a> OpenOutages<'a> {
             .filter(|storage| spec.uses(&storage.name) && !storage.is_volume());
         used.find_map(|storage| {
             let incidents = self.by_endpoint.get(storage.endpoint().as_str())?;
-            let find = |needs_probe| {
+            let find_incident = |scope| {
                 incidents
                     .iter()
-                    .find(|open| self.affects(open, cluster, needs_probe))
+                    .find(|open| self.affects(open, cluster, scope))
             };
-            let same_site = find(false);
+            let same_site = find_incident(OutageScope::SameSite);
+            let open = same_site.or_else(|| find_incident(OutageScope::AllSites))?;
             Some(LeftBehind {
                 storage: &storage.name,
-                incident: &same_site.or_else(|| find(true))?.incident,
+                incident: &open.incident,
                 is_same_site: same_site.is_some(),
             })
         })
     }
 
-    fn affects(&self, open: &OpenIncident, cluster: &Cluster, is_confirmed_by_probe: bool) -> bool {
+    /// Returns whether another cluster's incident affects `cluster`, if its outage has this scope.
+    fn affects(&self, open: &OpenIncident, cluster: &Cluster, scope: OutageScope) -> bool {
         let outage = Outage {
             endpoint: &open.incident.affected.endpoint,
             seen_from: self.snapshot.location(&open.cluster),
             started_at: open.incident.opened_at.parse().ok(),
-            is_confirmed_by_probe,
+            // An outage extends to other sites only if it counts as confirmed.
+            is_confirmed_by_probe: scope == OutageScope::AllSites,
         };
         open.cluster != cluster.id && self.snapshot.is_affected(cluster, &outage)
     }
@@ -113,8 +126,12 @@ impl LeftBehind<'_> {
             probe.storage.as_ref() == Some(self.storage) && describe_fault(probe).is_none()
         });
         if self.is_same_site {
+            // The server has already failed from this site, so only a passing probe clears it. Even
+            // that is not enough if it was full or lost its write quorum, because reads still work.
             !passes_probe || needs_write_probe(self.incident)
         } else {
+            // The fault may be limited to the other site, for example to its network. It counts
+            // here only if a probe finds the same cause as the incident.
             !passes_probe
                 && diagnosis.is_confirmed_by_probe()
                 && diagnosis.report.leading_suspect.cause.name() == self.incident.cause.name

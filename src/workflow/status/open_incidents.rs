@@ -1,5 +1,7 @@
 //! The reviewed incidents, with the data that `advance` needs to continue them.
 
+use std::collections::BTreeMap;
+
 use super::review::IncidentReview;
 use super::rollout::rollout_in_base;
 use crate::git::Repository;
@@ -22,10 +24,12 @@ pub(crate) struct OpenIncident {
     /// The folder of the overlay.
     pub(crate) folder: RepoPath,
     pub(crate) incident_file: String,
+    /// Where the incident is in its lifecycle: its action, its stage and the work left for binlogs.
     pub(crate) state: IncidentState,
-    /// The state of the current stage, regardless of any proposal for the next one.
+    /// How far that stage has got in Git, such as proposed, merged or reverted. A proposal for the
+    /// next stage does not affect it, and it carries no evidence of backups.
     pub(crate) rollout: Rollout,
-    /// That state in a sentence.
+    /// The rollout in a sentence.
     pub(crate) description: String,
     /// Whether a revert has taken the incident back to an earlier stage.
     pub(crate) is_stage_reverted: bool,
@@ -35,11 +39,13 @@ pub(crate) struct OpenIncident {
 
 impl OpenIncident {
     /// Returns whether this is a rotation with only its cleanup left to do.
+    ///
+    /// This assumes that a backup has succeeded with the new key, and does not check it.
     pub(crate) fn may_revoke_old_key(&self) -> bool {
-        let proven = Rollout::Merged(BackupEvidence::OnCurrentStorage);
+        let assumed_rollout = Rollout::Merged(BackupEvidence::OnCurrentStorage);
         self.is_merged()
             && self.incident.has_new_keys()
-            && next_step(self.state, proven) == NextStep::Propose(Stage::Cleanup)
+            && next_step(self.state, assumed_rollout) == NextStep::Propose(Stage::Cleanup)
     }
 
     pub(crate) fn is_merged(&self) -> bool {
@@ -95,14 +101,15 @@ impl IncidentReview {
 /// The failback of several outages in a row is proposed under the id of the first. It continues the
 /// last one too.
 fn share_failback_proposals(incidents: &mut [OpenIncident]) {
-    let failbacks: std::collections::BTreeMap<(ClusterId, String), ProposalStatus> = (incidents
-        .iter())
-    .filter_map(|open| {
-        let proposal = open.proposal.clone()?;
-        let key = (open.cluster.clone(), open.incident.id.clone());
-        (proposal.stage == Stage::Failback).then_some((key, proposal))
-    })
-    .collect();
+    let mut failbacks = BTreeMap::new();
+    for open in incidents.iter() {
+        if let Some(proposal) = &open.proposal
+            && proposal.stage == Stage::Failback
+        {
+            let key = (open.cluster.clone(), open.incident.id.clone());
+            failbacks.insert(key, proposal.clone());
+        }
+    }
 
     for open in incidents.iter_mut().filter(|open| open.proposal.is_none()) {
         let key = (open.cluster.clone(), open.first_in_chain.id.clone());

@@ -1,5 +1,5 @@
-//! The results of discovery: a [`Root`] is a folder that is deployed as a unit, and its [`Owner`]
-//! is the Flux or Argo CD object that deploys it.
+//! The results of discovery: a [`Root`] is a folder or a file of Helm values that is deployed as a
+//! unit, and its [`Owner`] is the Flux or Argo CD object that deploys it.
 
 use std::fmt;
 
@@ -76,12 +76,18 @@ pub enum TransformEffect {
     Other,
 }
 
-/// A folder that is deployed as a unit: a kustomization, or a "plain" folder of manifests without
-/// one.
+/// A part of the repository that is deployed as a unit.
+///
+/// There are three kinds of root:
+///
+/// - A folder with a kustomization.
+/// - A "plain" folder, which has manifests but no kustomization. See [`Self::is_plain`].
+/// - A file of Helm values. See [`Self::is_values_file`].
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Root {
+    /// The path of the folder, or that of the values file without its extension.
     pub path: RepoPath,
-    /// Its kustomization file; `None` for a folder of plain manifests.
+    /// The kustomization file, or `None` for a plain folder or a values file.
     pub kustomization: Option<RepoPath>,
     /// The object that deploys the folder, if the repository has one.
     pub owner: Option<Owner>,

@@ -110,6 +110,14 @@ pub(super) fn collect_all_words(value: &Value, secrets: &mut Vec<String>) {
     }
 }
 
+/// Walks `value` recursively and applies the heuristics that suit each node.
+///
+/// - An object may have Secret data, a variable's `name` and `value`, an `endpointUrl` with
+///   credentials, fields with sensitive names, or Helm values.
+/// - An array is read as the arguments of a command.
+/// - A string is searched by [`collect_from_text`].
+///
+/// The heuristics overlap, so a secret may be collected more than once.
 pub(super) fn collect_from_value(value: &Value, secrets: &mut Vec<String>) {
     match value {
         Value::Object(fields) => {
@@ -218,51 +226,67 @@ fn option_secrets(name: &str, value: &str) -> Vec<String> {
 /// Collects secrets inside a string: embedded JSON, bearer tokens, and options or settings in a
 /// script.
 fn collect_from_text(text: &str, secrets: &mut Vec<String>) {
-    if text.starts_with(['{', '['])
-        && let Ok(value) = serde_json::from_str::<Value>(text)
-    {
-        collect_from_value(&value, secrets);
-    }
+    collect_from_embedded_json(text, secrets);
 
-    let trimmed = |word: &str| word.trim_matches(['"', '\'', '`', ',', ';']).to_owned();
+    let is_multiline = text.contains('\n');
     for line in text.lines() {
-        let words: Vec<String> = line.split_whitespace().map(trimmed).collect();
-        let bearer_pairs = words.windows(2).filter(|pair| {
-            let word = pair[0]
-                .rsplit([':', '='])
-                .next()
-                .unwrap_or_default()
-                .trim_start_matches(['"', '\'']);
-            word.eq_ignore_ascii_case("bearer")
-        });
+        let words: Vec<&str> = line.split_whitespace().map(trim_punctuation).collect();
 
-        let mut candidates: Vec<String> = bearer_pairs.map(|pair| pair[1].clone()).collect();
-        // For example `run --token x` or `password = x`.
-        let is_command_or_setting =
-            words.len() > 1 && !words[0].contains('=') && !words[0].starts_with('-');
-        if is_command_or_setting {
-            collect_from_arguments(
-                &words.iter().map(String::as_str).collect::<Vec<_>>(),
-                &mut candidates,
-            );
-            let setting = line
-                .split_once('=')
-                .map(|(name, value)| (name.trim(), value.trim()));
-            let setting = setting.filter(|(name, _)| !name.contains(char::is_whitespace));
-            candidates
-                .extend(setting.and_then(|(name, value)| variable_secret(name, &trimmed(value))));
-        } else if text.contains('\n') {
+        let mut candidates = bearer_tokens(&words);
+        if is_command_or_setting(&words) {
+            collect_from_arguments(&words, &mut candidates);
+            candidates.extend(setting_secret(line));
+        } else if is_multiline {
             // A line such as `--token=x` in a longer text. If it is a whole list item instead,
             // `collect_from_value` has already handled it.
             collect_from_arguments(&[line.trim()], &mut candidates);
         }
 
-        secrets.extend(
-            candidates
-                .into_iter()
-                .filter(|part| part.len() >= MIN_SECRET_LENGTH),
-        );
+        candidates.retain(|candidate| candidate.len() >= MIN_SECRET_LENGTH);
+        secrets.extend(candidates);
     }
+}
+
+/// Collects secrets from `text` if it is a JSON object or array.
+fn collect_from_embedded_json(text: &str, secrets: &mut Vec<String>) {
+    if text.starts_with(['{', '['])
+        && let Ok(value) = serde_json::from_str::<Value>(text)
+    {
+        collect_from_value(&value, secrets);
+    }
+}
+
+/// Returns each word that follows `Bearer`, also in forms such as `Authorization:"Bearer x"`.
+fn bearer_tokens(words: &[&str]) -> Vec<String> {
+    let mut tokens = Vec::new();
+    for pair in words.windows(2) {
+        let after_name = pair[0].rsplit([':', '=']).next().unwrap_or_default();
+        let scheme = after_name.trim_start_matches(['"', '\'']);
+        if scheme.eq_ignore_ascii_case("bearer") {
+            tokens.push(pair[1].to_owned());
+        }
+    }
+    tokens
+}
+
+/// Returns whether the words of a line look like `run --token x` or `password = x`.
+fn is_command_or_setting(words: &[&str]) -> bool {
+    words.len() > 1 && !words[0].contains('=') && !words[0].starts_with('-')
+}
+
+/// Returns the value of a `name = value` line if the name is a single, sensitive word.
+fn setting_secret(line: &str) -> Option<String> {
+    let (name, value) = line.split_once('=')?;
+    let name = name.trim();
+    if name.contains(char::is_whitespace) {
+        return None;
+    }
+    variable_secret(name, trim_punctuation(value.trim()))
+}
+
+/// Removes quotes, commas and semicolons from both ends of `text`.
+fn trim_punctuation(text: &str) -> &str {
+    text.trim_matches(['"', '\'', '`', ',', ';'])
 }
 
 /// Returns the value of a field whose name marks it as a secret, rather than as a reference to one.

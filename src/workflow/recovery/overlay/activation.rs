@@ -5,6 +5,8 @@
 //! The entry can go into `components` or `patches`. Each method is tried in turn: the overlay is
 //! rendered, the root is built, and the first result that matches the plan is kept.
 
+mod rendering;
+
 use anyhow::Context as _;
 
 use super::editor::{PlannedOverlay, RebuiltCluster, RootEditor};
@@ -15,12 +17,9 @@ use crate::failure::{FailureKind, kind_of, refused};
 use crate::kustomize::files::Files as _;
 use crate::model::cluster::Cluster;
 use crate::model::path::RepoPath;
-use crate::model::yaml::has_same_values;
-use crate::render::overlay::{
-    ActivationMethod, OVERLAY_FILES, Overlay, OverlayPlacement, patch_target, render_overlay,
-};
+use crate::render::overlay::{ActivationMethod, OVERLAY_FILES};
 use crate::render::proof::ProofMismatch;
-use crate::render::yaml_edit::{self, PatchTarget};
+use crate::render::yaml_edit;
 use crate::state::changes::{FileChanges, read_with_changes, with_changes};
 use crate::suggestion::{Flag, Hint, placeholder};
 
@@ -39,6 +38,23 @@ enum Rejection {
     Mismatch(Box<ProofMismatch>, FileChanges),
     /// The patch cannot be rendered for this method, or does not build.
     Unrenderable(String),
+}
+
+impl Rejection {
+    /// Explains, for the report, why a later method was used.
+    fn into_fallback_reason(self) -> String {
+        match self {
+            Self::Mismatch(mismatch, _) => {
+                let ProofMismatch {
+                    object_name: object,
+                    path,
+                    ..
+                } = *mismatch;
+                format!("with a component, `{object}` would differ from the plan at `{path}`")
+            }
+            Self::Unrenderable(message) => message,
+        }
+    }
 }
 
 enum AttemptOutcome {
@@ -143,57 +159,54 @@ impl RootEditor<'_> {
         overlays: &[PlannedOverlay],
         changes: &mut FileChanges,
     ) -> anyhow::Result<RebuiltCluster> {
-        let mut candidates = Vec::new();
-        for &method in self.methods {
-            candidates.push(ActivationCandidate {
-                method,
-                keeps_position: true,
-            });
-            candidates.push(ActivationCandidate {
-                method,
-                keeps_position: false,
-            });
-        }
-
         // Why the previous method failed. The report shows it if a later method works.
-        let mut fallback_reason: Option<String> = None;
-        for (index, &candidate) in candidates.iter().enumerate() {
-            let rejection = match self.try_candidate(overlays, candidate, changes)? {
+        let mut last_rejection = None;
+        for &method in self.methods {
+            match self.try_method(overlays, method, changes)? {
                 AttemptOutcome::Accepted(rebuilt) => {
                     return Ok(RebuiltCluster {
-                        fallback_reason,
+                        fallback_reason: last_rejection.map(Rejection::into_fallback_reason),
                         ..rebuilt
                     });
                 }
-
-                // A method has failed only after its second candidate, with the entry at the end.
-                AttemptOutcome::Rejected(rejection) if !candidate.keeps_position => rejection,
-                AttemptOutcome::Rejected(_) | AttemptOutcome::NotApplicable => continue,
-            };
-
-            let is_last = index + 1 == candidates.len();
-            fallback_reason = Some(match rejection {
-                Rejection::Mismatch(mismatch, changes) if is_last => {
-                    return Err(explain_mismatch(self, overlays, &changes, &mismatch)?.into());
-                }
-                Rejection::Unrenderable(message) if is_last => {
-                    return Err(refused(message)
-                        .hint(Hint::flag(Flag::ACTIVATION, "auto"))
-                        .into());
-                }
-                Rejection::Mismatch(mismatch, _) => {
-                    let ProofMismatch {
-                        object_name: object,
-                        path,
-                        ..
-                    } = *mismatch;
-                    format!("with a component, `{object}` would differ from the plan at `{path}`")
-                }
-                Rejection::Unrenderable(message) => message,
-            });
+                AttemptOutcome::Rejected(rejection) => last_rejection = Some(rejection),
+                AttemptOutcome::NotApplicable => {}
+            }
         }
 
-        Err(refused("no activation was tried").into())
+        match last_rejection {
+            Some(Rejection::Mismatch(mismatch, changes)) => {
+                Err(explain_mismatch(self, overlays, &changes, &mismatch)?.into())
+            }
+            Some(Rejection::Unrenderable(message)) => Err(refused(message)
+                .hint(Hint::flag(Flag::ACTIVATION, "auto"))
+                .into()),
+            None => Err(refused("no activation was tried").into()),
+        }
+    }
+
+    /// Tries a method for the last of `overlays`: first with the entry where it already is, then
+    /// with the entry at the end. Only the second attempt can reject the method.
+    fn try_method(
+        &self,
+        overlays: &[PlannedOverlay],
+        method: ActivationMethod,
+        changes: &mut FileChanges,
+    ) -> anyhow::Result<AttemptOutcome> {
+        let in_position = ActivationCandidate {
+            method,
+            keeps_position: true,
+        };
+        let outcome = self.try_candidate(overlays, in_position, changes)?;
+        if matches!(outcome, AttemptOutcome::Accepted(_)) {
+            return Ok(outcome);
+        }
+
+        let at_end = ActivationCandidate {
+            method,
+            keeps_position: false,
+        };
+        self.try_candidate(overlays, at_end, changes)
     }
 
     /// Tries a candidate for the last of `overlays`. Updates `changes` only if it is accepted.
@@ -269,86 +282,13 @@ impl RootEditor<'_> {
         changes: &FileChanges,
         without_overlay: FileChanges,
     ) -> anyhow::Result<Option<FileChanges>> {
-        let render_with = |target| self.render(planned, patch_input, candidate.method, target);
-
-        let kustomization = self.root.host.kustomization()?;
-        let prior_changes = if candidate.keeps_position {
-            changes
+        let method = candidate.method;
+        if candidate.keeps_position {
+            self.replace_overlay(planned, patch_input, method, changes, without_overlay)
         } else {
-            &without_overlay
-        };
-        let bytes = read_with_changes(self.files, kustomization, prior_changes)?;
-
-        // A merged overlay may select its cluster with the exact namespace, where `choose_target`
-        // would be more lenient. Keep that form, so that the `target` alone causes no change.
-        let is_in_base = |overlay: &Overlay| match candidate.method {
-            ActivationMethod::Component => self.has_files(overlay),
-            ActivationMethod::Append => {
-                yaml_edit::insert_item(&bytes, &overlay.item).is_ok_and(|edited| edited == bytes)
-            }
-        };
-        let with_exact_target = if candidate.keeps_position {
-            Some(render_with(patch_target(
-                &patch_input.backup_source.object,
-            ))?)
-        } else {
-            None
-        };
-        let overlay = match with_exact_target {
-            Some(overlay) if is_in_base(&overlay) => overlay,
-            _ => render_with(self.choose_target(patch_input))?,
-        };
-
-        let edited = yaml_edit::insert_item(&bytes, &overlay.item)
-            .with_context(|| format!("failed to edit `{kustomization}`"))?;
-        // Inserting an entry that already exists changes nothing.
-        let is_new_entry = edited != bytes;
-        if candidate.keeps_position && is_new_entry {
-            return Ok(None);
+            self.append_overlay(planned, patch_input, method, without_overlay)
+                .map(Some)
         }
-
-        // Rendering the same overlay again must not undo the work of a formatter.
-        if candidate.keeps_position && self.has_files(&overlay) {
-            return Ok(Some(changes.clone()));
-        }
-
-        let mut changes = without_overlay;
-        changes.extend(
-            overlay
-                .files
-                .into_iter()
-                .map(|(path, bytes)| (path, Some(bytes))),
-        );
-        changes.insert(kustomization.clone(), Some(edited));
-        Ok(Some(changes))
-    }
-
-    fn render(
-        &self,
-        planned: &PlannedOverlay,
-        patch_input: &Cluster,
-        method: ActivationMethod,
-        target: PatchTarget,
-    ) -> anyhow::Result<Overlay> {
-        let PlannedOverlay { plan, folder, .. } = planned;
-        let incident = plan.incident.as_ref().context("the plan was refused")?;
-        let spec_changes = self.restore_variables(plan, &patch_input.backup.value)?;
-        let placement = OverlayPlacement {
-            root: &plan.cluster.id.root,
-            folder,
-            cluster_name: &plan.cluster.id.namespaced_name(),
-            target,
-        };
-        render_overlay(&placement, incident, &spec_changes, patch_input, method)
-    }
-
-    /// Returns whether the base has the files of an overlay, in any formatting.
-    fn has_files(&self, overlay: &Overlay) -> bool {
-        overlay.files.iter().all(|(path, rendered)| {
-            self.files
-                .read(path.as_str())
-                .is_ok_and(|existing| has_same_values(&existing, rendered))
-        })
     }
 
     /// Returns `changes` with the merged version of an overlay removed, so that its folder is free.

@@ -2,7 +2,20 @@
 //!
 //! Servers reuse codes: Garage reports a full quota as `AccessDenied`. So the rows go from the most
 //! to the least telling part of a response: a distinctive message, a specific code, a keyword in
-//! the message, a general code, and the status.
+//! the message, a general code, and the status. The first matching row wins.
+//!
+//! A line matches a row if *any* of these matchers recognizes it:
+//!
+//! - `codes` and `statuses` compare the parsed error code and HTTP status.
+//! - `keywords` searches only the message of a response, so it can use common words like `quota`.
+//! - `phrases` searches the whole line, even one without a response, so it needs distinctive text.
+//!
+//! The line must also meet *all* conditions that the row sets:
+//!
+//! - `with` requires one of its texts in the line, and `without` forbids each of its texts.
+//! - `step` and `client` require that step and that client.
+//!
+//! `|` separates alternatives. Codes are case-sensitive, and all other texts are in lower case.
 
 use crate::diagnose::classify::signature::LineMeaning::ConnectionBroke;
 use crate::diagnose::classify::signature::Specificity::General;
@@ -91,6 +104,8 @@ pub(super) static SIGNATURES: &[Signature] = &[
              `s3.forcePathStyle`, and pass `--s3-bucket-lookup=dns` or `=path` to xbcloud",
         ),
     cause("plain-http", TlsPlainHttp, Certain, S3_ERRORS).keywords("plain-text request|does not support http."),
+    // `OtherBytes` is leeward's own error code. The write probe reports it if its test object is
+    // read back with different content.
     cause("probe-other-bytes", S3Dialect, Likely, LIBRARIES).phrases("(otherbytes)"),
     // Keys.
     cause("unknown-key", AccessKeyUnknown, Certain, S3_ERRORS)

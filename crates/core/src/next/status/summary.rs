@@ -18,7 +18,11 @@ pub struct StatusRow<'a> {
     pub incident: &'a str,
     /// The full name of the cluster, or `None` if the incident file is unreadable.
     pub cluster: Option<String>,
-    /// The branch that `step` proposes to, or else the unmerged branch that has the cluster.
+    /// The Git branch whose next proposal must include this cluster.
+    ///
+    /// If `step` is a proposal, this is the branch that it writes, which may not exist yet.
+    /// Otherwise it is the unmerged branch that already has the cluster, if any. Rows of both kinds
+    /// are grouped by this name, so that adding one cluster to a branch does not drop another.
     pub branch: Option<String>,
     /// The step that can be taken now.
     pub step: Option<Step<'a>>,
@@ -99,7 +103,9 @@ fn find_shared_proposals<'a>(
         .collect()
 }
 
-/// Returns `None` if no cluster of a branch is ready, or if the branch has only one.
+/// Returns one proposal for all `rows`, which share a branch.
+///
+/// Returns `None` if no cluster is ready, or if the branch has only one cluster.
 fn propose_together<'a>(
     rows: &[&'a StatusRow<'_>],
     cluster_counts: &ClusterCounts<'_>,
@@ -109,14 +115,18 @@ fn propose_together<'a>(
         return None;
     }
 
-    // If one cluster needs its Secrets to be read, the run does.
+    // The shared proposal copies the incident, stage and keys of one ready cluster. Prefer one that
+    // reads Secrets, because the whole run has to read them if any cluster does.
     let ready = || rows.iter().filter_map(|row| row.proposal());
     let with_secrets = ready().find(|proposal| proposal.keys.reads_secrets);
-    let model = with_secrets.or_else(|| ready().next())?;
+    let template = with_secrets.or_else(|| ready().next())?;
 
-    let mut shared = Proposal::new(model.incident, model.stage);
-    shared.keys = model.keys;
-    if cluster_counts.get(model.incident) != Some(&clusters.len()) {
+    let mut shared = Proposal::new(template.incident, template.stage);
+    shared.keys = template.keys;
+
+    // An empty `shared.clusters` selects all clusters of the incident, so they need no listing.
+    let has_all_clusters = cluster_counts.get(template.incident) == Some(&clusters.len());
+    if !has_all_clusters {
         shared.clusters.extend(clusters);
     }
     Some(Step::Propose(shared))
