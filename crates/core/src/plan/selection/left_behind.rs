@@ -12,8 +12,6 @@ use crate::plan::{ClusterInstance, Plan, would_change};
 use crate::redact;
 use crate::suggestion::Hint;
 
-const FINDING_ID: &str = "cluster-left-behind";
-
 /// How sure it is that a cluster writes to the old storage. `Certain` sorts first, so `min` picks
 /// the strongest evidence.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -95,7 +93,7 @@ impl<'a> OldStorage<'a> {
                 self.describe(usage),
                 names.join(", ")
             );
-            findings.push(Finding::warn(FINDING_ID, message));
+            findings.push(Finding::warn("cluster-left-behind", message));
         }
         findings
     }
@@ -121,7 +119,7 @@ impl<'a> OldStorage<'a> {
                 self.describe(usage),
                 list_unmanaged(&clusters)
             );
-            findings.push(Finding::warn(FINDING_ID, message).hint(advise(&clusters)));
+            findings.push(Finding::warn("cluster-left-behind", message).hint(advise(&clusters)));
         }
         findings
     }

@@ -7,6 +7,7 @@ mod cluster;
 mod failback;
 mod fixture;
 mod ids;
+mod installations;
 mod integrity;
 mod operator;
 mod pitr;

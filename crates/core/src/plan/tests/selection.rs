@@ -10,7 +10,8 @@ use crate::model::setting::Setting;
 use crate::plan::plan;
 use crate::plan::selection::{
     ComparedCluster, DiagnosedSubject, OldStorage, Outage, Recommendation, Support, TargetRanking,
-    UnselectedCluster, candidate_endpoints, storages_in_use,
+    UnselectedCluster, candidate_endpoints, describe_open_incidents, storages_in_use,
+    warn_assumed_storage,
 };
 
 const ON_OTHER_ENDPOINT: &str = "storages: {minio-a: {s3: {endpointUrl: 'https://z:9000'}}}";
@@ -146,8 +147,10 @@ fn a_diagnosis_without_names_is_compared_by_its_host() {
     };
 
     assert_eq!(about("bucket.a:9000").check(&selected), None);
+    let finding = about("c:9000").check(&selected).unwrap();
+    assert_eq!(finding.id, "diagnosis-foreign");
     assert_eq!(
-        about("c:9000").check(&selected).unwrap().message,
+        finding.message,
         "the diagnosis is about `c:9000`, not about `a:9000`: it does not support this plan"
     );
 }
@@ -165,6 +168,7 @@ fn an_unselected_cluster_on_the_old_endpoint_is_left_behind() {
         };
         old.check_unselected(&[unselected])
             .pop()
+            .filter(|finding| finding.id == "cluster-left-behind")
             .map(|finding| finding.message)
     };
 
@@ -175,4 +179,39 @@ fn an_unselected_cluster_on_the_old_endpoint_is_left_behind() {
     );
     assert!(warning("{}", false).unwrap().contains("possibly still"));
     assert_eq!(warning(ON_OTHER_ENDPOINT, true), None);
+}
+
+#[test]
+fn a_diagnosis_without_a_cause_does_not_contradict_an_action() {
+    let recommendation = Recommendation {
+        cause: Cause::CannotTell,
+        confidence: Confidence::Certain,
+        remedy: Cause::CannotTell.remedy(),
+        advice: "",
+        repair: None,
+    };
+
+    let finding = recommendation.check_action(Action::Failover, &RepairSettings::default());
+    assert_eq!(finding.unwrap().id, "diagnosis-open");
+}
+
+#[test]
+fn an_open_incident_of_the_endpoint_is_either_continued_or_warned_about() {
+    let open = [PlanCase::failover().plan().incident.unwrap()];
+    let ids = |continued, endpoint| -> Vec<&str> {
+        let findings = describe_open_incidents(&open, continued, endpoint);
+        findings.iter().map(|finding| finding.id).collect()
+    };
+
+    assert_eq!(ids(open.first(), "a:9000"), ["incident-continued"]);
+    assert_eq!(ids(None, "a:9000"), ["incident-open"]);
+    assert!(ids(None, "z:9000").is_empty());
+}
+
+#[test]
+fn an_assumed_storage_gets_the_busiest_one_as_a_hint() {
+    let finding = warn_assumed_storage("minio-a", &[&cluster(ONLY_ON_ARCHIVE)]).unwrap();
+
+    assert_eq!(finding.id, "storage-assumed");
+    assert_eq!(finding.hint.unwrap().to_string(), "--storage archive");
 }
