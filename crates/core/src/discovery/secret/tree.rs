@@ -7,7 +7,7 @@ use crate::kustomize::files::{Entry, Files};
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::object::Object;
 
-/// The input of [`SecretSources::read`].
+/// The input of `SecretSources::read`.
 pub struct SecretTree<'a> {
     pub files: &'a dyn Files,
     pub paths: &'a [(String, Entry)],
