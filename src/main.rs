@@ -173,8 +173,10 @@ fn run(
     console: &Console,
     now: jiff::Timestamp,
 ) -> anyhow::Result<commands::CommandOutput> {
+    // Without `/proc`, the executable can only be found through `PATH`.
+    let program = std::env::current_exe().unwrap_or_else(|_| "leeward".into());
     loop {
-        let result = commands::run(cli, now, &progress::show);
+        let result = commands::run_as(&program, cli, now, &progress::show);
         let undecided = result
             .as_ref()
             .err()

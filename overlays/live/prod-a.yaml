@@ -1,6 +1,6 @@
 # What `kubectl get pxc,kustomization -A -o yaml --show-managed-fields` says of cluster A one night: Flux applied it, then
 # somebody gave it two more nodes by `kubectl edit` and another storage by `kubectl patch`. Taken from a Kubernetes 1.34
-# API server with the operator's definitions; the demo and the README's sessions preview against it.
+# API server with the operator's definitions; tests and the manual's examples preview against it.
 apiVersion: pxc.percona.com/v1
 kind: PerconaXtraDBCluster
 metadata:

@@ -1,4 +1,4 @@
-# What `leeward preview --dry-run server` needs beside `read-only.yaml` (apply both; this one binds the same service
+# What `leeward preview --server-dry-run` needs beside `read-only.yaml` (apply both; this one binds the same service
 # account): `patch`, because a dry run is authorised like the real request, and `create`, for objects that are not there.
 #
 # Rights to write would be too much for a preview. So the ValidatingAdmissionPolicy below refuses every request of this

@@ -34,10 +34,9 @@ as_user() {
     (cd "$work/home" && "${change_user[@]}" env -i HOME="$work/home" TMPDIR="$work/home" PATH="${bin:?}:$work/system" "$@")
 }
 
-# The demo commits, merges and prints the state of the incident. Its last stage is `resume`.
 check_demo_output() {
-    check_contains 'the demo reaches its last stage' "$1" 'git merge --ff-only leeward/minio-a-'
-    check_contains 'the demo ends with an open incident' "$1" 'minio-b  resume'
+    check_contains 'the demo fails back' "$1" 'Bring the backups of 2 clusters back to minio-a'
+    check_contains 'the demo ends the incident' "$1" 'no open incident'
 }
 
 check_demo() {
@@ -51,8 +50,8 @@ check_demo() {
 
 # Prints the oldest glibc that the documentation promises.
 documented_glibc() {
-    grep -m 1 -oE 'glibc [0-9]+\.[0-9]+ or newer' "$checkout/docs/install.md" | cut -d ' ' -f 2 ||
-        fail "docs/install.md does not say 'glibc VERSION or newer'"
+    grep -m 1 -oE 'glibc [0-9]+\.[0-9]+ or newer' "$checkout/docs/setup.md" | cut -d ' ' -f 2 ||
+        fail "docs/setup.md does not say 'glibc VERSION or newer'"
 }
 
 check_glibc() {
@@ -62,7 +61,7 @@ check_glibc() {
 
     # A requirement without a number, such as GLIBC_ABI_DT_RELR, sorts last and fails too.
     printf '%s\n' "$needed" "$documented" | sort --version-sort --check=quiet ||
-        fail "the program needs glibc $needed, but docs/install.md promises $documented"
+        fail "the program needs glibc $needed, but docs/setup.md promises $documented"
     echo "ok: the program needs glibc $needed"
 }
 

@@ -29,6 +29,8 @@ mod withdraw;
 pub use complete::complete;
 
 use clap::{CommandFactory as _, ValueEnum as _};
+use std::path::Path;
+
 use jiff::Timestamp;
 
 use crate::cli::{Cli, CliCommand, Format};
@@ -113,7 +115,20 @@ impl CommandOutput {
 }
 
 /// Runs the command in `cli`. Commands that wait pass their current state to `show_progress`.
+///
+/// The demo starts the `leeward` executable in `PATH`.
 pub fn run(
+    cli: &Cli,
+    now: Timestamp,
+    show_progress: &dyn Fn(&str),
+) -> anyhow::Result<CommandOutput> {
+    run_as(Path::new("leeward"), cli, now, show_progress)
+}
+
+/// Like [`run`], with the path of the executable that the demo starts.
+#[doc(hidden)]
+pub fn run_as(
+    program: &Path,
     cli: &Cli,
     now: Timestamp,
     show_progress: &dyn Fn(&str),
@@ -130,7 +145,7 @@ pub fn run(
         CliCommand::Check(args) => check::run(args, format, now),
         CliCommand::Init(args) => init::run(args, format),
         CliCommand::Rbac(args) => rbac::run(args),
-        CliCommand::Demo(args) => demo::run(args, now),
+        CliCommand::Demo(args) => demo::run(args, program, format, now),
         CliCommand::Build(args) => build::run(args),
         CliCommand::Diagnose(args) => diagnose::run(args, format, now),
         CliCommand::Plan(args) => plan::run(args, format, now),

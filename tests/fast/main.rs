@@ -14,6 +14,7 @@ mod backups;
 mod build;
 mod check;
 mod cli;
+mod demo;
 mod diagnose;
 mod forge;
 mod git;

@@ -18,6 +18,7 @@ pub(crate) mod kustomize_input;
 pub(crate) mod leaks;
 pub(crate) mod live_cluster;
 pub(crate) mod live_sites;
+pub(crate) mod markdown;
 pub(crate) mod merged_incident;
 pub(crate) mod object_store;
 pub(crate) mod programs;

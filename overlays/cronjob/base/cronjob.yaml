@@ -27,7 +27,7 @@ spec:
               type: RuntimeDefault
           containers:
             - name: advance
-              image: "leeward:0.1.0"
+              image: "leeward:0.2.0"
               command: [/bin/sh, -ec]
               args:
                 - |
@@ -110,7 +110,7 @@ spec:
               type: RuntimeDefault
           containers:
             - name: check
-              image: "leeward:0.1.0"
+              image: "leeward:0.2.0"
               command: [/bin/sh, -ec]
               args:
                 - |

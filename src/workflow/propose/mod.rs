@@ -18,12 +18,11 @@ use crate::errors::to_external_failure;
 use crate::forge::PullRequestState;
 use crate::git::Signing;
 use crate::redact;
-use crate::report::PullRequestBody;
 use crate::state::Workspace;
 use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand};
 use crate::workflow::recovery::{
     ClusterFindings, RecoveryOutcome, RecoveryRequest, build_report, command_after_merge,
-    failure_if_refused, plan_recovery, pull_request_follow_up,
+    failure_if_refused, plan_recovery,
 };
 use crate::workflow::shared::forges;
 use commit::{CommitMode, commit_recovery, proposal_branch};
@@ -52,23 +51,6 @@ pub(crate) fn execute(
         ),
         None => commit_locally(workspace, &request.recovery, request.signing, now),
     }
-}
-
-/// Returns the title and the text that a pull request would have, as far as Git alone shows them.
-pub(crate) fn describe_pull_request(
-    workspace: &Workspace,
-    request: &RecoveryRequest,
-    now: Timestamp,
-) -> anyhow::Result<(String, String)> {
-    let recovery = plan_recovery(workspace, request, now)?;
-    let report = build_report(&recovery, request);
-    let body = PullRequestBody {
-        report: &report,
-        preview: None,
-        context: None,
-        follow_up: &pull_request_follow_up(&recovery, request, None),
-    };
-    Ok((report.title(), body.render(usize::MAX)))
 }
 
 fn commit_locally(

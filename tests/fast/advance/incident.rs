@@ -8,28 +8,9 @@ use crate::forge::fake::endpoints;
 use crate::support::http::Response;
 use crate::support::two_sites::MANIFEST;
 
-/// Asserts that each output of `advance` in the documentation is a part of `transcript`.
-fn assert_pages_quote(transcript: &str) {
-    for page in ["README.md", "docs/recovery.md"] {
-        let path = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join(page);
-        let text = std::fs::read_to_string(path).unwrap();
-        let quotes: Vec<&str> = text.split("$ leeward advance\n").skip(1).collect();
-        assert!(!quotes.is_empty(), "{page}");
-
-        for quote in quotes {
-            let output = quote.split("```").next().unwrap().trim_end();
-            assert!(
-                transcript.contains(&format!("\n{output}\n\n")),
-                "{page}:\n{output}"
-            );
-        }
-    }
-}
-
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn an_outage_ends_with_the_original_files() {
-    // The documentation quotes this transcript, so use its names.
     let mut world = World::healthy_with(|repo| {
         repo.replace(MANIFEST, " old", " minio-a");
         repo.replace("leeward.yaml", "  new:", "  minio-b:");
@@ -76,7 +57,6 @@ fn an_outage_ends_with_the_original_files() {
     advance(&mut world, "the cleanup is applied");
 
     insta::assert_snapshot!(transcript);
-    assert_pages_quote(&transcript);
     assert_eq!(world.person.git(&["diff", &first_commit, "main"]), "");
     assert_eq!(world.pulls().len(), 4);
 }

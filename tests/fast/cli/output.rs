@@ -317,26 +317,6 @@ fn next_commands_quote_paths_and_name_the_remote() {
             path_with_space.display()
         )
     );
-
-    // The demo prints its folder only once, in a quoted `cd` command.
-    let demo = repo.temp_dir().join("the demo");
-    let run = repo.leeward(&["demo", "--dir", demo.to_str().unwrap()]);
-    assert!(
-        run.stdout
-            .contains(&format!("\n  cd '{}'\n", demo.display())),
-        "{run:?}"
-    );
-    assert_eq!(run.stdout.matches("the demo").count(), 1, "{run:?}");
-}
-
-#[test]
-fn the_name_of_the_demo_folder_does_not_change_other_paths() {
-    // `a/` is also a part of the name `pxc-a/cluster1`.
-    let run = TestRepo::empty().leeward(&["demo", "--dir", "a"]).success();
-    assert!(
-        run.stdout.contains("  pxc-a/cluster1, pxc-b/cluster1: "),
-        "{run:?}"
-    );
 }
 
 #[test]

@@ -163,7 +163,7 @@ fn conflicting_or_invalid_variables_fail_only_a_command_that_uses_them() {
     ];
     let run = repo.leeward_with_env(&plan_without_selection, &conflicting);
     assert_eq!(run.code, USAGE, "{run:?}");
-    repo.leeward_with_env(&["demo"], &conflicting).success();
+    repo.leeward_with_env(&["schema"], &conflicting).success();
 
     let run = repo.leeward_with_env(&PLAN_ONE_CLUSTER, &[("LEEWARD_ALL", "maybe")]);
     assert_eq!(run.code, USAGE, "{run:?}");

@@ -16,7 +16,7 @@ fn may_import(importer: &str, imported: &str) -> bool {
 
     let allowed: &[&str] = match importer {
         "lib" | "main" | "commands" | "kustomize" => return true,
-        "workflow" => return !["cli", "commands", "console"].contains(&imported),
+        "workflow" => return !["cli", "commands", "console", "stand_ins"].contains(&imported),
         "compat" => &[
             "builder",
             "discovery",
@@ -30,11 +30,19 @@ fn may_import(importer: &str, imported: &str) -> bool {
             "workflow",
         ],
         "state" => {
-            return !["cli", "commands", "compat", "console", "workflow"].contains(&imported);
+            return ![
+                "cli",
+                "commands",
+                "compat",
+                "console",
+                "stand_ins",
+                "workflow",
+            ]
+            .contains(&imported);
         }
         "files" => &["kustomize", "s3"],
         "atomic_file" | "backoff" | "errors" | "memo" | "parallel" | "process" | "http_client"
-        | "verbose" | "backups" | "integrity" => &[],
+        | "stand_ins" | "verbose" | "backups" | "integrity" => &[],
         "advance" => &["diagnose", "integrity", "verify"],
         "readiness" => &["advance", "diagnose", "integrity", "plan"],
         "diagnose" => &["integrity"],
@@ -220,7 +228,7 @@ fn only_adapters_use_network_libraries() {
     );
     assert_absent(
         "tokio|async |block_on",
-        outside_of(&["download", "forge", "kubernetes", "s3"]),
+        outside_of(&["download", "forge", "kubernetes", "s3", "stand_ins"]),
     );
 }
 
@@ -231,10 +239,12 @@ fn suggested_commands_and_flags_are_not_written_as_strings() {
     });
     assert_absent(r#""flux (reconcile|resume|suspend) "#, |_| true);
 
-    // The examples in `--help` are fixed text.
+    // The examples in `--help` and the commands of the demo are fixed text.
     let subcommand =
         "(advance|backups|build|diagnose|key|plan|preview|propose|status|verify|withdraw)";
-    assert_absent(&format!(r#""leeward {subcommand}\b"#), outside_of(&["cli"]));
+    assert_absent(&format!(r#""leeward {subcommand}\b"#), |file| {
+        file.module != "cli" && !file.path.starts_with("src/commands/demo")
+    });
 
     // A sentence may mention a command, but not build one from values.
     assert_absent(&format!(r"`leeward {subcommand} [^`]*\{{"), |_| true);

@@ -48,7 +48,6 @@ fn without_servers() {
         transcript.run("preview --head leeward/minio-a-1122/protect --git-only");
         transcript.run("withdraw minio-a-1122");
 
-        transcript.run("demo --dir ../demo");
         transcript.run_as_text("schema advance");
         transcript.run_as_text("completions bash");
         transcript.run_as_text("man");

@@ -1,4 +1,4 @@
-//! Records the report that the demo shows, from a week of backups on fake servers.
+//! Records the example report in `overlays/live`, from a week of backups on fake servers.
 //!
 //! `LEEWARD_UPDATE=1 cargo test --test fast check::demo` rewrites it.
 
@@ -148,16 +148,4 @@ fn the_recording_is_the_output_of_check() {
         std::fs::write(&file, &report).unwrap();
     }
     assert_eq!(std::fs::read_to_string(file).unwrap(), report);
-}
-
-#[test]
-fn the_demo_writes_the_page() {
-    let repo = TestRepo::empty();
-
-    repo.leeward(&["demo", "--dir", "../demo"]).success();
-
-    assert!(
-        repo.read("../demo/readiness.html")
-            .contains(r#"<i class="gap" style="#)
-    );
 }
