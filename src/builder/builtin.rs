@@ -10,7 +10,7 @@ use crate::kustomize::{self, BuildError, Cache, Limits, Options, Version};
 use crate::model::object::Object;
 use crate::suggestion::{Flag, Hint};
 
-/// The name in reports. Section 1.6 of `docs/kustomize.md` explains the range of versions.
+/// The name in reports. Section 6.6 of `docs/conventions.md` explains the range of versions.
 pub(super) const NAME: &str = "the built-in builder (kustomize 5.5 to 5.8)";
 
 /// Builds like the given kustomize version. Also returns the features in use that other versions

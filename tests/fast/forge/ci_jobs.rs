@@ -1,4 +1,4 @@
-//! Runs the GitLab job from `docs/pipelines.md` and the scripts of the GitHub Actions against a
+//! Runs the GitLab job from `docs/setup.md` and the scripts of the GitHub Actions against a
 //! fake forge.
 //!
 //! A forge is GitHub, GitLab or Gitea. `CANARY` is its token. Most jobs run twice: the first run
@@ -52,10 +52,10 @@ fn gitlab_shell(repo: &HostedRepo, program: &str) -> Command {
     shell
 }
 
-/// Returns the first matching YAML block of `docs/pipelines.md`.
+/// Returns the first matching YAML block of `docs/setup.md`.
 fn find_documented_yaml(matches: impl Fn(&Value) -> bool) -> Value {
     let page =
-        std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/pipelines.md")).unwrap();
+        std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/setup.md")).unwrap();
     let blocks = page
         .split("```yaml\n")
         .skip(1)

@@ -15,7 +15,7 @@ mod finding_sources;
 mod findings;
 mod flags;
 mod layers;
+mod manual;
 mod pages;
-mod readme;
 mod sources;
 mod top_level;

@@ -73,7 +73,7 @@ pub(crate) mod source {
     pub(crate) const OPERATOR_DOCS: &str = "operator.md 7";
     /// Public bug reports that extend that table.
     pub(crate) const BUG_REPORTS: &str = "operator.md 7, public reports";
-    /// The errors of S3 servers, in docs/s3.md 2. The value is the released name of that page.
+    /// The errors of S3 servers, in docs/conventions.md 5.2.
     pub(crate) const S3_ERRORS: &str = "conventions.md 5.2";
     /// The operator's code.
     pub(crate) const OPERATOR_CODE: &str = "operator.md 12";
