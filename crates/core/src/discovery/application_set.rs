@@ -21,9 +21,9 @@ use crate::model::yaml;
 /// Limits the product of a matrix generator.
 const MAX_APPLICATIONS: usize = 10_000;
 
-/// What `*` matches in a Git generator's `directories`: a part of one path segment.
+/// The pattern for `*` in a Git generator's `directories`. It matches within one path segment.
 const STAR_IN_DIRECTORIES: &str = "[^/]*";
-/// What `*` matches in a Git generator's `files`: anything, across folders.
+/// The pattern for `*` in a Git generator's `files`. It matches across folders.
 const STAR_IN_FILES: &str = ".*";
 
 /// Matches `{{name}}`, `{{ .name }}` and `{{ index .path.segments 1 }}`.

@@ -27,7 +27,7 @@ pub(super) enum ManifestScope {
     Recursive,
 }
 
-/// What a Flux Kustomization, or one source of an Argo CD Application, says to apply.
+/// The sync settings of a Flux Kustomization, or of one source of an Argo CD Application.
 #[derive(Clone)]
 pub(super) struct SyncSpec {
     pub(super) source: DeploySource,

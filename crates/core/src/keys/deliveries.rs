@@ -14,7 +14,7 @@ use crate::model::backup::Storage;
 use crate::model::cluster::ClusterId;
 use crate::publish::{Delivery, DeliveryRequest, KubeContext, SecretManagement};
 
-/// What Git, the API servers and the user say about the Secrets that get a key.
+/// Plans how a new key reaches its Secrets, based on Git, the API servers and the user's options.
 pub struct DeliveryPlanner<'a> {
     pub clusters: &'a [ScopedCluster],
     /// The Secrets that must not get the key, with the reason.

@@ -55,8 +55,8 @@ impl WorkingKey<'_> {
     fn select_clusters(&self) -> Option<Vec<&String>> {
         let is_rotation = matches!(self.purpose, KeyPurpose::Rotation(_));
 
-        // Each backup pod reads the Secret anew. So a rotation is needed only to record the key's
-        // expiry date in Git, or to restart a binlog collector.
+        // Each backup pod reads the Secret when it starts, so a rotation is needed only to record
+        // the key's expiry date in Git, or to restart a binlog collector.
         if is_rotation && self.expiry.is_none() {
             let with_collector = self.clusters.iter().filter(|scoped| scoped.has_collector());
             let names: Vec<&String> = with_collector.map(|scoped| &scoped.name).collect();

@@ -1,4 +1,4 @@
-//! What is known about a Git tree before its Helm releases are read.
+//! The facts about a Git tree that are needed to read its Helm releases.
 
 use std::collections::BTreeMap;
 

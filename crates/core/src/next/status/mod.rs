@@ -7,7 +7,7 @@ use crate::lifecycle::{self, BackupEvidence, IncidentState, NextStep, Rollout};
 use crate::model::incident::{Incident, Stage};
 pub use summary::{StatusRow, list_commands};
 
-/// What the Backups of the live cluster show about an incident.
+/// Evidence of an incident's progress, from the Backups of the live cluster.
 #[derive(Default)]
 pub struct StageEvidence {
     /// A usable Backup that has succeeded since the current stage was merged.

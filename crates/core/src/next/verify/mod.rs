@@ -34,7 +34,7 @@ pub struct VerifyRun<'a> {
     pub unselected: &'a [Incident],
 }
 
-/// What follows a run of `verify`.
+/// The next step after a run of `verify`.
 pub(crate) enum AfterVerify<'a> {
     Rerun(Rerun<'a>),
     /// Verify these clusters too. They share a branch, so one proposal has to cover all of them.

@@ -8,7 +8,8 @@ use crate::plan::storage_endpoint;
 use crate::redact;
 use crate::suggestion::{Arguments, Flag, Subcommand, SuggestedCommand};
 
-/// What a diagnosis is about. A diagnosis of a log file may name no cluster and no storage.
+/// The clusters and the storage that a diagnosis covers. A diagnosis of a log file may name
+/// neither.
 pub struct DiagnosedSubject<'a> {
     pub clusters: &'a [String],
     pub storages: &'a [String],

@@ -7,7 +7,7 @@ use crate::model::repair::RepairSettings;
 use crate::model::setting::{Setting, SuggestedSetting};
 use crate::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand, placeholder};
 
-/// What a diagnosis has found, and what it says to do.
+/// The cause that a diagnosis found, and the remedy that it recommends.
 pub struct Recommendation<'a> {
     pub cause: Cause,
     pub confidence: Confidence,
