@@ -9,7 +9,7 @@ use crate::git::{Repository, Tree};
 use crate::kustomize::encoding;
 use crate::kustomize::files::Files as _;
 use crate::model::config::{self, Config};
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::yaml;
 use crate::suggestion::{Flag, Hint, placeholder};
 use crate::{files, redact};
@@ -62,7 +62,7 @@ pub fn config_or_warning(tree: &Tree<'_>) -> (Config, Option<Finding>) {
             ));
             (
                 Config::default(),
-                Some(Finding::warn("context-ignored", message)),
+                Some(Finding::warn(ids::CONTEXT_IGNORED, message)),
             )
         }
     }

@@ -5,7 +5,7 @@
 
 use crate::discovery::UnmanagedCluster;
 use crate::failure::Failure;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::redact::redact_url_credentials;
 
 #[derive(Clone)]
@@ -65,14 +65,14 @@ impl UnreadSource {
         let mut finding = match &self.reason {
             UnreadReason::Unbuildable(failure) | UnreadReason::HelmCharts(failure) => {
                 let message = format!("`{name}` is left out: {}", failure.message);
-                Finding::warn("root-unbuildable", message).optional_hint(failure.hint.as_ref())
+                Finding::warn(ids::ROOT_UNBUILDABLE, message).optional_hint(failure.hint.as_ref())
             }
             UnreadReason::MissingValues(failure) => {
-                Finding::warn("helm-values-missing", &failure.message)
+                Finding::warn(ids::HELM_VALUES_MISSING, &failure.message)
                     .optional_hint(failure.hint.as_ref())
             }
             UnreadReason::MissingCluster(failure) => {
-                Finding::warn("context-ignored", &failure.message)
+                Finding::warn(ids::CONTEXT_IGNORED, &failure.message)
                     .optional_hint(failure.hint.as_ref())
             }
             UnreadReason::Repository(failure) => {
@@ -80,18 +80,18 @@ impl UnreadSource {
                     "only one context is read, because Git was not: {}",
                     failure.message
                 );
-                Finding::warn("context-unread", message).optional_hint(failure.hint.as_ref())
+                Finding::warn(ids::CONTEXT_UNREAD, message).optional_hint(failure.hint.as_ref())
             }
             UnreadReason::Site(failure) => {
                 let message = format!("clusters of {name} may be missing: {}", failure.message);
-                Finding::warn("context-unread", message).optional_hint(failure.hint.as_ref())
+                Finding::warn(ids::CONTEXT_UNREAD, message).optional_hint(failure.hint.as_ref())
             }
             UnreadReason::Unowned => Finding::warn(
-                "cluster-not-watched",
+                ids::CLUSTER_NOT_WATCHED,
                 format!("`advance` does not watch the clusters of `{name}`, which nothing deploys"),
             ),
             UnreadReason::Unmanaged(cluster) => Finding::warn(
-                "cluster-not-watched",
+                ids::CLUSTER_NOT_WATCHED,
                 format!("`advance` does not watch {cluster}"),
             ),
         };

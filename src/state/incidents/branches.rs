@@ -13,7 +13,7 @@ use super::files::{is_in_overlay_of, read_stage};
 use super::is_overlay_folder;
 use crate::git::{Base, Commit, Repository, Tree};
 use crate::kustomize::files::{Entry, Files as _};
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::incident::{Incident, Stage};
 use crate::model::name::IncidentId;
 use crate::model::path::RepoPath;
@@ -101,7 +101,7 @@ pub(super) fn read_branches(
                 );
                 branches
                     .findings
-                    .push(Finding::warn("branch-unreadable", message));
+                    .push(Finding::warn(ids::BRANCH_UNREADABLE, message));
             }
         }
     }

@@ -2,7 +2,7 @@
 //! that it was written for. Typically, its root (the deployed folder) was copied or renamed.
 
 use crate::discovery::IncidentFile;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::incident::Incident;
 
 /// Says that leeward ignores the incident, and what happens if kustomize still applies its overlay.
@@ -12,7 +12,7 @@ pub fn describe_misplaced(file: &IncidentFile, incident: &Incident) -> Finding {
     if original == *root {
         let message =
             format!("`{path}` is ignored: it names a different root or incident than its folder");
-        return Finding::warn("incident-strange", message);
+        return Finding::warn(ids::INCIDENT_STRANGE, message);
     }
 
     let message = format!(
@@ -24,5 +24,5 @@ pub fn describe_misplaced(file: &IncidentFile, incident: &Incident) -> Finding {
          if the root was renamed, correct `cluster.root` in the file",
         path.parent()
     );
-    Finding::warn("incident-strange", message).hint(hint)
+    Finding::warn(ids::INCIDENT_STRANGE, message).hint(hint)
 }

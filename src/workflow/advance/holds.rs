@@ -10,7 +10,7 @@ use crate::advance::Reason;
 use crate::errors::to_failure;
 use crate::forge::comment_name;
 use crate::lifecycle::Rollout;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::incident::Stage;
 use crate::report::{FindingReport, hold_comment};
 
@@ -56,7 +56,7 @@ pub(super) fn update_comments(snapshot: &Snapshot<'_>, tasks: &[Task<'_>], log: 
         if let Err(error) = result {
             let failure = to_failure(&error);
             let finding =
-                Finding::warn("comment-failed", failure.message).optional_hint(failure.hint);
+                Finding::warn(ids::COMMENT_FAILED, failure.message).optional_hint(failure.hint);
             log.findings.push(FindingReport::new(&finding));
         }
     }

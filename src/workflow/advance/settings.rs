@@ -5,7 +5,7 @@ use crate::errors::to_external_failure;
 use crate::failure::{Failure, refused};
 use crate::forge::{Forge, ForgeKind};
 use crate::git::{Remote, Repository, Tree};
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::report::FindingReport;
 use crate::state::config::{read_committed_config, uncommitted_config};
 use crate::state::unread::{UnreadReason, UnreadSource};
@@ -32,7 +32,7 @@ pub(super) fn check_config(
         }
         let message =
             format!("`leeward.yaml` has changes, but this run uses the one in `{base_name}`");
-        let finding = Finding::warn("config-uncommitted", message).hint(HINT);
+        let finding = Finding::warn(ids::CONFIG_UNCOMMITTED, message).hint(HINT);
         log.findings.push(FindingReport::new(&finding));
     }
     Ok(())
@@ -67,7 +67,7 @@ pub(super) fn connect_forge(
         Err(failure) if request.is_dry_run => {
             let failure = to_external_failure(&failure.into());
             let message = format!("pull requests were not read: {}", failure.message);
-            let finding = Finding::warn("forge-not-read", message).optional_hint(failure.hint);
+            let finding = Finding::warn(ids::FORGE_NOT_READ, message).optional_hint(failure.hint);
             log.findings.push(FindingReport::new(&finding));
             Ok(None)
         }

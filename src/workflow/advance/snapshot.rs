@@ -14,7 +14,7 @@ use crate::git::{Base, Remote, Repository};
 use crate::kubernetes::KubeOptions;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::config::Config;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::observed::{BackupObject, ClusterState};
 use crate::report::FindingReport;
 use crate::state::settings::Settings;
@@ -174,7 +174,7 @@ impl<'a> Snapshot<'a> {
         match review.failure {
             Some(failure) if failure.kind == FailureKind::External => return Err(failure.into()),
             Some(failure) => {
-                let finding = Finding::warn("incident-unreadable", failure.message);
+                let finding = Finding::warn(ids::INCIDENT_UNREADABLE, failure.message);
                 let finding = finding.optional_hint(failure.hint);
                 log.findings.push(FindingReport::new(&finding));
                 self.is_incomplete = true;
@@ -184,7 +184,7 @@ impl<'a> Snapshot<'a> {
 
         // `read` has reported the roots that do not build, with their hints.
         let mut findings = review.findings;
-        findings.retain(|finding| !(has_unreadable_roots && finding.id == "root-unbuildable"));
+        findings.retain(|finding| !(has_unreadable_roots && finding.id == ids::ROOT_UNBUILDABLE));
         log.findings.extend(findings.iter().map(FindingReport::new));
         for incident in open_incidents {
             let of_cluster = self.incidents.entry(incident.cluster.clone()).or_default();

@@ -7,7 +7,7 @@ use jiff::Timestamp;
 use super::cluster::{Checker, ReadCluster};
 use crate::integrity::{Completeness, RestoreVersions, Unchecked};
 use crate::model::backup::{BackupSpec, Storage};
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::version::VersionRules;
 use crate::readiness::{
     CheckKind, CheckResult, Readiness, RestoreFacts, check_backup_age, check_schedules,
@@ -52,7 +52,7 @@ pub(super) fn check_declared(
         let message = format!("the binlogs {state}");
         results.push(
             CheckKind::Binlogs
-                .not_ready("binlogs-unusable", message)
+                .not_ready(ids::BINLOGS_UNUSABLE, message)
                 .hint(upgrade),
         );
     }

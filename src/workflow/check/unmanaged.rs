@@ -4,6 +4,7 @@
 use super::cluster::{Checker, ReadCluster};
 use super::restore;
 use crate::failure::FailureKind;
+use crate::model::finding::ids;
 use crate::parallel;
 use crate::readiness::{CheckKind, CheckResult, missing_schedule};
 use crate::report::{ClusterIdentity, ClusterReadiness, FindingReport};
@@ -50,7 +51,7 @@ fn describe_source(checker: &Checker<'_>, source: &UnreadSource) -> ClusterReadi
             let result = match failure.kind {
                 FailureKind::External => check.cannot_tell(&failure.message),
                 FailureKind::Usage | FailureKind::Refused => {
-                    check.not_ready("root-unbuildable", &failure.message)
+                    check.not_ready(ids::ROOT_UNBUILDABLE, &failure.message)
                 }
             };
             let build = SuggestedCommand::leeward(Subcommand::Build)

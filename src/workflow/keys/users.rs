@@ -9,6 +9,7 @@ use crate::discovery::{Inventory, Root, SecretSources, SecretTree};
 use crate::fleet::Fleet;
 use crate::keys::{OtherCluster, count_deployments};
 use crate::model::cluster::ClusterId;
+use crate::model::finding::ids;
 use crate::state::Workspace;
 use crate::state::deployment::{ClusterSet, apply_flux_changes};
 
@@ -45,7 +46,7 @@ impl<'a> KeyUsers<'a> {
             .discovery
             .findings
             .iter()
-            .filter(|finding| finding.id == "kustomization-unreadable");
+            .filter(|finding| finding.id == ids::KUSTOMIZATION_UNREADABLE);
         let unread_folder_messages: Vec<String> = unbuilt_roots
             .chain(unparsed_kustomizations.map(|finding| finding.message.clone()))
             .collect();

@@ -11,7 +11,7 @@ use jiff::Timestamp;
 use crate::atomic_file::{self, WriteMode};
 use crate::failure::{FailureKind, kind_of};
 use crate::files::check_empty_folder;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::state::config::{ConfigFile, uncommitted_config};
 use crate::state::{Deployment, Workspace};
 use crate::suggestion::{Flag, Hint, placeholder};
@@ -72,7 +72,7 @@ pub(crate) fn execute(
         let message = "this plan uses `leeward.yaml` of the work tree, which is not in the base";
         report
             .findings
-            .insert(0, Finding::note("config-uncommitted", message));
+            .insert(0, Finding::note(ids::CONFIG_UNCOMMITTED, message));
     }
 
     // `proven` holds the file changes, which were built and found to match the plan. A refused plan

@@ -18,7 +18,7 @@ use crate::git::{Base, Repository, Tree};
 use crate::kustomize::restrict::Restrictor;
 use crate::model::cluster::Cluster;
 use crate::model::config::LoadRestrictor;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::live::LiveData;
 use crate::model::object::PXC_GROUP;
 use crate::model::path::RepoPath;
@@ -230,7 +230,7 @@ impl BuiltChanges {
         let hint = hint_of(error).cloned();
 
         let finding = Finding::warn(
-            "root-unbuilt",
+            ids::ROOT_UNBUILT,
             format!("`{path}` is not previewed: {reason}"),
         );
         self.findings.push(Finding {
@@ -273,7 +273,7 @@ fn read_head_config(
 
             let Failure { message, hint, .. } = to_failure(&error);
             let message = format!("leeward would stop working after the merge: {message}");
-            let warning = Finding::warn("config-invalid", message).optional_hint(hint);
+            let warning = Finding::warn(ids::CONFIG_INVALID, message).optional_hint(hint);
             (config.unwrap_or_default(), Some(warning))
         }
     };
@@ -287,7 +287,7 @@ fn unknown_inputs_warning(path: &RepoPath, error: &anyhow::Error) -> Finding {
         "`{path}` may change too, but is not previewed, because leeward cannot tell which files it reads: {}",
         error_messages(error).join(": ")
     );
-    Finding::warn("root-unsure", message)
+    Finding::warn(ids::ROOT_UNSURE, message)
 }
 
 /// Warns if commits on the base branch after the merge base change any of `inputs`.
@@ -314,7 +314,7 @@ fn check_newer_base(
         "`{}` has newer commits than `{}`, in files that are deployed: merging gives another result than shown",
         tip.name, revisions.head.name
     );
-    Ok(Some(Finding::warn("base-moved", message).hint(
+    Ok(Some(Finding::warn(ids::BASE_MOVED, message).hint(
         update_branch_hint(repository, &revisions.head, tip),
     )))
 }

@@ -12,7 +12,7 @@ use serde_json::Value;
 use super::source::{LiveSource, SchemaDocuments};
 use super::{LiveOptions, SecretAccess};
 use crate::kubernetes::{DryRunRequest, ReadDetail};
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::live::{ErrorReason, LiveData, ReadResult, RequestError, ResourceScope};
 use crate::model::object::{Object, ObjectId};
 use crate::parallel;
@@ -310,7 +310,7 @@ fn schema_error_note(version: &str, error: RequestError) -> Finding {
         "the schema of `{version}` could not be read ({}): using leeward's own",
         error.message
     );
-    let mut finding = Finding::note("schema-unread", message);
+    let mut finding = Finding::note(ids::SCHEMA_UNREAD, message);
     finding.hint = error.hint;
     finding
 }

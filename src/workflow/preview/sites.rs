@@ -11,7 +11,7 @@ use crate::errors;
 use crate::failure::{Failure, external};
 use crate::fleet::{Fleet, IdentityMismatch};
 use crate::model::cluster::ClusterId;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::path::RepoPath;
 use crate::preview::changed_roots::ChangedRoot;
 use crate::preview::{MergeTarget, RootPreview};
@@ -104,7 +104,7 @@ impl<'a> SitePreviewer<'a> {
                     );
                     self.previews
                         .findings
-                        .push(Finding::warn("site-unread", message));
+                        .push(Finding::warn(ids::SITE_UNREAD, message));
                     self.previews.failure.get_or_insert(failure);
                 }
             }
@@ -164,10 +164,10 @@ impl<'a> SitePreviewer<'a> {
                     hint: hint.clone(),
                     ..external(&message)
                 });
-                Finding::warn("root-elsewhere", message)
+                Finding::warn(ids::ROOT_ELSEWHERE, message)
             } else {
                 kept.push(root);
-                Finding::warn("site-ambiguous", message)
+                Finding::warn(ids::SITE_AMBIGUOUS, message)
             };
 
             self.previews.findings.push(Finding { hint, ..finding });
@@ -221,5 +221,5 @@ fn unknown_site_warning(roots: &[String]) -> Finding {
         "cannot tell which site deploys `{}`, so only the difference in Git is shown",
         roots.join("`, `")
     );
-    Finding::warn("site-unknown", message).hint(Hint::flag(Flag::CONTEXT, placeholder("NAME")))
+    Finding::warn(ids::SITE_UNKNOWN, message).hint(Hint::flag(Flag::CONTEXT, placeholder("NAME")))
 }

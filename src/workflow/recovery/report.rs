@@ -7,7 +7,7 @@ use super::{ProvenChanges, Recovery};
 use crate::failure::{Failure, refused};
 use crate::lifecycle::IncidentState;
 use crate::model::backup::Schedule;
-use crate::model::finding::{Finding, Level};
+use crate::model::finding::{Finding, Level, ids};
 use crate::model::path::RepoPath;
 use crate::plan::ClusterPlan;
 use crate::redact::sanitize_line;
@@ -145,7 +145,7 @@ pub fn build_report(recovery: &Recovery, request: &RecoveryRequest) -> PlanRepor
 fn untested_builder_warning(recovery: &Recovery) -> Option<Finding> {
     let program = recovery.builder.untested_program()?;
     Some(
-        Finding::warn("builder-version", format!("built by {program}"))
+        Finding::warn(ids::BUILDER_VERSION, format!("built by {program}"))
             .hint("install `kustomize` 5.8.1"),
     )
 }

@@ -8,7 +8,7 @@ use crate::failure::{Failure, refused};
 use crate::fleet::Fleet;
 use crate::kubernetes::{KubeClient, KubeOptions};
 use crate::model::cluster::ClusterId;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::live::ReadResult;
 use crate::model::name::closest_name;
 use crate::model::observed::ClusterState;
@@ -69,7 +69,7 @@ pub(super) fn find_contexts(
         }
         findings.extend(reading.error.map(|error| {
             let message = format!("context `{context}` was not read: {error}");
-            Finding::warn("context-unread", message)
+            Finding::warn(ids::CONTEXT_UNREAD, message)
         }));
     }
 

@@ -8,6 +8,7 @@ use crate::fleet::context_hint;
 use crate::forge::{ForgeKind, Project};
 use crate::model::cluster::Cluster;
 use crate::model::config::Config;
+use crate::model::finding::ids;
 use crate::model::percent;
 use crate::render::rbac::{SecretStore, SiteRoles, render_manifests, render_script};
 use crate::report::abbreviate_list;
@@ -143,7 +144,7 @@ fn coverage_notes(repository: &SetupSubject, config: &Config, accounts: &[Accoun
             )
         });
     let unbuilt = (repository.findings.iter())
-        .filter(|finding| finding.id == "root-unbuildable")
+        .filter(|finding| finding.id == ids::ROOT_UNBUILDABLE)
         .map(|finding| format!("some clusters get no role: {}", finding.message));
     let mut notes: Vec<String> = without_namespace.chain(unbuilt).collect();
 

@@ -2,7 +2,7 @@
 
 use crate::errors::to_failure;
 use crate::failure::Failure;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::path::RepoPath;
 use crate::state::RepositoryOptions;
 use crate::suggestion::{Hint, Subcommand, SuggestedCommand};
@@ -15,7 +15,11 @@ pub(crate) fn unbuildable_root_warning(
     repository: &RepositoryOptions,
 ) -> Finding {
     let Failure { message, hint, .. } = to_failure(error);
-    Finding::warn("root-unbuildable", message).hint(build_hint(&root.to_string(), hint, repository))
+    Finding::warn(ids::ROOT_UNBUILDABLE, message).hint(build_hint(
+        &root.to_string(),
+        hint,
+        repository,
+    ))
 }
 
 /// Returns `hint` if it works with any command, or else the command that builds `root`.

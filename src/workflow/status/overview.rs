@@ -10,7 +10,7 @@ use crate::discovery::Inventory;
 use crate::errors::error_messages;
 use crate::failure::hint_of;
 use crate::model::cluster::Cluster;
-use crate::model::finding::Level;
+use crate::model::finding::{Level, ids};
 use crate::plan::selection::storages_in_use;
 use crate::redact;
 use crate::report::{Overview, OverviewError, StatusReport};
@@ -18,7 +18,7 @@ use crate::state::{Deployment, Workspace};
 use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
 
 /// The ids of the findings that are shown even if no incident is open.
-const URGENT_FINDINGS: [&str; 2] = ["key-expires", "kustomization-incomplete"];
+const URGENT_FINDINGS: [&str; 2] = [ids::KEY_EXPIRES, ids::KUSTOMIZATION_INCOMPLETE];
 
 pub(crate) enum OverviewOutcome {
     Incidents {

@@ -10,7 +10,7 @@ use super::incident_clusters::IncidentClusters;
 use super::pull_requests::{PullRequestLookup, PullRequests};
 use super::{drift, effect, key_expiry, kustomizations};
 use crate::failure::{Failure, refused};
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::report::IncidentGitState;
 use crate::state::incidents::{IncidentList, IncidentRecord, Incidents, IncidentsByCluster};
 use crate::state::{RepositoryOptions, Workspace};
@@ -60,7 +60,7 @@ impl IncidentReview {
         findings.extend(
             build_failures
                 .iter()
-                .map(|failure| Finding::warn("root-unbuildable", failure.message.clone())),
+                .map(|failure| Finding::warn(ids::ROOT_UNBUILDABLE, failure.message.clone())),
         );
         findings.extend(update_records_from_builds(
             &mut records,

@@ -1,109 +1,143 @@
-//! Checks that `docs/findings.md` lists exactly the findings (refusals, warnings and notes) that
-//! leeward can report.
-//!
-//! The code has no central list of finding ids, so these tests search the source text for them.
+//! Generates `docs/findings.md`, and checks that the code takes finding ids from the catalog.
 
 use std::collections::BTreeSet;
 
 use leeward::diagnose::Cause;
+use leeward::model::finding::ids::{CATALOG, Section};
+use regex::Regex;
 
-use super::sources::{SourceFile, source_files};
+use super::generated_page::{assert_generated, table};
+use super::sources::source_files;
 
-const FINDING_CONSTRUCTORS: [&str; 4] = [
-    "Finding::new(",
-    "Finding::refuse(",
-    "Finding::warn(",
-    "Finding::note(",
-];
-/// Other source text that precedes a finding id: helper functions, variables and constants.
-const OTHER_ID_PREFIXES: [&str; 5] = ["finding(", "remark(", "add(", "let id = ", "_ID: &str = "];
+const CAUSES_INTRODUCTION: &str = "\
+[`diagnose`](steps.md#diagnose) names one of these causes, which is `.cause` in its JSON output. The table has the usual
+remedy; the error itself may call for a more specific one. The remedy `fix wiring` means correcting the configuration, such as a
+certificate, a host name, a bucket or a Secret.";
 
-/// Returns the content of the string literal at the start of `text`.
-fn leading_literal(text: &str) -> Option<&str> {
-    text.trim_start().strip_prefix('"')?.split('"').next()
+fn findings_section(section: &Section) -> String {
+    let rows = section.entries.iter().map(|entry| {
+        [
+            format!("`{}`", entry.id),
+            entry.meaning.to_owned(),
+            entry.action.to_owned(),
+        ]
+    });
+    let table = table(["Finding", "What it means", "What to do"], rows);
+    format!("### {}\n\n{table}", section.title)
 }
 
-fn find_finding_ids(source: &str) -> Vec<String> {
-    let matches = FINDING_CONSTRUCTORS
-        .iter()
-        .chain(&OTHER_ID_PREFIXES)
-        .flat_map(|prefix| source.match_indices(prefix));
-    let is_id = |word: &&str| {
-        word.starts_with(|c: char| c.is_ascii_lowercase()) && !word.contains(['.', ' ', '`'])
-    };
+fn causes_section() -> String {
+    let mut causes = Cause::ALL.to_vec();
+    causes.sort_by_key(|cause| cause.name());
 
-    matches
-        .filter_map(|(offset, prefix)| leading_literal(&source[offset + prefix.len()..]))
-        .filter(is_id)
-        .map(str::to_owned)
-        .collect()
+    let header = ["Cause", "What is wrong", "Calls for", "What to do"];
+    let table = table(header, causes.into_iter().map(cause_row));
+    format!("## Causes\n\n{CAUSES_INTRODUCTION}\n\n{table}")
 }
 
-/// Returns the first cell of each table row in a page of `docs/`, if that cell is code.
-fn table_keys(page: &str) -> Vec<String> {
-    let path = std::path::Path::new(env!("CARGO_MANIFEST_DIR"))
-        .join("docs")
-        .join(page);
-    let text = std::fs::read_to_string(path).unwrap();
-    let row = |line: &str| {
-        line.strip_prefix("| `")?
-            .split('`')
-            .next()
-            .map(str::to_owned)
-    };
+fn cause_row(cause: Cause) -> [String; 4] {
+    let mut advice = vec![to_sentence(cause.advice())];
+    advice.extend(additional_advice(cause).map(str::to_owned));
 
-    text.lines().filter_map(row).collect()
+    [
+        format!("`{}`", cause.name()),
+        to_sentence(&cause.description()),
+        cause.remedy().as_str().to_owned(),
+        advice.join(" "),
+    ]
 }
 
-#[test]
-fn the_page_of_findings_lists_each_one_once_and_in_order() {
-    let in_code: BTreeSet<String> = source_files()
-        .iter()
-        .flat_map(|file| find_finding_ids(&file.text))
-        .collect();
-    let listed = table_keys("findings.md");
-    let unique: BTreeSet<String> = listed.iter().cloned().collect();
+/// Returns the exceptions and links that the manual adds to the advice that `diagnose` prints.
+fn additional_advice(cause: Cause) -> Option<&'static str> {
+    match cause {
+        Cause::AccessDenied => Some("After a 403 without a body, test the key first."),
+        Cause::AccessKeyUnknown => Some("See [how to replace a key](keys.md)."),
+        Cause::CannotTell => Some("Run the check that the diagnosis names."),
+        Cause::ClientTimeout => Some(
+            "For the binlog collector, the remedy is `fix wiring`: raise `pitr.timeoutSeconds`.",
+        ),
+        Cause::ClusterWiring => Some("If it is a bug, upgrade the operator."),
+        Cause::SecretKeyWrong => Some(
+            "A proxy that changes requests causes the same error, so rotate only once a probe \
+             with the key is refused too.",
+        ),
+        _ => None,
+    }
+}
 
-    let missing: Vec<_> = in_code.difference(&unique).collect();
-    let obsolete: Vec<_> = unique.difference(&in_code).collect();
-    assert!(
-        missing.is_empty() && obsolete.is_empty(),
-        "not in docs/findings.md: {missing:?}; no longer shown: {obsolete:?}"
-    );
-    assert_eq!(listed.len(), unique.len(), "a finding is listed twice");
-
-    // The page has five sorted tables, so the alphabetical order starts over four times.
-    let table_count = listed.windows(2).filter(|pair| pair[0] > pair[1]).count() + 1;
-    assert_eq!(table_count, 5, "the rows of a table are not in order");
+fn to_sentence(phrase: &str) -> String {
+    let (first, rest) = phrase.split_at(1);
+    format!("{}{rest}.", first.to_uppercase())
 }
 
 #[test]
-fn no_finding_id_is_hidden_from_the_text_search() {
-    for SourceFile { path, text, .. } in source_files() {
-        for (offset, prefix) in FINDING_CONSTRUCTORS
-            .iter()
-            .flat_map(|prefix| text.match_indices(prefix))
-        {
-            let id = text[offset + prefix.len()..]
-                .split(',')
-                .next()
-                .unwrap()
-                .trim();
-            assert!(
-                id.starts_with('"') || id == "id" || id.ends_with("_ID"),
-                "{}: {prefix}{id}",
-                path.display()
-            );
+fn the_page_of_findings_is_up_to_date() {
+    let mut sections: Vec<String> = CATALOG.iter().map(findings_section).collect();
+    sections.push(causes_section());
+
+    assert_generated("findings.md", &sections.join("\n"));
+}
+
+#[test]
+fn the_catalog_has_each_id_once_and_in_order() {
+    let mut seen = BTreeSet::new();
+    for Section { title, entries } in CATALOG {
+        assert!(
+            entries.is_sorted_by_key(|entry| entry.id),
+            "sort the section {title}"
+        );
+        for entry in *entries {
+            assert!(seen.insert(entry.id), "`{}` is declared twice", entry.id);
         }
     }
 }
 
 #[test]
-fn the_page_of_diagnose_lists_each_cause() {
-    let listed = table_keys("diagnose.md");
-    let missing: Vec<_> = Cause::ALL
+fn every_id_is_used_through_a_constant_of_the_same_name() {
+    let constant = Regex::new(r"\bids::([A-Z0-9_]+)\b").unwrap();
+    let mut used = BTreeSet::new();
+    for file in source_files() {
+        for captures in constant.captures_iter(&file.text) {
+            used.insert(captures[1].to_lowercase().replace('_', "-"));
+        }
+    }
+
+    let declared: BTreeSet<String> = CATALOG
         .iter()
-        .filter(|cause| !listed.iter().any(|row| row == cause.name()))
+        .flat_map(|section| section.entries)
+        .map(|entry| entry.id.to_owned())
         .collect();
-    assert!(missing.is_empty(), "not in docs/diagnose.md: {missing:?}");
+    let mismatches: Vec<_> = declared.symmetric_difference(&used).collect();
+    assert!(
+        mismatches.is_empty(),
+        "unused, misnamed or not in `CATALOG`: {mismatches:?}"
+    );
+}
+
+#[test]
+fn finding_ids_are_not_written_as_strings() {
+    let constructor = Regex::new(r"\bFinding::(?:new|refuse|warn|note)\(\s*([^,]+)").unwrap();
+    // An id can also reach a constructor through a helper or a variable, or be compared.
+    let literal =
+        Regex::new(r#"(findings?\(|\badd\(|let id =|finding\.id [!=]=)\s*"[a-z0-9-]+""#).unwrap();
+
+    let mut violations = Vec::new();
+    for file in source_files() {
+        let path = file.path.display();
+        for captures in constructor.captures_iter(&file.text) {
+            let argument = &captures[1];
+            if argument != "id" && !argument.starts_with("ids::") {
+                violations.push(format!("{path}: {argument}"));
+            }
+        }
+        for found in literal.find_iter(&file.text) {
+            violations.push(format!("{path}: {}", found.as_str()));
+        }
+    }
+
+    assert!(
+        violations.is_empty(),
+        "use a constant of `model::finding::ids`:\n{}",
+        violations.join("\n")
+    );
 }

@@ -14,6 +14,7 @@ mod examples;
 mod finding_sources;
 mod findings;
 mod flags;
+mod generated_page;
 mod layers;
 mod manual;
 mod pages;

@@ -12,7 +12,7 @@ use super::manifest_file::{Content, ManifestFile};
 use super::{IndexedTree, Root, list_build_inputs};
 use crate::failure::Failure;
 use crate::kustomize::files::{Entry, Files};
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::path::RepoPath;
 
 /// The start of the comment that every release writes into a created kustomization.
@@ -96,7 +96,7 @@ impl CreatedKustomization {
         );
 
         Ok(Some(
-            Finding::warn("kustomization-incomplete", message).hint(hint),
+            Finding::warn(ids::KUSTOMIZATION_INCOMPLETE, message).hint(hint),
         ))
     }
 
@@ -118,7 +118,7 @@ impl CreatedKustomization {
                     "`{}` lists `{path}`, which no longer exists, so it would not build",
                     self.file
                 );
-                return Ok(Some(Finding::warn("kustomization-incomplete", message)));
+                return Ok(Some(Finding::warn(ids::KUSTOMIZATION_INCOMPLETE, message)));
             }
         }
 

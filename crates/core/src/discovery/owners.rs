@@ -15,7 +15,7 @@ use super::graph::IncludeGraph;
 use super::scan::{TreeScan, mentions_controller};
 use super::{argo, documents, flux};
 use crate::kustomize::files::Files;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
 use crate::suggestion::{Flag, Hint, placeholder};
@@ -288,15 +288,17 @@ impl Owners {
             let message = format!(
                 "leeward does not follow paths that are generated at run time (ApplicationSet, templates): {files}"
             );
-            findings.push(Finding::note("owner-generated", message).hint(Hint::flag(
-                Flag::CLUSTER,
-                placeholder("ROOT:NAMESPACE/NAME"),
-            )));
+            findings.push(
+                Finding::note(ids::OWNER_GENERATED, message).hint(Hint::flag(
+                    Flag::CLUSTER,
+                    placeholder("ROOT:NAMESPACE/NAME"),
+                )),
+            );
         }
 
         if let Some(files) = format_file_list(&self.unreadable_files) {
             findings.push(Finding::note(
-                "owner-unreadable",
+                ids::OWNER_UNREADABLE,
                 format!("these files cannot be read, so what they deploy is not known: {files}"),
             ));
         }

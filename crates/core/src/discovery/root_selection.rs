@@ -12,7 +12,7 @@ use super::folder_sync::FolderSync;
 use super::scan::ClusterFile;
 use super::{CreatedKustomization, IncidentFile, IndexedTree, Root, find_incident_files, plain};
 use crate::failure::Failure;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::path::RepoPath;
 use crate::suggestion::{Flag, Hint, placeholder};
 
@@ -349,13 +349,13 @@ impl<'a> RootSelection<'a> {
             findings.extend(
                 self.assumptions
                     .iter()
-                    .map(|message| Finding::note("source-assumed", message.clone())),
+                    .map(|message| Finding::note(ids::SOURCE_ASSUMED, message.clone())),
             );
         }
 
         findings.extend(self.unreadable_roots.iter().map(|(folder, failure)| {
             let message = format!("`{folder}` is left out: {}", failure.message);
-            let finding = Finding::warn("kustomization-unreadable", message);
+            let finding = Finding::warn(ids::KUSTOMIZATION_UNREADABLE, message);
             match &failure.hint {
                 Some(hint) => finding.hint(hint.clone()),
                 None => finding,
@@ -378,13 +378,13 @@ impl<'a> RootSelection<'a> {
                 Flag::CLUSTER,
                 placeholder(format!("{folder}:NAMESPACE/NAME")),
             );
-            findings.push(Finding::warn("root-left-out", message).hint(hint));
+            findings.push(Finding::warn(ids::ROOT_LEFT_OUT, message).hint(hint));
         }
 
         findings.extend(self.unreached_manifests.iter().map(|file| {
             let message =
                 format!("`{file}` has a cluster that is not deployed: nothing includes the file");
-            Finding::note("cluster-unreached", message)
+            Finding::note(ids::CLUSTER_UNREACHED, message)
         }));
         findings
     }
@@ -399,9 +399,9 @@ fn ownership_finding(root: &Root, has_owned_root: bool) -> Option<Finding> {
         );
         // If Git has the owners of other clusters, this one's may have a mistyped path.
         return Some(if has_owned_root {
-            Finding::warn("root-unowned", message)
+            Finding::warn(ids::ROOT_UNOWNED, message)
         } else {
-            Finding::note("root-unowned", message)
+            Finding::note(ids::ROOT_UNOWNED, message)
         });
     }
 
@@ -418,5 +418,5 @@ fn ownership_finding(root: &Root, has_owned_root: bool) -> Option<Finding> {
         names.join(", ")
     );
 
-    Some(Finding::warn("root-shared", message))
+    Some(Finding::warn(ids::ROOT_SHARED, message))
 }

@@ -4,6 +4,7 @@
 use super::{Invocation, Step, full_backup_command};
 use crate::lifecycle::{self, BackupEvidence, NextStep, Rollout};
 use crate::model::backup::BackupSpec;
+use crate::model::finding::ids;
 use crate::model::incident::{Action, Incident, Stage};
 use crate::plan::{ClusterPlan, Plan, failback_proof_storages};
 use crate::suggestion::{
@@ -52,11 +53,11 @@ impl ManualCommands<'_> {
             } else if command.is_leeward(Subcommand::Diagnose) {
                 let command = command.clone().without(&[Flag::CLUSTER]);
                 Some(command.flag(Flag::CLUSTER, self.selector))
-            } else if finding.id == "buffer-resume" {
+            } else if finding.id == ids::BUFFER_RESUME {
                 buffer.map(|buffer| self.leave_buffer(buffer))
             } else if command.is_leeward(Subcommand::Propose)
                 || command.is_leeward(Subcommand::Status)
-                || finding.id == "storage-changed"
+                || finding.id == ids::STORAGE_CHANGED
             {
                 None
             } else {

@@ -3,7 +3,7 @@
 
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::cluster::Cluster;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::incident::{Action, Incident};
 use crate::model::name::closest_name;
 use crate::suggestion::{ArgumentValue, Flag, Hint};
@@ -93,7 +93,7 @@ fn missing_storage_finding(backup: &BackupSpec, storage: &str) -> Finding {
     let names: Vec<&str> = backup.storages.keys().map(String::as_str).collect();
     if names.is_empty() {
         return Finding::refuse(
-            "storage-missing",
+            ids::STORAGE_MISSING,
             "the cluster has no backup storage, so there is nothing to move",
         );
     }
@@ -103,7 +103,7 @@ fn missing_storage_finding(backup: &BackupSpec, storage: &str) -> Finding {
         names.join("`, `")
     );
     let suggestion = ArgumentValue::known_or(closest_name(storage, names), "NAME");
-    Finding::refuse("storage-missing", message).hint(Hint::flag(Flag::STORAGE, suggestion))
+    Finding::refuse(ids::STORAGE_MISSING, message).hint(Hint::flag(Flag::STORAGE, suggestion))
 }
 
 fn unused_storage_finding(
@@ -131,7 +131,7 @@ fn unused_storage_finding(
         find_replacement_storage(storages, backup, other_incidents),
         "NAME",
     );
-    Finding::refuse("storage-unused", message).hint(Hint::flag(Flag::STORAGE, suggestion))
+    Finding::refuse(ids::STORAGE_UNUSED, message).hint(Hint::flag(Flag::STORAGE, suggestion))
 }
 
 /// Refuses `--only-storage` because it leaves out `name`, the storage of the binlogs.
@@ -143,7 +143,7 @@ fn pitr_left_behind_finding(action: Action, name: &str) -> Finding {
     } else {
         format!("point-in-time recovery would stay on `{name}`, on the same endpoint")
     };
-    Finding::refuse("pitr-left-behind", message).hint("leave out --only-storage")
+    Finding::refuse(ids::PITR_LEFT_BEHIND, message).hint("leave out --only-storage")
 }
 
 /// Returns the current storage of a schedule that an earlier incident moved away from `storages`.

@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use super::hints::protect_command;
 use crate::model::backup::{BackupSpec, Schedule, Storage};
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::incident::{Action, Incident};
 
 /// One change to `spec.backup`. `was` is the value before it, and `now` the value after it.
@@ -318,7 +318,7 @@ fn changed_pitr_fields(
 
 fn unexpected_difference(incident: &Incident, difference: &str) -> Finding {
     Finding::refuse(
-        "overlay-changed",
+        ids::OVERLAY_CHANGED,
         format!("{difference} between the cluster with and without the overlay of this incident"),
     )
     .hint(protect_command(incident))

@@ -6,7 +6,7 @@ use serde_json::Value;
 use super::affected::AffectedSet;
 use super::changes::BackupChange;
 use crate::model::backup::BackupSpec;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::incident::{Incident, IncidentTarget, MovedSchedule};
 use crate::model::repair::RepairedSetting;
 
@@ -35,5 +35,5 @@ pub(super) struct BackupDraft {
 /// Parses an edited `spec.backup`, and turns an error into a refusal.
 pub(super) fn parse_spec(block: &Value) -> Result<BackupSpec, Finding> {
     BackupSpec::from_value(block)
-        .map_err(|failure| Finding::refuse("backup-block", failure.message))
+        .map_err(|failure| Finding::refuse(ids::BACKUP_BLOCK, failure.message))
 }

@@ -9,7 +9,7 @@ use super::hints::protect_command;
 use super::incident_id::next_id;
 use crate::model::backup::{BackupSpec, Schedule};
 use crate::model::backup_source::BackupSource;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::incident::{Action, Incident, Stage};
 use crate::suggestion::{Flag, Subcommand, SuggestedCommand};
 
@@ -45,7 +45,7 @@ pub fn check_added_schedules(
             schedule.storage,
             incident.id
         );
-        Finding::warn("schedule-left-behind", message).hint(suggest_move(
+        Finding::warn(ids::SCHEDULE_LEFT_BEHIND, message).hint(suggest_move(
             incident,
             schedule,
             cluster_incidents,
@@ -64,7 +64,8 @@ pub fn check_binlogs_away(incident: &Incident, backup: &BackupSpec) -> Option<Fi
         incident.pitr.original_storage
     );
 
-    (backup.active_pitr_storage() == Some(storage)).then(|| Finding::warn("binlogs-away", message))
+    (backup.active_pitr_storage() == Some(storage))
+        .then(|| Finding::warn(ids::BINLOGS_AWAY, message))
 }
 
 /// Warns if the schedules that an incident has copied from a lower layer of Helm values were edited
@@ -80,7 +81,7 @@ pub fn check_inherited_schedules(incident: &Incident, source: &BackupSource) -> 
         incident.cluster.to_selector(),
         incident.id
     );
-    Some(Finding::warn("schedules-overridden", message).hint(protect_command(incident)))
+    Some(Finding::warn(ids::SCHEDULES_OVERRIDDEN, message).hint(protect_command(incident)))
 }
 
 /// Returns whether an incident at stage `resume` has lost a change that only its first stage,

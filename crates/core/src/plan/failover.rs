@@ -18,7 +18,7 @@ use super::request::{PlanSubject, StageRequest};
 use super::{retention, schedule_name};
 use crate::model::backup::{Schedule, Storage};
 use crate::model::cron;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::incident::{Action, MovedSchedule};
 use crate::model::schedule_name::name_during_incident;
 use crate::model::version::VersionRules;
@@ -33,7 +33,7 @@ pub(super) fn move_to_target(
 ) -> Result<BackupDraft, Finding> {
     let Some(target) = &subject.target else {
         let hint = Hint::flag(Flag::TO, placeholder("TARGET"));
-        return Err(Finding::refuse("target-missing", "the target is missing").hint(hint));
+        return Err(Finding::refuse(ids::TARGET_MISSING, "the target is missing").hint(hint));
     };
     let cluster_target = entry::ClusterTarget::new(subject, target, &affected.storages)?;
     refuse_same_endpoint(request.action, affected, target.name(), &cluster_target)?;
@@ -91,7 +91,7 @@ fn refuse_same_endpoint(
         affected.endpoint
     );
 
-    Err(Finding::refuse("target-is-failed-place", message)
+    Err(Finding::refuse(ids::TARGET_IS_FAILED_PLACE, message)
         .hint("choose a target on another endpoint"))
 }
 
@@ -130,7 +130,7 @@ fn add_storage(block: &mut Value, storage: &Storage, rules: VersionRules) -> Res
             storage.name
         );
         return Err(
-            Finding::refuse("storage-taken", message).hint("rename the target in leeward.yaml")
+            Finding::refuse(ids::STORAGE_TAKEN, message).hint("rename the target in leeward.yaml")
         );
     }
 

@@ -7,7 +7,7 @@
 use super::ClusterPlan;
 use crate::model::backup::{BackupSpec, Schedule, Storage};
 use crate::model::cluster::Cluster;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::observed::ClusterState;
 use crate::model::version::Version;
 use crate::suggestion::{Flag, Hint};
@@ -39,7 +39,7 @@ impl ClusterPlan {
             let hint =
                 "pin the installed chart version in Git, or as `chartVersion` in leeward.yaml";
             self.findings
-                .push(Finding::refuse("helm-live-differs", message).hint(hint));
+                .push(Finding::refuse(ids::HELM_LIVE_DIFFERS, message).hint(hint));
         }
         if paths.is_empty() {
             return;
@@ -49,18 +49,18 @@ impl ClusterPlan {
         let paths = paths.join("`, `");
         let finding = if differences(&self.desired_spec).is_empty() {
             Finding::note(
-                "helm-live-differs",
+                ids::HELM_LIVE_DIFFERS,
                 "the live cluster already has the planned settings",
             )
         } else if differences(&self.cluster.backup).is_empty() {
             let message = format!("the live cluster does not have the merged stage yet: `{paths}`");
-            Finding::warn("helm-live-differs", message)
+            Finding::warn(ids::HELM_LIVE_DIFFERS, message)
         } else {
             let message = format!(
                 "the live cluster differs from the Helm values in Git at `{paths}`: values that leeward \
                  cannot see, a failed upgrade or a manual edit may override this change too"
             );
-            Finding::refuse("helm-live-differs", message).hint(Hint::switch(Flag::MANUAL))
+            Finding::refuse(ids::HELM_LIVE_DIFFERS, message).hint(Hint::switch(Flag::MANUAL))
         };
         self.findings.push(finding);
     }
@@ -78,7 +78,7 @@ impl ClusterPlan {
         );
         let hint = "name the release and its namespace under `helmValues` in leeward.yaml";
         self.findings
-            .push(Finding::refuse("helm-live-differs", message).hint(hint));
+            .push(Finding::refuse(ids::HELM_LIVE_DIFFERS, message).hint(hint));
     }
 }
 

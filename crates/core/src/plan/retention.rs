@@ -9,7 +9,7 @@ use serde_json::{Map, Value, json};
 use super::desired::DesiredState;
 use super::request::PlanSubject;
 use crate::model::backup::Schedule;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::incident::{Action, Incident, MovedSchedule};
 use crate::model::version::VersionRules;
 
@@ -142,7 +142,7 @@ pub(super) fn check_pruning_resumes(
         "retention of `{}` counts the backups from before the incident again: each new one deletes the oldest",
         names.join("`, `")
     );
-    (!names.is_empty()).then(|| Finding::warn("retention-continues", message))
+    (!names.is_empty()).then(|| Finding::warn(ids::RETENTION_CONTINUES, message))
 }
 
 #[cfg(test)]

@@ -11,7 +11,7 @@ use super::binlogs::BinlogDestination;
 use super::desired::BackupDraft;
 use super::request::{PlanSubject, StageRequest};
 use crate::model::backup::Storage;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::incident::REVISION_ANNOTATION;
 use crate::suggestion::{Flag, Hint};
 
@@ -30,7 +30,7 @@ pub(super) fn rotate_keys(
             "storage `{}` has no Secret: its keys come from the node's role",
             storage.name
         );
-        return Err(Finding::refuse("secret-absent", message));
+        return Err(Finding::refuse(ids::SECRET_ABSENT, message));
     };
 
     // Backups stay where they are, so the affected storages are also the destination.
@@ -55,7 +55,7 @@ fn refuse_inline_keys(subject: &PlanSubject, affected: &AffectedSet) -> Result<(
         "the key of storage `{storage}` is in the Helm values, and the chart owns its Secret: \
          replace the key in the values, or fail over to a new storage"
     );
-    Err(Finding::refuse("helm-inline-keys", message).hint(Hint::flag(Flag::ACTION, "failover")))
+    Err(Finding::refuse(ids::HELM_INLINE_KEYS, message).hint(Hint::flag(Flag::ACTION, "failover")))
 }
 
 /// Restarts the binlog collector, if it is affected, by changing an annotation on its storage.

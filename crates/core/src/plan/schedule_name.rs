@@ -4,7 +4,7 @@
 //! old name, a moved schedule would prune the backups on the failed storage.
 
 use crate::model::backup::BackupSpec;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::incident::Incident;
 use crate::model::name::SCHEDULE_NAME_MAX;
 use crate::suggestion::{Flag, Hint, placeholder};
@@ -41,9 +41,8 @@ pub(super) fn check_length(name: &str) -> Result<(), Finding> {
             "schedule name `{name}` has {} characters, but the operator runs only names up to {SCHEDULE_NAME_MAX}",
             name.len()
         );
-        return Err(
-            Finding::refuse("schedule-name-long", message).hint("shorten the name of the schedule")
-        );
+        return Err(Finding::refuse(ids::SCHEDULE_NAME_LONG, message)
+            .hint("shorten the name of the schedule"));
     }
     Ok(())
 }
@@ -58,7 +57,7 @@ pub(super) fn check_unused(
         let message = format!(
             "schedule name `{name}` is taken: the operator prunes by name, and would delete backups on both storages"
         );
-        return Err(Finding::refuse("schedule-name-taken", message)
+        return Err(Finding::refuse(ids::SCHEDULE_NAME_TAKEN, message)
             .hint(Hint::flag(Flag::INCIDENT, placeholder("ID"))));
     }
     Ok(())

@@ -11,7 +11,7 @@ use serde_json::Value;
 
 use super::ClusterPlan;
 use crate::model::backup::Storage;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::incident::{Action, Stage};
 use crate::model::live::{ErrorReason, RequestError};
 use crate::model::observed::{BackupObject, BackupState};
@@ -85,14 +85,14 @@ impl ClusterPlan {
 
     /// Returns whether the guards have left running backups and restores unchecked.
     pub fn needs_activity_check(&self) -> bool {
-        self.has_finding("not-checked")
+        self.has_finding(ids::NOT_CHECKED)
     }
 
     /// Returns the new storage for binlogs, if the guards need to know that it is empty.
     pub fn binlog_storage_to_list(&self) -> Option<&Storage> {
         let name = &self.incident.as_ref()?.destination.binlog_storage;
         let storage = self.desired_spec.storages.get(name)?;
-        self.has_finding("binlogs-not-declared-empty")
+        self.has_finding(ids::BINLOGS_NOT_DECLARED_EMPTY)
             .then_some(storage)
     }
 
@@ -107,7 +107,7 @@ impl ClusterPlan {
     /// Records why a check was not possible. The note of the guard stays.
     pub fn note_failed_read(&mut self, subject: &str, reason: &str) {
         let message = format!("failed to read {subject}: {reason}");
-        self.findings.push(Finding::note("read-failed", message));
+        self.findings.push(Finding::note(ids::READ_FAILED, message));
     }
 
     pub fn check_site(&mut self, facts: &SiteFacts) {
@@ -125,12 +125,12 @@ impl ClusterPlan {
         };
 
         let finding = match listing {
-            Ok(0) => Finding::note("binlog-folder-empty", format!("`{location}` is empty")),
+            Ok(0) => Finding::note(ids::BINLOG_FOLDER_EMPTY, format!("`{location}` is empty")),
             Ok(_) => {
                 let message = format!(
                     "`{location}` is not empty: binlogs of another cluster would be mistaken for this cluster's, and those of an earlier incident can cause a gap"
                 );
-                Finding::warn("binlog-folder-not-empty", message)
+                Finding::warn(ids::BINLOG_FOLDER_NOT_EMPTY, message)
                     .hint("move its objects elsewhere before point-in-time recovery uses it")
             }
             Err(error) => {
@@ -141,7 +141,7 @@ impl ClusterPlan {
                         let message =
                             format!("backups to the target would fail: {}", error.message);
                         self.findings
-                            .push(Finding::warn("target-unusable", message));
+                            .push(Finding::warn(ids::TARGET_UNUSABLE, message));
                     }
                     _ => self.note_failed_read("the new binlog folder", &error.message),
                 }
@@ -149,7 +149,7 @@ impl ClusterPlan {
             }
         };
 
-        self.remove_findings("binlogs-not-declared-empty");
+        self.remove_findings(ids::BINLOGS_NOT_DECLARED_EMPTY);
         self.findings.push(finding);
     }
 
@@ -157,22 +157,22 @@ impl ClusterPlan {
         let mut states = facts.secrets.iter().map(|(_, state)| state);
         if !facts.secrets.is_empty() && !states.any(|state| matches!(state, SecretState::Unread(_)))
         {
-            self.remove_findings("secret-declared");
-            self.remove_findings("secret-unknown");
+            self.remove_findings(ids::SECRET_DECLARED);
+            self.remove_findings(ids::SECRET_UNKNOWN);
         }
 
         for (secret, state) in &facts.secrets {
             let name = &secret.name;
             let finding = match state {
                 SecretState::Exists => {
-                    Finding::note("secret-found", format!("Secret `{name}` exists"))
+                    Finding::note(ids::SECRET_FOUND, format!("Secret `{name}` exists"))
                 }
                 SecretState::HasBothKeys => Finding::note(
-                    "secret-found",
+                    ids::SECRET_FOUND,
                     format!("Secret `{name}` exists and has both keys"),
                 ),
                 SecretState::Incomplete(reason) => Finding::warn(
-                    "secret-incomplete",
+                    ids::SECRET_INCOMPLETE,
                     format!("Secret `{name}` is incomplete, so backups would fail: {reason}"),
                 )
                 .hint("give it the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`"),
@@ -190,7 +190,7 @@ impl ClusterPlan {
         let name = &secret.name;
         if facts.secrets_in_git.contains(name) {
             let message = format!("Secret `{name}` is in Git, but not yet in the cluster");
-            return Finding::warn("secret-not-applied", message)
+            return Finding::warn(ids::SECRET_NOT_APPLIED, message)
                 .hint("check that the controller applies this folder");
         }
 
@@ -216,13 +216,14 @@ impl ClusterPlan {
         };
         let message =
             format!("Secret `{name}` does not exist, so backups would fail. Create it{file}");
-        Finding::warn("secret-missing", message).hint(create)
+        Finding::warn(ids::SECRET_MISSING, message).hint(create)
     }
 
     fn check_activity(&mut self, facts: &SiteFacts) {
-        if facts.is_paused && !self.has_finding("cluster-paused") {
+        if facts.is_paused && !self.has_finding(ids::CLUSTER_PAUSED) {
             let message = "the live cluster is paused (`spec.pause`), so no backup runs";
-            self.findings.push(Finding::warn("cluster-paused", message));
+            self.findings
+                .push(Finding::warn(ids::CLUSTER_PAUSED, message));
         }
 
         let (backups, restores) = match (facts.backups, facts.restores) {
@@ -242,21 +243,21 @@ impl ClusterPlan {
             .collect();
         for storage in unfinished {
             let message = format!("a Backup on `{storage}` has not finished");
-            findings.push(Finding::note("backup-unfinished", message));
+            findings.push(Finding::note(ids::BACKUP_UNFINISHED, message));
         }
         if findings.is_empty() {
             let message = "no restore is running, and no backup on the affected storages";
-            findings.push(Finding::note("cluster-idle", message));
+            findings.push(Finding::note(ids::CLUSTER_IDLE, message));
         }
 
         let action = self.incident.as_ref().map(|incident| incident.action);
         if action == Some(Action::Buffer) && self.rules.has_quirk(Quirk::HasSidecar) {
             let message =
                 "backups to volumes fail if the operator's feature gate `XtrabackupSidecar` is on";
-            findings.push(Finding::note("sidecar-not-checked", message));
+            findings.push(Finding::note(ids::SIDECAR_NOT_CHECKED, message));
         }
 
-        self.remove_findings("not-checked");
+        self.remove_findings(ids::NOT_CHECKED);
         self.findings.extend(findings);
     }
 
@@ -271,7 +272,7 @@ impl ClusterPlan {
 
         let name = restore["metadata"]["name"].as_str().unwrap_or_default();
         let message = format!("Restore `{name}` has not finished");
-        Some(Finding::warn("restore-unfinished", message).hint("merge after it has ended"))
+        Some(Finding::warn(ids::RESTORE_UNFINISHED, message).hint("merge after it has ended"))
     }
 
     fn affected_backups<'a>(

@@ -1,6 +1,7 @@
 //! Reduces the preview of a root to its difference in Git, for a run that did not read the cluster.
 
 use super::{Basis, ObjectAction, ObjectPreview, RootPreview};
+use crate::model::finding::ids;
 
 impl RootPreview {
     /// Keeps the objects that Git changes, and marks their live effect as unknown.
@@ -11,7 +12,7 @@ impl RootPreview {
         self.read_error = None;
         // The difference in Git is the same for every controller.
         self.findings
-            .retain(|finding| finding.id != "controller-unknown");
+            .retain(|finding| finding.id != ids::CONTROLLER_UNKNOWN);
         self.objects
             .retain(|object| !object.intended_changes.is_empty() || has_unmodelled_change(object));
 
@@ -26,5 +27,5 @@ impl RootPreview {
 }
 
 fn has_unmodelled_change(object: &ObjectPreview) -> bool {
-    (object.findings.iter()).any(|finding| finding.id == "values-unmodelled")
+    (object.findings.iter()).any(|finding| finding.id == ids::VALUES_UNMODELLED)
 }

@@ -15,14 +15,14 @@ use super::identity::{find_read_result, is_same};
 use super::schema::KindSchema;
 use super::{Basis, FieldChange, ObjectAction, ObjectPreview, RootPreview, SharedPreviewData};
 use crate::model::cluster::Cluster;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::helm::{Installer, Release};
 use crate::model::live::{ErrorReason, LiveData, ReadResult, RequestError};
 use crate::model::name::abbreviate_list;
 use crate::model::object::{Object, ObjectId};
 
 /// The findings of a root whose controller does not apply the branch of the merge.
-const UNREACHED_FINDINGS: [&str; 2] = ["owner-follows-other", "owner-of-other-repository"];
+const UNREACHED_FINDINGS: [&str; 2] = [ids::OWNER_FOLLOWS_OTHER, ids::OWNER_OF_OTHER_REPOSITORY];
 
 /// The cluster of a release in one revision.
 #[derive(Debug, Clone)]
@@ -167,7 +167,7 @@ pub fn add_release_previews(
     if !releases.is_empty() && root.objects.is_empty() {
         // No controller applies a file of values as a folder of manifests.
         root.findings
-            .retain(|finding| finding.id != "controller-unknown");
+            .retain(|finding| finding.id != ids::CONTROLLER_UNKNOWN);
         "not applicable to a file of Helm values".clone_into(&mut root.detection_reason);
     }
 
@@ -291,7 +291,7 @@ fn preview_upgrade(
         );
         preview
             .findings
-            .push(Finding::warn("release-drift", message));
+            .push(Finding::warn(ids::RELEASE_DRIFT, message));
     }
 
     preview.unsure_fields = (manual.into_iter())
@@ -335,7 +335,7 @@ fn preview_removal(
             );
             preview
                 .findings
-                .push(Finding::warn("deletes-data", message));
+                .push(Finding::warn(ids::DELETES_DATA, message));
         }
     }
 }
@@ -352,7 +352,7 @@ fn warn_about_unmodelled_settings(change: &ReleaseChange, preview: &mut ObjectPr
     );
     preview
         .findings
-        .push(Finding::warn("values-unmodelled", message));
+        .push(Finding::warn(ids::VALUES_UNMODELLED, message));
     if preview.action == ObjectAction::Unchanged {
         preview.action = ObjectAction::CannotTell;
     }
@@ -373,7 +373,7 @@ fn describe_release(
         message = format!("{message}; not read: {}", abbreviate_list(&release.unread));
     }
 
-    let mut findings = vec![Finding::note("chart-predicted", message)];
+    let mut findings = vec![Finding::note(ids::CHART_PREDICTED, message)];
     if intended.is_empty() {
         return findings;
     }
@@ -387,15 +387,15 @@ fn describe_release(
     };
     findings.extend(match &release.installer {
         Installer::Flux(id) if is_suspended(cluster, live) => Some(Finding::warn(
-            "suspended",
+            ids::SUSPENDED,
             format!("`{id}` is suspended: merging changes nothing until it is resumed"),
         )),
         Installer::ArgoCd(id) if is_manual(id) => Some(Finding::warn(
-            "not-automated",
+            ids::NOT_AUTOMATED,
             format!("automated sync is off: merging changes nothing until somebody syncs `{id}`"),
         )),
         Installer::Other => Some(Finding::warn(
-            "not-automated",
+            ids::NOT_AUTOMATED,
             format!(
                 "Git does not show what installs release `{}`: the cluster changes only when it is upgraded",
                 release.name

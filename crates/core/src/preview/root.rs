@@ -17,7 +17,7 @@ use super::shared::SharedPreviewData;
 use super::{
     ApplyMethod, ObjectAction, ObjectPreview, PreviewOptions, RootChange, RootPreview, argocd, flux,
 };
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::live::{LiveData, ReadResult, RequestError};
 use crate::model::object::{Object, ObjectId};
 use crate::suggestion::SuggestedCommand;
@@ -225,7 +225,7 @@ fn root_findings(
     if count > 0 {
         let noun = if count == 1 { "object" } else { "objects" };
         findings.push(Finding::warn(
-            "deletes-objects",
+            ids::DELETES_OBJECTS,
             format!("merging this deletes {count} {noun}"),
         ));
     }
@@ -252,7 +252,7 @@ fn paused_finding(root_change: &RootChange, controller: &RootController) -> Opti
                 SuggestedCommand::flux_resume_kustomization(&identity.name, &identity.namespace)
             });
 
-            Some(Finding::warn("suspended", message).optional_hint(hint))
+            Some(Finding::warn(ids::SUSPENDED, message).optional_hint(hint))
         }
         ApplyMethod::ArgoCd | ApplyMethod::ArgoCdSsa => {
             let why = match &controller.argo.pause_reason {
@@ -263,7 +263,7 @@ fn paused_finding(root_change: &RootChange, controller: &RootController) -> Opti
                 None => return None,
             };
             Some(Finding::warn(
-                "not-automated",
+                ids::NOT_AUTOMATED,
                 format!("{caveat}{why}: merging changes nothing until somebody syncs `{owner}`"),
             ))
         }

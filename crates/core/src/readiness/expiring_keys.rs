@@ -7,7 +7,7 @@ use jiff::civil::Date;
 
 use super::expiry::describe_key_expiry;
 use crate::model::cluster::{Cluster, ClusterId};
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::name::abbreviate_list;
 use crate::suggestion::{Flag, Subcommand, SuggestedCommand, placeholder};
 
@@ -47,7 +47,7 @@ pub fn warn_expiring_keys(
         let replace_key = SuggestedCommand::leeward(Subcommand::Key)
             .flag(Flag::STORAGE, storage)
             .flag(Flag::CREDENTIALS, placeholder("FILE"));
-        findings.push(Finding::warn("key-expires", message).hint(replace_key));
+        findings.push(Finding::warn(ids::KEY_EXPIRES, message).hint(replace_key));
     }
 
     findings

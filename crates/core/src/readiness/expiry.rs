@@ -6,6 +6,7 @@ use jiff::{SignedDuration, Timestamp};
 
 use super::{CheckKind, CheckResult};
 use crate::model::duration::format_time;
+use crate::model::finding::ids;
 use crate::model::probe::ValidityPeriod;
 
 const KEY_NOTICE_DAYS: i32 = 30;
@@ -60,7 +61,7 @@ pub fn check_key_expiry(
 
     let describe = |phrase| format!("the key of `{target}` {phrase}, according to {source}");
     let result = match describe_key_expiry(expiry.date(), now) {
-        Some(phrase) => check.not_ready("key-expires", describe(phrase)).hint(format!(
+        Some(phrase) => check.not_ready(ids::KEY_EXPIRES, describe(phrase)).hint(format!(
             "put a new key into Secret `{secret}`, and update `keyExpires` if leeward.yaml has it"
         )),
         None => check.ready(describe(format!("is valid until {}", expiry.date()))),

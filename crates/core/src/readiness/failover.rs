@@ -3,24 +3,24 @@
 use super::{CheckKind, CheckResult};
 use crate::failure::{Failure, FailureKind};
 use crate::model::backup::{BackupSpec, Storage};
-use crate::model::finding::{Finding, Level};
+use crate::model::finding::{Finding, Level, ids};
 use crate::model::incident::Stage;
 use crate::model::location_template::without_variable_folders;
 use crate::plan::ClusterPlan;
 use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand};
 
 /// With these warnings a plan can be merged, but its backups would fail.
-const SECRET_PROBLEMS: [&str; 2] = ["secret-missing", "secret-not-applied"];
+const SECRET_PROBLEMS: [&str; 2] = [ids::SECRET_MISSING, ids::SECRET_NOT_APPLIED];
 /// These warnings can be resolved before an outage. The others describe the effects of the merge,
 /// which matter only to the person who approves it.
 const ACTIONABLE_WARNINGS: [&str; 7] = [
-    "cluster-paused",
-    "controller-suspended",
-    "helm-live-differs",
-    "neighbour-unbuildable",
-    "owner-follows-other",
-    "pitr-without-secret",
-    "secret-elsewhere",
+    ids::CLUSTER_PAUSED,
+    ids::CONTROLLER_SUSPENDED,
+    ids::HELM_LIVE_DIFFERS,
+    ids::NEIGHBOUR_UNBUILDABLE,
+    ids::OWNER_FOLLOWS_OTHER,
+    ids::PITR_WITHOUT_SECRET,
+    ids::SECRET_ELSEWHERE,
 ];
 
 /// The recovery of one cluster from the failure of one server, to one target.
@@ -86,7 +86,7 @@ impl ProvenRecovery {
             .collect();
         let has_problem = !results.is_empty();
 
-        let found = self.with_ids(&["secret-found"]);
+        let found = self.with_ids(&[ids::SECRET_FOUND]);
         results.extend(found.map(|finding| check.ready(&finding.message)));
         (has_problem || results.len() == self.secret_count).then_some(results)
     }
@@ -182,7 +182,7 @@ pub fn check_target_choice(outages: &[OutageRehearsal]) -> Option<CheckResult> {
                 targets.join("`, `")
             );
             CheckKind::Target
-                .not_ready("target-ambiguous", message)
+                .not_ready(ids::TARGET_AMBIGUOUS, message)
                 .hint("keep one in leeward.yaml, or name your choice with `--to`")
         })
     })
@@ -219,7 +219,7 @@ fn missing_target(storage: &Storage) -> CheckResult {
     if storage.is_volume() {
         let message = format!("the volumes of `{}` have no S3 target", storage.name);
         return CheckKind::Target
-            .not_ready("target-missing", message)
+            .not_ready(ids::TARGET_MISSING, message)
             .hint("add a bucket to `targets` in leeward.yaml");
     }
 
@@ -228,7 +228,7 @@ fn missing_target(storage: &Storage) -> CheckResult {
         storage.name
     );
     CheckKind::Target
-        .not_ready("target-missing", message)
+        .not_ready(ids::TARGET_MISSING, message)
         .hint("add a bucket on a second server, or volumes, to `targets` in leeward.yaml")
 }
 
@@ -237,7 +237,9 @@ fn missing_target(storage: &Storage) -> CheckResult {
 fn adapt_hint(id: &str, hint: Option<&Hint>, plan_command: &SuggestedCommand) -> Hint {
     let plan = plan_command.clone();
     match hint {
-        _ if id == "buffer-capacity" => "raise `quota` of the target, or lower its `size`".into(),
+        _ if id == ids::BUFFER_CAPACITY => {
+            "raise `quota` of the target, or lower its `size`".into()
+        }
         Some(Hint::Flags(flags)) if flags.has_flag(Flag::CREATE_KUSTOMIZATION) => {
             "commit a kustomization, or pass `--create-kustomization` here and in an outage".into()
         }

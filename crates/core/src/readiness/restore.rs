@@ -5,6 +5,7 @@ use jiff::Timestamp;
 use super::{CheckKind, CheckResult};
 use crate::integrity::{Completeness, Continuity, Restorability};
 use crate::model::backup::BackupSpec;
+use crate::model::finding::ids;
 use crate::model::incident::Incident;
 use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand};
 
@@ -35,7 +36,7 @@ impl RestoreFacts<'_> {
                 let damage = backup.damage().unwrap_or_default();
                 let message = format!("the newest backup, `{name}`, is damaged: {damage}");
                 check
-                    .not_ready("backup-damaged", message)
+                    .not_ready(ids::BACKUP_DAMAGED, message)
                     .hint(&self.take_backup)
             }
             Completeness::Uploading => check.not_checked(format!("`{name}` is still uploading")),
@@ -57,12 +58,12 @@ impl RestoreFacts<'_> {
         {
             let upgrade = binlogs.continuity.required_upgrade();
             return check
-                .not_ready("binlogs-unusable", binlogs.describe())
+                .not_ready(ids::BINLOGS_UNUSABLE, binlogs.describe())
                 .hint(upgrade.map_or_else(|| self.take_backup.clone(), Hint::from));
         }
         if let Some(message) = backup.binlog_break() {
             return check
-                .not_ready("binlog-gap", message)
+                .not_ready(ids::BINLOG_GAP, message)
                 .hint(&self.take_backup);
         }
         if let Some(obstacle) = backup.unchecked() {
@@ -72,7 +73,7 @@ impl RestoreFacts<'_> {
             return check.cannot_tell("point-in-time recovery names no storage of the cluster");
         };
         if let Some(message) = binlogs.describe_stopped_collector() {
-            return check.not_ready("collector-stopped", message);
+            return check.not_ready(ids::COLLECTOR_STOPPED, message);
         }
 
         if binlogs.continuity == Continuity::Pending {

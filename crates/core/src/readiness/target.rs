@@ -6,7 +6,7 @@
 use super::{CheckKind, Readiness, check_access};
 use crate::diagnose::{Cause, diagnose_probe};
 use crate::model::backup::Storage;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::probe::ProbeLog;
 
 /// These can be due to this machine's address, clock or trusted CAs, or pass before the merge.
@@ -25,7 +25,7 @@ const INCONCLUSIVE_CAUSES: [Cause; 6] = [
 pub fn judge_target(target: &str, storage: &Storage, log: &ProbeLog) -> Option<Finding> {
     let Some(access) = check_access(CheckKind::Access, target, storage, log) else {
         let message = format!("target `{target}` responds, but its key was not tested");
-        return Some(Finding::note("target-not-checked", message));
+        return Some(Finding::note(ids::TARGET_NOT_CHECKED, message));
     };
     if access.state == Readiness::Ready {
         return None;
@@ -43,14 +43,14 @@ pub fn judge_target(target: &str, storage: &Storage, log: &ProbeLog) -> Option<F
     }
 
     let message = format!("no failover was proposed to {}", access.message);
-    Some(Finding::refuse("target-unusable", message).optional_hint(access.hint))
+    Some(Finding::refuse(ids::TARGET_UNUSABLE, message).optional_hint(access.hint))
 }
 
 /// Returns the warning for a target that may or may not work.
 #[doc(hidden)]
 pub fn unchecked_target(target: &str, reason: &str) -> Finding {
     let message = format!("it is not known whether target `{target}` works: {reason}");
-    Finding::warn("target-not-checked", message).hint(format!(
+    Finding::warn(ids::TARGET_NOT_CHECKED, message).hint(format!(
         "before you merge, make sure that the pods can write to `{target}`"
     ))
 }

@@ -7,7 +7,7 @@ use crate::advance::has_symptoms;
 use crate::integrity::Restorability;
 use crate::model::backup::BackupSpec;
 use crate::model::cluster::Cluster;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::name::abbreviate_list;
 use crate::model::observed::BackupObject;
 use crate::model::observed::ClusterState;
@@ -16,7 +16,7 @@ use crate::plan::has_storages_of_git;
 /// Repeats the problem of several targets, because programs may look for it among the findings.
 pub fn warn_ambiguous_target(outages: &[OutageRehearsal]) -> Option<Finding> {
     let choice = check_target_choice(outages)?;
-    Some(Finding::warn("target-ambiguous", choice.message).optional_hint(choice.hint))
+    Some(Finding::warn(ids::TARGET_AMBIGUOUS, choice.message).optional_hint(choice.hint))
 }
 
 /// Warns if the live cluster is not the one that was rehearsed.
@@ -37,7 +37,7 @@ pub fn warn_drift(
     };
     let message = format!("the failover was rehearsed from Git, but the live cluster {difference}");
     Some(
-        Finding::warn("live-differs", message)
+        Finding::warn(ids::LIVE_DIFFERS, message)
             .hint("check that the controller applies the cluster's folder"),
     )
 }
@@ -57,7 +57,7 @@ pub fn warn_failing_backups(
     } else {
         "the latest Backup on a storage in use has failed or is stuck"
     };
-    Some(Finding::warn("backups-failing", message))
+    Some(Finding::warn(ids::BACKUPS_FAILING, message))
 }
 
 /// Names the damaged ones among the backups that the newest one has superseded.
@@ -75,5 +75,5 @@ pub fn warn_damaged_backups<'a>(
         "older backups cannot be restored: {}",
         abbreviate_list(&names)
     );
-    Some(Finding::warn("backup-damaged", message))
+    Some(Finding::warn(ids::BACKUP_DAMAGED, message))
 }

@@ -2,7 +2,7 @@
 
 use super::manual::BlockForm;
 use crate::model::cluster::Cluster;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::incident::{Action, Stage};
 use crate::plan::ClusterPlan;
 
@@ -20,7 +20,7 @@ pub fn refuse_inline_keys(plan: &ClusterPlan, form: &BlockForm, live: &Cluster) 
              existing backups need it"
     );
     let hint = "replace the key in the values, or add a new storage";
-    Some(Finding::refuse("helm-inline-keys", message).hint(hint))
+    Some(Finding::refuse(ids::HELM_INLINE_KEYS, message).hint(hint))
 }
 
 /// Warns about the fields that the block leaves out.
@@ -30,13 +30,13 @@ pub fn warn_about_omitted(paths: &[String]) -> Option<Finding> {
         paths.join("`, `")
     );
     let hint = "keep these fields as they are; for a new storage, copy them from the old one";
-    (!paths.is_empty()).then(|| Finding::warn("block-incomplete", message).hint(hint))
+    (!paths.is_empty()).then(|| Finding::warn(ids::BLOCK_INCOMPLETE, message).hint(hint))
 }
 
 /// Returns the warning for a script that patches the cluster object instead.
 pub fn warn_patch_undone() -> Finding {
     Finding::warn(
-        "patch-undone",
+        ids::PATCH_UNDONE,
         "the tool that owns the cluster object undoes this patch the next time it runs: make \
              the same change in its input first, or keep it from running",
     )

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::phrases::abbreviate_list;
 use super::writer::{INDENT, Label, REFUSED, TextWriter, WARNING};
-use crate::model::finding::{Finding, Level};
+use crate::model::finding::{Finding, Level, ids};
 use crate::suggestion::Hint;
 
 /// A finding.
@@ -33,9 +33,9 @@ const SAMPLE_SIZE: usize = 2;
 const MAX_OTHER_COMMANDS: usize = 2;
 /// These warnings are never sampled, because each may name a cluster without working backups.
 const ALWAYS_LISTED: [&str; 3] = [
-    "cluster-left-out",
-    "kustomization-unreadable",
-    "root-unbuildable",
+    ids::CLUSTER_LEFT_OUT,
+    ids::KUSTOMIZATION_UNREADABLE,
+    ids::ROOT_UNBUILDABLE,
 ];
 /// The level of a failed read. It appears only in text output.
 const UNREAD: &str = "unread";

@@ -1,7 +1,7 @@
 //! The warnings of `init` about the layout of a repository.
 
 use crate::discovery::{Inventory, Root};
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::path::RepoPath;
 
 /// Names the clusters that `advance` will not cover.
@@ -13,7 +13,7 @@ pub fn warn_unwatched_clusters(inventory: &Inventory) -> Vec<Finding> {
         .chain(unowned)
         .map(|cluster| {
             let message = format!("`advance` does not watch {cluster}");
-            Finding::warn("cluster-not-watched", message)
+            Finding::warn(ids::CLUSTER_NOT_WATCHED, message)
         })
         .collect()
 }
@@ -29,5 +29,5 @@ pub fn warn_deployed_top_folder(deployed_roots: &[Root]) -> Option<Finding> {
         owner.display_name
     );
     let hint = "before you commit them, exclude them: in `.sourceignore` for Flux, or with `directory.exclude` for Argo CD";
-    Some(Finding::warn("files-deployed", message).hint(hint))
+    Some(Finding::warn(ids::FILES_DEPLOYED, message).hint(hint))
 }

@@ -3,11 +3,9 @@
 
 use super::missing_change::find_missing_change;
 use crate::model::backup::BackupSpec;
-use crate::model::finding::{Finding, Level};
+use crate::model::finding::{Finding, Level, ids};
 use crate::model::incident::{Incident, Stage};
 use crate::plan::{find_returned_schedule, repair_command};
-
-const FINDING_ID: &str = "overlay-without-effect";
 
 /// Returns a finding if `actual`, the backup settings that the base builds, lacks the changes of
 /// `incident`, and `stage` would repair that or make it permanent.
@@ -40,7 +38,7 @@ pub fn check_overlay_effect(
             Level::Warn
         };
         let finding = Finding::new(
-            FINDING_ID,
+            ids::OVERLAY_WITHOUT_EFFECT,
             level,
             format!("{message}; a cleanup makes that permanent"),
         );
@@ -65,5 +63,5 @@ pub fn check_overlay_effect(
     };
 
     let message = format!("{message}; take a full backup after merging this repair");
-    needs_effect.then(|| Finding::warn(FINDING_ID, message))
+    needs_effect.then(|| Finding::warn(ids::OVERLAY_WITHOUT_EFFECT, message))
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::model::cluster::{Cluster, ClusterId};
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::incident::Incident;
 use crate::model::path::RepoPath;
 
@@ -18,7 +18,7 @@ pub fn check_values_text(incident: &Incident, cluster: &Cluster) -> Option<Findi
              of `{}`",
             incident.id, source.object, cluster.id.root
         );
-        Finding::note("values-text-guarded", message)
+        Finding::note(ids::VALUES_TEXT_GUARDED, message)
     })
 }
 
@@ -53,7 +53,7 @@ pub fn check_shared_location(
         "narrow the `target` of the patch of incident `{}` so that it selects one cluster",
         incident.id
     );
-    Some(Finding::warn("place-shared", message).hint(hint))
+    Some(Finding::warn(ids::PLACE_SHARED, message).hint(hint))
 }
 
 /// The clusters that write to each storage.

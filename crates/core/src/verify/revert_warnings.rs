@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use crate::lifecycle::{self, IncidentState, NextStep, Rollout};
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::incident::Incident;
 use crate::model::name::abbreviate_list;
 use crate::suggestion::{Flag, Subcommand, SuggestedCommand};
@@ -41,7 +41,7 @@ pub fn revert_warnings(reverts: &[HarmfulRevert<'_>]) -> Vec<Finding> {
     for ((removed, harm), group) in groups {
         let clusters: Vec<&str> = group.iter().map(|revert| revert.cluster.as_str()).collect();
         let message = format!("{} without {removed}: {harm}", abbreviate_list(&clusters));
-        warnings.push(Finding::warn("stage-reverted", message).hint(suggest_command(group[0])));
+        warnings.push(Finding::warn(ids::STAGE_REVERTED, message).hint(suggest_command(group[0])));
     }
 
     warnings

@@ -12,7 +12,7 @@ use crate::discovery::{IncidentFile, Root};
 use crate::failure::{Failure, refused};
 use crate::lifecycle::{BufferLinks, has_resume_stage};
 use crate::model::cluster::Cluster;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::incident::{FoundIncident, Incident, Stage};
 use crate::model::path::RepoPath;
 use crate::state::incidents::{describe_misplaced, is_overlay_folder};
@@ -42,7 +42,7 @@ pub(super) fn parse_incidents(
             Err(error) if is_in_known_root => return Err(error),
             Err(error) => {
                 let message = format!("`{}` is ignored: {}", file.path, error.root_cause());
-                warnings.push(Finding::warn("incident-strange", message));
+                warnings.push(Finding::warn(ids::INCIDENT_STRANGE, message));
             }
         }
     }

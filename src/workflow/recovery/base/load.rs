@@ -9,7 +9,7 @@ use crate::builder::Builder;
 use crate::discovery::{CreatedKustomization, Root};
 use crate::git::Tree;
 use crate::model::config::{self, Config};
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::path::RepoPath;
 use crate::model::selector::Selector;
 use crate::parallel;
@@ -272,7 +272,8 @@ fn load_config(
         } else {
             "`leeward.yaml` is committed but not pushed to the base branch, so this run does not use it"
         };
-        Finding::warn("config-uncommitted", message).hint(Hint::flag(Flag::CONFIG, path.display()))
+        Finding::warn(ids::CONFIG_UNCOMMITTED, message)
+            .hint(Hint::flag(Flag::CONFIG, path.display()))
     });
     Ok((deployment.config()?.clone(), warning))
 }

@@ -7,7 +7,7 @@ use crate::discovery::Root;
 use crate::failure::{Failure, hint_of, refused};
 use crate::kustomize::files::Files;
 use crate::model::cluster::Cluster;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::path::RepoPath;
 use crate::redact;
 use crate::state::Deployment;
@@ -135,7 +135,7 @@ fn find_unset_variable(root: &Root, built: &BuildOutput) -> Option<(RepoPath, Fi
             let message = format!("`{}` in `{}`: {reason}", built.object.id, root.path);
             Some((
                 root.path.clone(),
-                Finding::warn("variable-unset", message).hint("spec.postBuild.substitute"),
+                Finding::warn(ids::VARIABLE_UNSET, message).hint("spec.postBuild.substitute"),
             ))
         })
 }

@@ -8,7 +8,7 @@ use super::root::LoadedRoot;
 use crate::builder::Extent;
 use crate::discovery::Root;
 use crate::model::cluster::Cluster;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::incident::Stage;
 use crate::render::rebase::rebase_patch;
 use crate::state::changes::{FileChanges, with_changes};
@@ -129,7 +129,7 @@ impl PlanContext<'_> {
             root.path
         );
         self.findings
-            .push(Finding::warn("root-unbuildable", message));
+            .push(Finding::warn(ids::ROOT_UNBUILDABLE, message));
 
         Some(loaded)
     }

@@ -1,7 +1,7 @@
 //! Findings about inputs that the run had to assume or could not check.
 
 use crate::model::cluster::Cluster;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::incident::Stage;
 use crate::model::path::RepoPath;
 use crate::model::selector::Selector;
@@ -48,7 +48,7 @@ pub(crate) fn note_unread_roots(
     }
 
     let message = "not checked: whether clusters in other roots write to this storage";
-    Some(Finding::note("clusters-unread", message).hint("name the cluster without its root"))
+    Some(Finding::note(ids::CLUSTERS_UNREAD, message).hint("name the cluster without its root"))
 }
 
 /// Warns if the storage was inferred from an incident that is already merged. The user may mean a

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use crate::discovery::Inventory;
 use crate::errors::to_failure;
 use crate::model::cluster::ClusterId;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::parallel;
 use crate::plan::Plan;
 use crate::plan::selection::{OldStorage, UnselectedCluster};
@@ -98,7 +98,7 @@ fn read_other_roots(state: &PlanContext, findings: &mut Vec<Finding>) -> Vec<Loa
             discovery
                 .findings
                 .iter()
-                .filter(|finding| finding.id == "kustomization-unreadable")
+                .filter(|finding| finding.id == ids::KUSTOMIZATION_UNREADABLE)
                 .cloned(),
         );
     }

@@ -13,7 +13,7 @@ use crate::kustomize::files::Files;
 use crate::kustomize::restrict::Restrictor;
 use crate::model::backup::BackupSpec;
 use crate::model::cluster::{Cluster, ClusterId};
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::helm::Installer;
 use crate::model::object::ObjectId;
 use crate::model::path::RepoPath;
@@ -86,7 +86,7 @@ impl Neighbours {
                     );
                     neighbours
                         .findings
-                        .push(Finding::warn("neighbour-unbuildable", message));
+                        .push(Finding::warn(ids::NEIGHBOUR_UNBUILDABLE, message));
                 }
             }
         }

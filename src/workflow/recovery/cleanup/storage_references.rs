@@ -6,7 +6,7 @@
 use serde_json::Value;
 
 use crate::discovery::kustomization::Kustomization;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::path::RepoPath;
 use crate::plan::{BackupChange, ClusterPlan};
 use crate::suggestion::{Flag, Subcommand, SuggestedCommand, placeholder};
@@ -53,7 +53,7 @@ pub(crate) fn explain_kept_storages(
         .flag(Flag::STORAGE, first)
         .flag(Flag::CONTEXT, placeholder("NAME"));
     Ok(Some(
-        Finding::warn("storage-referenced", message).hint(hint),
+        Finding::warn(ids::STORAGE_REFERENCED, message).hint(hint),
     ))
 }
 

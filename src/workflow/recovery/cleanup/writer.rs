@@ -11,7 +11,7 @@ use anyhow::Context as _;
 use super::patch::PendingPatch;
 use crate::builder::Extent;
 use crate::failure::{FailureKind, kind_of, refused};
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::path::RepoPath;
 use crate::plan::{BackupChange, ClusterPlan};
 use crate::render::overlay::ActivationMethod;
@@ -203,14 +203,14 @@ impl Edits {
                 "`{file}` now lists all schedules of this cluster: edit them there, \
                  since changes to the schedules of its manifest no longer reach it"
             );
-            Finding::warn("schedules-overridden", message)
+            Finding::warn(ids::SCHEDULES_OVERRIDDEN, message)
         });
         let variables = self.replaced_variables.iter().map(|name| {
             let message = format!(
                 "a fixed value replaces the variable `{name}`: \
                  changing the variable no longer changes that backup setting"
             );
-            Finding::warn("variable-replaced", message)
+            Finding::warn(ids::VARIABLE_REPLACED, message)
         });
         schedules.chain(variables).collect()
     }

@@ -14,7 +14,7 @@ use crate::discovery::kustomization::Kustomization;
 use crate::discovery::{CreatedKustomization, IndexedTree, Root};
 use crate::failure::refused;
 use crate::git::{ChangeStatus, Tree};
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::path::RepoPath;
 use crate::plan::Plan;
 use crate::redact;
@@ -48,7 +48,7 @@ pub(crate) fn remove_created_kustomizations(
                 let message = format!(
                     "`{file}`, which leeward created, is removed: `{folder}` is a plain folder again"
                 );
-                findings.push(Finding::note("kustomization-removed", message));
+                findings.push(Finding::note(ids::KUSTOMIZATION_REMOVED, message));
                 proven
                     .original_files
                     .insert(file.clone(), state.files.read(file.as_str())?.to_vec());
@@ -60,7 +60,7 @@ pub(crate) fn remove_created_kustomizations(
                      a new manifest in `{folder}` is deployed only if `resources` lists it"
                 );
                 findings.push(Finding::warn(
-                    "kustomization-stays",
+                    ids::KUSTOMIZATION_STAYS,
                     redact::redact_url_credentials(&message),
                 ));
             }

@@ -13,7 +13,7 @@ use crate::discovery::{IndexedTree, Root, find_incident_files, resolve};
 use crate::failure::{FailureKind, kind_of, refused};
 use crate::kustomize::files::{Entry, Files};
 use crate::kustomize::restrict::Restrictor;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::path::RepoPath;
 use crate::state::changes::{FileChanges, with_changes};
 use crate::state::deployment::render_kustomization;
@@ -193,7 +193,7 @@ fn describe_conversion(root: &Root) -> Vec<Finding> {
         "`{folder}` gets a kustomization that lists its manifests: \
          until cleanup, a manifest that is added, renamed or removed there needs the same change in `resources`"
     );
-    let mut findings = vec![Finding::warn("kustomization-created", message)];
+    let mut findings = vec![Finding::warn(ids::KUSTOMIZATION_CREATED, message)];
 
     if root.owner.is_none() {
         let json = root.find_json_manifests().next();
@@ -205,7 +205,7 @@ fn describe_conversion(root: &Root) -> Vec<Finding> {
              by a tool that builds kustomizations (not `kubectl apply -f`, nor Argo CD with `source.directory`){}",
             json.unwrap_or_default()
         );
-        findings.push(Finding::warn("controller-assumed", message));
+        findings.push(Finding::warn(ids::CONTROLLER_ASSUMED, message));
     }
 
     findings

@@ -2,11 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use crate::model::finding::ids;
 use crate::state::unread::UnreadSource;
 use crate::workflow::recovery::base::PlanContext;
 
 /// The warnings of discovery that an [`UnreadSource`] replaces.
-pub(super) const REPLACED_FINDINGS: [&str; 2] = ["kustomization-unreadable", "root-left-out"];
+pub(super) const REPLACED_FINDINGS: [&str; 2] = [ids::KUSTOMIZATION_UNREADABLE, ids::ROOT_LEFT_OUT];
 
 /// If the request names its clusters, returns only the failed reads of their roots and values.
 pub(super) fn find(state: &PlanContext) -> Vec<UnreadSource> {

@@ -13,7 +13,7 @@ use super::undecided::Question;
 use super::unmanaged::{live_plan_command, mention_unmanaged, refuse_unmanaged};
 use crate::failure::{Failure, refused};
 use crate::model::cluster::{Cluster, ClusterId};
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::incident::Stage;
 use crate::plan::selection::{Outage, resolve_storage_name};
 use crate::state::deployment::select_one_cluster;
@@ -156,7 +156,7 @@ fn skip_clusters_without_kustomization(
                 let message = format!("`{}` is left out: {}", cluster.id, failure.message);
                 selection.findings.push(Finding {
                     hint: failure.hint,
-                    ..Finding::warn("cluster-left-out", message)
+                    ..Finding::warn(ids::CLUSTER_LEFT_OUT, message)
                 });
                 selection.left_out.push(cluster.id);
             }

@@ -9,7 +9,7 @@ use super::clusters::SelectedCluster;
 use crate::failure::{Failure, refused};
 use crate::model::backup::Storage;
 use crate::model::cluster::{Cluster, ClusterId};
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::incident::Action;
 use crate::model::live::ErrorReason;
 use crate::model::repair::RepairSettings;
@@ -26,7 +26,12 @@ use crate::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
 use crate::workflow::recovery::base::PlanContext;
 
 /// The findings of a diagnosis that show a failing binlog collector or a cluster that is not ready.
-const NOT_READY_FINDINGS: [&str; 4] = ["collector-down", "collector-gone", "not-ready", "paused"];
+const NOT_READY_FINDINGS: [&str; 4] = [
+    ids::COLLECTOR_DOWN,
+    ids::COLLECTOR_GONE,
+    ids::NOT_READY,
+    ids::PAUSED,
+];
 
 /// The diagnoses of one or more clusters, with secrets redacted.
 pub struct SavedDiagnosis {

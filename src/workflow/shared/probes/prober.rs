@@ -10,6 +10,7 @@ use sha2::{Digest as _, Sha256};
 use super::{ProbeCache, RunClock};
 use crate::failure::{Failure, FailureKind};
 use crate::model::backup::Storage;
+use crate::model::finding::ids;
 use crate::model::live::{ErrorReason, RequestError};
 use crate::model::probe::ProbeLog;
 use crate::readiness::{CheckKind, CheckResult, KeyExpiry, check_access};
@@ -140,10 +141,10 @@ impl ProbedStorage {
                 ))
             }),
             Err(error) if error.reason == ErrorReason::Absent => check
-                .not_ready("secret-missing", &error.message)
+                .not_ready(ids::SECRET_MISSING, &error.message)
                 .hint("create it in the cluster's namespace"),
             Err(error) if error.reason == ErrorReason::Rejected => check
-                .not_ready("secret-incomplete", &error.message)
+                .not_ready(ids::SECRET_INCOMPLETE, &error.message)
                 .hint("correct the entries of the Secret"),
             Err(error) if error.reason == ErrorReason::Forbidden => verdict
                 .unwrap_or_else(|| check.cannot_tell(&error.message).hint(SECRET_ACCESS_HINT)),

@@ -13,7 +13,7 @@ use crate::diagnose::objects::history::{
 use crate::diagnose::objects::observed::{BACKUPS_LABEL, Observed};
 use crate::diagnose::weigh::suspect::Suspect;
 use crate::model::cause::Cause;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::observed::{BackupObject, BackupState, ContainerState, JobState, LeaseState};
 use crate::suggestion::{Flag, Subcommand, SuggestedCommand, placeholder};
 
@@ -90,7 +90,7 @@ fn check_lease(
             lease.meta.name, lease.holder
         );
         let hint = lease.release_command(&observed.namespace);
-        return Some(Finding::warn("lease-leaked", message).optional_hint(hint));
+        return Some(Finding::warn(ids::LEASE_LEAKED, message).optional_hint(hint));
     };
 
     if backup.state.is_finished() {
@@ -105,10 +105,10 @@ fn check_lease(
         && observed.storage_location(&backup.storage) == history.location;
     if !uses_failing_location && !is_failing(observed, backup) {
         // The Backup is making progress, so do not suggest stopping it.
-        return Some(Finding::note("lease-held", message));
+        return Some(Finding::note(ids::LEASE_HELD, message));
     }
 
-    let finding = Finding::warn("lease-held", message);
+    let finding = Finding::warn(ids::LEASE_HELD, message);
     let job = observed
         .jobs
         .iter()
@@ -148,7 +148,7 @@ fn check_server_image(observed: &Observed) -> Option<Finding> {
         "pod `{}/{}` of a storage cannot pull `{image}`: Docker Hub has no images of MinIO any more. Another registry helps for now; then move the backups: `leeward plan --action move`",
         pod.meta.namespace, pod.meta.name
     );
-    Some(Finding::warn("server-image-gone", message).hint(format!("image: quay.io/{image}")))
+    Some(Finding::warn(ids::SERVER_IMAGE_GONE, message).hint(format!("image: quay.io/{image}")))
 }
 
 /// Reports a failing or missing binlog collector, which stops all backups (docs/operator.md 9).
@@ -169,13 +169,13 @@ fn check_collector(observed: &Observed) -> Option<Finding> {
             "the binlog collector does not run ({restarts} restarts): the cluster will go to `error`, and then no backup starts on any storage"
         );
         return Some(
-            Finding::warn("collector-down", message).hint("spec.backup.pitr.enabled: false"),
+            Finding::warn(ids::COLLECTOR_DOWN, message).hint("spec.backup.pitr.enabled: false"),
         );
     }
 
     let message = "point-in-time recovery is on, but the binlog collector has no pod: the cause may be a storage that does not answer, or the database";
     lacks_collector(observed)
-        .then(|| Finding::warn("collector-gone", message).hint(probe_command()))
+        .then(|| Finding::warn(ids::COLLECTOR_GONE, message).hint(probe_command()))
 }
 
 /// Reports a Backup that has run far longer than earlier ones and may hang.
@@ -205,7 +205,7 @@ fn check_runtime(observed: &Observed, backup: &BackupObject) -> Option<Finding> 
         .switch("--all-containers")
         .switch("--tail=20");
 
-    Some(Finding::warn("backup-endless", message).hint(show_logs))
+    Some(Finding::warn(ids::BACKUP_ENDLESS, message).hint(show_logs))
 }
 
 fn format_duration(duration: SignedDuration) -> String {
@@ -224,7 +224,7 @@ fn check_has_schedule(observed: &Observed) -> Option<Finding> {
         .as_ref()
         .is_some_and(|spec| spec.schedules.is_empty());
     let message = "the cluster has no schedule: no backup will run by itself";
-    has_no_schedule.then(|| Finding::warn("no-schedule", message).hint("spec.backup.schedule"))
+    has_no_schedule.then(|| Finding::warn(ids::NO_SCHEDULE, message).hint("spec.backup.schedule"))
 }
 
 /// Reports a cluster that is being restored, paused or not ready, and so makes no scheduled backups
@@ -235,11 +235,11 @@ fn check_readiness(observed: &Observed) -> Option<Finding> {
         let message = format!(
             "restore `{name}` is running: no backup starts until it ends and the operator has resumed the cluster"
         );
-        return Some(Finding::warn("restore-running", message));
+        return Some(Finding::warn(ids::RESTORE_RUNNING, message));
     }
     if cluster.is_paused {
         return Some(
-            Finding::warn("paused", "the cluster is paused: no backup runs")
+            Finding::warn(ids::PAUSED, "the cluster is paused: no backup runs")
                 .hint("spec.pause: false"),
         );
     }
@@ -251,7 +251,7 @@ fn check_readiness(observed: &Observed) -> Option<Finding> {
         cluster.state
     );
 
-    blocks_backups.then(|| Finding::warn("not-ready", message))
+    blocks_backups.then(|| Finding::warn(ids::NOT_READY, message))
 }
 
 /// Notes that the cluster's status messages may describe an earlier problem (docs/operator.md
@@ -266,7 +266,7 @@ fn check_stale_messages(observed: &Observed) -> Option<Finding> {
     } else {
         "the cluster's messages were ignored: they are about an earlier problem, since it is no longer in `error`"
     };
-    Some(Finding::note("messages-stale", message))
+    Some(Finding::note(ids::MESSAGES_STALE, message))
 }
 
 /// Notes that hanging uploads may be why no database node is free to serve a backup
@@ -277,7 +277,7 @@ fn check_donors(leading: &Suspect) -> Option<Finding> {
         .iter()
         .any(|citation| citation.signature == NO_DONOR_SIGNATURE);
     let message = "`Cannot find node for backup` may be a consequence: uploads that hang on a dead storage block the donor nodes";
-    has_no_donor.then(|| Finding::note("donors-held", message).hint(probe_command()))
+    has_no_donor.then(|| Finding::note(ids::DONORS_HELD, message).hint(probe_command()))
 }
 
 /// Notes that the pods of a failed Backup have been deleted, along with their logs.
@@ -298,7 +298,7 @@ fn check_deleted_pods(observed: &Observed, backup: &BackupObject) -> Option<Find
         .flag("-n", &observed.namespace)
         .flag("-l", "percona.com/backup-type=xtrabackup");
 
-    Some(Finding::note("pods-gone", message).hint(list_pods))
+    Some(Finding::note(ids::PODS_GONE, message).hint(list_pods))
 }
 
 fn probe_command() -> SuggestedCommand {

@@ -12,7 +12,7 @@ use crate::diagnose::objects::history::{
 use crate::diagnose::objects::observed::{JOBS_LABEL, LEASE_LABEL, Observed};
 use crate::diagnose::settings::settings_evidence::format_time;
 use crate::model::cause::{Cause, Remedy};
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::observed::{BackupObject, BackupState, JobState};
 
 /// The number of Backups that the operator deletes at once (docs/operator.md 12.13).
@@ -68,7 +68,7 @@ pub(super) fn check_waiting(observed: &Observed) -> Option<Finding> {
         backup.meta.name,
         blocker.describe()
     );
-    Some(Finding::warn("backup-waiting", message))
+    Some(Finding::warn(ids::BACKUP_WAITING, message))
 }
 
 /// Returns the remedy for a blocked backup, if that says more than `cause`.
@@ -137,7 +137,7 @@ pub(super) fn check_deadline(observed: &Observed, backup: &BackupObject) -> Opti
         "`{field}` ended Backup `{}`: {event}. It does not run again; remove the delay or raise the deadline",
         backup.meta.name
     );
-    Some(Finding::warn("deadline-exceeded", message))
+    Some(Finding::warn(ids::DEADLINE_EXCEEDED, message))
 }
 
 /// Reports the Backups whose deletion waits for a finalizer, except those in `explained`.
@@ -175,7 +175,7 @@ pub(super) fn check_deletions(observed: &Observed, explained: &[&str]) -> Option
         "the deletion of Backup `{}` waits for finalizer `{finalizer}`. {ending}{others}",
         backup.meta.name
     );
-    Some(Finding::warn("deletion-stuck", message))
+    Some(Finding::warn(ids::DELETION_STUCK, message))
 }
 
 impl Blocker<'_> {

@@ -11,7 +11,7 @@ use crate::discovery::documents::{argo_sources, items, strings, text_field};
 use crate::discovery::helm_markers::PXC_CHART;
 use crate::discovery::scan::TreeScan;
 use crate::discovery::unmanaged::qualified_name;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::helm::Installer;
 use crate::model::helm::values::parameter_layer;
 use crate::model::object::Object;
@@ -134,7 +134,7 @@ fn check_automated(application: &Object) -> Option<Finding> {
         "Argo CD `{}` will not apply a merged change by itself: {reason}",
         application.id
     );
-    Some(Finding::warn("controller-suspended", message))
+    Some(Finding::warn(ids::CONTROLLER_SUSPENDED, message))
 }
 
 /// Returns the name, path or address of a source's chart, or `None` for other kinds of sources.

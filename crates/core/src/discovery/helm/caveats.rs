@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::local_chart::NAME_TEMPLATE;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::helm::{self, FileDocument, Installer};
 use crate::model::object::Object;
 
@@ -13,7 +13,7 @@ pub(super) fn describe_renaming(release: &helm::Release, values: &Value) -> Find
         release.chart().cluster_name(values)
     );
     let hint = "before the first merge of an incident, set `fullnameOverride` next to `backup` to the cluster's real name";
-    Finding::warn("helm-release-assumed", message).hint(hint)
+    Finding::warn(ids::HELM_RELEASE_ASSUMED, message).hint(hint)
 }
 
 /// Warns if the patch has to create the values, because it then tests that they are missing.
@@ -31,7 +31,7 @@ pub(super) fn describe_missing_values(
          stage protect again",
         location.pointer, location.key
     );
-    Some(Finding::warn("helm-values-created", message))
+    Some(Finding::warn(ids::HELM_VALUES_CREATED, message))
 }
 
 /// Returns a finding for each fact about the release that Git does not show.
@@ -43,7 +43,7 @@ pub(super) fn describe_assumptions(release: &helm::Release) -> Vec<Finding> {
             "not read: {}; the cluster's backup settings may differ from the plan",
             release.unread.join(", ")
         );
-        findings.push(Finding::warn("helm-values-unread", message));
+        findings.push(Finding::warn(ids::HELM_VALUES_UNREAD, message));
     }
     if !release.chart_version.is_exact {
         let message = format!(
@@ -59,7 +59,7 @@ pub(super) fn describe_assumptions(release: &helm::Release) -> Vec<Finding> {
         } else {
             "pin the version of the chart"
         };
-        findings.push(Finding::warn("helm-version-assumed", message).hint(hint));
+        findings.push(Finding::warn(ids::HELM_VERSION_ASSUMED, message).hint(hint));
     }
 
     match &release.location.file {
@@ -69,7 +69,7 @@ pub(super) fn describe_assumptions(release: &helm::Release) -> Vec<Finding> {
                     "`{path}` is edited in place: deploy it after the merge. Values outside Git, \
                      such as those of a pipeline, may override it"
                 );
-                findings.push(Finding::warn("helm-values-edited", message));
+                findings.push(Finding::warn(ids::HELM_VALUES_EDITED, message));
             }
             if release.is_name_assumed {
                 let message = format!(
@@ -82,13 +82,13 @@ pub(super) fn describe_assumptions(release: &helm::Release) -> Vec<Finding> {
                      helmValues: [{{file: {}, release: NAME, namespace: NAMESPACE}}]",
                     Value::from(path.as_str())
                 );
-                findings.push(Finding::warn("helm-release-assumed", message).hint(hint));
+                findings.push(Finding::warn(ids::HELM_RELEASE_ASSUMED, message).hint(hint));
             }
         }
         None if release.location.is_text => {
             let message = "the patch tests the whole `values` string: after any edit of that string, \
                            its folder does not build until you propose stage protect again";
-            findings.push(Finding::warn("helm-values-text", message));
+            findings.push(Finding::warn(ids::HELM_VALUES_TEXT, message));
         }
         None => {}
     }

@@ -18,7 +18,7 @@ use crate::discovery::unmanaged::qualified_name;
 use crate::failure::refused;
 use crate::kustomize::encoding;
 use crate::kustomize::files::Entry;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::helm::Installer;
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
@@ -305,19 +305,19 @@ fn check_settings(object: &Object, file: &RepoPath) -> Vec<Finding> {
             "if the upgrade fails, `{id}` uninstalls the release, which deletes the database cluster"
         );
         let hint = "set `spec.upgrade.remediation.strategy: rollback` first";
-        findings.push(Finding::refuse("helm-uninstall", message).hint(hint));
+        findings.push(Finding::refuse(ids::HELM_UNINSTALL, message).hint(hint));
     }
     if spec["upgrade"]["preserveValues"] == true {
         let message = format!(
             "`{id}` keeps the values of earlier upgrades, so this change could not be undone"
         );
         let hint = format!("remove `spec.upgrade.preserveValues` from `{file}` first");
-        findings.push(Finding::refuse("helm-preserve-values", message).hint(hint));
+        findings.push(Finding::refuse(ids::HELM_PRESERVE_VALUES, message).hint(hint));
     }
     if spec["suspend"] == true {
         let message =
             format!("`{id}` will not apply a merged change by itself: spec.suspend: true");
-        findings.push(Finding::warn("controller-suspended", message));
+        findings.push(Finding::warn(ids::CONTROLLER_SUSPENDED, message));
     }
 
     let sets_backup = |entry: &Value| {

@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use crate::discovery::documents::items;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::helm::Installer;
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
@@ -48,7 +48,7 @@ pub(super) enum Slot {
 pub(super) fn overriding_field(field: &str, file: &RepoPath) -> Finding {
     let message =
         format!("{field} in `{file}` sets backup settings, and would override leeward's change");
-    Finding::refuse("helm-values-overridden", message)
+    Finding::refuse(ids::HELM_VALUES_OVERRIDDEN, message)
         .hint("move these settings into the values of the release")
 }
 

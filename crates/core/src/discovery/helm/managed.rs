@@ -22,7 +22,7 @@ use crate::discovery::read_error::{UnreadableFile, decode, is_template};
 use crate::failure::Failure;
 use crate::kustomize::encoding;
 use crate::model::cluster::{Cluster, ClusterId};
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::helm::values::merge_layers;
 use crate::model::helm::version::ChartVersion;
 use crate::model::helm::{self, FileDocument, Installer, OtherLayers, ValuesLocation};
@@ -170,7 +170,8 @@ fn check_overlay_folder(tree: &HelmInputs<'_>, managed: &mut ManagedRelease) -> 
             sync.spec.owner.display_name, sync.folder
         );
         let hint = "with an older Argo CD, set `directory.exclude: '*/recovery/*'` there first";
-        (managed.release.findings).push(Finding::warn("helm-record-applied", message).hint(hint));
+        (managed.release.findings)
+            .push(Finding::warn(ids::HELM_RECORD_APPLIED, message).hint(hint));
     }
     true
 }

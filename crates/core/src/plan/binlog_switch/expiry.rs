@@ -6,7 +6,7 @@ use jiff::{SignedDuration, Timestamp};
 
 use super::{BinlogCache, BinlogSwitch};
 use crate::model::duration::format_duration;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::incident::{Action, Stage};
 
 const TIME_FORMAT: &str = "%Y-%m-%d %H:%M UTC";
@@ -41,12 +41,12 @@ impl BinlogSwitch<'_> {
             let message = format!(
                 "{facts}: take a full backup right after the merge, because a point-in-time recovery from an older one can skip transactions"
             );
-            return Some(Finding::warn("binlogs-expired", message));
+            return Some(Finding::warn(ids::BINLOGS_EXPIRED, message));
         }
 
         let deadline = since.checked_add(expiry).ok()?.strftime(TIME_FORMAT);
         let message = format!("{facts}: merge before {deadline}, or take a full backup afterwards");
-        (age > expiry / 2).then(|| Finding::warn("binlogs-expiring", message))
+        (age > expiry / 2).then(|| Finding::warn(ids::BINLOGS_EXPIRING, message))
     }
 
     fn backlog(&self) -> Option<Backlog> {

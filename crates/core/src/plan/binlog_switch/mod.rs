@@ -18,7 +18,7 @@ use super::guard::find_different_setting;
 use super::request::PlanSubject;
 use super::stage::failback::{must_pause_pitr, proof_command};
 use crate::model::backup::Storage;
-use crate::model::finding::{Finding, Level};
+use crate::model::finding::{Finding, Level, ids};
 use crate::model::incident::{Incident, Stage};
 use crate::model::live::ErrorReason;
 use crate::model::version::Quirk;
@@ -122,7 +122,8 @@ impl<'a> BinlogSwitch<'a> {
             self.storage.name
         );
         (!self.subject.binlogs.location.was_attempted()).then(|| {
-            Finding::refuse("binlog-location-unfit", message).hint(Hint::switch(Flag::READ_SECRETS))
+            Finding::refuse(ids::BINLOG_LOCATION_UNFIT, message)
+                .hint(Hint::switch(Flag::READ_SECRETS))
         })
     }
 
@@ -135,7 +136,7 @@ impl<'a> BinlogSwitch<'a> {
             );
             let field = format!("storages.{name}.{}.credentialsSecret", self.storage.kind());
             return (self.stage == Stage::Failback && !self.storage.is_volume())
-                .then(|| Finding::refuse("pitr-without-secret", message).hint(field));
+                .then(|| Finding::refuse(ids::PITR_WITHOUT_SECRET, message).hint(field));
         };
 
         let bucket = self.storage.bucket().unwrap_or_default();
@@ -161,7 +162,7 @@ impl<'a> BinlogSwitch<'a> {
             }
         };
 
-        Some(Finding::refuse("binlog-location-unfit", message).hint(hint))
+        Some(Finding::refuse(ids::BINLOG_LOCATION_UNFIT, message).hint(hint))
     }
 
     fn find_stale_cache(&self) -> Option<Finding> {
@@ -178,7 +179,7 @@ impl<'a> BinlogSwitch<'a> {
             "the collector's GTID cache on `{}` is stale, because {evidence}. Remove it, or restores can skip transactions{recheck}",
             self.storage.name
         );
-        Some(Finding::refuse("binlog-cache-stale", message).hint(self.remove_cache_command()))
+        Some(Finding::refuse(ids::BINLOG_CACHE_STALE, message).hint(self.remove_cache_command()))
     }
 
     /// A backup on a volume does not show that the collector can use S3.
@@ -191,7 +192,7 @@ impl<'a> BinlogSwitch<'a> {
             proven.name, self.storage.name
         );
         Some(
-            Finding::refuse("binlogs-unproven", message)
+            Finding::refuse(ids::BINLOGS_UNPROVEN, message)
                 .hint(proof_command(self.subject, self.merged)),
         )
     }
@@ -266,7 +267,9 @@ impl<'a> BinlogSwitch<'a> {
              transactions. Remove it before the merge; the collector writes a new one",
             self.storage.name
         );
-        Some(Finding::warn("binlog-cache-not-checked", message).hint(self.remove_cache_command()))
+        Some(
+            Finding::warn(ids::BINLOG_CACHE_NOT_CHECKED, message).hint(self.remove_cache_command()),
+        )
     }
 
     /// Warns if neither the backup nor a read has used the collector's bucket with its Secret.
@@ -292,7 +295,7 @@ impl<'a> BinlogSwitch<'a> {
              every backup stops",
             self.storage.name, proven.name
         );
-        Some(Finding::warn("binlogs-unproven", message).optional_hint(hint))
+        Some(Finding::warn(ids::BINLOGS_UNPROVEN, message).optional_hint(hint))
     }
 
     fn probe_command(&self) -> SuggestedCommand {

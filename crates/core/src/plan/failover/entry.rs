@@ -11,7 +11,7 @@ use serde_json::{Map, Value, json};
 
 use crate::model::backup::Storage;
 use crate::model::cluster::ClusterId;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::location::canonical_endpoint_in_region;
 use crate::model::name::{closest_name, is_dns_label, shorten_name};
 use crate::model::target::{FilesystemTarget, S3Target, Target};
@@ -141,7 +141,7 @@ impl<'a> ClusterTarget<'a> {
                 value: subfolder_value(storage, subfolder),
             }),
             _ => Err(Finding::refuse(
-                "pitr-filesystem",
+                ids::PITR_FILESYSTEM,
                 "the target cannot hold binlogs: point-in-time recovery needs S3",
             )),
         }
@@ -170,7 +170,8 @@ fn missing_target_finding(subject: &PlanSubject, name: &str) -> Finding {
         let message = format!(
             "target `{name}` is in your leeward.yaml, but not in the base: it is not committed or not pushed"
         );
-        return Finding::refuse("target-missing", message).hint(Hint::flag(Flag::CONFIG, config));
+        return Finding::refuse(ids::TARGET_MISSING, message)
+            .hint(Hint::flag(Flag::CONFIG, config));
     }
 
     let message = format!(
@@ -191,7 +192,7 @@ fn missing_target_finding(subject: &PlanSubject, name: &str) -> Finding {
             .flag(Flag::CREDENTIALS_SECRET, placeholder("NAME")),
     };
 
-    Finding::refuse("target-missing", message).hint(hint)
+    Finding::refuse(ids::TARGET_MISSING, message).hint(hint)
 }
 
 /// Returns `bucket/prefix/` followed by the [`cluster_folder`] and the site folder.
@@ -273,7 +274,7 @@ fn check_storage_name(storage: Storage) -> Result<Storage, Finding> {
         return Ok(storage);
     }
     Err(Finding::refuse(
-        "storage-name",
+        ids::STORAGE_NAME,
         format!("storage name `{}` is not a DNS label", storage.name),
     )
     .hint("give the target a shorter name"))

@@ -2,7 +2,7 @@
 
 use super::GuardContext;
 use crate::model::cluster::Cluster;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::incident::{Action, Stage};
 use crate::model::version::Quirk;
 use crate::suggestion::quoted;
@@ -24,7 +24,7 @@ fn check_paused(cluster: &Cluster) -> Option<Finding> {
     let message = "the cluster is paused (`spec.pause`), so no backup runs";
     cluster
         .is_paused
-        .then(|| Finding::warn("cluster-paused", message).hint("pause: false"))
+        .then(|| Finding::warn(ids::CLUSTER_PAUSED, message).hint("pause: false"))
 }
 
 /// Warns that a Backup that is stuck on the failed storage keeps later ones from starting.
@@ -48,7 +48,7 @@ fn check_blocking_backups(context: &GuardContext) -> Option<Finding> {
     let message = format!(
         "an {blocking_state} Backup on `{failed_storages}` blocks all later ones (`allowParallel: false`)"
     );
-    Some(Finding::warn("backup-lease", message).hint(unblock_hint(cluster, failed_jobs_block)))
+    Some(Finding::warn(ids::BACKUP_LEASE, message).hint(unblock_hint(cluster, failed_jobs_block)))
 }
 
 /// Lists the conditions that only the API server shows.
@@ -64,7 +64,7 @@ fn note_unchecked(context: &GuardContext) -> Finding {
     let message = format!(
         "not checked without access to the cluster: unfinished Backups on `{failed_storages}`, restores, and whether the cluster is paused{sidecar_caveat}"
     );
-    Finding::note("not-checked", message)
+    Finding::note(ids::NOT_CHECKED, message)
 }
 
 /// Returns a shell line that lists the Backups and stops the Job of one. Deleting the Backup itself
@@ -101,7 +101,7 @@ fn check_rotated_secrets(context: &GuardContext) -> Vec<Finding> {
         let message = format!(
             "put the new keys into Secret `{original_secret}` before you merge this, and keep the old keys valid until then"
         );
-        return vec![Finding::warn("secret-content", message)];
+        return vec![Finding::warn(ids::SECRET_CONTENT, message)];
     };
 
     // Existing Backups can refer to the original Secret, or to one that this incident set earlier.
@@ -116,7 +116,7 @@ fn check_rotated_secrets(context: &GuardContext) -> Vec<Finding> {
         let message = format!(
             "keep Secret `{old}` with working keys as long as any Backup uses it (new backups use `{new_secret}`)"
         );
-        findings.push(Finding::warn("old-secret", message));
+        findings.push(Finding::warn(ids::OLD_SECRET, message));
     }
     findings
 }

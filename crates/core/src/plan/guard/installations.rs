@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 
 use crate::discovery::Installation;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::plan::{ClusterInstance, describe_instances};
 
 /// Warns that a change reaches several instances of a cluster.
@@ -14,7 +14,7 @@ pub fn warn_shared_root(instances: &[ClusterInstance]) -> Finding {
         "the change affects the clusters of {}",
         describe_instances(instances)
     );
-    Finding::warn("root-shared", message)
+    Finding::warn(ids::ROOT_SHARED, message)
 }
 
 /// Warns about each owner that follows another revision than the base.
@@ -44,6 +44,6 @@ pub fn check_revisions(
         "name the deployed branch with --base, or promote the merge to the deployed revision";
     messages
         .into_iter()
-        .map(|message| Finding::warn("owner-follows-other", message).hint(hint))
+        .map(|message| Finding::warn(ids::OWNER_FOLLOWS_OTHER, message).hint(hint))
         .collect()
 }

@@ -5,7 +5,7 @@
 
 use super::GuardContext;
 use crate::integrity::{CheckedBackup, Continuity, Restorability, RestoreVersions};
-use crate::model::finding::{Finding, Level};
+use crate::model::finding::{Finding, Level, ids};
 use crate::model::incident::{Action, Stage};
 use crate::plan::hints::test_backup_command;
 use crate::plan::request::BackupProof;
@@ -44,7 +44,7 @@ pub(super) fn check_replay(context: &GuardContext) -> Option<Finding> {
         Continuity::NotChecked(unchecked) => unchecked.message,
         state => format!("the binlogs {state}"),
     };
-    Some(Finding::warn("binlogs-unusable", message))
+    Some(Finding::warn(ids::BINLOGS_UNUSABLE, message))
 }
 
 /// Checks the backup that allows stage `resume` or `failback`.
@@ -63,7 +63,7 @@ fn check_proof(context: &GuardContext) -> Option<Finding> {
     let mut inspected = subject.inspected_backups.iter();
     let Some(backup) = inspected.find(|backup| backup.name == *name) else {
         let message = format!("whether Backup `{name}` can be restored was not checked");
-        return Some(Finding::warn("integrity-not-checked", message).hint(access_hint()));
+        return Some(Finding::warn(ids::INTEGRITY_NOT_CHECKED, message).hint(access_hint()));
     };
 
     find_defect(backup)
@@ -91,7 +91,7 @@ fn check_remaining_backups(context: &GuardContext) -> Vec<Finding> {
             removed.join("`, `")
         );
         let warning =
-            Finding::warn("integrity-not-checked", message).hint(new_backup_hint(context));
+            Finding::warn(ids::INTEGRITY_NOT_CHECKED, message).hint(new_backup_hint(context));
         return Vec::from_iter((!removed.is_empty()).then_some(warning));
     };
 
@@ -128,7 +128,9 @@ fn check_remaining_backups(context: &GuardContext) -> Vec<Finding> {
 fn warn_stopped_collector(backup: &CheckedBackup) -> Option<Finding> {
     let binlogs = backup.restorability.active_binlogs()?;
     let message = binlogs.describe_stopped_collector()?;
-    Some(Finding::warn("collector-stopped", message).hint("read the log of the binlog collector"))
+    Some(
+        Finding::warn(ids::COLLECTOR_STOPPED, message).hint("read the log of the binlog collector"),
+    )
 }
 
 /// The incident's record of a possible gap goes away with the cleanup, so it is shown once more.
@@ -141,7 +143,7 @@ fn warn_unclosed_gap(context: &GuardContext) -> Option<Finding> {
     }
 
     let message = "binlogs may have expired during the incident, and no backup is known to have closed that gap";
-    Some(Finding::warn("binlogs-expired", message).hint(new_backup_hint(context)))
+    Some(Finding::warn(ids::BINLOGS_EXPIRED, message).hint(new_backup_hint(context)))
 }
 
 fn has_passed(restorability: &Restorability) -> bool {
@@ -160,7 +162,7 @@ fn refuse_removing_binlogs(backup: &CheckedBackup, removed: &[&str]) -> Option<F
     );
     removed
         .contains(&storage.as_str())
-        .then(|| Finding::refuse("binlogs-needed", message))
+        .then(|| Finding::refuse(ids::BINLOGS_NEEDED, message))
 }
 
 /// Warns if point-in-time recovery is on, but no binlogs are known to continue the backup yet.
@@ -171,19 +173,19 @@ fn warn_missing_binlogs(backup: &CheckedBackup) -> Option<Finding> {
         "a point-in-time recovery of Backup `{}` may need the storages that are removed: {reason}",
         backup.name
     );
-    Some(Finding::warn("integrity-not-checked", message))
+    Some(Finding::warn(ids::INTEGRITY_NOT_CHECKED, message))
 }
 
 fn find_defect(backup: &CheckedBackup) -> Option<Finding> {
     let name = &backup.name;
     if let Some(damage) = backup.restorability.damage() {
         let message = format!("Backup `{name}` cannot be restored: {damage}");
-        return Some(Finding::refuse("backup-damaged", message));
+        return Some(Finding::refuse(ids::BACKUP_DAMAGED, message));
     }
 
     let reason = backup.restorability.binlog_break()?;
     let message = format!("Backup `{name}` cannot be restored up to the present: {reason}");
-    Some(Finding::refuse("binlog-gap", message))
+    Some(Finding::refuse(ids::BINLOG_GAP, message))
 }
 
 fn warn_unchecked(backup: &CheckedBackup) -> Option<Finding> {
@@ -192,12 +194,12 @@ fn warn_unchecked(backup: &CheckedBackup) -> Option<Finding> {
     if let Some(binlogs) = restorability.binlogs_needing_upgrade()
         && restorability.is_complete()
     {
-        return Some(Finding::warn("binlogs-unusable", binlogs.describe()));
+        return Some(Finding::warn(ids::BINLOGS_UNUSABLE, binlogs.describe()));
     }
     let Some(unchecked) = restorability.unchecked() else {
         let message = format!("Backup `{name}` was still uploading when it was checked");
         return (!restorability.is_complete())
-            .then(|| Finding::warn("integrity-not-checked", message));
+            .then(|| Finding::warn(ids::INTEGRITY_NOT_CHECKED, message));
     };
 
     let question = if restorability.is_complete() {
@@ -206,7 +208,7 @@ fn warn_unchecked(backup: &CheckedBackup) -> Option<Finding> {
         format!("Backup `{name}` can be restored")
     };
     let message = format!("whether {question} was not checked: {}", unchecked.message);
-    Some(Finding::warn("integrity-not-checked", message).optional_hint(unchecked.hint.clone()))
+    Some(Finding::warn(ids::INTEGRITY_NOT_CHECKED, message).optional_hint(unchecked.hint.clone()))
 }
 
 /// Returns the flags with which leeward finds a Backup and the keys of its storage.

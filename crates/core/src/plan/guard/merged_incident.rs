@@ -6,7 +6,7 @@
 
 use super::GuardContext;
 use crate::model::backup::Storage;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::incident::{Incident, Stage};
 use crate::plan::hints::protect_command;
 use crate::suggestion::SuggestedCommand;
@@ -42,7 +42,7 @@ fn check_failed_storages(context: &GuardContext, merged: &Incident) -> Vec<Findi
         let show_history = SuggestedCommand::git("log")
             .switch("--")
             .operand(&cluster.id.root);
-        findings.push(Finding::warn("storage-changed", message).hint(show_history));
+        findings.push(Finding::warn(ids::STORAGE_CHANGED, message).hint(show_history));
     }
 
     findings
@@ -64,7 +64,7 @@ fn check_moved_schedules(context: &GuardContext, merged: &Incident) -> Vec<Findi
         let message = format!(
             "schedule `{name}` of stage protect is no longer in Git, or writes to another storage"
         );
-        Finding::refuse("schedule-changed", message).hint(protect_command(merged))
+        Finding::refuse(ids::SCHEDULE_CHANGED, message).hint(protect_command(merged))
     };
 
     changed_schedules

@@ -3,7 +3,7 @@
 //! Such a plan would otherwise fail later, when leeward builds and checks the generated patch.
 
 use crate::model::backup::BackupSpec;
-use crate::model::finding::{Finding, Level};
+use crate::model::finding::{Finding, Level, ids};
 
 /// Adds a refusal for each used storage without a bucket, container or volume claim, unless the
 /// plan is already refused.
@@ -30,7 +30,7 @@ pub(in crate::plan) fn require_locations(backup: &BackupSpec, findings: &mut Vec
             "storage `{}` has no {missing}, and backups would still go there",
             storage.name
         );
-        let refusal = Finding::refuse("bucket-empty", message)
+        let refusal = Finding::refuse(ids::BUCKET_EMPTY, message)
             .hint(format!("storages.{}.{field}", storage.name));
 
         // The refusal replaces a guard's warning about the same field.

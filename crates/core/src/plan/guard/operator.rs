@@ -7,7 +7,7 @@ use super::GuardContext;
 use super::schedule::backup_name_prefix;
 use super::volume::target_quota;
 use crate::model::backup::Storage;
-use crate::model::finding::{Finding, Level};
+use crate::model::finding::{Finding, Level, ids};
 use crate::model::incident::{Action, Stage};
 use crate::model::version::{Quirk, Version, VersionSource};
 use crate::suggestion::{Flag, Hint, placeholder};
@@ -68,7 +68,8 @@ pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
     for bug in KNOWN_BUGS {
         if let Some(level) = (bug.severity)(context) {
             let message = fill_template(context, bug.message);
-            findings.push(Finding::new("operator-fault", level, message).optional_hint(bug.hint));
+            findings
+                .push(Finding::new(ids::OPERATOR_FAULT, level, message).optional_hint(bug.hint));
         }
     }
     findings
@@ -249,7 +250,7 @@ fn check_assumed_versions(context: &GuardContext) -> Option<Finding> {
             "operator {} is newer than leeward knows: the rules of 1.20 were used",
             rules.operator
         );
-        return Some(Finding::warn("version-newer", message));
+        return Some(Finding::warn(ids::VERSION_NEWER, message));
     }
 
     match (rules.operator_source, rules.cr_version_source) {
@@ -259,7 +260,7 @@ fn check_assumed_versions(context: &GuardContext) -> Option<Finding> {
                 rules.operator
             );
             Some(
-                Finding::warn("version-assumed", message)
+                Finding::warn(ids::VERSION_ASSUMED, message)
                     .hint(Hint::flag(Flag::OPERATOR_VERSION, placeholder("VERSION"))),
             )
         }
@@ -282,7 +283,7 @@ fn check_assumed_versions(context: &GuardContext) -> Option<Finding> {
                 _ => (Level::Note, ""),
             };
 
-            let finding = Finding::new("version-assumed", level, message + risk);
+            let finding = Finding::new(ids::VERSION_ASSUMED, level, message + risk);
             Some(finding.hint(Hint::flag(Flag::OPERATOR_VERSION, rules.operator)))
         }
         (_, VersionSource::Inferred) => {
@@ -290,7 +291,7 @@ fn check_assumed_versions(context: &GuardContext) -> Option<Finding> {
                 "`crVersion` is not set: assuming {}, the operator's version",
                 rules.cr_version
             );
-            Some(Finding::note("version-assumed", message))
+            Some(Finding::note(ids::VERSION_ASSUMED, message))
         }
         _ => None,
     }

@@ -11,7 +11,7 @@ use serde_json::Value;
 
 use super::GuardContext;
 use crate::model::backup::{BackupSpec, Storage};
-use crate::model::finding::{Finding, Level};
+use crate::model::finding::{Finding, Level, ids};
 use crate::model::incident::{Action, Stage};
 use crate::model::version::Quirk;
 use crate::plan::hints::test_backup_command;
@@ -67,7 +67,7 @@ fn check_ignored_prefix(context: &GuardContext) -> Option<Finding> {
         "point-in-time recovery ignores `prefix: {prefix}` of `{}`, so its binlogs are at the top of the bucket",
         storage.name
     );
-    Some(Finding::warn("pitr-prefix-ignored", message).hint("bucket: BUCKET/PREFIX"))
+    Some(Finding::warn(ids::PITR_PREFIX_IGNORED, message).hint("bucket: BUCKET/PREFIX"))
 }
 
 /// Refuses binlogs on volumes: the cluster's reconcile fails and no backup runs (docs/operator.md
@@ -82,7 +82,7 @@ fn check_binlogs_on_volumes(context: &GuardContext) -> Option<Finding> {
             "point-in-time recovery would use `{}`, a filesystem: then no backup runs",
             storage.name
         );
-        Finding::refuse("pitr-filesystem", message).hint("pitr.enabled: false")
+        Finding::refuse(ids::PITR_FILESYSTEM, message).hint("pitr.enabled: false")
     })
 }
 
@@ -104,7 +104,7 @@ fn check_schedule_on_volumes(context: &GuardContext) -> Option<Finding> {
         (Level::Refuse, "choose a target on S3")
     };
 
-    Some(Finding::new("filesystem-beside-pitr", level, message).hint(hint))
+    Some(Finding::new(ids::FILESYSTEM_BESIDE_PITR, level, message).hint(hint))
 }
 
 /// Returns the name of a schedule that writes to volumes, if PITR is on.
@@ -151,14 +151,14 @@ fn gap_finding(context: &GuardContext) -> Finding {
     let message = format!("no point-in-time recovery from the outage {until}");
     let never_purges = cluster.binlog_expiry.seconds.is_none();
     if never_purges {
-        return Finding::note("pitr-gap", message);
+        return Finding::note(ids::PITR_GAP, message);
     }
 
     let Some(days) = cluster.binlog_expiry.days_if_below_default() else {
         let message = format!(
             "{message}: binlogs that the nodes purge before then are lost (`binlog_expire_logs_seconds`)"
         );
-        return Finding::note("pitr-gap", message);
+        return Finding::note(ids::PITR_GAP, message);
     };
 
     let expiry = match days {
@@ -173,7 +173,7 @@ fn gap_finding(context: &GuardContext) -> Finding {
     };
 
     Finding::warn(
-        "pitr-gap",
+        ids::PITR_GAP,
         format!(
             "{message}: the nodes purge binlogs after {expiry}. Keep them longer, on each node"
         ),
@@ -208,7 +208,7 @@ fn check_unmoved_binlogs(context: &GuardContext) -> Option<Finding> {
     // Suggest failing over that storage too, unless it is the one that the backups move to.
     let hint = (storage.name != incident.destination.target)
         .then(|| Hint::flag(Flag::STORAGE, &storage.name));
-    Some(Finding::warn("pitr-stays", message).optional_hint(hint))
+    Some(Finding::warn(ids::PITR_STAYS, message).optional_hint(hint))
 }
 
 /// Warns if only the binlogs moved, because scheduled backups then prove nothing about the target.
@@ -227,7 +227,7 @@ fn check_binlog_only_target(context: &GuardContext) -> Option<Finding> {
     let message = format!(
         "no schedule writes to the storage of `{name}`, so only an on-demand Backup proves that it works"
     );
-    Some(Finding::warn("binlogs-unproven", message).hint(format!("storageName: {name}")))
+    Some(Finding::warn(ids::BINLOGS_UNPROVEN, message).hint(format!("storageName: {name}")))
 }
 
 /// Reports a new binlog location that the user has not declared empty.
@@ -246,7 +246,7 @@ fn check_location_is_empty(context: &GuardContext, level: Level) -> Option<Findi
     let hint = format!(
         "leeward.yaml: {{version: 1, clusters: {{\"{cluster}\": {{binlogsEmpty: true}}}}}}"
     );
-    Some(Finding::new("binlogs-not-declared-empty", level, message).hint(hint))
+    Some(Finding::new(ids::BINLOGS_NOT_DECLARED_EMPTY, level, message).hint(hint))
 }
 
 /// Checks that it is safe to turn PITR on again.
@@ -285,7 +285,7 @@ fn check_backup_proof(context: &GuardContext) -> Finding {
 
     match (&context.subject.proof, &incident.confirmed_backup) {
         (BackupProof::Refuted { message }, _) => {
-            Finding::refuse("unconfirmed", message.as_str()).hint(test_backup)
+            Finding::refuse(ids::UNCONFIRMED, message.as_str()).hint(test_backup)
         }
         (
             BackupProof::Verdict {
@@ -295,11 +295,11 @@ fn check_backup_proof(context: &GuardContext) -> Finding {
             },
             _,
         ) => Finding::note(
-            "backup-verified",
+            ids::BACKUP_VERIFIED,
             format!("Backup `{backup}` succeeded on `{storage}`, according to the verdict of {at}"),
         ),
         (BackupProof::Seen { backup, storage }, _) => Finding::note(
-            "backup-verified",
+            ids::BACKUP_VERIFIED,
             format!("Backup `{backup}` succeeded on `{storage}`, according to the cluster"),
         ),
         (BackupProof::Unchecked, Some(name)) => {
@@ -307,14 +307,14 @@ fn check_backup_proof(context: &GuardContext) -> Finding {
             let message = format!(
                 "assuming that Backup `{name}` succeeded on `{storages}`: no access to the cluster to check it"
             );
-            Finding::note("backup-not-checked", message)
+            Finding::note(ids::BACKUP_NOT_CHECKED, message)
         }
         (BackupProof::Unchecked, None) => {
             let message = format!(
                 "no successful full backup is known on `{}`",
                 target_storages.join("`, `")
             );
-            Finding::refuse("unconfirmed", message).hint(test_backup)
+            Finding::refuse(ids::UNCONFIRMED, message).hint(test_backup)
         }
     }
 }
@@ -325,7 +325,7 @@ fn note_assumed_binlogs(context: &GuardContext) -> Option<Finding> {
     let incident = &context.desired.incident;
     let is_planned_binlog_move = incident.action == Action::Move && incident.redirects_binlogs();
     let message = "assuming that a node still has all binlogs since that backup: one that was rebuilt since has only newer ones";
-    is_planned_binlog_move.then(|| Finding::note("binlogs-assumed", message))
+    is_planned_binlog_move.then(|| Finding::note(ids::BINLOGS_ASSUMED, message))
 }
 
 /// Refuses a binlog storage whose connection settings differ from those of the successful backup
@@ -358,7 +358,7 @@ fn check_matches_tested_storage(context: &GuardContext) -> Option<Finding> {
         Level::Refuse
     };
     Some(
-        Finding::new("binlogs-unlike-backups", level, message)
+        Finding::new(ids::BINLOGS_UNLIKE_BACKUPS, level, message)
             .hint(format!("storages.{}.{field}", binlog_storage.name)),
     )
 }
@@ -428,7 +428,7 @@ fn check_rotated_bucket(context: &GuardContext) -> Option<Finding> {
         .switch(Flag::READ_SECRETS)
         .switch(Flag::WRITE_PROBE);
 
-    Some(Finding::warn("binlogs-unproven", message).hint(hint))
+    Some(Finding::warn(ids::BINLOGS_UNPROVEN, message).hint(hint))
 }
 
 /// Reports a binlog storage without a Secret. Unlike backups, the collector cannot use the node's
@@ -447,7 +447,7 @@ fn check_credentials(context: &GuardContext, level: Level) -> Option<Finding> {
     );
 
     Some(
-        Finding::new("pitr-without-secret", level, message)
+        Finding::new(ids::PITR_WITHOUT_SECRET, level, message)
             .hint("choose a target with `credentialsSecret`"),
     )
 }
@@ -479,7 +479,7 @@ fn check_timeout(context: &GuardContext) -> Option<Finding> {
         );
         let hint = format!("timeBetweenUploads: {RECOMMENDED_UPLOAD_INTERVAL}");
         return (seconds < RECOMMENDED_UPLOAD_INTERVAL)
-            .then(|| Finding::warn("pitr-timeout", message).hint(hint));
+            .then(|| Finding::warn(ids::PITR_TIMEOUT, message).hint(hint));
     }
 
     // The collectors with this quirk (crVersion 1.13 and older) also ignore `timeoutSeconds`.
@@ -496,7 +496,7 @@ fn check_timeout(context: &GuardContext) -> Option<Finding> {
         "`pitr.timeoutSeconds` is {seconds}: the first upload sends all binlogs of the node, and starts over if it takes longer"
     );
     (seconds < DEFAULT_TIMEOUT_SECONDS).then(|| {
-        Finding::warn("pitr-timeout", message)
+        Finding::warn(ids::PITR_TIMEOUT, message)
             .hint(format!("timeoutSeconds: {DEFAULT_TIMEOUT_SECONDS}"))
     })
 }
@@ -508,5 +508,5 @@ fn check_resources(context: &GuardContext, level: Level) -> Option<Finding> {
     }
 
     let message = "`pitr.resources` sets no memory, which crashes the operator";
-    Some(Finding::new("pitr-resources", level, message).hint("resources.requests.memory"))
+    Some(Finding::new(ids::PITR_RESOURCES, level, message).hint("resources.requests.memory"))
 }

@@ -1,7 +1,7 @@
 //! Guards for a cluster whose backup settings are Helm values.
 
 use super::GuardContext;
-use crate::model::finding::{Finding, Level};
+use crate::model::finding::{Finding, Level, ids};
 use crate::model::incident::Stage;
 use crate::plan::changes::BackupChange;
 use crate::plan::drift::check_inherited_schedules;
@@ -14,13 +14,14 @@ pub(in crate::plan) fn check(context: &GuardContext) -> Vec<Finding> {
     // Once the incident is merged, another name would separate the cluster from its record.
     let mut findings = release.findings.clone();
     if context.subject.incident_in_base.is_some() {
-        findings.retain(|finding| finding.id != "helm-release-assumed");
+        findings.retain(|finding| finding.id != ids::HELM_RELEASE_ASSUMED);
     }
 
     // A cleanup removes the patch that these are about.
     if context.request.stage == Stage::Cleanup {
-        findings
-            .retain(|finding| !["helm-values-text", "helm-values-created"].contains(&finding.id));
+        findings.retain(|finding| {
+            ![ids::HELM_VALUES_TEXT, ids::HELM_VALUES_CREATED].contains(&finding.id)
+        });
     }
 
     findings.extend(check_copied_schedules(context));
@@ -52,5 +53,5 @@ fn check_copied_schedules(context: &GuardContext) -> Option<Finding> {
         "Helm replaces a list as a whole, so the change copies all schedules from {lower_layer}: \
          later edits of them there do not reach the cluster"
     );
-    Some(Finding::warn("schedules-overridden", message))
+    Some(Finding::warn(ids::SCHEDULES_OVERRIDDEN, message))
 }

@@ -3,7 +3,7 @@
 
 use super::GuardContext;
 use crate::model::backup::Storage;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::incident::{Action, Stage};
 use crate::model::location::region_from_url;
 use crate::model::repair::RepairedSetting;
@@ -74,7 +74,7 @@ fn check_same_bucket(context: &GuardContext) -> Option<Finding> {
         after.name,
         describe(before)
     );
-    Some(Finding::refuse("repair-is-move", message).hint(hint))
+    Some(Finding::refuse(ids::REPAIR_IS_MOVE, message).hint(hint))
 }
 
 /// Refuses a region and an endpoint of Amazon S3 that do not belong together.
@@ -100,7 +100,7 @@ fn check_region_of_endpoint(context: &GuardContext) -> Option<Finding> {
             "`{}` would sign for `{region}`, but its endpoint serves only `{url_region}`",
             storage.name
         );
-        Some(Finding::refuse("region-conflict", message).hint(hint))
+        Some(Finding::refuse(ids::REGION_CONFLICT, message).hint(hint))
     })
 }
 
@@ -108,7 +108,7 @@ fn check_region_of_endpoint(context: &GuardContext) -> Option<Finding> {
 fn check_effect(context: &GuardContext, setting: &RepairedSetting) -> Option<Finding> {
     let rules = context.subject.rules;
     let name = setting.field.as_str();
-    let warn = |reason: &str| Finding::warn("setting-ineffective", format!("`{name}` {reason}"));
+    let warn = |reason: &str| Finding::warn(ids::SETTING_INEFFECTIVE, format!("`{name}` {reason}"));
     let storage = || {
         context
             .desired
@@ -157,7 +157,7 @@ fn check_effect(context: &GuardContext, setting: &RepairedSetting) -> Option<Fin
             )))
         }
         (Setting::UploadInterval, seconds) => Some(Finding::note(
-            "upload-interval",
+            ids::UPLOAD_INTERVAL,
             format!("if all nodes are lost, up to {seconds} s of transactions are in no uploaded binlog"),
         )),
         _ => None,
@@ -175,18 +175,18 @@ fn explain_collector(context: &GuardContext) -> Option<Finding> {
     match decide_for_collector(context.subject, &desired.affected, &desired.backup) {
         CollectorDecision::Unaffected | CollectorDecision::StaysPaused => None,
         CollectorDecision::CannotBlock => Some(Finding::note(
-            "collector-not-checked",
+            ids::COLLECTOR_NOT_CHECKED,
             "assuming that the cluster is ready: only then does the operator update the binlog collector",
         )),
         CollectorDecision::Ready(source) => Some(Finding::note(
-            "collector-updated",
+            ids::COLLECTOR_UPDATED,
             format!(
                 "{} ready, so the operator updates the binlog collector without a pause",
                 according_to(source)
             ),
         )),
         CollectorDecision::Failing(source) => Some(Finding::note(
-            "collector-paused",
+            ids::COLLECTOR_PAUSED,
             format!(
                 "{} not ready, so the operator would not update the binlog collector: it is removed until stage resume",
                 according_to(source)
@@ -196,7 +196,7 @@ fn explain_collector(context: &GuardContext) -> Option<Finding> {
             let message = "the binlog collector has the old settings and may be failing, so it is removed until stage resume; if the cluster is ready, one step is enough";
             let was_read = context.subject.repair.backups.is_some();
             let hint = (!was_read).then(|| Hint::flag(Flag::CONTEXT, placeholder("NAME")));
-            Some(Finding::warn("collector-not-checked", message).optional_hint(hint))
+            Some(Finding::warn(ids::COLLECTOR_NOT_CHECKED, message).optional_hint(hint))
         }
     }
 }
@@ -217,5 +217,5 @@ fn check_binlogs_left_out(context: &GuardContext) -> Option<Finding> {
         storage.name,
         field.as_str()
     );
-    Some(Finding::warn("pitr-stays", message).hint("leave out --only-storage"))
+    Some(Finding::warn(ids::PITR_STAYS, message).hint("leave out --only-storage"))
 }

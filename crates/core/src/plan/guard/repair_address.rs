@@ -7,7 +7,7 @@
 use super::GuardContext;
 use super::repair::changed_storages;
 use crate::model::backup::Storage;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::incident::Stage;
 use crate::model::observed::{BackupObject, BackupState, JobState};
 use crate::model::setting::Setting;
@@ -68,7 +68,7 @@ impl AddressChange<'_> {
                 "merge this while no backup runs on `{}`: its Job would keep the old address",
                 self.storages.join("`, `")
             );
-            return Finding::warn("backup-running", message);
+            return Finding::warn(ids::BACKUP_RUNNING, message);
         };
 
         // A new Backup has no Job yet, so it will use the new address.
@@ -77,7 +77,7 @@ impl AddressChange<'_> {
         };
         let Some(backup) = backups.find(has_job) else {
             return Finding::note(
-                "backup-running",
+                ids::BACKUP_RUNNING,
                 "no backup runs now; merge this before the next one starts",
             );
         };
@@ -89,7 +89,7 @@ impl AddressChange<'_> {
         let namespace = self.context.subject.current.id.namespace.as_deref();
         let hint =
             namespace.and_then(|namespace| JobState::stop_command(&backup.job_name(), namespace));
-        Finding::refuse("backup-running", message).optional_hint(hint)
+        Finding::refuse(ids::BACKUP_RUNNING, message).optional_hint(hint)
     }
 
     /// Refuses the address of a target, or of a storage of the cluster that has other keys.
@@ -109,7 +109,7 @@ impl AddressChange<'_> {
             .flag(Flag::CLUSTER, &subject.current.id)
             .flag(Flag::STORAGE, &subject.storage)
             .flag(Flag::TO, name);
-        Some(Finding::refuse("repair-is-move", message).hint(failover))
+        Some(Finding::refuse(ids::REPAIR_IS_MOVE, message).hint(failover))
     }
 
     fn check_same_server(&self) -> Option<Finding> {
@@ -125,27 +125,27 @@ impl AddressChange<'_> {
                 .optional_flag(Flag::ENDPOINT, Setting::Endpoint.value_in(self.after))
                 .flag(Flag::BUCKET, placeholder("NAME"))
                 .flag(Flag::CREDENTIALS_SECRET, placeholder("NAME"));
-            Finding::refuse("backups-stranded", message).hint(failover)
+            Finding::refuse(ids::BACKUPS_STRANDED, message).hint(failover)
         };
 
         match &self.context.subject.repair.address {
             AddressEvidence::BucketMissing(bucket) => Some(stranded(format!("bucket `{bucket}`"))),
             AddressEvidence::BackupMissing(path) => Some(stranded(format!("backup `{path}`"))),
             AddressEvidence::BackupFound(path) => Some(Finding::note(
-                "same-server",
+                ids::SAME_SERVER,
                 format!("`{new}` has the existing backup `{path}`"),
             )),
             // Only the scheme changes.
             _ if old == new => None,
             AddressEvidence::NoBackups => Some(Finding::warn(
-                "same-server-not-checked",
+                ids::SAME_SERVER_NOT_CHECKED,
                 format!(
                     "`{new}` accepts the keys and has the bucket, but no backup shows that it is the same server as `{old}`"
                 ),
             )),
             AddressEvidence::UntrustedHost => Some(
                 Finding::refuse(
-                    "same-server-not-checked",
+                    ids::SAME_SERVER_NOT_CHECKED,
                     format!("`{new}` comes from a file or a branch, so it gets the storage's keys only if you type it"),
                 )
                 .hint(Arguments::new().flag(Flag::ACTION, "repair").append(&self.context.subject.repair.settings.to_flags())),
@@ -167,7 +167,7 @@ impl AddressChange<'_> {
             let message = format!(
                 "whether `{new}` is the same server as `{old}` was not checked. The cluster has no successful Backup there, but the bucket may hold older backups or binlogs"
             );
-            return Finding::warn("same-server-not-checked", message);
+            return Finding::warn(ids::SAME_SERVER_NOT_CHECKED, message);
         }
 
         let reason = error.map(|error| format!(" ({error})")).unwrap_or_default();
@@ -183,19 +183,19 @@ impl AddressChange<'_> {
 
         if let Some(name) = &self.context.request.confirmed_backup {
             let message = format!("assuming that Backup `{name}` is at `{new}` too{reason}");
-            Finding::warn("same-server-not-checked", message)
+            Finding::warn(ids::SAME_SERVER_NOT_CHECKED, message)
         } else if has_same_host(self.before, self.after) {
-            Finding::warn("same-server-not-checked", message)
+            Finding::warn(ids::SAME_SERVER_NOT_CHECKED, message)
                 .optional_hint(error.is_none().then(check_hint))
         } else if error.is_some() {
             let message = format!("{message}. Name a Backup that you have seen at the new address");
-            Finding::refuse("same-server-not-checked", message)
+            Finding::refuse(ids::SAME_SERVER_NOT_CHECKED, message)
                 .hint(Hint::flag(Flag::CONFIRMED_BACKUP, placeholder("NAME")))
         } else {
             let message = format!(
                 "{message}. Let leeward look, or name a Backup that you have seen there with `--confirmed-backup`"
             );
-            Finding::refuse("same-server-not-checked", message).hint(check_hint())
+            Finding::refuse(ids::SAME_SERVER_NOT_CHECKED, message).hint(check_hint())
         }
     }
 
@@ -205,6 +205,6 @@ impl AddressChange<'_> {
             self.storages.join("`, `")
         );
         (self.after.uses_plain_http() && !self.before.uses_plain_http())
-            .then(|| Finding::warn("tls-unverified", message))
+            .then(|| Finding::warn(ids::TLS_UNVERIFIED, message))
     }
 }

@@ -8,7 +8,7 @@ use serde_json::{Map, Value, json};
 use super::GuardContext;
 use super::repair::changed_storages;
 use crate::model::backup::Storage;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::incident::Stage;
 use crate::model::observed::{BackupObject, BackupState};
 use crate::model::setting::Setting;
@@ -124,7 +124,7 @@ fn warn_about_old_settings(context: &GuardContext, repaired: &[RepairedStorage])
             .flag("--subresource", "status")
             .flag("--type", "merge")
             .flag("-p", patch);
-        Finding::warn("backups-keep-settings", message).hint(command)
+        Finding::warn(ids::BACKUPS_KEEP_SETTINGS, message).hint(command)
     };
     by_patch.into_iter().map(to_finding).collect()
 }
@@ -147,5 +147,5 @@ fn warn_if_unproven(context: &GuardContext, repaired: &[RepairedStorage]) -> Opt
         .flag(Flag::CLUSTER, &context.subject.current.id)
         .optional_flag(Flag::CONTEXT, context.subject.repair.context.as_ref())
         .switch(Flag::TEST_BACKUP);
-    Some(Finding::warn("repair-unproven", message).hint(verify))
+    Some(Finding::warn(ids::REPAIR_UNPROVEN, message).hint(verify))
 }

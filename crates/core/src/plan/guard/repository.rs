@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::GuardContext;
 use crate::discovery::{Owner, Transform, TransformEffect};
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::substitution::find_variable;
 use crate::model::target::Target;
 use crate::plan::changes::BackupChange;
@@ -61,7 +61,7 @@ fn missing_secret_finding(context: &GuardContext, name: &str) -> Finding {
         let message = format!(
             "the build renames Secret `{name}` to `{built_name}`, so the cluster would not find it"
         );
-        return Finding::refuse("secret-renamed", message)
+        return Finding::refuse(ids::SECRET_RENAMED, message)
             .hint(format!("credentialsSecret: {built_name}"));
     }
 
@@ -75,19 +75,19 @@ fn missing_secret_finding(context: &GuardContext, name: &str) -> Finding {
         let message = format!(
             "the build puts Secret `{name}` into namespace `{other_namespace}`, not into the cluster's"
         );
-        return Finding::warn("secret-elsewhere", message)
+        return Finding::warn(ids::SECRET_ELSEWHERE, message)
             .hint(format!("namespace: {}", display_namespace(context)));
     }
 
     if matches!(context.subject.target, Some(Target::Listed(_))) {
         let message =
             format!("Secret `{name}` of this storage is neither in Git nor in leeward.yaml");
-        return Finding::warn("secret-unknown", message)
+        return Finding::warn(ids::SECRET_UNKNOWN, message)
             .hint("add this storage as a target to leeward.yaml");
     }
 
     Finding::note(
-        "secret-declared",
+        ids::SECRET_DECLARED,
         format!("assuming that Secret `{name}` exists: no access to the cluster to check it"),
     )
 }
@@ -142,7 +142,7 @@ fn transform_finding(owner: &Owner, transform: &Transform) -> Finding {
         "`{}` of {} `{}` in `{}`",
         transform.field, owner.controller, owner.display_name, owner.file
     );
-    let id = "controller-transform";
+    let id = ids::CONTROLLER_TRANSFORM;
     match transform.effect {
         TransformEffect::BackupBlock => Finding::refuse(
             id,
@@ -171,7 +171,7 @@ fn check_suspended(context: &GuardContext) -> Option<Finding> {
         "{} `{}` will not apply a merged change by itself: {reason}",
         owner.controller, owner.display_name
     );
-    Some(Finding::warn("controller-suspended", message))
+    Some(Finding::warn(ids::CONTROLLER_SUSPENDED, message))
 }
 
 /// Refuses a new value with a `${`, if Flux would substitute it (docs/conventions.md 2.1).
@@ -193,7 +193,7 @@ fn check_variables(context: &GuardContext) -> Option<Finding> {
         owner.controller, owner.display_name
     );
     Some(
-        Finding::refuse("substitution", message)
+        Finding::refuse(ids::SUBSTITUTION, message)
             .hint("kustomize.toolkit.fluxcd.io/substitute: disabled"),
     )
 }

@@ -10,7 +10,7 @@ use serde_json::Value;
 use super::GuardContext;
 use crate::model::backup::{BackupSpec, Schedule};
 use crate::model::cron::{CronHazard, find_hazard};
-use crate::model::finding::{Finding, Level};
+use crate::model::finding::{Finding, Level, ids};
 use crate::model::incident::{Action, Stage};
 use crate::model::version::{Quirk, VersionRules};
 
@@ -66,7 +66,7 @@ fn check_backup_names(context: &GuardContext) -> Vec<Finding> {
             second.name,
             backup_name_prefix(&first.storage)
         );
-        Finding::new("backup-name-shared", level, message).hint("give the target another name")
+        Finding::new(ids::BACKUP_NAME_SHARED, level, message).hint("give the target another name")
     };
 
     after.iter().map(finding).collect()
@@ -116,7 +116,7 @@ pub(crate) fn check_cron(schedule: &Schedule, rules: VersionRules) -> Option<Fin
         "cron `{}` of schedule `{}`: {reason}",
         schedule.cron, schedule.name
     );
-    Some(Finding::warn("cron-hazard", message).hint("change a minute of the cron in the base"))
+    Some(Finding::warn(ids::CRON_HAZARD, message).hint("change a minute of the cron in the base"))
 }
 
 /// Warns that retention no longer applies to the existing backups of renamed schedules.
@@ -135,7 +135,7 @@ fn warn_pruning_stops(context: &GuardContext) -> Option<Finding> {
         names.join("`, `")
     );
 
-    (!names.is_empty()).then(|| Finding::warn("retention-frozen", message))
+    (!names.is_empty()).then(|| Finding::warn(ids::RETENTION_FROZEN, message))
 }
 
 /// Warns that a planned move prunes backups on the old storage, since the schedules keep their
@@ -158,7 +158,7 @@ fn warn_pruning_continues(context: &GuardContext) -> Option<Finding> {
         storages.join("`, `")
     );
 
-    (!names.is_empty()).then(|| Finding::warn("retention-continues", message))
+    (!names.is_empty()).then(|| Finding::warn(ids::RETENTION_CONTINUES, message))
 }
 
 /// Notes that a bucket's lifecycle rules delete backups by age, even while no new ones arrive.
@@ -176,7 +176,7 @@ fn note_lifecycle_rules(context: &GuardContext) -> Option<Finding> {
         names.join("`, `")
     );
 
-    (!names.is_empty()).then(|| Finding::note("bucket-lifecycle", message))
+    (!names.is_empty()).then(|| Finding::note(ids::BUCKET_LIFECYCLE, message))
 }
 
 /// Explains retention settings of a moved schedule that may not do what the user expects.
@@ -222,6 +222,6 @@ fn explain_retention(context: &GuardContext, schedule: &Schedule) -> Vec<Finding
 
     messages
         .into_iter()
-        .map(|message| Finding::note("retention-meaning", message))
+        .map(|message| Finding::note(ids::RETENTION_MEANING, message))
         .collect()
 }

@@ -10,7 +10,7 @@ use super::PlanFinding;
 use super::schedule::{backup_name_prefix, backup_names_collide};
 use crate::model::backup::{BackupSpec, Schedule};
 use crate::model::cluster::Cluster;
-use crate::model::finding::{Finding, Level};
+use crate::model::finding::{Finding, Level, ids};
 use crate::plan::ClusterPlan;
 
 struct ComparedCluster<'a> {
@@ -116,5 +116,5 @@ fn collision_finding(
     } else {
         Level::Warn
     };
-    Finding::new("backup-name-shared", level, message).hint("give the target another name")
+    Finding::new(ids::BACKUP_NAME_SHARED, level, message).hint("give the target another name")
 }

@@ -11,7 +11,7 @@ use super::PlanFinding;
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::cluster::Cluster;
 use crate::model::cron;
-use crate::model::finding::{Finding, Level};
+use crate::model::finding::{Finding, Level, ids};
 use crate::model::incident::Action;
 use crate::plan::{BackupChange, ClusterPlan};
 
@@ -179,7 +179,7 @@ fn check_location(
             };
             findings.push(ClashFinding {
                 writers: [sorts_last; 2],
-                finding: Finding::warn("place-shared", message),
+                finding: Finding::warn(ids::PLACE_SHARED, message),
             });
         }
     }
@@ -271,7 +271,7 @@ fn describe_clash(clash: &Clash, location: &str, level: Level) -> Finding {
     );
     let hint = "add a target to leeward.yaml: there, each cluster gets its own prefix";
 
-    Finding::new("place-shared", level, message).hint(hint)
+    Finding::new(ids::PLACE_SHARED, level, message).hint(hint)
 }
 
 /// Collects the writers of all clusters. `select` returns the backup spec and the binlog storage to

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use super::PlanFinding;
 use super::volume::{max_volumes, target_quota, volume_size};
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::quantity::Quantity;
 use crate::model::target::Target;
 use crate::plan::ClusterPlan;
@@ -62,7 +62,7 @@ pub(super) fn check(plans: &[ClusterPlan], targets: &[Option<Target>]) -> Vec<Pl
             "`{target}` needs up to {gib} GiB for {count} clusters: that exceeds the quota of {quota}"
         );
         let finding =
-            Finding::refuse("buffer-capacity", message).hint(Hint::flag(Flag::RETENTION, 1));
+            Finding::refuse(ids::BUFFER_CAPACITY, message).hint(Hint::flag(Flag::RETENTION, 1));
 
         for plan_index in plan_indices {
             findings.push(PlanFinding {

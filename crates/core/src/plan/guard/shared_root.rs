@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 
 use crate::lifecycle::{self, BackupEvidence, IncidentState, Rollout, Undo};
 use crate::model::backup::{BackupSpec, Storage};
-use crate::model::finding::{Finding, Level};
+use crate::model::finding::{Finding, Level, ids};
 use crate::model::incident::{Incident, Stage};
 use crate::model::location_template::has_variable;
 use crate::plan::ClusterPlan;
@@ -82,9 +82,9 @@ pub fn check_instances(
                  each site a folder that includes `{root}` and patches the new storages to a \
                  prefix of its own, and turn point-in-time recovery on there after a full backup"
             );
-            Finding::new("sites-share-location", level, message).hint(failback)
+            Finding::new(ids::SITES_SHARE_LOCATION, level, message).hint(failback)
         }
-        None => Finding::new("sites-share-location", level, message).hint(format!(
+        None => Finding::new(ids::SITES_SHARE_LOCATION, level, message).hint(format!(
             "give each site a folder of its own with a kustomization that includes `{root}`, \
              point that site's `path` at it, merge, and run this again; a buffer on volumes works \
              without that"

@@ -2,7 +2,7 @@
 //! sites may rely on that variable to stay apart.
 
 use super::GuardContext;
-use crate::model::finding::{Finding, Level};
+use crate::model::finding::{Finding, Level, ids};
 use crate::plan::site_folder::{find_location_variable, old_storages};
 
 pub(super) fn check(context: &GuardContext) -> Option<Finding> {
@@ -40,5 +40,5 @@ pub(super) fn check(context: &GuardContext) -> Option<Finding> {
         "the location of `{old}` depends on `{variable}`, whose value is not in Git, but that of `{new}` does not: all sites that deploy `{}` would share it",
         cluster.id.root
     );
-    Some(Finding::new("sites-share-location", level, message).hint(hint))
+    Some(Finding::new(ids::SITES_SHARE_LOCATION, level, message).hint(hint))
 }

@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::GuardContext;
 use crate::model::backup::{BackupSpec, Storage};
-use crate::model::finding::{Finding, Level};
+use crate::model::finding::{Finding, Level, ids};
 use crate::model::incident::Action;
 use crate::model::location::{Endpoint, mask_user_info, region_from_url};
 use crate::model::name::is_dns_label;
@@ -87,7 +87,7 @@ fn check_storage(context: &GuardContext, storage: &Storage) -> Vec<Finding> {
             "storage `{name}` has no bucket: the operator writes the backup into the pod and reports success"
         );
         add(
-            "bucket-empty",
+            ids::BUCKET_EMPTY,
             message,
             format!("storages.{name}.s3.bucket"),
         );
@@ -100,7 +100,7 @@ fn check_storage(context: &GuardContext, storage: &Storage) -> Vec<Finding> {
     {
         let url = mask_user_info(url);
         add(
-            "endpoint-unusable",
+            ids::ENDPOINT_UNUSABLE,
             format!("endpoint `{url}` of storage `{name}` {error}"),
             format!("storages.{name}.s3.endpointUrl"),
         );
@@ -114,7 +114,7 @@ fn check_storage(context: &GuardContext, storage: &Storage) -> Vec<Finding> {
             "the prefix of storage `{name}` starts with a slash: the backup is not written where the operator records it"
         );
         add(
-            "prefix-slash",
+            ids::PREFIX_SLASH,
             message,
             format!("storages.{name}.s3.prefix"),
         );
@@ -124,7 +124,7 @@ fn check_storage(context: &GuardContext, storage: &Storage) -> Vec<Finding> {
         let message = format!(
             "storage name `{name}` is not a DNS label, which the names and labels of backups need"
         );
-        add("storage-name", message, "rename the entry".to_owned());
+        add(ids::STORAGE_NAME, message, "rename the entry".to_owned());
     }
 
     if storage.kind() == "s3"
@@ -140,7 +140,7 @@ fn check_storage(context: &GuardContext, storage: &Storage) -> Vec<Finding> {
         } else {
             "ca: {secret: NAME, key: ca.crt}"
         };
-        findings.push(Finding::warn("tls-unverified", message).hint(hint));
+        findings.push(Finding::warn(ids::TLS_UNVERIFIED, message).hint(hint));
     }
 
     findings
@@ -186,15 +186,15 @@ fn check_ignored_fields(context: &GuardContext, storage: &Storage) -> Vec<Findin
                 } else {
                     "the operator"
                 };
-                Finding::refuse("ca-dropped", message)
+                Finding::refuse(ids::CA_DROPPED, message)
                     .hint(format!("verifyTLS: false until {component} is 1.19"))
             }
-            "caBundle" => Finding::refuse("ca-dropped", message)
+            "caBundle" => Finding::refuse(ids::CA_DROPPED, message)
                 .hint("choose a target with a public certificate"),
-            "verifyTLS" => Finding::refuse("field-dropped", message)
+            "verifyTLS" => Finding::refuse(ids::FIELD_DROPPED, message)
                 .hint("choose a target with a public certificate"),
-            "prefix" => Finding::refuse("prefix-dropped", message).hint("bucket: BUCKET/PREFIX"),
-            _ => Finding::refuse("field-dropped", message).hint(format!("leave out {field}")),
+            "prefix" => Finding::refuse(ids::PREFIX_DROPPED, message).hint("bucket: BUCKET/PREFIX"),
+            _ => Finding::refuse(ids::FIELD_DROPPED, message).hint(format!("leave out {field}")),
         }
     };
 
@@ -222,7 +222,7 @@ fn check_region(context: &GuardContext) -> Option<Finding> {
             target.name
         );
         return Some(
-            Finding::warn("region-missing", message).hint(format!("region: {DEFAULT_REGION}")),
+            Finding::warn(ids::REGION_MISSING, message).hint(format!("region: {DEFAULT_REGION}")),
         );
     }
 
@@ -235,7 +235,7 @@ fn check_region(context: &GuardContext) -> Option<Finding> {
         storage.name
     );
 
-    Some(Finding::warn("region-missing", message).hint("region: us-east-1"))
+    Some(Finding::warn(ids::REGION_MISSING, message).hint("region: us-east-1"))
 }
 
 /// Notes that `containerOptions` were copied, because they may be specific to the old storage.
@@ -248,7 +248,7 @@ fn check_copied_options(context: &GuardContext) -> Option<Finding> {
         "`containerOptions` of `{}` are copied from the failed storage",
         storage.name
     );
-    Some(Finding::note("container-options-copied", message))
+    Some(Finding::note(ids::CONTAINER_OPTIONS_COPIED, message))
 }
 
 /// Warns about secrets in the copied pod settings. They are already in Git, and would be committed
@@ -264,7 +264,7 @@ fn check_copied_secrets(context: &GuardContext) -> Option<Finding> {
     );
 
     Some(
-        Finding::warn("secret-in-git", message)
+        Finding::warn(ids::SECRET_IN_GIT, message)
             .hint("valueFrom: {secretKeyRef: {name: SECRET, key: KEY}}"),
     )
 }
@@ -298,20 +298,20 @@ fn check_failed_before(context: &GuardContext) -> Option<Finding> {
             let message = format!(
                 "`{location}` failed in incident `{incident}`, and no successful backup there is known since"
             );
-            Finding::refuse("target-failed-before", message)
+            Finding::refuse(ids::TARGET_FAILED_BEFORE, message)
                 .hint(Hint::flag(Flag::CONFIRMED_BACKUP, placeholder("NAME")))
         }
         StorageRecovery::Claimed(backup) => {
             let message = format!(
                 "`{location}` failed in incident `{incident}`: whether Backup `{backup}` succeeded there since was not checked"
             );
-            Finding::warn("target-return-not-checked", message)
+            Finding::warn(ids::TARGET_RETURN_NOT_CHECKED, message)
         }
         StorageRecovery::Seen(backup) => {
             let message = format!(
                 "`{location}` failed in incident `{incident}` and works again: Backup `{backup}` succeeded there"
             );
-            Finding::note("target-returned", message)
+            Finding::note(ids::TARGET_RETURNED, message)
         }
     })
 }
@@ -333,7 +333,7 @@ fn check_failed_endpoint(context: &GuardContext) -> Option<Finding> {
         storage.name, failure.endpoint, failure.incident
     );
 
-    Some(Finding::warn("target-endpoint-failed-before", message))
+    Some(Finding::warn(ids::TARGET_ENDPOINT_FAILED_BEFORE, message))
 }
 
 /// Refuses a reference to a storage that does not exist, which makes the operator reject the whole
@@ -345,7 +345,7 @@ pub(crate) fn check_storage_references(backup: &BackupSpec) -> Vec<Finding> {
             let message =
                 format!("{writer} uses storage `{name}`, which the cluster does not have");
             findings.push(
-                Finding::refuse("storage-dangling", message).hint("correct its `storageName`"),
+                Finding::refuse(ids::STORAGE_DANGLING, message).hint("correct its `storageName`"),
             );
         }
     };

@@ -5,7 +5,7 @@ use serde_json::Value;
 
 use super::GuardContext;
 use crate::model::backup::{BackupSpec, Schedule, Storage};
-use crate::model::finding::{Finding, Level};
+use crate::model::finding::{Finding, Level, ids};
 use crate::model::quantity::Quantity;
 use crate::model::target::Target;
 use crate::suggestion::{Flag, Hint};
@@ -56,7 +56,7 @@ fn check_claim(context: &GuardContext, storage: &Storage) -> Option<Finding> {
 
     let name = &storage.name;
     let finding = Finding::new(
-        "volume-unusable",
+        ids::VOLUME_UNUSABLE,
         level,
         format!("storage `{name}` {problem}"),
     );
@@ -82,7 +82,7 @@ fn check_capacity(context: &GuardContext) -> Option<Finding> {
             storage.name
         );
         return Some(
-            Finding::warn("buffer-unbounded", message).hint(Hint::flag(Flag::RETENTION, 2)),
+            Finding::warn(ids::BUFFER_UNBOUNDED, message).hint(Hint::flag(Flag::RETENTION, 2)),
         );
     };
 
@@ -94,13 +94,13 @@ fn check_capacity(context: &GuardContext) -> Option<Finding> {
     match target_quota(context.subject.target.as_ref()) {
         Some(quota) if size.bytes().saturating_mul(volumes) > quota.bytes() => Some(
             Finding::refuse(
-                "buffer-capacity",
+                ids::BUFFER_CAPACITY,
                 format!("{message}: that exceeds the quota of {quota}"),
             )
             .hint(Hint::flag(Flag::RETENTION, 1)),
         ),
         Some(_) => None,
-        None => Some(Finding::note("buffer-capacity", message)),
+        None => Some(Finding::note(ids::BUFFER_CAPACITY, message)),
     }
 }
 

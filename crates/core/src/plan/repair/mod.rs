@@ -21,7 +21,7 @@ use super::binlogs::BinlogDestination;
 use super::desired::{BackupDraft, parse_spec};
 use super::request::PlanSubject;
 use crate::model::backup::BackupSpec;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::incident::Stage;
 use crate::model::repair::RepairedSetting;
 use crate::model::setting::Setting;
@@ -135,7 +135,7 @@ fn refuse_inapplicable(
             "leeward repairs `{name}` only in the `s3` settings of a storage, and `{}` has none",
             storage.name
         );
-        return Err(Finding::refuse("setting-inapplicable", message));
+        return Err(Finding::refuse(ids::SETTING_INAPPLICABLE, message));
     }
 
     refuse_unknown_field(subject, field)
@@ -159,13 +159,13 @@ fn refuse_without_collector(
                 .storages
                 .contains_key(binlogs.storage)
                 .then(|| Hint::flag(Flag::STORAGE, binlogs.storage));
-            Err(Finding::refuse("setting-inapplicable", message).optional_hint(hint))
+            Err(Finding::refuse(ids::SETTING_INAPPLICABLE, message).optional_hint(hint))
         }
         None => {
             let message = format!(
                 "`{name}` belongs to the binlog collector, and point-in-time recovery is off"
             );
-            Err(Finding::refuse("setting-inapplicable", message))
+            Err(Finding::refuse(ids::SETTING_INAPPLICABLE, message))
         }
     }
 }
@@ -187,9 +187,9 @@ fn refuse_unknown_field(subject: &PlanSubject, field: Setting) -> Result<(), Fin
         field.as_str()
     );
     let id = if field == Setting::CaBundle {
-        "ca-dropped"
+        ids::CA_DROPPED
     } else {
-        "field-dropped"
+        ids::FIELD_DROPPED
     };
 
     let hint = if field == Setting::CollectorTimeout
@@ -215,12 +215,12 @@ fn nothing_to_change(subject: &PlanSubject) -> Finding {
 
     match &subject.incident_in_base {
         None => Finding::refuse(
-            "nothing-to-change",
+            ids::NOTHING_TO_CHANGE,
             format!("`{}` already has {values}", subject.storage),
         ),
         Some(merged) if values.is_empty() => {
             let message = format!("the manifests have all values of incident `{}`", merged.id);
-            Finding::refuse("nothing-to-change", message)
+            Finding::refuse(ids::NOTHING_TO_CHANGE, message)
                 .hint(Hint::flag(Flag::STAGE, Stage::Cleanup.as_str()))
         }
         Some(merged) => {
@@ -228,7 +228,7 @@ fn nothing_to_change(subject: &PlanSubject) -> Finding {
                 "the manifests have {values}, so incident `{}` would change nothing: undo it instead",
                 merged.id
             );
-            Finding::refuse("nothing-to-change", message)
+            Finding::refuse(ids::NOTHING_TO_CHANGE, message)
                 .hint(super::hints::failback_command(merged))
         }
     }

@@ -2,7 +2,7 @@
 
 use crate::model::cause::Cause;
 use crate::model::cluster::Cluster;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::name::abbreviate_list;
 use crate::plan::storage_endpoint;
 use crate::redact;
@@ -55,7 +55,7 @@ impl DiagnosedSubject<'_> {
                 .flag(Flag::CLUSTER, &first.name)
                 .flag(Flag::STORAGE, first.storage)
                 .flag(Flag::FORMAT, "json");
-            Finding::warn("diagnosis-foreign", message).hint(hint)
+            Finding::warn(ids::DIAGNOSIS_FOREIGN, message).hint(hint)
         };
 
         let diagnosed: Vec<_> = selected
@@ -124,7 +124,7 @@ fn check_unsupported_clusters(selected: &[ComparedCluster<'_>]) -> Option<Findin
     );
     let leaves_a_cluster = descriptions.len() < selected.len();
     Some(
-        Finding::warn("diagnosis-foreign", message)
+        Finding::warn(ids::DIAGNOSIS_FOREIGN, message)
             .optional_hint(leaves_a_cluster.then_some(flags)),
     )
 }

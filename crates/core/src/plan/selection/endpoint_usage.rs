@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::outage::Outage;
 use crate::model::cluster::{Cluster, ClusterId};
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::repair::RepairSettings;
 use crate::suggestion::{Flag, Hint};
 
@@ -68,7 +68,10 @@ pub fn warn_assumed_storage(assumed_storage: &str, clusters: &[&Cluster]) -> Opt
     let message = format!(
         "the base already has this recovery of `{assumed_storage}`; if another storage failed, name it"
     );
-    Some(Finding::warn("storage-assumed", message).hint(Hint::flag(Flag::STORAGE, busiest_storage)))
+    Some(
+        Finding::warn(ids::STORAGE_ASSUMED, message)
+            .hint(Hint::flag(Flag::STORAGE, busiest_storage)),
+    )
 }
 
 /// Returns the endpoints in use, the one with the most schedules first. If none is in use, returns

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::discovery::{ClusterOrigin, UnmanagedCluster};
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::cluster::Cluster;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::incident::{Action, Stage};
 use crate::model::repair::RepairSettings;
 use crate::plan::{ClusterInstance, Plan, would_change};
@@ -93,7 +93,7 @@ impl<'a> OldStorage<'a> {
                 self.describe(usage),
                 names.join(", ")
             );
-            findings.push(Finding::warn("cluster-left-behind", message));
+            findings.push(Finding::warn(ids::CLUSTER_LEFT_BEHIND, message));
         }
         findings
     }
@@ -119,7 +119,7 @@ impl<'a> OldStorage<'a> {
                 self.describe(usage),
                 list_unmanaged(&clusters)
             );
-            findings.push(Finding::warn("cluster-left-behind", message).hint(advise(&clusters)));
+            findings.push(Finding::warn(ids::CLUSTER_LEFT_BEHIND, message).hint(advise(&clusters)));
         }
         findings
     }

@@ -1,6 +1,6 @@
 //! Reports the incidents that are already open for the failed endpoint.
 
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::incident::{Incident, Stage};
 
 /// Reports the incident that this run continues, and any others that are open for the same
@@ -12,7 +12,7 @@ pub fn describe_open_incidents(
 ) -> Vec<Finding> {
     let continued_note = continued.map(|incident| {
         Finding::note(
-            "incident-continued",
+            ids::INCIDENT_CONTINUED,
             format!(
                 "incident `{}`, opened {}, is continued",
                 incident.id, incident.opened_at
@@ -35,7 +35,7 @@ pub fn describe_open_incidents(
             "incident `{id}` ({}) is open for the same endpoint too",
             action.as_str()
         );
-        findings.push(Finding::warn("incident-open", message));
+        findings.push(Finding::warn(ids::INCIDENT_OPEN, message));
     }
     findings
 }

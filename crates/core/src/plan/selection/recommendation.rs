@@ -1,7 +1,7 @@
 //! Checks that the chosen action is the one that a diagnosis calls for.
 
 use crate::model::cause::{Cause, Confidence, Remedy};
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::incident::Action;
 use crate::model::repair::RepairSettings;
 use crate::model::setting::{Setting, SuggestedSetting};
@@ -57,7 +57,7 @@ impl Recommendation<'_> {
         if cause == Cause::CannotTell {
             let message =
                 "the diagnosis names no cause, so it neither supports nor contradicts this action";
-            return Some(Finding::note("diagnosis-open", message).hint(diagnosis_command()));
+            return Some(Finding::note(ids::DIAGNOSIS_OPEN, message).hint(diagnosis_command()));
         }
 
         let message = format!(
@@ -66,7 +66,7 @@ impl Recommendation<'_> {
             remedy.as_str(),
             action.as_str(),
         );
-        let finding = Finding::warn("diagnosis-contradicts", message);
+        let finding = Finding::warn(ids::DIAGNOSIS_CONTRADICTS, message);
 
         if self.repair.is_some() {
             let repair = SuggestedCommand::leeward(Subcommand::Plan)
@@ -115,5 +115,5 @@ fn check_repair(suggested: &SuggestedSetting, settings: &RepairSettings) -> Opti
         "the diagnosis blames `{}`, which this repair does not change",
         suggested.field.as_str()
     );
-    Some(Finding::warn("diagnosis-contradicts", message).hint(suggested.field.flag_hint()))
+    Some(Finding::warn(ids::DIAGNOSIS_CONTRADICTS, message).hint(suggested.field.flag_hint()))
 }

@@ -10,7 +10,7 @@ use super::protect::new_incident;
 use crate::backups::{BackupDeletion, deletion_hint, plan_deletions};
 use crate::lifecycle::{CleanupFacts, IncidentState, StepBeforeCleanup, step_before_cleanup};
 use crate::model::backup::{BackupSpec, Storage};
-use crate::model::finding::{Finding, Level};
+use crate::model::finding::{Finding, Level, ids};
 use crate::model::incident::{Incident, IncidentTarget, Stage};
 use crate::plan::ClusterPlan;
 use crate::plan::affected::AffectedSet;
@@ -137,7 +137,7 @@ pub fn keep_storages(plan: &mut ClusterPlan, current: &BackupSpec) {
     plan.desired_spec.clone_from(current);
     plan.changes_on_merge.clear();
     plan.findings
-        .retain(|finding| finding.id != "secret-unused");
+        .retain(|finding| finding.id != ids::SECRET_UNUSED);
 }
 
 /// Refuses to make a temporary state permanent. This checks the current spec, which a later
@@ -200,7 +200,7 @@ fn refuse_unfinished(merged: &Incident, subject: &PlanSubject) -> Result<(), Fin
         ),
     };
 
-    Err(Finding::refuse("cleanup-early", message).hint(hint))
+    Err(Finding::refuse(ids::CLEANUP_EARLY, message).hint(hint))
 }
 
 /// Returns the storages that backups moved away from: the original ones or, after a failback, those
@@ -246,13 +246,14 @@ fn find_vacated_storages(
     if let Some(used) = vacated.iter().find(|name| current.uses(name)) {
         let status = SuggestedCommand::leeward(Subcommand::Status);
         return Err(
-            Finding::refuse("storage-used", format!("backups still go to `{used}`")).hint(status),
+            Finding::refuse(ids::STORAGE_USED, format!("backups still go to `{used}`"))
+                .hint(status),
         );
     }
 
     if vacated.is_empty() {
         return Err(Finding::refuse(
-            "storage-missing",
+            ids::STORAGE_MISSING,
             format!("the cluster has no storage `{}`", subject.storage),
         ));
     }
@@ -296,7 +297,7 @@ pub(in crate::plan) fn check(
         let message = format!(
             "no storage of this cluster uses Secret `{secret}` now: delete it if nothing else needs it"
         );
-        findings.push(Finding::note("secret-unused", message));
+        findings.push(Finding::note(ids::SECRET_UNUSED, message));
     }
 
     for earlier in &subject.underlying_incidents {
@@ -304,7 +305,7 @@ pub(in crate::plan) fn check(
             "this incident builds on earlier ones, so `{}` ends too",
             earlier.id
         );
-        findings.push(Finding::warn("incident-ends-too", message));
+        findings.push(Finding::warn(ids::INCIDENT_ENDS_TOO, message));
     }
 
     findings
@@ -329,7 +330,7 @@ fn kept_storages_finding(
                 Some(Hint::flag(Flag::CONTEXT, placeholder("NAME"))),
             ),
         };
-        return Finding::warn("backups-not-read", message).optional_hint(hint);
+        return Finding::warn(ids::BACKUPS_NOT_READ, message).optional_hint(hint);
     };
 
     let held = || (backups.iter()).filter(|backup| vacated.contains(&backup.storage));
@@ -353,7 +354,7 @@ fn kept_storages_finding(
         })
         .append(&subject.access_flags);
 
-    Finding::warn("backups-held", message).hint(list_backups)
+    Finding::warn(ids::BACKUPS_HELD, message).hint(list_backups)
 }
 
 /// Refuses a cleanup that has nothing to do but remove `storages`. The hint deletes the Backups

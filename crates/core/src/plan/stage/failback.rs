@@ -11,7 +11,7 @@ use serde_json::Value;
 
 use super::resume::refuse_if_later_incident_moved_backups;
 use crate::model::backup::{BackupSpec, Storage};
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::incident::{Action, Incident, Stage};
 use crate::plan::affected::AffectedSet;
 use crate::plan::binlog_switch::BinlogSwitch;
@@ -32,7 +32,7 @@ pub(super) fn desired_state(
             "incident `{}` is not merged, so no backups have left",
             request.incident
         );
-        return Err(Finding::refuse("stage-order", message)
+        return Err(Finding::refuse(ids::STAGE_ORDER, message)
             .hint(SuggestedCommand::leeward(Subcommand::Status)));
     };
 
@@ -145,7 +145,7 @@ pub(in crate::plan) fn check(subject: &PlanSubject, desired: &DesiredState) -> V
                 "the old settings of `{}` have to work before you merge this: no backup can prove them earlier. Backups made since the repair keep its settings",
                 merged.affected.storages.join("`, `")
             );
-            vec![Finding::warn("old-settings", message)]
+            vec![Finding::warn(ids::OLD_SETTINGS, message)]
         }
         // The keys were replaced inside the same Secret.
         Some(merged) if merged.has_new_keys() => {
@@ -155,7 +155,7 @@ pub(in crate::plan) fn check(subject: &PlanSubject, desired: &DesiredState) -> V
             );
             vec![
                 check_backup_proof(subject, &desired.incident),
-                Finding::warn("secret-content", message),
+                Finding::warn(ids::SECRET_CONTENT, message),
             ]
         }
         // The first stage of a planned move only added a storage.
@@ -167,7 +167,7 @@ pub(in crate::plan) fn check(subject: &PlanSubject, desired: &DesiredState) -> V
             );
             vec![
                 check_backup_proof(subject, &desired.incident),
-                Finding::warn("retention-continues", message),
+                Finding::warn(ids::RETENTION_CONTINUES, message),
             ]
         }
         _ => vec![check_backup_proof(subject, &desired.incident)],
@@ -200,7 +200,7 @@ fn pending_deletion_warning(name: &str, subject: &PlanSubject, incident: &Incide
         .flag("--type", "merge")
         .flag("-p", r#"{"metadata":{"finalizers":null}}"#);
 
-    Finding::warn("backup-ending", message).hint(keep_data)
+    Finding::warn(ids::BACKUP_ENDING, message).hint(keep_data)
 }
 
 /// Returns the Secret that the storage had before the incident.
@@ -227,8 +227,8 @@ fn secret_switch_warnings(merged: &Incident, subject: &PlanSubject) -> Vec<Findi
     );
 
     vec![
-        Finding::warn("secret-content", content_message),
-        Finding::warn("old-secret", keep_message),
+        Finding::warn(ids::SECRET_CONTENT, content_message),
+        Finding::warn(ids::OLD_SECRET, keep_message),
     ]
 }
 
@@ -258,19 +258,19 @@ fn check_backup_proof(subject: &PlanSubject, incident: &Incident) -> Finding {
 
     match (&subject.proof, &incident.confirmed_backup) {
         (BackupProof::Refuted { message }, _) => {
-            Finding::refuse("unconfirmed", message.as_str()).hint(test_backup)
+            Finding::refuse(ids::UNCONFIRMED, message.as_str()).hint(test_backup)
         }
         (BackupProof::Unchecked, None) => {
             let message = format!(
                 "no successful full backup is known on `{original_storages}` since the incident"
             );
-            Finding::refuse("unconfirmed", message).hint(test_backup)
+            Finding::refuse(ids::UNCONFIRMED, message).hint(test_backup)
         }
         (BackupProof::Unchecked, Some(name)) => {
             let message = format!(
                 "assuming that Backup `{name}` succeeded on `{original_storages}`: no access to the cluster to check it"
             );
-            Finding::note("backup-not-checked", message)
+            Finding::note(ids::BACKUP_NOT_CHECKED, message)
         }
         (
             BackupProof::Verdict {
@@ -279,7 +279,7 @@ fn check_backup_proof(subject: &PlanSubject, incident: &Incident) -> Finding {
             | BackupProof::Seen { backup, storage },
             _,
         ) => Finding::note(
-            "backup-verified",
+            ids::BACKUP_VERIFIED,
             format!("Backup `{backup}` succeeded on `{storage}`"),
         ),
     }

@@ -9,7 +9,7 @@ use super::desired::DesiredState;
 use super::drift::{check_inherited_schedules, needs_protect_again};
 use super::repair::has_new_values;
 use super::request::{PlanSubject, StageRequest};
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::incident::Stage;
 use crate::suggestion::{Flag, Hint};
 
@@ -44,5 +44,5 @@ fn refuse_passed_stage(request: &StageRequest, subject: &PlanSubject) -> Result<
 
     let stage = merged.stage.as_str();
     let message = format!("incident `{}` is already at stage {stage}", merged.id);
-    Err(Finding::refuse("stage-passed", message).hint(Hint::flag(Flag::STAGE, stage)))
+    Err(Finding::refuse(ids::STAGE_PASSED, message).hint(Hint::flag(Flag::STAGE, stage)))
 }

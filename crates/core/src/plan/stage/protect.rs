@@ -9,7 +9,7 @@
 use serde_json::json;
 
 use crate::model::backup::BackupSpec;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::incident::{
     Action, AffectedStorages, EXPIRY_ANNOTATION, Incident, IncidentCluster, IncidentTarget,
     PitrBefore, Stage,
@@ -64,9 +64,8 @@ pub(super) fn desired_state(
     let changes = diff_specs(without_overlay, &backup, &incident)?;
     if changes.is_empty() {
         let message = "nothing in Git has to change: backups read the Secret when they start, and no binlog collector uses it";
-        return Err(
-            Finding::refuse("nothing-to-change", message).hint("put the new keys into the Secret")
-        );
+        return Err(Finding::refuse(ids::NOTHING_TO_CHANGE, message)
+            .hint("put the new keys into the Secret"));
     }
 
     Ok(DesiredState {
@@ -152,7 +151,7 @@ fn refuse_other_target(subject: &PlanSubject, draft: &BackupDraft) -> Result<(),
         merged.id, merged.destination.target
     );
     let storage = ArgumentValue::known_or(merged.destination.storages.first(), "NAME");
-    Err(Finding::refuse("incident-moved", message).hint(Hint::flag(Flag::STORAGE, storage)))
+    Err(Finding::refuse(ids::INCIDENT_MOVED, message).hint(Hint::flag(Flag::STORAGE, storage)))
 }
 
 /// Refuses a second in-place rotation in a merged incident. The annotation that restarts the binlog
@@ -186,7 +185,7 @@ fn refuse_repeated_rotation(
         merged.id
     );
 
-    Err(Finding::refuse("rotation-done", message)
+    Err(Finding::refuse(ids::ROTATION_DONE, message)
         .hint(Hint::flag(Flag::INCIDENT, next_id(&merged.id, &taken_ids))))
 }
 

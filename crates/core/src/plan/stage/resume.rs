@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 
 use crate::lifecycle::has_resume_stage;
 use crate::model::backup::{BackupSpec, Storage};
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::incident::{Action, Incident, MovedSchedule, Stage};
 use crate::plan::affected::AffectedSet;
 use crate::plan::binlog_switch::BinlogSwitch;
@@ -36,18 +36,18 @@ pub(super) fn desired_state(
             "stage protect of incident `{}` is not merged yet",
             request.incident
         );
-        return Err(Finding::refuse("stage-order", message)
+        return Err(Finding::refuse(ids::STAGE_ORDER, message)
             .hint(Hint::flag(Flag::STAGE, Stage::Protect.as_str())));
     };
 
     if merged.pitr.was_enabled && merged.action == Action::Buffer {
         let message = "volumes cannot hold binlogs: move the backups to S3 to turn point-in-time recovery on again";
-        return Err(Finding::refuse("buffer-resume", message).hint(leave_buffer_command(merged)));
+        return Err(Finding::refuse(ids::BUFFER_RESUME, message).hint(leave_buffer_command(merged)));
     }
 
     if !has_resume_stage(merged) {
         let message = "nothing to resume: this incident did not turn point-in-time recovery off";
-        return Err(Finding::refuse("stage-unknown", message));
+        return Err(Finding::refuse(ids::STAGE_UNKNOWN, message));
     }
 
     let current = &subject.current.backup;
@@ -157,7 +157,7 @@ fn refuse_returned_schedule(
         "schedule `{}` writes to `{}` again",
         schedule.name, schedule.storage
     );
-    Err(Finding::refuse("schedule-changed", message).hint(protect_command(merged)))
+    Err(Finding::refuse(ids::SCHEDULE_CHANGED, message).hint(protect_command(merged)))
 }
 
 /// Refuses to continue an incident if a later one has moved its backups again.
@@ -175,7 +175,7 @@ pub(super) fn refuse_if_later_incident_moved_backups(
         "the later incident `{}` has already moved the backups",
         later.id
     );
-    Err(Finding::refuse("incident-moved", message).hint(Hint::flag(Flag::INCIDENT, &later.id)))
+    Err(Finding::refuse(ids::INCIDENT_MOVED, message).hint(Hint::flag(Flag::INCIDENT, &later.id)))
 }
 
 /// Refuses a planned move if a schedule was added on the old storage, or if one that it moves was
@@ -203,7 +203,7 @@ fn refuse_changed_schedules(merged: &Incident, current: &BackupSpec) -> Result<(
             _ => continue,
         };
 
-        return Err(Finding::refuse("schedule-changed", message).hint(protect_command(merged)));
+        return Err(Finding::refuse(ids::SCHEDULE_CHANGED, message).hint(protect_command(merged)));
     }
 
     Ok(())
@@ -217,7 +217,7 @@ fn refuse_changed_binlog_storage(merged: &Incident, current: &BackupSpec) -> Res
         && pitr_storage != merged.destination.binlog_storage
     {
         let message = format!("point-in-time recovery now uses storage `{pitr_storage}`");
-        return Err(Finding::refuse("pitr-elsewhere", message).hint(protect_command(merged)));
+        return Err(Finding::refuse(ids::PITR_ELSEWHERE, message).hint(protect_command(merged)));
     }
 
     Ok(())
@@ -270,7 +270,7 @@ fn refuse_missing_storage(merged: &Incident, current: &BackupSpec) -> Result<(),
         return Ok(());
     };
     let message = format!("storage `{name}`, which stage protect added, is no longer in Git");
-    Err(Finding::refuse("storage-gone", message).hint(protect_command(merged)))
+    Err(Finding::refuse(ids::STORAGE_GONE, message).hint(protect_command(merged)))
 }
 
 /// Refuses if a later incident has moved the binlogs. That incident has to be resumed instead.
@@ -295,7 +295,7 @@ fn refuse_if_later_incident_moved_binlogs(
         "the later incident `{}` moved point-in-time recovery to `{}`",
         later.id, later.destination.binlog_storage
     );
-    Err(Finding::refuse("pitr-elsewhere", message).hint(Hint::flag(Flag::INCIDENT, &later.id)))
+    Err(Finding::refuse(ids::PITR_ELSEWHERE, message).hint(Hint::flag(Flag::INCIDENT, &later.id)))
 }
 
 /// Refuses if binlogs would go to a storage other than the incident's, or to the failed endpoint.
@@ -306,7 +306,7 @@ fn refuse_wrong_binlog_storage(merged: &Incident, current: &BackupSpec) -> Resul
             "point-in-time recovery uses storage `{pitr_storage}` in Git, but incident `{}` proved `{}`",
             merged.id, merged.destination.binlog_storage
         );
-        return Err(Finding::refuse("pitr-elsewhere", message).hint(protect_command(merged)));
+        return Err(Finding::refuse(ids::PITR_ELSEWHERE, message).hint(protect_command(merged)));
     }
 
     // The binlogs of a rotation or a repair stay on the same server.
@@ -323,7 +323,7 @@ fn refuse_wrong_binlog_storage(merged: &Incident, current: &BackupSpec) -> Resul
         let message = format!(
             "point-in-time recovery would go to `{pitr_storage}` on `{endpoint}`, the failed endpoint"
         );
-        return Err(Finding::refuse("pitr-elsewhere", message).hint(protect_command(merged)));
+        return Err(Finding::refuse(ids::PITR_ELSEWHERE, message).hint(protect_command(merged)));
     }
 
     Ok(())

@@ -7,7 +7,7 @@
 
 use serde_json::Value;
 
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::live::{ErrorReason, LiveData};
 use crate::model::object::ObjectId;
 use crate::preview::context::RootContext;
@@ -165,7 +165,7 @@ fn correct_prediction(
     );
     preview
         .findings
-        .push(Finding::warn("prediction-differs", message));
+        .push(Finding::warn(ids::PREDICTION_DIFFERS, message));
     for change in mispredictions {
         let path = FieldPath::parse(&change.pointer);
         match change.after {

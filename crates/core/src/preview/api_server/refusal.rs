@@ -4,18 +4,17 @@
 //! it.
 
 use super::builtin;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::preview::controller::prune::data_loss_warning;
 use crate::preview::object::prediction::{ApplyInput, Prediction};
 use crate::preview::{ApplyMethod, Basis, ObjectAction, ObjectPreview, argocd, flux};
 
-// Finding IDs.
-const NULL_ID: &str = "null-refused";
-const UNDECLARED_ID: &str = "field-undeclared";
-const DRY_RUN_ID: &str = "dry-run-refused";
-const IMMUTABLE_ID: &str = "immutable-field";
-const REFUSAL_IDS: [&str; 4] = [IMMUTABLE_ID, NULL_ID, UNDECLARED_ID, DRY_RUN_ID];
-pub(crate) const RECREATES_ID: &str = "recreates-object";
+const REFUSAL_IDS: [&str; 4] = [
+    ids::IMMUTABLE_FIELD,
+    ids::NULL_REFUSED,
+    ids::FIELD_UNDECLARED,
+    ids::DRY_RUN_REFUSED,
+];
 
 /// Why the API server refuses an apply.
 pub(crate) struct ApplyRefusal {
@@ -42,7 +41,7 @@ impl RefusalCauses<'_> {
         if !self.undeclared_fields.is_empty() {
             let fields = quote_paths(self.undeclared_fields);
             return Some(ApplyRefusal {
-                id: UNDECLARED_ID,
+                id: ids::FIELD_UNDECLARED,
                 reason: format!("{fields} is not declared in the schema of its kind"),
                 fails_validation: false,
             });
@@ -50,7 +49,7 @@ impl RefusalCauses<'_> {
         if !self.immutable_fields.is_empty() {
             let fields = quote_paths(self.immutable_fields);
             return Some(ApplyRefusal {
-                id: IMMUTABLE_ID,
+                id: ids::IMMUTABLE_FIELD,
                 reason: format!("{fields} cannot be changed"),
                 fails_validation: true,
             });
@@ -58,7 +57,7 @@ impl RefusalCauses<'_> {
         if !self.null_fields.is_empty() {
             let fields = quote_paths(self.null_fields);
             return Some(ApplyRefusal {
-                id: NULL_ID,
+                id: ids::NULL_REFUSED,
                 reason: format!("{fields} becomes null, which the API server rejects"),
                 fails_validation: true,
             });
@@ -68,7 +67,7 @@ impl RefusalCauses<'_> {
         // Both phrases come from the API server's validation errors.
         let fails_validation = reason.contains("immutable") || reason.contains("is invalid");
         Some(ApplyRefusal {
-            id: DRY_RUN_ID,
+            id: ids::DRY_RUN_REFUSED,
             reason,
             fails_validation,
         })
@@ -101,7 +100,9 @@ pub(crate) fn adjust_update(
 
     if is_forced(input) && fails_validation {
         let message = format!("{reason}: the object is deleted and recreated (force)");
-        preview.findings.push(Finding::warn(RECREATES_ID, message));
+        preview
+            .findings
+            .push(Finding::warn(ids::RECREATES_OBJECT, message));
         // Deleting a Secret only breaks the references to it, and recreating it repairs them.
         if !input.id.is_secret() {
             preview.findings.extend(data_loss_warning(input.id));
@@ -115,13 +116,13 @@ pub(crate) fn adjust_update(
         };
     }
 
-    if id == DRY_RUN_ID {
+    if id == ids::DRY_RUN_REFUSED {
         preview.basis = Basis::ServerVerified;
     }
 
     let message = format!("{reason}: the apply fails, and nothing in this object changes");
     let finding = Finding::warn(id, message);
-    preview.findings.push(if id == NULL_ID {
+    preview.findings.push(if id == ids::NULL_REFUSED {
         finding.hint("leave the empty field out of Git")
     } else {
         finding
@@ -143,7 +144,7 @@ pub(crate) fn adjust_creation(refusal: Option<ApplyRefusal>, preview: &mut Objec
     preview.findings.push(Finding::warn(id, message));
     preview.effective_changes.clear();
     preview.action = ObjectAction::Unchanged;
-    if id == DRY_RUN_ID {
+    if id == ids::DRY_RUN_REFUSED {
         preview.basis = Basis::ServerVerified;
     }
 }

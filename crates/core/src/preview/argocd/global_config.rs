@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::settings::ArgoSettings;
 use super::tracking::Tracking;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::live::RequestError;
 use crate::model::object::ObjectId;
 
@@ -59,7 +59,7 @@ fn unknown_ignore_rules_finding(argo: &ArgoSettings, error: &RequestError) -> Fi
         Finding::note
     };
 
-    finding("ignored-not-read", message).optional_hint(error.hint.as_ref())
+    finding(ids::IGNORED_NOT_READ, message).optional_hint(error.hint.as_ref())
 }
 
 fn assumed_tracking_finding(error: &RequestError) -> Finding {
@@ -67,5 +67,5 @@ fn assumed_tracking_finding(error: &RequestError) -> Finding {
         "`argocd-cm` was not read ({}), and no live object shows how Argo CD tracks its objects: assuming annotations, the default since Argo CD 3.0",
         error.message
     );
-    Finding::note("tracking-assumed", message).hint("grant `get` on the ConfigMap `argocd-cm`")
+    Finding::note(ids::TRACKING_ASSUMED, message).hint("grant `get` on the ConfigMap `argocd-cm`")
 }

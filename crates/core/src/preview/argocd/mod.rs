@@ -12,7 +12,7 @@ pub(super) mod tracking;
 use serde_json::Value;
 
 use self::settings::SYNC_OPTIONS;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::preview::ApplyMethod;
 use crate::preview::api_server::client_side_apply::three_way_merge;
 use crate::preview::api_server::managed_fields::{Endpoint, FieldManager, field_managers};
@@ -205,13 +205,13 @@ fn predict_replacement(input: &ApplyInput<'_>, sent: &Value) -> Prediction {
     let message = "`Replace=true`: the whole object is replaced, and changes by others are lost";
     prediction
         .findings
-        .push(Finding::warn("replaces-object", message));
+        .push(Finding::warn(ids::REPLACES_OBJECT, message));
 
     if is_forced(input) {
         let message = "`Force=true` with `Replace=true`: the object is deleted and recreated";
         prediction
             .findings
-            .push(Finding::warn("recreates-object", message));
+            .push(Finding::warn(ids::RECREATES_OBJECT, message));
     }
 
     prediction

@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::settings::ArgoSettings;
 use crate::discovery::argo::signature_requirement;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::live::LiveData;
 use crate::preview::controller::RootController;
 use crate::preview::controller::owner::{find_live_object, read_error_finding};
@@ -31,13 +31,13 @@ pub(crate) fn findings(controller: &RootController, live: &LiveData) -> Vec<Find
         Ok(Some(project)) => project,
         Ok(None) => {
             return vec![Finding::note(
-                "windows-not-read",
+                ids::WINDOWS_NOT_READ,
                 unread_message("it does not exist"),
             )];
         }
         Err(error) => {
             return vec![read_error_finding(
-                "windows-not-read",
+                ids::WINDOWS_NOT_READ,
                 unread_message(&error.message),
                 &error,
             )];
@@ -57,10 +57,11 @@ pub(crate) fn findings(controller: &RootController, live: &LiveData) -> Vec<Find
         "sync windows of `{id}` apply to `{owner}`: {}; merging changes nothing while they block its sync",
         descriptions.join(", ")
     );
-    let window_warning = (!descriptions.is_empty()).then(|| Finding::warn("sync-windows", message));
+    let window_warning =
+        (!descriptions.is_empty()).then(|| Finding::warn(ids::SYNC_WINDOWS, message));
     let signature_warning = signature_requirement(project).map(|field| {
         let message = format!("`{id}` asks for signed commits (`{field}`): `{owner}` syncs neither an unsigned commit nor an unsigned merge");
-        Finding::warn("signature-required", message)
+        Finding::warn(ids::SIGNATURE_REQUIRED, message)
     });
 
     window_warning

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use crate::model::config;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::path::RepoPath;
 
 /// Returns the valid paths, and a warning that lists the others.
@@ -27,7 +27,7 @@ pub fn parse_paths(paths: &[String]) -> (BTreeSet<RepoPath>, Option<Finding>) {
         "leeward does not follow changed files with these names: {}",
         invalid.join(", ")
     );
-    (valid, Some(Finding::warn("paths-odd", message)))
+    (valid, Some(Finding::warn(ids::PATHS_ODD, message)))
 }
 
 /// Returns whether any of the changed `paths` is an input, or is inside a folder that is an input.
@@ -83,5 +83,5 @@ pub fn undeployed_files_note(
         "changed files that nothing in this repository deploys are not previewed: `{first}`{more}"
     );
 
-    Some(Finding::note("files-undeployed", message))
+    Some(Finding::note(ids::FILES_UNDEPLOYED, message))
 }

@@ -11,7 +11,7 @@ use serde_json::Value;
 use super::ChangedRoot;
 use crate::discovery::{Controller, Owner};
 use crate::failure::{Failure, external};
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::live::{LiveData, ReadResult};
 use crate::model::object::Object;
 use crate::preview::argocd::tracking::names_application;
@@ -40,7 +40,7 @@ pub fn remove_roots_of_other_clusters(
                     "`{}` is not previewed: `{}` does not apply it to this cluster",
                     change.built.path, owner.display_name
                 );
-                findings.push(Finding::warn("root-elsewhere", message).hint(&hint));
+                findings.push(Finding::warn(ids::ROOT_ELSEWHERE, message).hint(&hint));
             }
             _ => changed.push(change),
         }

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value;
 
 use crate::discovery::{Controller, Owner, Root};
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::path::RepoPath;
 
 type RootsByPath = BTreeMap<RepoPath, Root>;
@@ -47,7 +47,7 @@ pub fn compare_owners(path: &RepoPath, base: &RootsByPath, head: &RootsByPath) -
             "several objects apply `{path}`, and it is previewed for each: {}",
             names.join(", ")
         );
-        findings.push(Finding::note("root-shared", message));
+        findings.push(Finding::note(ids::ROOT_SHARED, message));
     }
 
     findings
@@ -62,7 +62,7 @@ fn moved_owner_warning(path: &RepoPath, owner: &Owner, new_path: &RepoPath) -> F
         "`{}` will apply `{new_path}` instead of `{path}`: objects that only `{path}` has are removed",
         owner.display_name
     );
-    Finding::warn("owner-moves", message)
+    Finding::warn(ids::OWNER_MOVES, message)
 }
 
 fn removed_owner_warning(path: &RepoPath, owner: &Owner) -> Finding {
@@ -90,7 +90,7 @@ fn removed_owner_warning(path: &RepoPath, owner: &Owner) -> Finding {
         "`{}` no longer applies `{path}`: {consequence}; the objects below do not show that",
         owner.display_name
     );
-    Finding::warn("owner-leaves", message)
+    Finding::warn(ids::OWNER_LEAVES, message)
 }
 
 fn changed_spec_warning(path: &RepoPath, before: &Owner, after: &Owner) -> Option<Finding> {
@@ -120,7 +120,7 @@ fn changed_spec_warning(path: &RepoPath, before: &Owner, after: &Owner) -> Optio
         after.display_name
     );
 
-    (!names.is_empty()).then(|| Finding::warn("owner-changes", message))
+    (!names.is_empty()).then(|| Finding::warn(ids::OWNER_CHANGES, message))
 }
 
 #[cfg(test)]

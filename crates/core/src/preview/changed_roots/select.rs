@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use super::ChangedRoot;
 use crate::failure::{Failure, refused};
 use crate::model::cluster::ClusterId;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::name::closest_cluster_name;
 use crate::model::object::Object;
 use crate::suggestion::{Flag, Hint};
@@ -62,7 +62,7 @@ pub fn select_clusters(
             "also previewed, because objects move between them: {}",
             related.join(", ")
         );
-        findings.push(Finding::note("roots-beside", message));
+        findings.push(Finding::note(ids::ROOTS_BESIDE, message));
     }
 
     if !skipped.is_empty() {
@@ -70,7 +70,7 @@ pub fn select_clusters(
             "these roots change too, but are not previewed: {}",
             skipped.join(", ")
         );
-        findings.push(Finding::note("roots-not-chosen", message));
+        findings.push(Finding::note(ids::ROOTS_NOT_CHOSEN, message));
     }
 
     Ok(findings)

@@ -4,7 +4,7 @@
 //! Flux dry-runs a whole stage before applying it, so a refusal blocks that stage, later stages and
 //! pruning. Argo CD still applies the rest of the refused object's sync wave, but no later wave.
 
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::object::ObjectId;
 use crate::preview::api_server::refusal;
 use crate::preview::diff::normalize::annotation;
@@ -62,12 +62,12 @@ pub(crate) fn stop_after_refusal(
         object.effective_changes.clear();
         // These warnings are about effects that no longer happen.
         object.findings.retain(|finding| {
-            finding.id != "effective-beyond-intended" && finding.id != "deletes-data"
+            finding.id != ids::EFFECTIVE_BEYOND_INTENDED && finding.id != ids::DELETES_DATA
         });
         let message = format!("not applied, because the apply of `{refused_id}` fails");
         object
             .findings
-            .push(Finding::warn("stage-refused", message));
+            .push(Finding::warn(ids::STAGE_REFUSED, message));
     }
 
     let consequence = if is_flux {
@@ -76,7 +76,7 @@ pub(crate) fn stop_after_refusal(
         "later waves wait"
     };
     Some(Finding::warn(
-        "apply-refused",
+        ids::APPLY_REFUSED,
         format!("the apply of `{refused_id}` fails: {consequence}"),
     ))
 }

@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::selector::{SelectorMatch, TargetSelector};
 use super::settings::{UnmodelledSetting, enumerate_list, string_list};
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::object::ObjectId;
 use crate::model::yaml::parse_documents;
 use crate::preview::api_server::managed_fields::field_managers;
@@ -159,7 +159,7 @@ pub(crate) fn apply_ignore_rules(input: &ApplyInput<'_>) -> FilteredManifest {
                 "leeward does not evaluate `{}.jqPathExpressions`",
                 rule.location
             );
-            findings.push(Finding::warn("not-modelled", message));
+            findings.push(Finding::warn(ids::NOT_MODELLED, message));
         }
 
         // Argo CD overwrites ignored fields unless `RespectIgnoreDifferences=true` is set.
@@ -188,7 +188,7 @@ pub(crate) fn apply_ignore_rules(input: &ApplyInput<'_>) -> FilteredManifest {
                 "whether `{}` applies to this object is not known: assuming that it does",
                 rule.location
             );
-            findings.push(Finding::warn("not-modelled", message));
+            findings.push(Finding::warn(ids::NOT_MODELLED, message));
         }
     }
 

@@ -25,7 +25,7 @@ use serde_json::Value;
 use self::owner::{ResolvedOwner, find_live_object, is_same_owner};
 use self::settings::Pruning;
 use self::target::DeployTarget;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::live::{LiveData, NamespaceSearch, ReadResult, RequestError};
 use crate::model::object::{Object, ObjectId};
 use crate::preview::api_server::managed_fields::field_managers;
@@ -241,7 +241,7 @@ fn controller_from_owner(
             let message = format!(
                 "`{id}` comes from `ApplicationSet {set}`: assuming the settings of its template"
             );
-            findings.push(Finding::note("owner-generated", message));
+            findings.push(Finding::note(ids::OWNER_GENERATED, message));
         }
 
         if let Err(error) = global_config {
@@ -299,7 +299,7 @@ fn controller_without_owner(
     if forced.is_none() && detected.is_none() {
         let message = "no Flux or Argo CD object is known that applies this root: choose flux, argocd or argocd-ssa";
         findings.push(
-            Finding::warn("controller-unknown", message)
+            Finding::warn(ids::CONTROLLER_UNKNOWN, message)
                 .hint(Hint::flag(Flag::CONTROLLER, placeholder("CONTROLLER"))),
         );
     }

@@ -5,7 +5,7 @@
 
 use serde_json::Value;
 
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::live::{ErrorReason, LiveData, NamespaceSearch, ReadResult, RequestError};
 use crate::model::object::ObjectId;
 
@@ -69,7 +69,7 @@ impl ResolvedOwner {
 
 fn absent_finding(id: &ObjectId, consequence: &str) -> Finding {
     Finding::warn(
-        "owner-absent",
+        ids::OWNER_ABSENT,
         format!("`{id}` is not in the cluster: {consequence}"),
     )
 }
@@ -79,7 +79,7 @@ fn unknown_settings_finding(id: &ObjectId, error: &RequestError) -> Finding {
     let why = &error.message;
     let message =
         format!("`{id}` was not read ({why}): pruning, suspension and options are not known");
-    Finding::warn("owner-not-read", message).hint("grant `get` on the controller's objects")
+    Finding::warn(ids::OWNER_NOT_READ, message).hint("grant `get` on the controller's objects")
 }
 
 /// Reports an unread owner whose manifest in Git is used instead.
@@ -88,7 +88,7 @@ fn assumed_settings_finding(id: &ObjectId, error: &RequestError) -> Finding {
     let message = format!(
         "`{id}` was not read ({why}): assuming its settings from Git, the live ones may differ"
     );
-    read_error_finding("owner-not-read", message, error)
+    read_error_finding(ids::OWNER_NOT_READ, message, error)
 }
 
 /// Reports an unread object: as a warning if the read failed, and as a note if it was not

@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use super::RootController;
 use super::settings::{OwnerName, Pruning};
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::live::{ErrorReason, RequestError};
 use crate::model::object::{ObjectId, PXC_GROUP, PXC_KIND};
 use crate::preview::argocd::settings::SYNC_OPTIONS;
@@ -170,7 +170,7 @@ pub(crate) fn data_loss_warning(id: &ObjectId) -> Option<Finding> {
     };
 
     Some(Finding::warn(
-        "deletes-data",
+        ids::DELETES_DATA,
         format!("`{id}` is deleted: {consequence}"),
     ))
 }

@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::RootController;
 use super::git_source::{FollowedSource, Revision};
 use super::owner::read_error_finding;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::git_address::GitAddress;
 use crate::model::live::{Absence, ErrorReason, LiveData, ReadResult, RequestError};
 use crate::model::object::ObjectId;
@@ -77,7 +77,7 @@ pub(crate) fn check_source(
                 .operand(url)
         });
 
-        let finding = Finding::warn("owner-of-other-repository", message);
+        let finding = Finding::warn(ids::OWNER_OF_OTHER_REPOSITORY, message);
         return SourceCheck::OtherRepository(finding.optional_hint(hint));
     }
 
@@ -98,7 +98,7 @@ pub(crate) fn check_source(
          follows that"
     );
 
-    SourceCheck::OtherRevision(Finding::warn("owner-follows-other", message))
+    SourceCheck::OtherRevision(Finding::warn(ids::OWNER_FOLLOWS_OTHER, message))
 }
 
 /// Warns that the output of Argo CD's source hydrator needs a second merge.
@@ -107,7 +107,7 @@ fn second_merge_finding(branches: &HydratorBranches) -> Finding {
     let message = format!(
         "Argo CD writes the manifests to the branch `{staging}`: merging changes nothing until somebody merges that into `{synced}`"
     );
-    Finding::warn("not-automated", message)
+    Finding::warn(ids::NOT_AUTOMATED, message)
 }
 
 fn suspended_finding(source: &ObjectId) -> Finding {
@@ -115,7 +115,7 @@ fn suspended_finding(source: &ObjectId) -> Finding {
         SuggestedCommand::flux_resume_source(&source.kind, &source.name, namespace)
     });
     let message = format!("`{source}` is suspended: merging changes nothing until it is resumed");
-    Finding::warn("suspended", message).optional_hint(hint)
+    Finding::warn(ids::SUSPENDED, message).optional_hint(hint)
 }
 
 /// Returns the URL and revision of a Flux source, with a warning if it is suspended.
@@ -128,7 +128,7 @@ fn read_flux_source(
         let message = format!(
             "it is built from `{source}`: a merge takes effect only once that is updated from Git"
         );
-        return Err(Finding::note("source-not-git", message));
+        return Err(Finding::note(ids::SOURCE_NOT_GIT, message));
     }
 
     let unread_message = |why: &str| {
@@ -150,21 +150,21 @@ fn read_flux_source(
             Ok((followed, is_suspended.then(|| suspended_finding(source))))
         }
         Some(ReadResult::Absent(Absence::Kind)) => Err(Finding::note(
-            "source-not-read",
+            ids::SOURCE_NOT_READ,
             unread_message("the API server does not know this kind"),
         )),
         Some(ReadResult::Absent(_)) => {
             let message =
                 format!("`{source}` is not in the cluster: nothing is applied without it");
-            Err(Finding::warn("source-absent", message))
+            Err(Finding::warn(ids::SOURCE_ABSENT, message))
         }
         Some(ReadResult::Unread(error)) => Err(read_error_finding(
-            "source-not-read",
+            ids::SOURCE_NOT_READ,
             unread_message(&error.message),
             error,
         )),
         None => Err(Finding::note(
-            "source-not-read",
+            ids::SOURCE_NOT_READ,
             unread_message("not requested"),
         )),
     }

@@ -9,7 +9,7 @@ use serde_json::Value;
 use super::RootController;
 use super::selector::SelectorMatch;
 use super::settings::UnmodelledSetting;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::object::ObjectId;
 use crate::preview::identity::is_built_in;
 use crate::preview::schema::SchemaNode;
@@ -100,7 +100,7 @@ pub(crate) fn findings(controller: &RootController) -> Vec<Finding> {
             "`{}` changes objects after the build, which leeward does not evaluate",
             setting.field
         );
-        Finding::warn("not-modelled", message)
+        Finding::warn(ids::NOT_MODELLED, message)
     };
     settings(controller).iter().map(finding).collect()
 }

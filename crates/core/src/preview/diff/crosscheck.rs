@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::field_path::{FieldPath, is_within, pointers_overlap};
 use super::normalize::normalized;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::preview::api_server::builtin;
 use crate::preview::api_server::managed_fields::item_key;
 use crate::preview::object::prediction::ApplyInput;
@@ -49,7 +49,7 @@ impl Crosscheck<'_> {
             .filter(|change| !self.takes_effect(change))
             .map(|change| {
                 let message = format!("`{}` will not change: {why}", change.path);
-                Finding::warn("intended-vanishes", message)
+                Finding::warn(ids::INTENDED_VANISHES, message)
             })
             .collect()
     }
@@ -145,7 +145,7 @@ impl Crosscheck<'_> {
                 ),
             };
 
-            findings.push(Finding::warn("effective-beyond-intended", message));
+            findings.push(Finding::warn(ids::EFFECTIVE_BEYOND_INTENDED, message));
         }
 
         findings
@@ -171,7 +171,7 @@ impl Crosscheck<'_> {
             "the live object lacks labels or annotations of its controller, which the apply \
              adds: {paths}"
         );
-        Some(Finding::note("marks-missing", message))
+        Some(Finding::note(ids::MARKS_MISSING, message))
     }
 }
 

@@ -7,7 +7,7 @@
 use std::collections::HashSet;
 
 use super::settings::Inventory;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::object::{ObjectId, UnversionedKey};
 use crate::preview::controller::settings::Pruning;
 use crate::preview::controller::unmodelled;
@@ -83,7 +83,7 @@ pub(crate) fn omitted_objects_finding(
         "the inventory of `{owner}` has {objects} outside of this root, and leeward cannot tell whether they will be deleted: {why}"
     );
 
-    Some(Finding::note("inventory-not-shown", message))
+    Some(Finding::note(ids::INVENTORY_NOT_SHOWN, message))
 }
 
 #[cfg(test)]

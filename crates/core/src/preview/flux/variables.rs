@@ -6,22 +6,19 @@
 //! A variable is *unset* if it is known to have no value. It is *unknown* if leeward cannot
 //! evaluate it.
 
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::live::{ErrorReason, RequestError};
 use crate::model::substitution::{Substitution, UnresolvedField};
 use crate::preview::diff::field_path::FieldPath;
 use crate::preview::identity::ManifestPair;
 use crate::preview::{Basis, ObjectAction, ObjectPreview, RootPreview};
 
-const UNSET_ID: &str = "variable-unset";
-const INVALID_ID: &str = "variable-invalid";
-
 impl RootPreview {
     /// Returns whether a current release of Flux refuses to build the root after the merge.
     pub fn is_build_refused(&self) -> bool {
         self.findings
             .iter()
-            .any(|finding| [UNSET_ID, INVALID_ID].contains(&finding.id))
+            .any(|finding| [ids::VARIABLE_UNSET, ids::VARIABLE_INVALID].contains(&finding.id))
     }
 }
 
@@ -70,7 +67,7 @@ fn check_name(name: &str) -> Option<Finding> {
         "`{}` is not a valid variable name: Flux refuses the build",
         name.escape_debug()
     );
-    Some(Finding::warn(INVALID_ID, message).hint("spec.postBuild.substitute"))
+    Some(Finding::warn(ids::VARIABLE_INVALID, message).hint("spec.postBuild.substitute"))
 }
 
 /// Reports the first unset variable of an object, or else the first unknown one that the change
@@ -95,7 +92,7 @@ fn check_object(substitution: &Substitution, pair: ManifestPair<'_>) -> Option<F
         };
 
         return Some(
-            Finding::warn(UNSET_ID, format!("{}: {reason}", locate(field)))
+            Finding::warn(ids::VARIABLE_UNSET, format!("{}: {reason}", locate(field)))
                 .hint("spec.postBuild.substitute"),
         );
     }
@@ -111,5 +108,5 @@ fn check_object(substitution: &Substitution, pair: ManifestPair<'_>) -> Option<F
         locate(field)
     );
 
-    Some(Finding::warn("variable-unknown", message))
+    Some(Finding::warn(ids::VARIABLE_UNKNOWN, message))
 }

@@ -1,6 +1,6 @@
 //! Previews the creation of an object, and warns if its namespace or CRD is missing.
 
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::live::Absence;
 use crate::model::object::ObjectId;
 use crate::model::shell::kubectl_command;
@@ -36,7 +36,7 @@ pub(crate) fn preview_creation(
     };
     if let Some(why) = skip_reason {
         preview.action = ObjectAction::Unchanged;
-        preview.findings.push(Finding::note("left-alone", why));
+        preview.findings.push(Finding::note(ids::LEFT_ALONE, why));
         return;
     }
 
@@ -51,7 +51,7 @@ pub(crate) fn preview_creation(
         differences(&identity_only(&value), &normalized(&value), &schema.root);
     if pair.before.is_some() {
         preview.findings.push(Finding::warn(
-            "gone-from-cluster",
+            ids::GONE_FROM_CLUSTER,
             "missing from the cluster; will be recreated",
         ));
     }
@@ -91,7 +91,7 @@ fn check_prerequisites(
 
     if is_created {
         return Some(Finding::note(
-            "made-in-order",
+            ids::MADE_IN_ORDER,
             format!("{prerequisite} is created first, by the same root"),
         ));
     }
@@ -99,9 +99,9 @@ fn check_prerequisites(
     let message =
         format!("unverified: {prerequisite} does not exist, and this root does not create it");
     if absence == Absence::Kind {
-        return Some(Finding::warn("kind-missing", message));
+        return Some(Finding::warn(ids::KIND_MISSING, message));
     }
 
     let hint = kubectl_command("create", "namespace", namespace, None);
-    Some(Finding::warn("namespace-missing", message).optional_hint(hint))
+    Some(Finding::warn(ids::NAMESPACE_MISSING, message).optional_hint(hint))
 }

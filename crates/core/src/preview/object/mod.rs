@@ -16,7 +16,7 @@ use serde_json::Value;
 use self::moved::Direction;
 use self::prediction::ApplyInput;
 use self::update::preview_update;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::live::{ErrorReason, ReadResult, RequestError};
 use crate::model::object::ObjectId;
 use crate::preview::api_server::{builtin, undeclared};
@@ -268,7 +268,7 @@ impl ObjectPreviewer<'_> {
             PruneOutcome::Kept(why) => {
                 preview.action = ObjectAction::Unchanged;
                 preview.findings.push(Finding::warn(
-                    "not-pruned",
+                    ids::NOT_PRUNED,
                     format!("removed from Git, but stays in the cluster: {why}"),
                 ));
             }
@@ -294,7 +294,7 @@ fn terminating_finding(id: &ObjectId, live: &Value) -> Option<Finding> {
         names.join("`, `")
     );
 
-    Some(Finding::warn("being-deleted", message))
+    Some(Finding::warn(ids::BEING_DELETED, message))
 }
 
 /// Discards predictions about the values of a Secret when only its metadata was read.
@@ -314,7 +314,7 @@ fn discard_secret_values(preview: &mut ObjectPreview) {
         .retain(|unsure| !is_value(&unsure.pointer));
     // These warnings came from a comparison with a live object that lacks its values.
     preview.findings.retain(|finding| {
-        !["intended-vanishes", "effective-beyond-intended"].contains(&finding.id)
+        ![ids::INTENDED_VANISHES, ids::EFFECTIVE_BEYOND_INTENDED].contains(&finding.id)
     });
     if preview.action == ObjectAction::Delete || !values_differ {
         return;

@@ -5,7 +5,7 @@
 
 use serde_json::Value;
 
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::live::{ErrorReason, RequestError};
 use crate::model::object::{Object, ObjectId};
 use crate::model::path::RepoPath;
@@ -215,10 +215,10 @@ pub(crate) fn finding(
         Direction::Outgoing => format!("moves to the root `{other_root}`: {why}"),
     };
     match handover {
-        PruneOutcome::Kept(why) => Finding::note("moves-root", message(why)),
-        PruneOutcome::Unsure(error) => Finding::warn("moves-root", message(&error.message)),
+        PruneOutcome::Kept(why) => Finding::note(ids::MOVES_ROOT, message(why)),
+        PruneOutcome::Unsure(error) => Finding::warn(ids::MOVES_ROOT, message(&error.message)),
         PruneOutcome::Deleted => Finding::warn(
-            "moves-root",
+            ids::MOVES_ROOT,
             message("it is deleted there before it is created here"),
         ),
     }

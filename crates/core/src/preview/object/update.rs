@@ -7,7 +7,7 @@
 use serde_json::Value;
 
 use super::prediction::{ApplyInput, Prediction, predict};
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::live::{ErrorReason, RequestError};
 use crate::preview::api_server::refusal::{ApplyRefusal, RefusalCauses};
 use crate::preview::api_server::{dry_run, immutable, refusal, undeclared};
@@ -36,7 +36,7 @@ pub(crate) fn preview_update(
     preview.findings.append(&mut prediction.findings);
     if input.before.is_none() {
         preview.findings.push(Finding::warn(
-            "adopts-object",
+            ids::ADOPTS_OBJECT,
             format!("`{}` already exists: Git takes it over", input.id),
         ));
     }
@@ -117,7 +117,7 @@ fn compare_with_intended(
     if has_no_effect && let Some(skip_reason) = skip_reason {
         preview
             .findings
-            .push(Finding::note("left-alone", skip_reason));
+            .push(Finding::note(ids::LEFT_ALONE, skip_reason));
     }
 }
 
@@ -176,7 +176,7 @@ fn mark_possible_defaults(
     let is_recreated = preview
         .findings
         .iter()
-        .any(|finding| finding.id == refusal::RECREATES_ID);
+        .any(|finding| finding.id == ids::RECREATES_OBJECT);
     let is_verified = preview.basis == Basis::ServerVerified;
     let is_confirmed = |path: &FieldPath| {
         is_verified

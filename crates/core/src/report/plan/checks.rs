@@ -3,49 +3,60 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::PlanReport;
-use crate::model::finding::{Finding, Level};
+use crate::model::finding::{Finding, Level, ids};
 
 /// The ids of findings about checks that passed, each with its phrase.
 const PASSED: [(&str, &str); 3] = [
-    ("backup-verified", "a full backup succeeded on the storage"),
-    ("binlog-folder-empty", "the new binlog folder is empty"),
-    ("cluster-idle", "no running restore or backup is in the way"),
+    (
+        ids::BACKUP_VERIFIED,
+        "a full backup succeeded on the storage",
+    ),
+    (ids::BINLOG_FOLDER_EMPTY, "the new binlog folder is empty"),
+    (
+        ids::CLUSTER_IDLE,
+        "no running restore or backup is in the way",
+    ),
 ];
-/// Its messages name the Secrets, so they are quoted.
-const SECRET_FOUND: &str = "secret-found";
+/// The messages of `secret-found` name the Secrets, so up to this many are quoted.
 const MAX_QUOTED_SECRETS: usize = 3;
 
 /// The ids of findings about skipped checks, each with its phrase.
 const SKIPPED: [(&str, &str); 10] = [
-    ("secret-declared", "whether the Secret exists"),
-    ("not-checked", "running backups and restores"),
-    ("backup-not-checked", "whether the named backup succeeded"),
+    (ids::SECRET_DECLARED, "whether the Secret exists"),
+    (ids::NOT_CHECKED, "running backups and restores"),
     (
-        "binlogs-not-declared-empty",
+        ids::BACKUP_NOT_CHECKED,
+        "whether the named backup succeeded",
+    ),
+    (
+        ids::BINLOGS_NOT_DECLARED_EMPTY,
         "whether the new binlog folder is empty",
     ),
-    ("collector-not-checked", "whether the cluster is ready"),
-    ("same-server-not-checked", "whether it is the same server"),
+    (ids::COLLECTOR_NOT_CHECKED, "whether the cluster is ready"),
     (
-        "sidecar-not-checked",
+        ids::SAME_SERVER_NOT_CHECKED,
+        "whether it is the same server",
+    ),
+    (
+        ids::SIDECAR_NOT_CHECKED,
         "that the feature gate `XtrabackupSidecar` is off",
     ),
-    ("bucket-lifecycle", "lifecycle rules of the bucket"),
-    ("clusters-unread", "clusters of other folders"),
-    ("version-assumed", "the operator's version"),
+    (ids::BUCKET_LIFECYCLE, "lifecycle rules of the bucket"),
+    (ids::CLUSTERS_UNREAD, "clusters of other folders"),
+    (ids::VERSION_ASSUMED, "the operator's version"),
 ];
 
 /// Returns whether a phrase of this module stands for the finding.
 pub(in crate::report) fn is_summarized(finding: &Finding) -> bool {
     let is_listed = |(id, _): &(&str, &str)| *id == finding.id;
-    finding.id == SECRET_FOUND
+    finding.id == ids::SECRET_FOUND
         || PASSED.iter().any(is_listed)
         || (SKIPPED.iter().any(is_listed) && is_plain_note(finding))
 }
 
 /// A warning needs its full text, unless it is about a folder that leeward chose to be new.
 fn is_plain_note(finding: &Finding) -> bool {
-    finding.level == Level::Note || finding.id == "binlogs-not-declared-empty"
+    finding.level == Level::Note || finding.id == ids::BINLOGS_NOT_DECLARED_EMPTY
 }
 
 impl PlanReport {
@@ -54,7 +65,7 @@ impl PlanReport {
         let mut secrets: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
         for cluster in &self.clusters {
             for finding in &cluster.findings {
-                if finding.id == SECRET_FOUND {
+                if finding.id == ids::SECRET_FOUND {
                     let clusters = secrets.entry(&finding.message).or_default();
                     clusters.insert(&cluster.cluster);
                 }

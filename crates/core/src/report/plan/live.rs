@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 
 use super::PlanReport;
-use crate::model::finding::{Finding, Level};
+use crate::model::finding::{Finding, Level, ids};
 use crate::model::object::{PXC_GROUP, PXC_KIND};
 use crate::preview::ObjectPreview;
 use crate::redact;
@@ -88,7 +88,7 @@ impl PlanReport {
 fn adapt_finding(finding: &Finding) -> Finding {
     Finding {
         // A proposal has no flag that names the controller.
-        level: if finding.id == "controller-unknown" {
+        level: if finding.id == ids::CONTROLLER_UNKNOWN {
             Level::Note
         } else {
             finding.level

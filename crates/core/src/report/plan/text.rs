@@ -12,7 +12,7 @@ use serde_json::Value;
 
 use super::{BuildProof, ClusterReport, PlanReport, ProposalReport, change, is_summarized};
 use crate::lifecycle::StageNumber;
-use crate::model::finding::{Finding, Level};
+use crate::model::finding::{Finding, Level, ids};
 use crate::model::incident::{Action, Stage};
 use crate::model::shell::comment;
 use crate::plan::BackupChange;
@@ -124,10 +124,10 @@ fn write_notes_summary<'a>(
     let mut read_failures = BTreeSet::new();
     let mut notes = BTreeSet::new();
     for finding in findings {
-        if finding.id == "buffer-capacity" {
+        if finding.id == ids::BUFFER_CAPACITY {
             capacities.insert(format!("{} for each cluster", finding.message));
         }
-        if finding.id == "read-failed" {
+        if finding.id == ids::READ_FAILED {
             read_failures.insert(&finding.message);
         }
         if finding.level == Level::Note || is_summarized(finding) {

@@ -8,7 +8,7 @@ use super::edits::{Edit, EditKind, Sign};
 use super::sections::{self, Section};
 use super::summary::is_untouched_secret;
 use super::{PreviewReport, notable_objects, text};
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::live::RequestError;
 use crate::preview::{ObjectAction, ObjectPreview, RootPreview};
 use crate::redact;
@@ -74,7 +74,7 @@ fn write_problems(
 ) {
     // A root that does not build explains the heading, so it comes first.
     let (unbuilt, others): (Vec<Finding>, Vec<Finding>) =
-        (report.findings.iter().cloned()).partition(|finding| finding.id == "root-unbuilt");
+        (report.findings.iter().cloned()).partition(|finding| finding.id == ids::ROOT_UNBUILT);
     writer.important_findings(
         objects.len(),
         (unbuilt.iter()).map(|finding| (WHOLE_RUN, FindingReport::new(finding))),

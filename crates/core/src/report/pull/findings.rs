@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::document::Document;
 use super::inline::{code, literal, prose, sentence, whole_code};
 use super::{ClusterView, MAX_NAMED_CLUSTERS, group, name_clusters};
-use crate::model::finding::{Finding, Level};
+use crate::model::finding::{Finding, Level, ids};
 use crate::report::phrases::{abbreviate_list, pluralize};
 use crate::report::plan::is_summarized;
 use crate::report::{FindingReport, PlanReport};
@@ -13,16 +13,16 @@ use crate::suggestion::{Flag, Hint};
 
 /// Warnings that describe the normal result of a stage, and need nothing before the merge.
 const CONSEQUENCES: [&str; 7] = [
-    "backups-held",
-    "backups-keep-settings",
-    "incident-ends-too",
-    "old-secret",
-    "retention-continues",
-    "retention-frozen",
-    "schedules-overridden",
+    ids::BACKUPS_HELD,
+    ids::BACKUPS_KEEP_SETTINGS,
+    ids::INCIDENT_ENDS_TOO,
+    ids::OLD_SECRET,
+    ids::RETENTION_CONTINUES,
+    ids::RETENTION_FROZEN,
+    ids::SCHEDULES_OVERRIDDEN,
 ];
 /// Findings about the run and not about the change.
-const ABOUT_THE_RUN: [&str; 2] = ["incident-continued", "config-uncommitted"];
+const ABOUT_THE_RUN: [&str; 2] = [ids::INCIDENT_CONTINUED, ids::CONFIG_UNCOMMITTED];
 /// Flags whose values are paths on the machine of the run.
 const LOCAL_FLAGS: [&str; 4] = [
     Flag::REPO.name(),

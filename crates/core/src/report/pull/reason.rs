@@ -2,6 +2,7 @@
 
 use super::inline::{code, literal, sentence};
 use crate::diagnose::Cause;
+use crate::model::finding::ids;
 use crate::model::incident::{Incident, Stage};
 use crate::report::PlanReport;
 use crate::report::clock::format_time;
@@ -137,9 +138,9 @@ fn describe_proof(report: &PlanReport, backup: &str) -> String {
         findings.any(|finding| finding.id == id)
     };
 
-    if has_finding("backup-not-checked") {
+    if has_finding(ids::BACKUP_NOT_CHECKED) {
         format!(" {backup} was reported as successful.")
-    } else if has_finding("backup-verified") {
+    } else if has_finding(ids::BACKUP_VERIFIED) {
         format!(" {backup} has succeeded.")
     } else {
         String::new()

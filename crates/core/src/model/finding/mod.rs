@@ -1,5 +1,8 @@
 //! Findings: the refusals, warnings and notes that safety checks produce.
 
+#[doc(hidden)]
+pub mod ids;
+
 use serde::Serialize;
 
 use crate::suggestion::Hint;

@@ -1,0 +1,88 @@
+//! Findings of `diagnose`.
+
+findings! {
+    section DIAGNOSE = "`diagnose`";
+
+    BACKUP_ENDLESS = "backup-endless" {
+        meaning: "A backup runs much longer than usual.",
+        action: "Look at its log with the printed command.",
+    }
+
+    BACKUP_WAITING = "backup-waiting" {
+        meaning: "A Backup [waits](steps.md#diagnose) for the cluster, a restore, the lock, its \
+            Job or the operator.",
+        action: "Resolve what the message says it waits for.",
+    }
+
+    COLLECTOR_DOWN = "collector-down" {
+        meaning: "The binlog collector does not run, which will stop all backups.",
+        action: "Turn point-in-time recovery off until the storage works.",
+    }
+
+    COLLECTOR_GONE = "collector-gone" {
+        meaning: "The binlog collector has no pod.",
+        action: "Probe the storage.",
+    }
+
+    DEADLINE_EXCEEDED = "deadline-exceeded" {
+        meaning: "A deadline ended the last failed Backup.",
+        action: "Remove the delay, or raise the deadline that the message names.",
+    }
+
+    DELETION_STUCK = "deletion-stuck" {
+        meaning: "The deletion of a Backup waits for a finalizer.",
+        action: "Make its storage and Secret work again, or remove the finalizer to keep the \
+            data.",
+    }
+
+    DONORS_HELD = "donors-held" {
+        meaning: "`Cannot find node for backup` may be a result of a storage outage, because \
+            uploads that hang block the database nodes.",
+        action: "Probe the storage.",
+    }
+
+    LEASE_HELD = "lease-held" {
+        meaning: "A backup holds the lock, so no other one starts.",
+        action: "Wait, or end its Job with the printed command.",
+    }
+
+    LEASE_LEAKED = "lease-leaked" {
+        meaning: "A deleted backup still holds the lock, so no backup starts.",
+        action: "Release the lock with the printed command.",
+    }
+
+    MESSAGES_STALE = "messages-stale" {
+        meaning: "The messages in the cluster's status may be about an earlier problem.",
+        action: "Nothing.",
+    }
+
+    NO_SCHEDULE = "no-schedule" {
+        meaning: "The cluster has no backup schedule.",
+        action: "Add a schedule.",
+    }
+
+    NOT_READY = "not-ready" {
+        meaning: "The cluster is not ready, so no scheduled backup runs.",
+        action: "Repair the cluster.",
+    }
+
+    PAUSED = "paused" {
+        meaning: "The cluster is paused, so no backup runs.",
+        action: "Set `spec.pause: false`.",
+    }
+
+    PODS_GONE = "pods-gone" {
+        meaning: "The pods of a failed backup and their logs no longer exist.",
+        action: "Use the log of a newer backup.",
+    }
+
+    RESTORE_RUNNING = "restore-running" {
+        meaning: "A restore has stopped the cluster, so no backup runs.",
+        action: "Wait; the operator resumes the cluster.",
+    }
+
+    SERVER_IMAGE_GONE = "server-image-gone" {
+        meaning: "The storage runs in this cluster and cannot pull the image of MinIO.",
+        action: "Use the image in the hint, then [move the backups](leaving-minio.md).",
+    }
+}

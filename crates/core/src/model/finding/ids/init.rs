@@ -1,0 +1,23 @@
+//! Findings of `init`.
+
+findings! {
+    section INIT = "`init`";
+
+    CLUSTER_NOT_WATCHED = "cluster-not-watched" {
+        meaning: "leeward [cannot change a cluster](repositories.md#other-tools), so `advance` \
+            does not look at it.",
+        action: "Watch its backups in another way.",
+    }
+
+    CONTEXT_UNREAD = "context-unread" {
+        meaning: "leeward could not read a context, which may run a cluster whose context is \
+            uncertain.",
+        action: "Check the contexts in `leeward.yaml`.",
+    }
+
+    FILES_DEPLOYED = "files-deployed" {
+        meaning: "A controller applies the top of the repository as a plain folder, and may fail \
+            on leeward's files.",
+        action: "Exclude them before you commit.",
+    }
+}

@@ -1,0 +1,148 @@
+//! Findings of `preview` about individual objects.
+
+findings! {
+    section PREVIEW_OBJECTS = "`preview`: objects";
+
+    ADOPTS_OBJECT = "adopts-object" {
+        meaning: "The object already exists and will be managed by Git.",
+        action: "Check that you want this.",
+    }
+
+    APPLY_REFUSED = "apply-refused" {
+        meaning: "The API server rejects one object, so others are not applied either.",
+        action: "Correct that object first.",
+    }
+
+    BEING_DELETED = "being-deleted" {
+        meaning: "The object is being deleted, so changes to it are lost.",
+        action: "Wait until it is gone.",
+    }
+
+    CHART_PREDICTED = "chart-predicted" {
+        meaning: "The cluster object comes from a Helm release, and is predicted from leeward's \
+            model of the chart.",
+        action: "Nothing.",
+    }
+
+    DELETES_DATA = "deletes-data" {
+        meaning: "Merging deletes an object together with data.",
+        action: "Keep the object, or save the data first.",
+    }
+
+    DELETES_OBJECTS = "deletes-objects" {
+        meaning: "Merging deletes objects; the message says how many.",
+        action: "Check the list.",
+    }
+
+    DRY_RUN_REFUSED = "dry-run-refused" {
+        meaning: "The API server rejected the object in a dry run.",
+        action: "Correct the field that the message names.",
+    }
+
+    EFFECTIVE_BEYOND_INTENDED = "effective-beyond-intended" {
+        meaning: "Merging also changes or reverts something else, often a manual change.",
+        action: "Commit the manual change first if you need it.",
+    }
+
+    FIELD_UNDECLARED = "field-undeclared" {
+        meaning: "A field is not in the schema, so it may be rejected or dropped.",
+        action: "Correct the field.",
+    }
+
+    GONE_FROM_CLUSTER = "gone-from-cluster" {
+        meaning: "Somebody deleted the object from the cluster, and merging recreates it.",
+        action: "Check that you want this.",
+    }
+
+    IMMUTABLE_FIELD = "immutable-field" {
+        meaning: "The field of an existing object cannot change.",
+        action: "Recreate the object, or leave the field.",
+    }
+
+    INTENDED_VANISHES = "intended-vanishes" {
+        meaning: "A change in Git will not take effect, because the controller skips the field or \
+            another field manager owns it.",
+        action: "Check the reason in the message.",
+    }
+
+    KIND_MISSING = "kind-missing" {
+        meaning: "The cluster does not know this kind yet.",
+        action: "Apply its CustomResourceDefinition first.",
+    }
+
+    LEFT_ALONE = "left-alone" {
+        meaning: "Flux or Argo CD does not apply this object or field.",
+        action: "Nothing.",
+    }
+
+    MADE_IN_ORDER = "made-in-order" {
+        meaning: "The namespace or kind is created first, by the same change.",
+        action: "Nothing.",
+    }
+
+    MARKS_MISSING = "marks-missing" {
+        meaning: "The live object lacks labels or annotations of its controller.",
+        action: "Nothing; the next apply adds them.",
+    }
+
+    MOVES_ROOT = "moves-root" {
+        meaning: "Another folder takes over the object, which may be deleted on the way.",
+        action: "Keep the object with the printed command.",
+    }
+
+    NAMESPACE_MISSING = "namespace-missing" {
+        meaning: "The namespace does not exist.",
+        action: "Create it.",
+    }
+
+    NOT_MODELLED = "not-modelled" {
+        meaning: "leeward does not evaluate a setting, so the result may differ.",
+        action: "Check this object after the merge.",
+    }
+
+    NOT_PRUNED = "not-pruned" {
+        meaning: "The object leaves Git but stays in the cluster.",
+        action: "Delete it by hand.",
+    }
+
+    NULL_REFUSED = "null-refused" {
+        meaning: "An empty field in Git becomes null, which the API server rejects.",
+        action: "Remove the field.",
+    }
+
+    PREDICTION_DIFFERS = "prediction-differs" {
+        meaning: "The result of the dry run differs from leeward's prediction.",
+        action: "Rely on the dry run, which the preview shows.",
+    }
+
+    RECREATES_OBJECT = "recreates-object" {
+        meaning: "The object is deleted and recreated.",
+        action: "Check that nothing is lost.",
+    }
+
+    RELEASE_DRIFT = "release-drift" {
+        meaning: "The live cluster differs from what the values in Git give.",
+        action: "Find the manual change or the values that leeward cannot read.",
+    }
+
+    REPLACES_OBJECT = "replaces-object" {
+        meaning: "The whole object is replaced, and changes by others are lost.",
+        action: "Commit what you need first.",
+    }
+
+    SCHEMA_UNREAD = "schema-unread" {
+        meaning: "leeward used its own schema instead of the cluster's.",
+        action: "Grant access to `/openapi/v3`.",
+    }
+
+    STAGE_REFUSED = "stage-refused" {
+        meaning: "The object is not applied, because the API server rejects another one.",
+        action: "Correct that one first.",
+    }
+
+    VALUES_UNMODELLED = "values-unmodelled" {
+        meaning: "A setting of a Helm release changes, and leeward cannot predict its full \
+            effect.",
+        action: "Compare the output of `helm template` for both revisions.",
+    }
+}

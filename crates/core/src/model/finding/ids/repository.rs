@@ -1,0 +1,148 @@
+//! Findings about the repository and the controllers that deploy it.
+
+findings! {
+    section REPOSITORY = "The repository and its controllers";
+
+    BLOCK_INCOMPLETE = "block-incomplete" {
+        meaning: "The printed YAML for a manual change leaves out fields that may hold a secret.",
+        action: "Keep them as they are, and copy them into new storages.",
+    }
+
+    BUILDER_VERSION = "builder-version" {
+        meaning: "The installed kustomize is a version that leeward does not know.",
+        action: "Install kustomize 5.8.1.",
+    }
+
+    CLUSTER_LEFT_BEHIND = "cluster-left-behind" {
+        meaning: "A cluster outside the plan still backs up to the old endpoint, or may do so.",
+        action: "[Select it, or change it by hand](repositories.md).",
+    }
+
+    CLUSTER_LEFT_OUT = "cluster-left-out" {
+        meaning: "A cluster has no kustomization, so its backups do not move.",
+        action: "Add `--create-kustomization`, or correct what keeps leeward from creating one in \
+            the [plain folder](repositories.md#plain-folders).",
+    }
+
+    CLUSTER_UNREACHED = "cluster-unreached" {
+        meaning: "A file defines a cluster, but nothing deploys that file.",
+        action: "Add the file to a kustomization, or ignore this finding.",
+    }
+
+    CONFIG_UNCOMMITTED = "config-uncommitted" {
+        meaning: "`leeward.yaml` is not committed or not pushed, so it was not read.",
+        action: "Commit and push it, or pass `--config leeward.yaml`.",
+    }
+
+    CONTEXT_IGNORED = "context-ignored" {
+        meaning: "A `context` in `leeward.yaml` has no effect: its key matches no cluster, or the \
+            file is invalid.",
+        action: "Correct the key or the file.",
+    }
+
+    CONTROLLER_ASSUMED = "controller-assumed" {
+        meaning: "Nothing in the repository deploys the plain folder that gets a kustomization.",
+        action: "Check that your controller builds kustomizations.",
+    }
+
+    CONTROLLER_SUSPENDED = "controller-suspended" {
+        meaning: "Flux or Argo CD will not apply the merged change by itself.",
+        action: "Resume it, or sync by hand.",
+    }
+
+    CONTROLLER_TRANSFORM = "controller-transform" {
+        meaning: "Flux or Argo CD changes objects after the build.",
+        action: "Move these changes into the repository.",
+    }
+
+    KUSTOMIZATION_CREATED = "kustomization-created" {
+        meaning: "A [plain folder](repositories.md#plain-folders) gets a kustomization.",
+        action: "Until cleanup, list new manifests in it.",
+    }
+
+    KUSTOMIZATION_INCOMPLETE = "kustomization-incomplete" {
+        meaning: "A kustomization that leeward created leaves out manifests, so they are not \
+            deployed.",
+        action: "Add them to `resources`; before the merge, run `propose` again.",
+    }
+
+    KUSTOMIZATION_REMOVED = "kustomization-removed" {
+        meaning: "Cleanup removes the kustomization that leeward created.",
+        action: "Nothing.",
+    }
+
+    KUSTOMIZATION_STAYS = "kustomization-stays" {
+        meaning: "The folder may deploy other objects without the kustomization that leeward \
+            created.",
+        action: "Keep listing new manifests in it, or remove the cause before you merge and run \
+            `propose` again.",
+    }
+
+    KUSTOMIZATION_UNREADABLE = "kustomization-unreadable" {
+        meaning: "A kustomization cannot be read, so its clusters are left out.",
+        action: "Correct the file.",
+    }
+
+    NEIGHBOUR_UNBUILDABLE = "neighbour-unbuildable" {
+        meaning: "Another root reads a changed file but cannot be built.",
+        action: "Build it and check its clusters.",
+    }
+
+    OWNER_GENERATED = "owner-generated" {
+        meaning: "leeward cannot follow paths that an ApplicationSet or a template generates.",
+        action: "Name the root: `--cluster ROOT:NAMESPACE/NAME`.",
+    }
+
+    OWNER_UNREADABLE = "owner-unreadable" {
+        meaning: "leeward cannot read files that may define what Flux or Argo CD deploys.",
+        action: "Correct the files.",
+    }
+
+    PATCH_UNDONE = "patch-undone" {
+        meaning: "The tool that owns the cluster object will undo the patch of `--direct`.",
+        action: "Make the same change in the files that this tool reads.",
+    }
+
+    ROOT_LEFT_OUT = "root-left-out" {
+        meaning: "A folder has a cluster, but nothing in this repository deploys it.",
+        action: "Name it with `--cluster` if it is deployed.",
+    }
+
+    ROOT_SHARED = "root-shared" {
+        meaning: "Several objects deploy the same folder, so the change affects all of them.",
+        action: "Check that you want this.",
+    }
+
+    ROOT_UNBUILDABLE = "root-unbuildable" {
+        meaning: "A folder cannot be built or a file cannot be parsed, so [its clusters are left \
+            out](command-line.md#what-could-not-be-read).",
+        action: "Correct it, then run the command again.",
+    }
+
+    ROOT_UNOWNED = "root-unowned" {
+        meaning: "leeward did not find what deploys a folder and assumes that it is deployed.",
+        action: "Check that the folder is deployed.",
+    }
+
+    SOURCE_ASSUMED = "source-assumed" {
+        meaning: "leeward assumes that Flux or Argo CD deploys this repository.",
+        action: "Add the address as a remote.",
+    }
+
+    SUBSTITUTION = "substitution" {
+        meaning: "A new value contains text that Flux would replace as a variable.",
+        action: "Turn the substitution off for this object.",
+    }
+
+    VARIABLE_REPLACED = "variable-replaced" {
+        meaning: "`cleanup` writes a fixed value in place of a Flux variable.",
+        action: "To keep the variable, set it to the new value and put it back into the \
+            manifest.",
+    }
+
+    VARIABLE_UNSET = "variable-unset" {
+        meaning: "A variable has neither a value nor a default, so Flux 2.9 and newer do not apply \
+            the folder.",
+        action: "Set it in `spec.postBuild.substitute`.",
+    }
+}
