@@ -8,6 +8,7 @@
     reason = "only Cargo calls its `main`, and reads its output"
 )]
 mod build_script;
+mod configuration;
 mod cycles;
 mod discarded_errors;
 mod examples;

@@ -7,8 +7,6 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use leeward::model::config::Config;
-
 use crate::support::repo::env_var;
 
 /// The commands whose help has a snapshot. The empty one is `leeward` itself.
@@ -123,38 +121,6 @@ fn assert_documented(schema: &serde_json::Value) {
         assert!(
             field["description"].is_string(),
             "field `{name}` has no description"
-        );
-    }
-}
-
-#[test]
-fn the_documented_configuration_is_valid_and_shows_every_field() {
-    let page = std::fs::read_to_string(project_root().join("docs/configuration.md")).unwrap();
-    let example = page
-        .split("```yaml\n# leeward.yaml\n")
-        .nth(1)
-        .and_then(|rest| rest.split("```").next());
-    let config = Config::parse(example.expect("the page shows a leeward.yaml")).unwrap();
-    let serialized = serde_json::to_value(&config).unwrap();
-
-    let schema: serde_json::Value = serde_json::from_str(&leeward(&["schema"])).unwrap();
-    let fields = |name: &str| {
-        schema["$defs"][name]["properties"]
-            .as_object()
-            .unwrap()
-            .keys()
-            .cloned()
-            .collect::<Vec<_>>()
-    };
-
-    let example_json: String = serialized.to_string();
-    for field in fields("TargetEntry")
-        .into_iter()
-        .chain(fields("ClusterEntry"))
-    {
-        assert!(
-            example_json.contains(&format!("\"{field}\":")),
-            "the example does not show `{field}`"
         );
     }
 }

@@ -25,26 +25,34 @@ pub const CONFIG_FILE_NAMES: [&str; 2] = ["leeward.yaml", "leeward.yml"];
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub struct Config {
-    /// Version of this file's format: 1.
+    /// The version of this file's format, which must be 1.
     pub version: u32,
-    /// The type of the forge that hosts the repository. `--forge` overrides it.
+    /// The type of the forge that hosts the repository. It applies to remotes on the host of the
+    /// default remote, unless that is a public forge such as github.com. `--forge` overrides it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub forge: Option<ForgeName>,
-    /// The kubeconfig context of the clusters that have none of their own. `--context` overrides it.
+    /// The kubeconfig context of the clusters that have none under `clusters`. A cluster's own
+    /// context comes first, then `--context`, then this one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub context: Option<String>,
-    /// The users who are asked to review pull requests. `--reviewer` replaces the list.
+    /// The users who are asked to review pull requests, without `@`. `--reviewer` replaces the
+    /// list.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub reviewers: Vec<String>,
-    /// Allows reading the Secrets of storages, to check backups with their keys.
+    /// Lets leeward read the Secrets of storages, to check backups with their keys. It applies to
+    /// `advance`, `backups`, `check`, `diagnose`, `key`, `plan`, `propose`, `status` and `verify`
+    /// when they use a cluster, but not to `preview`. The default is `false`. For one run,
+    /// `--read-secrets` turns it on and `LEEWARD_READ_SECRETS=false` turns it off.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub read_secrets: bool,
-    /// For how many minutes the original storage has to work before `advance` proposes a failback.
-    /// The default is 60.
+    /// The number of minutes that the original storage has to work before `advance` proposes a
+    /// failback. The default is 60.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failback_after_minutes: Option<u32>,
-    /// Which files a kustomization may read, if Git does not show the controller's setting.
-    /// `--load-restrictor` overrides it.
+    /// The files that a kustomization may read. `none` allows files outside its folder: set it if
+    /// your controller allows that, but is configured in another repository. leeward reads this
+    /// field from the revision that it builds; a preview of the change that adds it uses it for
+    /// both revisions. `--load-restrictor` overrides it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub load_restrictor: Option<LoadRestrictor>,
     /// Locations that backups can be moved to, by name.
@@ -91,7 +99,8 @@ pub struct HelmValuesEntry {
     pub release: String,
     /// The namespace of the Helm release.
     pub namespace: String,
-    /// The key above `backup`, such as `pxc-db` in an umbrella chart. By default, leeward looks for it.
+    /// The key above `backup`, such as `pxc-db` in an umbrella chart, or `a.b` for nested keys. By
+    /// default, leeward looks for it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<String>,
     /// The version of `pxc-db`, or a range. The default is the newest one that leeward knows.
@@ -120,19 +129,24 @@ impl HelmValuesEntry {
     }
 }
 
-/// The settings for one cluster.
+/// The settings for one cluster. Its key under `clusters` is `ROOT:NAMESPACE/NAME`, where `ROOT` is
+/// the folder that is deployed. The shorter keys `NAMESPACE/NAME` and `NAME` match in every root.
+/// If several keys match a cluster, the most specific one applies.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub struct ClusterEntry {
-    /// The kubeconfig context of the API server that runs this cluster.
+    /// The kubeconfig context of the API server that runs this cluster. It comes from the most
+    /// specific key that sets one. An entry with only this field does not hide the other settings
+    /// of a less specific key.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub context: Option<String>,
-    /// Version of the operator that runs this cluster.
+    /// The version of the operator that runs this cluster, which decides which backup fields exist.
     pub operator_version: Option<String>,
     /// Targets for this cluster only. They override top-level targets with the same name.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub targets: BTreeMap<String, TargetEntry>,
-    /// Declares that the binlog location of every target is still empty.
+    /// Declares that the binlog location of every target is still empty. Binlogs that are already
+    /// there would be mistaken for this cluster's.
     pub binlogs_empty: Option<bool>,
 }
 

@@ -34,38 +34,45 @@ const S3_FIELDS: [&str; 8] = [
 ];
 const FILESYSTEM_FIELDS: [&str; 4] = ["storageClass", "size", "accessModes", "quota"];
 
-/// The definition of a target.
+/// A location that backups can be moved to. The bucket and the Secret of an S3 target must exist
+/// before the change that moves the backups is merged.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub struct TargetEntry {
-    /// `s3`, or `filesystem` for a buffer of volumes.
+    /// `s3` for a bucket, or `filesystem` for a buffer of volumes. Each of the other fields belongs
+    /// to one of these types.
     pub r#type: TargetType,
-    /// S3: `https://host[:port]`, without a path.
+    /// S3, required: the address of the server as `https://host[:port]`, without a path.
     pub endpoint: Option<String>,
-    /// S3: the bucket, which must exist.
+    /// S3, required: the name of the bucket, which must exist.
     pub bucket: Option<String>,
-    /// S3: prefix below which each cluster gets its own.
+    /// S3: a folder in the bucket. Each cluster writes to `PREFIX/ROOT/CLUSTER`.
     pub prefix: Option<String>,
-    /// S3: region.
+    /// S3: the region that requests are signed for. The default is the region in the host name of
+    /// an AWS endpoint, or else `us-east-1`.
     pub region: Option<String>,
-    /// S3: Secret with `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`; naming it declares that it
-    /// exists.
+    /// S3, required: the Secret with `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`. By naming it
+    /// here, you declare that it exists.
     pub credentials_secret: Option<String>,
-    /// S3: the day on which the key expires, as `YYYY-MM-DD`, if the server does not report it.
+    /// S3: the day on which the key expires, as `YYYY-MM-DD`. `check` uses it if the server reports
+    /// no date.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key_expires: Option<Date>,
-    /// S3: where the CA certificate is, for a private CA (operator 1.19 and newer).
+    /// S3: the certificate of a private CA. It needs operator 1.19 or newer.
     pub ca: Option<CaEntry>,
-    /// S3: whether certificates are verified; true unless set.
+    /// S3: whether the server's certificate is verified. `false` accepts any certificate. The
+    /// default is `true`.
     #[serde(rename = "verifyTLS")]
     pub verify_tls: Option<bool>,
-    /// Filesystem: `StorageClass` of the volumes; the cluster's default unless set.
+    /// Filesystem: the `StorageClass` of the volumes. Without it, Kubernetes uses its default
+    /// class.
     pub storage_class: Option<String>,
-    /// Filesystem: size of one volume, which holds one backup.
+    /// Filesystem, required: the size of one volume, which holds one backup. It needs a unit, as in
+    /// `200Gi`.
     pub size: Option<String>,
-    /// Filesystem: access modes; `ReadWriteOnce` unless set.
+    /// Filesystem: the access modes of the volumes. The default is `ReadWriteOnce`.
     pub access_modes: Option<Vec<String>>,
-    /// Filesystem: limit for the total size of all volumes.
+    /// Filesystem: the limit for the total size of all volumes.
     pub quota: Option<String>,
 }
 
@@ -84,9 +91,9 @@ pub enum TargetType {
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CaEntry {
-    /// The Secret.
+    /// The name of the Secret.
     pub secret: String,
-    /// The key in it, such as `ca.crt`.
+    /// The key in the Secret, such as `ca.crt`.
     pub key: String,
 }
 
