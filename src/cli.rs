@@ -18,9 +18,11 @@ mod preview;
 mod probe;
 mod publish;
 mod recovery;
+mod renamed_flags;
 mod repair_rules;
 mod repeat;
 mod settings;
+mod shared_variables;
 mod status;
 mod verify;
 mod withdraw;
@@ -203,6 +205,20 @@ impl CliCommand {
             Self::Schema { .. } => "schema",
             Self::Completions { .. } => "completions",
             Self::Man => "man",
+        }
+    }
+
+    /// Returns whether the command can print its output in `format`.
+    pub(crate) fn supports(&self, format: Format) -> bool {
+        match self {
+            Self::Check(_) => true,
+            Self::Demo(_)
+            | Self::Build(_)
+            | Self::Rbac(_)
+            | Self::Schema { .. }
+            | Self::Completions { .. }
+            | Self::Man => format == Format::Text,
+            _ => !matches!(format, Format::Html | Format::Prometheus),
         }
     }
 

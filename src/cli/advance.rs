@@ -8,6 +8,7 @@ use clap::builder::BoolishValueParser;
 use super::ApiServerArgs;
 use super::build::BuilderArgs;
 use super::help::describe_context;
+use super::shared_variables::DryRunParser;
 use crate::forge;
 
 /// Arguments of `advance`.
@@ -54,7 +55,7 @@ pub struct AdvanceArgs {
 #[command(next_help_heading = "Run")]
 pub struct AdvanceModeArgs {
     /// Say what the run would do, and change nothing but the fetched branches
-    #[arg(long, env = "LEEWARD_DRY_RUN", value_parser = BoolishValueParser::new())]
+    #[arg(long, env = "LEEWARD_DRY_RUN", value_parser = DryRunParser)]
     pub dry_run: bool,
 
     /// Repeat the run until a person has to approve or decide something
@@ -63,7 +64,7 @@ pub struct AdvanceModeArgs {
 
     /// Stop waiting after this many seconds
     #[arg(long, env = "LEEWARD_WAIT_TIMEOUT", value_name = "SECONDS")]
-    #[arg(default_value_t = 3600, value_parser = clap::value_parser!(u64).range(1..=604_800))]
+    #[arg(default_value_t = 3600, value_parser = clap::value_parser!(u64).range(0..=604_800))]
     pub wait_timeout: u64,
 }
 

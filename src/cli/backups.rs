@@ -66,11 +66,7 @@ pub struct BackupsArgs {
     )]
     pub copy_to: Option<String>,
 
-    /// Address at which this machine reaches a storage, such as a port forward, repeatable
-    ///
-    /// STORAGE is a storage of the cluster or TARGET, and stands for its whole server. Without it,
-    /// the address is that of the server to copy from. Restore manifests keep the address that pods
-    /// use. The variable is ignored here, because other commands read it as a new storage.
+    /// The older name of --copy-endpoint
     #[arg(
         long,
         env = "LEEWARD_ENDPOINT",
@@ -78,7 +74,18 @@ pub struct BackupsArgs {
         value_delimiter = ',',
         help_heading = "Copy"
     )]
+    #[arg(hide = true)]
     pub endpoint: Vec<String>,
+
+    /// Address at which the script reaches a storage, such as a port forward, repeatable
+    ///
+    /// STORAGE is a storage of the cluster or TARGET, and stands for its whole server. Without it,
+    /// the address is that of the server to copy from. Restore manifests keep the address that pods
+    /// use. --endpoint does the same.
+    #[arg(long, env = "LEEWARD_COPY_ENDPOINT", value_delimiter = ',')]
+    #[arg(value_name = "[STORAGE=]URL", help_heading = "Copy")]
+    #[serde(skip)]
+    pub(crate) copy_endpoint: Vec<String>,
 
     /// The GitOps repository with leeward.yaml, or a folder in it
     #[arg(long, env = "LEEWARD_REPO", value_name = "DIR")]

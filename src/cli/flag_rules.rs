@@ -9,7 +9,7 @@ use clap::ArgMatches;
 use clap::error::ErrorKind;
 use clap::parser::ValueSource;
 
-use super::repair_rules;
+use super::{renamed_flags, repair_rules, shared_variables};
 
 /// Returns the pairs of flags that cannot be used together.
 fn conflicts(command: &str) -> &'static [(&'static str, &'static str)] {
@@ -25,10 +25,12 @@ fn conflicts(command: &str) -> &'static [(&'static str, &'static str)] {
             ("live", "context"),
             ("live", "kubeconfig"),
             ("live", "dry_run"),
+            ("live", "server_dry_run"),
             ("git_only", "live"),
             ("git_only", "context"),
             ("git_only", "kubeconfig"),
             ("git_only", "dry_run"),
+            ("git_only", "server_dry_run"),
         ],
         "check" => &[
             ("git_only", "context"),
@@ -36,7 +38,7 @@ fn conflicts(command: &str) -> &'static [(&'static str, &'static str)] {
             ("git_only", "write_probe"),
         ],
         "diagnose" => &[("ca_file", "no_verify_tls"), ("probe", "no_probe")],
-        "verify" => &[("test_backup", "backup")],
+        "verify" => &[("test_backup", "backup"), ("read_secrets", "secrets")],
         "backups" => &[
             ("verify", "copy_to"),
             ("url", "context"),
@@ -47,6 +49,7 @@ fn conflicts(command: &str) -> &'static [(&'static str, &'static str)] {
         ],
         "key" => &[
             ("to", "storage"),
+            ("local_endpoint", "endpoint"),
             ("revoke", "to"),
             ("revoke", "cluster"),
             ("revoke", "expires"),
@@ -54,6 +57,10 @@ fn conflicts(command: &str) -> &'static [(&'static str, &'static str)] {
         _ => &[],
     }
 }
+
+/// The flags that give access to a cluster. Pipelines set their variables for all jobs, so they
+/// give way to the variable of a mode that reads no cluster. [`conflicts`] lists that mode first.
+const ACCESS_FLAGS: [&str; 3] = ["context", "kubeconfig", "read_secrets"];
 
 /// In each of `commands`, each of `flags` requires at least one of `needs`.
 struct FlagRequirement {
@@ -111,7 +118,7 @@ const REQUIREMENTS: &[FlagRequirement] = &[
     },
     FlagRequirement {
         commands: &["verify"],
-        flags: &["storage"],
+        flags: &["test_storage", "storage"],
         needs: &["test_backup"],
     },
     FlagRequirement {
@@ -121,7 +128,7 @@ const REQUIREMENTS: &[FlagRequirement] = &[
     },
     FlagRequirement {
         commands: &["backups"],
-        flags: &["endpoint"],
+        flags: &["copy_endpoint", "endpoint"],
         needs: &["copy_to"],
     },
     FlagRequirement {
@@ -173,6 +180,12 @@ pub(super) fn find_variable_to_ignore(
     command: &str,
     matches: &ArgMatches,
 ) -> Result<Option<&'static str>, clap::Error> {
+    if let Some(flag) = shared_variables::find_variable_to_ignore(command, matches) {
+        return Ok(Some(flag));
+    }
+    if let Some(flag) = renamed_flags::find_variable_to_ignore(command, matches) {
+        return Ok(Some(flag));
+    }
     if let Some(flag) = repair_rules::find_variable_to_ignore(command, matches)? {
         return Ok(Some(flag));
     }
@@ -196,6 +209,7 @@ fn resolve_conflicts(
             ) {
                 (true, false) => Ok(Some(second)),
                 (false, true) => Ok(Some(first)),
+                (false, false) if ACCESS_FLAGS.contains(second) => Ok(Some(second)),
                 // Both come from the same source, so neither takes precedence.
                 _ => Err(conflict_error(first, second)),
             };
@@ -262,6 +276,10 @@ pub(super) fn is_set(matches: &ArgMatches, flag: &str) -> bool {
 
 pub(super) fn is_on_command_line(matches: &ArgMatches, flag: &str) -> bool {
     matches.value_source(flag) == Some(ValueSource::CommandLine)
+}
+
+pub(super) fn is_from_variable(matches: &ArgMatches, flag: &str) -> bool {
+    matches.value_source(flag) == Some(ValueSource::EnvVariable)
 }
 
 pub(super) fn find_on_command_line(

@@ -73,7 +73,16 @@ pub struct KeyArgs {
     )]
     pub to: Option<String>,
 
-    /// The address of the storage from this machine: `https://HOST[:PORT]` [default: as in Git]
+    /// Address at which this machine reaches the storage, such as a port forward [default: the
+    /// address in Git]
+    #[arg(long, env = "LEEWARD_LOCAL_ENDPOINT", value_name = "URL")]
+    #[arg(help_heading = "Storage")]
+    #[serde(skip)]
+    pub(crate) local_endpoint: Option<String>,
+
+    /// Address of the new storage: `https://HOST[:PORT]`
+    ///
+    /// Without --bucket, this is the same as --local-endpoint.
     #[arg(
         long,
         env = "LEEWARD_ENDPOINT",

@@ -3,16 +3,19 @@
 
 use std::ffi::OsString;
 
-use clap::builder::Resettable;
 use clap::error::ErrorKind;
-use clap::{Arg, ArgMatches, Command, CommandFactory as _, FromArgMatches as _};
+use clap::{ArgMatches, Command, CommandFactory as _, FromArgMatches as _};
 
 use super::flag_rules::{
     find_on_command_line, find_variable_to_ignore, is_on_command_line, is_set, long_name,
     missing_flag_error,
 };
 use super::settings::has_secrets_flag;
-use super::{ApiServerArgs, Cli, CliCommand, DiagnoseArgs, PlanArgs, ProposeArgs, RecoveryArgs};
+use super::shared_variables::{ignore_values_of_other_commands, ignore_variable};
+use super::{
+    ApiServerArgs, Cli, CliCommand, DiagnoseArgs, Format, PlanArgs, ProposeArgs, RecoveryArgs,
+    renamed_flags,
+};
 use crate::model::incident::Stage;
 
 /// The flags that select a Kubernetes API server.
@@ -27,7 +30,7 @@ impl Cli {
         args: impl IntoIterator<Item = impl Into<OsString>>,
     ) -> Result<Self, clap::Error> {
         Self::parse_with(
-            Self::command(),
+            ignore_values_of_other_commands(Self::command()),
             &attach_cluster_names(args.into_iter().map(Into::into)),
         )
     }
@@ -99,12 +102,14 @@ impl Cli {
         cli.has_secrets_flag = has_secrets_flag(matches);
         resolve_flags(&mut cli.command, matches)
             .map_err(|error| add_usage(error, &mut program, name))?;
+        renamed_flags::merge_values(&mut cli.command);
+
+        // `LEEWARD_FORMAT` applies only to the commands that have that format.
+        if !cli.command.supports(cli.format) && !is_on_command_line(matches, "format") {
+            cli.format = Format::Text;
+        }
         Ok(cli)
     }
-}
-
-fn ignore_variable(arg: Arg) -> Arg {
-    arg.env(Resettable::Reset)
 }
 
 fn add_usage(error: clap::Error, program: &mut Command, command_name: &str) -> clap::Error {

@@ -86,11 +86,16 @@ pub struct LiveArgs {
     #[arg(long, env = "LEEWARD_CONTROLLER")]
     pub controller: Option<ApplyMethod>,
 
-    /// Whether to ask the API server for a dry run too
-    ///
-    /// It needs the right to `patch`.
+    /// The older name of --server-dry-run
     #[arg(long, env = "LEEWARD_DRY_RUN", value_enum, default_value_t = DryRunArg::None)]
+    #[arg(hide = true)]
     pub dry_run: DryRunArg,
+
+    /// Compare the prediction with a dry run on the API server
+    ///
+    /// This needs the right to `patch`. `--dry-run server` does the same.
+    #[arg(long, env = "LEEWARD_SERVER_DRY_RUN", value_parser = BoolishValueParser::new())]
+    pub(crate) server_dry_run: bool,
 
     /// How much to read of Secrets
     ///
@@ -119,5 +124,6 @@ pub enum SecretsArg {
     /// Whether they exist, with labels and annotations
     Metadata,
     /// Their values too, compared by keyed digests
+    #[value(alias = "values")]
     KeyedDigest,
 }

@@ -96,13 +96,20 @@ pub struct StatusKeyArgs {
     pub are_files_from_variables: bool,
 }
 
-/// Controls the lookup of pull requests. The forge is contacted only with `--pr`.
+/// Controls the lookup of pull requests. The forge is contacted only with `--show-pr`.
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Pull requests")]
 pub struct StatusForgeArgs {
-    /// Show the pull request of each branch
+    /// The older name of --show-pr
     #[arg(long, env = "LEEWARD_PR", value_parser = BoolishValueParser::new())]
+    #[arg(hide = true)]
     pub pr: bool,
+
+    /// Show the pull request of each branch
+    ///
+    /// --pr does the same.
+    #[arg(long, env = "LEEWARD_SHOW_PR", value_parser = BoolishValueParser::new())]
+    pub(crate) show_pr: bool,
 
     /// Type of the forge [default: detected from the remote's address and the pipeline's variables]
     #[arg(long, env = "LEEWARD_FORGE")]

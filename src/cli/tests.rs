@@ -2,7 +2,7 @@
 
 use clap::{Arg, ArgAction, Command, CommandFactory as _};
 
-use super::Cli;
+use super::{Cli, CliCommand, DryRunArg, repeat_flags};
 use crate::suggestion::{Subcommand, writing_flags};
 
 fn all_flags() -> Vec<Arg> {
@@ -73,4 +73,40 @@ fn every_flag_with_declared_side_effects_exists() {
             );
         }
     }
+}
+
+fn parse(line: &str) -> CliCommand {
+    let words: Vec<&str> = line.split(' ').collect();
+    Cli::parse_without_variables(&words).unwrap().command
+}
+
+#[test]
+fn suggested_commands_repeat_a_renamed_flag_under_its_older_name() {
+    let repeat = |line: &str| match parse(line) {
+        CliCommand::Backups(args) => repeat_flags(Subcommand::Backups, &args),
+        CliCommand::Key(args) => repeat_flags(Subcommand::Key, &args),
+        CliCommand::Verify(args) => repeat_flags(Subcommand::Verify, &args.live)
+            .append(&repeat_flags(Subcommand::Verify, &args.backup))
+            .append(&repeat_flags(Subcommand::Verify, &args.wait)),
+        other => panic!("{other:?}"),
+    };
+
+    for (command, new, older) in [
+        ("backups --copy-to b", "--copy-endpoint a", "--endpoint a"),
+        ("key --credentials f", "--local-endpoint a", "--endpoint a"),
+        ("verify --test-backup", "--test-storage a", "--storage a"),
+        ("verify", "--wait-timeout 5", "--timeout 5"),
+        ("verify", "--read-secrets", "--secrets values"),
+    ] {
+        assert_eq!(
+            repeat(&format!("leeward {command} {new}")),
+            repeat(&format!("leeward {command} {older}"))
+        );
+    }
+}
+
+#[test]
+fn server_dry_run_selects_the_dry_run_of_a_preview() {
+    let command = parse("leeward preview --server-dry-run");
+    assert!(matches!(command, CliCommand::Preview(args) if args.live.dry_run == DryRunArg::Server));
 }

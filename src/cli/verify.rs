@@ -84,6 +84,15 @@ pub struct VerifyLiveArgs {
     #[serde(flatten)]
     pub api_server: ApiServerArgs,
 
+    /// Check the backup with the keys in the storages' Secrets [default: `readSecrets` of
+    /// leeward.yaml]
+    ///
+    /// This is the same as `--secrets values`. For this command, `LEEWARD_READ_SECRETS` can only
+    /// forbid reading Secrets; `LEEWARD_SECRETS=values` allows it.
+    #[arg(long, env = "LEEWARD_READ_SECRETS", value_parser = BoolishValueParser::new())]
+    #[serde(skip)]
+    pub(crate) read_secrets: bool,
+
     /// How much to read of the storages' Secrets
     ///
     /// Values are never shown.
@@ -119,9 +128,17 @@ pub struct BackupArgs {
     #[arg(long, env = "LEEWARD_BACKUP", value_name = "NAME")]
     pub backup: Option<String>,
 
-    /// Storage for the test backup [default: the first one that a moved schedule writes to]
+    /// The older name of --test-storage
     #[arg(long, env = "LEEWARD_STORAGE", value_name = "NAME")]
+    #[arg(hide = true)]
     pub storage: Option<String>,
+
+    /// Storage for the test backup [default: the first one that a moved schedule writes to]
+    ///
+    /// --storage does the same.
+    #[arg(long, env = "LEEWARD_TEST_STORAGE", value_name = "NAME")]
+    #[serde(skip)]
+    pub(crate) test_storage: Option<String>,
 
     /// Download every chunk of the backup and verify its checksum
     ///
@@ -152,10 +169,19 @@ pub struct BackupArgs {
 #[derive(Debug, Clone, Args, Serialize)]
 #[command(next_help_heading = "Waiting")]
 pub struct WaitArgs {
-    /// Give up on all clusters after this many seconds, or check only once with 0
+    /// The older name of --wait-timeout
     #[arg(long, env = "LEEWARD_TIMEOUT", value_name = "SECONDS")]
     #[arg(default_value_t = 1800, value_parser = clap::value_parser!(u64).range(0..=604_800))]
+    #[arg(hide = true)]
     pub timeout: u64,
+
+    /// Stop waiting after this many seconds; 0 checks only once [default: 1800]
+    ///
+    /// The limit applies to all clusters together. --timeout does the same.
+    #[arg(long, env = "LEEWARD_WAIT_TIMEOUT", value_name = "SECONDS")]
+    #[arg(value_parser = clap::value_parser!(u64).range(0..=604_800))]
+    #[serde(skip)]
+    pub(crate) wait_timeout: Option<u64>,
 
     /// Ask Flux or Argo CD to sync now, by an annotation on its object
     #[arg(long, env = "LEEWARD_RECONCILE", value_parser = BoolishValueParser::new())]

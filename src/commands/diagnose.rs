@@ -9,12 +9,12 @@ use jiff::Timestamp;
 use super::CommandOutput;
 use crate::cli::{DiagnoseArgs, Format, ProbeArgs, repeat_flags};
 use crate::kubernetes::KubeOptions;
+use crate::state::credentials_file::CredentialsFile;
 use crate::state::{BuildOptions, RepositoryOptions, Workspace};
 use crate::suggestion::Subcommand;
 use crate::workflow::diagnose::{
     self, AllOutcome, DiagnoseRequest, DiagnosisSubject, ProbeOptions, ProbeScope,
 };
-use crate::workflow::shared::credentials_file::CredentialsFile;
 
 pub(super) fn run(
     args: &DiagnoseArgs,

@@ -165,21 +165,15 @@ pub fn run_as(
 
 /// Refuses a `--format` that the command does not have.
 fn check_format(cli: &Cli) -> Result<(), Failure> {
-    let formats = match (&cli.command, cli.format) {
-        (CliCommand::Check(_), _) | (_, Format::Text) => return Ok(()),
-        (
-            CliCommand::Demo(_)
-            | CliCommand::Build(_)
-            | CliCommand::Rbac(_)
-            | CliCommand::Schema { .. }
-            | CliCommand::Completions { .. }
-            | CliCommand::Man,
-            _,
-        ) => "one format",
-        (_, Format::Html | Format::Prometheus) => "text, markdown and json",
-        (_, Format::Details | Format::Markdown | Format::Json) => return Ok(()),
-    };
+    if cli.command.supports(cli.format) {
+        return Ok(());
+    }
 
+    let formats = if cli.command.supports(Format::Json) {
+        "text, markdown and json"
+    } else {
+        "one format"
+    };
     let name = cli.command.name();
     let format = cli
         .format

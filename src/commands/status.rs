@@ -11,8 +11,8 @@ use crate::cli::{Format, StatusArgs};
 use crate::diagnose::clock::BucketRules;
 use crate::model::binlog::BinlogExpiry;
 use crate::report;
+use crate::state::credentials_file::CredentialsFile;
 use crate::state::{RepositoryOptions, Workspace};
-use crate::workflow::shared::credentials_file::CredentialsFile;
 use crate::workflow::status::{
     KeyOptions, OverviewOutcome, PullRequestLookup, StatusOutcome, StatusRequest, read_overview,
     read_status,

@@ -10,6 +10,7 @@
 
 pub(crate) mod changes;
 pub(crate) mod config;
+pub(crate) mod credentials_file;
 pub(crate) mod deployment;
 pub(crate) mod incidents;
 mod options;

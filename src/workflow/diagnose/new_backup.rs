@@ -8,8 +8,8 @@ use crate::model::incident::{Incident, Stage};
 use crate::model::object::{BACKUP_KIND, PXC_GROUP};
 use crate::next::{BackupChoice, FlagOrder, Keys, Step, Verification};
 use crate::state::Workspace;
+use crate::state::credentials_file::find_key_file;
 use crate::suggestion::{Arguments, Flag, SuggestedCommand, placeholder};
-use crate::workflow::shared::credentials_file::find_key_file;
 
 /// Suggests `verify --test-backup` during an incident, and `kubectl create` otherwise.
 /// `context` is the kubeconfig context from which this run read the cluster.

@@ -7,8 +7,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::kubernetes::KubeOptions;
 use crate::state::RepositoryOptions;
+use crate::state::credentials_file::CredentialsFile;
 use crate::suggestion::Arguments;
-use crate::workflow::shared::credentials_file::CredentialsFile;
 
 #[derive(Clone, Default)]
 pub(crate) struct DiagnoseRequest {

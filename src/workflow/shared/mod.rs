@@ -2,7 +2,6 @@
 
 pub(crate) mod broken_roots;
 pub(crate) mod comments;
-pub(crate) mod credentials_file;
 pub(crate) mod forges;
 pub(crate) mod integrity;
 pub(crate) mod output_files;

@@ -16,8 +16,8 @@ use crate::model::observed::BackupObject;
 use crate::next::Keys;
 use crate::s3::{S3Credentials, TimeLimits};
 use crate::state::Sites;
+use crate::state::credentials_file::{CredentialsFile, find_key_file};
 use crate::suggestion::{Flag, Hint, placeholder};
-use crate::workflow::shared::credentials_file::{CredentialsFile, find_key_file};
 use crate::workflow::shared::integrity::{
     BackupChecker, CheckOptions, ClusterStorages, StorageKeys,
 };

@@ -378,7 +378,7 @@ fn an_unsupported_format_or_timeout_is_a_usage_error() {
     }
 
     // The error itself is printed in the requested format.
-    let run = repo.leeward_with_env(&["schema"], &[("LEEWARD_FORMAT", "json")]);
+    let run = repo.leeward(&["schema", "--format", "json"]);
     let failure: serde_json::Value = serde_json::from_str(&run.stdout).unwrap();
     assert_eq!((run.code, &failure["kind"]), (USAGE, &"Failure".into()));
 

@@ -10,3 +10,4 @@ mod output;
 mod overview;
 mod scripting;
 mod settings;
+mod variables;

@@ -61,10 +61,12 @@ fn check_out_pull_request(stored: &StoredSites) {
         .edit("us/db.yaml", "image: backup", "image: newer");
 }
 
+const VERIFY: &str = "verify --cluster us:shop/db --backup b --wait-timeout 0";
+
 const COMMANDS: [&str; 5] = [
     "diagnose --cluster us:shop/db",
     "backups --cluster us:shop/db",
-    "verify --cluster us:shop/db --backup b --timeout 0",
+    VERIFY,
     "plan --cluster us:shop/db --stage resume",
     "status --cluster us:shop/db",
 ];
@@ -91,10 +93,7 @@ fn the_default_context_applies_unless_a_flag_or_a_variable_names_another() {
 #[test]
 fn read_secrets_applies_unless_a_flag_or_a_variable_forbids_it() {
     let stored = sites_with("context: us\nreadSecrets: true\n");
-    let forbidding = [
-        ("LEEWARD_READ_SECRETS", "false"),
-        ("LEEWARD_SECRETS", "none"),
-    ];
+    let forbidding = [("LEEWARD_READ_SECRETS", "false")];
 
     for line in COMMANDS {
         let traffic = observe(&stored, line, &[]);
@@ -103,8 +102,27 @@ fn read_secrets_applies_unless_a_flag_or_a_variable_forbids_it() {
         assert!(!traffic.has_read_secret, "{line}: {:?}", traffic.run);
     }
 
+    assert!(!observe(&stored, VERIFY, &[("LEEWARD_SECRETS", "none")]).has_read_secret);
+
     let offline = "plan --cluster us:shop/db --stage resume --confirmed-backup b";
     assert!(observe(&stored, offline, &[]).sites.is_empty());
+}
+
+#[test]
+fn verify_reads_secrets_only_with_a_flag_or_its_own_variable() {
+    let stored = sites_with("context: us\n");
+
+    for (flag, variable, is_allowed) in [
+        ("", ("LEEWARD_READ_SECRETS", "true"), false),
+        ("", ("LEEWARD_SECRETS", "keyed-digest"), false),
+        ("", ("LEEWARD_SECRETS", "values"), true),
+        ("--read-secrets", ("LEEWARD_SECRETS", "none"), true),
+        ("--secrets values", ("LEEWARD_READ_SECRETS", "false"), true),
+    ] {
+        let traffic = observe(&stored, &format!("{VERIFY} {flag}"), &[variable]);
+        assert_eq!(traffic.sites, ["us"], "{:?}", traffic.run);
+        assert_eq!(traffic.has_read_secret, is_allowed, "{flag} {variable:?}");
+    }
 }
 
 #[test]
@@ -124,6 +142,16 @@ fn read_secrets_does_not_apply_to_a_preview() {
     );
     assert!(!traffic.has_read_secret && !traffic.run.stdout.contains("sesame"));
     assert!(observe(&stored, "preview --secrets metadata", &[]).has_read_secret);
+    assert!(observe(&stored, "preview --secrets values", &[]).has_read_secret);
+
+    let for_other_commands = [
+        ("LEEWARD_SECRETS", "values"),
+        ("LEEWARD_READ_SECRETS", "true"),
+        ("LEEWARD_DRY_RUN", "true"),
+    ];
+    let with_variables = observe(&stored, "preview", &for_other_commands);
+    assert!(!with_variables.has_read_secret);
+    assert_eq!(with_variables.run, traffic.run);
 }
 
 #[test]

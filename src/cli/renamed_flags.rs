@@ -1,0 +1,65 @@
+//! Flags that have a new name, because the older one means something else in another command.
+//!
+//! A clap alias has no variable of its own, so each name is a separate argument. Commands read
+//! only the field of the older name, which suggested commands also keep using.
+
+use clap::ArgMatches;
+
+use super::flag_rules::{is_from_variable, is_on_command_line};
+use super::{CliCommand, DryRunArg, VerifySecretsArg};
+
+/// Returns the argument ids of the new and the older name of each renamed flag.
+fn renamed_flags(command: &str) -> &'static [(&'static str, &'static str)] {
+    match command {
+        "backups" => &[("copy_endpoint", "endpoint")],
+        "key" => &[("local_endpoint", "endpoint")],
+        "preview" => &[("server_dry_run", "dry_run")],
+        "status" => &[("show_pr", "pr")],
+        "verify" => &[("wait_timeout", "timeout"), ("test_storage", "storage")],
+        _ => &[],
+    }
+}
+
+/// Returns a flag whose variable is overridden under the flag's other name. The command line takes
+/// precedence, and then the variable of the new name.
+pub(super) fn find_variable_to_ignore(command: &str, matches: &ArgMatches) -> Option<&'static str> {
+    for &(new, older) in renamed_flags(command) {
+        if is_from_variable(matches, new) && is_on_command_line(matches, older) {
+            return Some(new);
+        }
+        let has_new_name = is_from_variable(matches, new) || is_on_command_line(matches, new);
+        if has_new_name && is_from_variable(matches, older) {
+            return Some(older);
+        }
+    }
+
+    None
+}
+
+/// Copies the value of each new name to the field that the command reads.
+pub(super) fn merge_values(command: &mut CliCommand) {
+    match command {
+        CliCommand::Backups(args) if args.copy_to.is_some() => {
+            args.endpoint.append(&mut args.copy_endpoint);
+        }
+        CliCommand::Key(args) if args.local_endpoint.is_some() => {
+            args.endpoint = args.local_endpoint.take();
+        }
+        CliCommand::Preview(args) if args.live.server_dry_run => {
+            args.live.dry_run = DryRunArg::Server;
+        }
+        CliCommand::Status(args) => args.forge.pr |= args.forge.show_pr,
+        CliCommand::Verify(args) => {
+            if let Some(seconds) = args.wait.wait_timeout {
+                args.wait.timeout = seconds;
+            }
+            if args.backup.test_storage.is_some() {
+                args.backup.storage = args.backup.test_storage.take();
+            }
+            if args.live.read_secrets {
+                args.live.secrets = VerifySecretsArg::Values;
+            }
+        }
+        _ => {}
+    }
+}
