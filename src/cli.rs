@@ -37,6 +37,7 @@ use clap::{Args, Parser, Subcommand, ValueEnum};
 use jiff::Timestamp;
 use serde::Serialize;
 
+use self::help::CommandGroups as _;
 use crate::kubernetes::KubeOptions;
 
 pub use advance::AdvanceArgs;
@@ -68,10 +69,10 @@ const VERSION: &str = concat!(
     "\nbuilder  built in: a subset of kustomize 5.5 to 5.8"
 );
 
-/// Move the backups of Percona XtraDB Cluster when their storage fails, by pull request
+/// Move Percona XtraDB Cluster backups off a failed storage, by pull request
 #[derive(Debug, Parser)]
 #[command(name = "leeward", version, long_version = VERSION, propagate_version = true, arg_required_else_help = true)]
-#[command(mut_args = help::group_output_flag, mut_subcommands = help::arrange)]
+#[command(mut_args = help::group_output_flag, mut_subcommands = help::arrange, group_commands())]
 pub struct Cli {
     #[command(subcommand)]
     pub command: CliCommand,
@@ -80,7 +81,9 @@ pub struct Cli {
     #[arg(long, global = true, value_enum, default_value_t = Format::Text, env = "LEEWARD_FORMAT", hide_env = true)]
     pub format: Format,
 
-    /// Print everything: all findings, differences, files and evidence
+    /// Print the full report
+    ///
+    /// It has all findings, differences, files and evidence.
     #[arg(long, global = true, value_parser = BoolishValueParser::new(), env = "LEEWARD_DETAILS", hide_env = true)]
     pub details: bool,
 
@@ -104,7 +107,7 @@ pub struct Cli {
 /// The output format.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum Format {
-    /// For people: what is needed for the next decision
+    /// For people
     Text,
     /// For people: everything, see `--details`
     #[value(skip)]
@@ -132,7 +135,7 @@ pub enum Color {
 
 #[derive(Debug, Subcommand)]
 pub enum CliCommand {
-    /// Take the next safe step of every incident, and say what it waits for
+    /// Take the next safe step of every outage
     Advance(Box<AdvanceArgs>),
     /// Check that each cluster can be restored and could fail over
     Check(Box<CheckArgs>),
@@ -140,7 +143,10 @@ pub enum CliCommand {
     Init(Box<InitArgs>),
     /// Print the service accounts and roles that a pipeline needs
     Rbac(Box<RbacArgs>),
-    /// Show a recovery on a small GitOps repository in a temporary folder
+    /// Show a whole outage, without a cluster
+    ///
+    /// The demo runs `advance` from the failure to the way back, against built-in stand-ins.
+    /// --details shows more.
     Demo(DemoArgs),
     /// Print a kustomization as `kustomize build` does
     Build(BuildArgs),
@@ -148,7 +154,7 @@ pub enum CliCommand {
     Diagnose(Box<DiagnoseArgs>),
     /// Show what a recovery changes, its risks and its files
     Plan(Box<PlanArgs>),
-    /// Commit the plan on a new branch; push it and open a pull request if asked
+    /// Commit the plan on a branch; --pr also opens a pull request
     Propose(Box<ProposeArgs>),
     /// Show what merging changes in the live cluster
     Preview(Box<PreviewArgs>),
@@ -158,17 +164,20 @@ pub enum CliCommand {
     Status(Box<StatusArgs>),
     /// Close the pull request of a proposal and remove its branch
     Withdraw(WithdrawArgs),
-    /// List backups, verify that they can be restored, or print a script that copies them
+    /// List or verify backups, or print a script that copies them
     Backups(Box<BackupsArgs>),
-    /// Make a new key for a storage, test it, and disable the old one
+    /// Create and test a key for a storage, or disable the old one
     Key(Box<KeyArgs>),
-    /// Print a JSON Schema
+    /// Print the JSON Schema of leeward.yaml or of a command's output
     Schema {
         /// What the schema describes
-        #[arg(index = 1, value_enum, default_value_t = SchemaArg::Config)]
+        #[arg(index = 1, value_name = "DOCUMENT", value_enum, default_value_t = SchemaArg::Config)]
         of: SchemaArg,
     },
-    /// Print a shell script that completes commands, flags and the names of the repository
+    /// Print a script for shell completion
+    ///
+    /// The script completes commands, flags, and the clusters, storages, targets and incidents of
+    /// the repository that you are in.
     Completions {
         /// The shell
         #[arg(index = 1, value_enum)]
@@ -257,7 +266,7 @@ impl CliCommand {
 
 /// Selects the Kubernetes API server.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Args, Serialize)]
-#[command(next_help_heading = "Cluster")]
+#[command(next_help_heading = "Kubernetes")]
 pub struct ApiServerArgs {
     /// Kubeconfig context of the cluster
     #[arg(long, env = "LEEWARD_CONTEXT", value_name = "NAME")]
@@ -317,7 +326,7 @@ pub enum SchemaArg {
 /// Arguments of `demo`.
 #[derive(Debug, Args)]
 pub struct DemoArgs {
-    /// Create the repository in this folder, which must be empty or absent
+    /// Folder for the demo's files, which must be empty or new [default: a temporary folder]
     #[arg(long, env = "LEEWARD_DIR")]
     pub dir: Option<PathBuf>,
 }

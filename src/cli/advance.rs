@@ -34,12 +34,12 @@ pub struct AdvanceArgs {
     #[command(flatten)]
     pub api_server: ApiServerArgs,
 
-    /// Probe storages and check backups with the keys in the storages' Secrets [default:
-    /// `readSecrets` of leeward.yaml]
+    /// Probe storages and check backups with the keys in their Secrets [default: `readSecrets` of
+    /// leeward.yaml]
     ///
     /// Each Secret is read by its name. Values are never shown.
     #[arg(long, env = "LEEWARD_READ_SECRETS", value_parser = BoolishValueParser::new())]
-    #[arg(help_heading = "Cluster")]
+    #[arg(help_heading = "Kubernetes")]
     pub read_secrets: bool,
 
     /// Whether `--read-secrets` or its variable is set, even to false.
@@ -54,7 +54,7 @@ pub struct AdvanceArgs {
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Run")]
 pub struct AdvanceModeArgs {
-    /// Say what the run would do, and change nothing but the fetched branches
+    /// Show what would be done, and only fetch
     #[arg(long, env = "LEEWARD_DRY_RUN", value_parser = DryRunParser)]
     pub dry_run: bool,
 
@@ -62,7 +62,7 @@ pub struct AdvanceModeArgs {
     #[arg(long, env = "LEEWARD_WAIT", value_parser = BoolishValueParser::new())]
     pub wait: bool,
 
-    /// Stop waiting after this many seconds
+    /// With --wait, stop waiting after this many seconds
     #[arg(long, env = "LEEWARD_WAIT_TIMEOUT", value_name = "SECONDS")]
     #[arg(default_value_t = 3600, value_parser = clap::value_parser!(u64).range(0..=604_800))]
     pub wait_timeout: u64,
@@ -70,13 +70,14 @@ pub struct AdvanceModeArgs {
 
 /// Controls the pull requests that a run opens.
 #[derive(Debug, Clone, Args)]
-#[command(next_help_heading = "Pull requests")]
+#[command(next_help_heading = "Pull request")]
 pub struct AdvancePullArgs {
-    /// Remote to use [default: that of the checked-out branch, else origin, else the only one]
+    /// Git remote [default: that of the checked-out branch, else origin, else the only one]
     #[arg(long, env = "LEEWARD_REMOTE", value_name = "NAME")]
     pub remote: Option<String>,
 
-    /// Type of the forge [default: `forge` of leeward.yaml, else detected]
+    /// Service that hosts the repository [default: `forge` of leeward.yaml, else detected from the
+    /// remote's address and the pipeline's variables]
     #[arg(long, env = "LEEWARD_FORGE")]
     pub forge: Option<forge::ForgeKind>,
 

@@ -25,10 +25,10 @@ pub struct BackupsArgs {
     #[serde(flatten)]
     pub api_server: ApiServerArgs,
 
-    /// Database cluster [default: all; with --copy-to, the only one]
+    /// Only this cluster [default: all; with --copy-to, the only one]
     ///
-    /// ROOT is the folder of the kustomization that deploys the cluster.
-    #[arg(long, env = "LEEWARD_CLUSTER", value_name = "[ROOT:][NAMESPACE/]NAME")]
+    /// CLUSTER is `[ROOT:][NAMESPACE/]NAME`. ROOT is the folder that deploys the cluster.
+    #[arg(long, env = "LEEWARD_CLUSTER", value_name = "CLUSTER")]
     #[arg(help_heading = "Backups")]
     pub cluster: Option<String>,
 
@@ -42,9 +42,10 @@ pub struct BackupsArgs {
     #[arg(help_heading = "Backups")]
     pub storage: Vec<String>,
 
-    /// Read the S3 keys from the storages' Secrets, to verify backups or show their sizes
+    /// Use the keys in the storages' Secrets, to verify backups or show their sizes [default:
+    /// `readSecrets` of leeward.yaml]
     ///
-    /// The keys are never shown.
+    /// Each Secret is read by its name. Values are never shown.
     #[arg(long, env = "LEEWARD_READ_SECRETS", value_parser = BoolishValueParser::new())]
     #[arg(help_heading = "Backups")]
     pub read_secrets: bool,
@@ -53,11 +54,11 @@ pub struct BackupsArgs {
     #[serde(flatten)]
     pub verification: BackupVerificationArgs,
 
-    /// Print a shell script that copies backups and binlogs to TARGET
+    /// Print a script that copies backups to TARGET
     ///
     /// TARGET is a storage of the cluster, or a target from leeward.yaml. Without --storage, the
-    /// script copies everything that is not already on the same S3 server as TARGET. With
-    /// --read-secrets, its restore manifests replay the binlogs that continue a backup.
+    /// script copies all backups and binlogs that are not already on the same S3 server as TARGET.
+    /// With --read-secrets, its restore manifests replay the binlogs that continue a backup.
     #[arg(
         long,
         env = "LEEWARD_COPY_TO",
@@ -87,7 +88,7 @@ pub struct BackupsArgs {
     #[serde(skip)]
     pub(crate) copy_endpoint: Vec<String>,
 
-    /// The GitOps repository with leeward.yaml, or a folder in it
+    /// The GitOps repository, or a folder in it
     #[arg(long, env = "LEEWARD_REPO", value_name = "DIR")]
     #[arg(help_heading = "Repository", default_value = ".")]
     pub repo: PathBuf,

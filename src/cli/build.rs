@@ -35,6 +35,7 @@ pub struct BuildArgs {
 
 /// Selects the kustomize implementation and the timeout of external calls.
 #[derive(Debug, Clone, Args, Serialize)]
+#[command(next_help_heading = "Repository")]
 pub struct BuilderArgs {
     /// Kustomize implementation to use
     #[arg(long, env = "LEEWARD_BUILDER", value_enum, default_value_t = BuilderChoice::Auto)]

@@ -14,8 +14,10 @@ use super::help::describe_context;
 #[command(mut_args = describe_context("Check only the clusters of this kubeconfig context [default: all contexts of leeward.yaml]"))]
 pub struct CheckArgs {
     /// Check only this cluster, repeatable
+    ///
+    /// CLUSTER is `[ROOT:][NAMESPACE/]NAME`. ROOT is the folder that deploys the cluster.
     #[arg(long, env = "LEEWARD_CLUSTER", value_delimiter = ',')]
-    #[arg(value_name = "[ROOT:][NAMESPACE/]NAME")]
+    #[arg(value_name = "CLUSTER")]
     pub cluster: Vec<String>,
 
     /// Leave out this cluster, or a path whose clusters are unknown, repeatable
@@ -27,8 +29,8 @@ pub struct CheckArgs {
     )]
     pub exclude: Vec<String>,
 
-    /// Rehearse with this target, or with this storage of the cluster [default: each S3 target on
-    /// another server, else each buffer]
+    /// Check a failover to this target, or to this storage of the cluster [default: each S3 target
+    /// on another server, else each target on volumes]
     #[arg(long, env = "LEEWARD_TO", value_name = "TARGET")]
     pub to: Option<String>,
 

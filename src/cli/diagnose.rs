@@ -57,7 +57,7 @@ pub struct EvidenceArgs {
 
 /// Controls access to the Kubernetes API server.
 #[derive(Debug, Clone, Args, Serialize)]
-#[command(next_help_heading = "Cluster")]
+#[command(next_help_heading = "Kubernetes")]
 #[command(mut_args = describe_context(
     "Kubeconfig context of the clusters [default: those in leeward.yaml]\n\n\
      With --log, --evidence or --probe, leeward reads the cluster only if you type this flag or --kubeconfig."
@@ -67,7 +67,8 @@ pub struct AccessArgs {
     #[serde(flatten)]
     pub api_server: ApiServerArgs,
 
-    /// Probe, and check the newest backups, with the keys and CAs of the storages' Secrets
+    /// Probe storages and check backups with the keys in their Secrets [default: `readSecrets` of
+    /// leeward.yaml]
     ///
     /// Each Secret is read by its name. Values are never shown.
     #[arg(long, env = "LEEWARD_READ_SECRETS", value_parser = BoolishValueParser::new())]
@@ -76,15 +77,16 @@ pub struct AccessArgs {
 
 /// The cluster and storage to diagnose, and the target to suggest.
 #[derive(Debug, Clone, Args, Serialize)]
-#[command(next_help_heading = "Subject")]
+#[command(next_help_heading = "Storage")]
 pub struct SubjectArgs {
     /// Cluster whose backups fail, repeatable [default: all]
     ///
-    /// Its objects and logs are read if you give no other evidence.
+    /// CLUSTER is `[ROOT:][NAMESPACE/]NAME`. ROOT is the folder that deploys the cluster. The
+    /// cluster's objects and logs are read if you give no other evidence.
     #[arg(
         long,
         env = "LEEWARD_CLUSTER",
-        value_name = "[ROOT:][NAMESPACE/]NAME",
+        value_name = "CLUSTER",
         value_delimiter = ','
     )]
     pub cluster: Vec<String>,

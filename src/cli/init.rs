@@ -16,28 +16,29 @@ pub struct InitArgs {
     #[arg(long, env = "LEEWARD_CI", value_name = "SYSTEM")]
     pub ci: Option<CiSystem>,
 
-    /// Folder with the archives and the SHA256SUMS of this version, for --ci [default: where this
-    /// build was published]
+    /// Where the pipeline downloads leeward [default: where this build was published]
+    ///
+    /// The URL names the folder with the archives and the SHA256SUMS of this version.
     #[arg(long, env = "LEEWARD_RELEASE_URL", value_name = "URL")]
     pub release_url: Option<String>,
 
-    /// Run `advance` inside each site instead, as a Kubernetes job with this image
+    /// Write manifests that run `advance` inside each site, with this image
     #[arg(long, env = "LEEWARD_CRONJOB", value_name = "IMAGE")]
     pub cronjob: Option<String>,
 
     /// Look for the clusters in this kubeconfig context, repeatable [default: all contexts]
     #[arg(long, env = "LEEWARD_CONTEXT", value_name = "NAME")]
-    #[arg(value_delimiter = ',', help_heading = "Cluster")]
+    #[arg(value_delimiter = ',', help_heading = "Kubernetes")]
     pub context: Vec<String>,
 
     /// Kubeconfig file [default: `KUBECONFIG`, else ~/.kube/config]
     #[arg(long, env = "LEEWARD_KUBECONFIG", value_name = "FILE")]
-    #[arg(help_heading = "Cluster")]
+    #[arg(help_heading = "Kubernetes")]
     pub kubeconfig: Option<PathBuf>,
 
     /// Contact no API server, and match contexts with folders by their names
     #[arg(long, env = "LEEWARD_OFFLINE", value_parser = BoolishValueParser::new())]
-    #[arg(help_heading = "Cluster")]
+    #[arg(help_heading = "Kubernetes")]
     pub offline: bool,
 
     #[command(flatten)]
@@ -52,7 +53,9 @@ pub struct RbacArgs {
     #[arg(long, env = "LEEWARD_SCRIPT", value_parser = BoolishValueParser::new())]
     pub script: bool,
 
-    /// The site, by its context in leeward.yaml [default: the only one]. --script covers all sites
+    /// Context of the site in leeward.yaml [default: the only one]
+    ///
+    /// --script covers all sites.
     #[arg(long, env = "LEEWARD_CONTEXT", value_name = "NAME")]
     pub context: Option<String>,
 
@@ -76,7 +79,8 @@ pub struct SetupArgs {
     #[arg(long, env = "LEEWARD_BASE", value_name = "BRANCH")]
     pub base: Option<String>,
 
-    /// Type of the forge [default: `forge` of leeward.yaml, else detected]
+    /// Service that hosts the repository [default: `forge` of leeward.yaml, else detected from the
+    /// remote's address and the pipeline's variables]
     #[arg(long, env = "LEEWARD_FORGE")]
     pub forge: Option<forge::ForgeKind>,
 

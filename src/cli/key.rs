@@ -11,10 +11,11 @@ use serde::Serialize;
 /// Arguments of `key`.
 #[derive(Debug, Clone, Args, Serialize)]
 pub struct KeyArgs {
-    /// The file with the new key, as lines `AWS_ACCESS_KEY_ID=…` and `AWS_SECRET_ACCESS_KEY=…`
+    /// File with the new key; created if it is missing
     ///
-    /// If there is no such file, leeward makes a key on MinIO and writes it there. The file has to
-    /// be outside of the repository.
+    /// The file has the lines `AWS_ACCESS_KEY_ID=…` and `AWS_SECRET_ACCESS_KEY=…`, and has to be
+    /// outside of the repository. If it does not exist, leeward creates a key on MinIO and writes
+    /// it there.
     #[arg(long, env = "LEEWARD_CREDENTIALS", value_name = "FILE")]
     #[arg(help_heading = "Key", required = true)]
     pub credentials: PathBuf,
@@ -52,10 +53,12 @@ pub struct KeyArgs {
     pub storage: Option<String>,
 
     /// Only for this cluster, repeatable [default: all on the endpoint of the storage]
+    ///
+    /// CLUSTER is `[ROOT:][NAMESPACE/]NAME`. ROOT is the folder that deploys the cluster.
     #[arg(
         long,
         env = "LEEWARD_CLUSTER",
-        value_name = "[ROOT:][NAMESPACE/]NAME",
+        value_name = "CLUSTER",
         value_delimiter = ','
     )]
     #[arg(help_heading = "Storage")]
@@ -91,15 +94,15 @@ pub struct KeyArgs {
     )]
     pub endpoint: Option<String>,
 
-    /// New storage: bucket
+    /// Bucket of the new storage
     #[arg(long, env = "LEEWARD_BUCKET", help_heading = "Storage")]
     pub bucket: Option<String>,
 
-    /// New storage: prefix
+    /// Folder in the bucket of the new storage
     #[arg(long, env = "LEEWARD_PREFIX", help_heading = "Storage")]
     pub prefix: Option<String>,
 
-    /// New storage: region
+    /// Region of the new storage
     #[arg(long, env = "LEEWARD_REGION", help_heading = "Storage")]
     pub region: Option<String>,
 
@@ -124,7 +127,7 @@ pub struct KeyArgs {
         value_name = "NAME",
         value_delimiter = ','
     )]
-    #[arg(help_heading = "Cluster")]
+    #[arg(help_heading = "Kubernetes")]
     pub context: Vec<String>,
 
     /// Kubeconfig file [default: `KUBECONFIG`, else ~/.kube/config, else the service account of the
@@ -133,13 +136,13 @@ pub struct KeyArgs {
         long,
         env = "LEEWARD_KUBECONFIG",
         value_name = "FILE",
-        help_heading = "Cluster"
+        help_heading = "Kubernetes"
     )]
     pub kubeconfig: Option<PathBuf>,
 
     /// Read the old access key from the Secrets of the storage, to revoke it later
     #[arg(long, env = "LEEWARD_READ_SECRETS", value_parser = BoolishValueParser::new())]
-    #[arg(help_heading = "Cluster")]
+    #[arg(help_heading = "Kubernetes")]
     pub read_secrets: bool,
 
     /// The GitOps repository, or a folder in it

@@ -38,21 +38,25 @@ pub struct PreviewArgs {
 pub struct ChangeArgs {
     /// The GitOps repository, or a folder in it
     #[arg(long, env = "LEEWARD_REPO", value_name = "DIR", default_value = ".")]
+    #[arg(help_heading = "Repository")]
     pub repo: PathBuf,
 
     /// Branch that the change is merged into [default: the default branch]
     #[arg(long, env = "LEEWARD_BASE", value_name = "REV")]
+    #[arg(help_heading = "Repository")]
     pub base: Option<String>,
 
-    /// Change to preview [default: what is checked out]
+    /// Branch or commit to preview [default: what is checked out]
     #[arg(long, env = "LEEWARD_HEAD", value_name = "REV")]
     pub head: Option<String>,
 
     /// Preview only this cluster, repeatable [default: everything that changes]
+    ///
+    /// CLUSTER is `[ROOT:][NAMESPACE/]NAME`. ROOT is the folder that deploys the cluster.
     #[arg(
         long,
         env = "LEEWARD_CLUSTER",
-        value_name = "[ROOT:][NAMESPACE/]NAME",
+        value_name = "CLUSTER",
         value_delimiter = ','
     )]
     pub cluster: Vec<String>,
@@ -60,12 +64,13 @@ pub struct ChangeArgs {
     /// Which files a kustomization may read [default: none if Flux deploys the root, else
     /// root-only]
     #[arg(long, env = "LEEWARD_LOAD_RESTRICTOR")]
+    #[arg(help_heading = "Repository")]
     pub load_restrictor: Option<LoadRestrictor>,
 }
 
 /// Controls how the live objects are read.
 #[derive(Debug, Clone, Args)]
-#[command(next_help_heading = "Cluster")]
+#[command(next_help_heading = "Kubernetes")]
 pub struct LiveArgs {
     /// Read the live objects from this file or folder instead of the cluster, repeatable
     ///
@@ -82,7 +87,7 @@ pub struct LiveArgs {
     #[command(flatten)]
     pub api_server: ApiServerArgs,
 
-    /// What applies Git to the cluster [default: detected from the live objects, else from Git]
+    /// Controller that deploys the cluster [default: detected from the live objects, else from Git]
     #[arg(long, env = "LEEWARD_CONTROLLER")]
     pub controller: Option<ApplyMethod>,
 

@@ -16,11 +16,12 @@ const TARGET_TIMEOUT_SECONDS: u64 = 30;
 #[command(next_help_heading = "Probe")]
 #[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
 pub struct ProbeArgs {
-    /// Probe the storage from this machine with the requests a backup makes
+    /// Send test requests to a storage
     ///
-    /// The value is `https://HOST[:PORT]/BUCKET[/PREFIX]`. Without a value, leeward probes every S3
-    /// storage of --cluster, with the settings from the live cluster, or else from Git. That is the
-    /// default if --cluster is the only evidence. The probe only reads.
+    /// The requests come from this machine, and only read. URL is
+    /// `https://HOST[:PORT]/BUCKET[/PREFIX]`. Without it, leeward probes every S3 storage of
+    /// --cluster, with the settings from the live cluster, or else from Git. That is the default if
+    /// --cluster is the only evidence.
     #[arg(long, env = "LEEWARD_PROBE", value_name = "URL")]
     // `--probe` without a value is parsed as `Some("")`.
     #[arg(num_args = 0..=1, default_missing_value = "")]
@@ -75,13 +76,15 @@ pub struct ProbeArgs {
     #[arg(long, env = "LEEWARD_NO_PROBE", value_parser = BoolishValueParser::new())]
     pub no_probe: bool,
 
-    /// The GitOps repository that defines --cluster, or a folder in it
+    /// The GitOps repository, or a folder in it
     #[arg(long, env = "LEEWARD_REPO", value_name = "DIR", default_value = ".")]
+    #[arg(help_heading = "Repository")]
     pub repo: PathBuf,
 
     /// Revision of the repository to read [default: the remote's default branch, else the
     /// checked-out one]
     #[arg(long, env = "LEEWARD_BASE", value_name = "REV")]
+    #[arg(help_heading = "Repository")]
     pub base: Option<String>,
 }
 

@@ -12,13 +12,13 @@ use crate::forge;
 
 /// Controls whether and where the commit is pushed.
 #[derive(Debug, Clone, Args)]
-#[command(next_help_heading = "Publish")]
+#[command(next_help_heading = "Commit and push")]
 pub struct PushArgs {
     /// Push the branch to the remote
     #[arg(long, env = "LEEWARD_PUSH", value_parser = BoolishValueParser::new())]
     pub push: bool,
 
-    /// Remote to use [default: that of the checked-out branch, else origin, else the only one]
+    /// Git remote [default: that of the checked-out branch, else origin, else the only one]
     #[arg(long, env = "LEEWARD_REMOTE", value_name = "NAME")]
     pub remote: Option<String>,
 
@@ -37,7 +37,8 @@ pub struct PullArgs {
     #[arg(long, env = "LEEWARD_PR", value_parser = BoolishValueParser::new())]
     pub pr: bool,
 
-    /// Type of the forge [default: detected from the remote's address and the pipeline's variables]
+    /// Service that hosts the repository [default: `forge` of leeward.yaml, else detected from the
+    /// remote's address and the pipeline's variables]
     #[arg(long, env = "LEEWARD_FORGE")]
     pub forge: Option<forge::ForgeKind>,
 
@@ -45,7 +46,7 @@ pub struct PullArgs {
     #[arg(long, env = "LEEWARD_LABEL", value_delimiter = ',')]
     pub label: Vec<String>,
 
-    /// User to ask for a review, repeatable
+    /// Request a review from this user, repeatable [default: `reviewers` of leeward.yaml]
     ///
     /// GitHub also accepts ORG/TEAM.
     #[arg(
@@ -70,13 +71,15 @@ pub struct PullArgs {
 
     /// Kubeconfig context of the clusters that have none in leeward.yaml
     ///
-    /// With it, leeward checks the target's Secret, the pull request shows a preview, and --stage
-    /// resume finds the backup that it needs.
+    /// With it, leeward checks the target's Secret, the pull request shows a preview, and `--stage
+    /// resume` finds the backup that it needs.
     #[arg(long, env = "LEEWARD_CONTEXT", value_name = "NAME")]
+    #[arg(help_heading = "Kubernetes")]
     pub context: Option<String>,
 
     /// Kubeconfig file for --context [default: `KUBECONFIG`, else ~/.kube/config]
     #[arg(long, env = "LEEWARD_KUBECONFIG", value_name = "FILE")]
+    #[arg(help_heading = "Kubernetes")]
     pub kubeconfig: Option<PathBuf>,
 }
 
@@ -93,11 +96,12 @@ pub struct CommentArgs {
     #[arg(long, env = "LEEWARD_PULL_REQUEST", value_name = "NUMBER")]
     pub pull_request: Option<u64>,
 
-    /// Type of the forge [default: detected from the remote's address and the pipeline's variables]
+    /// Service that hosts the repository [default: `forge` of leeward.yaml, else detected from the
+    /// remote's address and the pipeline's variables]
     #[arg(long, env = "LEEWARD_FORGE")]
     pub forge: Option<forge::ForgeKind>,
 
-    /// Remote to use [default: that of the checked-out branch, else origin, else the only one]
+    /// Git remote [default: that of the checked-out branch, else origin, else the only one]
     #[arg(long, env = "LEEWARD_REMOTE", value_name = "NAME")]
     pub remote: Option<String>,
 }

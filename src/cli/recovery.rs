@@ -27,19 +27,23 @@ pub struct PlanArgs {
 
     /// Write the overlay and the edited files to this folder, which has to be empty or new
     #[arg(long, env = "LEEWARD_OUT", value_name = "DIR")]
+    #[arg(help_heading = "Without a pull request")]
     pub out: Option<PathBuf>,
 
-    /// Print the commands that make this change without Git, while the forge or the controller is
-    /// down. leeward runs none
+    /// Print commands that make the change without Git, for when the forge or the controller is
+    /// down. leeward does not run them
     #[arg(long, env = "LEEWARD_DIRECT", value_parser = BoolishValueParser::new())]
+    #[arg(help_heading = "Without a pull request")]
     pub direct: bool,
 
     /// With --context: plan from the live cluster, and print the backup settings to paste
     #[arg(long, env = "LEEWARD_MANUAL", value_parser = BoolishValueParser::new())]
+    #[arg(help_heading = "Without a pull request")]
     pub manual: bool,
 
     /// With --direct: kubeconfig context of a Flux or Argo CD that deploys to another API server
     #[arg(long, env = "LEEWARD_CONTROLLER_CONTEXT", value_name = "NAME")]
+    #[arg(help_heading = "Without a pull request")]
     pub controller_context: Option<String>,
 
     #[command(flatten)]
@@ -54,10 +58,12 @@ pub struct ProposeArgs {
 
     /// Sign the commit, whatever Git's settings say
     #[arg(long, env = "LEEWARD_SIGN", value_parser = BoolishValueParser::new())]
+    #[arg(help_heading = "Commit and push")]
     pub sign: bool,
 
     /// Do not sign the commit, whatever Git's settings say
     #[arg(long, env = "LEEWARD_NO_SIGN", value_parser = BoolishValueParser::new())]
+    #[arg(help_heading = "Commit and push")]
     pub no_sign: bool,
 
     #[command(flatten)]
@@ -145,13 +151,15 @@ pub struct RepositoryArgs {
 
 /// Selects the failed storage and the database clusters to recover.
 #[derive(Debug, Clone, Args, Serialize)]
-#[command(next_help_heading = "Clusters")]
+#[command(next_help_heading = "Database clusters")]
 pub struct SelectionArgs {
     /// Only this cluster, repeatable [default: all that back up to the failed endpoint]
+    ///
+    /// CLUSTER is `[ROOT:][NAMESPACE/]NAME`. ROOT is the folder that deploys the cluster.
     #[arg(
         long,
         env = "LEEWARD_CLUSTER",
-        value_name = "[ROOT:][NAMESPACE/]NAME",
+        value_name = "CLUSTER",
         value_delimiter = ','
     )]
     pub cluster: Vec<String>,
@@ -164,7 +172,7 @@ pub struct SelectionArgs {
     #[arg(
         long,
         env = "LEEWARD_EXCLUDE",
-        value_name = "[ROOT:][NAMESPACE/]NAME",
+        value_name = "CLUSTER",
         value_delimiter = ','
     )]
     pub exclude: Vec<String>,
@@ -174,7 +182,7 @@ pub struct SelectionArgs {
     #[arg(long, env = "LEEWARD_STORAGE", value_name = "NAME")]
     pub storage: Option<String>,
 
-    /// Only this storage, not the others on its endpoint
+    /// Change only --storage, and not the other storages on the same server
     #[arg(long, env = "LEEWARD_ONLY_STORAGE", value_parser = BoolishValueParser::new())]
     pub only_storage: bool,
 
@@ -185,30 +193,32 @@ pub struct SelectionArgs {
 
 /// Selects or defines the storage that backups move to.
 #[derive(Debug, Clone, Args, Serialize)]
-#[command(next_help_heading = "Target")]
+#[command(next_help_heading = "New storage")]
 pub struct TargetArgs {
-    /// Where backups go: a target from leeward.yaml, a storage of the cluster, or a name for a new
-    /// storage [default: the only target that fits]
+    /// Where backups go [default: the only target that fits]
+    ///
+    /// TARGET is a target from leeward.yaml, a storage of the cluster, or a name for a new storage.
     #[arg(long, env = "LEEWARD_TO", value_name = "TARGET")]
     pub to: Option<String>,
 
-    /// New S3 storage, or repair: `https://HOST[:PORT]`
+    /// Address of a new S3 storage, or the new address in a repair: `https://HOST[:PORT]`
     #[arg(long, env = "LEEWARD_ENDPOINT", value_name = "URL")]
     pub endpoint: Option<String>,
 
-    /// New S3 storage: bucket
+    /// Bucket of the new S3 storage
     #[arg(long, env = "LEEWARD_BUCKET")]
     pub bucket: Option<String>,
 
-    /// New S3 storage, or repair: region
+    /// Region of the new S3 storage, or the new region in a repair
     #[arg(long, env = "LEEWARD_REGION")]
     pub region: Option<String>,
 
-    /// New S3 storage: prefix. Each cluster gets its own folder below it
+    /// Folder in the bucket of the new S3 storage. Each cluster gets its own folder below it
     #[arg(long, env = "LEEWARD_PREFIX")]
     pub prefix: Option<String>,
 
-    /// New S3 storage, or rotation: the Secret with the keys. You have to create it
+    /// Secret with the keys of the new S3 storage, or with the new keys in a rotation. You have to
+    /// create it
     #[arg(long, env = "LEEWARD_CREDENTIALS_SECRET", value_name = "NAME")]
     pub credentials_secret: Option<String>,
 
@@ -216,15 +226,15 @@ pub struct TargetArgs {
     #[arg(long, env = "LEEWARD_KEY_EXPIRES", value_name = "DATE")]
     pub key_expires: Option<Date>,
 
-    /// New S3 storage, or repair: Secret and key with the CA certificate
+    /// Secret and key with the CA certificate, for a new S3 storage or a repair
     #[arg(long, env = "LEEWARD_CA_SECRET", value_name = "NAME/KEY")]
     pub ca_secret: Option<String>,
 
-    /// New volumes: size of each. One volume holds one backup
+    /// Back up to volumes of this size. Each backup gets its own volume
     #[arg(long, env = "LEEWARD_SIZE", value_name = "QUANTITY")]
     pub size: Option<String>,
 
-    /// New volumes: `StorageClass`
+    /// StorageClass of the volumes
     #[arg(long, env = "LEEWARD_STORAGE_CLASS", value_name = "NAME")]
     pub storage_class: Option<String>,
 
@@ -287,12 +297,12 @@ impl RecoveryArgs {
 #[derive(Debug, Clone, Args, Serialize)]
 #[command(next_help_heading = "Incident")]
 pub struct IncidentArgs {
-    /// What to do [default: failover if the target is S3, buffer if it is volumes, repair if the
-    /// diagnosis blames a setting]
+    /// Kind of recovery [default: failover if the target is S3, buffer if it is volumes, repair if
+    /// the diagnosis blames a setting]
     #[arg(long, env = "LEEWARD_ACTION")]
     pub action: Option<Action>,
 
-    /// The step of the recovery
+    /// Stage of the recovery
     #[arg(long, env = "LEEWARD_STAGE", value_enum, default_value_t = Stage::Protect)]
     pub stage: Stage,
 
@@ -308,12 +318,15 @@ pub struct IncidentArgs {
     #[arg(long, env = "LEEWARD_DIAGNOSIS", value_name = "FILE")]
     pub diagnosis: Option<PathBuf>,
 
-    /// For stage resume or failback of one cluster: a Backup that succeeded on the next storage. For
-    /// a repair: one that you have seen at the new endpoint
+    /// Name of a Backup that you have checked yourself
+    ///
+    /// For the stage resume or failback of one cluster, it must have succeeded on the storage that
+    /// backups use after that stage. For a repair, you must have seen it at the new endpoint.
     #[arg(long, env = "LEEWARD_CONFIRMED_BACKUP", value_name = "NAME")]
     pub confirmed_backup: Option<String>,
 
-    /// For stage resume or failback: a file that `verify --verdict-out` wrote, one for each cluster, repeatable
+    /// File from `verify --verdict-out` that proves a backup for the stage resume or failback.
+    /// Repeat it for each cluster
     #[arg(
         long,
         env = "LEEWARD_VERDICT",
@@ -327,7 +340,7 @@ pub struct IncidentArgs {
     #[arg(skip)]
     pub api_server: Option<ApiServerArgs>,
 
-    /// How the overlay takes effect
+    /// How the overlay is added to the kustomization
     #[arg(long, env = "LEEWARD_ACTIVATION", value_enum, default_value_t = Activation::Auto)]
     pub activation: Activation,
 }

@@ -43,11 +43,13 @@ pub struct StatusArgs {
 pub struct IncidentFilterArgs {
     /// The GitOps repository, or a folder in it
     #[arg(long, env = "LEEWARD_REPO", value_name = "DIR", default_value = ".")]
+    #[arg(help_heading = "Repository")]
     pub repo: PathBuf,
 
     /// Revision that changes are merged into [default: the remote's default branch, else the
     /// checked-out one]
     #[arg(long, env = "LEEWARD_BASE", value_name = "REV")]
+    #[arg(help_heading = "Repository")]
     pub base: Option<String>,
 
     /// Show only this incident
@@ -55,10 +57,12 @@ pub struct IncidentFilterArgs {
     pub incident: Option<String>,
 
     /// Show only the incidents of this cluster, repeatable
+    ///
+    /// CLUSTER is `[ROOT:][NAMESPACE/]NAME`. ROOT is the folder that deploys the cluster.
     #[arg(
         long,
         env = "LEEWARD_CLUSTER",
-        value_name = "[ROOT:][NAMESPACE/]NAME",
+        value_name = "CLUSTER",
         value_delimiter = ','
     )]
     pub cluster: Vec<String>,
@@ -66,6 +70,7 @@ pub struct IncidentFilterArgs {
     /// Which files a kustomization may read [default: none if Flux deploys the root, else
     /// root-only]
     #[arg(long, env = "LEEWARD_LOAD_RESTRICTOR")]
+    #[arg(help_heading = "Repository")]
     pub load_restrictor: Option<LoadRestrictor>,
 }
 
@@ -98,7 +103,7 @@ pub struct StatusKeyArgs {
 
 /// Controls the lookup of pull requests. The forge is contacted only with `--show-pr`.
 #[derive(Debug, Clone, Args)]
-#[command(next_help_heading = "Pull requests")]
+#[command(next_help_heading = "Pull request")]
 pub struct StatusForgeArgs {
     /// The older name of --show-pr
     #[arg(long, env = "LEEWARD_PR", value_parser = BoolishValueParser::new())]
@@ -111,11 +116,12 @@ pub struct StatusForgeArgs {
     #[arg(long, env = "LEEWARD_SHOW_PR", value_parser = BoolishValueParser::new())]
     pub(crate) show_pr: bool,
 
-    /// Type of the forge [default: detected from the remote's address and the pipeline's variables]
+    /// Service that hosts the repository [default: `forge` of leeward.yaml, else detected from the
+    /// remote's address and the pipeline's variables]
     #[arg(long, env = "LEEWARD_FORGE")]
     pub forge: Option<forge::ForgeKind>,
 
-    /// Remote to use [default: that of the checked-out branch, else origin, else the only one]
+    /// Git remote [default: that of the checked-out branch, else origin, else the only one]
     #[arg(long, env = "LEEWARD_REMOTE", value_name = "NAME")]
     pub remote: Option<String>,
 }
@@ -123,7 +129,7 @@ pub struct StatusForgeArgs {
 /// Retention settings that leeward cannot read itself. They determine how long backups and binlogs
 /// last.
 #[derive(Debug, Clone, Default, Args)]
-#[command(next_help_heading = "Risk clock")]
+#[command(next_help_heading = "Retention of backups and binlogs")]
 pub struct ClockArgs {
     /// Days after which the bucket's lifecycle rule deletes objects
     #[arg(long, env = "LEEWARD_LIFECYCLE_DAYS", value_name = "DAYS")]

@@ -50,35 +50,42 @@ pub struct ProposalArgs {
     pub stage: Option<Stage>,
 
     /// Cluster to verify [default: every cluster of the incident]
-    #[arg(long, env = "LEEWARD_CLUSTER", value_name = "[ROOT:][NAMESPACE/]NAME")]
+    ///
+    /// CLUSTER is `[ROOT:][NAMESPACE/]NAME`. ROOT is the folder that deploys the cluster.
+    #[arg(long, env = "LEEWARD_CLUSTER", value_name = "CLUSTER")]
     pub cluster: Option<String>,
 
     /// The GitOps repository, or a folder in it
     #[arg(long, env = "LEEWARD_REPO", value_name = "DIR", default_value = ".")]
+    #[arg(help_heading = "Repository")]
     pub repo: PathBuf,
 
     /// Revision that the change was merged into [default: the remote's default branch, else the
     /// checked-out one]
     #[arg(long, env = "LEEWARD_BASE", value_name = "REV")]
+    #[arg(help_heading = "Repository")]
     pub base: Option<String>,
 
     /// Run `git fetch` first, and again while waiting for the merge
     #[arg(long, env = "LEEWARD_FETCH", value_parser = BoolishValueParser::new())]
+    #[arg(help_heading = "Repository")]
     pub fetch: bool,
 
     /// Which files a kustomization may read [default: none if Flux deploys the root, else
     /// root-only]
     #[arg(long, env = "LEEWARD_LOAD_RESTRICTOR")]
+    #[arg(help_heading = "Repository")]
     pub load_restrictor: Option<LoadRestrictor>,
 
     /// Kustomize implementation to use
     #[arg(long, env = "LEEWARD_BUILDER", value_enum, default_value_t = BuilderChoice::Auto)]
+    #[arg(help_heading = "Repository")]
     pub builder: BuilderChoice,
 }
 
 /// Controls access to the Kubernetes API server.
 #[derive(Debug, Clone, Args, Serialize)]
-#[command(next_help_heading = "Cluster")]
+#[command(next_help_heading = "Kubernetes")]
 pub struct VerifyLiveArgs {
     #[command(flatten)]
     #[serde(flatten)]
@@ -120,7 +127,9 @@ pub enum VerifySecretsArg {
 #[derive(Debug, Clone, Args, Serialize)]
 #[command(next_help_heading = "Backup")]
 pub struct BackupArgs {
-    /// Create a test backup on the new storage, or reuse a valid one from an earlier run
+    /// Start a test backup on the new storage
+    ///
+    /// A valid test backup from an earlier run is reused.
     #[arg(long, env = "LEEWARD_TEST_BACKUP", value_parser = BoolishValueParser::new())]
     pub test_backup: bool,
 
@@ -191,5 +200,6 @@ pub struct WaitArgs {
     ///
     /// An existing file is overwritten only if it holds a verdict.
     #[arg(long, env = "LEEWARD_VERDICT_OUT", value_name = "FILE")]
+    #[arg(help_heading = "Output")]
     pub verdict_out: Option<PathBuf>,
 }

@@ -28,11 +28,12 @@ pub struct WithdrawArgs {
     #[arg(long, env = "LEEWARD_BASE", value_name = "REV")]
     pub base: Option<String>,
 
-    /// Remote to use [default: that of the checked-out branch, else origin, else the only one]
+    /// Git remote [default: that of the checked-out branch, else origin, else the only one]
     #[arg(long, env = "LEEWARD_REMOTE", value_name = "NAME")]
     pub remote: Option<String>,
 
-    /// Type of the forge [default: detected from the remote's address and the pipeline's variables]
+    /// Service that hosts the repository [default: `forge` of leeward.yaml, else detected from the
+    /// remote's address and the pipeline's variables]
     #[arg(long, env = "LEEWARD_FORGE")]
     pub forge: Option<forge::ForgeKind>,
 

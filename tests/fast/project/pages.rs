@@ -7,27 +7,10 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::support::repo::env_var;
+use clap::CommandFactory as _;
+use leeward::cli::Cli;
 
-/// The commands whose help has a snapshot. The empty one is `leeward` itself.
-const COMMANDS: [&[&str]; 16] = [
-    &[],
-    &["advance"],
-    &["check"],
-    &["init"],
-    &["rbac"],
-    &["build"],
-    &["diagnose"],
-    &["plan"],
-    &["propose"],
-    &["preview"],
-    &["verify"],
-    &["status"],
-    &["withdraw"],
-    &["backups"],
-    &["key"],
-    &["demo"],
-];
+use crate::support::repo::env_var;
 
 fn project_root() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR"))
@@ -37,7 +20,7 @@ fn project_root() -> PathBuf {
 fn leeward(args: &[&str]) -> String {
     let output = Command::new(env!("CARGO_BIN_EXE_leeward"))
         .args(args)
-        .env("COLUMNS", "100")
+        .env("COLUMNS", "80")
         .output()
         .unwrap();
     assert!(
@@ -50,7 +33,7 @@ fn leeward(args: &[&str]) -> String {
 }
 
 /// Compares `text` with a file. With `LEEWARD_UPDATE`, writes the file first.
-fn assert_snapshot(path: &Path, text: &str) {
+pub(super) fn assert_snapshot(path: &Path, text: &str) {
     if env_var("LEEWARD_UPDATE").is_some() {
         std::fs::create_dir_all(path.parent().unwrap()).unwrap();
         std::fs::write(path, text).unwrap();
@@ -66,26 +49,30 @@ fn assert_snapshot(path: &Path, text: &str) {
 }
 
 #[test]
-fn help_pages_match_their_snapshots() {
-    for command in COMMANDS {
-        let name = command.first().unwrap_or(&"leeward");
-        let text = leeward(&[command, &["--help"]].concat());
-        assert_snapshot(
-            &project_root().join(format!("tests/fixtures/help/{name}.txt")),
-            &text,
-        );
+fn the_top_level_help_lists_each_command_once() {
+    let text = leeward(&["-h"]);
+    assert_snapshot(
+        &project_root().join("tests/fixtures/help/leeward.txt"),
+        &text,
+    );
+    assert!(text.lines().all(|line| line.len() <= 80), "{text}");
+
+    for command in Cli::command().get_subcommands() {
+        let entry = format!("\n  {} ", command.get_name());
+        assert_eq!(text.matches(&entry).count(), 1, "{entry}");
     }
 }
 
 #[test]
-fn the_short_help_of_each_command_fits_a_screen() {
-    for command in COMMANDS {
-        let text = leeward(&[command, &["-h"]].concat());
-        assert!(text.lines().count() <= 30, "{text}");
-        assert!(
-            command.is_empty() || text.contains("\nExamples:\n  leeward "),
-            "{text}"
-        );
+fn the_short_help_of_each_command_fits_a_screen_and_has_two_examples() {
+    for command in Cli::command().get_subcommands() {
+        let text = leeward(&[command.get_name(), "-h"]);
+        assert!(text.lines().count() <= 24, "{text}");
+        assert!(text.lines().all(|line| line.len() <= 80), "{text}");
+
+        // Each example is a comment and a command. A command that wraps could not be pasted.
+        let (_, examples) = text.split_once("\nExamples:\n").unwrap();
+        assert_eq!(examples.lines().count(), 4, "{text}");
     }
 }
 
