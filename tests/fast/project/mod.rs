@@ -14,6 +14,7 @@ mod discarded_errors;
 mod examples;
 mod finding_sources;
 mod findings;
+mod flag_reference;
 mod flags;
 mod generated_page;
 mod layers;
