@@ -86,7 +86,8 @@ pub struct BackupsArgs {
     #[arg(long, env = "LEEWARD_COPY_ENDPOINT", value_delimiter = ',')]
     #[arg(value_name = "[STORAGE=]URL", help_heading = "Copy")]
     #[serde(skip)]
-    pub(crate) copy_endpoint: Vec<String>,
+    #[doc(hidden)]
+    pub copy_endpoint: Vec<String>,
 
     /// The GitOps repository, or a folder in it
     #[arg(long, env = "LEEWARD_REPO", value_name = "DIR")]

@@ -38,7 +38,7 @@ fn conflicts(command: &str) -> &'static [(&'static str, &'static str)] {
             ("git_only", "write_probe"),
         ],
         "diagnose" => &[("ca_file", "no_verify_tls"), ("probe", "no_probe")],
-        "verify" => &[("test_backup", "backup"), ("read_secrets", "secrets")],
+        "verify" => &[("test_backup", "backup"), ("secrets", "read_secrets")],
         "backups" => &[
             ("verify", "copy_to"),
             ("url", "context"),
@@ -59,7 +59,7 @@ fn conflicts(command: &str) -> &'static [(&'static str, &'static str)] {
 }
 
 /// The flags that give access to a cluster. Pipelines set their variables for all jobs, so they
-/// give way to the variable of a mode that reads no cluster. [`conflicts`] lists that mode first.
+/// give way to a more specific variable, which [`conflicts`] lists first.
 const ACCESS_FLAGS: [&str; 3] = ["context", "kubeconfig", "read_secrets"];
 
 /// In each of `commands`, each of `flags` requires at least one of `needs`.

@@ -81,7 +81,8 @@ pub struct KeyArgs {
     #[arg(long, env = "LEEWARD_LOCAL_ENDPOINT", value_name = "URL")]
     #[arg(help_heading = "Storage")]
     #[serde(skip)]
-    pub(crate) local_endpoint: Option<String>,
+    #[doc(hidden)]
+    pub local_endpoint: Option<String>,
 
     /// Address of the new storage: `https://HOST[:PORT]`
     ///

@@ -62,6 +62,7 @@ impl Cli {
     }
 
     /// Parses `args` and ignores the environment.
+    #[cfg(test)]
     pub(crate) fn parse_without_variables(args: &[&str]) -> Result<Self, clap::Error> {
         let program = Self::command()
             .mut_args(ignore_variable)

@@ -100,7 +100,8 @@ pub struct LiveArgs {
     ///
     /// This needs the right to `patch`. `--dry-run server` does the same.
     #[arg(long, env = "LEEWARD_SERVER_DRY_RUN", value_parser = BoolishValueParser::new())]
-    pub(crate) server_dry_run: bool,
+    #[doc(hidden)]
+    pub server_dry_run: bool,
 
     /// How much to read of Secrets
     ///

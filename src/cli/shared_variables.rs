@@ -8,7 +8,7 @@ use std::ffi::OsStr;
 use clap::builder::{BoolishValueParser, PossibleValue, Resettable, TypedValueParser};
 use clap::{Arg, ArgMatches, Command};
 
-use super::flag_rules::{is_from_variable, is_set};
+use super::flag_rules::is_from_variable;
 use crate::state::credentials_file::CredentialsFile;
 
 /// The flags that fall back to their default if only another command accepts their variable's
@@ -64,12 +64,6 @@ pub(super) fn find_variable_to_ignore(command: &str, matches: &ArgMatches) -> Op
     match command {
         // A preview runs for any pull request, so it must not inherit the permission of `verify`.
         "preview" if variable("secrets") == Some("values") => Some("secrets"),
-        // Existing jobs set the variable for other commands, and rely on `verify` reading no Secret.
-        "verify"
-            if is_from_variable(matches, "read_secrets") && is_set(matches, "read_secrets") =>
-        {
-            Some("read_secrets")
-        }
         // These commands would take `STORAGE=FILE` for a path, and `key` would create that file.
         "backups" | "key" | "verify" if variable("credentials").is_some_and(names_storage) => {
             Some("credentials")

@@ -114,7 +114,8 @@ pub struct StatusForgeArgs {
     ///
     /// --pr does the same.
     #[arg(long, env = "LEEWARD_SHOW_PR", value_parser = BoolishValueParser::new())]
-    pub(crate) show_pr: bool,
+    #[doc(hidden)]
+    pub show_pr: bool,
 
     /// Service that hosts the repository [default: `forge` of leeward.yaml, else detected from the
     /// remote's address and the pipeline's variables]

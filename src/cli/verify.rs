@@ -94,11 +94,11 @@ pub struct VerifyLiveArgs {
     /// Check the backup with the keys in the storages' Secrets [default: `readSecrets` of
     /// leeward.yaml]
     ///
-    /// This is the same as `--secrets values`. For this command, `LEEWARD_READ_SECRETS` can only
-    /// forbid reading Secrets; `LEEWARD_SECRETS=values` allows it.
+    /// This is the same as `--secrets values`.
     #[arg(long, env = "LEEWARD_READ_SECRETS", value_parser = BoolishValueParser::new())]
     #[serde(skip)]
-    pub(crate) read_secrets: bool,
+    #[doc(hidden)]
+    pub read_secrets: bool,
 
     /// How much to read of the storages' Secrets
     ///
@@ -147,7 +147,8 @@ pub struct BackupArgs {
     /// --storage does the same.
     #[arg(long, env = "LEEWARD_TEST_STORAGE", value_name = "NAME")]
     #[serde(skip)]
-    pub(crate) test_storage: Option<String>,
+    #[doc(hidden)]
+    pub test_storage: Option<String>,
 
     /// Download every chunk of the backup and verify its checksum
     ///
@@ -190,7 +191,8 @@ pub struct WaitArgs {
     #[arg(long, env = "LEEWARD_WAIT_TIMEOUT", value_name = "SECONDS")]
     #[arg(value_parser = clap::value_parser!(u64).range(0..=604_800))]
     #[serde(skip)]
-    pub(crate) wait_timeout: Option<u64>,
+    #[doc(hidden)]
+    pub wait_timeout: Option<u64>,
 
     /// Ask Flux or Argo CD to sync now, by an annotation on its object
     #[arg(long, env = "LEEWARD_RECONCILE", value_parser = BoolishValueParser::new())]

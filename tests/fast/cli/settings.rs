@@ -109,11 +109,11 @@ fn read_secrets_applies_unless_a_flag_or_a_variable_forbids_it() {
 }
 
 #[test]
-fn verify_reads_secrets_only_with_a_flag_or_its_own_variable() {
+fn verify_reads_secrets_under_either_name_of_the_permission() {
     let stored = sites_with("context: us\n");
 
     for (flag, variable, is_allowed) in [
-        ("", ("LEEWARD_READ_SECRETS", "true"), false),
+        ("", ("LEEWARD_READ_SECRETS", "true"), true),
         ("", ("LEEWARD_SECRETS", "keyed-digest"), false),
         ("", ("LEEWARD_SECRETS", "values"), true),
         ("--read-secrets", ("LEEWARD_SECRETS", "none"), true),
@@ -123,6 +123,14 @@ fn verify_reads_secrets_only_with_a_flag_or_its_own_variable() {
         assert_eq!(traffic.sites, ["us"], "{:?}", traffic.run);
         assert_eq!(traffic.has_read_secret, is_allowed, "{flag} {variable:?}");
     }
+
+    let both = [
+        ("LEEWARD_READ_SECRETS", "true"),
+        ("LEEWARD_SECRETS", "none"),
+    ];
+    let traffic = observe(&stored, VERIFY, &both);
+    assert_eq!(traffic.sites, ["us"], "{:?}", traffic.run);
+    assert!(!traffic.has_read_secret);
 }
 
 #[test]
