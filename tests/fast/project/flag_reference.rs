@@ -1,16 +1,13 @@
 //! Generates the flag reference in `docs/command-line.md` from clap's model.
 
 use std::collections::BTreeMap;
-use std::path::Path;
 use std::sync::LazyLock;
 
 use clap::{Arg, Command, CommandFactory as _};
 use leeward::cli::Cli;
 use regex::{Captures, Regex};
 
-use super::pages::assert_snapshot;
-
-const MARKER: &str = "<!-- Generated from the code. To update: LEEWARD_UPDATE=1 cargo test --test fast project:: -->";
+use super::generated_page::{self, assert_generated};
 
 /// A flag that is the same in this many commands is described only once.
 const MIN_SHARING_COMMANDS: usize = 4;
@@ -74,7 +71,7 @@ fn describe(arg: &Arg) -> String {
             });
         }
     }
-    lines.join("<br>").replace('|', "\\|")
+    lines.join("<br>")
 }
 
 /// Joins the paragraphs of a help text into one line of sentences, with flags as code.
@@ -118,14 +115,11 @@ fn shared_rows(program: &Command) -> Vec<Row> {
 }
 
 fn table(rows: &[Row]) -> String {
-    let lines: Vec<String> = rows
+    let cells = rows
         .iter()
-        .map(|row| format!("| {} | {} |", row.usage, row.description))
-        .collect();
-    format!(
-        "| Argument | Description |\n| --- | --- |\n{}",
-        lines.join("\n")
-    )
+        .map(|row| [row.usage.clone(), row.description.clone()]);
+    let table = generated_page::table(["Argument", "Description"], cells);
+    table.trim_end().to_owned()
 }
 
 fn list_names(rows: &[Row]) -> String {
@@ -195,9 +189,5 @@ fn reference() -> String {
 
 #[test]
 fn the_flag_reference_matches_the_code() {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/command-line.md");
-    let page = std::fs::read_to_string(&path).unwrap();
-    let (written, _) = page.split_once(MARKER).expect("the page has the marker");
-
-    assert_snapshot(&path, &format!("{written}{MARKER}\n\n{}\n", reference()));
+    assert_generated("command-line.md", &format!("{}\n", reference()));
 }

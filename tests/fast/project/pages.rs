@@ -33,7 +33,7 @@ fn leeward(args: &[&str]) -> String {
 }
 
 /// Compares `text` with a file. With `LEEWARD_UPDATE`, writes the file first.
-pub(super) fn assert_snapshot(path: &Path, text: &str) {
+fn assert_snapshot(path: &Path, text: &str) {
     if env_var("LEEWARD_UPDATE").is_some() {
         std::fs::create_dir_all(path.parent().unwrap()).unwrap();
         std::fs::write(path, text).unwrap();
