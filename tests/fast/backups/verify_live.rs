@@ -389,6 +389,10 @@ fn running_and_failed_backups_are_no_damage() {
         json!([{"name": "failed", "state": "Failed"}])
     );
     assert!(fixture.us.api.requests().is_empty());
+
+    let text = fixture.verify(&["--read-secrets"]).success().stdout;
+    assert!(text.contains("not counting 1 that failed\n"), "{text}");
+    assert!(text.contains("`failed` cannot be restored"), "{text}");
 }
 
 #[test]

@@ -10,6 +10,7 @@ use crate::integrity::{
     BinlogCheck, Completeness, Continuity, Gap, IntegrityVerdict, Restorability, RestorableRange,
     Unchecked, best_backup,
 };
+use crate::model::observed::BackupState;
 use crate::model::quantity::format_size;
 use crate::report::clock::format_duration;
 use crate::report::phrases::{abbreviate_list, group_by_key, pluralize};
@@ -28,6 +29,7 @@ const HEADERS: [&str; 7] = [
 const STORAGE_COLUMN: usize = 1;
 const BINLOG_STORAGE_COLUMN: usize = 6;
 const DAMAGED: Label = Label::new("damaged", Style::Error);
+const FAILED: Label = Label::new("failed", Style::Warning);
 const GAP: Label = Label::new("gap", Style::Warning);
 const UNCHECKED: Label = Label::new("unchecked", Style::Warning);
 
@@ -86,6 +88,11 @@ fn headline(report: &BackupVerificationReport) -> String {
 
     if report.verdict == IntegrityVerdict::Failed && count("damaged") == 0 {
         parts.push("but the binlogs of the best one cannot all be replayed".to_owned());
+    }
+
+    let failed_count = report.clusters.iter().flat_map(failed_backups).count();
+    if failed_count > 0 {
+        parts.push(format!("not counting {failed_count} that failed"));
     }
 
     let verdict = match report.verdict {
@@ -166,7 +173,23 @@ fn write_restore(writer: &mut TextWriter, backup: &VerifiedBackup, now: Timestam
     writer.unwrapped_rows("from", [&backup.destination]);
 }
 
+/// Returns the quoted names of the Backups that the operator reports as failed, newest first.
+fn failed_backups(cluster: &ClusterVerification) -> Vec<String> {
+    let failed = BackupState::Failed.to_string();
+    let newest_first = cluster.skipped.iter().rev();
+    newest_first
+        .filter(|backup| backup.state == failed)
+        .map(|backup| format!("`{}`", backup.name))
+        .collect()
+}
+
 fn write_problems(writer: &mut TextWriter, cluster: &ClusterVerification) {
+    let failed = failed_backups(cluster);
+    if !failed.is_empty() {
+        let names = abbreviate_list(&failed);
+        writer.rows(FAILED, [format!("{names} cannot be restored")]);
+    }
+
     for backup in &cluster.backups {
         let damage = backup.restorability.damage();
         let text = damage.map(|damage| format!("`{}`: {damage}", backup.name));
