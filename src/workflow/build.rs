@@ -14,7 +14,7 @@ use crate::failure::{Failure, hint_of, kind_of, refused};
 use crate::kustomize::files::Files;
 use crate::kustomize::restrict::Restrictor;
 use crate::model::path::RepoPath;
-use crate::state::deployment::needs_outside_files;
+use crate::state::deployment::may_be_restricted;
 use crate::state::{BuildOptions, RepositoryOptions, Workspace};
 use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand};
 
@@ -68,7 +68,11 @@ fn suggest_restrictor(
     request: &BuildRequest<'_>,
     builder: &Builder,
 ) -> anyhow::Error {
-    if !needs_outside_files(files, root, request.restrictor, builder) {
+    let needs_outside_files = may_be_restricted(request.restrictor, &error)
+        && builder
+            .build(files, root, Restrictor::None, Extent::Whole)
+            .is_ok();
+    if !needs_outside_files {
         return error;
     }
     with_hint(&error, Hint::flag(Flag::LOAD_RESTRICTOR, "none"))

@@ -105,7 +105,7 @@ impl Deployment {
     pub(crate) fn load_clusters_unrestricted(&self, root: &Root) -> anyhow::Result<Vec<Cluster>> {
         // The restrictor changes no output, so the build that other callers need is tried first.
         match self.load_clusters(root, &self.builder) {
-            Err(error) if may_be_restricted(root, &error) => {
+            Err(error) if may_be_restricted(root.restrictor, &error) => {
                 self.load_clusters(&without_restrictor(root), &self.builder)
             }
             result => result,
@@ -119,7 +119,7 @@ impl Deployment {
         error: &anyhow::Error,
         builder: &Builder,
     ) -> bool {
-        may_be_restricted(root, error)
+        may_be_restricted(root.restrictor, error)
             && self
                 .build_cluster_manifests(&without_restrictor(root), builder)
                 .is_ok()
@@ -144,8 +144,8 @@ impl Deployment {
 }
 
 /// Returns whether the load restrictor may have caused `error`. A timeout would only be repeated.
-fn may_be_restricted(root: &Root, error: &anyhow::Error) -> bool {
-    root.restrictor != Restrictor::None && kind_of(error) == FailureKind::Refused
+pub(crate) fn may_be_restricted(restrictor: Restrictor, error: &anyhow::Error) -> bool {
+    restrictor != Restrictor::None && kind_of(error) == FailureKind::Refused
 }
 
 fn without_restrictor(root: &Root) -> Root {

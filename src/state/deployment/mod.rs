@@ -27,6 +27,7 @@ use builds::BuildCache;
 use fleet::BuiltFleet;
 
 pub(crate) use builds::apply_flux_changes;
+pub(crate) use builds::may_be_restricted;
 pub(crate) use clusters::ClusterSet;
 pub use clusters::select_one_cluster;
 pub(crate) use fleet::{SurveyedFleet, collect_fleet};
@@ -35,8 +36,7 @@ pub use read_clusters::read_clusters;
 pub(crate) use readers::ReaderIndex;
 pub use roots::build_manifests;
 pub(crate) use roots::{
-    BrokenRoot, load_root_clusters, needs_outside_files, render_kustomization, root_mentions,
-    uses_helm_charts,
+    BrokenRoot, load_root_clusters, render_kustomization, root_mentions, uses_helm_charts,
 };
 pub(crate) use unread::RootResults;
 

@@ -46,17 +46,6 @@ pub(crate) fn load_root_clusters(
     read_clusters(root, &built.with_flux_changes(root))
 }
 
-/// Returns whether a kustomization that has failed to build with `restrictor` builds without one.
-pub(crate) fn needs_outside_files(
-    files: &dyn Files,
-    folder: &RepoPath,
-    restrictor: Restrictor,
-    builder: &Builder,
-) -> bool {
-    restrictor != Restrictor::None
-        && (builder.build(files, folder, Restrictor::None, Extent::Whole)).is_ok()
-}
-
 /// Builds only as much of a root as is needed to get its cluster objects. Use
 /// [`build_deployed_root`] to get all objects.
 pub(super) fn build_cluster_manifests(
