@@ -41,7 +41,7 @@ impl World {
             sites: [Site::start("eu")?, Site::start("us")?],
             now,
         };
-        world.shell.current_dir = dir.to_owned();
+        world.shell.current_dir = dir.into();
         world.set_clock(start_of_day(now.checked_sub(START_BEFORE_NOW)?)?);
         world.set_credentials()?;
         world.create_repository()?;

@@ -21,7 +21,7 @@ const PLACEHOLDER_VALUES: [(&str, &str); 6] = [
 ];
 
 /// The flags of other programs that a page mentions without the program's name.
-const FOREIGN_FLAGS: &[&str] = &["--nometa"];
+const FOREIGN_FLAGS: &[&str] = &["--debug", "--include-ignored", "--nocapture", "--nometa"];
 
 /// Returns the words of each `leeward` command in a script.
 fn leeward_commands(script: &str) -> Vec<Vec<String>> {
