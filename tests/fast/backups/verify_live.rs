@@ -389,10 +389,26 @@ fn running_and_failed_backups_are_no_damage() {
         json!([{"name": "failed", "state": "Failed"}])
     );
     assert!(fixture.us.api.requests().is_empty());
+}
+
+#[test]
+fn a_failed_backup_comes_first_unless_a_later_one_has_succeeded() {
+    let fixture = Fixture::new();
+    for (site, hour) in [(&fixture.eu, "05"), (&fixture.us, "01")] {
+        let mut backup = site.backup("nightly", "old", "nightly", hour);
+        backup["status"]["state"] = "Failed".into();
+        site.api.put(backup);
+    }
 
     let text = fixture.verify(&["--read-secrets"]).success().stdout;
-    assert!(text.contains("not counting 1 that failed\n"), "{text}");
-    assert!(text.contains("`failed` cannot be restored"), "{text}");
+    let report = fixture.report(&[], SUCCESS);
+
+    assert!(
+        text.starts_with("The latest backup of eu:shop/db failed."),
+        "{text}"
+    );
+    assert_eq!(report["clusters"][0]["failed_backup"], "nightly");
+    assert_eq!(report["clusters"][1]["failed_backup"], Value::Null);
 }
 
 #[test]

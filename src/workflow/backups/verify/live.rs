@@ -215,14 +215,26 @@ pub(crate) fn verify_connected(
         }
     }
 
-    ClusterVerification::new(CheckedCluster {
+    let mut result = ClusterVerification::new(CheckedCluster {
         cluster: cluster.selector.clone(),
         source: Some(client.describe()),
         backups,
         has_newer_backup: cluster.has_newer_backup,
         skipped,
         unchecked: cluster.unchecked.clone(),
-    })
+    });
+    result.failed_backup = latest_failure(cluster);
+    result
+}
+
+/// Returns the name of the newest finished Backup, if it failed.
+fn latest_failure(cluster: &SelectedCluster) -> Option<String> {
+    let latest = cluster
+        .backups
+        .iter()
+        .rfind(|backup| matches!(backup.state, BackupState::Succeeded | BackupState::Failed))?;
+    let has_failed = latest.state == BackupState::Failed && !cluster.has_newer_backup;
+    has_failed.then(|| latest.meta.name.clone())
 }
 
 fn verify_backup(

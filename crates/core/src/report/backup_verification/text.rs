@@ -10,7 +10,6 @@ use crate::integrity::{
     BinlogCheck, Completeness, Continuity, Gap, IntegrityVerdict, Restorability, RestorableRange,
     Unchecked, best_backup,
 };
-use crate::model::observed::BackupState;
 use crate::model::quantity::format_size;
 use crate::report::clock::format_duration;
 use crate::report::phrases::{abbreviate_list, group_by_key, pluralize};
@@ -40,6 +39,7 @@ pub(super) fn render(report: &BackupVerificationReport, with_details: bool) -> S
         IntegrityVerdict::NotChecked => Style::Warning,
         IntegrityVerdict::Failed => Style::Error,
     };
+    write_failed_backups(&mut writer, report);
     writer.styled_sentence(style, &headline(report));
     for unchecked in &report.unchecked {
         write_unchecked(&mut writer, "", unchecked);
@@ -72,6 +72,22 @@ pub(super) fn render(report: &BackupVerificationReport, with_details: bool) -> S
     writer.finish()
 }
 
+/// The verdict covers only stored data, so it can pass after a night without a backup.
+fn write_failed_backups(writer: &mut TextWriter, report: &BackupVerificationReport) {
+    let clusters: Vec<String> = report
+        .clusters
+        .iter()
+        .filter(|cluster| cluster.failed_backup.is_some())
+        .map(|cluster| report.label(cluster))
+        .collect();
+    if !clusters.is_empty() {
+        let names = abbreviate_list(&clusters);
+        let text =
+            format!("The latest backup of {names} failed. This result is for the other backups:");
+        writer.styled_sentence(Style::Warning, &text);
+    }
+}
+
 /// Returns, for example, `Failed: 2 of 3 backups complete, 1 damaged`.
 fn headline(report: &BackupVerificationReport) -> String {
     let count = |state: &str| {
@@ -88,11 +104,6 @@ fn headline(report: &BackupVerificationReport) -> String {
 
     if report.verdict == IntegrityVerdict::Failed && count("damaged") == 0 {
         parts.push("but the binlogs of the best one cannot all be replayed".to_owned());
-    }
-
-    let failed_count = report.clusters.iter().flat_map(failed_backups).count();
-    if failed_count > 0 {
-        parts.push(format!("not counting {failed_count} that failed"));
     }
 
     let verdict = match report.verdict {
@@ -173,21 +184,10 @@ fn write_restore(writer: &mut TextWriter, backup: &VerifiedBackup, now: Timestam
     writer.unwrapped_rows("from", [&backup.destination]);
 }
 
-/// Returns the quoted names of the Backups that the operator reports as failed, newest first.
-fn failed_backups(cluster: &ClusterVerification) -> Vec<String> {
-    let failed = BackupState::Failed.to_string();
-    let newest_first = cluster.skipped.iter().rev();
-    newest_first
-        .filter(|backup| backup.state == failed)
-        .map(|backup| format!("`{}`", backup.name))
-        .collect()
-}
-
 fn write_problems(writer: &mut TextWriter, cluster: &ClusterVerification) {
-    let failed = failed_backups(cluster);
-    if !failed.is_empty() {
-        let names = abbreviate_list(&failed);
-        writer.rows(FAILED, [format!("{names} cannot be restored")]);
+    if let Some(name) = &cluster.failed_backup {
+        let text = format!("the latest Backup, `{name}`; `leeward diagnose` finds the cause");
+        writer.rows(FAILED, [text]);
     }
 
     for backup in &cluster.backups {
