@@ -131,6 +131,28 @@ fn a_successful_backup_resolves_collector_errors_only_if_the_collector_runs_agai
 }
 
 #[test]
+fn a_collector_that_runs_again_is_no_reason_to_turn_it_off() {
+    let hint_for_state = |state: Value| {
+        let ended = json!({"terminated": {"exitCode": 1, "finishedAt": "2026-11-22T09:59:00Z"}});
+        let mut live = LiveCluster::during_outage();
+        live.collector_pods = vec![collector_pod(
+            &json!({"restartCount": 12, "state": state, "lastState": ended}),
+        )];
+
+        let findings = field(&live.diagnose_json(), "/site/findings");
+        let mut findings = findings.as_array().unwrap().iter();
+        let finding = findings.find(|finding| finding["id"] == "collector-down");
+        finding.unwrap()["hint"].clone()
+    };
+
+    assert_eq!(
+        hint_for_state(json!({"waiting": {"reason": "CrashLoopBackOff"}})),
+        "spec.backup.pitr.enabled: false"
+    );
+    assert_eq!(hint_for_state(json!({"running": {}})), Value::Null);
+}
+
+#[test]
 fn the_latest_failed_backup_decides_the_cause() {
     let mut live = ready_cluster_with_failed_backup();
     live.backups.push(scheduled_backup(

@@ -165,6 +165,14 @@ fn check_collector(observed: &Observed) -> Option<Finding> {
         .sum();
 
     if may_use_pitr && is_collector_failing(observed) {
+        let mut containers = observed.collectors.iter().flat_map(|pod| &pod.containers);
+        if restarts > 0 && containers.all(|container| container.is_running) {
+            let message = format!(
+                "the binlog collector runs, but has restarted recently ({restarts} restarts): if it keeps failing, no backup starts on any storage"
+            );
+            return Some(Finding::warn(ids::COLLECTOR_DOWN, message));
+        }
+
         let message = format!(
             "the binlog collector does not run ({restarts} restarts): the cluster will go to `error`, and then no backup starts on any storage"
         );
