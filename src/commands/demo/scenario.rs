@@ -67,6 +67,10 @@ impl Scenario {
         let live_diff =
             first_diff_block(&pull_request.body).context("the pull request has no diff")?;
         self.transcript.show(live_diff);
+        self.transcript.show(
+            "Point-in-time recovery pauses, because it blocks all backups while its storage is down. The schedule\n\
+             gets a new name, so that its retention does not delete the good backups on minio-a.\n",
+        );
 
         // Like `diff`, `preview` exits with 1 if there are differences.
         let preview = format!("leeward preview --head {branch} --cluster eu:shop/db");
@@ -127,11 +131,14 @@ impl Scenario {
 
         self.transcript.show(&format!(
             "\nThe stand-ins have stopped. The commits, overlay.diff and the four pull requests are here:\n  \
-             cd {}\n\
-             `leeward demo --details` shows every step. In your own GitOps repository, this only reads Git:\n  \
-             leeward check --git-only\n",
+             cd {}\n",
             quoted(&dir.display().to_string())
         ));
+        self.transcript
+            .show_in_summary("`leeward demo --details` shows every step. ");
+        self.transcript.show(
+            "In your own GitOps repository, this only reads Git:\n  leeward check --git-only\n",
+        );
         Ok(())
     }
 

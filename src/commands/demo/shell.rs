@@ -29,7 +29,8 @@ impl Shell {
     /// Fails if git is not installed.
     #[expect(clippy::disallowed_methods, reason = "the child processes need git")]
     pub(super) fn new(leeward: &Path) -> anyhow::Result<Self> {
-        let home = tempfile::tempdir().context("failed to create a temporary folder")?;
+        let home = tempfile::tempdir()
+            .context("failed to create a temporary folder in $TMPDIR or /tmp")?;
         let variables = BTreeMap::from([
             ("PATH", std::env::var_os("PATH").unwrap_or_default()),
             ("HOME", home.path().into()),
@@ -65,7 +66,7 @@ impl Shell {
 
     /// Runs a command line that must end in the given way, and returns its stdout.
     pub(super) fn run_expecting(&self, line: &str, expected: ExitReason) -> anyhow::Result<String> {
-        let _timer = tracing::info_span!("run", %line);
+        let _timer = tracing::info_span!("in the demo's own repository:", %line);
         let context = || format!("failed to run `{line}`");
         let words = shlex::split(line).with_context(context)?;
         let (program, arguments) = words.split_first().with_context(context)?;

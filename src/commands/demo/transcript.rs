@@ -3,7 +3,7 @@
 #[derive(Default)]
 pub(super) struct Transcript {
     pub(super) summary: String,
-    /// The output of `--details`, which includes the summary.
+    /// The output of `--details`.
     pub(super) details: String,
 }
 
@@ -11,6 +11,10 @@ impl Transcript {
     pub(super) fn show(&mut self, text: &str) {
         self.summary.push_str(text);
         self.details.push_str(text);
+    }
+
+    pub(super) fn show_in_summary(&mut self, text: &str) {
+        self.summary.push_str(text);
     }
 
     pub(super) fn show_in_details(&mut self, text: &str) {
