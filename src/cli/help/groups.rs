@@ -17,7 +17,8 @@ const GROUPS: [(&str, &[&str]); 4] = [
 
 const WHERE_TO_START: &str = "\
 Start with `leeward demo`, then run `leeward init` in your GitOps repository.
-If backups are failing now, run `leeward diagnose --context NAME`.
+If backups are failing now, run `leeward advance`. Without any setup,
+`leeward diagnose --context NAME` finds the cause.
 Add -h to a command for its usual flags and examples, or --help for all flags.";
 
 /// An extension trait, because clap's derive attributes can only call methods.

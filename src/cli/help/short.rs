@@ -202,16 +202,10 @@ pub(super) const SHORT_HELP: [ShortHelp; 18] = [
     },
     ShortHelp {
         command: "key",
-        flags: &[
-            "storage",
-            "credentials",
-            "read_secrets",
-            "revoke",
-            "context",
-        ],
+        flags: &["storage", "to", "credentials", "read_secrets", "revoke"],
         examples: [
             (
-                "Create and test a new key, and note which key it replaces",
+                "Test a new key; to create it on MinIO, add --admin-credentials FILE",
                 "leeward key --storage minio-a --credentials ../new.env --read-secrets",
             ),
             (

@@ -6,7 +6,7 @@ use jiff::Timestamp;
 
 use super::snapshot::Snapshot;
 use crate::advance::{Outage, Progress, Reason, Rescue, RescueEvidence, SiteLocation};
-use crate::diagnose::{Cause, ProbeSummary};
+use crate::diagnose::{Cause, ProbeSummary, Remedy};
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::duration::format_time;
 use crate::model::observed::BackupObject;
@@ -115,9 +115,19 @@ impl ClusterFailure<'_> {
     /// Hands the diagnosis over to a person.
     pub(super) fn to_progress(&self) -> Progress {
         let message = format!("{}: {}", self.describe_cause(), self.report.advice);
+        let progress = Progress::new(Reason::Diagnosis, message);
+
+        if self.report.remedy == Remedy::Rotate
+            && let Some((storage, _)) = self.failing_storage()
+        {
+            // A rotation helps only after the Secret has a working key.
+            return progress
+                .hint(self.snapshot.new_key_command(self.cluster, &storage))
+                .hint(self.snapshot.rotate_command(self.cluster, &storage));
+        }
+
         let next = self.report.next.clone();
-        let hint = next.unwrap_or_else(|| self.snapshot.diagnose_command(self.cluster).into());
-        Progress::new(Reason::Diagnosis, message).hint(hint)
+        progress.hint(next.unwrap_or_else(|| self.snapshot.diagnose_command(self.cluster).into()))
     }
 
     pub(super) fn to_step(&self) -> AdvanceStep {

@@ -3,9 +3,9 @@
 use super::snapshot::Snapshot;
 use crate::kubernetes::KubeOptions;
 use crate::model::cluster::Cluster;
-use crate::model::incident::{Incident, Stage};
+use crate::model::incident::{Action, Incident, Stage};
 use crate::next::{FlagOrder, Invocation, Keys, Proposal, Step, Verification};
-use crate::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand};
+use crate::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand, placeholder};
 
 impl Snapshot<'_> {
     pub(super) fn command(&self, subcommand: Subcommand) -> SuggestedCommand {
@@ -37,6 +37,43 @@ impl Snapshot<'_> {
             ..Proposal::new(incident, stage)
         });
         self.invocation(&self.request.access).command(&step)
+    }
+
+    /// Returns the command that creates or tests a new key for a storage of `cluster`.
+    pub(super) fn new_key_command(&self, cluster: &Cluster, storage: &str) -> SuggestedCommand {
+        self.command(Subcommand::Key)
+            .append(&self.select_key_users(cluster, storage))
+            .flag(Flag::CREDENTIALS, placeholder("FILE"))
+            .append(&self.access_flags())
+    }
+
+    /// Returns the command that opens one pull request for all clusters that have got the new key.
+    pub(super) fn rotate_command(&self, cluster: &Cluster, storage: &str) -> SuggestedCommand {
+        self.command(Subcommand::Propose)
+            .append(&self.select_key_users(cluster, storage))
+            .flag(Flag::ACTION, Action::Rotate.as_str())
+            .append(&self.access_flags())
+            .switch(Flag::PR)
+    }
+
+    /// Returns the flags that select `storage` in each cluster where it has the same server and
+    /// Secret name as in `cluster`.
+    fn select_key_users(&self, cluster: &Cluster, storage: &str) -> Arguments {
+        let key_source = |cluster: &Cluster| {
+            let storage = cluster.backup.storages.get(storage)?;
+            let secret = storage.credentials_secret().map(str::to_owned);
+            Some((storage.endpoint(), secret))
+        };
+        let source = key_source(cluster);
+        let (users, others): (Vec<&Cluster>, Vec<&Cluster>) = (self.clusters.iter())
+            .filter(|other| other.backup.storages.contains_key(storage))
+            .partition(|other| key_source(other) == source);
+
+        let flags = Flag::STORAGE.with(storage);
+        if others.is_empty() {
+            return flags;
+        }
+        flags.append(&Flag::CLUSTER.with_each(users.iter().map(|user| &user.id)))
     }
 
     pub(super) fn revoke_command(&self, incident: &Incident) -> SuggestedCommand {

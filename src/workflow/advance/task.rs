@@ -85,7 +85,7 @@ impl<'a> Task<'a> {
         {
             progress
                 .message
-                .push_str("; the old key stays valid until you disable it");
+                .push_str("; disable the old key if it still works");
             progress
                 .hints
                 .push(snapshot.revoke_command(&open.incident).into());

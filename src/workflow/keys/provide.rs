@@ -149,7 +149,9 @@ impl KeyContext<'_> {
         let path = &self.request.key_file;
         if self.admin_keys.is_none() {
             let message = format!(
-                "`{}` does not exist, and without admin credentials leeward cannot make a key",
+                "`{}` does not exist: write a key to it as AWS_ACCESS_KEY_ID and \
+                 AWS_SECRET_ACCESS_KEY, or, for leeward to make one on MinIO, name a file with an \
+                 admin's key, such as MINIO_ROOT_USER and MINIO_ROOT_PASSWORD",
                 path.display()
             );
             return Err(refused(message)

@@ -14,6 +14,7 @@ impl KeyContext<'_> {
         KeyReport {
             operation,
             storage: self.scope.name.clone(),
+            is_target: !matches!(self.request.storage, KeyStorage::Existing(_)),
             endpoint: self.scope.server().endpoint.url().to_owned(),
             file: self.request.key_file.display().to_string(),
             clusters: self

@@ -278,7 +278,7 @@ fn scope_of_target(
 
     if scope.locations.is_empty() {
         let message = format!(
-            "leeward.yaml has no target `{}`",
+            "leeward.yaml has no target `{}` on the base branch; a new target has to be merged and fetched first",
             target_name.escape_debug()
         );
         let flags = match closest_name(target_name, known_targets.iter().map(String::as_str)) {

@@ -100,6 +100,7 @@ impl SetupState<'_> {
             None => {}
         }
         steps.extend(self.cronjob_step());
+        steps.extend(self.target_step());
         steps
     }
 
@@ -221,6 +222,16 @@ impl SetupState<'_> {
         let is_needed = !self.cronjob_sites.is_empty() && !self.config.has_targets();
         let text = "At the top of the repository, add the target's Secret to the roles.";
         is_needed.then(|| step(text, commands))
+    }
+
+    fn target_step(&self) -> Option<SetupStep> {
+        let check = self
+            .repository
+            .apply_to(SuggestedCommand::leeward(Subcommand::Check));
+        let text = "Once the files are merged and fetched, create the target's bucket and Secret. \
+                    On MinIO, `leeward key --to TARGET --credentials FILE` helps with both. \
+                    Then test the failover.";
+        (!self.config.has_targets()).then(|| step(text, [check.into()]))
     }
 
     fn manual_run_step(&self) -> SetupStep {

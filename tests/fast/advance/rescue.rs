@@ -91,6 +91,62 @@ fn a_rotation_under_review_does_not_hide_an_outage() {
     assert!(world.open_pulls()[1].title.starts_with("Fail over"));
 }
 
+fn refuse_key(world: &World) {
+    let log = "An error occurred (InvalidAccessKeyId) when calling the ListObjectsV2 operation: \
+        The Access Key Id you provided does not exist in our records.\n";
+    for site in &world.sites {
+        site.schedule_backup(world.now);
+        site.run_backups(world.now, |_| Some(log.to_owned()));
+    }
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn sites_with_their_own_secret_or_server_get_their_own_key() {
+    for (from, to) in [
+        ("credentialsSecret: keys", "credentialsSecret: us-keys"),
+        ("127.0.0.1", "localhost"),
+    ] {
+        let mut world = World::healthy_with(|repo| {
+            repo.write("us/db.yaml", &repo.read(MANIFEST).replace(from, to));
+            repo.write("us/kustomization.yaml", "resources: [db.yaml]\n");
+        });
+        refuse_key(&world);
+
+        let hints = world.advance().hints();
+
+        assert_eq!(
+            hints,
+            [
+                "leeward key --storage old --cluster eu:shop/db --credentials FILE",
+                "leeward propose --storage old --cluster eu:shop/db --action rotate --pr",
+                "leeward key --storage old --cluster us:shop/db --credentials FILE",
+                "leeward propose --storage old --cluster us:shop/db --action rotate --pr",
+            ]
+        );
+    }
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_refused_key_is_replaced_before_the_rotation_is_proposed() {
+    let mut world = World::healthy();
+    refuse_key(&world);
+
+    let hints = world.advance().assert_reasons(["diagnosis"; 2]).hints();
+
+    // Both sites get the same commands, because they share one key and one pull request.
+    let commands = [
+        "leeward key --storage old --credentials FILE",
+        "leeward propose --storage old --action rotate --pr",
+    ];
+    assert_eq!(hints, commands.repeat(2));
+    assert!(!world.advance_text().contains("***"));
+
+    world.follow(&hints[1]).success();
+    world.advance().assert_reasons(["approval"; 2]);
+}
+
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn a_choice_of_targets_is_left_to_a_person() {

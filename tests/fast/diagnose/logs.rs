@@ -49,9 +49,9 @@ fn the_report_shows_the_cause_the_log_line_and_the_next_command() {
       evidence  pod.log:2
                   An error occurred (InvalidAccessKeyId) when calling the ListObjectsV2 operation: The
                   AWS Access Key Id you provided does not exist in our records.
-      to do     rotate: if `endpointUrl` names the server that issued the key, make a new key with
-                `leeward key --credentials FILE`; until its Secret has one that works, old backups can
-                be neither restored nor deleted
+      to do     rotate: if `endpointUrl` names the server that issued the key, first make a new key with
+                `leeward key` and put it into the Secret; until its Secret has one that works, old
+                backups can be neither restored nor deleted
     Next: leeward plan --cluster pxc/cluster1 --storage minio-a --action rotate
     "#);
 
@@ -65,9 +65,9 @@ fn the_report_shows_the_cause_the_log_line_and_the_next_command() {
       evidence  pod.log:2
                   An error occurred (InvalidAccessKeyId) when calling the ListObjectsV2 operation: The
                   AWS Access Key Id you provided does not exist in our records.
-      to do     rotate: if `endpointUrl` names the server that issued the key, make a new key with
-                `leeward key --credentials FILE`; until its Secret has one that works, old backups can
-                be neither restored nor deleted
+      to do     rotate: if `endpointUrl` names the server that issued the key, first make a new key with
+                `leeward key` and put it into the Secret; until its Secret has one that works, old
+                backups can be neither restored nor deleted
     Next: leeward plan --storage STORAGE --action rotate
     ```
 
@@ -80,9 +80,9 @@ fn the_report_shows_the_cause_the_log_line_and_the_next_command() {
                   An error occurred (InvalidAccessKeyId) when calling the ListObjectsV2 operation: The
                   AWS Access Key Id you provided does not exist in our records.
       read      pod.log, 4 lines
-      to do     rotate: if `endpointUrl` names the server that issued the key, make a new key with
-                `leeward key --credentials FILE`; until its Secret has one that works, old backups can
-                be neither restored nor deleted
+      to do     rotate: if `endpointUrl` names the server that issued the key, first make a new key with
+                `leeward key` and put it into the Secret; until its Secret has one that works, old
+                backups can be neither restored nor deleted
     Next: leeward plan --storage STORAGE --action rotate
     ```
 

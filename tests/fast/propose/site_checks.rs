@@ -134,7 +134,7 @@ fn read_secrets_finds_a_missing_key() {
     let [eu, us] = plan(&stored, &FAILOVER, &["--read-secrets"]);
     assert_eq!(
         find(&eu, "secret-found").unwrap()["fact"],
-        "Secret `keys` exists and has both keys"
+        "Secret `keys` has an access key and a secret key"
     );
     assert_ids(&us, &["secret-incomplete"], &["secret-found"]);
 }

@@ -283,8 +283,10 @@ fn the_printed_git_commands_push_only_the_new_files() {
     repo.git(&["add", "private.txt"]);
 
     let report = init(&repo, &["--ci", "github"]);
-    let last_step = report["steps"].as_array().unwrap().last().unwrap();
-    let line = last_step["commands"][0].as_str().unwrap();
+    let line = (report["steps"].as_array().unwrap().iter())
+        .filter_map(|step| step["commands"][0].as_str())
+        .find(|line| line.starts_with("git "))
+        .unwrap();
     let output = repo.shell_command(line).output().unwrap();
     assert!(output.status.success(), "{output:?}");
 

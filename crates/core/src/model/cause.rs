@@ -94,7 +94,7 @@ causes! {
         "correct the scheme (`http://` or `https://`) and the port in `endpointUrl`";
     /// The server does not know the access key, or has it disabled.
     AccessKeyUnknown: Storage, Rotate, "the access key is unknown to the storage, or disabled",
-        "if `endpointUrl` names the server that issued the key, make a new key with `leeward key --credentials FILE`; \
+        "if `endpointUrl` names the server that issued the key, first make a new key with `leeward key` and put it into the Secret; \
          until its Secret has one that works, old backups can be neither restored nor deleted";
     /// The secret key does not match the access key.
     SecretKeyWrong: Storage, Rotate, "the secret key does not match the access key",

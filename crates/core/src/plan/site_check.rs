@@ -169,7 +169,7 @@ impl ClusterPlan {
                 }
                 SecretState::HasBothKeys => Finding::note(
                     ids::SECRET_FOUND,
-                    format!("Secret `{name}` exists and has both keys"),
+                    format!("Secret `{name}` has an access key and a secret key"),
                 ),
                 SecretState::Incomplete(reason) => Finding::warn(
                     ids::SECRET_INCOMPLETE,

@@ -22,6 +22,10 @@ pub struct KeyReport {
     pub operation: KeyOperation,
     /// The storage, or the target.
     pub storage: String,
+    /// Whether `storage` is a target, so that `next` starts a failover.
+    #[doc(hidden)]
+    #[serde(skip)]
+    pub is_target: bool,
     pub endpoint: String,
     /// The file with the key.
     pub file: String,
@@ -329,6 +333,12 @@ impl Report for KeyReport {
 
         writer.rows(WARNING, &self.warnings);
         self.write_deliveries(&mut writer, with_details);
+        if self.is_target && self.next.is_some() {
+            writer.sentence(
+                "The next command moves the backups to this target. If you are only preparing for \
+                 an outage, run `leeward check` instead.",
+            );
+        }
         writer.next_commands(&self.next);
         writer.finish()
     }
@@ -354,6 +364,7 @@ mod tests {
         let report = KeyReport {
             operation: KeyOperation::Tested,
             storage: "minio-a".to_owned(),
+            is_target: false,
             endpoint: String::new(),
             file: "new.env".to_owned(),
             clusters: Vec::new(),

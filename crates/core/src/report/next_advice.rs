@@ -95,7 +95,7 @@ fn explain(run: &VerifyRun<'_>, decision: &AfterVerify<'_>) -> Option<String> {
             "Backups go to volumes, without point-in-time recovery. Move them to S3.".into()
         }
         AfterVerify::RevokeOldKey(_) => {
-            "The new key works, and the old one stays valid until you disable it. \
+            "The new key works. Disable the old one if it still works. \
              On MinIO, the next command does that; `--credentials` names the file with the new key."
                 .into()
         }

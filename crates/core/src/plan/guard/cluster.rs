@@ -99,7 +99,7 @@ fn check_rotated_secrets(context: &GuardContext) -> Vec<Finding> {
     else {
         // The Secret keeps its name, so the user has to replace its content.
         let message = format!(
-            "put the new keys into Secret `{original_secret}` before you merge this, and keep the old keys valid until then"
+            "put the new keys into Secret `{original_secret}` before you merge this, because the binlog collector reads them when it restarts; do not disable a working key before that"
         );
         return vec![Finding::warn(ids::SECRET_CONTENT, message)];
     };

@@ -131,7 +131,7 @@ fn warn_pruning_stops(context: &GuardContext) -> Option<Finding> {
         ""
     };
     let message = format!(
-        "existing backups of `{}` on `{storages}` are kept and no longer pruned: delete them by hand once you no longer need them{caveat}",
+        "existing backups of `{}` on `{storages}` are not pruned unless the schedule returns there: delete them by hand once you no longer need them{caveat}",
         names.join("`, `")
     );
 

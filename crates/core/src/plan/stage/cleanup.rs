@@ -295,7 +295,7 @@ pub(in crate::plan) fn check(
 
     for secret in secrets_before.difference(&secrets_after) {
         let message = format!(
-            "no storage of this cluster uses Secret `{secret}` now: delete it if nothing else needs it"
+            "no storage of this cluster uses Secret `{secret}` now: keep it if a target in leeward.yaml names it, or if you may restore from that storage"
         );
         findings.push(Finding::note(ids::SECRET_UNUSED, message));
     }

@@ -138,8 +138,8 @@ fn removes_a_storage_only_if_it_has_no_backups() {
     assert!(is_removed(&empty));
     empty.assert_findings(
         "secret-unused",
-        "note: no storage of this cluster uses Secret `a-keys` now: delete it if nothing \
-         else needs it",
+        "note: no storage of this cluster uses Secret `a-keys` now: keep it if a target in \
+         leeward.yaml names it, or if you may restore from that storage",
     );
 }
 

@@ -75,13 +75,13 @@ fn warns_that_an_unfinished_backup_blocks_later_ones() {
 fn a_rotation_names_the_secret_to_update_or_keep() {
     PlanCase::rotate(None).assert_findings(
         "secret-content",
-        "warn: put the new keys into Secret `a-keys` before you merge this, and keep the \
-         old keys valid until then",
+        "warn: put the new keys into Secret `a-keys` before you merge this, because the \
+         binlog collector reads them when it restarts; do not disable a working key before that",
     );
     PlanCase::rotate(Some("a-keys")).assert_findings(
         "secret-content",
-        "warn: put the new keys into Secret `a-keys` before you merge this, and keep the \
-         old keys valid until then",
+        "warn: put the new keys into Secret `a-keys` before you merge this, because the \
+         binlog collector reads them when it restarts; do not disable a working key before that",
     );
 
     PlanCase::rotate(Some("a-keys-2")).assert_findings(

@@ -202,7 +202,7 @@ fn warns_about_crons_that_break_the_operator() {
 fn warns_that_old_backups_are_no_longer_pruned() {
     PlanCase::failover().assert_findings(
         "retention-frozen",
-        "warn: existing backups of `daily` on `minio-a` are kept and no longer pruned: \
+        "warn: existing backups of `daily` on `minio-a` are not pruned unless the schedule returns there: \
          delete them by hand once you no longer need them",
     );
     let on_old_operator = PlanCase::failover()

@@ -125,7 +125,7 @@ fn write_notes_summary<'a>(
     let mut notes = BTreeSet::new();
     for finding in findings {
         if finding.id == ids::BUFFER_CAPACITY {
-            capacities.insert(format!("{} for each cluster", finding.message));
+            capacities.insert(format!("for each cluster, {}", finding.message));
         }
         if finding.id == ids::READ_FAILED {
             read_failures.insert(&finding.message);

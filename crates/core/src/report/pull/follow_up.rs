@@ -139,7 +139,7 @@ fn describe_next_step(state: IncidentState) -> String {
             "then waits for the original storage and proposes to fail back. To stay on the new storage, \
              propose `--stage cleanup`."
         }
-        _ => return "nothing is left to do. Backups keep going to the same storage.".to_owned(),
+        _ => return "the incident is closed. Backups keep going to the same storage, and no data is removed from any bucket.".to_owned(),
     };
 
     let first = if state.needs_full_backup {

@@ -91,7 +91,7 @@ findings! {
     }
 
     RETENTION_FROZEN = "retention-frozen" {
-        meaning: "Backups on the old storage are kept and no longer pruned.",
+        meaning: "Backups on the old storage are not pruned unless the schedule returns there.",
         action: "Delete them by hand when you no longer need them.",
     }
 

@@ -15,8 +15,8 @@ findings! {
     }
 
     COLLECTOR_DOWN = "collector-down" {
-        meaning: "The binlog collector does not run, which will stop all backups.",
-        action: "Turn point-in-time recovery off until the storage works.",
+        meaning: "The binlog collector is down or has just restarted. That can stop all backups.",
+        action: "If it stays down, turn point-in-time recovery off until the storage works.",
     }
 
     COLLECTOR_GONE = "collector-gone" {

@@ -71,6 +71,6 @@ findings! {
 
     SECRET_UNUSED = "secret-unused" {
         meaning: "No storage of the cluster names this Secret now.",
-        action: "Delete it if nothing else needs it.",
+        action: "Keep it if a target names it, or if you may restore from that storage.",
     }
 }
