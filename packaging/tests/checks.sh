@@ -50,7 +50,7 @@ check_demo() {
 
 # Prints the oldest glibc that the documentation promises.
 documented_glibc() {
-    grep -m 1 -oE 'glibc [0-9]+\.[0-9]+ or newer' "$checkout/docs/setup.md" | cut -d ' ' -f 2 ||
+    tr '\n' ' ' <"$checkout/docs/setup.md" | grep -oE 'glibc [0-9]+\.[0-9]+ or newer' | cut -d ' ' -f 2 ||
         fail "docs/setup.md does not say 'glibc VERSION or newer'"
 }
 
