@@ -91,6 +91,22 @@ fn a_rotation_under_review_does_not_hide_an_outage() {
     assert!(world.open_pulls()[1].title.starts_with("Fail over"));
 }
 
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_rotation_does_not_redact_names_in_a_failover_on_the_same_day() {
+    let mut world = World::healthy();
+    let rotate = "leeward propose --storage old --action rotate --pr";
+    world.follow(rotate).success();
+    world.merge_and_apply();
+    world.start_outage();
+
+    world.advance();
+
+    let body = world.only_open_pull().body;
+    assert!(body.contains("name: daily-old-1122-2"), "{body}");
+    assert!(!body.contains("***"), "{body}");
+}
+
 fn refuse_key(world: &World) {
     let log = "An error occurred (InvalidAccessKeyId) when calling the ListObjectsV2 operation: \
         The Access Key Id you provided does not exist in our records.\n";

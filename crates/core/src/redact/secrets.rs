@@ -9,6 +9,7 @@ use base64::engine::general_purpose::STANDARD;
 use serde_json::Value;
 
 use super::{MIN_SECRET_LENGTH, helm_values};
+use crate::model::incident::REVISION_ANNOTATION;
 
 /// Environment variables that hold a forge token. Among child processes only git needs them, for
 /// credential helpers.
@@ -291,6 +292,11 @@ fn trim_punctuation(text: &str) -> &str {
 
 /// Returns the value of a field whose name marks it as a secret, rather than as a reference to one.
 pub(super) fn field_secret(key: &str, value: &Value) -> Option<String> {
+    // Its value is an incident id, which is also part of the names of Backups and schedules.
+    if key == REVISION_ANNOTATION {
+        return None;
+    }
+
     let unprefixed = key.rsplit('/').next().unwrap_or(key);
     let normalized = normalize_key(unprefixed);
     // A key such as `example.com/secret` holds a secret, whereas a plain `secret` names one.

@@ -59,6 +59,15 @@ fn finds_keys_pairs_headers_and_scripts_but_no_references() {
 }
 
 #[test]
+fn the_incident_id_of_a_rotation_is_no_secret() {
+    let object = json!({"annotations": {
+        "leeward/credentials-revision": "minio-a-1122",
+        "example.com/credentials-revision": "sesame",
+    }});
+    assert_eq!(secret_values(&object), ["sesame"]);
+}
+
+#[test]
 fn recognizes_sensitive_keys_in_any_spelling() {
     for key in [
         "password",
