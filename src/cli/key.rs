@@ -11,11 +11,11 @@ use serde::Serialize;
 /// Arguments of `key`.
 #[derive(Debug, Clone, Args, Serialize)]
 pub struct KeyArgs {
-    /// File with the new key; created if it is missing
+    /// File with the new key, or for the key that leeward creates
     ///
     /// The file has the lines `AWS_ACCESS_KEY_ID=…` and `AWS_SECRET_ACCESS_KEY=…`, and has to be
     /// outside of the repository. If it does not exist, leeward creates a key on MinIO and writes
-    /// it there.
+    /// it there, which needs admin credentials.
     #[arg(long, env = "LEEWARD_CREDENTIALS", value_name = "FILE")]
     #[arg(help_heading = "Key", required = true)]
     pub credentials: PathBuf,

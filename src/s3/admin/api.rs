@@ -139,10 +139,11 @@ impl AdminResponse {
 
         match (self.status, code.as_str()) {
             (200..=299, _) => Ok(self.body),
-            (_, "InvalidAccessKeyId" | "SignatureDoesNotMatch") => error(
-                ErrorReason::Forbidden,
-                "the storage refuses the admin credentials",
-            ),
+            (_, "InvalidAccessKeyId" | "SignatureDoesNotMatch") => {
+                let message = format!("the storage refuses the admin credentials ({code})");
+                Err(RequestError::new(ErrorReason::Forbidden, message)
+                    .hint("check that they are those of this storage's server"))
+            }
             (403, _) => error(ErrorReason::Forbidden, "the admin credentials lack a right"),
             (_, "XMinioIAMServiceAccountNotAllowed") => error(
                 ErrorReason::Conflict,
