@@ -381,7 +381,10 @@ impl<'a> RootSelection<'a> {
             findings.push(Finding::warn(ids::ROOT_LEFT_OUT, message).hint(hint));
         }
 
-        findings.extend(self.unreached_manifests.iter().map(|file| {
+        // A strategic merge patch looks like a manifest, but is in use without being included.
+        let unused_files =
+            (self.unreached_manifests.iter()).filter(|file| !self.tree.graph.is_patch(file));
+        findings.extend(unused_files.map(|file| {
             let message =
                 format!("`{file}` has a cluster that is not deployed: nothing includes the file");
             Finding::note(ids::CLUSTER_UNREACHED, message)

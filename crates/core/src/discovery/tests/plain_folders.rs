@@ -95,6 +95,23 @@ fn argo_reads_subfolders_only_with_recurse() {
 }
 
 #[test]
+fn a_patch_is_reported_only_if_no_kustomization_uses_it() {
+    let is_reported = |patches: &str| {
+        let kustomization = format!("resources: [cr.yaml]\n{patches}");
+        let tree = TestRepo::new(&[
+            ("pxc/cr.yaml", CLUSTER),
+            ("pxc/patch.yaml", CLUSTER),
+            ("pxc/kustomization.yaml", &kustomization),
+        ]);
+        finding_ids(&tree.discover()).contains(&"cluster-unreached")
+    };
+
+    assert!(is_reported(""));
+    assert!(!is_reported("patches: [{path: patch.yaml}]"));
+    assert!(!is_reported("patchesStrategicMerge: [patch.yaml]"));
+}
+
+#[test]
 fn a_cluster_that_nothing_includes_is_a_plain_root_only_when_there_is_no_other() {
     let mut files = vec![("deploy/cr.yaml", CLUSTER)];
     let discovery = TestRepo::new(&files).discover();
