@@ -1,8 +1,8 @@
 //! Proposes the failovers and buffers of a run, with one pull request for each failed server and
 //! target.
 //!
-//! Each cluster first goes through the rehearsal of `check`, and its target is probed. One that does
-//! not pass is left out and needs a person.
+//! Each cluster first goes through the rehearsal of `check`, and its targets are probed. One without
+//! a usable target is left out. It needs a person, unless its backups already go to a buffer.
 
 use std::collections::BTreeMap;
 
@@ -10,21 +10,22 @@ use super::diagnosis::Diagnoser;
 use super::incident_ids::IncidentIds;
 use super::proposal_spec::{ProbedTarget, ProposalSpec, RescueSpec};
 use super::proposals::{self, finish_all, report_refusal};
-use super::rescue::RescueGroup;
+use super::rescue::{RescueGroup, Trigger};
 use super::snapshot::Snapshot;
+use super::targets::ProbeFindings;
 use super::task::{Task, report_failure};
 use super::{RunLog, targets};
-use crate::failure::{Failure, refused};
+use crate::advance::{TargetCandidate, TargetObstacle, choose_target, keep_better_targets};
+use crate::failure::refused;
 use crate::model::backup::Storage;
 use crate::model::cluster::ClusterId;
-use crate::model::finding::{Finding, Level};
 use crate::model::incident::{Action, Stage};
-use crate::readiness::{RehearsalError, check_target_choice};
+use crate::readiness::check_target_choice;
 use crate::report::DiagnosisReport;
 use crate::s3::{S3Location, StalledServers};
 use crate::suggestion::{ArgumentValue, Arguments, Flag, Hint, placeholder};
 use crate::workflow::recovery::{
-    ClusterFindings, KeyOptions, RehearsedCluster, ServerFailure, ServerFailures, rehearse_failures,
+    KeyOptions, RehearsedCluster, ServerFailure, ServerFailures, rehearse_failures,
 };
 
 /// # Errors
@@ -65,7 +66,9 @@ fn rehearse(
 ) -> anyhow::Result<BTreeMap<ClusterId, RehearsedCluster>> {
     let mut failures = ServerFailures::new();
     for group in groups {
-        let chosen_target = snapshot.chosen_target(group);
+        // With `targetOrder`, the probes decide again for each cluster that fails later.
+        let follows_others = group.failure().is_some() && !snapshot.config().has_target_order();
+        let chosen_target = snapshot.chosen_target(group).filter(|_| follows_others);
         for task in group.members.iter().map(|&index| &tasks[index]) {
             let own_target = group
                 .proposed_incident(task)
@@ -95,21 +98,13 @@ fn rehearse(
 /// The plans of all failing clusters, and the results of probing their targets.
 struct Rehearsal<'a> {
     clusters: BTreeMap<ClusterId, RehearsedCluster>,
-    findings: ClusterFindings,
+    findings: ProbeFindings,
     stalled: &'a StalledServers,
-}
-
-/// The reason why a cluster gets no pull request.
-#[derive(PartialEq)]
-enum Obstacle {
-    PlanFailed(Failure),
-    PlanRefused(Vec<Finding>),
-    TargetUnusable(Vec<Finding>),
 }
 
 /// The tasks that have the same obstacle.
 struct LeftOut {
-    obstacle: Obstacle,
+    obstacle: TargetObstacle,
     members: Vec<usize>,
 }
 
@@ -126,9 +121,9 @@ impl LeftOut {
         }
 
         let progress = match self.obstacle {
-            Obstacle::PlanFailed(failure) => report_failure(&failure, &command),
-            Obstacle::PlanRefused(findings) => report_refusal(&findings, &command),
-            Obstacle::TargetUnusable(findings) => {
+            TargetObstacle::PlanFailed(failure) => report_failure(&failure, &command),
+            TargetObstacle::PlanRefused(findings) => report_refusal(&findings, &command),
+            TargetObstacle::TargetUnusable(findings) => {
                 report_refusal(&findings, &command).hint(command.append(&buffer_flags()))
             }
         };
@@ -156,7 +151,7 @@ impl Rehearsal<'_> {
         let mut batches: Vec<Batch> = Vec::new();
         let mut left_out: Vec<LeftOut> = Vec::new();
         for &index in &group.members {
-            match self.to_batch(index, &tasks[index].cluster.id) {
+            match self.to_batch(group, index, &tasks[index].cluster.id) {
                 Ok(single) => match batches
                     .iter_mut()
                     .find(|batch| batch.has_same_target(&single))
@@ -164,6 +159,7 @@ impl Rehearsal<'_> {
                     Some(batch) => batch.absorb(single),
                     None => batches.push(single),
                 },
+                Err(_) if matches!(group.trigger, Trigger::Buffered(_)) => {}
                 // Its open pull request stays as it is.
                 Err(_) if group.proposed_incident(&tasks[index]).is_some() => {}
                 Err(obstacle) => match left_out.iter_mut().find(|other| other.obstacle == obstacle)
@@ -181,43 +177,41 @@ impl Rehearsal<'_> {
     }
 
     /// Returns a batch with only the task at `index`.
-    fn to_batch(&self, index: usize, id: &ClusterId) -> Result<Batch, Obstacle> {
+    fn to_batch(
+        &self,
+        group: &RescueGroup<'_>,
+        index: usize,
+        id: &ClusterId,
+    ) -> Result<Batch, TargetObstacle> {
         let Some(RehearsedCluster { outages, .. }) = self.clusters.get(id) else {
             let message = format!("`{}` cannot be built for a recovery", id.root);
-            return Err(Obstacle::PlanFailed(refused(message)));
+            return Err(TargetObstacle::PlanFailed(refused(message)));
         };
         let Some(outage) = outages.first() else {
             let failure = refused("`leeward.yaml` has no target on another server");
-            return Err(Obstacle::PlanFailed(failure.hint(buffer_flags())));
+            return Err(TargetObstacle::PlanFailed(failure.hint(buffer_flags())));
         };
-        if let Some(choice) = check_target_choice(outages) {
+        let config = group.snapshot.config();
+        if let Some(choice) = check_target_choice(config, outages) {
             let hint = Hint::flag(Flag::TO, &outage.target);
-            return Err(Obstacle::PlanFailed(refused(choice.message).hint(hint)));
+            return Err(TargetObstacle::PlanFailed(
+                refused(choice.message).hint(hint),
+            ));
         }
 
-        let storages = match &outage.outcome {
-            Ok(recovery) => &recovery.storages,
-            Err(RehearsalError::Failed(failure)) => {
-                return Err(Obstacle::PlanFailed(failure.clone()));
-            }
-            Err(RehearsalError::Refused(findings)) => {
-                return Err(Obstacle::PlanRefused(findings.clone()));
-            }
-        };
-        let findings: Vec<Finding> = self
-            .findings
-            .get(id)
-            .into_iter()
-            .flatten()
-            .cloned()
-            .collect();
-        if findings
+        let mut candidates: Vec<TargetCandidate<'_>> = outages
             .iter()
-            .any(|finding| finding.level == Level::Refuse)
-        {
-            return Err(Obstacle::TargetUnusable(findings));
+            .map(|rehearsal| TargetCandidate {
+                rehearsal,
+                probe: self.findings.get(&(id.clone(), rehearsal.target.clone())),
+            })
+            .collect();
+        if let Trigger::Buffered(buffer) = group.trigger {
+            keep_better_targets(&mut candidates, config, &buffer.destination.target);
         }
+        let choice = choose_target(&candidates)?;
 
+        let storages = &choice.recovery.storages;
         let is_buffer = storages.iter().any(Storage::is_volume);
         Ok(Batch {
             action: if is_buffer {
@@ -227,8 +221,8 @@ impl Rehearsal<'_> {
             },
             storage: outage.storage.clone(),
             target: ProbedTarget {
-                name: outage.target.clone(),
-                findings: [(id.clone(), findings)].into(),
+                name: choice.rehearsal.target.clone(),
+                findings: [(id.clone(), choice.findings)].into(),
                 has_timed_out: storages
                     .iter()
                     .flat_map(S3Location::from_storage)
@@ -296,11 +290,11 @@ impl Batch {
             rescue: Some(RescueSpec {
                 action: self.action,
                 storage: &self.storage,
-                diagnosis: &diagnosis,
+                diagnosis: diagnosis.as_ref(),
                 target: Some(&self.target),
             }),
         };
-        proposals::propose(group.failure.snapshot, &spec, tasks, &self.members, log);
+        proposals::propose(group.snapshot, &spec, tasks, &self.members, log);
 
         let used_id = self
             .members
@@ -311,14 +305,15 @@ impl Batch {
 
     /// Returns the diagnosis of the group. If its cluster is not in this batch, only what it says about
     /// the server applies.
-    fn diagnosis(&self, group: &RescueGroup<'_>, tasks: &[Task<'_>]) -> DiagnosisReport {
-        let mut report = group.failure.report.clone();
-        let is_diagnosed = |&index: &usize| tasks[index].cluster.id == group.failure.cluster.id;
+    fn diagnosis(&self, group: &RescueGroup<'_>, tasks: &[Task<'_>]) -> Option<DiagnosisReport> {
+        let failure = group.failure()?;
+        let mut report = failure.report.clone();
+        let is_diagnosed = |&index: &usize| tasks[index].cluster.id == failure.cluster.id;
         if !self.members.iter().any(is_diagnosed) {
             report.subject.clusters.clear();
             report.subject.storages = vec![self.storage.clone()];
             report.clock.clear();
         }
-        report
+        Some(report)
     }
 }

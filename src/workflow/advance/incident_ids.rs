@@ -63,7 +63,7 @@ impl<'a> IncidentIds<'a> {
             return Ok(Some(open.incident.id.clone()));
         }
         if unsuitable.is_empty()
-            && !group.has_outdated_branch
+            && !group.needs_new_incident
             && !self.proposed_endpoints.contains(&group.endpoint)
         {
             return Ok(None);

@@ -18,6 +18,7 @@ mod holds;
 mod incident_ids;
 mod incidents;
 mod left_behind;
+mod next_target;
 mod original_storage;
 mod proposal_spec;
 mod proposals;

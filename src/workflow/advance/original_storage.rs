@@ -17,7 +17,12 @@ use crate::model::incident::{Action, Incident, Stage};
 use crate::model::object::{BACKUP_KIND, ObjectId, PXC_GROUP};
 use crate::model::observed::{BackupObject, STORAGE_FAILED_ANNOTATION};
 use crate::report::{DiagnosisReport, PullRequestStatus};
+use crate::state::incidents::incident_id_of;
 use crate::suggestion::{Flag, Subcommand, SuggestedCommand};
+use crate::workflow::status::OpenIncident;
+
+/// A storage with one of these faults can still be read.
+pub(super) const WRITE_FAULTS: [Cause; 2] = [Cause::StorageFull, Cause::QuorumLost];
 
 /// The result of probing an original storage.
 #[derive(Clone)]
@@ -32,7 +37,7 @@ enum ProbeResult {
 /// The state of the storages that the open incidents have left.
 pub(super) struct OriginalStorages<'a> {
     snapshot: &'a Snapshot<'a>,
-    /// By incident id and cluster.
+    /// By the id of the incident that left the storage, and by cluster.
     results: BTreeMap<(String, ClusterId), ProbeResult>,
 }
 
@@ -43,19 +48,26 @@ impl<'a> OriginalStorages<'a> {
         diagnoser: &Diagnoser<'_>,
         subjects: &[ClusterIncident<'_>],
     ) -> Self {
-        let jobs: Vec<DiagnosisJob<'_>> = subjects.iter().map(to_job).collect();
+        let mut incidents = Vec::new();
+        let mut jobs = Vec::new();
+        for subject in subjects {
+            for incident in awaited_failbacks(subject.open) {
+                incidents.push(incident);
+                jobs.push(to_job(subject, incident));
+            }
+        }
         let reports = diagnoser.diagnose(&jobs);
 
         let mut results = BTreeMap::new();
-        for ((subject, job), report) in subjects.iter().zip(&jobs).zip(reports) {
+        for ((incident, job), report) in incidents.iter().zip(&jobs).zip(reports) {
             let command = snapshot
                 .diagnose_command(job.cluster)
                 .optional_flag(Flag::STORAGE, job.storage.as_ref());
             let result = match report {
-                Ok(report) => interpret_probes(&subject.open.first_in_chain, &report, &command),
+                Ok(report) => interpret_probes(incident, &report, &command),
                 Err(error) => ProbeResult::Unknown(report_error(&error, &command)),
             };
-            results.insert((subject.id().to_owned(), job.cluster.id.clone()), result);
+            results.insert((incident.id.clone(), job.cluster.id.clone()), result);
         }
         Self { snapshot, results }
     }
@@ -67,13 +79,29 @@ impl<'a> OriginalStorages<'a> {
         verification: &Verification,
         summary: &str,
     ) -> Step {
-        let first = &subject.open.first_in_chain;
-        let storages = first.original_storages();
+        let mut steps: Vec<Step> = awaited_failbacks(subject.open)
+            .into_iter()
+            .map(|undone| self.step_towards(undone, subject, verification, summary))
+            .collect();
+        let is_down = |step: &Step| matches!(step, Step::Report(progress) if progress.reason == Reason::OriginalStorage);
+        let index = steps.iter().position(|step| !is_down(step)).unwrap_or(0);
+        steps.swap_remove(index)
+    }
+
+    /// Returns the next step towards the failback of `undone`.
+    fn step_towards(
+        &self,
+        undone: &Incident,
+        subject: &ClusterIncident<'_>,
+        verification: &Verification,
+        summary: &str,
+    ) -> Step {
+        let storages = undone.original_storages();
         let test_backup = self.test_backup_command(subject, &storages);
         let original = self.describe(subject, verification, &storages, &test_backup);
         let name = original.name();
 
-        match self.record_result(subject, &original) {
+        match self.record_result(undone, subject, &original) {
             ProbeResult::Unknown(progress) => Step::Report(progress),
             ProbeResult::Fails(cause) => {
                 let incident = &subject.open.incident;
@@ -90,7 +118,7 @@ impl<'a> OriginalStorages<'a> {
                 FailbackStep::TakeTestBackup => Step::TakeTestBackup(Some(name.to_owned())),
                 FailbackStep::Stay(progress) => Step::Report(progress),
                 FailbackStep::Propose(stable_at) => Step::Propose(NextStage {
-                    incident: first.id.clone(),
+                    incident: undone.id.clone(),
                     stage: Stage::Failback,
                     ready_at: Some(stable_at),
                     summary: format!("{name} has received a backup, and has worked since"),
@@ -107,15 +135,23 @@ impl<'a> OriginalStorages<'a> {
         verification: &Verification,
         pull: &PullRequestStatus,
     ) -> Option<Progress> {
-        let first = &subject.open.first_in_chain;
-        let storages = first.original_storages();
+        let open = subject.open;
+        let proposed_id = open
+            .proposal
+            .as_ref()
+            .and_then(|proposal| incident_id_of(&proposal.branch));
+        let undone = awaited_failbacks(open)
+            .into_iter()
+            .find(|incident| Some(incident.id.as_str()) == proposed_id)
+            .unwrap_or(&open.first_in_chain);
+        let storages = undone.original_storages();
         let test_backup = self.test_backup_command(subject, &storages);
         let original = self.describe(subject, verification, &storages, &test_backup);
         let name = original.name();
 
         let has_recorded_failure =
             (original.first_good_backup()).is_some_and(|backup| backup.storage_failed_at.is_some());
-        let problem = match self.record_result(subject, &original) {
+        let problem = match self.record_result(undone, subject, &original) {
             ProbeResult::Unknown(progress) => return Some(progress),
             ProbeResult::Fails(cause) => format!("{name} fails again ({cause})"),
             ProbeResult::Works => match original.decide(self.snapshot.now) {
@@ -166,11 +202,12 @@ impl<'a> OriginalStorages<'a> {
     /// which restarts the stable period.
     fn record_result(
         &self,
+        undone: &Incident,
         subject: &ClusterIncident<'_>,
         original: &OriginalStorage<'_>,
     ) -> ProbeResult {
         let snapshot = self.snapshot;
-        let result = self.results[&(subject.id().to_owned(), subject.cluster.id.clone())].clone();
+        let result = self.results[&(undone.id.clone(), subject.cluster.id.clone())].clone();
 
         if let ProbeResult::Fails(_) = &result
             && !snapshot.request.is_dry_run
@@ -186,16 +223,24 @@ impl<'a> OriginalStorages<'a> {
     }
 }
 
-/// A storage that is full, or has lost its write quorum, can still be read.
+/// Returns the incidents whose failback the cluster waits for, the preferred one first. A buffer can
+/// also return to the target that failed before it.
+fn awaited_failbacks(open: &OpenIncident) -> Vec<&Incident> {
+    let mut incidents = vec![&open.first_in_chain];
+    if open.incident.action == Action::Buffer && open.incident.id != open.first_in_chain.id {
+        incidents.push(&open.incident);
+    }
+    incidents
+}
+
 pub(super) fn needs_write_probe(incident: &Incident) -> bool {
-    [Cause::StorageFull, Cause::QuorumLost]
+    WRITE_FAULTS
         .iter()
         .any(|cause| cause.name() == incident.cause.name)
 }
 
-fn to_job<'a>(subject: &ClusterIncident<'a>) -> DiagnosisJob<'a> {
+fn to_job<'a>(subject: &ClusterIncident<'a>, incident: &Incident) -> DiagnosisJob<'a> {
     let snapshot = subject.snapshot;
-    let incident = &subject.open.first_in_chain;
     DiagnosisJob {
         cluster: subject.cluster,
         storage: incident.original_storages().into_iter().next(),

@@ -29,7 +29,8 @@ pub(super) struct RescueSpec<'a> {
     pub(super) action: Action,
     /// The name of the failed storage.
     pub(super) storage: &'a str,
-    pub(super) diagnosis: &'a DiagnosisReport,
+    /// `None` if backups leave a storage that has not failed.
+    pub(super) diagnosis: Option<&'a DiagnosisReport>,
     /// `None` for a repair, and until the target is chosen.
     pub(super) target: Option<&'a ProbedTarget>,
 }
@@ -75,8 +76,7 @@ impl ProposalSpec<'_> {
                 .flag(Flag::STORAGE, storage)
                 .optional_flag(Flag::TO, target.map(|target| &target.name));
             if let Some(repair) = diagnosis
-                .repair
-                .as_ref()
+                .and_then(|diagnosis| diagnosis.repair.as_ref())
                 .filter(|_| action == Action::Repair)
             {
                 settings = settings.optional_flag(repair.field.flag().0, repair.value.as_ref());
@@ -170,7 +170,7 @@ impl ProposalSpec<'_> {
         let mut diagnosis = None;
         if let Some(RescueSpec {
             action,
-            diagnosis: report,
+            diagnosis: Some(report),
             ..
         }) = self.rescue
         {
@@ -186,6 +186,7 @@ impl ProposalSpec<'_> {
             }
         }
 
+        let undiagnosed = self.rescue.filter(|rescue| rescue.diagnosis.is_none());
         Ok(RecoveryRequest {
             repository: snapshot.request.repository.clone(),
             selection: SelectionOptions {
@@ -196,7 +197,7 @@ impl ProposalSpec<'_> {
                 all: false,
                 exclude: Vec::new(),
                 // The diagnosis names the endpoint, which each cluster may know by another name.
-                storage: None,
+                storage: undiagnosed.map(|rescue| rescue.storage.to_owned()),
                 scope: StorageScope::Endpoint,
             },
             target: TargetOptions {

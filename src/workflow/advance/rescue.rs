@@ -11,7 +11,7 @@ use super::proposal_spec::{ProposalSpec, RescueSpec};
 use super::proposals::{self, finish_all};
 use super::snapshot::Snapshot;
 use super::task::{Step, Task, await_approval, report_error};
-use super::{RunLog, failover};
+use super::{RunLog, failover, next_target};
 use crate::advance::{AdvanceState, Progress, Reason, Rescue, has_symptoms};
 use crate::lifecycle::Rollout;
 use crate::model::cluster::{Cluster, ClusterId};
@@ -21,17 +21,25 @@ use crate::report::{DiagnosisReport, PullRequestStatus};
 use crate::suggestion::SuggestedCommand;
 use crate::workflow::shared::probes::partition_by_server;
 
+/// The reason for a rescue.
+pub(super) enum Trigger<'a> {
+    /// The first diagnosis that called for it.
+    Failure(Box<ClusterFailure<'a>>),
+    /// This incident has moved the backups to a buffer, and an S3 target may work by now.
+    Buffered(&'a Incident),
+}
+
 /// The clusters that need the same rescue.
 pub(super) struct RescueGroup<'a> {
-    /// The first diagnosis that called for it.
-    pub(super) failure: ClusterFailure<'a>,
+    pub(super) snapshot: &'a Snapshot<'a>,
+    pub(super) trigger: Trigger<'a>,
     pub(super) action: Action,
     pub(super) storage: String,
     pub(super) endpoint: String,
     /// The indices of its tasks, one for each cluster. Some may be in an open pull request already.
     pub(super) members: Vec<usize>,
-    /// Whether the closed proposal for an earlier failure still has its branch.
-    pub(super) has_outdated_branch: bool,
+    /// Whether it must not continue an earlier incident, such as a closed proposal with a branch.
+    pub(super) needs_new_incident: bool,
 }
 
 /// Replaces the step of each cluster that needs a rescue.
@@ -43,9 +51,13 @@ pub(super) fn rescue_failing_clusters<'a>(
 ) {
     pause_earlier_incidents(snapshot, tasks);
 
+    let mut groups = find_groups(snapshot, diagnoser, tasks);
+    next_target::add_groups(snapshot, diagnoser, tasks, &mut groups);
+
     let mut outages = Vec::new();
-    for mut group in find_groups(snapshot, diagnoser, tasks) {
-        log.steps.push(group.failure.to_step());
+    for mut group in groups {
+        log.steps
+            .extend(group.failure().map(ClusterFailure::to_step));
         let result = match group.apply_earlier_decision(tasks) {
             Ok(ControlFlow::Break(())) => continue,
             Ok(ControlFlow::Continue(())) if group.action.is_outage() => {
@@ -164,7 +176,7 @@ fn find_groups<'a>(
 
 /// Returns whether the cluster's rescue from an outage awaits its merge, or a change is still being
 /// applied. The failure that it fixes is still visible then.
-fn is_being_rescued(task: &Task<'_>) -> bool {
+pub(super) fn is_being_rescued(task: &Task<'_>) -> bool {
     proposed_action(task).is_some_and(Action::is_outage) || task.reason() == Some(Reason::Rollout)
 }
 
@@ -230,12 +242,13 @@ fn interpret_diagnosis<'a>(
         (_, None) if task.incident.is_some() => return None,
         (Rescue::Propose(action), Some((storage, endpoint))) if !is_second_repair(task, action) => {
             return Some(RescueGroup {
-                failure,
+                snapshot,
+                trigger: Trigger::Failure(Box::new(failure)),
                 action,
                 storage,
                 endpoint,
                 members: Vec::new(),
-                has_outdated_branch: false,
+                needs_new_incident: false,
             });
         }
         (Rescue::Wait, _) => Progress::new(Reason::TemporaryFault, failure.describe_cause())
@@ -259,10 +272,18 @@ fn is_second_repair(task: &Task<'_>, action: Action) -> bool {
 }
 
 impl RescueGroup<'_> {
+    pub(super) fn failure(&self) -> Option<&ClusterFailure<'_>> {
+        match &self.trigger {
+            Trigger::Failure(failure) => Some(failure),
+            Trigger::Buffered(_) => None,
+        }
+    }
+
     fn is_same_change(&self, other: &Self) -> bool {
+        let repair = |group: &Self| group.failure()?.report.repair.clone();
         self.action == other.action
             && self.endpoint == other.endpoint
-            && self.failure.report.repair == other.failure.report.repair
+            && repair(self) == repair(other)
     }
 
     /// Returns whether a task belongs to the group without a diagnosis of its own. `rescued` are the
@@ -271,7 +292,9 @@ impl RescueGroup<'_> {
         self.proposed_incident(task).is_some()
             || (self.action.is_outage()
                 && !rescued.contains(&task.cluster.id)
-                && self.failure.also_affects(&self.endpoint, task.cluster))
+                && self
+                    .failure()
+                    .is_some_and(|failure| failure.also_affects(&self.endpoint, task.cluster)))
     }
 
     /// Returns the task's incident if it is an unmerged response to this failure.
@@ -299,7 +322,7 @@ impl RescueGroup<'_> {
             rescue: Some(RescueSpec {
                 action: self.action,
                 storage: &self.storage,
-                diagnosis: &self.failure.report,
+                diagnosis: self.failure().map(|failure| &failure.report),
                 target: None,
             }),
         }
@@ -308,7 +331,7 @@ impl RescueGroup<'_> {
     /// Returns the command that proposes the rescue for some of the members.
     pub(super) fn command(&self, tasks: &[Task<'_>], members: &[usize]) -> SuggestedCommand {
         let clusters = members.iter().map(|&index| tasks[index].cluster);
-        self.to_spec().command(self.failure.snapshot, clusters)
+        self.to_spec().command(self.snapshot, clusters)
     }
 
     fn report_error(&self, error: &anyhow::Error, tasks: &mut [Task<'_>]) {
@@ -331,17 +354,20 @@ impl RescueGroup<'_> {
             clusters: &clusters,
             storage: &self.storage,
             endpoint: &self.endpoint,
-            last_good_backup: self.failure.last_good_backup(),
+            last_good_backup: match &self.trigger {
+                Trigger::Failure(failure) => failure.last_good_backup(),
+                Trigger::Buffered(buffer) => Some(buffer.opened_at.parse()?),
+            },
         };
 
         let command = self.command(tasks, &members);
-        match self
-            .failure
-            .snapshot
-            .find_earlier_rescue(&outage, &command)?
-        {
+        match self.snapshot.find_earlier_rescue(&outage, &command)? {
             EarlierRescue::None => {}
-            EarlierRescue::Outdated => self.has_outdated_branch = true,
+            EarlierRescue::Outdated => self.needs_new_incident = true,
+            // The buffer keeps receiving backups, so staying there needs no further decision.
+            EarlierRescue::Declined(_) if matches!(self.trigger, Trigger::Buffered(_)) => {
+                return Ok(ControlFlow::Break(()));
+            }
             EarlierRescue::Declined(declined) => {
                 finish_all(
                     tasks,
@@ -356,9 +382,9 @@ impl RescueGroup<'_> {
     }
 
     fn propose_repair(&self, tasks: &mut [Task<'_>], log: &mut RunLog) -> anyhow::Result<()> {
-        let snapshot = self.failure.snapshot;
+        let snapshot = self.snapshot;
         let mut spec = self.to_spec();
-        if self.has_outdated_branch {
+        if self.needs_new_incident {
             let id =
                 generate_incident_id(&self.storage, snapshot.now, &snapshot.taken_incident_ids()?)?;
             spec.incident = Some(id.to_string());

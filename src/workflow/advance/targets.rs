@@ -1,5 +1,6 @@
 //! Probes the targets of the failovers that a run is about to propose.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::diagnosis::Diagnoser;
@@ -7,15 +8,18 @@ use super::snapshot::Snapshot;
 use crate::errors::to_failure;
 use crate::kubernetes::{KubeClient, KubeOptions};
 use crate::model::backup::Storage;
-use crate::model::cluster::Cluster;
+use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::finding::Finding;
-use crate::readiness::{judge_target, unchecked_target};
+use crate::readiness::{check_target_choice, judge_target, judge_volume_target, unchecked_target};
 use crate::suggestion::{Flag, Hint};
-use crate::workflow::recovery::{ClusterFindings, RehearsedCluster};
+use crate::workflow::recovery::RehearsedCluster;
 use crate::workflow::shared::integrity::{ClusterStorages, StorageKeys};
-use crate::workflow::shared::probes::{Prober, map_by_server};
+use crate::workflow::shared::probes::{Prober, list_storage_classes, map_by_server};
 
-/// The buckets that one cluster would write to.
+/// The most severe finding of each probe, by cluster and target.
+pub(super) type ProbeFindings = BTreeMap<(ClusterId, String), Finding>;
+
+/// The storages that one cluster would write to.
 struct TargetProbe<'a> {
     cluster: &'a Cluster,
     access: KubeOptions,
@@ -23,21 +27,31 @@ struct TargetProbe<'a> {
     storages: &'a [Storage],
 }
 
-/// Probes the target of each cluster that was read and has exactly one proven recovery.
+/// Probes the target of each proven recovery, unless the cluster was not read or a person has to
+/// choose. All probes run at once, so that servers that hang cost only one timeout.
 pub(super) fn probe_all<'a>(
     snapshot: &Snapshot<'_>,
     diagnoser: &Diagnoser<'_>,
     clusters: impl Iterator<Item = &'a RehearsedCluster>,
-) -> ClusterFindings {
+) -> ProbeFindings {
+    let config = snapshot.config();
     let mut probes = Vec::new();
     for RehearsedCluster {
         cluster, outages, ..
     } in clusters
     {
-        if let [outage] = outages.as_slice()
-            && let Ok(recovery) = &outage.outcome
-            && snapshot.live(cluster).is_ok()
-        {
+        if snapshot.live(cluster).is_err() || check_target_choice(config, outages).is_some() {
+            continue;
+        }
+        for outage in outages {
+            let Ok(recovery) = &outage.outcome else {
+                continue;
+            };
+            // A claim can also bind without a `StorageClass`, so the only target is worth a try.
+            if outages.len() == 1 && recovery.storages.iter().any(Storage::is_volume) {
+                continue;
+            }
+
             probes.push(TargetProbe {
                 cluster,
                 access: snapshot.access(cluster),
@@ -62,20 +76,30 @@ pub(super) fn probe_all<'a>(
             Ok(mut client) => probe.run(&prober, &mut client),
             Err(error) => Some(unchecked_target(probe.target, &to_failure(&error).message)),
         };
-        (probe.cluster.id.clone(), Vec::from_iter(finding))
+        Some((
+            (probe.cluster.id.clone(), probe.target.to_owned()),
+            finding?,
+        ))
     };
     map_by_server(&probes, |probe| probe.storages, run)
         .into_iter()
+        .flatten()
         .collect()
 }
 
 impl TargetProbe<'_> {
-    /// Returns the most severe finding among the buckets.
+    /// Returns the most severe finding among the storages.
     fn run(&self, prober: &Prober, client: &mut KubeClient) -> Option<Finding> {
-        let buckets = self.storages.iter().filter(|storage| !storage.is_volume());
-        let findings = buckets.filter_map(|storage| {
+        let findings = self.storages.iter().filter_map(|storage| {
             // The previous probe may have used up the time for reading Secrets.
             client.restart_time_limit();
+            if storage.is_volume() {
+                return match list_storage_classes(client) {
+                    Ok(classes) => judge_volume_target(self.target, storage, &classes),
+                    Err(error) => Some(unchecked_target(self.target, &error.message)),
+                };
+            }
+
             let cluster = ClusterStorages {
                 client,
                 // Only clusters with a known namespace are read.

@@ -4,7 +4,6 @@ use jiff::civil::Date;
 
 use super::cluster::{Checker, ReadCluster};
 use crate::integrity::Unchecked;
-use crate::kubernetes::ListRequest;
 use crate::model::backup::Storage;
 use crate::readiness::{
     CheckKind, CheckResult, KeyExpiry, OutageRehearsal, ProvenRecovery, Readiness,
@@ -14,7 +13,9 @@ use crate::readiness::{
 use crate::s3::TlsTrust;
 use crate::suggestion::{Flag, Hint};
 use crate::workflow::recovery::RehearsedCluster;
-use crate::workflow::shared::probes::{ProbedStorage, SECRET_ACCESS_HINT, report_unsent_probe};
+use crate::workflow::shared::probes::{
+    ProbedStorage, SECRET_ACCESS_HINT, list_storage_classes, report_unsent_probe,
+};
 
 const BUCKET_CHECKS: [CheckKind; 4] = [
     CheckKind::Access,
@@ -44,7 +45,7 @@ impl FailoverCheck<'_> {
             .map(|name| check_missing_target(spec, &spec.storages[name], !outages.is_empty()))
             .map(|result| self.explain_missing_target(result))
             .collect();
-        results.extend(check_target_choice(outages));
+        results.extend(check_target_choice(&self.checker.rehearsal.config, outages));
         for outage in outages {
             for mut result in self.check_outage(outage) {
                 result.target = Some(outage.target.clone());
@@ -133,13 +134,7 @@ impl FailoverCheck<'_> {
         let context = live.cluster.access.context.clone();
 
         if let Some(buffer) = recovery.storages.iter().find(|storage| storage.is_volume()) {
-            let request = ListRequest {
-                group: "storage.k8s.io".to_owned(),
-                version: "v1".to_owned(),
-                kind: "StorageClass".to_owned(),
-                ..ListRequest::default()
-            };
-            let list = || live.storages().client.list(&request);
+            let list = || list_storage_classes(live.storages().client);
             return vec![
                 match &*self.checker.storage_classes.get_or_init(context, list) {
                     Ok(classes) => check_storage_class(buffer, classes),

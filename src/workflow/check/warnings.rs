@@ -20,7 +20,10 @@ pub(super) fn collect(
         }
     }
 
-    warnings.extend(warn_ambiguous_target(&rehearsed.outages));
+    warnings.extend(warn_ambiguous_target(
+        &checker.rehearsal.config,
+        &rehearsed.outages,
+    ));
 
     if let Some(live) = live {
         let declared = &rehearsed.cluster;

@@ -14,6 +14,7 @@ pub(crate) mod pipelines;
 mod readiness;
 mod rescue;
 pub(crate) mod site;
+mod target_order;
 mod targets;
 mod test_backups;
 pub(crate) mod world;

@@ -17,13 +17,6 @@ fn override_target(repo: &TestRepo, site: &str, endpoint: &str) {
     );
 }
 
-fn scheduled_storages(world: &World) -> [String; 2] {
-    world
-        .sites
-        .each_ref()
-        .map(super::site::Site::scheduled_storage)
-}
-
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn a_dead_target_needs_a_person_until_it_is_back() {
@@ -77,7 +70,7 @@ fn a_dead_target_of_one_site_does_not_hold_up_the_other() {
         assert_eq!(world.contents(), contents);
 
         world.merge_and_apply();
-        assert_eq!(scheduled_storages(&world), ["old", "new"]);
+        assert_eq!(world.scheduled_storages(), ["old", "new"]);
     }
 }
 
@@ -120,7 +113,7 @@ fn a_cluster_whose_plan_fails_is_left_out() {
 
     world.advance().assert_reasons(["refused", "approval"]);
     world.merge_and_apply();
-    assert_eq!(scheduled_storages(&world), ["old", "new"]);
+    assert_eq!(world.scheduled_storages(), ["old", "new"]);
 }
 
 #[test_with::executable(kustomize || kubectl)]
@@ -151,7 +144,7 @@ fn clusters_with_different_targets_get_a_pull_request_each() {
         world.merge(&pull);
     }
     world.apply();
-    assert_eq!(scheduled_storages(&world), ["dr-eu", "dr-us"]);
+    assert_eq!(world.scheduled_storages(), ["dr-eu", "dr-us"]);
 
     world.advance().assert_reasons(["backup"; 2]);
     world.run_backups();
@@ -192,7 +185,7 @@ fn a_site_that_was_down_joins_before_its_next_backup() {
     world.sites[1].api.set_down(false);
     world.advance().assert_reasons(["approval"; 2]);
     world.merge_and_apply();
-    assert_eq!(scheduled_storages(&world), ["new"; 2]);
+    assert_eq!(world.scheduled_storages(), ["new"; 2]);
 }
 
 #[test_with::executable(kustomize || kubectl)]

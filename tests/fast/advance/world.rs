@@ -1,4 +1,4 @@
-//! Everything around `advance`: a repository on a forge, two sites, two storages, a clock, and the
+//! Everything around `advance`: a repository on a forge, two sites, three storages, a clock, and the
 //! person who merges.
 
 use std::process::Command;
@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use jiff::{SignedDuration, Timestamp};
 use leeward::forge::ForgeKind;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::site::Site;
 use crate::forge::fake::state::StoredPull;
@@ -74,6 +74,8 @@ pub(crate) struct World {
     pub(crate) sites: [Site; 2],
     pub(crate) old: Storage,
     pub(crate) new: Storage,
+    /// It is a target only after [`Self::order_targets`].
+    pub(crate) spare: Storage,
     pub(crate) now: Timestamp,
     clone_count: usize,
 }
@@ -120,6 +122,7 @@ impl World {
             sites,
             old,
             new,
+            spare: Storage::start(),
             now: NOW.parse().unwrap(),
             clone_count: 0,
         };
@@ -149,6 +152,35 @@ impl World {
         self.run_backups();
         self.advance();
         self.merge_and_apply();
+    }
+
+    /// Adds the S3 target `spare` and the volumes `buffer`, and lists the targets in `order`.
+    pub(crate) fn order_targets(&self, order: &[&str]) {
+        let spare = json!({
+            "type": "s3",
+            "endpoint": self.spare.url(),
+            "bucket": "dr",
+            "region": "us-east-1",
+            "credentialsSecret": "keys",
+        });
+        let buffer = json!({"type": "filesystem", "size": "10Gi", "storageClass": "disk"});
+        let settings =
+            format!("targetOrder: {order:?}\ntargets:\n  spare: {spare}\n  buffer: {buffer}\n");
+        self.person.replace("leeward.yaml", "targets:\n", &settings);
+        self.person.commit("List the targets");
+        self.push();
+
+        for site in &self.sites {
+            site.api.put(json!({
+                "apiVersion": "storage.k8s.io/v1",
+                "kind": "StorageClass",
+                "metadata": {"name": "disk"},
+            }));
+        }
+    }
+
+    pub(crate) fn scheduled_storages(&self) -> [String; 2] {
+        self.sites.each_ref().map(Site::scheduled_storage)
     }
 
     pub(crate) fn start_outage(&mut self) {
@@ -181,7 +213,7 @@ impl World {
             let works = |storage: &&Storage| {
                 storage.url() == url && !storage.is_down.load(Ordering::SeqCst)
             };
-            let is_down = ![&self.old, &self.new].iter().any(works);
+            let is_down = ![&self.old, &self.new, &self.spare].iter().any(works);
             is_down.then(|| {
                 format!("Could not connect to the endpoint URL: \"{url}/pxc?list-type=2\"\n")
             })

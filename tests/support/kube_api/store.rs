@@ -13,7 +13,8 @@ use crate::support::json::merge_patch;
 use crate::support::repo::NOW;
 
 /// The API version, resource name and kind of each type that the store serves.
-const KINDS: [(&str, &str, &str); 13] = [
+const KINDS: [(&str, &str, &str); 14] = [
+    ("storage.k8s.io/v1", "storageclasses", "StorageClass"),
     ("helm.toolkit.fluxcd.io/v2", "helmreleases", "HelmRelease"),
     ("v1", "persistentvolumeclaims", "PersistentVolumeClaim"),
     (

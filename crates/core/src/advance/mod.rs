@@ -5,6 +5,7 @@
 //!
 //! - `symptoms` selects the clusters that need a diagnosis.
 //! - `rescue` decides whether a diagnosis justifies a pull request.
+//! - `target_choice` chooses where the backups go.
 //! - `stage` judges a merged stage by the checks of `verify`.
 //! - `failback` decides whether the original storage is stable again.
 //! - `test_backups` limits the test backups.
@@ -18,6 +19,7 @@ mod progress;
 mod rescue;
 mod stage;
 mod symptoms;
+mod target_choice;
 mod test_backups;
 #[cfg(test)]
 mod tests;
@@ -27,5 +29,11 @@ pub use failback::{DEFAULT_STABLE_PERIOD, FailbackStep, OriginalStorage};
 pub use progress::{AdvanceState, Progress, Reason};
 pub use rescue::{Outage, Rescue, RescueEvidence, SiteLocation};
 pub use stage::{MergedStage, StageStep};
+#[doc(hidden)]
+pub use symptoms::has_failed_last_backup;
 pub use symptoms::has_symptoms;
 pub(crate) use symptoms::is_stuck;
+#[doc(hidden)]
+pub use target_choice::{
+    TargetCandidate, TargetChoice, TargetObstacle, choose_target, keep_better_targets,
+};

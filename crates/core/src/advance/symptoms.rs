@@ -28,21 +28,29 @@ pub fn has_symptoms(
         return false;
     }
 
-    let is_unsuccessful =
-        |backup: &BackupObject| backup.state == BackupState::Failed || is_stuck(backup, now);
     let is_failing = |storage: &String| {
-        let outcomes = backups.iter().filter(|backup| {
-            let has_outcome = backup.state == BackupState::Succeeded
-                || (is_unsuccessful(backup) && backup.tested_change.is_none());
-            has_outcome && backup.storage == *storage && backup.meta.created_at >= since
+        let relevant = backups.iter().filter(|backup| {
+            let counts = backup.state == BackupState::Succeeded || backup.tested_change.is_none();
+            counts && backup.storage == *storage && backup.meta.created_at >= since
         });
-        outcomes
-            .max_by_key(|backup| backup.meta.created_at)
-            .is_some_and(is_unsuccessful)
+        has_failed_last_backup(relevant, now)
     };
 
     let mut used_storages = spec.storages.keys().filter(|name| spec.uses(name));
     cluster.state == "error" || used_storages.any(is_failing)
+}
+
+/// Returns whether the newest of `backups` that has an outcome has failed or is stuck.
+pub fn has_failed_last_backup<'a>(
+    backups: impl Iterator<Item = &'a BackupObject>,
+    now: Timestamp,
+) -> bool {
+    let is_unsuccessful =
+        |backup: &BackupObject| backup.state == BackupState::Failed || is_stuck(backup, now);
+    backups
+        .filter(|backup| backup.state == BackupState::Succeeded || is_unsuccessful(backup))
+        .max_by_key(|backup| backup.meta.created_at)
+        .is_some_and(is_unsuccessful)
 }
 
 /// Returns whether a Backup should have begun to run or have ended by now.

@@ -13,13 +13,16 @@ use super::helm::version::ChartVersion;
 use super::name::{closest_name, parse_object_name};
 use super::path::RepoPath;
 use super::selector_index::SelectorIndex;
-use super::target_entry::{TargetEntry, TargetSyntax, with_context};
+use super::target_entry::{TargetEntry, TargetSyntax, TargetType, with_context};
 use super::version::Version;
 use super::yaml;
 use crate::failure::{Failure, refused};
 use crate::suggestion::{Subcommand, SuggestedCommand};
 
 pub const CONFIG_FILE_NAMES: [&str; 2] = ["leeward.yaml", "leeward.yml"];
+
+/// Each listed target is rehearsed and probed for each cluster.
+const MAX_ORDERED_TARGETS: usize = 64;
 
 /// The file `leeward.yaml` at the top of the GitOps repository.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
@@ -58,6 +61,11 @@ pub struct Config {
     /// Locations that backups can be moved to, by name.
     #[serde(default)]
     pub targets: BTreeMap<String, TargetEntry>,
+    /// The names of targets in order of preference. `advance` proposes the first one that passes its
+    /// probe. A cluster skips the names that it does not have, and a target that is not listed is
+    /// used only with `--to`. Without this list, a person chooses if several targets fit.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub target_order: Vec<String>,
     /// Settings for individual clusters, by `ROOT:NAMESPACE/NAME`.
     #[serde(default)]
     pub clusters: BTreeMap<String, ClusterEntry>,
@@ -186,8 +194,61 @@ impl Config {
                 .map_err(|failure| with_context(&format!("helmValues[{index}]"), failure))?;
         }
 
+        config.validate_target_order()?;
         config.selectors = SelectorIndex::new(config.clusters.keys());
         Ok(config)
+    }
+
+    fn validate_target_order(&self) -> Result<(), Failure> {
+        if self.target_order.len() > MAX_ORDERED_TARGETS {
+            let message = format!("`targetOrder` has more than {MAX_ORDERED_TARGETS} names");
+            return Err(refused(message).hint("give the targets of all clusters the same names"));
+        }
+
+        let defined: BTreeSet<&str> = self.all_targets().map(|(name, _)| name.as_str()).collect();
+        for (index, name) in self.target_order.iter().enumerate() {
+            if !defined.contains(name.as_str()) {
+                let message = format!(
+                    "`targetOrder` names `{}`, which is not a target",
+                    name.escape_debug()
+                );
+                let hint = match closest_name(name, defined.iter().copied()) {
+                    Some(closest) => format!("write `{closest}`"),
+                    None => "add it to `targets`, or remove it from `targetOrder`".to_owned(),
+                };
+                return Err(refused(message).hint(hint));
+            }
+            if self.target_order[..index].contains(name) {
+                let message = format!("`targetOrder` names `{name}` twice");
+                return Err(refused(message).hint("remove one of them"));
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the shared targets and those of each cluster.
+    fn all_targets(&self) -> impl Iterator<Item = (&String, &TargetEntry)> {
+        let own = self.clusters.values().flat_map(|entry| &entry.targets);
+        self.targets.iter().chain(own)
+    }
+
+    /// Returns whether `targetOrder` chooses among the targets.
+    #[doc(hidden)]
+    pub fn has_target_order(&self) -> bool {
+        !self.target_order.is_empty()
+    }
+
+    /// Returns the position of a target in `targetOrder`, where 0 is the most preferred.
+    #[doc(hidden)]
+    pub fn target_position(&self, name: &str) -> Option<usize> {
+        self.target_order.iter().position(|listed| listed == name)
+    }
+
+    /// Returns whether the file defines any target of type `s3`.
+    #[doc(hidden)]
+    pub fn has_s3_target(&self) -> bool {
+        self.all_targets()
+            .any(|(_, entry)| entry.r#type == TargetType::S3)
     }
 
     /// Returns the settings of a cluster, from the most specific key that matches it.
@@ -240,8 +301,7 @@ impl Config {
 
     /// Returns whether the file defines any target.
     pub fn has_targets(&self) -> bool {
-        let has_own = |entry: &ClusterEntry| !entry.targets.is_empty();
-        !self.targets.is_empty() || self.clusters.values().any(has_own)
+        self.all_targets().next().is_some()
     }
 
     /// Returns whether any cluster has a context of its own.
@@ -394,12 +454,14 @@ mod tests {
     #[test]
     fn a_wrong_value_has_a_hint() {
         for (line, hint) in [
+            ("targetOrder: [minio-c]", "write `minio-b`"),
+            ("targetOrder: [nas, nas]", "remove one of them"),
             ("forge: Gitea", "write `gitea`"),
             ("forge: GITLAB", "write `gitlab`"),
             ("forge: bitbucket", "leeward schema"),
             ("failbackAfterMinutes: 1h", "leeward schema"),
         ] {
-            let failure = Config::parse(&format!("version: 1\n{line}\n")).unwrap_err();
+            let failure = Config::parse(&format!("{VALID_CONFIG}{line}\n")).unwrap_err();
             assert_eq!(failure.hint_text().as_deref(), Some(hint), "{failure}");
         }
     }

@@ -3,6 +3,7 @@
 use super::{CheckKind, CheckResult};
 use crate::failure::{Failure, FailureKind};
 use crate::model::backup::{BackupSpec, Storage};
+use crate::model::config::Config;
 use crate::model::finding::{Finding, Level, ids};
 use crate::model::incident::Stage;
 use crate::model::location_template::without_variable_folders;
@@ -168,7 +169,11 @@ impl OutageRehearsal {
 
 /// Reports a storage with several targets, among which `advance` does not choose.
 #[doc(hidden)]
-pub fn check_target_choice(outages: &[OutageRehearsal]) -> Option<CheckResult> {
+pub fn check_target_choice(config: &Config, outages: &[OutageRehearsal]) -> Option<CheckResult> {
+    if config.has_target_order() {
+        return None;
+    }
+
     outages.iter().find_map(|outage| {
         let targets: Vec<&str> = outages
             .iter()
@@ -183,7 +188,10 @@ pub fn check_target_choice(outages: &[OutageRehearsal]) -> Option<CheckResult> {
             );
             CheckKind::Target
                 .not_ready(ids::TARGET_AMBIGUOUS, message)
-                .hint("keep one in leeward.yaml, or name your choice with `--to`")
+                .hint(format!(
+                    "add `targetOrder: [{}]` to leeward.yaml, or name your choice with `--to`",
+                    targets.join(", ")
+                ))
         })
     })
 }

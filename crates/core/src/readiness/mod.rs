@@ -27,6 +27,6 @@ pub use restore::{RestoreFacts, check_paused_binlogs};
 pub use result::{CheckKind, CheckResult, Question, Readiness};
 pub use schedule::{check_backup_age, check_schedules, missing_schedule};
 pub use storage_class::check_storage_class;
-pub use target::{judge_target, unchecked_target};
+pub use target::{judge_target, judge_volume_target, unchecked_target};
 #[doc(hidden)]
 pub use warnings::{warn_ambiguous_target, warn_damaged_backups, warn_drift, warn_failing_backups};

@@ -3,7 +3,9 @@
 //! The probe runs on this machine, and the backups run in pods. So a fault counts only if the pods
 //! would have it too.
 
-use super::{CheckKind, Readiness, check_access};
+use serde_json::Value;
+
+use super::{CheckKind, Readiness, check_access, check_storage_class};
 use crate::diagnose::{Cause, diagnose_probe};
 use crate::model::backup::Storage;
 use crate::model::finding::{Finding, ids};
@@ -44,6 +46,22 @@ pub fn judge_target(target: &str, storage: &Storage, log: &ProbeLog) -> Option<F
 
     let message = format!("no failover was proposed to {}", access.message);
     Some(Finding::refuse(ids::TARGET_UNUSABLE, message).optional_hint(access.hint))
+}
+
+/// Like [`judge_target`], for a storage on volumes. `classes` are the `StorageClasses` of its site.
+#[doc(hidden)]
+pub fn judge_volume_target(target: &str, storage: &Storage, classes: &[Value]) -> Option<Finding> {
+    let result = check_storage_class(storage, classes);
+    match result.state {
+        Readiness::Ready => None,
+        Readiness::NotReady => {
+            let message = format!("no buffer was proposed on `{target}`: {}", result.message);
+            Some(Finding::refuse(ids::TARGET_UNUSABLE, message).optional_hint(result.hint))
+        }
+        Readiness::NotChecked | Readiness::CannotTell => {
+            Some(unchecked_target(target, &result.message))
+        }
+    }
 }
 
 /// Returns the warning for a target that may or may not work.

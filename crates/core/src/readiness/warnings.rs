@@ -7,6 +7,7 @@ use crate::advance::has_symptoms;
 use crate::integrity::Restorability;
 use crate::model::backup::BackupSpec;
 use crate::model::cluster::Cluster;
+use crate::model::config::Config;
 use crate::model::finding::{Finding, ids};
 use crate::model::name::abbreviate_list;
 use crate::model::observed::BackupObject;
@@ -14,8 +15,8 @@ use crate::model::observed::ClusterState;
 use crate::plan::has_storages_of_git;
 
 /// Repeats the problem of several targets, because programs may look for it among the findings.
-pub fn warn_ambiguous_target(outages: &[OutageRehearsal]) -> Option<Finding> {
-    let choice = check_target_choice(outages)?;
+pub fn warn_ambiguous_target(config: &Config, outages: &[OutageRehearsal]) -> Option<Finding> {
+    let choice = check_target_choice(config, outages)?;
     Some(Finding::warn(ids::TARGET_AMBIGUOUS, choice.message).optional_hint(choice.hint))
 }
 

@@ -45,6 +45,7 @@ pub(crate) struct RehearsedCluster {
     pub merged_incidents: Vec<Incident>,
     /// The incidents that have no merged stage.
     pub proposed_incidents: Vec<Incident>,
+    /// Sorted by `targetOrder`.
     pub outages: Vec<OutageRehearsal>,
     /// One storage for each server that has no target.
     pub storages_without_target: Vec<String>,
@@ -179,6 +180,10 @@ fn rehearse_clusters(
         }
     }
 
+    for rehearsed in clusters.values_mut() {
+        let outages = &mut rehearsed.outages;
+        outages.sort_by_key(|outage| state.config.target_position(&outage.target));
+    }
     clusters
 }
 

@@ -79,7 +79,7 @@ struct TargetFinder<'a> {
 }
 
 impl TargetFinder<'_> {
-    /// Returns several targets only if a person has to choose among them.
+    /// Returns several targets only if `targetOrder` lists them, or a person has to choose.
     fn find(
         &mut self,
         cluster: &Cluster,
@@ -102,7 +102,9 @@ impl TargetFinder<'_> {
         };
         let own_id = std::slice::from_ref(&cluster.id);
         let mut own = rank(own_id, None);
-        if failure.is_some_and(|failure| failure.prefers_buffer)
+        let is_ordered = state.config.has_target_order();
+        if !is_ordered
+            && failure.is_some_and(|failure| failure.prefers_buffer)
             && own.iter().all(|name| has_failed(state, cluster, name))
         {
             let buffers = rank(own_id, Some(Action::Buffer));
@@ -114,6 +116,9 @@ impl TargetFinder<'_> {
             && (own.contains(chosen) || target_endpoint(state, cluster, chosen).is_some())
         {
             return vec![chosen.clone()];
+        }
+        if is_ordered {
+            return own;
         }
 
         let common = self

@@ -1,5 +1,5 @@
 //! Chooses the target, the new destination of backups, if the request has none: that of the open
-//! incident, else the only suitable one in `leeward.yaml`.
+//! incident, else the first or only suitable one in `leeward.yaml`.
 
 use super::clusters::SelectedCluster;
 use super::incident::{find_failed_endpoint, known_action};
@@ -14,7 +14,7 @@ use crate::workflow::recovery::base::PlanContext;
 /// unnamed one.
 ///
 /// # Errors
-/// Returns a question for the user unless exactly one target is suitable.
+/// Returns a question for the user unless `leeward.yaml` leads to one target.
 fn infer_target_name(
     state: &PlanContext,
     selected: &[SelectedCluster],
@@ -34,10 +34,11 @@ fn infer_target_name(
 
     let ids: Vec<ClusterId> = selected.iter().map(|cluster| cluster.id.clone()).collect();
     let TargetRanking { preferred, others } = rank_targets(state, &ids, action, &failed_endpoint);
-    match preferred.as_slice() {
-        [only] => Ok(Some(only.name.clone())),
-        [] => Err(missing_target_question(action)),
-        [first, ..] => {
+    match (preferred.as_slice(), others.as_slice()) {
+        ([only], _) => Ok(Some(only.name.clone())),
+        ([first, ..], _) if state.config.has_target_order() => Ok(Some(first.name.clone())),
+        ([], []) => Err(missing_target_question(action)),
+        ([first, ..], _) | ([], [first, ..]) => {
             let example = Arguments::new().flag(Flag::TO, &first.name);
             let answers: Vec<PossibleAnswer> = preferred
                 .iter()

@@ -15,13 +15,15 @@ pub struct RankedTarget {
 
 /// The targets in `leeward.yaml` that suit a recovery.
 pub struct TargetRanking {
+    /// With `targetOrder`, the best one comes first. Without it, they are equally good.
     pub preferred: Vec<RankedTarget>,
     /// These are never chosen automatically, only offered in a question.
     pub others: Vec<RankedTarget>,
 }
 
 impl TargetRanking {
-    /// Prefers volumes only on request (action buffer), or if there is no S3 target.
+    /// Follows `targetOrder`. Without it, prefers volumes only on request (action buffer), or if
+    /// there is no S3 target.
     pub fn new(
         config: &Config,
         clusters: &[&Cluster],
@@ -37,6 +39,16 @@ impl TargetRanking {
             None => (s3, volumes),
         };
 
+        if !config.has_target_order() {
+            return Self { preferred, others };
+        }
+
+        let position = |target: &RankedTarget| config.target_position(&target.name);
+        let (mut preferred, others): (Vec<_>, Vec<_>) = preferred
+            .into_iter()
+            .chain(others)
+            .partition(|target| position(target).is_some());
+        preferred.sort_by_key(position);
         Self { preferred, others }
     }
 }

@@ -17,6 +17,6 @@ findings! {
 
     TARGET_AMBIGUOUS = "target-ambiguous" {
         meaning: "Several targets suit a storage, so `advance` would not fail over by itself.",
-        action: "Keep one, or pass `--to`.",
+        action: "List them in `targetOrder`, or pass `--to`.",
     }
 }

@@ -208,6 +208,11 @@ findings! {
         action: "Nothing.",
     }
 
+    TARGET_SKIPPED = "target-skipped" {
+        meaning: "`advance` passed over a target that comes earlier in `targetOrder`.",
+        action: "Repair that target. The pull request does not depend on it.",
+    }
+
     TARGET_UNUSABLE = "target-unusable" {
         meaning: "The target's bucket does not exist, it refuses the keys, or it fails the probe \
             of `advance`.",
