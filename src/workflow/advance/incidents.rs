@@ -171,6 +171,7 @@ impl<'a> VerifiedIncident<'a> {
             is_read: true,
             incident: Some(subject.open),
             merged_at: self.merged_at,
+            silence: None,
             step,
             new_incident: None,
             pull_request: subject

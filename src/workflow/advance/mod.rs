@@ -4,8 +4,9 @@
 //!
 //! 1. fetches, and reads Git, the forge and the sites (`snapshot`);
 //! 2. finds the next step of each open incident (`incidents`, `original_storage`);
-//! 3. diagnoses the clusters that show a failure, and opens incidents (`diagnosis`, `rescue`), after
-//!    rehearsing each failover and probing its target (`failover`, `targets`);
+//! 3. diagnoses the clusters that show a failure or have gone silent (`diagnosis`, `silence`), and
+//!    opens incidents (`rescue`, `next_target`), after rehearsing each failover and probing its
+//!    targets (`failover`, `targets`);
 //! 4. starts test backups (`verification`), opens pull requests (`proposals`), and warns on those
 //!    that must not be merged now (`holds`).
 //!
@@ -25,6 +26,7 @@ mod proposals;
 mod request;
 mod rescue;
 mod settings;
+mod silence;
 mod snapshot;
 mod suggestions;
 mod targets;
@@ -104,6 +106,7 @@ fn run_once(request: &AdvanceRequest, now: Timestamp) -> anyhow::Result<AdvanceR
 
     let diagnoser = Diagnoser::new(&snapshot);
     let mut tasks = incidents::list_tasks(&snapshot, &diagnoser);
+    silence::mark_silent_clusters(&snapshot, &diagnoser, &mut tasks, &mut log);
     rescue::rescue_failing_clusters(&snapshot, &diagnoser, &mut tasks, &mut log);
     verification::start_test_backups(&snapshot, &mut tasks, &mut log);
     proposals::propose_all(&snapshot, &mut tasks, &mut log);

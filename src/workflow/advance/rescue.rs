@@ -11,7 +11,7 @@ use super::proposal_spec::{ProposalSpec, RescueSpec};
 use super::proposals::{self, finish_all};
 use super::snapshot::Snapshot;
 use super::task::{Step, Task, await_approval, report_error};
-use super::{RunLog, failover, next_target};
+use super::{RunLog, failover, next_target, silence};
 use crate::advance::{AdvanceState, Progress, Reason, Rescue, has_symptoms};
 use crate::lifecycle::Rollout;
 use crate::model::cluster::{Cluster, ClusterId};
@@ -188,11 +188,12 @@ fn proposed_action(task: &Task<'_>) -> Option<Action> {
     Some(open.incident.action)
 }
 
-fn shows_failure(snapshot: &Snapshot<'_>, task: &Task<'_>) -> bool {
+pub(super) fn shows_failure(snapshot: &Snapshot<'_>, task: &Task<'_>) -> bool {
     let spec = &task.cluster.backup;
-    (snapshot.live(task.cluster)).is_ok_and(|live| {
-        has_symptoms(live.state, live.backups, spec, task.merged_at, snapshot.now)
-    })
+    task.silence.is_some()
+        || snapshot.live(task.cluster).is_ok_and(|live| {
+            has_symptoms(live.state, live.backups, spec, task.merged_at, snapshot.now)
+        })
 }
 
 /// Returns a group without members if the diagnosis calls for a pull request.
@@ -231,6 +232,11 @@ fn interpret_diagnosis<'a>(
             && !is_outage =>
         {
             left.to_progress(snapshot, cluster)
+        }
+        (Rescue::NotNeeded | Rescue::Wait | Rescue::AskPerson, _) | (_, None)
+            if let Some(description) = &task.silence =>
+        {
+            silence::to_progress(description, &failure)
         }
         (Rescue::NotNeeded, _) if task.incident.is_some() => return None,
         (Rescue::NotNeeded, _) => {

@@ -19,6 +19,8 @@ pub(super) struct Task<'a> {
     pub(super) incident: Option<&'a OpenIncident>,
     /// When the incident's current stage was merged.
     pub(super) merged_at: Option<Timestamp>,
+    /// Describes the backups or binlogs that are missing although nothing has failed.
+    pub(super) silence: Option<String>,
     pub(super) step: Step,
     /// The id of the incident that this run has proposed for the cluster.
     pub(super) new_incident: Option<String>,
@@ -50,6 +52,7 @@ impl<'a> Task<'a> {
             is_read: true,
             incident: None,
             merged_at: None,
+            silence: None,
             step: Step::Report(progress),
             new_incident: None,
             pull_request: None,

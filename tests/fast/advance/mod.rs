@@ -13,6 +13,7 @@ mod input;
 pub(crate) mod pipelines;
 mod readiness;
 mod rescue;
+mod silence;
 pub(crate) mod site;
 mod target_order;
 mod targets;

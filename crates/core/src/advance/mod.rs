@@ -3,7 +3,7 @@
 //! [`crate::lifecycle`] defines the order of the stages. This module decides whether a step is safe
 //! without a person, and what to wait for if it is not due yet:
 //!
-//! - `symptoms` selects the clusters that need a diagnosis.
+//! - `symptoms` and `silence` select the clusters that need a diagnosis.
 //! - `rescue` decides whether a diagnosis justifies a pull request.
 //! - `target_choice` chooses where the backups go.
 //! - `stage` judges a merged stage by the checks of `verify`.
@@ -17,6 +17,7 @@ mod batch;
 mod failback;
 mod progress;
 mod rescue;
+mod silence;
 mod stage;
 mod symptoms;
 mod target_choice;
@@ -28,6 +29,8 @@ pub use batch::should_wait_for_others;
 pub use failback::{DEFAULT_STABLE_PERIOD, FailbackStep, OriginalStorage};
 pub use progress::{AdvanceState, Progress, Reason};
 pub use rescue::{Outage, Rescue, RescueEvidence, SiteLocation};
+#[doc(hidden)]
+pub use silence::{ExpectedActivity, UploadSample};
 pub use stage::{MergedStage, StageStep};
 #[doc(hidden)]
 pub use symptoms::has_failed_last_backup;

@@ -23,9 +23,12 @@ pub use expiry::{KeyExpiry, check_certificate, check_key_expiry, describe_key_ex
 pub use failover::{
     OutageRehearsal, ProvenRecovery, RehearsalError, check_missing_target, check_target_choice,
 };
+#[doc(hidden)]
+pub use restore::check_uploads;
 pub use restore::{RestoreFacts, check_paused_binlogs};
 pub use result::{CheckKind, CheckResult, Question, Readiness};
 pub use schedule::{check_backup_age, check_schedules, missing_schedule};
+pub(crate) use schedule::{check_runs_after, last_success};
 pub use storage_class::check_storage_class;
 pub use target::{judge_target, judge_volume_target, unchecked_target};
 #[doc(hidden)]

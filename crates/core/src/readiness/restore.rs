@@ -72,20 +72,11 @@ impl RestoreFacts<'_> {
         let Some(binlogs) = backup.active_binlogs() else {
             return check.cannot_tell("point-in-time recovery names no storage of the cluster");
         };
-        if let Some(message) = binlogs.describe_stopped_collector() {
-            return check.not_ready(ids::COLLECTOR_STOPPED, message);
+        if let Some(problem) = check_uploads(self.spec, backup, self.now) {
+            return problem;
         }
-
         if binlogs.continuity == Continuity::Pending {
-            let deadline = backup
-                .finished_at
-                .map(|end| self.spec.pitr.upload_deadline(end));
-            return if deadline.is_some_and(|deadline| deadline < self.now) {
-                let message = format!("{}, and their upload is overdue", binlogs.describe());
-                check.not_ready("binlogs-overdue", message)
-            } else {
-                check.not_checked(binlogs.describe())
-            };
+            return check.not_checked(binlogs.describe());
         }
         if self.is_in_error {
             return check
@@ -93,6 +84,25 @@ impl RestoreFacts<'_> {
         }
         check.ready(binlogs.describe())
     }
+}
+
+/// Returns a problem if the collector has stopped, or has not reached the newest `backup` in time.
+pub fn check_uploads(
+    spec: &BackupSpec,
+    backup: &Restorability,
+    now: Timestamp,
+) -> Option<CheckResult> {
+    let check = CheckKind::Binlogs;
+    let binlogs = backup.active_binlogs()?;
+    if let Some(message) = binlogs.describe_stopped_collector() {
+        return Some(check.not_ready(ids::COLLECTOR_STOPPED, message));
+    }
+
+    let deadline = spec.pitr.upload_deadline(backup.finished_at?);
+    (binlogs.continuity == Continuity::Pending && deadline < now).then(|| {
+        let message = format!("{}, and their upload is overdue", binlogs.describe());
+        check.not_ready("binlogs-overdue", message)
+    })
 }
 
 /// Returns a problem if point-in-time recovery is off although the user's manifests turn it on.

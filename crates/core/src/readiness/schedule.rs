@@ -57,22 +57,33 @@ pub fn check_backup_age(
     is_paused: bool,
     now: Timestamp,
 ) -> CheckResult {
-    let last_success = backups
-        .iter()
-        .filter(|backup| backup.is_restorable())
-        .filter_map(|backup| backup.completed_at.or(backup.meta.created_at))
-        .max();
-    let Some(last_success) = last_success else {
+    let Some(last_success) = last_success(backups) else {
         return CHECK.not_checked("there is no backup to compare with");
     };
     if is_paused {
         return CHECK.not_checked("the cluster is paused, so no backup is due");
     }
+    check_runs_after(last_success, spec, backups, now)
+}
 
+/// Returns when the newest successful backup ended.
+pub(crate) fn last_success(backups: &[BackupObject]) -> Option<Timestamp> {
+    backups
+        .iter()
+        .filter(|backup| backup.is_restorable())
+        .filter_map(|backup| backup.completed_at.or(backup.meta.created_at))
+        .max()
+}
+
+/// Checks that the first run after `start` is not overdue. No backup may have succeeded since.
+pub(crate) fn check_runs_after(
+    start: Timestamp,
+    spec: &BackupSpec,
+    backups: &[BackupObject],
+    now: Timestamp,
+) -> CheckResult {
     let next_runs = spec.schedules.iter().filter_map(|schedule| {
-        let due = Cron::parse(&schedule.cron)?
-            .runs_after(last_success)
-            .next()?;
+        let due = Cron::parse(&schedule.cron)?.runs_after(start).next()?;
         Some((due, &schedule.name))
     });
     let Some((due, schedule)) = next_runs.min() else {

@@ -80,7 +80,7 @@ findings! {
 
     INTEGRITY_NOT_CHECKED = "integrity-not-checked" {
         meaning: "leeward could not check that the backup that a stage relies on can be \
-            restored.",
+            restored, or that binlogs arrive.",
         action: "Add `--context NAME --read-secrets`, or `--credentials FILE`.",
     }
 

@@ -1,0 +1,97 @@
+//! Finds the failures that leave no failed object behind: a schedule that creates no Backup, and
+//! binlogs that stop arriving. The rules are those of [`crate::readiness`].
+
+use std::collections::BTreeSet;
+
+use jiff::Timestamp;
+
+use super::stage::MAX_ROLLOUT_TIME;
+use super::symptoms::is_stuck;
+use crate::integrity::{binlog_key_prefix, gtid_cache_key, last_collector_write};
+use crate::model::backup::{BackupSpec, PitrSpec, Storage};
+use crate::model::observed::{BackupObject, ClusterState};
+use crate::model::stored_object::StoredObject;
+use crate::readiness::{Readiness, check_runs_after, last_success};
+
+/// The name of a binlog starts with its time in seconds. Without the last four digits, it is the
+/// prefix of all binlogs in a period of this length.
+const SECONDS_PER_PREFIX: i64 = 10_000;
+
+/// The facts that decide which backups and binlogs a live cluster should have produced.
+pub struct ExpectedActivity<'a> {
+    pub cluster: &'a ClusterState,
+    /// The live settings.
+    pub spec: BackupSpec,
+    pub backups: &'a [BackupObject],
+    /// When the newest stage of an incident was merged. It has responded to all earlier failures.
+    pub merged_at: Option<Timestamp>,
+    pub now: Timestamp,
+}
+
+impl ExpectedActivity<'_> {
+    /// Describes the first scheduled run that has produced no backup, unless one is in progress.
+    pub fn find_missed_run(&self) -> Option<String> {
+        let is_in_progress =
+            |backup: &BackupObject| !backup.state.is_finished() && !is_stuck(backup, self.now);
+        if self.cluster.is_paused || self.backups.iter().any(is_in_progress) {
+            return None;
+        }
+
+        let start = last_success(self.backups)
+            .or(self.cluster.meta.created_at)
+            .max(self.merged_at)?;
+        let result = check_runs_after(start, &self.spec, self.backups, self.now);
+        (result.state == Readiness::NotReady).then_some(result.message)
+    }
+
+    /// Returns the S3 storage that should be receiving binlogs, and the Backup that they continue.
+    pub fn binlog_source(&self) -> Option<(&Storage, &BackupObject)> {
+        // Until then, `verify` watches the new collector.
+        let is_rolling_out = self
+            .merged_at
+            .is_some_and(|time| self.now.duration_since(time) <= MAX_ROLLOUT_TIME);
+        if self.cluster.is_paused || is_rolling_out {
+            return None;
+        }
+
+        let storage = self.spec.storages.get(self.spec.active_pitr_storage()?)?;
+        let newest = self
+            .backups
+            .iter()
+            .filter(|backup| backup.is_restorable())
+            .max_by_key(|backup| backup.completed_at.or(backup.meta.created_at))?;
+        (storage.kind() == "s3").then_some((storage, newest))
+    }
+}
+
+/// A part of a binlog folder that is small enough to list in every run.
+pub struct UploadSample<'a> {
+    pub folder: &'a str,
+    pub pitr: &'a PitrSpec,
+    /// When the newest backup ended.
+    pub backup_ended_at: Timestamp,
+    pub now: Timestamp,
+}
+
+impl UploadSample<'_> {
+    /// Returns the prefixes of the GTID cache, and of the binlogs around the backup and the present.
+    pub fn prefixes(&self) -> BTreeSet<String> {
+        let binlogs = binlog_key_prefix(self.folder);
+        [self.backup_ended_at, self.now]
+            .into_iter()
+            .map(|time| format!("{binlogs}{}", time.as_second() / SECONDS_PER_PREFIX))
+            .chain([gtid_cache_key(self.folder)])
+            .collect()
+    }
+
+    /// Returns whether the listed `objects` leave no reason to read the whole folder.
+    pub fn shows_uploads(&self, objects: &[StoredObject]) -> bool {
+        let has_stopped = last_collector_write(self.folder, objects)
+            .is_some_and(|time| self.pitr.upload_deadline(time) < self.now);
+        let binlogs = binlog_key_prefix(self.folder);
+        let follows_backup = objects.iter().any(|object| {
+            object.key.starts_with(&binlogs) && object.modified_at >= Some(self.backup_ended_at)
+        });
+        follows_backup && !has_stopped
+    }
+}
