@@ -2,6 +2,7 @@
 //!
 //! Every file is rendered before the first one is written, so an error changes nothing.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 
 use anyhow::Context as _;
@@ -19,11 +20,11 @@ use crate::model::finding::Finding;
 use crate::model::yaml;
 use crate::render::rbac::{SiteRoles, render_manifests};
 use crate::render::setup::{
-    CronJob, NewFile, Pipeline, render_config, render_cronjob, render_pipeline,
+    CronJob, NewFile, Pipeline, render_config_with_buffers, render_cronjob, render_pipeline,
 };
 use crate::report::{FileOutcome, FindingReport, InitFile, InitReport};
 use crate::setup::{
-    Account, CiSystem, ContextChoice, ContextSource, DeployedKinds, GITLAB_ENTRY_FILE,
+    Account, BufferDraft, CiSystem, ContextChoice, ContextSource, DeployedKinds, GITLAB_ENTRY_FILE,
     GITLAB_JOBS_FILE, PinnedArchive, ReleaseUrl, gitlab_stage, namespace_access, parse_branch,
     warn_deployed_top_folder,
 };
@@ -52,6 +53,8 @@ struct Initializer<'a> {
     top: &'a Path,
     forge: Option<ForgeKind>,
     account_namespace: String,
+    /// The most space that the drafted buffers take together.
+    buffer_gib: u128,
     files: Vec<NewFile>,
     findings: Vec<Finding>,
 }
@@ -71,6 +74,7 @@ pub(crate) fn run(request: &InitRequest) -> anyhow::Result<InitReport> {
         top,
         forge: requested_forge.or_else(detected_forge),
         account_namespace: repository.account_namespace()?,
+        buffer_gib: 0,
         files: Vec::new(),
         findings: repository.findings.clone(),
     };
@@ -99,6 +103,7 @@ pub(crate) fn run(request: &InitRequest) -> anyhow::Result<InitReport> {
         forge: initializer.forge,
         account_namespace: &initializer.account_namespace,
         config: &config,
+        buffer_gib: initializer.buffer_gib,
         clusters: &clusters,
         files: &files,
         pipeline,
@@ -137,7 +142,16 @@ impl Initializer<'_> {
         }
 
         let forge = self.forge.map(ForgeName::from);
-        let draft = render_config(forge, repository.reads_outside_files, &choices)?;
+        let buffers: BTreeMap<String, BufferDraft> = repository
+            .clusters
+            .iter()
+            .filter_map(|cluster| {
+                Some((cluster.id.to_string(), BufferDraft::for_cluster(cluster)?))
+            })
+            .collect();
+        self.buffer_gib = buffers.values().map(|buffer| buffer.total_gib).sum();
+        let draft =
+            render_config_with_buffers(forge, repository.reads_outside_files, &choices, &buffers)?;
         let config = Config::parse(str::from_utf8(&draft.content)?)
             .context("failed to draft leeward.yaml")?;
         self.files.push(draft);

@@ -148,8 +148,8 @@ fn coverage_notes(repository: &SetupSubject, config: &Config, accounts: &[Accoun
         .map(|finding| format!("some clusters get no role: {}", finding.message));
     let mut notes: Vec<String> = without_namespace.chain(unbuilt).collect();
 
-    if config.read_secrets && !config.has_targets() {
-        notes.push("leeward.yaml has no target yet: run this again once it has one".to_owned());
+    if config.read_secrets && !config.has_s3_target() {
+        notes.push("leeward.yaml has no S3 target yet: run this again once it has one".to_owned());
     }
     notes
 }

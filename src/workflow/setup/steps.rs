@@ -38,6 +38,8 @@ pub(super) struct SetupState<'a> {
     pub(super) forge: Option<ForgeKind>,
     pub(super) account_namespace: &'a str,
     pub(super) config: &'a Config,
+    /// The most space that the buffers take together, if this run has drafted any.
+    pub(super) buffer_gib: u128,
     pub(super) clusters: &'a [ContextChoice],
     pub(super) files: &'a [InitFile],
     pub(super) pipeline: Option<WrittenPipeline>,
@@ -107,7 +109,7 @@ impl SetupState<'_> {
     fn config_step(&self) -> Option<SetupStep> {
         let has_source = |source| self.clusters.iter().any(|choice| choice.source == source);
         let edits = [
-            (!self.config.has_targets(), "fill in the target"),
+            (!self.config.has_s3_target(), "fill in the target"),
             (
                 has_source(ContextSource::Unknown),
                 "add the missing contexts",
@@ -122,7 +124,14 @@ impl SetupState<'_> {
         let edits: Vec<&str> = (edits.into_iter())
             .filter_map(|(is_needed, edit)| is_needed.then_some(edit))
             .collect();
-        (!edits.is_empty()).then(|| step(format!("In leeward.yaml, {}.", edits.join(" and ")), []))
+        let mut sentences = vec![format!("In leeward.yaml, {}.", edits.join(" and "))];
+        if self.buffer_gib > 0 {
+            sentences.push(format!(
+                "Keep the buffers if you can spare up to {} GiB during an outage.",
+                self.buffer_gib
+            ));
+        }
+        (!edits.is_empty()).then(|| step(sentences.join(" "), []))
     }
 
     fn pipeline_steps(&self, pipeline: &WrittenPipeline) -> Vec<SetupStep> {
@@ -219,7 +228,7 @@ impl SetupState<'_> {
                 .apply_to_hint(Hint::RepositoryScript(script))
         });
 
-        let is_needed = !self.cronjob_sites.is_empty() && !self.config.has_targets();
+        let is_needed = !self.cronjob_sites.is_empty() && !self.config.has_s3_target();
         let text = "At the top of the repository, add the target's Secret to the roles.";
         is_needed.then(|| step(text, commands))
     }
@@ -231,7 +240,7 @@ impl SetupState<'_> {
         let text = "Once the files are merged and fetched, create the target's bucket and Secret. \
                     On MinIO, `leeward key --to TARGET --credentials FILE` helps with both. \
                     Then test the failover.";
-        (!self.config.has_targets()).then(|| step(text, [check.into()]))
+        (!self.config.has_s3_target()).then(|| step(text, [check.into()]))
     }
 
     fn manual_run_step(&self) -> SetupStep {

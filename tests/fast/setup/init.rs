@@ -104,6 +104,38 @@ fn the_draft_plans_a_failover_once_its_target_is_filled_in() {
 }
 
 #[test]
+fn the_draft_states_the_space_that_a_plan_of_its_buffer_needs() {
+    let with_volume = |size: &str| {
+        let claim =
+            json!({"persistentVolumeClaim": {"resources": {"requests": {"storage": size}}}});
+        format!("{CLUSTER}  pxc:\n    volumeSpec: {claim}\n")
+    };
+    let repo = TestRepo::with_files([
+        ("eu/db.yaml", with_volume("100Gi").as_str()),
+        ("eu/kustomization.yaml", "resources: [db.yaml]\n"),
+        ("us/db.yaml", with_volume("6G").as_str()),
+        ("us/kustomization.yaml", "resources: [db.yaml]\n"),
+    ]);
+
+    let report = init(&repo, &[]);
+    repo.commit("Set up leeward");
+
+    assert!(
+        report["steps"][0].to_string().contains("317 GiB"),
+        "{report:#}"
+    );
+    let draft = repo.read("leeward.yaml");
+    assert!(draft.contains("# targetOrder: [second, buffer]"), "{draft}");
+    let plan = repo
+        .leeward(&["plan", "--storage", "old", "--format", "json"])
+        .success();
+    for total in [", 300 GiB", ", 17 GiB"] {
+        assert!(draft.contains(total), "{draft}");
+        assert!(plan.stdout.contains(total), "{plan:?}");
+    }
+}
+
+#[test]
 fn existing_files_are_kept() {
     let repo = unconfigured_repo();
     repo.write("leeward.yml", &format!("{CONFIG}{CONTEXTS}"));

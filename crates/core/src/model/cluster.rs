@@ -10,6 +10,7 @@ use super::backup::BackupSpec;
 use super::backup_source::{BACKUP_POINTER, BackupSource};
 use super::binlog::{BinlogExpiry, is_mysql_57_image};
 use super::helm::Release;
+use super::helm::chart::data_volume_size;
 use super::name::parse_object_name;
 use super::object::Object;
 use super::path::RepoPath;
@@ -82,6 +83,10 @@ pub struct Cluster {
     pub is_paused: bool,
     pub binlog_expiry: BinlogExpiry,
     pub is_mysql_57: bool,
+    /// The size that each database pod requests for its data, if it uses a volume claim.
+    #[doc(hidden)]
+    #[serde(skip)]
+    pub data_volume_size: Option<String>,
     /// Empty if the cluster has no `spec.backup`.
     pub backup: BackupSpec,
 }
@@ -121,6 +126,7 @@ impl Cluster {
         source: &Object,
         default_namespace: Option<&str>,
     ) -> Result<Self, Failure> {
+        let data_volume_size = data_volume_size(&release.merged_values(&source.value)?);
         let (backup_source, settings) =
             BackupSource::from_release(release, source, default_namespace)?;
 
@@ -128,6 +134,7 @@ impl Cluster {
 
         Ok(Self {
             backup_source,
+            data_volume_size,
             backup: BackupSpec::from_value(&settings)?,
             ..Self::from_partial_object(root, &predicted, None)?
         })
@@ -164,6 +171,9 @@ impl Cluster {
             init_image: text("/spec/initContainer/image").or_else(|| text("/spec/initImage")),
             is_paused: object.value.pointer("/spec/pause") == Some(&Value::Bool(true)),
             binlog_expiry: BinlogExpiry::from_cluster(&object.value),
+            data_volume_size: text(
+                "/spec/pxc/volumeSpec/persistentVolumeClaim/resources/requests/storage",
+            ),
             is_mysql_57: object
                 .string_at("/spec/pxc/image")
                 .is_some_and(is_mysql_57_image),

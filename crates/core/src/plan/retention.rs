@@ -15,7 +15,7 @@ use crate::model::version::VersionRules;
 
 /// A buffer is a temporary target with one volume per backup, so it keeps few of them
 /// (docs/operator.md 3).
-const DEFAULT_BUFFER_RETENTION: u32 = 2;
+pub(crate) const DEFAULT_BUFFER_RETENTION: u32 = 2;
 
 /// Gives a schedule back the retention that it had before a buffer shortened it.
 pub(super) fn restore_after_buffer(

@@ -1,14 +1,14 @@
 //! Renders the files of `leeward init`: the draft of `leeward.yaml`, a pipeline and a `CronJob`.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::json;
 
 use super::template::render;
 use crate::model::config::{CONFIG_FILE_NAMES, ForgeName};
 use crate::setup::{
-    Account, CHECK_SCHEDULE, CiSystem, ContextChoice, ContextSource, GITLAB_ENTRY_FILE,
-    GITLAB_JOBS_FILE, PinnedArchive, to_label,
+    Account, BufferDraft, CHECK_SCHEDULE, CiSystem, ContextChoice, ContextSource,
+    GITLAB_ENTRY_FILE, GITLAB_JOBS_FILE, PinnedArchive, to_label,
 };
 
 const CRONJOB_FOLDER: &str = ".leeward/cronjob";
@@ -56,13 +56,29 @@ pub fn render_config(
     reads_outside_files: bool,
     choices: &[ContextChoice],
 ) -> anyhow::Result<NewFile> {
+    render_config_with_buffers(forge, reads_outside_files, choices, &BTreeMap::new())
+}
+
+/// Like [`render_config`], with a buffer for each cluster whose id is in `buffers`.
+#[doc(hidden)]
+pub fn render_config_with_buffers(
+    forge: Option<ForgeName>,
+    reads_outside_files: bool,
+    choices: &[ContextChoice],
+    buffers: &BTreeMap<String, BufferDraft>,
+) -> anyhow::Result<NewFile> {
     let clusters = choices.iter().map(|choice| {
-        let is_guess = choice.source == ContextSource::Name;
-        json!({"id": choice.cluster, "context": choice.context, "is_guess": is_guess})
+        json!({
+            "id": choice.cluster,
+            "context": choice.context,
+            "is_guess": choice.source == ContextSource::Name,
+            "buffer": buffers.get(&choice.cluster),
+        })
     });
     let values = json!({
         "forge": forge,
         "reads_outside_files": reads_outside_files,
+        "has_buffers": !buffers.is_empty(),
         "clusters": clusters.collect::<Vec<_>>(),
     });
     new_file(CONFIG_FILE_NAMES[0], "config.yaml.j2", &values)

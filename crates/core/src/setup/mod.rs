@@ -2,6 +2,7 @@
 //! service accounts, and the release that a pipeline installs.
 
 mod access;
+mod buffer;
 mod contexts;
 mod pipeline;
 mod release;
@@ -10,6 +11,8 @@ mod warnings;
 pub use access::{
     Account, DeployedKinds, NamespaceAccess, account_namespace, namespace_access, to_label,
 };
+#[doc(hidden)]
+pub use buffer::BufferDraft;
 pub use contexts::{ContextChoice, ContextSource, Sighting, choose_contexts};
 pub use pipeline::{
     CHECK_SCHEDULE, CiSystem, GITLAB_ENTRY_FILE, GITLAB_JOBS_FILE, gitlab_stage, parse_branch,

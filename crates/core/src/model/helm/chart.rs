@@ -37,6 +37,7 @@ const PITR_FIELDS: [(&str, Version); 4] = [
     ("timeoutSeconds", chart(14, 0)),
 ];
 
+const DEFAULT_DATA_VOLUME_SIZE: &str = "8Gi";
 const DEFAULT_PITR_STORAGE: &str = "s3-us-west-binlogs";
 
 /// The fields of `s3` with which the values themselves hold a key.
@@ -61,6 +62,18 @@ pub struct Prediction {
     pub backup_settings: Value,
     /// The storages whose keys are in the values. The chart creates a Secret for each.
     pub storages_with_keys: Vec<String>,
+}
+
+/// Returns the size of the claim for the database's data, unless `values` turn the claim off.
+pub(crate) fn data_volume_size(values: &Value) -> Option<String> {
+    let persistence = &values["pxc"]["persistence"];
+    if persistence["enabled"] == false || persistence.get("hostPath").is_some() {
+        return None;
+    }
+    let size = persistence
+        .get("size")
+        .map_or(Some(DEFAULT_DATA_VOLUME_SIZE), Value::as_str);
+    size.map(str::to_owned)
 }
 
 impl Chart<'_> {
