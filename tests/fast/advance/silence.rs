@@ -90,7 +90,7 @@ fn a_collector_that_stops_writing_needs_a_person() {
 
     world.advance().assert_reasons(["no-failure"; 2]);
     assert!(
-        store.s3.requests().len() <= 6,
+        store.s3.server.requests().len() <= 6,
         "each cluster lists three prefixes at most"
     );
 

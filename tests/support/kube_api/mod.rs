@@ -332,6 +332,9 @@ pub(crate) fn object_path(object: &Value) -> String {
     };
     let prefix = responses::api_prefix(field("/apiVersion"));
     let resource = store::resource_name(field("/apiVersion"), field("/kind"));
+    if object["kind"] == "StorageClass" {
+        return format!("{prefix}/{resource}/{}", field("/metadata/name"));
+    }
 
     format!(
         "{prefix}/namespaces/{}/{resource}/{}",
