@@ -203,6 +203,18 @@ const TESTS: &[RealTest] = &[
         [OPERATOR, FLUX, MINIO, MYSQL, RCLONE, FULL_RUN]
     ),
     test!(
+        restore::long::buffer::advance_goes_to_the_buffer_then_to_the_target_then_home,
+        [
+            OPERATOR,
+            FLUX,
+            MINIO,
+            MYSQL,
+            RCLONE,
+            OPERATOR_FILES,
+            FULL_RUN
+        ]
+    ),
+    test!(
         restore::long::damage::finds_each_damage_that_breaks_a_restore,
         [OPERATOR, FLUX, MINIO, MYSQL, FULL_RUN]
     ),

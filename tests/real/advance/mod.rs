@@ -10,13 +10,14 @@
 mod cronjob;
 mod environment;
 pub(crate) mod pipeline;
-mod sites;
+pub(crate) mod sites;
 
 use serde_json::Value;
 
 use crate::testbed::Testbed;
 use crate::verify_failures::recovery::GitOpsController;
 use environment::TwoSiteEnv;
+use sites::fail_backup;
 
 const MAX_ROUNDS: usize = 60;
 
@@ -38,7 +39,7 @@ fn drive(mut env: TwoSiteEnv<'_>) {
 
     // Only `eu` tries a backup during the outage.
     env.storage_a.stop();
-    env.eu.fail_backup("during", &env.storage_a);
+    fail_backup(&env.eu.pxc, "during", &env.storage_a);
 
     env.storage_b.stop();
     let report = env.advance();

@@ -7,6 +7,7 @@ use std::time::Duration;
 use serde_json::{Value, json};
 
 use super::environment::TwoSiteEnv;
+use super::sites::fail_backup;
 use super::{MAX_ROUNDS, cronjob};
 use crate::support::release::ReleaseServer;
 use crate::testbed::Testbed;

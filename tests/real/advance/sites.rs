@@ -59,54 +59,54 @@ impl OperatorSite<'_> {
             self.pxc.upload_binlog(server, storage, "1-150");
         }
     }
+}
 
-    /// Runs a backup whose pods cannot connect to `server`.
-    pub(super) fn fail_backup(&self, name: &str, server: &S3Server) {
-        let PxcCluster {
-            operator,
-            namespace,
-            ..
-        } = &self.pxc;
-        self.pxc.create_backup(name, "minio-a");
-        let log = format!(
-            "Could not connect to the endpoint URL: \"{}/{BUCKET}?list-type=2\"",
-            server.endpoint()
-        );
+/// Runs a backup whose pods cannot connect to `server`.
+pub(crate) fn fail_backup(pxc: &PxcCluster<'_>, name: &str, server: &S3Server) {
+    let PxcCluster {
+        operator,
+        namespace,
+        ..
+    } = pxc;
+    pxc.create_backup(name, "minio-a");
+    let log = format!(
+        "Could not connect to the endpoint URL: \"{}/{BUCKET}?list-type=2\"",
+        server.endpoint()
+    );
 
-        // The Job retries once.
-        for _ in 0..2 {
-            let pod = operator.wait_for_backup_pod(namespace, name).unwrap();
-            operator.set_pod_log(&pod, &log).unwrap();
-            let read_log =
-                || (operator.kubernetes).kubectl(&["logs", "-n", namespace, object_name(&pod)]);
-            wait_until(START_TIMEOUT, || {
-                read_log().and_then(|text| text.contains(&log).then_some(()).ok_or(text))
-            })
-            .unwrap();
-            operator.terminate_pod(&pod, PodExit::Failed).unwrap();
-        }
-        operator.wait_for_backup(namespace, name, "Failed").unwrap();
+    // The Job retries once.
+    for _ in 0..2 {
+        let pod = operator.wait_for_backup_pod(namespace, name).unwrap();
+        operator.set_pod_log(&pod, &log).unwrap();
+        let read_log =
+            || (operator.kubernetes).kubectl(&["logs", "-n", namespace, object_name(&pod)]);
+        wait_until(START_TIMEOUT, || {
+            read_log().and_then(|text| text.contains(&log).then_some(()).ok_or(text))
+        })
+        .unwrap();
+        operator.terminate_pod(&pod, PodExit::Failed).unwrap();
     }
+    operator.wait_for_backup(namespace, name, "Failed").unwrap();
 }
 
 /// The site without an operator.
-pub(super) struct PlainSite<'a> {
-    pub(super) kubernetes: &'a ControlPlane,
-    pub(super) namespace: String,
+pub(crate) struct PlainSite<'a> {
+    pub(crate) kubernetes: &'a ControlPlane,
+    pub(crate) namespace: String,
 }
 
 impl PlainSite<'_> {
-    pub(super) fn cluster(&self) -> Value {
+    pub(crate) fn cluster(&self) -> Value {
         let get = ["pxc", CLUSTER, "-n", &self.namespace];
         self.kubernetes.get(&get).unwrap()
     }
 
-    pub(super) fn backups(&self) -> Vec<Value> {
+    pub(crate) fn backups(&self) -> Vec<Value> {
         let list = self.kubernetes.get(&["pxc-backup", "-n", &self.namespace]);
         list.unwrap()["items"].as_array().unwrap().clone()
     }
 
-    pub(super) fn create_backup(&self, name: &str) {
+    pub(crate) fn create_backup(&self, name: &str) {
         let backup = json!({
             "apiVersion": "pxc.percona.com/v1",
             "kind": "PerconaXtraDBClusterBackup",
@@ -117,7 +117,7 @@ impl PlainSite<'_> {
     }
 
     /// Marks the cluster as reconciled, and completes each unfinished Backup.
-    pub(super) fn run_operator(&self, servers: [&S3Server; 2]) {
+    pub(crate) fn run_operator(&self, servers: [&S3Server; 2]) {
         let cluster = self.cluster();
         let generation = &cluster["metadata"]["generation"];
         // Argo CD's health check of this kind reads `ready` and `size`.
@@ -129,6 +129,16 @@ impl PlainSite<'_> {
             let name = object_name(backup);
             let storage = backup["spec"]["storageName"].as_str().unwrap();
             let s3 = &cluster["spec"]["backup"]["storages"][storage]["s3"];
+            if s3.is_null() {
+                let status = json!({
+                    "state": "Succeeded",
+                    "completed": backup["metadata"]["creationTimestamp"],
+                    "destination": format!("pvc/xb-{name}"),
+                });
+                self.set_status("pxc-backup", name, &status);
+                continue;
+            }
+
             let status = json!({
                 "state": "Succeeded",
                 "completed": backup["metadata"]["creationTimestamp"],

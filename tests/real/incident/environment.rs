@@ -43,7 +43,7 @@ pub(crate) struct IncidentEnv<'a> {
     /// The storage that the backups move to.
     pub(crate) storage_b: S3Server,
     pub(crate) pxc: PxcCluster<'a>,
-    pub(super) repository: GiteaRepo<'a>,
+    pub(crate) repository: GiteaRepo<'a>,
 }
 
 impl<'a> IncidentEnv<'a> {

@@ -17,6 +17,7 @@ use super::mysql::{MysqlServer, unique_address};
 use super::workload::Rows;
 use super::xbcloud;
 use crate::testbed::operator::{CLUSTER, PodExit};
+use crate::testbed::process::{clean_command, run_checked};
 use crate::testbed::pxc_cluster::object_name;
 
 /// The label of the pods of a restore. Its value starts with the kind of the Job.
@@ -76,15 +77,22 @@ impl RestoreEnv<'_> {
             .kubectl_with_input(&dry_run, &manifest.to_string())
             .unwrap();
 
-        let variables = self.job_variables(&manifest["spec"]);
         // The default name starts with a dot, and MySQL finds no tablespaces in a hidden folder.
         let data_dir = TempDir::with_prefix_in("restored-", self.sandbox.path()).unwrap();
-        self.download_backup(&variables, data_dir.path())?;
+        let spec = &manifest["spec"];
+        let source = self.backup_source(spec);
+        match source["destination"].as_str().unwrap().strip_prefix("pvc/") {
+            Some(claim) => {
+                let mut copy = clean_command(&self.sandbox, "cp");
+                run_checked(copy.arg("-aT").arg(self.volume(claim)).arg(data_dir.path()));
+            }
+            None => self.download_backup(&self.job_variables(spec), data_dir.path())?,
+        }
 
         let address = unique_address();
         let server = MysqlServer::start(&self.sandbox, "restored", data_dir.path(), &address)?;
-        if !manifest["spec"]["pitr"].is_null() {
-            self.recover(&server, variables)?;
+        if !spec["pitr"].is_null() {
+            self.recover(&server, self.job_variables(spec))?;
         }
         Rows::read(&server)
     }
@@ -124,6 +132,14 @@ impl RestoreEnv<'_> {
         container.recover(&self.sandbox)
     }
 
+    /// Returns the location of the backup that a Restore names or describes.
+    fn backup_source(&self, spec: &Value) -> Value {
+        match spec["backupName"].as_str() {
+            Some(name) => self.backup_status(name),
+            None => spec["backupSource"].clone(),
+        }
+    }
+
     /// Returns the environment that the operator's `s3Envs` gives the Jobs of a Restore.
     fn job_variables(&self, spec: &Value) -> Variables {
         let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
@@ -132,10 +148,7 @@ impl RestoreEnv<'_> {
                 .unwrap()
         };
 
-        let backup = match spec["backupName"].as_str() {
-            Some(name) => self.backup_status(name),
-            None => spec["backupSource"].clone(),
-        };
+        let backup = self.backup_source(spec);
         let s3 = &backup["s3"];
         let destination = text(&backup["destination"]).replacen("s3://", "", 1);
         let mut variables = vec![

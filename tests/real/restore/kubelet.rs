@@ -3,12 +3,15 @@
 //! Each pod runs with the environment that the operator gave it. There is no background thread:
 //! pods make progress while a test waits in [`RestoreEnv::run_pods_until`].
 
+use std::path::PathBuf;
+
 use base64::Engine as _;
 use serde_json::Value;
 
 use super::collector::Collector;
 use super::container::{PitrContainer, Variables};
 use super::environment::RestoreEnv;
+use super::xtrabackup::BackupInfo;
 use super::{xbcloud, xtrabackup};
 use crate::testbed::operator::{PodExit, START_TIMEOUT};
 use crate::testbed::pxc_cluster::object_name;
@@ -104,9 +107,21 @@ impl RestoreEnv<'_> {
         }
     }
 
-    /// Uploads a backup in the layout of the operator's `run_backup.sh`.
+    /// Writes a backup to the pod's volume claim if it has one, and otherwise to S3.
     fn run_backup_pod(&mut self, pod: &Value, backup: &str) {
-        let variables = self.pod_variables(pod);
+        let info = match claim_name(pod) {
+            Some(claim) => xtrabackup::back_up(&self.sandbox, self.database(), &self.volume(claim)),
+            None => self.upload_backup(&self.pod_variables(pod)),
+        };
+
+        self.backed_up_transactions
+            .insert(backup.to_owned(), info.transactions);
+        let operator = self.incident.pxc.operator;
+        operator.terminate_pod(pod, PodExit::Succeeded).unwrap();
+    }
+
+    /// Uploads a backup in the layout of the operator's `run_backup.sh`.
+    fn upload_backup(&self, variables: &Variables) -> BackupInfo {
         let storage = self.storage_at(&variables["ENDPOINT"]);
         let destination = format!("{}/{}", variables["S3_BUCKET"], variables["S3_BUCKET_PATH"]);
 
@@ -116,16 +131,22 @@ impl RestoreEnv<'_> {
 
         let sst = work.path().join("sst");
         std::fs::create_dir(&sst).unwrap();
-        std::fs::write(sst.join("sst_info"), info.sst_info).unwrap();
+        std::fs::write(sst.join("sst_info"), &info.sst_info).unwrap();
         let sst_destination = format!("{destination}.sst_info");
         xbcloud::put(&self.sandbox, &sst, storage, &sst_destination);
         xbcloud::put(&self.sandbox, &data, storage, &destination);
-
-        self.backed_up_transactions
-            .insert(backup.to_owned(), info.transactions);
-        let operator = self.incident.pxc.operator;
-        operator.terminate_pod(pod, PodExit::Succeeded).unwrap();
+        info
     }
+
+    /// Returns the folder that stands in for the volume of a claim.
+    pub(super) fn volume(&self, claim: &str) -> PathBuf {
+        self.sandbox.folder("volumes").join(claim)
+    }
+}
+
+fn claim_name(pod: &Value) -> Option<&str> {
+    let mut volumes = pod["spec"]["volumes"].as_array()?.iter();
+    volumes.find_map(|volume| volume["persistentVolumeClaim"]["claimName"].as_str())
 }
 
 pub(super) fn label<'a>(object: &'a Value, name: &str) -> Option<&'a str> {

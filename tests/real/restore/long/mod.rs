@@ -1,7 +1,9 @@
 //! The restore scenarios that CI leaves out. They run with `LEEWARD_FIDELITY=all`.
 
+pub(crate) mod buffer;
 pub(crate) mod damage;
 pub(crate) mod expired_binlogs;
 pub(crate) mod planned_move;
 pub(crate) mod recoverers;
 pub(crate) mod stale_cache;
+mod two_sites;
