@@ -195,7 +195,7 @@ pub struct SelectionArgs {
 #[derive(Debug, Clone, Args, Serialize)]
 #[command(next_help_heading = "New storage")]
 pub struct TargetArgs {
-    /// Where backups go [default: the only target that fits]
+    /// Where backups go [default: the first or only target that fits]
     ///
     /// TARGET is a target from leeward.yaml, a storage of the cluster, or a name for a new storage.
     #[arg(long, env = "LEEWARD_TO", value_name = "TARGET")]
