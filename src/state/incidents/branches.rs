@@ -6,11 +6,14 @@
 //! branch never counts as open again, even if its incident was later removed from the base.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::OnceLock;
 
 use anyhow::Context as _;
+use jiff::Timestamp;
 
 use super::files::{is_in_overlay_of, read_stage};
 use super::is_overlay_folder;
+use super::search::read_removed_ids;
 use crate::git::{Base, Commit, Repository, Tree};
 use crate::kustomize::files::{Entry, Files as _};
 use crate::model::finding::{Finding, ids};
@@ -28,6 +31,15 @@ pub(crate) fn incident_id_of(branch: &str) -> Option<&str> {
     branch.split('/').nth(1)
 }
 
+/// Returns the incident and the stage of a branch, or `None` if leeward would not give it this name.
+pub(crate) fn parse_branch_name(branch: &str) -> Option<(IncidentId, Stage)> {
+    let id = incident_id_of(branch)?;
+    let stage = Stage::ALL
+        .into_iter()
+        .find(|stage| branch_name(id, *stage) == branch)?;
+    Some((IncidentId::parse(id).ok()?, stage))
+}
+
 /// The contents of leeward's local and remote-tracking branches.
 #[derive(Debug, Default)]
 pub(crate) struct IncidentBranches {
@@ -42,9 +54,25 @@ pub(crate) struct IncidentBranches {
     pub used_ids: BTreeSet<String>,
     /// A warning for each unreadable branch.
     pub findings: Vec<Finding>,
+    /// Caches the result of [`read_removed_ids`], because a rehearsal names many incidents.
+    pub removed_ids: OnceLock<BTreeSet<String>>,
 }
 
 impl IncidentBranches {
+    /// Returns [`Self::used_ids`], and the ids of recent incidents whose branches are deleted.
+    pub(crate) fn reserved_ids(
+        &self,
+        repository: &Repository,
+        base: &Base,
+        now: Timestamp,
+    ) -> anyhow::Result<BTreeSet<String>> {
+        if let Some(removed) = self.removed_ids.get() {
+            return Ok(&self.used_ids | removed);
+        }
+        let removed = read_removed_ids(repository, base, now)?;
+        Ok(&self.used_ids | self.removed_ids.get_or_init(|| removed))
+    }
+
     pub(crate) fn open_incident_ids(&self) -> BTreeSet<&str> {
         valid_incident_ids(&self.open_tips)
     }

@@ -20,7 +20,7 @@ pub(super) fn is_in_overlay_of(path: &str, incident_id: &str) -> bool {
 }
 
 /// Returns the valid incidents of a commit other than the base.
-pub(super) fn read_valid_incidents(tree: &Tree<'_>) -> anyhow::Result<Vec<FoundIncident>> {
+pub(crate) fn read_valid_incidents(tree: &Tree<'_>) -> anyhow::Result<Vec<FoundIncident>> {
     Ok(parse_valid_incidents(&discovery::find_incident_files(
         tree,
         &tree.walk()?,

@@ -31,16 +31,17 @@ use crate::git::{Base, Repository};
 pub(crate) use bounds::overlay_digest;
 pub use bounds::{BackupBounds, find_backup_bounds};
 pub(crate) use branches::IncidentBranches;
-pub(crate) use branches::{branch_name, incident_id_of};
+pub(crate) use branches::{branch_name, incident_id_of, parse_branch_name};
 pub(crate) use by_cluster::IncidentsByCluster;
-pub(crate) use files::file_history_command;
 pub use files::is_overlay_folder;
+pub(crate) use files::{file_history_command, read_valid_incidents};
 pub(crate) use list::IncidentList;
 pub use misplaced_overlay::describe_misplaced;
 pub(crate) use overlays::read_unmerged_records;
 pub(crate) use proposal::{ClusterScope, Proposal, Proposals};
 pub(crate) use query::ProposalQuery;
 pub(crate) use record::{IncidentRecord, ProposedBranch};
+pub(crate) use search::read_removed_ids;
 pub(crate) use stages::IncidentStages;
 
 /// The incidents that one commit has merged, and those that leeward's branches propose for it.

@@ -15,7 +15,7 @@ use super::open_branch::OpenBranch;
 use super::record::{IncidentRecord, ProposedBranch, RecordKey};
 use super::{describe_misplaced, is_overlay_folder};
 use crate::discovery::{self, IncidentFile};
-use crate::git::{Base, ChangeStatus, Repository};
+use crate::git::{Base, ChangeStatus, DeletedFile, Repository};
 use crate::lifecycle::has_resume_stage;
 use crate::model::finding::Finding;
 use crate::model::incident::{Incident, Stage};
@@ -273,14 +273,7 @@ impl<'a> IncidentSearch<'a> {
         let mut records = self.find_on_merged_branches(known)?;
 
         // Forges often delete merged branches, so the recent history is searched too.
-        let since = self
-            .now
-            .checked_sub(REMOVAL_SEARCH_PERIOD)
-            .unwrap_or(Timestamp::MIN);
-        for file in self
-            .repository
-            .deleted_files(&self.base.commit, INCIDENT_FILE, since)?
-        {
+        for file in list_removed_files(self.repository, self.base, self.now)? {
             let Some(incident) = Incident::from_bytes(&file.bytes) else {
                 continue;
             };
@@ -386,6 +379,30 @@ impl<'a> IncidentSearch<'a> {
             incident,
         }
     }
+}
+
+fn list_removed_files(
+    repository: &Repository,
+    base: &Base,
+    now: Timestamp,
+) -> anyhow::Result<Vec<DeletedFile>> {
+    let since = now
+        .checked_sub(REMOVAL_SEARCH_PERIOD)
+        .unwrap_or(Timestamp::MIN);
+    repository.deleted_files(&base.commit, INCIDENT_FILE, since)
+}
+
+/// Returns the ids of the incidents that were recently removed from the base.
+pub(crate) fn read_removed_ids(
+    repository: &Repository,
+    base: &Base,
+    now: Timestamp,
+) -> anyhow::Result<BTreeSet<String>> {
+    let files = list_removed_files(repository, base, now)?;
+    let incidents = files
+        .iter()
+        .filter_map(|file| Incident::from_bytes(&file.bytes));
+    Ok(incidents.map(|incident| incident.id).collect())
 }
 
 /// Returns whether there already is a record at `stage` or a later one.

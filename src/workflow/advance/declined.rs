@@ -13,7 +13,7 @@ use crate::model::incident::Stage;
 use crate::model::name::IncidentId;
 use crate::plan::generate_incident_id;
 use crate::report::PullRequestStatus;
-use crate::state::incidents::{branch_name, incident_id_of};
+use crate::state::incidents::{branch_name, incident_id_of, read_removed_ids};
 use crate::suggestion::{Flag, Subcommand, SuggestedCommand};
 use crate::workflow::shared::forges::state_name;
 use crate::workflow::status::OpenIncident;
@@ -161,12 +161,14 @@ impl Snapshot<'_> {
         })
     }
 
-    /// Returns the ids of the incidents that are open or have a branch.
+    /// Returns the ids of the incidents that are open, have a branch or have ended recently.
     pub(super) fn taken_incident_ids(&self) -> anyhow::Result<BTreeSet<String>> {
         let branches = self.repository.leeward_branches()?;
         let branch_ids = branches.iter().filter_map(|(name, _)| incident_id_of(name));
         let open_ids = (self.incidents.values().flatten()).map(|open| open.incident.id.as_str());
-        Ok(branch_ids.chain(open_ids).map(str::to_owned).collect())
+        let mut ids = read_removed_ids(self.repository, &self.base, self.now)?;
+        ids.extend(branch_ids.chain(open_ids).map(str::to_owned));
+        Ok(ids)
     }
 
     /// Returns a person's decision against an incident that Git still shows.

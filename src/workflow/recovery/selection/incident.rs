@@ -100,12 +100,14 @@ pub(crate) fn resolve_incident(
         .map(IncidentId::parse)
         .transpose()?;
 
-    let mut taken_ids = branches.used_ids.clone();
-    taken_ids.extend(open_incidents.iter().map(|incident| incident.id.clone()));
     let id = match (requested_id, continued) {
         (Some(id), _) => id,
         (None, Some(incident)) => IncidentId::parse(&incident.id)?,
-        (None, None) => generate_incident_id(&selected[0].storage, now, &taken_ids)?,
+        (None, None) => {
+            let mut taken_ids = branches.reserved_ids(state.repository, state.base, now)?;
+            taken_ids.extend(open_incidents.iter().map(|incident| incident.id.clone()));
+            generate_incident_id(&selected[0].storage, now, &taken_ids)?
+        }
     };
 
     if let Some(incident) = continued
