@@ -2,11 +2,14 @@
 //!
 //! Only that branch moves, and only after the result was built and found to match the plan.
 
+mod branch_options;
 mod commit;
+mod description;
 mod message;
 mod preview;
 mod pull_request;
 mod push;
+mod refresh;
 mod request;
 
 use std::path::PathBuf;
@@ -33,6 +36,7 @@ use push::{PushResult, push_recovery, resolve_remote_base};
 #[expect(deprecated, reason = "this is the released path")]
 pub use crate::compat::propose as run;
 
+pub(crate) use refresh::{OpenProposal, Replanned};
 pub use request::{ProposeRequest, PullRequestOptions, PushOptions};
 
 pub(crate) fn execute(
@@ -157,6 +161,7 @@ pub(crate) fn publish(
             options,
             recovery: &recovery,
             report: &report,
+            findings,
             has_moved_branch,
         };
 

@@ -64,6 +64,8 @@ pub use plan::{
 };
 pub use preview::{PreviewReport, PreviewSummary};
 pub use pull::{FollowUp, PullRequestBody, hold_comment};
+#[doc(hidden)]
+pub use pull::{SavedEvidence, obstacle_comment, recovery_comment};
 pub use readiness::{
     BackupHistory, BackupSummary, ClusterIdentity, ClusterReadiness, DataState, IncidentSummary,
     ReadinessReport,

@@ -3,6 +3,11 @@
 findings! {
     section INCIDENTS = "Incidents and stages";
 
+    BRANCH_NOT_DELETED = "branch-not-deleted" {
+        meaning: "`advance` could not delete a merged branch. The incident continues.",
+        action: "Let the job delete the branches `leeward/*`, or delete the branch yourself.",
+    }
+
     BRANCH_UNREADABLE = "branch-unreadable" {
         meaning: "leeward left out a branch that it cannot read.",
         action: "Repair or delete the branch.",
@@ -14,7 +19,7 @@ findings! {
     }
 
     COMMENT_FAILED = "comment-failed" {
-        meaning: "`advance` could not post or delete its warning on a failback.",
+        meaning: "`advance` could not post or delete a comment on a pull request.",
         action: "Let the token write comments; until then, tell the approver yourself.",
     }
 
@@ -86,6 +91,11 @@ findings! {
     OVERLAY_WITHOUT_EFFECT = "overlay-without-effect" {
         meaning: "The build does not show what a merged overlay sets.",
         action: "Propose the merged stage again, merge it, and take a full backup.",
+    }
+
+    PULL_REQUEST_STALE = "pull-request-stale" {
+        meaning: "`advance` could not refresh an open pull request, or a guard refuses its change now.",
+        action: "Fix the cause, or review the changed files instead of the description.",
     }
 
     ROTATION_DONE = "rotation-done" {
