@@ -31,12 +31,30 @@ struct Digests {
     plan: Option<String>,
 }
 
-impl Digests {
-    fn new(spec: &PullRequestSpec, marker: &Marker) -> Self {
+/// The generated parts of a pull request.
+pub(super) struct Content<'a> {
+    pub(super) title: &'a str,
+    pub(super) text: &'a str,
+    /// `None` stands for the reviewers of the last run.
+    pub(super) reviewers: Option<&'a [String]>,
+}
+
+impl<'a> Content<'a> {
+    fn new(spec: &'a PullRequestSpec) -> Self {
         Self {
-            title: digest(&spec.title),
-            text: digest(&spec.body),
-            reviewers: digest(&spec.reviewers.join(",")),
+            title: &spec.title,
+            text: &spec.body,
+            reviewers: Some(&spec.reviewers),
+        }
+    }
+}
+
+impl Digests {
+    fn new(content: &Content<'_>, marker: &Marker) -> Self {
+        Self {
+            title: digest(content.title),
+            text: digest(content.text),
+            reviewers: digest(&content.reviewers.unwrap_or_default().join(",")),
             plan: marker.plan.as_deref().map(digest),
         }
     }
@@ -73,7 +91,11 @@ pub(super) fn has_other_plan(text: &str, marker: &Marker) -> bool {
 
 /// Returns the description of a new pull request.
 pub(super) fn new_description(spec: &PullRequestSpec, marker: &Marker) -> String {
-    render_section(&spec.body, marker, &Digests::new(spec, marker))
+    render_section(
+        &spec.body,
+        marker,
+        &Digests::new(&Content::new(spec), marker),
+    )
 }
 
 /// Returns the updates that make a pull request match `spec`. A title that a user changed is kept.
@@ -81,6 +103,17 @@ pub(super) fn plan_edit(
     old_title: &str,
     old_text: &str,
     spec: &PullRequestSpec,
+    marker: &Marker,
+) -> PullRequestEdit {
+    let content = Content::new(spec);
+    plan_content_edit(old_title, old_text, &content, marker)
+}
+
+/// Like [`plan_edit`], for only the parts that the closing marker records.
+pub(super) fn plan_content_edit(
+    old_title: &str,
+    old_text: &str,
+    content: &Content<'_>,
     marker: &Marker,
 ) -> PullRequestEdit {
     // Without both markers, generated text cannot be told apart from a user's text.
@@ -93,8 +126,11 @@ pub(super) fn plan_edit(
         return PullRequestEdit::default();
     };
 
-    let mut digests = Digests::new(spec, marker);
-    let title_differs = old_title != spec.title;
+    let mut digests = Digests::new(content, marker);
+    if content.reviewers.is_none() {
+        digests.reviewers.clone_from(&previous.reviewers);
+    }
+    let title_differs = old_title != content.title;
     let user_changed_title = title_differs && digest(old_title) != previous.title;
     if user_changed_title {
         // The new title is not written, so keep the digest of the last one that was.
@@ -105,13 +141,13 @@ pub(super) fn plan_edit(
         format!(
             "{}{}{}",
             &old_text[..start],
-            render_section(&spec.body, marker, &digests),
+            render_section(content.text, marker, &digests),
             &old_text[end..]
         )
     };
 
     PullRequestEdit {
-        title: (title_differs && !user_changed_title).then(|| spec.title.clone()),
+        title: (title_differs && !user_changed_title).then(|| content.title.to_owned()),
         body: (digests != previous).then(new_body),
         reviewers_changed: digests.reviewers != previous.reviewers,
     }

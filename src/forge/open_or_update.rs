@@ -203,16 +203,7 @@ impl Forge {
         }
 
         let edit = body::plan_edit(&pull.title, &pull.body, spec, marker);
-        let mut is_changed = edit.title.is_some() || edit.body.is_some();
-        if is_changed {
-            self.check_length(edit.body.as_deref().unwrap_or_default(), &pull.url)?;
-            let title = edit
-                .title
-                .as_ref()
-                .map(|title| self.format_title(title, pull.state == PullRequestState::Draft));
-            self.api()
-                .edit(&self.client, pull.number, title, edit.body.as_deref())?;
-        }
+        let mut is_changed = self.write_text(&pull, &edit)?;
 
         if !missing_names(&spec.labels, &pull.labels).is_empty() {
             match self.add_labels(&mut pull, spec) {
@@ -238,6 +229,59 @@ impl Forge {
             action,
             warnings,
         })
+    }
+
+    /// Updates the title and leeward's part of the description, and returns whether they have changed.
+    /// This never opens a pull request, and leaves labels and reviewers alone.
+    pub(crate) fn refresh_text(
+        &self,
+        pull: &PullRequest,
+        title: &str,
+        text: &str,
+        marker: &Marker,
+    ) -> anyhow::Result<bool> {
+        let content = body::Content {
+            title: &normalize_title(title),
+            text: &self.api().sanitize(text),
+            reviewers: None,
+        };
+        let edit = body::plan_content_edit(&pull.title, &pull.body, &content, marker);
+        if edit == body::PullRequestEdit::default() {
+            return Ok(false);
+        }
+
+        // A person or another run may have edited, merged or closed it since it was read.
+        let is_unchanged = |current: PullRequest| {
+            current.state == pull.state && current.title == pull.title && current.body == pull.body
+        };
+        if !self
+            .find(&pull.head, &pull.base, marker)?
+            .is_some_and(is_unchanged)
+        {
+            return Ok(false);
+        }
+        self.write_text(pull, &edit)
+            .map_err(|error| self.to_failure(error))
+            .with_context(|| format!("failed to edit pull request {}", pull.number))
+    }
+
+    /// Writes the title and the description of `edit`. Returns `false` if it has neither.
+    fn write_text(
+        &self,
+        pull: &PullRequest,
+        edit: &body::PullRequestEdit,
+    ) -> Result<bool, ApiError> {
+        if edit.title.is_none() && edit.body.is_none() {
+            return Ok(false);
+        }
+        self.check_length(edit.body.as_deref().unwrap_or_default(), &pull.url)?;
+        let title = edit
+            .title
+            .as_ref()
+            .map(|title| self.format_title(title, pull.state == PullRequestState::Draft));
+        self.api()
+            .edit(&self.client, pull.number, title, edit.body.as_deref())?;
+        Ok(true)
     }
 
     /// Adds the missing labels. Returns a warning if that fails.

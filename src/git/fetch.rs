@@ -10,6 +10,7 @@ use anyhow::Context as _;
 use git2::{Oid, Reference};
 
 use super::backoff::retry_delay;
+use super::hints;
 use super::remote::{Remote, RemoteError, RemoteErrorKind, RemoteRefs};
 use super::revision::{Base, Commit};
 use crate::failure::{Failure, external, refused};
@@ -116,6 +117,30 @@ impl Remote<'_> {
             return Err(external(message).hint(hint).into());
         }
         self.fetch_proposal_base(requested)
+    }
+
+    /// Fetches the history that a shallow clone lacks. `base` is from [`Self::fetch_current_base`].
+    ///
+    /// The repository has to be opened again afterwards, because libgit2 keeps the old boundary.
+    pub(crate) fn deepen(&self, base: &str) -> anyhow::Result<()> {
+        let branch = self.short_branch_name(base);
+        let source = if branch != base && is_branch_name(branch) {
+            format!("refs/heads/{branch}")
+        } else {
+            "HEAD".to_owned()
+        };
+        let mut args = FETCH_COMMAND.to_vec();
+        args.extend(["--unshallow", "--", &self.name, &source]);
+
+        if let Err(error) = RemoteError::catch(self.query(&args))? {
+            let message = format!(
+                "failed to fetch the history of this shallow clone from `{}`: {}",
+                self.name,
+                error.messages.join("; ")
+            );
+            return Err(external(message).hint(hints::fetch_full_history()).into());
+        }
+        Ok(())
     }
 
     /// Strips `refs/heads/`, `refs/remotes/` and the name of this remote from a branch name.

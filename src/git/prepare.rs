@@ -22,6 +22,7 @@ use super::diff::{TreePath, path_text};
 use super::hints;
 use super::history::BranchHistory;
 use super::open::Repository;
+use super::published_branch::BranchMerge;
 use super::revision::Commit;
 use super::tree::Tree;
 use super::user_changes::MergeTrees;
@@ -244,7 +245,12 @@ impl Repository {
             base: base.tree_id(),
             tip: tip.tree_id(),
         };
-        if is_up_to_date && !self.has_stale_files(trees, &history, changes)? {
+        // A branch can have the planned files and still conflict, as when it deletes a file that the
+        // base has edited.
+        if is_up_to_date
+            && !self.has_stale_files(trees, &history, changes)?
+            && matches!(self.merge_trees(trees)?, BranchMerge::Clean(_))
+        {
             return self.plan_without_commit(tip, trees, &history, changes);
         }
 

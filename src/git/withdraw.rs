@@ -128,7 +128,11 @@ impl Repository {
     }
 
     /// Deletes a local branch and its configuration if it still points to `expected`.
-    fn delete_local_branch(&self, branch: &str, expected: &Commit) -> anyhow::Result<()> {
+    pub(super) fn delete_local_branch(
+        &self,
+        branch: &str,
+        expected: &Commit,
+    ) -> anyhow::Result<()> {
         let mut local_branch = self
             .raw
             .find_branch(branch, BranchType::Local)
@@ -204,7 +208,7 @@ impl Remote<'_> {
             .into()
     }
 
-    fn deletion_error(
+    pub(super) fn deletion_error(
         &self,
         push: &PushOutcome,
         branch: &str,

@@ -58,12 +58,12 @@ fn kustomize_builds_a_failover_and_a_failback_from_the_commits() {
     assert!(demo.read("pull-request-4.md").starts_with("# Clean up"));
     assert!(demo.read("readiness.html").contains("2 of 2 clusters"));
 
-    for (stage, storage, collects_binlogs) in [
-        ("protect", "minio-b", false),
-        ("resume", "minio-b", true),
-        ("failback", "minio-a", true),
+    for (stage, commit, storage, collects_binlogs) in [
+        ("protect", "main~3", "minio-b", false),
+        ("resume", "main~2", "minio-b", true),
+        ("failback", "main~1", "minio-a", true),
     ] {
-        demo.git(&["switch", "-q", &format!("leeward/minio-a-1122/{stage}")]);
+        demo.git(&["switch", "-q", "--detach", commit]);
         for site in ["eu", "us"] {
             let manifest = kustomize_build(&demo.path().join(site));
             let cluster: serde_json::Value = serde_yaml::from_str(&manifest).unwrap();

@@ -196,29 +196,7 @@ impl<'a> ClusterIncident<'a> {
 
     fn await_first_merge(&self) -> Option<Progress> {
         let (_, pull) = self.unmerged_pull_request()?;
-        if !pull.is_open() {
-            return None;
-        }
-
-        let incident = &self.open.incident;
-        let opened_at = incident.opened_at.parse::<Timestamp>().ok();
-        let new_backup = self.live.backups.iter().find(|backup| {
-            backup.is_restorable()
-                && backup.meta.created_at > opened_at
-                && incident.affected.storages.contains(&backup.storage)
-        });
-
-        Some(match new_backup.filter(|_| incident.action.is_outage()) {
-            Some(backup) => {
-                let summary = format!(
-                    "`{}` has succeeded on {} since, so the proposal may not be needed",
-                    backup.meta.name, backup.storage
-                );
-                let withdraw = self.snapshot.command(Subcommand::Withdraw);
-                await_approval(summary, pull).hint(withdraw.operand(self.id()))
-            }
-            None => await_approval("", pull),
-        })
+        pull.is_open().then(|| await_approval("", pull))
     }
 
     fn report_overlay(&self) -> Progress {

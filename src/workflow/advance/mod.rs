@@ -7,19 +7,23 @@
 //! 3. diagnoses the clusters that show a failure or have gone silent (`diagnosis`, `silence`), and
 //!    opens incidents (`rescue`, `next_target`), after rehearsing each failover and probing its
 //!    targets (`failover`, `targets`);
-//! 4. starts test backups (`verification`), opens pull requests (`proposals`), and warns on those
-//!    that must not be merged now (`holds`).
+//! 4. starts test backups (`verification`) and opens pull requests (`proposals`);
+//! 5. updates the open ones (`open_pulls`), comments on them (`early_recovery`, `holds`), and deletes
+//!    the branches of merged ones (`merged_branches`).
 //!
 //! An error that concerns one cluster becomes its entry in the report, and does not stop the others.
 
 mod declined;
 mod diagnosis;
+mod early_recovery;
 mod failover;
 mod holds;
 mod incident_ids;
 mod incidents;
 mod left_behind;
+mod merged_branches;
 mod next_target;
+mod open_pulls;
 mod original_storage;
 mod proposal_spec;
 mod proposals;
@@ -38,6 +42,7 @@ use std::time::{Duration, Instant};
 use jiff::Timestamp;
 
 use crate::advance::AdvanceState;
+use crate::failure::refused;
 use crate::report::{AdvanceReport, AdvanceStep, FindingReport, StepKind};
 use crate::state::Workspace;
 use diagnosis::Diagnoser;
@@ -92,14 +97,36 @@ fn awaited_event(report: &AdvanceReport) -> Option<&str> {
     (report.clusters.iter()).find_map(|cluster| cluster.progress.waiting_for.as_deref())
 }
 
+/// Fetches the base with its whole history. Returns a workspace for it, and its name.
+fn fetch_base(request: &AdvanceRequest) -> anyhow::Result<(Workspace, String)> {
+    let local = Workspace::new(&request.repository, request.build);
+    let repository = local.repository()?;
+    let remote = repository.open_remote(request.remote.as_deref(), request.build.timeout)?;
+    let base_name = remote.fetch_current_base(request.repository.base.as_deref())?;
+    if !repository.is_shallow() {
+        return Ok((local.with_base(&base_name), base_name));
+    }
+
+    remote.deepen(&base_name)?;
+    let deepened = Workspace::new(&request.repository, request.build);
+    if deepened.repository()?.is_shallow() {
+        let message = format!(
+            "the clone is still shallow after a fetch from `{}`, so it does not show when a stage was merged",
+            remote.name()
+        );
+        return Err(refused(message)
+            .hint("clone a repository that has the full history")
+            .into());
+    }
+    Ok((deepened.with_base(&base_name), base_name))
+}
+
 fn run_once(request: &AdvanceRequest, now: Timestamp) -> anyhow::Result<AdvanceReport> {
     // Each round has a workspace of its own, so that it repeats a read that has failed.
-    let local = Workspace::new(&request.repository, request.build);
-    let remote = local
+    let (workspace, base_name) = fetch_base(request)?;
+    let remote = workspace
         .repository()?
         .open_remote(request.remote.as_deref(), request.build.timeout)?;
-    let base_name = remote.fetch_current_base(request.repository.base.as_deref())?;
-    let workspace = local.with_base(&base_name);
 
     let mut log = RunLog::default();
     let snapshot = Snapshot::read(&workspace, &remote, &base_name, request, now, &mut log)?;
@@ -110,7 +137,10 @@ fn run_once(request: &AdvanceRequest, now: Timestamp) -> anyhow::Result<AdvanceR
     rescue::rescue_failing_clusters(&snapshot, &diagnoser, &mut tasks, &mut log);
     verification::start_test_backups(&snapshot, &mut tasks, &mut log);
     proposals::propose_all(&snapshot, &mut tasks, &mut log);
-    holds::update_comments(&snapshot, &tasks, &mut log);
+    let storages = early_recovery::check_all(&snapshot, &diagnoser, &mut tasks, &mut log);
+    holds::update_comments(&snapshot, &tasks, &storages, &mut log);
+    open_pulls::refresh_all(&snapshot, &remote, &mut tasks, &mut log);
+    merged_branches::delete_all(&snapshot, &remote, &mut log);
 
     let clusters: Vec<_> = (tasks.into_iter())
         .map(|task| task.into_report(&snapshot))

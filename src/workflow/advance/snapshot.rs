@@ -20,7 +20,7 @@ use crate::report::FindingReport;
 use crate::state::settings::Settings;
 use crate::state::sites::{Observation, Unobserved, access_for};
 use crate::state::{RepositoryOptions, Workspace};
-use crate::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
+use crate::suggestion::{Flag, Hint, placeholder};
 use crate::workflow::status::{IncidentFilter, IncidentReview, OpenIncident, PullRequestLookup};
 
 pub(super) struct Snapshot<'a> {
@@ -71,11 +71,6 @@ impl<'a> Snapshot<'a> {
         log: &mut RunLog,
     ) -> anyhow::Result<Self> {
         let repository = workspace.repository()?;
-        if repository.is_shallow() {
-            let unshallow = SuggestedCommand::git("fetch").switch("--unshallow");
-            let message = "the clone is shallow, so it does not show when a stage was merged";
-            return Err(refused(message).hint(unshallow).into());
-        }
         let deployment = workspace.base()?;
         let base = deployment.revision.clone();
         check_config(repository, &deployment.tree()?, base_name, log)?;

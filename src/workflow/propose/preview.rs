@@ -1,5 +1,7 @@
 //! Previews the commit of a proposal, for its pull request.
 
+use std::path::PathBuf;
+
 use super::PushOptions;
 use crate::errors::error_messages;
 use crate::kubernetes::KubeOptions;
@@ -18,13 +20,37 @@ pub(super) fn preview_merge(
     proposal: &ProposalReport,
     notes: &mut Vec<String>,
 ) -> Option<PreviewReport> {
+    match preview_commit(
+        workspace,
+        request,
+        &push.live_files,
+        recovery,
+        &proposal.commit,
+    ) {
+        Ok(preview) => preview,
+        Err(error) => {
+            let reason = error_messages(&error).join(": ");
+            notes.push(format!("the pull request has no preview: {reason}"));
+            None
+        }
+    }
+}
+
+/// Like [`preview_merge`], but returns the error.
+pub(super) fn preview_commit(
+    workspace: &Workspace,
+    request: &RecoveryRequest,
+    live_files: &[PathBuf],
+    recovery: &Recovery,
+    commit: &str,
+) -> anyhow::Result<Option<PreviewReport>> {
     let has_own_contexts = (recovery.plan.clusters.iter())
         .all(|plan| recovery.config.own_context(&plan.cluster.id).is_some());
     let has_contexts = has_own_contexts || recovery.config.context.is_some();
-    let has_source = has_contexts || request.access.is_some() || !push.live_files.is_empty();
+    let has_source = has_contexts || request.access.is_some() || !live_files.is_empty();
     let is_merged = (recovery.proven.as_ref()).is_some_and(ProvenChanges::is_already_merged);
     if is_merged || !has_source {
-        return None;
+        return Ok(None);
     }
 
     let mut access = (request.access.clone())
@@ -39,24 +65,17 @@ pub(super) fn preview_merge(
             path: request.repository.path.clone(),
             base: Some(recovery.base.name.clone()),
         },
-        head: Some(proposal.commit.clone()),
+        head: Some(commit.to_owned()),
         clusters: Vec::new(),
         restrictor: request.restrictor,
         build: request.build,
         live: LiveOptions {
-            files: push.live_files.clone(),
+            files: live_files.to_vec(),
             access,
             operator_version: request.operator_version.map(|version| version.to_string()),
             ..LiveOptions::default()
         },
     };
 
-    match preview::execute(workspace, &preview_request) {
-        Ok(outcome) => Some(outcome.report),
-        Err(error) => {
-            let reason = error_messages(&error).join(": ");
-            notes.push(format!("the pull request has no preview: {reason}"));
-            None
-        }
-    }
+    Ok(Some(preview::execute(workspace, &preview_request)?.report))
 }

@@ -4,14 +4,14 @@
 //! forge fails, the branch stays pushed.
 
 use super::commit::proposal_branch;
+use super::description::{Description, collect_evidence, marker_of};
 use super::{PullRequestOptions, PushOptions};
 use crate::forge::{
-    Forge, Marker, PullRequestAction, PullRequestOutcome, PullRequestSpec, PullRequestState,
-    ReopenPolicy,
+    Forge, PullRequestAction, PullRequestOutcome, PullRequestSpec, PullRequestState, ReopenPolicy,
 };
 use crate::git::{Remote, Repository};
-use crate::report::{PlanReport, PreviewReport, ProposalReport, PullRequestBody};
-use crate::workflow::recovery::{ProvenChanges, Recovery, RecoveryRequest, pull_request_follow_up};
+use crate::report::{PlanReport, PreviewReport, ProposalReport};
+use crate::workflow::recovery::{ClusterFindings, ProvenChanges, Recovery, RecoveryRequest};
 use crate::workflow::shared::forges::{connect, detect_project, pull_request_result};
 
 pub(super) struct PullRequestUpdate<'a> {
@@ -22,6 +22,8 @@ pub(super) struct PullRequestUpdate<'a> {
     pub options: &'a PullRequestOptions,
     pub recovery: &'a Recovery,
     pub report: &'a PlanReport,
+    /// The findings that the caller has added to the plan.
+    pub findings: &'a ClusterFindings,
     pub preview: Option<&'a PreviewReport>,
     /// Whether this run pushed a new commit.
     pub has_moved_branch: bool,
@@ -59,8 +61,7 @@ impl PullRequestUpdate<'_> {
         }
 
         let forge = connect(project?, self.push.timeout)?;
-        let marker = Marker::new(&self.recovery.plan.incident, self.recovery.plan.stage)
-            .with_plan(&self.recovery.plan.identity());
+        let marker = marker_of(self.recovery);
         if is_already_merged {
             let pull = forge.find(&branch, base, &marker)?;
             proposal.pull_request = pull
@@ -109,12 +110,14 @@ impl PullRequestUpdate<'_> {
     }
 
     fn build_content(&self, forge: &Forge, base: &str) -> PullRequestSpec {
-        let follow_up = pull_request_follow_up(self.recovery, self.request, self.options.forge);
-        let body = PullRequestBody {
+        let evidence = collect_evidence(self.recovery, self.request, self.report, self.findings);
+        let body = Description {
+            recovery: self.recovery,
+            request: self.request,
             report: self.report,
             preview: self.preview,
-            context: (self.request.access.as_ref()).and_then(|access| access.context.as_deref()),
-            follow_up: &follow_up,
+            evidence: evidence.as_ref(),
+            forge_flag: self.options.forge,
         };
 
         let mut labels = vec![

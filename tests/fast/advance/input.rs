@@ -107,19 +107,6 @@ fn a_stale_clone_is_fetched_and_an_unreachable_remote_stops_the_run() {
 
 #[test_with::executable(kustomize || kubectl)]
 #[test]
-fn a_shallow_clone_is_refused() {
-    let world = World::healthy();
-    world.person.commit("A second commit");
-    world.push();
-
-    let clone = world.hosted.origin.clone_to("shallow", &["--depth=1"]);
-    let run = clone.leeward(&["advance"]);
-    assert_eq!(run.code, REFUSED, "{run:?}");
-    assert!(run.stderr.contains("git fetch --unshallow"), "{run:?}");
-}
-
-#[test_with::executable(kustomize || kubectl)]
-#[test]
 fn a_forge_that_fails_is_not_taken_for_one_without_pull_requests() {
     let mut world = World::in_outage();
     world.advance();

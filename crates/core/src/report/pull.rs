@@ -7,14 +7,16 @@
 mod destinations;
 mod diff;
 mod document;
+mod evidence;
 mod findings;
 mod follow_up;
 mod hold;
 mod inline;
 mod reason;
 
+pub use evidence::SavedEvidence;
 pub use follow_up::FollowUp;
-pub use hold::hold_comment;
+pub use hold::{hold_comment, obstacle_comment, recovery_comment};
 
 use std::collections::BTreeMap;
 

@@ -54,6 +54,8 @@ pub enum StepKind {
     PullRequest,
     /// A test backup was started.
     TestBackup,
+    /// A merged branch was deleted.
+    BranchDeletion,
 }
 
 /// The situation of a cluster in one incident.

@@ -24,7 +24,7 @@ const CONSEQUENCES: [&str; 7] = [
 /// Findings about the run and not about the change.
 const ABOUT_THE_RUN: [&str; 2] = [ids::INCIDENT_CONTINUED, ids::CONFIG_UNCOMMITTED];
 /// Flags whose values are paths on the machine of the run.
-const LOCAL_FLAGS: [&str; 4] = [
+pub(super) const LOCAL_FLAGS: [&str; 4] = [
     Flag::REPO.name(),
     Flag::KUBECONFIG.name(),
     Flag::CREDENTIALS.name(),

@@ -1,7 +1,8 @@
-//! The comment that warns the approver of a failback not to merge it.
+//! The comments that tell the approver what has happened since a pull request was opened.
 
-use super::inline::code;
+use super::inline::{code, sentence};
 use super::name_clusters;
+use crate::redact::redact_lines;
 use crate::report::comment::part_marker;
 
 /// Returns the comment for the `clusters` whose original storage has failed again. `name` goes into
@@ -14,5 +15,49 @@ pub fn hold_comment(name: &str, clusters: &[String]) -> String {
          Leave it open. `leeward advance` deletes this comment once the storage has worked for long enough.\n",
         part_marker(name, 1, 1),
         name_clusters(&labels, usize::MAX)
+    )
+}
+
+/// Returns the comment for the clusters whose storage has recovered before their failover is merged.
+/// Those in `with_backup` have a new backup there. For those in `responding`, only a probe has passed.
+#[doc(hidden)]
+pub fn recovery_comment(name: &str, with_backup: &[String], responding: &[String]) -> String {
+    let evidence = [
+        (
+            with_backup,
+            "has received a backup since this pull request was opened",
+        ),
+        (
+            responding,
+            "responds to leeward's probe, but no new backup confirms that it works",
+        ),
+    ];
+    let mut sentences = Vec::new();
+    for (clusters, fact) in evidence {
+        if !clusters.is_empty() {
+            let labels: Vec<String> = clusters.iter().map(|cluster| code(cluster)).collect();
+            sentences.push(format!(
+                "The storage of {} {fact}.",
+                name_clusters(&labels, usize::MAX)
+            ));
+        }
+    }
+    format!(
+        "{}\n> [!NOTE]\n> **This change may no longer be needed.** {}\n\n\
+         To stay on that storage, close this pull request once each of its clusters has a new backup there. \
+         `leeward advance` deletes this comment if the storage fails again.\n",
+        part_marker(name, 1, 1),
+        sentences.join(" ")
+    )
+}
+
+/// Returns the comment for a pull request that leeward cannot bring up to date.
+#[doc(hidden)]
+pub fn obstacle_comment(name: &str, reason: &str) -> String {
+    format!(
+        "{}\n> [!WARNING]\n> **This pull request needs attention before the merge.** {}\n\n\
+         `leeward advance` prints the details, and deletes this comment once the problem is gone.\n",
+        part_marker(name, 1, 1),
+        sentence(&redact_lines(reason))
     )
 }

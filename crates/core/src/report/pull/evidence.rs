@@ -1,0 +1,157 @@
+//! The findings that only the run that proposed a change can make, because they come from its
+//! diagnosis and its probes. The description keeps them in a hidden comment for later refreshes.
+//!
+//! People can edit that comment, so its texts are escaped like any other when they are shown again.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use super::findings::LOCAL_FLAGS;
+use super::group;
+use crate::model::cluster::ClusterId;
+use crate::model::finding::{Finding, Level, ids};
+use crate::report::PlanReport;
+use crate::suggestion::Hint;
+
+const PREFIX: &str = "<!-- leeward-evidence ";
+const SUFFIX: &str = " -->";
+const MAX_COMMENT_BYTES: usize = 16_000;
+
+/// The findings that compare a plan with its diagnosis.
+const ABOUT_THE_DIAGNOSIS: [&str; 3] = [
+    ids::DIAGNOSIS_CONTRADICTS,
+    ids::DIAGNOSIS_FOREIGN,
+    ids::DIAGNOSIS_OPEN,
+];
+
+/// The input of a description that Git does not record.
+#[doc(hidden)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SavedEvidence {
+    /// The storage that the title names.
+    pub storage: String,
+    /// Whether the plan read the target's bucket. It does not after a probe has timed out.
+    pub reads_target: bool,
+    diagnosis: Vec<SavedFinding>,
+    probes: Vec<ProbeFindings>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+struct ProbeFindings {
+    /// Empty if all clusters have these findings.
+    clusters: Vec<String>,
+    findings: Vec<SavedFinding>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+struct SavedFinding {
+    id: String,
+    is_warning: bool,
+    message: String,
+    hint: Option<String>,
+}
+
+impl SavedEvidence {
+    /// `probes` has the redacted findings of the probes for each cluster of `report`.
+    pub fn new(report: &PlanReport, probes: &[Vec<&Finding>], reads_target: bool) -> Self {
+        let by_cluster = report
+            .clusters
+            .iter()
+            .zip(probes)
+            .map(|(cluster, findings)| {
+                let saved: Vec<_> = findings.iter().copied().map(SavedFinding::new).collect();
+                (saved, cluster.outcome.id.to_string())
+            });
+        let mut probes = Vec::new();
+        for (findings, mut clusters) in group(by_cluster) {
+            if clusters.len() == report.clusters.len() {
+                clusters.clear();
+            }
+            if !findings.is_empty() {
+                probes.push(ProbeFindings { clusters, findings });
+            }
+        }
+
+        let of_run = report.findings.iter();
+        Self {
+            storage: report.storage.clone(),
+            reads_target,
+            diagnosis: of_run
+                .filter(|finding| ABOUT_THE_DIAGNOSIS.contains(&finding.id))
+                .map(SavedFinding::new)
+                .collect(),
+            probes,
+        }
+    }
+
+    /// Returns `None` if the comment is missing, damaged or too long.
+    pub fn from_description(description: &str) -> Option<Self> {
+        let line = description.lines().find(|line| line.starts_with(PREFIX))?;
+        if line.len() > MAX_COMMENT_BYTES {
+            return None;
+        }
+        serde_json::from_str(line.strip_prefix(PREFIX)?.strip_suffix(SUFFIX)?).ok()
+    }
+
+    /// Returns the hidden comment, or `None` if it would take too much of the description.
+    pub fn to_comment(&self) -> Option<String> {
+        // No text may end the comment, mention a user or refer to an issue.
+        let json = serde_json::to_string(self)
+            .expect("strings and lists can be serialized")
+            .replace("--", "-\\u002d")
+            .replace('<', "\\u003c")
+            .replace('>', "\\u003e")
+            .replace('@', "\\u0040")
+            .replace('#', "\\u0023");
+        Some(format!("{PREFIX}{json}{SUFFIX}")).filter(|line| line.len() <= MAX_COMMENT_BYTES)
+    }
+
+    pub fn diagnosis_findings(&self) -> impl Iterator<Item = Finding> {
+        self.diagnosis.iter().filter_map(SavedFinding::to_finding)
+    }
+
+    pub fn probe_findings<'a>(
+        &self,
+        clusters: impl Iterator<Item = &'a ClusterId>,
+    ) -> BTreeMap<ClusterId, Vec<Finding>> {
+        let with_findings = |id: &ClusterId| {
+            let name = id.to_string();
+            let mut probes = self.probes.iter();
+            let own =
+                probes.find(|probe| probe.clusters.is_empty() || probe.clusters.contains(&name))?;
+            let findings = own.findings.iter().filter_map(SavedFinding::to_finding);
+            Some((id.clone(), findings.collect()))
+        };
+        clusters.filter_map(with_findings).collect()
+    }
+}
+
+impl SavedFinding {
+    fn new(finding: &Finding) -> Self {
+        // Each hint becomes advice that the description shows in the same words.
+        let to_advice = |hint: &Hint| match hint {
+            Hint::Command(command) => format!("`{}`", command.clone().without(&LOCAL_FLAGS)),
+            Hint::Flags(_) => format!("propose again with `{hint}`"),
+            Hint::Advice(text) | Hint::RepositoryScript(text) => text.clone(),
+        };
+        Self {
+            id: finding.id.to_owned(),
+            is_warning: finding.level != Level::Note,
+            message: finding.message.clone(),
+            hint: finding.hint.as_ref().map(to_advice),
+        }
+    }
+
+    /// Returns `None` for an id that this version does not know.
+    fn to_finding(&self) -> Option<Finding> {
+        let mut entries = ids::CATALOG.iter().flat_map(|section| section.entries);
+        let id = entries.find(|entry| entry.id == self.id)?.id;
+        let level = if self.is_warning {
+            Level::Warn
+        } else {
+            Level::Note
+        };
+        Some(Finding::new(id, level, &self.message).optional_hint(self.hint.clone()))
+    }
+}

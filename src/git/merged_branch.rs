@@ -1,0 +1,99 @@
+//! Finds and deletes the proposal branches whose changes have all reached the base.
+
+use git2::Oid;
+
+use super::diff::{diff_trees, path_text};
+use super::open::Repository;
+use super::push::{Attempt, PushOutcome};
+use super::remote::Remote;
+use super::revision::Commit;
+use super::three_way::FileMerge;
+use super::tree::Tree;
+
+/// The most commits of the base that are compared with a branch, starting where it left the base.
+const MAX_COMPARED_COMMITS: usize = 2_000;
+
+impl Repository {
+    /// Returns whether `base` has received everything up to `tip`, by a merge, a squash or a rebase.
+    pub(crate) fn is_fully_merged(&self, tip: &Commit, base: &Commit) -> anyhow::Result<bool> {
+        let (tip, base) = (tip.oid()?, base.oid()?);
+        let Some(ancestor) = self.merge_base_id(tip, base)? else {
+            return Ok(false);
+        };
+        if ancestor == tip {
+            return Ok(true);
+        }
+
+        let changes = diff_trees(
+            &self.raw,
+            Some(self.commit_info(ancestor)?.tree_id),
+            Some(self.commit_info(tip)?.tree_id),
+        )?;
+        if changes.is_empty() || self.repeats_earlier_tree(tip, base)? {
+            return Ok(false);
+        }
+
+        let has_changes = |tree: &Tree<'_>| -> anyhow::Result<bool> {
+            for (path, change) in &changes {
+                let name = path_text(path);
+                let found = tree.find_item(&name)?;
+                if self.merge_file(&name, change.before, found, change.after)?
+                    != FileMerge::Clean(found)
+                {
+                    return Ok(false);
+                }
+            }
+            Ok(true)
+        };
+
+        // Later stages edit the same files, so the newest commit of the base does not tell.
+        let mut trees = Vec::new();
+        for commit in self.walk_commits(base, &[tip])? {
+            trees.push(commit?.tree_id());
+        }
+        for tree in trees.into_iter().rev().take(MAX_COMPARED_COMMITS) {
+            if has_changes(&Tree::new(&self.raw, tree))? {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Returns whether the newest commits of a branch cancel each other out. The files of the base
+    /// cannot show whether those were merged.
+    fn repeats_earlier_tree(&self, tip: Oid, base: Oid) -> anyhow::Result<bool> {
+        let tree = self.commit_info(tip)?.tree_id;
+        for commit in self.walk_commits(tip, &[base])? {
+            let commit = commit?;
+            if commit.id() != tip && commit.tree_id() == tree {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+}
+
+impl Remote<'_> {
+    /// Deletes a branch if it is still at `tip`, and returns whether it did. The local branch goes
+    /// too, unless it has other commits or is checked out.
+    pub(crate) fn delete_merged_branch(&self, branch: &str, tip: &Commit) -> anyhow::Result<bool> {
+        let expected = tip.oid()?;
+        let push = self.push(None, branch, Some(expected), Attempt::Last)?;
+        if let Some(failure) = self.deletion_error(&push, branch, Some(expected)) {
+            return Err(failure.into());
+        }
+        if matches!(push, PushOutcome::Moved { .. }) {
+            return Ok(false);
+        }
+
+        let repository = self.repository;
+        repository.delete_tracking_ref(&self.tracking_ref(&self.push_remote_name, branch))?;
+        if let Some(local) = repository.tip(&format!("refs/heads/{branch}"))?
+            && repository.history_contains(expected, local)?
+            && repository.refuse_checked_out(branch).is_ok()
+        {
+            repository.delete_local_branch(branch, &repository.commit_info(local)?.commit)?;
+        }
+        Ok(true)
+    }
+}

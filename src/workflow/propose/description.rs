@@ -1,0 +1,77 @@
+//! Renders the description of a pull request, for its first run and for each refresh.
+
+use crate::forge::{ForgeKind, Marker};
+use crate::model::finding::Finding;
+use crate::model::incident::Stage;
+use crate::report::{PlanReport, PreviewReport, PullRequestBody, SavedEvidence};
+use crate::workflow::recovery::{
+    ClusterFindings, Recovery, RecoveryRequest, pull_request_follow_up,
+};
+
+pub(super) struct Description<'a> {
+    pub recovery: &'a Recovery,
+    pub request: &'a RecoveryRequest,
+    pub report: &'a PlanReport,
+    pub preview: Option<&'a PreviewReport>,
+    pub evidence: Option<&'a SavedEvidence>,
+    /// The `--forge` of the suggested commands.
+    pub forge_flag: Option<ForgeKind>,
+}
+
+impl Description<'_> {
+    pub(super) fn render(&self, max_bytes: usize) -> String {
+        let access = self.request.access.as_ref();
+        let body = PullRequestBody {
+            report: self.report,
+            preview: self.preview,
+            context: access.and_then(|access| access.context.as_deref()),
+            follow_up: &pull_request_follow_up(self.recovery, self.request, self.forge_flag),
+        };
+        let comment = self.evidence.and_then(SavedEvidence::to_comment);
+        let ending = comment
+            .map(|comment| format!("\n{comment}\n"))
+            .unwrap_or_default();
+        body.render(max_bytes.saturating_sub(ending.len())) + &ending
+    }
+}
+
+pub(super) fn marker_of(recovery: &Recovery) -> Marker {
+    Marker::new(&recovery.plan.incident, recovery.plan.stage).with_plan(&recovery.plan.identity())
+}
+
+/// Returns what a refresh cannot find out again, or `None` if the plan rests on neither a diagnosis
+/// nor a probe. `added` are the findings that the caller has added to the plan.
+pub(super) fn collect_evidence(
+    recovery: &Recovery,
+    request: &RecoveryRequest,
+    report: &PlanReport,
+    added: &ClusterFindings,
+) -> Option<SavedEvidence> {
+    let plans = &recovery.plan.clusters;
+    let mut incidents = plans.iter().filter_map(|plan| plan.incident.as_ref());
+    let is_diagnosed = recovery.plan.stage == Stage::Protect
+        && incidents.any(|incident| !incident.cause.name.is_empty());
+    if !is_diagnosed && added.is_empty() {
+        return None;
+    }
+
+    // The report has the findings of the plan in the same order, but redacted.
+    let mut probes = Vec::new();
+    for (plan, cluster) in plans.iter().zip(&report.clusters) {
+        let is_added = |finding: &Finding| {
+            added
+                .get(&plan.cluster.id)
+                .is_some_and(|added| added.contains(finding))
+        };
+        let pairs = plan.findings.iter().zip(&cluster.findings);
+        let redacted = pairs
+            .filter(|(finding, _)| is_added(finding))
+            .map(|(_, redacted)| redacted);
+        probes.push(redacted.collect());
+    }
+    Some(SavedEvidence::new(
+        report,
+        &probes,
+        request.keys.reads_secrets,
+    ))
+}
