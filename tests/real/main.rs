@@ -271,6 +271,10 @@ const TESTS: &[RealTest] = &[
         [OPERATOR, ARGO_CD, MINIO, OPERATOR_FILES]
     ),
     test!(
+        advance::open_pull::keeps_a_pull_request_mergeable_and_deletes_its_branch,
+        [OPERATOR, FLUX, MINIO, OPERATOR_FILES]
+    ),
+    test!(
         advance::pipeline::the_generated_workflow_and_cronjob_recover_from_an_outage,
         [OPERATOR, FLUX, MINIO, OPERATOR_FILES, ACT]
     ),

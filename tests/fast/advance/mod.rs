@@ -1,6 +1,7 @@
 //! Tests of `leeward advance` on two sites with same-named clusters. `kustomize` decides what each
 //! merge deploys. The forge, the API servers, the operator and the storages are fakes.
 
+mod branches;
 mod builds;
 mod central_controller;
 mod failback;
@@ -10,6 +11,7 @@ pub(crate) mod helm;
 mod helm_commands;
 mod incident;
 mod input;
+mod open_pulls;
 pub(crate) mod pipelines;
 mod readiness;
 mod rescue;

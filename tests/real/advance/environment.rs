@@ -203,7 +203,7 @@ impl<'a> TwoSiteEnv<'a> {
         std::fs::read_to_string(self.repository.folder().join(path)).unwrap()
     }
 
-    /// Runs `leeward advance` in a fresh clone, and returns its report.
+    /// Runs `leeward advance` in a fresh, shallow clone, and returns its report.
     pub(super) fn advance(&self) -> Value {
         let number = self.clone_count.replace(self.clone_count.get() + 1);
         let clone = self.kubeconfig.with_file_name(format!("clone-{number}"));
@@ -211,7 +211,7 @@ impl<'a> TwoSiteEnv<'a> {
             .repository
             .git(&["remote", "get-url", "origin"])
             .unwrap();
-        let clone_args = ["clone", "-q", &url, clone.to_str().unwrap()];
+        let clone_args = ["clone", "-q", "--depth=1", &url, clone.to_str().unwrap()];
         self.repository.git(&clone_args).unwrap();
 
         let mut leeward = self.command(env!("CARGO_BIN_EXE_leeward"));

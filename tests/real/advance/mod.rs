@@ -9,6 +9,7 @@
 
 mod cronjob;
 mod environment;
+pub(crate) mod open_pull;
 pub(crate) mod pipeline;
 pub(crate) mod sites;
 
