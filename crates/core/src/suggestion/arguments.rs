@@ -32,11 +32,22 @@ impl ArgumentValue {
         self.text.starts_with('-') && self.text != "-" && !self.text.starts_with("-/")
     }
 
-    pub(super) fn text_mut(&mut self) -> &mut String {
-        &mut self.text
+    /// Returns whether the value is a plain name, path or placeholder. Such a value is never
+    /// redacted: a Secret with the value `minio` must not break `--storage minio-a`.
+    fn is_name(&self) -> bool {
+        let is_name_char = |c: char| c.is_ascii_alphanumeric() || "-_.:/,".contains(c);
+        self.text.chars().all(is_name_char) && !self.text.contains("://")
+    }
+
+    /// Returns the text if it could contain a secret.
+    pub(super) fn text_mut(&mut self) -> Option<&mut String> {
+        (!self.is_name()).then_some(&mut self.text)
     }
 
     pub(super) fn redact(&mut self, redact: &dyn Fn(&str) -> String) {
+        if self.is_name() {
+            return;
+        }
         let redacted = redact(&self.text);
         if redacted != self.text {
             *self = placeholder(redacted);

@@ -64,15 +64,18 @@ impl Hint {
         }
     }
 
-    /// Returns the free text and the argument values of the hint, for redacting them in place.
+    /// Returns the free text and the arguments other than names, for redacting them in place.
     pub fn texts_mut(&mut self) -> Vec<&mut String> {
         match self {
             Self::Command(command) => command
                 .values_mut()
                 .into_iter()
-                .map(ArgumentValue::text_mut)
+                .filter_map(ArgumentValue::text_mut)
                 .collect(),
-            Self::Flags(flags) => flags.values_mut().map(ArgumentValue::text_mut).collect(),
+            Self::Flags(flags) => flags
+                .values_mut()
+                .filter_map(ArgumentValue::text_mut)
+                .collect(),
             Self::RepositoryScript(text) | Self::Advice(text) => vec![text],
         }
     }
