@@ -27,6 +27,7 @@ mod open_pulls;
 mod original_storage;
 mod proposal_spec;
 mod proposals;
+mod refused_key;
 mod request;
 mod rescue;
 mod settings;

@@ -227,7 +227,7 @@ pub(super) fn report_refusal(findings: &[Finding], command: &SuggestedCommand) -
         .hints(refusals().map(|finding| complete_hint(finding.hint.as_ref(), command)))
 }
 
-fn record_outcome(
+pub(super) fn record_outcome(
     snapshot: &Snapshot<'_>,
     spec: &ProposalSpec<'_>,
     outcome: &RecoveryOutcome,

@@ -16,7 +16,9 @@ use crate::report::ProposalReport;
 use crate::state::Workspace;
 use crate::state::config::config_text;
 use crate::suggestion::Flag;
-use crate::workflow::recovery::{Recovery, RecoveryRequest, failure_if_refused, plan_recovery};
+use crate::workflow::recovery::{
+    ProposedKey, Recovery, RecoveryRequest, failure_if_refused, plan_with_key,
+};
 
 pub(super) struct PushResult {
     /// The recovery of the last attempt.
@@ -49,12 +51,13 @@ pub(super) fn push_recovery(
     workspace: &Workspace,
     remote: &Remote<'_>,
     request: &RecoveryRequest,
+    key: Option<&ProposedKey>,
     push: &PushOptions,
     signing: Signing,
     now: Timestamp,
 ) -> anyhow::Result<PushResult> {
     let repository = workspace.repository()?;
-    let initial = plan_recovery(workspace, request, now)?;
+    let initial = plan_with_key(workspace, request, key, now)?;
     if let Some(refusal) = failure_if_refused(&initial, request) {
         return Ok(PushResult {
             recovery: initial,
@@ -90,7 +93,7 @@ pub(super) fn push_recovery(
         |_attempt| {
             let recovery = match unused_initial.take() {
                 Some(initial) if initial.is_current(repository, request)? => initial,
-                _ => plan_recovery(&workspace.refreshed(), request, now)?,
+                _ => plan_with_key(&workspace.refreshed(), request, key, now)?,
             };
             if proposal_branch(&recovery) != incident_branch {
                 let message = format!(

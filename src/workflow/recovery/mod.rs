@@ -21,6 +21,7 @@ mod evidence;
 mod follow_up;
 mod inputs;
 mod manual;
+mod new_key;
 mod overlay;
 mod plain_folder;
 mod rehearsal;
@@ -86,6 +87,7 @@ pub use direct::DirectOptions;
 pub use follow_up::{command_after_merge, pull_request_follow_up};
 pub use manual::ManualOptions;
 pub(crate) use manual::plan_manual_change;
+pub(crate) use new_key::{EncryptedFile, ProposedKey};
 pub(crate) use rehearsal::{Rehearsal, RehearsedCluster, rehearse};
 pub(crate) use rehearsal::{ServerFailure, ServerFailures, rehearse_failures};
 pub use report::{RecoveryOutcome, build_report, failure_if_refused};
@@ -185,6 +187,16 @@ pub(crate) fn plan_recovery(
     request: &RecoveryRequest,
     now: Timestamp,
 ) -> anyhow::Result<Recovery> {
+    plan_with_key(workspace, request, None, now)
+}
+
+/// Like [`plan_recovery`], for a rotation that also delivers `key`.
+pub(crate) fn plan_with_key(
+    workspace: &Workspace,
+    request: &RecoveryRequest,
+    key: Option<&ProposedKey>,
+    now: Timestamp,
+) -> anyhow::Result<Recovery> {
     let repository = workspace.repository()?;
     let deployment = workspace.base()?;
     let branch_heads = list_branch_heads(repository)?;
@@ -196,7 +208,9 @@ pub(crate) fn plan_recovery(
     let selection = narrow_to_repairable(&state, select_clusters(&state)?)?;
     let selected = &start_at_buffer(&state, &selection.selected);
     state.target = choose_target(&state, selected, selection.question)?;
-    let incident = resolve_incident(&state, selected, &selection.selected, now)?;
+    new_key::select_incident(&mut state, selected, key, now)?;
+    let mut incident = resolve_incident(&state, selected, &selection.selected, now)?;
+    new_key::record_key(&state, selected, key, &mut incident)?;
 
     let ids: BTreeSet<ClusterId> = selected
         .iter()
@@ -225,7 +239,8 @@ pub(crate) fn plan_recovery(
     let mut neighbours = Neighbours::default();
     let mut proven = None;
     if !plan.is_refused() {
-        let proof = prove_plan(&state, &tree, &without_incident, &mut plan)?;
+        let mut proof = prove_plan(&state, &tree, &without_incident, &mut plan)?;
+        new_key::add_files(&state, deployment, &incident, key, &mut proof.changes)?;
         findings.extend(proof.findings);
         neighbours = proof.neighbours;
         proven = Some(proof.changes);

@@ -212,6 +212,7 @@ fn describe_rollout_step(check: CheckName) -> &'static str {
             "Flux or Argo CD to apply the merge"
         }
         CheckName::Collector => "the binlog collector",
+        CheckName::Secret => "the new key to reach its Secret",
         CheckName::Lock => "the backup lock",
         _ => "the operator",
     }

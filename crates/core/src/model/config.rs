@@ -48,6 +48,11 @@ pub struct Config {
     /// `--read-secrets` turns it on and `LEEWARD_READ_SECRETS=false` turns it off.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub read_secrets: bool,
+    /// Lets `advance` replace a key that MinIO refuses: it creates a key, and opens a pull request
+    /// with the encrypted Secrets. This also needs `readSecrets`, and credentials for that server in
+    /// `LEEWARD_MINIO_ADMINS`. The default is `false`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub create_keys: bool,
     /// The number of minutes that the original storage has to work before `advance` proposes a
     /// failback. The default is 60.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -17,6 +17,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::cluster::ClusterId;
+use super::new_key::NewKey;
 use super::path::RepoPath;
 use super::repair::RepairedSetting;
 use super::selector::Selector;
@@ -138,6 +139,10 @@ pub struct IncidentCause {
     pub name: String,
     /// The reason that the user gave.
     pub reason: String,
+    /// Set if the incident was opened to deliver this key.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub new_key: Option<NewKey>,
 }
 
 /// The cluster of an incident, as recorded when the incident was opened.

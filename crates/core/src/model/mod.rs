@@ -22,6 +22,8 @@ pub mod location;
 #[doc(hidden)]
 pub mod location_template;
 pub mod name;
+#[doc(hidden)]
+pub mod new_key;
 pub mod object;
 pub mod observed;
 pub mod path;

@@ -37,9 +37,14 @@ pub fn repair_command(incident: &Incident) -> SuggestedCommand {
 /// Returns the command that disables the key which a rotation has replaced.
 pub fn revoke_command(incident: &Incident) -> SuggestedCommand {
     let storage = incident.affected.storages.first();
+    let new_key = incident.cause.new_key.as_ref();
+    let needs_key_file = new_key.is_none_or(|key| !key.names_old_keys);
     SuggestedCommand::leeward(Subcommand::Key)
         .flag(Flag::STORAGE, ArgumentValue::known_or(storage, "NAME"))
-        .flag(Flag::CREDENTIALS, placeholder("FILE"))
+        .optional_flag(
+            Flag::CREDENTIALS,
+            needs_key_file.then(|| placeholder("FILE")),
+        )
         .flag(Flag::ADMIN_CREDENTIALS, placeholder("FILE"))
         .switch(Flag::REVOKE)
 }

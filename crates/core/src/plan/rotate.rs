@@ -1,8 +1,8 @@
 //! Edits a backup spec for new access keys. The storage locations stay the same.
 //!
 //! If the Secret is updated in place, only the binlog collector has to restart, because backups
-//! read the Secret when they start (docs/operator.md 8). With a new Secret, point-in-time recovery
-//! (PITR) is paused until stage `resume`.
+//! read the Secret when they start (docs/operator.md 8). With a new Secret, or a key that has yet to
+//! reach its Secret, point-in-time recovery (PITR) is paused until stage `resume`.
 
 use serde_json::{Value, json};
 
@@ -39,6 +39,9 @@ pub(super) fn rotate_keys(
         Some(new_secret) if new_secret != old_secret => {
             Ok(switch_secret(subject, affected, new_secret, draft))
         }
+        _ if request.cause.new_key.is_some() => {
+            Ok(await_new_key(request, subject, affected, draft))
+        }
         _ => Ok(restart_collector(request, subject, affected, draft)),
     }
 }
@@ -71,14 +74,51 @@ fn restart_collector(
         .active_pitr_storage()
         .filter(|name| affected.contains(name))
     {
-        let entry = &mut draft.block["storages"][storage];
-        if !entry.get("annotations").is_some_and(Value::is_object) {
-            entry["annotations"] = json!({});
-        }
-        entry["annotations"][REVISION_ANNOTATION] = json!(request.incident.as_str());
+        annotate_revision(request, storage, &mut draft);
     }
 
     draft
+}
+
+/// Stops the collector until stage `resume`, because a Secret can change long after the cluster: a
+/// controller has to unseal it, or another Kustomization applies it.
+fn await_new_key(
+    request: &StageRequest,
+    subject: &PlanSubject,
+    affected: &AffectedSet,
+    mut draft: BackupDraft,
+) -> BackupDraft {
+    let binlog_storage = pause_collector(subject, affected, &mut draft);
+    // Without a collector, the annotation is the only sign in the cluster that the merge is applied.
+    annotate_revision(
+        request,
+        binlog_storage.unwrap_or(&subject.storage),
+        &mut draft,
+    );
+    draft
+}
+
+fn annotate_revision(request: &StageRequest, storage: &str, draft: &mut BackupDraft) {
+    let entry = &mut draft.block["storages"][storage];
+    if !entry.get("annotations").is_some_and(Value::is_object) {
+        entry["annotations"] = json!({});
+    }
+    entry["annotations"][REVISION_ANNOTATION] = json!(request.incident.as_str());
+}
+
+/// Pauses PITR if it uses an affected storage, and returns that storage.
+fn pause_collector<'a>(
+    subject: &'a PlanSubject,
+    affected: &AffectedSet,
+    draft: &mut BackupDraft,
+) -> Option<&'a str> {
+    let storage = BinlogDestination::find(subject)?.storage;
+    if !affected.contains(storage) {
+        return None;
+    }
+    storage.clone_into(&mut draft.destination.binlog_storage);
+    draft.block["pitr"]["enabled"] = Value::Bool(false);
+    Some(storage)
 }
 
 /// Points the affected storages at the new Secret, and pauses PITR if it uses one of them.
@@ -105,14 +145,7 @@ fn switch_secret(
 
     // A rotation records the new Secret as its target.
     new_secret.clone_into(&mut draft.destination.target);
-    if let Some(binlogs) = BinlogDestination::find(subject)
-        && affected.contains(binlogs.storage)
-    {
-        binlogs
-            .storage
-            .clone_into(&mut draft.destination.binlog_storage);
-        draft.block["pitr"]["enabled"] = Value::Bool(false);
-    }
+    pause_collector(subject, affected, &mut draft);
 
     draft
 }

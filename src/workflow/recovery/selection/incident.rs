@@ -235,6 +235,7 @@ fn resolve_cause(
         .collect();
 
     IncidentCause {
+        new_key: recorded.new_key,
         name: request
             .diagnosis
             .as_ref()

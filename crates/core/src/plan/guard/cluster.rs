@@ -97,6 +97,10 @@ fn check_rotated_secrets(context: &GuardContext) -> Vec<Finding> {
         .as_deref()
         .filter(|name| *name != original_secret)
     else {
+        if context.request.cause.new_key.is_some() {
+            // No collector starts at this stage, so the Secret may change after the merge.
+            return Vec::new();
+        }
         // The Secret keeps its name, so the user has to replace its content.
         let message = format!(
             "put the new keys into Secret `{original_secret}` before you merge this, because the binlog collector reads them when it restarts; do not disable a working key before that"

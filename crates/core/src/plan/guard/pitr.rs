@@ -392,7 +392,8 @@ pub(in crate::plan) fn find_different_setting(
 fn check_rotated_bucket(context: &GuardContext) -> Option<Finding> {
     let incident = &context.desired.incident;
     let backup = &context.desired.backup;
-    if incident.action != Action::Rotate {
+    // `leeward key` has tested its key in every folder.
+    if incident.action != Action::Rotate || incident.cause.new_key.is_some() {
         return None;
     }
     let binlog_storage = backup.storages.get(&incident.destination.binlog_storage)?;
