@@ -1,11 +1,11 @@
 //! Runs an external program with limits on its time and output.
 //!
-//! The program gets no stdin and its own process group, so that a timeout also kills its children.
+//! The program gets no terminal, and its own process group, so that a timeout also kills its children.
 //! Its output goes to temporary files. A pipe would block while a long-lived child, such as a
 //! shared SSH connection, keeps it open.
 
 use std::fs::File;
-use std::io::{Read as _, Seek as _};
+use std::io::{Read as _, Seek as _, Write as _};
 use std::os::unix::process::CommandExt as _;
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::thread::sleep;
@@ -40,7 +40,29 @@ pub(crate) struct ProcessOutput {
 
 /// Runs `command` and returns at most `max_output_bytes` of each output stream.
 pub(crate) fn run(
+    command: Command,
+    timeout: Duration,
+    max_output_bytes: u64,
+) -> anyhow::Result<ProcessOutput> {
+    run_with_stdin(command, Stdio::null(), timeout, max_output_bytes)
+}
+
+/// Like [`run`], with `input` on stdin. It goes through a pipe, so it never reaches the disk.
+pub(crate) fn run_with_input(
+    command: Command,
+    input: String,
+    timeout: Duration,
+    max_output_bytes: u64,
+) -> anyhow::Result<ProcessOutput> {
+    let (reader, mut writer) = std::io::pipe().context("failed to make a pipe")?;
+    // The write fails only if the program ends without reading, which its result shows.
+    std::thread::spawn(move || writer.write_all(input.as_bytes()));
+    run_with_stdin(command, reader.into(), timeout, max_output_bytes)
+}
+
+fn run_with_stdin(
     mut command: Command,
+    stdin: Stdio,
     timeout: Duration,
     max_output_bytes: u64,
 ) -> anyhow::Result<ProcessOutput> {
@@ -49,7 +71,7 @@ pub(crate) fn run(
 
     let duplicate = |file: &File| file.try_clone().context("failed to share a temporary file");
     command
-        .stdin(Stdio::null())
+        .stdin(stdin)
         .stdout(duplicate(&stdout)?)
         .stderr(duplicate(&stderr)?);
     // 0 starts a new group whose id is that of the child.

@@ -53,6 +53,8 @@ fn conflicts(command: &str) -> &'static [(&'static str, &'static str)] {
             ("revoke", "to"),
             ("revoke", "cluster"),
             ("revoke", "expires"),
+            ("revoke", "pr"),
+            ("to", "pr"),
         ],
         _ => &[],
     }
@@ -110,6 +112,11 @@ const REQUIREMENTS: &[FlagRequirement] = &[
         commands: &["propose"],
         flags: &["remote"],
         needs: &["push", "pr", "push_to"],
+    },
+    FlagRequirement {
+        commands: &["key"],
+        flags: &["forge", "remote"],
+        needs: &["pr"],
     },
     FlagRequirement {
         commands: &["preview", "verify"],

@@ -5,8 +5,10 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use clap::builder::BoolishValueParser;
+use clap::builder::{BoolishValueParser, OsStringValueParser, TypedValueParser as _};
 use serde::Serialize;
+
+use crate::forge::ForgeKind;
 
 /// Arguments of `key`.
 #[derive(Debug, Clone, Args, Serialize)]
@@ -16,12 +18,16 @@ pub struct KeyArgs {
     /// The file has the lines `AWS_ACCESS_KEY_ID=…` and `AWS_SECRET_ACCESS_KEY=…`, and has to be
     /// outside of the repository. If it does not exist, leeward creates a key on MinIO and writes
     /// it there, which needs admin credentials.
+    ///
+    /// On MinIO, --pr needs no file if leeward can encrypt every Secret. The later --revoke then
+    /// needs none either.
     #[arg(long, env = "LEEWARD_CREDENTIALS", value_name = "FILE")]
-    #[arg(help_heading = "Key", required = true)]
+    #[arg(help_heading = "Key", required_unless_present_any = ["pr", "revoke"])]
+    #[arg(default_value = "", hide_default_value = true, value_parser = OsStringValueParser::new().map(PathBuf::from))]
     pub credentials: PathBuf,
 
-    /// File with an admin key that can create other keys [default: `MINIO_ROOT_USER` and
-    /// `MINIO_ROOT_PASSWORD`]
+    /// File with an admin key that can create other keys [default: the server's entry in
+    /// `LEEWARD_MINIO_ADMINS`, else `MINIO_ROOT_USER` and `MINIO_ROOT_PASSWORD`]
     #[arg(
         long,
         env = "LEEWARD_ADMIN_CREDENTIALS",
@@ -145,6 +151,27 @@ pub struct KeyArgs {
     #[arg(long, env = "LEEWARD_READ_SECRETS", value_parser = BoolishValueParser::new())]
     #[arg(help_heading = "Kubernetes")]
     pub read_secrets: bool,
+
+    /// Open one pull request with the encrypted Secrets and the rotation
+    ///
+    /// Runs `sops` or `kubeseal`. The variable has no effect together with --credentials, because
+    /// pipelines set it for `propose`.
+    #[arg(long, env = "LEEWARD_PR", value_parser = BoolishValueParser::new())]
+    #[arg(help_heading = "Pull request")]
+    #[doc(hidden)]
+    pub pr: bool,
+
+    /// Service that hosts the repository [default: `forge` of leeward.yaml, else detected from the
+    /// remote's address and the pipeline's variables]
+    #[arg(long, env = "LEEWARD_FORGE", help_heading = "Pull request")]
+    #[doc(hidden)]
+    pub forge: Option<ForgeKind>,
+
+    /// Git remote [default: that of the checked-out branch, else origin, else the only one]
+    #[arg(long, env = "LEEWARD_REMOTE", value_name = "NAME")]
+    #[arg(help_heading = "Pull request")]
+    #[doc(hidden)]
+    pub remote: Option<String>,
 
     /// The GitOps repository, or a folder in it
     #[arg(long, env = "LEEWARD_REPO", value_name = "DIR")]

@@ -6,6 +6,7 @@
 use std::ffi::OsStr;
 
 use clap::builder::{BoolishValueParser, PossibleValue, Resettable, TypedValueParser};
+use clap::parser::ValueSource;
 use clap::{Arg, ArgMatches, Command};
 
 use super::flag_rules::is_from_variable;
@@ -67,6 +68,13 @@ pub(super) fn find_variable_to_ignore(command: &str, matches: &ArgMatches) -> Op
         // These commands would take `STORAGE=FILE` for a path, and `key` would create that file.
         "backups" | "key" | "verify" if variable("credentials").is_some_and(names_storage) => {
             Some("credentials")
+        }
+        // A pipeline that sets this for `propose` uses `key` only to test the key of a file.
+        "key"
+            if variable("pr").is_some()
+                && matches.value_source("credentials") != Some(ValueSource::DefaultValue) =>
+        {
+            Some("pr")
         }
         _ => None,
     }

@@ -7,23 +7,29 @@ use jiff::Timestamp;
 use super::CommandOutput;
 use super::context::require_configured_context;
 use crate::cli::{Format, KeyArgs, repeat_flags};
-use crate::failure::FailureKind;
+use crate::failure::{Failure, FailureKind, usage};
+use crate::git::Signing;
 use crate::model::target::DEFAULT_REGION;
 use crate::state::{BuildOptions, RepositoryOptions, Workspace};
-use crate::suggestion::Subcommand;
-use crate::workflow::keys::{self, KeyAction, KeyOutcome, KeyRequest, KeyStorage};
+use crate::suggestion::{Flag, Hint, Subcommand, placeholder};
+use crate::workflow::keys::{self, KeyAction, KeyOutcome, KeyRequest, KeyStorage, RotationOptions};
 
 /// The exit code if the storage denied a request with the key.
 const KEY_DOES_NOT_WORK: u8 = 1;
 
 pub(super) fn run(args: &KeyArgs, format: Format, now: Timestamp) -> anyhow::Result<CommandOutput> {
+    check_key_file(args)?;
     let request = to_request(args);
     let workspace = Workspace::new(&request.repository, BuildOptions::default());
 
     // `--revoke` and `--read-secrets` must not rely on the current kubeconfig context.
     require_configured_context(args.flag_without_context.as_deref(), &workspace)?;
 
-    let KeyOutcome { report, notes } = keys::run(&workspace, &request, now)?;
+    let KeyOutcome {
+        report,
+        notes,
+        rotation,
+    } = keys::run(&workspace, &request, now)?;
 
     let exit_code = match report.works {
         Some(true) => 0,
@@ -31,11 +37,28 @@ pub(super) fn run(args: &KeyArgs, format: Format, now: Timestamp) -> anyhow::Res
         // The test could not tell whether the key works.
         None => FailureKind::External.exit_code(),
     };
+    let failure = rotation.and_then(|rotation| rotation.failure);
     Ok(CommandOutput {
-        exit_code,
+        exit_code: failure
+            .as_ref()
+            .map_or(exit_code, |failure| failure.kind.exit_code()),
+        failure,
         notes,
         ..CommandOutput::from_report(&report, format)
     })
+}
+
+fn check_key_file(args: &KeyArgs) -> Result<(), Failure> {
+    let message = if !args.credentials.as_os_str().is_empty() {
+        return Ok(());
+    } else if args.expires.is_some() {
+        "a key that expires needs a key file, which records the date"
+    } else if args.pr || args.revoke {
+        return Ok(());
+    } else {
+        "no key file is named"
+    };
+    Err(usage(message).hint(Hint::flag(Flag::CREDENTIALS, placeholder("FILE"))))
 }
 
 fn to_request(args: &KeyArgs) -> KeyRequest {
@@ -54,6 +77,11 @@ fn to_request(args: &KeyArgs) -> KeyRequest {
         propose_flags = propose_flags.without(&["--endpoint"]);
     }
 
+    let mut provide_flags = repeat_flags(Subcommand::Key, args).without(&["--revoke"]);
+    if args.credentials.as_os_str().is_empty() && !args.pr {
+        provide_flags = provide_flags.flag(Flag::CREDENTIALS, placeholder("FILE"));
+    }
+
     KeyRequest {
         action: if args.revoke {
             KeyAction::Revoke
@@ -64,6 +92,15 @@ fn to_request(args: &KeyArgs) -> KeyRequest {
         clusters: args.cluster.clone(),
         key_file: args.credentials.clone(),
         admin_key_file: args.admin_credentials.clone(),
+        rotation: args.pr.then(|| RotationOptions {
+            remote: args.remote.clone(),
+            forge: args.forge,
+            reviewers: Vec::new(),
+            signing: Signing::AsConfigured,
+            build: BuildOptions::default(),
+            incident: None,
+            diagnosis: None,
+        }),
         lifetime_days: args.expires,
         endpoint: args.endpoint.clone(),
         ca_file: args.ca_file.clone(),
@@ -75,7 +112,7 @@ fn to_request(args: &KeyArgs) -> KeyRequest {
             path: args.repo.clone(),
             base: args.base.clone(),
         },
-        provide_flags: repeat_flags(Subcommand::Key, args).without(&["--revoke"]),
+        provide_flags,
         propose_flags,
     }
 }

@@ -12,7 +12,7 @@ use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
 
 use crate::testbed::Testbed;
-use crate::testbed::gitea::FileTree;
+use crate::testbed::gitea::{FileTree, GiteaRepo};
 use crate::testbed::http_client::request;
 use crate::testbed::kubernetes::ControlPlane;
 use crate::testbed::process::{ServerProcess, search_path};
@@ -160,6 +160,8 @@ fn prepare_repository(
         let storage = &mut cluster["spec"]["backup"]["storages"]["minio"];
         *storage = pxc_objects::storage(endpoint);
         storage["s3"]["bucket"] = json!(format!("backups/{namespace}"));
+        cluster["spec"]["backup"]["schedule"] =
+            json!([{"name": "daily", "schedule": "0 3 * * *", "storageName": "minio"}]);
         let resources: &[&str] = if namespace == UNMANAGED {
             &["cluster.yaml"]
         } else {
@@ -169,7 +171,7 @@ fn prepare_repository(
 
         files.insert(
             format!("{namespace}/kustomization.yaml"),
-            json!({"resources": resources}).to_string(),
+            serde_yaml::to_string(&json!({"resources": resources})).unwrap(),
         );
     }
 
@@ -318,6 +320,57 @@ pub(crate) fn delivers_a_key_with_sops_sealed_secrets_and_kubectl(testbed: &Test
         !all_output.contains(secret_key) && !all_output.contains(&STANDARD.encode(secret_key)),
         "a secret is shown"
     );
+
+    deliver_through_pull_request(testbed, &repository, &folder.join("next.env"));
+}
+
+/// Replaces the key with `leeward key --pr`, a merge, and the command for the Secret outside Git.
+fn deliver_through_pull_request(testbed: &Testbed, repository: &GiteaRepo<'_>, key_file: &Path) {
+    let shell = |line: &str| run_shell(testbed, repository.folder(), line);
+    shell("git config user.name bot && git config user.email bot@example.test");
+    let output = shell(&format!(
+        "GITEA_TOKEN={} MINIO_ROOT_USER={ROOT_USER} MINIO_ROOT_PASSWORD={ROOT_SECRET} \
+         {} key --storage minio --pr --forge gitea --format json --credentials {}",
+        testbed.gitea().token(),
+        env!("CARGO_BIN_EXE_leeward"),
+        key_file.display()
+    ));
+    let report: Value = serde_json::from_str(&output).expect(&output);
+    assert_eq!(
+        report["proposal"]["pull_request"]["operation"], "created",
+        "{output}"
+    );
+    assert_eq!(
+        report["deliveries"].as_array().unwrap().len(),
+        1,
+        "{output}"
+    );
+    shell(report["deliveries"][0]["commands"][0].as_str().unwrap());
+
+    let commit = report["proposal"]["commit"].as_str().unwrap();
+    repository
+        .git(&["push", "-q", "origin", &format!("{commit}:main")])
+        .unwrap();
+    let applied = testbed.flux().reconcile(repository, commit).unwrap();
+    assert!(applied.values().all(Result::is_ok), "{applied:?}");
+
+    let visible = output + &repository.git(&["log", "-p", "--all"]).unwrap();
+    let text = std::fs::read_to_string(key_file).unwrap();
+    let entries: Vec<_> = text
+        .lines()
+        .filter_map(|line| line.split_once('='))
+        .collect();
+    wait_for_key(testbed.kubernetes(), entries[0].1);
+    for (field, value) in entries {
+        assert!(!visible.contains(value) && !visible.contains(&STANDARD.encode(value)));
+        for namespace in NAMESPACES {
+            let secret = testbed
+                .kubernetes()
+                .get(&["secret", "keys", "-n", namespace])
+                .unwrap();
+            assert_eq!(secret["data"][field], STANDARD.encode(value), "{namespace}");
+        }
+    }
 }
 
 /// A folder that deploys one cluster. Its Secret is encrypted in its own way, with its own age key.

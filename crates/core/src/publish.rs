@@ -7,6 +7,7 @@
 //!
 //! A *site* is a Kubernetes cluster that the repository is deployed to.
 
+mod encryption;
 mod external;
 mod sealed;
 mod sops;
@@ -18,6 +19,8 @@ use crate::discovery::{Sealing, SecretForm, SecretLookup, SecretSource};
 use crate::model::path::RepoPath;
 use crate::model::shell::quoted_operand;
 use crate::suggestion::quoted;
+#[doc(hidden)]
+pub use encryption::{Encryption, SopsValue};
 
 /// The fields of a Secret that the operator reads (docs/operator.md 8).
 pub const KEY_FIELDS: [&str; 3] = ["AWS_ACCESS_KEY_ID", SECRET_KEY, SESSION_TOKEN];
@@ -76,6 +79,10 @@ pub struct Delivery {
     pub commands: Vec<String>,
     /// A manual step, or the reason why there are no commands.
     pub note: Option<String>,
+    /// Set if leeward can do the work of the commands itself.
+    #[doc(hidden)]
+    #[serde(skip)]
+    pub encryption: Option<Encryption>,
 }
 
 impl Delivery {
@@ -112,6 +119,7 @@ impl Delivery {
     /// Replaces the commands with the reason why they are not safe.
     pub fn withhold(&mut self, reason: String) {
         self.commands.clear();
+        self.encryption = None;
         self.note = Some(reason);
     }
 }
@@ -147,16 +155,25 @@ pub struct DeliveryRequest<'a> {
 }
 
 /// Commands, with a remark about them.
+#[derive(Default)]
 struct DeliverySteps {
     commands: Vec<String>,
     note: Option<String>,
+    encryption: Option<Encryption>,
 }
 
 impl DeliverySteps {
     fn single(command: String) -> Self {
         Self {
             commands: vec![command],
-            note: None,
+            ..Self::default()
+        }
+    }
+
+    fn with_encryption(self, encryption: Encryption) -> Self {
+        Self {
+            encryption: Some(encryption),
+            ..self
         }
     }
 
@@ -165,8 +182,8 @@ impl DeliverySteps {
             .note
             .map_or_else(|| note.to_owned(), |first| format!("{first}; {note}"));
         Self {
-            commands: self.commands,
             note: Some(note),
+            ..self
         }
     }
 }
@@ -300,8 +317,8 @@ impl DeliveryRequest<'_> {
         steps: Result<DeliverySteps, String>,
     ) -> Delivery {
         let steps = steps.unwrap_or_else(|reason| DeliverySteps {
-            commands: Vec::new(),
             note: Some(reason),
+            ..DeliverySteps::default()
         });
         Delivery {
             namespace: self.namespace.map(str::to_owned),
@@ -316,6 +333,7 @@ impl DeliveryRequest<'_> {
             file: file.map(RepoPath::to_string),
             commands: steps.commands,
             note: steps.note,
+            encryption: steps.encryption,
         }
     }
 
@@ -335,15 +353,19 @@ impl DeliveryRequest<'_> {
 
     /// Returns the flags with which `kubectl` and `kubeseal` reach the cluster, each after a space.
     fn connection_flags(&self) -> Result<String, String> {
-        let kubeconfig = self
-            .kubeconfig
-            .map(|file| format!(" --kubeconfig {}", quoted(file)))
-            .unwrap_or_default();
-        match self.context {
-            KubeContext::Named(name) => Ok(format!(" --context {}{kubeconfig}", quoted(name))),
-            KubeContext::Current => Ok(kubeconfig),
-            KubeContext::Unknown => Err(UNKNOWN_CONTEXT.to_owned()),
+        Ok(quote_flags(&self.connection_arguments()?))
+    }
+
+    fn connection_arguments(&self) -> Result<Vec<String>, String> {
+        let mut arguments = match self.context {
+            KubeContext::Named(name) => vec!["--context", name],
+            KubeContext::Current => Vec::new(),
+            KubeContext::Unknown => return Err(UNKNOWN_CONTEXT.to_owned()),
+        };
+        if let Some(file) = self.kubeconfig {
+            arguments.extend(["--kubeconfig", file]);
         }
+        Ok(arguments.into_iter().map(str::to_owned).collect())
     }
 
     /// Returns the pipeline that prints a Secret with the key. `flags` are passed to `kubectl`.
@@ -394,6 +416,15 @@ pub fn source_id(source: &SecretSource) -> String {
             format!("{} {}", source.file, source.object.id.name)
         }
     }
+}
+
+/// Formats arguments for a shell, each after a space.
+fn quote_flags(flags: &[String]) -> String {
+    let words: Vec<String> = flags
+        .iter()
+        .map(|flag| format!(" {}", quoted(flag)))
+        .collect();
+    words.concat()
 }
 
 /// Quotes a name for use as an operand.

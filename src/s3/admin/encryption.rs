@@ -49,18 +49,7 @@ impl BodyCipher {
         let mut key = [0; 32];
         let algorithm = match header[ALGORITHM_INDEX] {
             ARGON2_AES | ARGON2_CHACHA20 => {
-                let params = Params::new(
-                    ARGON2_MEMORY_KIB,
-                    ARGON2_PASSES,
-                    ARGON2_LANES,
-                    Some(key.len()),
-                )
-                .expect("the parameters are constant");
-                let mut memory = vec![Block::new(); params.block_count()];
-                let argon2 = Argon2::new(Algorithm::Argon2id, Version::V0x13, params);
-                argon2
-                    .hash_password_into_with_memory(secret.as_bytes(), salt, &mut key, &mut memory)
-                    .ok()?;
+                key = argon2(secret, salt)?;
 
                 if header[ALGORITHM_INDEX] == ARGON2_AES {
                     &AES_256_GCM
@@ -115,6 +104,23 @@ impl BodyCipher {
         data[1..].copy_from_slice(&self.initial_tag);
         Aad::from(data)
     }
+}
+
+/// Derives a key from a password with Argon2id. Returns `None` if an input has an invalid length.
+pub(super) fn argon2(password: &str, salt: &[u8]) -> Option<[u8; 32]> {
+    let mut key = [0; 32];
+    let params = Params::new(
+        ARGON2_MEMORY_KIB,
+        ARGON2_PASSES,
+        ARGON2_LANES,
+        Some(key.len()),
+    )
+    .expect("the parameters are constant");
+    let mut memory = vec![Block::new(); params.block_count()];
+    Argon2::new(Algorithm::Argon2id, Version::V0x13, params)
+        .hash_password_into_with_memory(password.as_bytes(), salt, &mut key, &mut memory)
+        .ok()?;
+    Some(key)
 }
 
 /// Encrypts a request body with Argon2id and AES-256-GCM.

@@ -9,6 +9,7 @@
 mod api;
 mod encryption;
 mod key_status;
+mod replacement;
 
 use std::time::{Duration, Instant};
 
@@ -92,12 +93,25 @@ impl<'a> MinioAdmin<'a> {
         policy: &Value,
         expires: Option<Timestamp>,
     ) -> Result<(), RequestError> {
+        self.add_service_account(credentials, policy, expires, None)
+    }
+
+    fn add_service_account(
+        &self,
+        credentials: &S3Credentials,
+        policy: &Value,
+        expires: Option<Timestamp>,
+        description: Option<String>,
+    ) -> Result<(), RequestError> {
         let mut account = json!({
             "accessKey": credentials.access_key.expose_secret(),
             "secretKey": credentials.secret_key.expose_secret(),
             "name": KEY_NAME,
             "policy": policy,
         });
+        if let Some(description) = description {
+            account["description"] = json!(description);
+        }
         if let Some(expires) = expires {
             account["expiration"] = json!(expires);
         }

@@ -5,10 +5,14 @@ use std::sync::Arc;
 use jiff::Timestamp;
 
 use super::snapshot::Snapshot;
-use crate::advance::{Outage, Progress, Reason, Rescue, RescueEvidence, SiteLocation};
+use crate::advance::{
+    KeyState, Outage, Progress, Reason, Rescue, RescueEvidence, SiteLocation,
+    needs_collector_restart,
+};
 use crate::diagnose::{Cause, ProbeSummary, Remedy};
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::duration::format_time;
+use crate::model::incident::Action;
 use crate::model::observed::BackupObject;
 use crate::report::{AdvanceStep, DiagnosisReport, StepKind};
 use crate::workflow::diagnose::{ClusterDiagnosis, SharedReads};
@@ -79,8 +83,50 @@ pub(super) struct ClusterFailure<'a> {
     pub(super) report: DiagnosisReport,
 }
 
+/// What a run does about a refused key without a person.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum KeyStep {
+    Create,
+    RestartCollector,
+    TakeBackup,
+}
+
 impl ClusterFailure<'_> {
+    pub(super) fn key_step(&self) -> Option<KeyStep> {
+        let Self {
+            snapshot,
+            cluster,
+            report,
+        } = self;
+        let (true, Ok(live)) = (snapshot.reads_secrets(), snapshot.live(cluster)) else {
+            return None;
+        };
+        let (storage, _) = self.failing_storage()?;
+        let probe = report
+            .probes
+            .iter()
+            .find(|probe| probe.storage.as_ref() == Some(&storage))?;
+        let contradiction = report
+            .contradiction
+            .as_ref()
+            .map(|found| &found.contradiction);
+
+        match KeyState::find(report.remedy, probe, contradiction)? {
+            KeyState::Refused => snapshot.config().create_keys.then_some(KeyStep::Create),
+            KeyState::Replaced
+                if needs_collector_restart(&cluster.backup, &storage, live.backups) =>
+            {
+                Some(KeyStep::RestartCollector)
+            }
+            KeyState::Replaced => Some(KeyStep::TakeBackup),
+        }
+    }
+
     pub(super) fn decide(&self) -> Rescue {
+        if self.key_step().is_some() {
+            return Rescue::Propose(Action::Rotate);
+        }
+
         let report = &self.report;
         let evidence = RescueEvidence {
             remedy: report.remedy,
@@ -120,10 +166,7 @@ impl ClusterFailure<'_> {
         if self.report.remedy == Remedy::Rotate
             && let Some((storage, _)) = self.failing_storage()
         {
-            // A rotation helps only after the Secret has a working key.
-            return progress
-                .hint(self.snapshot.new_key_command(self.cluster, &storage))
-                .hint(self.snapshot.rotate_command(self.cluster, &storage));
+            return progress.hint(self.snapshot.new_key_command(self.cluster, &storage));
         }
 
         let next = self.report.next.clone();
@@ -133,10 +176,16 @@ impl ClusterFailure<'_> {
     pub(super) fn to_step(&self) -> AdvanceStep {
         let last_good = (self.last_good_backup())
             .map(|time| format!(" Its last good backup is from {}.", format_time(time)));
+        let replaced = match self.key_step() {
+            Some(KeyStep::RestartCollector | KeyStep::TakeBackup) => {
+                " The key that its Secret has now works."
+            }
+            Some(KeyStep::Create) | None => "",
+        };
         AdvanceStep {
             kind: StepKind::Diagnosis,
             message: format!(
-                "Backups of {} fail: {}.{}",
+                "Backups of {} fail: {}.{}{replaced}",
                 self.snapshot.display_name(self.cluster),
                 self.describe_cause(),
                 last_good.unwrap_or_default()

@@ -4,6 +4,7 @@
 //! A target that fails after it has worked is an outage like any other, which `rescue` finds.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
 
 use super::diagnosis::{ClusterFailure, Diagnoser, DiagnosisJob};
 use super::original_storage::{WRITE_FAULTS, describe_fault};
@@ -67,7 +68,7 @@ pub(super) fn add_groups<'a>(
                     report,
                 };
                 if is_target_down(&failure, subject.storage) {
-                    add(subject, Trigger::Failure(Box::new(failure)));
+                    add(subject, Trigger::Failure(Rc::new(failure)));
                 }
             }
             Err(error) => {

@@ -3,9 +3,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
+use std::rc::Rc;
 
 use super::declined::{EarlierRescue, OutageHistory};
-use super::diagnosis::{ClusterFailure, Diagnoser, DiagnosisJob};
+use super::diagnosis::{ClusterFailure, Diagnoser, DiagnosisJob, KeyStep};
 use super::left_behind::{LeftBehind, OpenOutages};
 use super::proposal_spec::{ProposalSpec, RescueSpec};
 use super::proposals::{self, finish_all};
@@ -22,9 +23,10 @@ use crate::suggestion::SuggestedCommand;
 use crate::workflow::shared::probes::partition_by_server;
 
 /// The reason for a rescue.
+#[derive(Clone)]
 pub(super) enum Trigger<'a> {
     /// The first diagnosis that called for it.
-    Failure(Box<ClusterFailure<'a>>),
+    Failure(Rc<ClusterFailure<'a>>),
     /// This incident has moved the backups to a buffer, and an S3 target may work by now.
     Buffered(&'a Incident),
 }
@@ -55,16 +57,36 @@ pub(super) fn rescue_failing_clusters<'a>(
     next_target::add_groups(snapshot, diagnoser, tasks, &mut groups);
 
     let mut outages = Vec::new();
+    // The tasks that the replacement of a key has covered so far.
+    let mut key_users = BTreeSet::new();
     for mut group in groups {
-        log.steps
-            .extend(group.failure().map(ClusterFailure::to_step));
+        if let Trigger::Failure(failure) = group.trigger.clone() {
+            let key_step = failure.key_step();
+            if key_step.is_some() && key_users.contains(&group.members[0]) {
+                continue;
+            }
+            log.steps.push(failure.to_step());
+            match key_step {
+                Some(KeyStep::Create) => {
+                    group.replace_key(&failure, tasks, log);
+                    key_users.extend(group.members);
+                    continue;
+                }
+                Some(KeyStep::TakeBackup) => {
+                    group.test_replaced_key(failure.cluster, tasks, log);
+                    continue;
+                }
+                Some(KeyStep::RestartCollector) | None => {}
+            }
+        }
+
         let result = match group.apply_earlier_decision(tasks) {
             Ok(ControlFlow::Break(())) => continue,
             Ok(ControlFlow::Continue(())) if group.action.is_outage() => {
                 outages.push(group);
                 continue;
             }
-            Ok(ControlFlow::Continue(())) => group.propose_repair(tasks, log),
+            Ok(ControlFlow::Continue(())) => group.propose_in_place(tasks, log),
             Err(error) => Err(error),
         };
         if let Err(error) = result {
@@ -227,6 +249,16 @@ fn interpret_diagnosis<'a>(
         return None;
     }
 
+    // An open incident takes its own test backups, which also try a replaced key.
+    let is_tested_by_incident = match failure.key_step() {
+        Some(KeyStep::RestartCollector) => is_second_repair(task, Action::Rotate),
+        Some(KeyStep::TakeBackup) => task.incident.is_some(),
+        Some(KeyStep::Create) | None => false,
+    };
+    if is_tested_by_incident {
+        return None;
+    }
+
     let progress = match (rescue, failure.failing_storage()) {
         _ if let Some(left) = left_behind
             && !is_outage =>
@@ -249,7 +281,7 @@ fn interpret_diagnosis<'a>(
         (Rescue::Propose(action), Some((storage, endpoint))) if !is_second_repair(task, action) => {
             return Some(RescueGroup {
                 snapshot,
-                trigger: Trigger::Failure(Box::new(failure)),
+                trigger: Trigger::Failure(Rc::new(failure)),
                 action,
                 storage,
                 endpoint,
@@ -269,10 +301,10 @@ fn interpret_diagnosis<'a>(
     None
 }
 
-/// Returns whether a repair would follow a repair or rotation that has not helped. The next attempt
+/// Returns whether a repair or rotation would follow another one that has not helped. The next attempt
 /// is for a person to choose.
 fn is_second_repair(task: &Task<'_>, action: Action) -> bool {
-    action == Action::Repair
+    action.is_in_place()
         && (task.incident)
             .is_some_and(|open| open.is_merged() && open.incident.action.is_in_place())
 }
@@ -285,9 +317,19 @@ impl RescueGroup<'_> {
         }
     }
 
+    /// A test backup is for one cluster, and a new key finds its clusters by their Secrets.
+    fn accepts_members(&self) -> bool {
+        matches!(
+            self.failure().and_then(ClusterFailure::key_step),
+            None | Some(KeyStep::RestartCollector)
+        )
+    }
+
     fn is_same_change(&self, other: &Self) -> bool {
         let repair = |group: &Self| group.failure()?.report.repair.clone();
-        self.action == other.action
+        self.accepts_members()
+            && other.accepts_members()
+            && self.action == other.action
             && self.endpoint == other.endpoint
             && repair(self) == repair(other)
     }
@@ -295,7 +337,7 @@ impl RescueGroup<'_> {
     /// Returns whether a task belongs to the group without a diagnosis of its own. `rescued` are the
     /// clusters whose rescue is under way.
     fn also_covers(&self, task: &Task<'_>, rescued: &BTreeSet<&ClusterId>) -> bool {
-        self.proposed_incident(task).is_some()
+        (self.accepts_members() && self.proposed_incident(task).is_some())
             || (self.action.is_outage()
                 && !rescued.contains(&task.cluster.id)
                 && self
@@ -311,7 +353,10 @@ impl RescueGroup<'_> {
             .incident;
         let is_same_kind = incident.action == self.action
             || (incident.action.is_outage() && self.action.is_outage());
-        (is_same_kind && incident.affected.endpoint == self.endpoint).then_some(incident)
+        (is_same_kind
+            && incident.cause.new_key.is_none()
+            && incident.affected.endpoint == self.endpoint)
+            .then_some(incident)
     }
 
     /// Returns the members that are in no pull request yet.
@@ -321,7 +366,7 @@ impl RescueGroup<'_> {
         members
     }
 
-    fn to_spec(&self) -> ProposalSpec<'_> {
+    pub(super) fn to_spec(&self) -> ProposalSpec<'_> {
         ProposalSpec {
             incident: None,
             stage: Stage::Protect,
@@ -346,7 +391,7 @@ impl RescueGroup<'_> {
     }
 
     /// Ends the rescue if a person has declined it.
-    fn apply_earlier_decision(
+    pub(super) fn apply_earlier_decision(
         &mut self,
         tasks: &mut [Task<'_>],
     ) -> anyhow::Result<ControlFlow<()>> {
@@ -387,15 +432,37 @@ impl RescueGroup<'_> {
         Ok(ControlFlow::Continue(()))
     }
 
-    fn propose_repair(&self, tasks: &mut [Task<'_>], log: &mut RunLog) -> anyhow::Result<()> {
+    /// Proposes a repair, or the rotation of a key that the Secrets already have.
+    fn propose_in_place(&self, tasks: &mut [Task<'_>], log: &mut RunLog) -> anyhow::Result<()> {
         let snapshot = self.snapshot;
         let mut spec = self.to_spec();
-        if self.needs_new_incident {
-            let id =
-                generate_incident_id(&self.storage, snapshot.now, &snapshot.taken_incident_ids()?)?;
-            spec.incident = Some(id.to_string());
+        // By itself, `propose` would continue a rotation that delivers its key to other clusters.
+        // The snapshot lacks the ones from this run.
+        let may_meet_other_key = self.action == Action::Rotate
+            && (tasks.iter().any(|task| task.new_incident.is_some())
+                || snapshot
+                    .incidents
+                    .values()
+                    .flatten()
+                    .any(|open| open.incident.cause.new_key.is_some()));
+        let own_proposal = self
+            .members
+            .iter()
+            .find_map(|&index| self.proposed_incident(&tasks[index]));
+        if may_meet_other_key && let Some(incident) = own_proposal {
+            spec.incident = Some(incident.id.clone());
+        } else if may_meet_other_key || self.needs_new_incident {
+            spec.incident = Some(self.unused_incident_id()?);
         }
         proposals::propose(snapshot, &spec, tasks, &self.members, log);
         Ok(())
+    }
+
+    pub(super) fn unused_incident_id(&self) -> anyhow::Result<String> {
+        let snapshot = self.snapshot;
+        Ok(
+            generate_incident_id(&self.storage, snapshot.now, &snapshot.taken_incident_ids()?)?
+                .to_string(),
+        )
     }
 }

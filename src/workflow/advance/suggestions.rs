@@ -3,7 +3,7 @@
 use super::snapshot::Snapshot;
 use crate::kubernetes::KubeOptions;
 use crate::model::cluster::Cluster;
-use crate::model::incident::{Action, Incident, Stage};
+use crate::model::incident::{Incident, Stage};
 use crate::next::{FlagOrder, Invocation, Keys, Proposal, Step, Verification};
 use crate::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand, placeholder};
 
@@ -39,19 +39,11 @@ impl Snapshot<'_> {
         self.invocation(&self.request.access).command(&step)
     }
 
-    /// Returns the command that creates or tests a new key for a storage of `cluster`.
+    /// Returns the command that creates or tests a new key for a storage of `cluster`, and proposes it.
     pub(super) fn new_key_command(&self, cluster: &Cluster, storage: &str) -> SuggestedCommand {
         self.command(Subcommand::Key)
             .append(&self.select_key_users(cluster, storage))
             .flag(Flag::CREDENTIALS, placeholder("FILE"))
-            .append(&self.access_flags())
-    }
-
-    /// Returns the command that opens one pull request for all clusters that have got the new key.
-    pub(super) fn rotate_command(&self, cluster: &Cluster, storage: &str) -> SuggestedCommand {
-        self.command(Subcommand::Propose)
-            .append(&self.select_key_users(cluster, storage))
-            .flag(Flag::ACTION, Action::Rotate.as_str())
             .append(&self.access_flags())
             .switch(Flag::PR)
     }
@@ -59,15 +51,9 @@ impl Snapshot<'_> {
     /// Returns the flags that select `storage` in each cluster where it has the same server and
     /// Secret name as in `cluster`.
     fn select_key_users(&self, cluster: &Cluster, storage: &str) -> Arguments {
-        let key_source = |cluster: &Cluster| {
-            let storage = cluster.backup.storages.get(storage)?;
-            let secret = storage.credentials_secret().map(str::to_owned);
-            Some((storage.endpoint(), secret))
-        };
-        let source = key_source(cluster);
         let (users, others): (Vec<&Cluster>, Vec<&Cluster>) = (self.clusters.iter())
             .filter(|other| other.backup.storages.contains_key(storage))
-            .partition(|other| key_source(other) == source);
+            .partition(|other| has_same_key_source(cluster, other, storage));
 
         let flags = Flag::STORAGE.with(storage);
         if others.is_empty() {
@@ -111,4 +97,13 @@ impl Snapshot<'_> {
     fn suggested_keys(&self) -> Keys<'static> {
         Keys::without_files(self.needs_secrets_flag())
     }
+}
+
+/// Returns whether `storage` has the same server and Secret name in both clusters.
+pub(super) fn has_same_key_source(cluster: &Cluster, other: &Cluster, storage: &str) -> bool {
+    let [first, second] = [cluster, other].map(|cluster| {
+        let storage = cluster.backup.storages.get(storage)?;
+        Some((storage.endpoint(), storage.credentials_secret()))
+    });
+    first == second
 }

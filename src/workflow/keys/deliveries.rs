@@ -4,14 +4,13 @@ use super::KeyContext;
 use super::users::KeyUsers;
 use crate::keys::DeliveryPlanner;
 use crate::publish::Delivery;
-use crate::s3::S3Credentials;
 
 impl KeyContext<'_> {
     /// Returns the commands or the advice for each Secret.
     pub(super) fn plan_deliveries(
         &self,
         git: &KeyUsers,
-        keys: &S3Credentials,
+        has_token: bool,
     ) -> anyhow::Result<Vec<Delivery>> {
         // The commands run in the top folder of the repository.
         let key_file = self
@@ -43,7 +42,7 @@ impl KeyContext<'_> {
             contexts: &self.request.contexts,
             kubeconfig: kubeconfig.as_deref(),
             key_file: &key_file.to_string_lossy(),
-            has_token: keys.token.is_some(),
+            has_token,
         };
         Ok(planner.plan())
     }

@@ -15,7 +15,7 @@ use crate::atomic_file::{self, WriteMode};
 use crate::failure::{external, refused};
 use crate::files;
 use crate::git::Repository;
-use crate::s3::S3Credentials;
+use crate::s3::{MinioAdmin, S3Credentials};
 use crate::suggestion::{Flag, Hint, placeholder, quoted};
 
 pub(super) const OLD_KEY_VARIABLE: &str = "OLD_ACCESS_KEY_ID";
@@ -23,11 +23,7 @@ const EXPIRY_VARIABLE: &str = "KEY_EXPIRES";
 const GENERATED_KEY_PREFIX: &str = "leeward";
 const MAX_FILE_BYTES: u64 = 4 * 1024 * 1024;
 
-/// The longest access key that MinIO accepts.
-const ACCESS_KEY_CHARS: usize = 20;
 const ACCESS_KEY_RANDOM_BYTES: usize = 8;
-/// Gives 40 characters of Base64, the longest secret key that MinIO accepts.
-const SECRET_KEY_RANDOM_BYTES: usize = 30;
 
 /// Reads the new key. Returns `None` if the file is missing or empty.
 ///
@@ -150,7 +146,7 @@ pub(super) fn generate(
             .into());
     }
 
-    let mut random = [0; ACCESS_KEY_RANDOM_BYTES + SECRET_KEY_RANDOM_BYTES];
+    let mut random = [0; ACCESS_KEY_RANDOM_BYTES + MinioAdmin::SECRET_KEY_BYTES];
     getrandom::fill(&mut random).map_err(|error| external(format!("no random bytes: {error}")))?;
     let (access_bytes, secret_bytes) = random.split_at(ACCESS_KEY_RANDOM_BYTES);
     let hex = access_bytes
@@ -158,7 +154,7 @@ pub(super) fn generate(
         .map(|byte| format!("{byte:02x}"))
         .collect::<Vec<_>>()
         .concat();
-    let suffix = &hex[..ACCESS_KEY_CHARS - GENERATED_KEY_PREFIX.len()];
+    let suffix = &hex[..MinioAdmin::ACCESS_KEY_CHARS - GENERATED_KEY_PREFIX.len()];
 
     let mut lines = vec![
         format!("AWS_ACCESS_KEY_ID={GENERATED_KEY_PREFIX}{suffix}\n"),

@@ -232,7 +232,7 @@ impl ClusterReader<'_> {
     }
 
     /// Returns the API servers that may run a cluster. The current context counts only with
-    /// `--kubeconfig`.
+    /// `--kubeconfig`, or if `advance` has found the cluster there.
     fn candidate_servers(&self, id: &ClusterId) -> Vec<KubeOptions> {
         let contexts = if self.request.contexts.is_empty() {
             vec![None]
@@ -247,7 +247,7 @@ impl ClusterReader<'_> {
             let is_listed = servers
                 .iter()
                 .any(|listed| listed.context == server.context);
-            if server.is_explicit() && !is_listed {
+            if (server.is_explicit() || self.request.is_unattended()) && !is_listed {
                 servers.push(server);
             }
         }

@@ -4,10 +4,15 @@
 //!    that backups need, and reports the commands that store it in the clusters' Secrets.
 //! 2. [`KeyAction::Revoke`] disables the old key, once no cluster uses it.
 //!
-//! The key file connects the two runs: it holds the new key and names the old ones.
+//! With `--pr`, the first run also encrypts the Secrets and opens a pull request (`rotation`).
+//!
+//! The key file connects the two runs: it holds the new key and names the old ones. Without a file,
+//! the Secrets hold the key and the storage names the old ones (`without_file`).
 
 mod access_test;
+mod admins;
 mod deliveries;
+mod encrypt;
 mod extra_folders;
 mod key_file;
 mod key_file_format;
@@ -18,32 +23,38 @@ mod provide;
 mod report;
 mod request;
 mod revoke;
+mod rotation;
 mod scope;
 mod secrets;
 mod selection;
 mod users;
 mod warnings;
+mod without_file;
 
 use jiff::Timestamp;
 
 use crate::failure::{Failure, external, refused};
-use crate::files;
 use crate::model::live::{ErrorReason, RequestError};
 use crate::report::KeyReport;
 use crate::s3::{MinioAdmin, S3Credentials};
 use crate::state::Workspace;
 use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
+use crate::workflow::recovery::RecoveryOutcome;
 use extra_folders::ExtraFolders;
 use live::DeployedClusters;
+use rotation::Rotation;
 use scope::KeyScope;
 use secrets::OldKeys;
 
-pub(crate) use request::{KeyAction, KeyRequest, KeyStorage};
+pub(crate) use request::{KeyAction, KeyRequest, KeyStorage, RotationOptions};
+pub(crate) use without_file::RecentChange;
 
 pub(crate) struct KeyOutcome {
     pub(crate) report: KeyReport,
     /// Remarks for the user, for example about the key file or a changed policy.
     pub(crate) notes: Vec<String>,
+    /// The result of proposing the key, if that was requested and the key works.
+    pub(crate) rotation: Option<RecoveryOutcome>,
 }
 
 /// The request, and everything that both actions read before they contact the storage.
@@ -65,12 +76,11 @@ pub(crate) fn run(
     request: &KeyRequest,
     now: Timestamp,
 ) -> anyhow::Result<KeyOutcome> {
+    let fetched = rotation::fetch_base(workspace, request)?;
+    let workspace = fetched.as_ref().unwrap_or(workspace);
     let (scope, git) = selection::resolve_scope(workspace, request)?;
-    let admin_keys = match &request.admin_key_file {
-        Some(file) => Some(files::read_keys(file)?),
-        None => files::minio_root_keys_from_environment(),
-    };
-    let new_key = key_file::read(&request.key_file)?;
+    let admin_keys = admins::find(request, &scope)?;
+    let mut new_key = key_file::read(&request.key_file)?;
 
     let live = match &git {
         Some(git) => DeployedClusters::read(workspace.sites(), request, git, &scope)?,
@@ -82,30 +92,47 @@ pub(crate) fn run(
         OldKeys::default()
     };
 
-    // Every folder that is accessed with an old key or the new one has to be covered.
-    let mut access_keys = key_file::recorded_old_keys(&request.key_file);
-    access_keys.extend_from_slice(&current_keys.keys);
-    access_keys.extend(new_key.as_ref().map(|keys| keys.access_key.clone()));
-    let extra_folders = match &git {
-        Some(git) => ExtraFolders::find(git, &scope, &live, &access_keys),
-        None => ExtraFolders::default(),
-    };
-
-    let context = KeyContext {
+    let mut context = KeyContext {
         request,
         scope: &scope,
         live,
-        extra_folders,
+        extra_folders: ExtraFolders::default(),
         current_keys,
         admin_keys,
         now,
     };
 
-    match request.action {
-        KeyAction::Provide => context.provide_key(new_key, git.as_ref()),
-        KeyAction::Revoke => Ok(KeyOutcome {
-            report: context.revoke(new_key, git.as_ref())?,
+    let mut old_keys = key_file::recorded_old_keys(&request.key_file);
+    if request.action == KeyAction::Revoke && !request.has_key_file() {
+        let key = context.find_key_in_use()?;
+        old_keys = context.find_replaced_keys(&key)?;
+        new_key = Some(key);
+    }
+
+    // Every folder that is accessed with an old key or the new one has to be covered.
+    let mut access_keys = old_keys.clone();
+    access_keys.extend_from_slice(&context.current_keys.keys);
+    access_keys.extend(new_key.as_ref().map(|keys| keys.access_key.clone()));
+    if let Some(git) = &git {
+        context.extra_folders = ExtraFolders::find(git, &scope, &context.live, &access_keys);
+    }
+
+    match (request.action, request.rotation.as_ref().zip(git.as_ref())) {
+        (KeyAction::Provide, Some((options, git))) => Rotation {
+            context: &context,
+            workspace,
+            git,
+            options,
+        }
+        .run(new_key),
+        (KeyAction::Provide, None) => {
+            let (_, outcome) = context.provide_key(new_key, git.as_ref())?;
+            Ok(outcome)
+        }
+        (KeyAction::Revoke, _) => Ok(KeyOutcome {
+            report: context.revoke(new_key, old_keys, git.as_ref())?,
             notes: Vec::new(),
+            rotation: None,
         }),
     }
 }
@@ -128,6 +155,9 @@ impl KeyContext<'_> {
     fn storage_failure(&self, error: RequestError) -> Failure {
         let file = self.request.key_file.display();
         match error.reason {
+            ErrorReason::NotModelled if !self.request.has_key_file() => {
+                without_file::needs_key_file(format!("`{}`: {}", self.scope.name, error.message))
+            }
             // The server has no admin API that leeward supports.
             ErrorReason::NotModelled => {
                 let hint = format!(

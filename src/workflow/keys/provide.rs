@@ -20,11 +20,12 @@ use crate::suggestion::{Flag, Hint, placeholder};
 const UNKNOWN_KEY: &str = "InvalidAccessKeyId";
 
 impl KeyContext<'_> {
+    /// Returns the key of the key file, and the result of its test.
     pub(super) fn provide_key(
         &self,
         existing_key: Option<S3Credentials>,
         git: Option<&KeyUsers>,
-    ) -> anyhow::Result<KeyOutcome> {
+    ) -> anyhow::Result<(S3Credentials, KeyOutcome)> {
         let path = &self.request.key_file;
         let (keys, mut operation) = match existing_key {
             Some(keys) => (keys, KeyOperation::Tested),
@@ -35,14 +36,7 @@ impl KeyContext<'_> {
         if let Err(note) = self.record_old_keys(&keys) {
             notes.push(note);
         }
-        for reason in self
-            .scope
-            .unchecked_messages
-            .iter()
-            .chain(&self.extra_folders.untestable)
-        {
-            notes.push(format!("the key may miss a folder: {reason}"));
-        }
+        notes.extend(self.describe_missed_folders());
 
         if Repository::work_tree_that_would_add(path).is_some() {
             notes.push(format!(
@@ -83,7 +77,7 @@ impl KeyContext<'_> {
         {
             report.warnings = [folder_warnings, self.list_warnings()].concat();
             // A delivery is the set of shell commands that stores the key in one Secret.
-            report.deliveries = self.plan_deliveries(git, &keys)?;
+            report.deliveries = self.plan_deliveries(git, keys.token.is_some())?;
 
             if let Err(advice) = key_file_format::check(path, &keys) {
                 notes.push(format!(
@@ -100,7 +94,14 @@ impl KeyContext<'_> {
             }
         }
 
-        Ok(KeyOutcome { report, notes })
+        Ok((
+            keys,
+            KeyOutcome {
+                report,
+                notes,
+                rotation: None,
+            },
+        ))
     }
 
     /// Adds the access keys that `--read-secrets` found to the key file. The error is a note for

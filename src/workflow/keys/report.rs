@@ -28,6 +28,7 @@ impl KeyContext<'_> {
             secrets: Vec::new(),
             deliveries: Vec::new(),
             warnings: Vec::new(),
+            proposal: None,
             next: if works == Some(true) {
                 self.propose_command().map(Into::into)
             } else {

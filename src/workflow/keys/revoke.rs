@@ -17,17 +17,22 @@ const USER_DISABLED_WARNING: &str = "the old key was a MinIO user, and the whole
     use it are locked out too. To undo: mc admin user enable ALIAS USER";
 
 impl KeyContext<'_> {
-    /// Disables the old keys that the key file (`--credentials`) names.
+    /// Disables the old keys that the key file (`--credentials`) names, or else `recorded`.
     ///
     /// # Errors
     /// Refuses while something may still use one of them.
     pub(super) fn revoke(
         &self,
         new_key: Option<S3Credentials>,
+        recorded: Vec<SecretString>,
         git: Option<&KeyUsers>,
     ) -> anyhow::Result<KeyReport> {
         let path = &self.request.key_file;
-        let old_keys = key_file::read_old_keys(path)?;
+        let old_keys = if self.request.has_key_file() {
+            key_file::read_old_keys(path)?
+        } else {
+            recorded
+        };
         let new_key = new_key.ok_or_else(|| refused(format!("`{}` is empty", path.display())))?;
         if old_keys
             .iter()
@@ -105,9 +110,13 @@ impl KeyContext<'_> {
         let warnings = self.downgrade_optional_failures(&mut tests);
 
         if let Some(failed_test) = tests.iter().find(|test| !test.has_passed()) {
+            let source = if self.request.has_key_file() {
+                format!("`{}`", self.request.key_file.display())
+            } else {
+                "the Secrets".to_owned()
+            };
             let message = format!(
-                "the new key of `{}` is not known to work in `{}`, so the old one stays",
-                self.request.key_file.display(),
+                "the new key of {source} is not known to work in `{}`, so the old one stays",
                 failed_test.folder.location.path()
             );
             // With `--read-secrets`, `leeward key` finds every folder of the old key, and can grant

@@ -27,7 +27,12 @@ impl KeyContext<'_> {
 
         warnings.extend(self.warn_about_unread_backups());
 
-        if key_file::recorded_old_keys(&self.request.key_file).is_empty() {
+        if !self.request.has_key_file() {
+            if self.current_keys.keys.is_empty() {
+                warnings
+                    .push("the old key was not read, so leeward cannot revoke it later".to_owned());
+            }
+        } else if key_file::recorded_old_keys(&self.request.key_file).is_empty() {
             let alternative = if self.request.reads_current_keys {
                 ""
             } else {
@@ -40,6 +45,15 @@ impl KeyContext<'_> {
         }
 
         warnings
+    }
+
+    pub(super) fn describe_missed_folders(&self) -> impl Iterator<Item = String> {
+        let reasons = self
+            .scope
+            .unchecked_messages
+            .iter()
+            .chain(&self.extra_folders.untestable);
+        reasons.map(|reason| format!("the key may miss a folder: {reason}"))
     }
 
     fn warn_about_unread_backups(&self) -> Option<String> {

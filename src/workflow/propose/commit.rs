@@ -13,6 +13,7 @@ use crate::errors::to_external_failure;
 use crate::failure::{Failure, refused};
 use crate::git::{BranchUpdate, Commit, CommitRequest, Remote, Repository, Signing};
 use crate::report::ProposalReport;
+use crate::state::changes::with_changes;
 use crate::state::incidents::branch_name;
 use crate::suggestion::{Flag, Hint, placeholder};
 use crate::workflow::recovery::{Recovery, RecoveryRequest};
@@ -127,8 +128,14 @@ pub(super) fn commit_recovery(
                 check_pull_request_base(remote, push, &branch, &recovery.base.name)?;
             }
 
+            // Encrypted Secrets are no part of the plan, so they only have to build.
+            let original_secrets = recovery.original_secret_files();
+            if !original_secrets.is_empty() {
+                recovery.prove_edited_branch(prepared.files(), &recovery.base.commit)?;
+            }
             if let BranchUpdate::FastForward { tip } | BranchUpdate::Merge { tip, .. } = update {
-                recovery.prove_new_commit(prepared.files(), tip, request)?;
+                let files = with_changes(prepared.files(), &original_secrets);
+                recovery.prove_new_commit(&files, tip, request)?;
             }
 
             let message = commit_message(recovery, request);

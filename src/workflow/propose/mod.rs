@@ -24,8 +24,8 @@ use crate::redact;
 use crate::state::Workspace;
 use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand};
 use crate::workflow::recovery::{
-    ClusterFindings, RecoveryOutcome, RecoveryRequest, build_report, command_after_merge,
-    failure_if_refused, plan_recovery,
+    ClusterFindings, ProposedKey, RecoveryOutcome, RecoveryRequest, build_report,
+    command_after_merge, failure_if_refused, plan_recovery,
 };
 use crate::workflow::shared::forges;
 use commit::{CommitMode, commit_recovery, proposal_branch};
@@ -111,7 +111,20 @@ fn commit_locally(
 /// the pull request also show `findings`.
 pub(crate) fn publish(
     workspace: &Workspace,
+    request: RecoveryRequest,
+    push: &PushOptions,
+    signing: Signing,
+    findings: &ClusterFindings,
+    now: Timestamp,
+) -> anyhow::Result<RecoveryOutcome> {
+    publish_with_key(workspace, request, None, push, signing, findings, now)
+}
+
+/// Like [`publish`], for a rotation that also delivers `key`.
+pub(crate) fn publish_with_key(
+    workspace: &Workspace,
     mut request: RecoveryRequest,
+    key: Option<&ProposedKey>,
     push: &PushOptions,
     signing: Signing,
     findings: &ClusterFindings,
@@ -134,7 +147,7 @@ pub(crate) fn publish(
         mut proposal,
         has_moved_branch,
         mut failure,
-    } = push_recovery(&fetched, &remote, &request, push, signing, now)?;
+    } = push_recovery(&fetched, &remote, &request, key, push, signing, now)?;
     // Restore the user's `--base`, because the suggested commands in the report repeat it.
     request.repository.base = requested_base;
 

@@ -6,10 +6,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value;
 
 use super::reader::PollReader;
+use crate::files::decode_secret_entry;
 use crate::kubernetes::{KubeClient, ReadDetail};
+use crate::model::incident::Stage;
 use crate::model::live::{ReadResult, RequestError};
+use crate::model::new_key::{NewKey, fingerprint};
 use crate::model::object::PXC_GROUP;
 use crate::verify::{ExpectedChange, ObservedSecret, SecretState, UnfinishedRestore};
+
+const ACCESS_KEY: &str = "AWS_ACCESS_KEY_ID";
 
 /// Reads the schemas of the operator's kinds. Errors are ignored, because leeward can fall back to
 /// its embedded schemas.
@@ -51,10 +56,17 @@ pub(super) fn read_secrets(
     detail: Option<ReadDetail>,
 ) -> Vec<ObservedSecret> {
     let mut secrets = Vec::new();
+    // Once the collector runs again, people may replace the key as they like.
+    let new_key = change
+        .incident
+        .cause
+        .new_key
+        .as_ref()
+        .filter(|_| change.stage == Stage::Protect);
 
     for (name, required_keys) in change.required_secrets() {
         let state = match detail {
-            Some(detail) => read_secret(reader, name, &required_keys, detail),
+            Some(detail) => read_secret(reader, name, &required_keys, new_key, detail),
             None => SecretState::NotChecked,
         };
         secrets.push(ObservedSecret {
@@ -71,6 +83,7 @@ fn read_secret(
     reader: &mut PollReader<'_>,
     name: &str,
     required_keys: &BTreeSet<&str>,
+    new_key: Option<&NewKey>,
     detail: ReadDetail,
 ) -> SecretState {
     let id = reader.object_id("", "Secret", name);
@@ -88,7 +101,13 @@ fn read_secret(
                 .filter(is_missing)
                 .map(str::to_owned)
                 .collect();
-            if missing.is_empty() {
+            let lacks_key = |key: &NewKey| {
+                let access_key = decode_secret_entry(secret, ACCESS_KEY).unwrap_or_default();
+                required_keys.contains(ACCESS_KEY) && fingerprint(&access_key) != key.fingerprint
+            };
+            if new_key.is_some_and(lacks_key) {
+                SecretState::AwaitsNewKey
+            } else if missing.is_empty() {
                 SecretState::Complete
             } else {
                 SecretState::MissingKeys(missing)

@@ -107,7 +107,7 @@ fn a_rotation_does_not_redact_names_in_a_failover_on_the_same_day() {
     assert!(!body.contains("***"), "{body}");
 }
 
-fn refuse_key(world: &World) {
+pub(super) fn refuse_key(world: &World) {
     let log = "An error occurred (InvalidAccessKeyId) when calling the ListObjectsV2 operation: \
         The Access Key Id you provided does not exist in our records.\n";
     for site in &world.sites {
@@ -134,10 +134,8 @@ fn sites_with_their_own_secret_or_server_get_their_own_key() {
         assert_eq!(
             hints,
             [
-                "leeward key --storage old --cluster eu:shop/db --credentials FILE",
-                "leeward propose --storage old --cluster eu:shop/db --action rotate --pr",
-                "leeward key --storage old --cluster us:shop/db --credentials FILE",
-                "leeward propose --storage old --cluster us:shop/db --action rotate --pr",
+                "leeward key --storage old --cluster eu:shop/db --credentials FILE --pr",
+                "leeward key --storage old --cluster us:shop/db --credentials FILE --pr",
             ]
         );
     }
@@ -145,22 +143,18 @@ fn sites_with_their_own_secret_or_server_get_their_own_key() {
 
 #[test_with::executable(kustomize || kubectl)]
 #[test]
-fn a_refused_key_is_replaced_before_the_rotation_is_proposed() {
+fn a_refused_key_needs_one_command() {
     let mut world = World::healthy();
     refuse_key(&world);
 
     let hints = world.advance().assert_reasons(["diagnosis"; 2]).hints();
 
-    // Both sites get the same commands, because they share one key and one pull request.
-    let commands = [
-        "leeward key --storage old --credentials FILE",
-        "leeward propose --storage old --action rotate --pr",
-    ];
-    assert_eq!(hints, commands.repeat(2));
+    // Both sites get the same command, because they share one key and one pull request.
+    assert_eq!(
+        hints,
+        ["leeward key --storage old --credentials FILE --pr"; 2]
+    );
     assert!(!world.advance_text().contains("***"));
-
-    world.follow(&hints[1]).success();
-    world.advance().assert_reasons(["approval"; 2]);
 }
 
 #[test_with::executable(kustomize || kubectl)]

@@ -6,6 +6,7 @@
 //! - `symptoms` and `silence` select the clusters that need a diagnosis.
 //! - `rescue` decides whether a diagnosis justifies a pull request.
 //! - `target_choice` chooses where the backups go.
+//! - `refused_key` tells a key that is still refused from one that was replaced.
 //! - `stage` judges a merged stage by the checks of `verify`.
 //! - `failback` decides whether the original storage is stable again.
 //! - `test_backups` limits the test backups.
@@ -16,6 +17,7 @@
 mod batch;
 mod failback;
 mod progress;
+mod refused_key;
 mod rescue;
 mod silence;
 mod stage;
@@ -28,6 +30,8 @@ mod tests;
 pub use batch::should_wait_for_others;
 pub use failback::{DEFAULT_STABLE_PERIOD, FailbackStep, OriginalStorage};
 pub use progress::{AdvanceState, Progress, Reason};
+#[doc(hidden)]
+pub use refused_key::{KeyState, KeyTest, needs_collector_restart};
 pub use rescue::{Outage, Rescue, RescueEvidence, SiteLocation};
 #[doc(hidden)]
 pub use silence::{ExpectedActivity, UploadSample};

@@ -97,7 +97,9 @@ impl Outage<'_> {
         has_worked_only_before && self.is_same_server_from(location)
     }
 
-    fn is_same_server_from(&self, location: SiteLocation<'_>) -> bool {
+    /// Returns whether the endpoint names the same server at `location`.
+    #[doc(hidden)]
+    pub fn is_same_server_from(&self, location: SiteLocation<'_>) -> bool {
         let host = self.endpoint.split(':').next().unwrap_or_default();
         let is_same_site = location.context == self.seen_from.context;
 

@@ -12,6 +12,7 @@ use crate::discovery::{Inventory, SecretLookup, SecretSources};
 use crate::fleet::Fleet;
 use crate::model::backup::Storage;
 use crate::model::cluster::ClusterId;
+use crate::model::finding::{Finding, ids};
 use crate::publish::{Delivery, DeliveryRequest, KubeContext, SecretManagement};
 
 /// Plans how a new key reaches its Secrets, based on Git, the API servers and the user's options.
@@ -165,6 +166,23 @@ fn withhold_competing_seals(deliveries: &mut [Delivery]) {
                 .to_owned(),
         );
     }
+}
+
+/// Returns a cluster's warnings for the pull request of a key: the Secrets among `manual` that a
+/// person has to update, and the `caveats` of the key's test.
+pub fn warn_approver(cluster: &ClusterId, manual: &[Delivery], caveats: &[String]) -> Vec<Finding> {
+    manual
+        .iter()
+        .filter(|delivery| delivery.root == cluster.root)
+        .map(|delivery| {
+            format!(
+                "this change does not update Secret {}; store the new key there",
+                delivery.summary()
+            )
+        })
+        .chain(caveats.iter().cloned())
+        .map(|message| Finding::warn(ids::SECRET_CONTENT, message))
+        .collect()
 }
 
 /// Returns how often a cluster in Git is deployed: several sites can deploy one folder.

@@ -6,7 +6,7 @@ mod other_cluster;
 mod scoped_cluster;
 mod sharing;
 
-pub use deliveries::{DeliveryPlanner, count_deployments};
+pub use deliveries::{DeliveryPlanner, count_deployments, warn_approver};
 pub use old_key::{check_backups, check_collector};
 pub use other_cluster::{OtherCluster, SecretReach};
 pub use scoped_cluster::{ScopedCluster, list_secrets};

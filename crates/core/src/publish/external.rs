@@ -42,6 +42,7 @@ pub(super) fn update(
     let mut steps = DeliverySteps {
         commands: Vec::new(),
         note: store::account_note(provider),
+        encryption: None,
     };
     for (field, reference) in fields() {
         let write = store::write_command(provider, reference).map_err(|reason| advise(&reason))?;

@@ -4,13 +4,15 @@
 //! no error, so the commands never rely on the current kubeconfig context.
 
 use super::{
-    DeliveryRequest, DeliverySteps, KEY_FIELDS, KubeContext, SESSION_TOKEN, UNKNOWN_CONTEXT,
-    quote_path,
+    DeliveryRequest, DeliverySteps, Encryption, KEY_FIELDS, KubeContext, SESSION_TOKEN,
+    UNKNOWN_CONTEXT, quote_flags, quote_path,
 };
 use crate::discovery::SecretSource;
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
-use crate::suggestion::quoted;
+
+const DEFAULT_CONTROLLER_NOTE: &str = "unless the controller is kube-system/sealed-secrets-controller, add \
+    --controller-namespace and --controller-name (the Helm chart names it sealed-secrets)";
 
 /// Seals the key into an existing `SealedSecret`. `written` is that object as its file holds it.
 pub(super) fn update(
@@ -40,9 +42,6 @@ pub(super) fn update(
     let scope = ["cluster-wide", "namespace-wide"]
         .into_iter()
         .find(has_scope);
-    let scope_flag = scope
-        .map(|scope| format!(" --scope {scope}"))
-        .unwrap_or_default();
 
     // `--merge-into` drops the file's other objects. It also binds the value to the name and
     // namespace in the file, so it may not decrypt if the build changes them, unless the scope is
@@ -55,7 +54,7 @@ pub(super) fn update(
             .is_some_and(|namespace| Some(namespace) != request.namespace);
 
     if file_has_other_objects || (is_renamed_by_build && scope != Some("cluster-wide")) {
-        let steps = seal(request, &deployed.id.name, &scope_flag)?;
+        let steps = seal(request, &deployed.id.name, scope, Output::Print)?;
         return Ok(
             steps.with_note("copy the values of `encryptedData` that this prints into the file")
         );
@@ -64,7 +63,8 @@ pub(super) fn update(
     seal(
         request,
         &deployed.id.name,
-        &format!("{scope_flag} --merge-into {}", quote_path(&source.file)),
+        scope,
+        Output::MergeInto(&source.file),
     )
 }
 
@@ -72,17 +72,22 @@ pub(super) fn create(
     request: &DeliveryRequest<'_>,
     file: &RepoPath,
 ) -> Result<DeliverySteps, String> {
-    seal(
-        request,
-        request.secret,
-        &format!(" --sealed-secret-file {}", quote_path(file)),
-    )
+    seal(request, request.secret, None, Output::NewFile(file))
+}
+
+/// Where `kubeseal` puts the sealed values.
+#[derive(Clone, Copy)]
+enum Output<'a> {
+    Print,
+    MergeInto(&'a RepoPath),
+    NewFile(&'a RepoPath),
 }
 
 fn seal(
     request: &DeliveryRequest<'_>,
     name: &str,
-    output_flags: &str,
+    scope: Option<&str>,
+    output: Output<'_>,
 ) -> Result<DeliverySteps, String> {
     let has_context = matches!(request.context, KubeContext::Named(_));
     let connection = if has_context {
@@ -90,12 +95,8 @@ fn seal(
     } else {
         String::new()
     };
-    let manifest = request.print_manifest(name, Some(request.require_namespace()?), &connection)?;
-    let command = |flags: &str| {
-        DeliverySteps::single(format!(
-            "{manifest} | kubeseal{connection} --format yaml{flags}{output_flags}"
-        ))
-    };
+    let namespace = request.require_namespace()?;
+    let manifest = request.print_manifest(name, Some(namespace), &connection)?;
 
     // A certificate in the repository's top folder may belong to any site, so prefer asking the
     // site's controller.
@@ -104,17 +105,53 @@ fn seal(
         Some(file) if has_context && is_in_top_folder(file) => None,
         certificate => certificate.as_ref(),
     };
+    let mut flags = Vec::new();
+    let mut note = None;
     match (certificate, &request.sealing.controller) {
-        (Some(file), _) => Ok(command(&format!(" --cert {}", quote_path(file)))),
-        (None, _) if !has_context => Err(format!("Git has no certificate for this site, and {UNKNOWN_CONTEXT}")),
-        (None, Some(controller)) => Ok(command(&format!(
-            " --controller-namespace {} --controller-name {}",
-            quoted(&controller.namespace),
-            quoted(&controller.name)
-        ))),
-        (None, None) => Ok(command("").with_note(
-            "unless the controller is kube-system/sealed-secrets-controller, add --controller-namespace and \
-             --controller-name (the Helm chart names it sealed-secrets)",
-        )),
+        (Some(_), _) => {}
+        (None, _) if !has_context => {
+            return Err(format!(
+                "Git has no certificate for this site, and {UNKNOWN_CONTEXT}"
+            ));
+        }
+        (None, Some(controller)) => {
+            flags.extend([
+                "--controller-namespace".to_owned(),
+                controller.namespace.clone(),
+            ]);
+            flags.extend(["--controller-name".to_owned(), controller.name.clone()]);
+        }
+        (None, None) => note = Some(DEFAULT_CONTROLLER_NOTE.to_owned()),
     }
+    if let Some(scope) = scope {
+        flags.extend(["--scope", scope].map(str::to_owned));
+    }
+
+    let certificate_flag = certificate
+        .map(|file| format!(" --cert {}", quote_path(file)))
+        .unwrap_or_default();
+    let output_flag = match output {
+        Output::Print => String::new(),
+        Output::MergeInto(file) => format!(" --merge-into {}", quote_path(file)),
+        Output::NewFile(file) => format!(" --sealed-secret-file {}", quote_path(file)),
+    };
+    let command = format!(
+        "{manifest} | kubeseal{connection} --format yaml{certificate_flag}{}{output_flag}",
+        quote_flags(&flags)
+    );
+
+    if has_context {
+        flags.extend(request.connection_arguments()?);
+    }
+    let encryption = matches!(output, Output::MergeInto(_)).then(|| Encryption::Seal {
+        name: name.to_owned(),
+        namespace: namespace.to_owned(),
+        certificate: certificate.cloned(),
+        flags,
+    });
+    Ok(DeliverySteps {
+        commands: vec![command],
+        note,
+        encryption,
+    })
 }

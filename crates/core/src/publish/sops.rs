@@ -6,17 +6,19 @@
 use regex::Regex;
 use serde_json::Value;
 
-use super::{DeliveryRequest, DeliverySteps, KEY_FIELDS, SECRET_KEY, quote_path};
+use super::{
+    DeliveryRequest, DeliverySteps, Encryption, KEY_FIELDS, SECRET_KEY, SopsValue, quote_flags,
+    quote_path,
+};
 use crate::discovery::SecretSource;
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
-use crate::suggestion::quoted;
 
 /// The sections of a Secret with values. The first one overrides the second.
 const SECTIONS: [&str; 2] = ["stringData", "data"];
 /// `kubectl` only formats the Secret here, so it does not matter which cluster it is set up for.
 const NO_CONNECTION_FLAGS: &str = "";
-/// The metadata that `sops encrypt` reproduces from the flags of [`encrypt_command`].
+/// The metadata that `sops encrypt` reproduces from [`encrypt_flags`].
 const REPRODUCIBLE_METADATA: [&str; 6] = [
     "age",
     "pgp",
@@ -47,14 +49,19 @@ pub(super) fn update_manifest(
 ) -> Result<DeliverySteps, String> {
     if !is_merged_in_build
         && holds_only_key(&secret.value)
-        && let Some(encrypt) = encrypt_command(file, secret)
+        && let Some(flags) = encrypt_flags(file, secret)
     {
         let manifest = request.print_manifest(
             &secret.id.name,
             secret.id.namespace.as_deref(),
             NO_CONNECTION_FLAGS,
         )?;
-        return Ok(DeliverySteps::single(format!("{manifest} | {encrypt}")));
+        let steps = encrypt(&manifest, &flags, file);
+        return Ok(steps.with_encryption(Encryption::SopsEncrypt {
+            name: secret.id.name.clone(),
+            namespace: secret.id.namespace.clone(),
+            flags,
+        }));
     }
 
     Ok(set_values(request, file, secret, manifest_format(file)))
@@ -73,7 +80,7 @@ pub(super) fn create(
     file: &RepoPath,
     other_secret: &Object,
 ) -> Result<DeliverySteps, String> {
-    let encrypt = encrypt_command(file, other_secret).ok_or_else(|| {
+    let flags = encrypt_flags(file, other_secret).ok_or_else(|| {
         format!(
             "create the file, and encrypt it like the Secret `{}`",
             other_secret.id.name
@@ -81,7 +88,16 @@ pub(super) fn create(
     })?;
     let manifest =
         request.print_manifest(request.secret, request.namespace, NO_CONNECTION_FLAGS)?;
-    Ok(DeliverySteps::single(format!("{manifest} | {encrypt}")))
+    Ok(encrypt(&manifest, &flags, file))
+}
+
+/// Encrypts the output of the pipeline `manifest` into `file`.
+fn encrypt(manifest: &str, flags: &[String], file: &RepoPath) -> DeliverySteps {
+    DeliverySteps::single(format!(
+        "{manifest} | sops --config /dev/null encrypt{} --output {} /dev/stdin",
+        quote_flags(flags),
+        quote_path(file),
+    ))
 }
 
 /// Returns the command that opens the file in an editor, for the given `reason`.
@@ -128,6 +144,7 @@ fn set_values(
     );
 
     let mut commands = Vec::new();
+    let mut values = Vec::new();
     for field in KEY_FIELDS {
         let section = SECTIONS
             .into_iter()
@@ -149,21 +166,31 @@ fn set_values(
             _ => (r#"["stringData"]"#, ""),
         };
         let print_value = request.print_value(field);
+        let index = format!(r#"{section_path}["{field}"]"#);
         commands.push(format!(
-            r#"{print_value}{encode_pipe} | sed 's/.*/"&"/' | {set} '{section_path}["{field}"]'"#
+            r#"{print_value}{encode_pipe} | sed 's/.*/"&"/' | {set} '{index}'"#
         ));
+        values.push(SopsValue {
+            field,
+            index,
+            is_base64: !encode_pipe.is_empty(),
+        });
     }
 
     DeliverySteps {
         commands,
         note: None,
+        encryption: Some(Encryption::SopsSet {
+            format: format.as_str(),
+            values,
+        }),
     }
     .with_note("needs sops 3.11 and a key that decrypts the file")
 }
 
-/// Returns the command that encrypts the output of `kubectl create secret` like `secret`, if flags
+/// Returns the flags that encrypt the output of `kubectl create secret` like `secret`, if flags
 /// can express that.
-fn encrypt_command(file: &RepoPath, secret: &Object) -> Option<String> {
+fn encrypt_flags(file: &RepoPath, secret: &Object) -> Option<Vec<String>> {
     let metadata = &secret.value["sops"];
     let is_unset = |value: &Value| value.is_null() || value.as_array().is_some_and(Vec::is_empty);
     let is_reproducible = metadata
@@ -187,21 +214,23 @@ fn encrypt_command(file: &RepoPath, secret: &Object) -> Option<String> {
             .map(|entry| entry[field].as_str())
             .collect::<Option<_>>()?;
         if !names.is_empty() {
-            recipients.push(format!("--{kind} {}", quoted(&names.join(","))));
+            recipients.extend([format!("--{kind}"), names.join(",")]);
         }
     }
 
     if recipients.is_empty() {
         return None;
     }
-    Some(format!(
-        "sops --config /dev/null encrypt {} --encrypted-regex {} --input-type yaml \
-         --output-type {} --output {} /dev/stdin",
-        recipients.join(" "),
-        quoted(rule),
-        manifest_format(file).as_str(),
-        quote_path(file),
-    ))
+    let format = manifest_format(file).as_str();
+    let settings = [
+        "--encrypted-regex",
+        rule,
+        "--input-type",
+        "yaml",
+        "--output-type",
+        format,
+    ];
+    Some([recipients, settings.map(str::to_owned).into()].concat())
 }
 
 /// Returns whether a Secret holds only the S3 key, so that `kubectl create secret` can recreate it

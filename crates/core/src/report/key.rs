@@ -7,7 +7,7 @@ use serde::Serialize;
 
 use super::phrases::{abbreviate_list, group_by_key, pluralize};
 use super::writer::{TextWriter, WARNING};
-use super::{Report, StyledText, next_step};
+use super::{ProposalReport, Report, StyledText, next_step};
 use crate::model::permission::Permission;
 use crate::publish::Delivery;
 use crate::suggestion::Hint;
@@ -27,7 +27,7 @@ pub struct KeyReport {
     #[serde(skip)]
     pub is_target: bool,
     pub endpoint: String,
-    /// The file with the key.
+    /// The file with the key; empty if only the Secrets get it.
     pub file: String,
     /// The clusters that use the storage.
     pub clusters: Vec<String>,
@@ -37,10 +37,14 @@ pub struct KeyReport {
     pub folders: Vec<KeyFolder>,
     /// The Secrets that were checked for the old key before it was disabled.
     pub secrets: Vec<String>,
-    /// How each Secret gets the new key.
+    /// How each Secret gets the new key, except for those that `proposal` updates.
     pub deliveries: Vec<Delivery>,
     /// Risks that the test does not rule out, and side effects of disabling the old key.
     pub warnings: Vec<String>,
+    /// The commit and the pull request of `--pr`.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub proposal: Option<ProposalReport>,
     #[serde(flatten, serialize_with = "next_step::serialize")]
     pub next: Option<Hint>,
 }
@@ -135,13 +139,19 @@ impl KeyReport {
     }
 
     /// Describes whether the key works, and if not, which call fails in which folders.
-    fn describe_verdict(&self) -> String {
+    #[doc(hidden)]
+    pub fn describe_verdict(&self) -> String {
         let Self {
             storage,
             file,
             folders,
             ..
         } = self;
+        let key = if file.is_empty() {
+            "new key".to_owned()
+        } else {
+            format!("key in {file}")
+        };
         let calls = folders
             .iter()
             .flat_map(|folder| folder.calls.iter().map(|call| (call, folder.path.as_str())));
@@ -159,10 +169,10 @@ impl KeyReport {
         else {
             let folder_count = pluralize(folders.len(), "folder", "folders");
             return match self.operation {
-                KeyOperation::Created => format!(
+                KeyOperation::Created if !file.is_empty() => format!(
                     "Made a key and wrote it to {file}. It works on {storage}, in {folder_count}"
                 ),
-                _ => format!("The key in {file} works on {storage}, in {folder_count}"),
+                _ => format!("The {key} works on {storage}, in {folder_count}"),
             };
         };
 
@@ -177,11 +187,11 @@ impl KeyReport {
         match self.works {
             None => {
                 format!(
-                    "Cannot tell if the key in {file} works on {storage}: {operation} in {folder_names} failed: {reason}"
+                    "Cannot tell if the {key} works on {storage}: {operation} in {folder_names} failed: {reason}"
                 )
             }
             _ => format!(
-                "The key in {file} does not work on {storage}: {operation} is refused in {folder_names} ({reason})"
+                "The {key} does not work on {storage}: {operation} is refused in {folder_names} ({reason})"
             ),
         }
     }
@@ -332,6 +342,13 @@ impl Report for KeyReport {
         }
 
         writer.rows(WARNING, &self.warnings);
+        if let Some(pull) = self
+            .proposal
+            .as_ref()
+            .and_then(|proposal| proposal.pull_request.as_ref())
+        {
+            writer.sentence(&format!("Merge {} to rotate the key.", pull.url));
+        }
         self.write_deliveries(&mut writer, with_details);
         if self.is_target && self.next.is_some() {
             writer.sentence(
@@ -373,6 +390,7 @@ mod tests {
             secrets: Vec::new(),
             deliveries: Vec::new(),
             warnings: Vec::new(),
+            proposal: None,
             next: None,
         };
 

@@ -59,6 +59,7 @@ const DIAGNOSE_FLAGS: WritingFlags = &[
     (Flag::AS_TARGET.name(), &[Storage]),
 ];
 const CHECK_FLAGS: WritingFlags = &[(Flag::WRITE_PROBE.name(), &[Storage])];
+const KEY_FLAGS: WritingFlags = &[(Flag::PR.name(), &[Repository, Remote, PullRequest])];
 const PLAN_FLAGS: WritingFlags = &[(Flag::OUT.name(), &[Files])];
 const PREVIEW_FLAGS: WritingFlags = &[
     (Flag::COMMENT.name(), &[PullRequest]),
@@ -95,6 +96,7 @@ pub fn writing_flags(subcommand: Subcommand) -> &'static [(&'static str, &'stati
     match subcommand {
         Subcommand::Diagnose => DIAGNOSE_FLAGS,
         Subcommand::Check => CHECK_FLAGS,
+        Subcommand::Key => KEY_FLAGS,
         Subcommand::Plan => PLAN_FLAGS,
         Subcommand::Preview => PREVIEW_FLAGS,
         Subcommand::Propose => PROPOSE_FLAGS,
@@ -105,7 +107,6 @@ pub fn writing_flags(subcommand: Subcommand) -> &'static [(&'static str, &'stati
         | Subcommand::Demo
         | Subcommand::Schema
         | Subcommand::Init
-        | Subcommand::Key
         | Subcommand::Rbac
         | Subcommand::Status
         | Subcommand::Withdraw => &[],

@@ -34,6 +34,9 @@ pub enum SecretState {
     Complete,
     /// The Secret was read in full, and these required keys are missing or empty.
     MissingKeys(Vec<String>),
+    /// The Secret was read in full, and does not have the access key of the rotation.
+    #[doc(hidden)]
+    AwaitsNewKey,
 }
 
 /// Runs the check. Returns `None` if there are no Secrets. `successful_backup` names a backup that
@@ -44,6 +47,16 @@ pub fn check_secrets(secrets: &[ObservedSecret], successful_backup: Option<&str>
     }
     if let Some(failure) = find_failure(secrets) {
         return Some(failure);
+    }
+    // A backup proves nothing here, because the old key may still work.
+    if let Some(secret) = secrets
+        .iter()
+        .find(|secret| secret.state == SecretState::AwaitsNewKey)
+    {
+        let message = format!("Secret `{}` does not have the new key yet", secret.name);
+        return Some(
+            Check::waiting(CheckName::Secret, message).optional_hint(describe_command(secret)),
+        );
     }
 
     let names = secrets

@@ -1,0 +1,364 @@
+//! Proposes a tested key: one pull request with the encrypted Secrets and the rotation's overlay.
+
+use std::collections::BTreeMap;
+
+use anyhow::Context as _;
+use secrecy::ExposeSecret as _;
+
+use super::encrypt::Encryptor;
+use super::users::KeyUsers;
+use super::{KeyContext, KeyOutcome, KeyRequest, RotationOptions, key_file};
+use crate::errors::to_failure;
+use crate::failure::{Failure, refused};
+use crate::keys::warn_approver;
+use crate::kubernetes::KubeOptions;
+use crate::model::cluster::Cluster;
+use crate::model::finding::ids;
+use crate::model::incident::{Action, Stage};
+use crate::model::new_key::{NewKey, fingerprint};
+use crate::model::path::RepoPath;
+use crate::plan::StorageScope;
+use crate::publish::{Delivery, Encryption};
+use crate::render::overlay::ActivationMethod;
+use crate::report::{DiagnosisFilter, abbreviate_list};
+use crate::s3::S3Credentials;
+use crate::state::Workspace;
+use crate::state::settings::Settings;
+use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand};
+use crate::workflow::propose::{PullRequestOptions, PushOptions, publish_with_key};
+use crate::workflow::recovery::{
+    ClusterFindings, IncidentOptions, KeyOptions, ProposedKey, RecoveryFlags, RecoveryRequest,
+    RepairOptions, SavedDiagnosis, SelectionOptions, TargetOptions, failure_if_refused,
+    plan_with_key,
+};
+use crate::workflow::shared::forges;
+
+/// Fetches the base of a pull request, and checks that the forge is known and has a token. Returns
+/// `None` if there is no pull request, or if `advance` has done both.
+pub(super) fn fetch_base(
+    workspace: &Workspace,
+    request: &KeyRequest,
+) -> anyhow::Result<Option<Workspace>> {
+    let Some(options) = request
+        .rotation
+        .as_ref()
+        .filter(|_| !request.is_unattended())
+    else {
+        return Ok(None);
+    };
+    let repository = workspace.repository()?;
+    let remote = repository.open_remote(options.remote.as_deref(), request.timeout)?;
+    let base = remote.fetch_current_base(request.repository.base.as_deref())?;
+
+    let settings = Settings::read(repository, Some(&base), options.remote.as_deref());
+    let project = forges::detect_project(&remote, options.forge.or(settings.forge))?;
+    forges::connect(project, request.timeout)?;
+    Ok(Some(workspace.with_base(&base)))
+}
+
+pub(super) struct Rotation<'a> {
+    pub(super) context: &'a KeyContext<'a>,
+    /// Its base is the fetched one.
+    pub(super) workspace: &'a Workspace,
+    pub(super) git: &'a KeyUsers<'a>,
+    pub(super) options: &'a RotationOptions,
+}
+
+impl Rotation<'_> {
+    /// `existing_key` is the content of the key file.
+    pub(super) fn run(&self, existing_key: Option<S3Credentials>) -> anyhow::Result<KeyOutcome> {
+        let context = self.context;
+        if let Some(conflict) = context.scope.conflicts.values().next() {
+            return Err(refused(conflict.clone()).into());
+        }
+        if self.clusters().is_empty() {
+            let message = format!(
+                "no schedule or binlog collector uses `{}`",
+                context.scope.name
+            );
+            return Err(refused(message).hint("leave out --pr").into());
+        }
+        let has_token = existing_key.as_ref().is_some_and(|key| key.token.is_some());
+        let deliveries = context.plan_deliveries(self.git, has_token)?;
+        if !context.request.has_key_file() {
+            return self.run_without_file(&deliveries);
+        }
+
+        let (key, mut outcome) = context.provide_key(existing_key, Some(self.git))?;
+        if outcome.report.works != Some(true) {
+            return Ok(outcome);
+        }
+        let is_encrypted = |listed: &Delivery| {
+            deliveries
+                .iter()
+                .any(|planned| planned.encryption.is_some() && planned.file == listed.file)
+        };
+        outcome
+            .report
+            .deliveries
+            .retain(|listed| !is_encrypted(listed));
+        let proposed = self.prepare(&key, &deliveries)?;
+        self.publish(&proposed, outcome)
+    }
+
+    /// Encrypts the key and plans its rotation. Changes nothing.
+    pub(super) fn prepare(
+        &self,
+        key: &S3Credentials,
+        deliveries: &[Delivery],
+    ) -> anyhow::Result<ProposedKey> {
+        let context = self.context;
+        let encryptor = Encryptor {
+            files: &self.workspace.base()?.tree()?,
+            key,
+            timeout: context.request.timeout,
+        };
+        let mut files = BTreeMap::new();
+        for (path, encryption) in list_encrypted_files(deliveries)? {
+            let file = encryptor
+                .update(&path, encryption)
+                .with_context(|| format!("failed to put the key into `{path}`"))?;
+            files.insert(path, file);
+        }
+
+        let is_from_file = context.request.has_key_file();
+        let proposed = ProposedKey {
+            record: NewKey {
+                fingerprint: fingerprint(key.access_key.expose_secret().as_bytes()),
+                files: files.keys().map(RepoPath::to_string).collect(),
+                names_old_keys: !is_from_file && !context.current_keys.keys.is_empty(),
+            },
+            files,
+            is_from_file,
+        };
+
+        let request = self.to_request(&proposed)?;
+        let failure = match plan_with_key(self.workspace, &request, Some(&proposed), context.now) {
+            Ok(planned) => failure_if_refused(&planned, &request),
+            Err(error) => Some(to_failure(&error)),
+        };
+        match failure {
+            Some(failure) => Err(complete_hint(failure, &request.propose_command()).into()),
+            None => Ok(proposed),
+        }
+    }
+
+    /// Opens or updates the pull request, and adds it to `outcome`.
+    pub(super) fn publish(
+        &self,
+        key: &ProposedKey,
+        mut outcome: KeyOutcome,
+    ) -> anyhow::Result<KeyOutcome> {
+        let Self {
+            context,
+            workspace,
+            options,
+            ..
+        } = self;
+        let base = &workspace.base()?.revision.name;
+        let settings = Settings::read(
+            workspace.repository()?,
+            Some(base),
+            options.remote.as_deref(),
+        );
+        let push = PushOptions {
+            remote: options.remote.clone(),
+            direct_branch: None,
+            timeout: context.request.timeout,
+            pull_request: Some(PullRequestOptions {
+                forge: options.forge.or(settings.forge),
+                labels: Vec::new(),
+                reviewers: if options.reviewers.is_empty() {
+                    settings.reviewers
+                } else {
+                    options.reviewers.clone()
+                },
+                is_draft: false,
+                reopen: !context.request.is_unattended(),
+            }),
+            live_files: Vec::new(),
+        };
+
+        let request = self.to_request(key)?;
+        let findings = self.list_findings(&outcome);
+        let rotation = publish_with_key(
+            workspace,
+            request,
+            Some(key),
+            &push,
+            options.signing,
+            &findings,
+            context.now,
+        )?;
+
+        let advance = context
+            .request
+            .repository
+            .apply_to(SuggestedCommand::leeward(Subcommand::Advance))
+            .append(&self.access().to_flags());
+        outcome.report.next = rotation.failure.is_none().then(|| advance.into());
+        outcome
+            .report
+            .proposal
+            .clone_from(&rotation.report.proposal);
+        let warnings = rotation.report.warnings_for_approver().into_iter();
+        let unreported = warnings.filter(|warning| warning.id != ids::SECRET_CONTENT);
+        outcome
+            .report
+            .warnings
+            .extend(unreported.map(|warning| warning.message));
+        outcome.notes.extend_from_slice(&rotation.notes);
+        outcome.rotation = Some(rotation);
+        Ok(outcome)
+    }
+
+    fn list_findings(&self, outcome: &KeyOutcome) -> ClusterFindings {
+        let mut caveats: Vec<String> = self.context.describe_missed_folders().collect();
+        // Nobody sees the report of an unattended run.
+        if self.context.request.is_unattended() {
+            caveats.extend_from_slice(&outcome.report.warnings);
+        }
+        let manual = &outcome.report.deliveries;
+        self.clusters()
+            .iter()
+            .map(|cluster| {
+                (
+                    cluster.id.clone(),
+                    warn_approver(&cluster.id, manual, &caveats),
+                )
+            })
+            .collect()
+    }
+
+    /// Returns the clusters that write with the key. The others only get the Secret.
+    fn clusters(&self) -> Vec<&Cluster> {
+        self.context
+            .scope
+            .clusters
+            .iter()
+            .filter(|scoped| {
+                scoped
+                    .storages
+                    .iter()
+                    .any(|storage| scoped.cluster.backup.uses(&storage.name))
+            })
+            .map(|scoped| &scoped.cluster)
+            .collect()
+    }
+
+    fn access(&self) -> KubeOptions {
+        let request = self.context.request;
+        let only_context = request
+            .contexts
+            .first()
+            .filter(|_| request.contexts.len() == 1);
+        KubeOptions::new(only_context, request.kubeconfig.as_ref(), request.timeout)
+    }
+
+    fn select_clusters(&self) -> SelectionOptions {
+        let storage = &self.context.scope.name;
+        let clusters = self.clusters();
+        let mut selection = SelectionOptions {
+            clusters: Vec::new(),
+            all: false,
+            exclude: Vec::new(),
+            storage: Some(storage.clone()),
+            scope: StorageScope::Endpoint,
+        };
+
+        if clusters
+            .iter()
+            .all(|cluster| cluster.backup.storages.contains_key(storage))
+        {
+            selection.clusters = clusters
+                .iter()
+                .map(|cluster| cluster.id.to_string())
+                .collect();
+        } else {
+            // The planner finds a storage of another name only in clusters that it selects itself.
+            let others = self
+                .git
+                .declared
+                .clusters
+                .iter()
+                .filter(|other| clusters.iter().all(|cluster| cluster.id != other.id));
+            selection.all = true;
+            selection.exclude = others.map(|other| other.id.to_string()).collect();
+        }
+        selection
+    }
+
+    fn to_request(&self, key: &ProposedKey) -> anyhow::Result<RecoveryRequest> {
+        let request = self.context.request;
+        let selection = self.select_clusters();
+        let reason = match key.record.files.as_slice() {
+            [] => "A new key has passed its test".to_owned(),
+            files => format!(
+                "A new key has passed its test, and is encrypted into {}",
+                abbreviate_list(files)
+            ),
+        };
+        let diagnosis = self
+            .options
+            .diagnosis
+            .as_ref()
+            .map(|report| SavedDiagnosis::from_reports([report], DiagnosisFilter::default()));
+
+        Ok(RecoveryRequest {
+            repository: request.repository.clone(),
+            flags: RecoveryFlags {
+                settings: Flag::STORAGE
+                    .with(&self.context.scope.name)
+                    .flag(Flag::ACTION, Action::Rotate.as_str()),
+                clusters: Flag::CLUSTER
+                    .with_each(&selection.clusters)
+                    .append(&Flag::EXCLUDE.with_each(&selection.exclude)),
+                ..RecoveryFlags::default()
+            },
+            selection,
+            target: TargetOptions {
+                key_expires: key_file::read_expiry(&request.key_file),
+                ..TargetOptions::default()
+            },
+            repair: RepairOptions::default(),
+            incident: IncidentOptions {
+                id: self.options.incident.clone(),
+                action: Some(Action::Rotate),
+                stage: Stage::Protect,
+                reason: Some(reason),
+                confirmed_backup: None,
+            },
+            config: None,
+            build: self.options.build,
+            restrictor: None,
+            create_kustomization: false,
+            methods: &[ActivationMethod::Component, ActivationMethod::Append],
+            operator_version: None,
+            diagnosis: diagnosis.transpose()?,
+            verdicts: Vec::new(),
+            access: Some(self.access()).filter(KubeOptions::is_explicit),
+            keys: KeyOptions::default(),
+        })
+    }
+}
+
+/// Returns each file that leeward can update, once.
+pub(super) fn list_encrypted_files(
+    deliveries: &[Delivery],
+) -> anyhow::Result<BTreeMap<RepoPath, &Encryption>> {
+    let mut files = BTreeMap::new();
+    for delivery in deliveries {
+        if let (Some(file), Some(encryption)) = (&delivery.file, &delivery.encryption) {
+            files.insert(RepoPath::parse(file)?, encryption);
+        }
+    }
+    Ok(files)
+}
+
+/// The flags that the planner suggests belong to `propose`, not to `key`.
+fn complete_hint(failure: Failure, propose: &SuggestedCommand) -> Failure {
+    match failure.hint.clone() {
+        Some(Hint::Flags(flags)) => failure.hint(propose.clone().replace_flags(&flags)),
+        _ => failure,
+    }
+}

@@ -1,0 +1,417 @@
+//! A refused key is replaced by `advance`, by `key --pr` or by hand.
+//!
+//! A script stands in for `sops`. `tests/real/advance/refused_key.rs` uses the program and MinIO.
+
+use std::collections::BTreeSet;
+use std::os::unix::fs::PermissionsExt as _;
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use leeward::redact::Redactor;
+use leeward::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
+use serde_json::{Value, json};
+
+use super::rescue::refuse_key;
+use super::world::World;
+use crate::support::exit_code::REFUSED;
+use crate::support::repo::{TestRepo, kustomize_build, search_path};
+use crate::support::s3::{FakeS3, minio_header_error, s3_error, starts_with, url_contains};
+use crate::support::two_sites::{CLUSTER, MANIFEST, SITES};
+
+const ADMINS: &str = "LEEWARD_MINIO_ADMINS";
+const BRANCH: &str = "leeward/old-1122/protect";
+const ENCRYPTED_SECRET: &str = "\
+apiVersion: v1
+kind: Secret
+metadata: {name: keys, namespace: shop}
+data: {AWS_ACCESS_KEY_ID: 'ENC[old]', AWS_SECRET_ACCESS_KEY: 'ENC[old]'}
+sops: {encrypted_regex: ^data, age: [{recipient: age1site}]}
+";
+
+struct RefusedKey {
+    world: World,
+    minio: FakeS3,
+}
+
+impl RefusedKey {
+    /// Starts two sites with SOPS Secrets, whose last backups have failed.
+    fn start(edit: impl FnOnce(&TestRepo)) -> Self {
+        let minio = FakeS3::start().with_rule(|request| {
+            let is_old_key = request.header("authorization")?.contains("=sesame/");
+            let error = if request.method == "HEAD" {
+                minio_header_error
+            } else {
+                s3_error
+            };
+            is_old_key.then(|| error(403, "InvalidAccessKeyId"))
+        });
+        let mut world = World::without_backups(|repo| {
+            repo.write(
+                MANIFEST,
+                &CLUSTER.replace("http://127.0.0.1:1", &minio.endpoint()),
+            );
+            repo.append("leeward.yaml", "readSecrets: true\ncreateKeys: true\n");
+            for site in SITES {
+                repo.write(&format!("{site}/keys.yaml"), ENCRYPTED_SECRET);
+                repo.write(
+                    &format!("{site}/kustomization.yaml"),
+                    "resources:\n- ../base\n- keys.yaml\n",
+                );
+            }
+            edit(repo);
+        });
+        let local = &mut world.hosted.local;
+        let path = format!("{}:{}", local.temp_dir().display(), search_path().display());
+        local.set_env("PATH", &path);
+        local.set_env(
+            ADMINS,
+            &minio.endpoint().replace("//", "//maker:p@ss:word@"),
+        );
+
+        let mut case = Self { world, minio };
+        // Like sops, the script gives another result each time.
+        let output = ENCRYPTED_SECRET.replace("[old]", "[$$]");
+        case.set_sops(&format!(
+            "cat >\"$0.input-$$\"\necho \"$@\" >>\"$0.arguments\"\necho \"{output}\""
+        ));
+        case.apply();
+        for index in 0..2 {
+            case.store_key(index, "sesame");
+            case.world.sites[index].schedule_backup(case.world.now);
+        }
+        case.complete_backups();
+        refuse_key(&case.world);
+        case.world.pass_minutes(1);
+        case
+    }
+
+    fn set_sops(&self, script: &str) {
+        let path = self.world.hosted.local.temp_dir().join("sops");
+        std::fs::write(&path, format!("#!/bin/sh\n{script}\n")).unwrap();
+        std::fs::set_permissions(path, std::fs::Permissions::from_mode(0o755)).unwrap();
+    }
+
+    /// Deploys the clusters of `main`, but not their Secrets.
+    fn apply(&self) {
+        for site in &self.world.sites {
+            for document in
+                kustomize_build(&self.world.person.path().join(site.name)).split("\n---\n")
+            {
+                let object: Value = serde_yaml::from_str(document).unwrap();
+                if object["kind"] != "Secret" {
+                    site.apply(object);
+                }
+            }
+        }
+    }
+
+    fn store_key(&self, site: usize, access_key: &str) {
+        self.world.sites[site].api.put(json!({
+            "apiVersion": "v1",
+            "kind": "Secret",
+            "metadata": {"name": "keys", "namespace": "shop"},
+            "data": {"AWS_ACCESS_KEY_ID": STANDARD.encode(access_key), "AWS_SECRET_ACCESS_KEY": "c2VzYW1l"},
+        }));
+    }
+
+    fn complete_backups(&mut self) {
+        for site in &self.world.sites {
+            site.run_backups(self.world.now, |_| None);
+        }
+        self.world.pass_minutes(5);
+    }
+
+    /// Asserts that every run of sops got the same key, and returns its two parts.
+    fn only_encrypted_key(&self) -> [String; 2] {
+        let mut inputs = BTreeSet::new();
+        for entry in self.world.hosted.local.temp_dir().read_dir().unwrap() {
+            let path = entry.unwrap().path();
+            if path.to_str().unwrap().contains("sops.input") {
+                inputs.insert(std::fs::read_to_string(path).unwrap());
+            }
+        }
+        assert_eq!(inputs.len(), 1);
+        let secret: Value = serde_yaml::from_str(inputs.first().unwrap()).unwrap();
+        ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"].map(|field| {
+            String::from_utf8(
+                STANDARD
+                    .decode(secret["data"][field].as_str().unwrap())
+                    .unwrap(),
+            )
+            .unwrap()
+        })
+    }
+
+    fn proposed_secrets(&self) -> [String; 2] {
+        SITES.map(|site| {
+            self.world
+                .hosted
+                .origin
+                .show(BRANCH, &format!("{site}/keys.yaml"))
+        })
+    }
+
+    fn push_comment(&self, path: &str) {
+        self.world.person.append(path, "# edited\n");
+        self.world.person.commit("Edit a file");
+        self.world.push();
+    }
+
+    #[track_caller]
+    fn assert_nothing_created(&self) {
+        assert_eq!(self.minio.count_requests(url_contains("/minio/admin/")), 0);
+        assert!(self.world.pulls().is_empty());
+    }
+}
+
+#[test]
+fn a_secret_that_is_part_of_a_name_does_not_alter_a_command() {
+    let command = SuggestedCommand::leeward(Subcommand::Key)
+        .flag(Flag::STORAGE, "minio-a")
+        .flag(Flag::CREDENTIALS, placeholder("FILE"))
+        .flag(Flag::ENDPOINT, "https://user:word@host");
+    let redactor = Redactor::new(["minio", "FILE"]);
+
+    let line = Hint::from(command)
+        .redacted(|text| redactor.redact(text))
+        .to_string();
+
+    assert!(
+        line.starts_with("leeward key --storage minio-a --credentials FILE "),
+        "{line}"
+    );
+    assert!(!line.contains("word"), "{line}");
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn the_collector_stays_off_until_its_secret_has_the_new_key() {
+    let mut case = RefusedKey::start(|_| {});
+    case.world
+        .advance_with(&["--dry-run"])
+        .assert_reasons(["dry-run"; 2]);
+    case.assert_nothing_created();
+
+    let report = case.world.advance();
+    report.assert_reasons(["approval"; 2]);
+    let key = case.only_encrypted_key();
+    let arguments = case.world.hosted.local.read("../sops.arguments");
+    let commits = case.world.hosted.origin.git(&["log", "-p", "--all"]);
+    let contents = case.world.contents();
+    let visible = format!("{}{arguments}{commits}{contents}", report.0);
+    for part in &key {
+        assert!(!visible.contains(part) && !visible.contains(&STANDARD.encode(part)));
+    }
+    case.world.advance().assert_reasons(["approval"; 2]);
+    assert_eq!(case.world.contents(), contents);
+
+    case.world.merge(&case.world.only_open_pull());
+    case.apply();
+    case.world.advance().assert_reasons(["rollout"; 2]);
+    case.store_key(0, &key[0]);
+    case.world.advance().assert_reasons(["backup", "rollout"]);
+    for site in &case.world.sites {
+        assert_eq!(site.backup_spec()["pitr"]["enabled"], false);
+    }
+
+    let again = case.world.follow("leeward key --storage old --pr");
+    assert_eq!(again.code, REFUSED, "{again:?}");
+    assert_eq!(
+        case.minio
+            .count_requests(starts_with("PUT /minio/admin/v3/add-")),
+        1
+    );
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn the_secrets_survive_repeated_proposals() {
+    let mut case = RefusedKey::start(|_| {});
+    let key = "leeward key --storage old --pr";
+    case.world.follow(key).success();
+    let secrets = case.proposed_secrets();
+    assert!(secrets.iter().all(|secret| !secret.contains("[old]")));
+
+    let propose = "leeward propose --storage old --action rotate --pr";
+    for command in [key, propose] {
+        case.push_comment("eu/kustomization.yaml");
+        case.world.follow(command).success();
+        assert_eq!(case.proposed_secrets(), secrets);
+    }
+    case.only_encrypted_key();
+
+    case.push_comment("us/keys.yaml");
+    for command in [key, propose] {
+        let run = case.world.follow(command);
+        assert_eq!(run.code, REFUSED, "{run:?}");
+        assert!(run.stderr.contains("leeward withdraw old-1122"), "{run:?}");
+    }
+    assert_eq!(case.world.pulls().len(), 1);
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_closed_proposal_returns_only_on_request_and_with_the_same_key() {
+    let mut case = RefusedKey::start(|_| {});
+    case.world.advance();
+    let pull = case.world.only_open_pull();
+    case.world.close(&pull);
+    case.world.delete_branch(&pull);
+
+    let hints = case.world.advance().assert_reasons(["declined"; 2]).hints();
+    case.world.follow(&hints[0]).success();
+
+    case.world.advance().assert_reasons(["approval"; 2]);
+    case.only_encrypted_key();
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn admin_credentials_go_only_to_their_server() {
+    let mut case = RefusedKey::start(|_| {});
+    let other_port = case.world.new.url().replace("//", "//maker:password@");
+    let other_scheme = case
+        .minio
+        .endpoint()
+        .replace("http://", "https://maker:password@");
+    case.world.hosted.local.set_env("MINIO_ROOT_USER", "root");
+    case.world
+        .hosted
+        .local
+        .set_env("MINIO_ROOT_PASSWORD", "password");
+
+    for admins in ["", &other_port, &other_scheme, "maker:password"] {
+        case.world.hosted.local.set_env(ADMINS, admins);
+        let report = case.world.advance();
+        report.assert_reasons(["refused"; 2]);
+        assert!(!report.0.to_string().contains("password"));
+        case.assert_nothing_created();
+    }
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn no_key_is_created_if_it_cannot_be_encrypted() {
+    let mut case = RefusedKey::start(|_| {});
+    for (script, reason) in [
+        ("cat", "refused"),
+        ("true", "request-failed"),
+        ("cat >&2; false", "request-failed"),
+    ] {
+        case.set_sops(script);
+        let report = case.world.advance();
+        report.assert_reasons([reason; 2]);
+        assert!(!report.0.to_string().contains(&STANDARD.encode("leewar")));
+        case.assert_nothing_created();
+    }
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn no_key_is_created_while_a_site_is_down_or_a_secret_is_on_its_way() {
+    let mut case = RefusedKey::start(|_| {});
+    case.world.sites[1].api.set_down(true);
+    case.world.advance().assert_reasons(["request-failed"; 2]);
+
+    case.world.sites[1].api.set_down(false);
+    case.push_comment("us/keys.yaml");
+    case.world.advance().assert_reasons(["rollout"; 2]);
+    case.assert_nothing_created();
+
+    case.world.pass_minutes(31);
+    case.world.advance().assert_reasons(["approval"; 2]);
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn without_permission_a_person_runs_one_command() {
+    let mut case = RefusedKey::start(|repo| {
+        repo.replace("leeward.yaml", "createKeys: true\n", "");
+        repo.replace("us/kustomization.yaml", "- keys.yaml\n", "");
+        std::fs::remove_file(repo.path().join("us/keys.yaml")).unwrap();
+    });
+    let hints = case
+        .world
+        .advance()
+        .assert_reasons(["diagnosis"; 2])
+        .hints();
+    let without_file = case.world.follow("leeward key --storage old --pr");
+    assert!(
+        without_file.stderr.contains("--credentials FILE"),
+        "{without_file:?}"
+    );
+    case.assert_nothing_created();
+
+    let run = case
+        .world
+        .follow(&hints[0].replace("FILE", "../new.env"))
+        .success();
+
+    assert!(
+        run.stdout.contains("kubectl --context us apply") && !run.stdout.contains("sops "),
+        "{run:?}"
+    );
+    let body = case.world.only_open_pull().body;
+    assert!(
+        body.contains("eu/keys.yaml") && body.contains("does not update Secret"),
+        "{body}"
+    );
+    case.world.advance().assert_reasons(["approval"; 2]);
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_key_that_a_person_has_replaced_gets_its_rotation() {
+    let mut case = RefusedKey::start(|_| {});
+    case.store_key(0, "by-hand");
+    case.store_key(1, "by-hand");
+
+    case.world.advance().assert_reasons(["approval"; 2]);
+    assert!(
+        case.proposed_secrets()
+            .iter()
+            .all(|secret| secret.contains("[old]"))
+    );
+    case.world.merge(&case.world.only_open_pull());
+    case.apply();
+    case.world.advance().assert_reasons(["backup"; 2]);
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_site_with_a_working_key_keeps_it() {
+    let mut case = RefusedKey::start(|_| {});
+    case.store_key(1, "by-hand");
+
+    case.world.advance().assert_reasons(["approval"; 2]);
+
+    assert_eq!(
+        case.proposed_secrets()
+            .map(|secret| secret.contains("[old]")),
+        [false, true]
+    );
+    assert_eq!(case.world.open_pulls().len(), 2);
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_replaced_key_without_a_collector_gets_one_backup() {
+    let mut case =
+        RefusedKey::start(|repo| repo.replace(MANIFEST, "enabled: true", "enabled: false"));
+    case.store_key(0, "by-hand");
+    case.store_key(1, "by-hand");
+
+    for _ in 0..2 {
+        case.world.advance().assert_reasons(["backup"; 2]);
+    }
+    case.complete_backups();
+
+    case.world.advance().assert_reasons(["no-failure"; 2]);
+    assert!(
+        case.world
+            .sites
+            .iter()
+            .all(|site| site.test_backups().len() == 1)
+    );
+    case.assert_nothing_created();
+}

@@ -1,0 +1,283 @@
+//! Replaces a key that is disabled on MinIO, with nothing but `leeward advance`, merges and the printed
+//! revocation. Flux decrypts the Secrets, and the job's MinIO user has the policy from docs/keys.md.
+//!
+//! The pods are simulated, so `mc` tries the key of each live Secret before they may upload.
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use serde_json::{Value, json};
+
+use super::MAX_ROUNDS;
+use super::environment::TwoSiteEnv;
+use super::sites::BUCKET;
+use crate::support::two_sites::SITES;
+use crate::testbed::gitea::FileTree;
+use crate::testbed::s3_server::{ROOT_SECRET, ROOT_USER};
+use crate::testbed::{Testbed, program};
+use crate::verify_failures::recovery::GitOpsController;
+
+const OLD_KEY: [&str; 2] = ["old-backup-user", "old-backup-password"];
+const KEY_MAKER: [&str; 2] = ["key-maker", "key-maker-password"];
+const REFUSAL: &str = "An error occurred (InvalidAccessKeyId) when calling the ListObjectsV2 operation: \
+    The Access Key Id you provided does not exist in our records.";
+/// Defines `advance`, which runs in a fresh clone with the rights of `leeward rbac`.
+const JOB: &str = r#"advance() (
+    clone=$(mktemp -d "$WORK/job.XXXXXX") && git clone -q "$(git remote get-url origin)" "$clone" && cd "$clone" &&
+    KUBECONFIG="$WORK/account-kubeconfig" leeward advance --format json 2>&1
+    true
+)"#;
+/// Runs `advance` with a `git` that kills it in place of pushing.
+const KILLED_JOB: &str = r#"mkdir "$WORK/bin"
+printf '#!/bin/sh\ncase " $* " in *" push "*) kill -9 $PPID; exit 1;; esac\nexec %s "$@"\n' "$(command -v git)" >"$WORK/bin/git"
+chmod +x "$WORK/bin/git"
+PATH="$WORK/bin:$PATH"
+advance"#;
+
+pub(crate) fn replaces_a_disabled_key_through_sops_and_flux(testbed: &Testbed) {
+    let env = TwoSiteEnv::start(testbed, GitOpsController::Flux, ["refused-a", "refused-b"]);
+    let minio = &env.storage_a;
+    minio
+        .create_user(OLD_KEY[0], OLD_KEY[1], "readwrite")
+        .unwrap();
+    let read_only =
+        json!([{"Effect": "Allow", "Action": ["s3:GetObject"], "Resource": ["arn:aws:s3:::*"]}]);
+    minio.set_policy("key-maker", &read_only).unwrap();
+    minio
+        .create_user(KEY_MAKER[0], KEY_MAKER[1], "key-maker")
+        .unwrap();
+    deploy_encrypted_secrets(&env);
+    env.grant_rights();
+    env.run_schedules("before");
+
+    // Only `eu` tries a backup with the disabled key.
+    minio
+        .mc(&["admin", "user", "disable", "it", OLD_KEY[0]])
+        .unwrap();
+    env.eu.fail_backup_with_log("during", REFUSAL);
+
+    let mut output = run(&env, "advance");
+    assert!(output.contains("deleted the key again"), "{output}");
+    assert_eq!(count_created_keys(&env), 0);
+
+    minio.set_policy("key-maker", &documented_policy()).unwrap();
+    output += &run(&env, KILLED_JOB);
+    assert_eq!(count_created_keys(&env), 1, "{output}");
+    assert_eq!(run(&env, "git ls-remote origin 'refs/heads/leeward/*'"), "");
+    output += &run(&env, "advance & advance; wait");
+    assert_eq!(list_pulls(&env).as_array().unwrap().len(), 1, "{output}");
+
+    let revocation = finish_incident(&env, &mut output);
+    assert_eq!(count_created_keys(&env), 1);
+    let key = live_key(&env, "eu");
+    assert_eq!(key, live_key(&env, "us"));
+    assert_eq!(
+        env.eu.pxc.wait_until_reconciled()["spec"]["backup"]["pitr"]["enabled"],
+        true
+    );
+
+    // Otherwise the revocation would have nothing to do.
+    minio
+        .mc(&["admin", "user", "enable", "it", OLD_KEY[0]])
+        .unwrap();
+    assert!(can_write(&env, &OLD_KEY.map(str::to_owned), "eu/full"));
+    let admin = format!("MINIO_ROOT_USER={ROOT_USER}\nMINIO_ROOT_PASSWORD={ROOT_SECRET}\n");
+    let admin_file = testbed.folder("refused-admin").join("admin.env");
+    std::fs::write(&admin_file, admin).unwrap();
+    output += &run(
+        &env,
+        &revocation.replacen("FILE", admin_file.to_str().unwrap(), 1),
+    );
+    assert!(!can_write(&env, &OLD_KEY.map(str::to_owned), "eu/full"));
+    assert!(can_write(&env, &key, "eu/full") && !can_write(&env, &key, "elsewhere"));
+
+    output += &run(&env, "git log -p --all");
+    output += &list_pulls(&env).to_string();
+    for secret in [&key[0], &key[1], OLD_KEY[0], OLD_KEY[1], KEY_MAKER[1]] {
+        assert!(
+            !output.contains(secret) && !output.contains(&STANDARD.encode(secret)),
+            "{secret}"
+        );
+    }
+}
+
+/// Runs `advance` and merges until it is idle. Returns the printed revocation.
+fn finish_incident(env: &TwoSiteEnv<'_>, output: &mut String) -> String {
+    let mut merged_stages = Vec::new();
+    let mut revocation = None;
+    for round in 0.. {
+        let text = run(env, "advance");
+        let report: Value = serde_json::from_str(&text).expect(&text);
+        output.push_str(&text);
+        if report["state"] == "idle" {
+            break;
+        }
+        assert!(round < MAX_ROUNDS && report["state"] == "waiting", "{text}");
+
+        let clusters = report["clusters"].as_array().unwrap();
+        let hints = clusters
+            .iter()
+            .flat_map(|cluster| cluster["hints"].as_array().unwrap());
+        let printed = hints
+            .filter_map(Value::as_str)
+            .find(|hint| hint.contains("--revoke"));
+        revocation = printed.map(str::to_owned).or(revocation);
+
+        if let Some(number) = clusters
+            .iter()
+            .find_map(|cluster| cluster["pull_request"]["number"].as_u64())
+        {
+            merged_stages.push(env.merge_and_apply(number));
+            for site in SITES {
+                let key = live_key(env, site);
+                for folder in ["full", "binlogs"] {
+                    assert!(can_write(env, &key, &format!("{site}/{folder}")));
+                }
+            }
+        } else {
+            env.run_pods();
+        }
+    }
+
+    // `us` has no collector to resume, so it may be cleaned up before `eu`.
+    println!("merged: {merged_stages:?}");
+    merged_stages.dedup();
+    assert_eq!(merged_stages, ["protect", "resume", "cleanup"]);
+    revocation.unwrap()
+}
+
+/// Runs a script in the work tree, with the programs and variables of the job.
+fn run(env: &TwoSiteEnv<'_>, script: &str) -> String {
+    let folders = ["sops", "age-keygen"].map(|name| {
+        program::path(name)
+            .unwrap()
+            .parent()
+            .unwrap()
+            .display()
+            .to_string()
+    });
+    let path = folders.join(":");
+    let admins = env
+        .storage_a
+        .endpoint()
+        .replace("//", &format!("//{}@", KEY_MAKER.join(":")));
+    env.run_script(&format!(
+        r#"WORK=$(dirname "$KUBECONFIG")
+        export PATH="{path}:$PATH" LEEWARD_MINIO_ADMINS={admins} SOPS_AGE_KEY_FILE="$WORK/us.agekey"
+        export GIT_AUTHOR_NAME=bot GIT_AUTHOR_EMAIL=bot@example.test
+        export GIT_COMMITTER_NAME=bot GIT_COMMITTER_EMAIL=bot@example.test
+        {JOB}
+        {script}"#
+    ))
+}
+
+/// Moves the old key into Git, with an age key for each site. The Secret of `us` has a label, so it
+/// can be updated only with the private key.
+fn deploy_encrypted_secrets(env: &TwoSiteEnv<'_>) {
+    let write = |path: &str, value: &Value| {
+        std::fs::write(
+            env.repository.folder().join(path),
+            serde_yaml::to_string(value).unwrap(),
+        )
+        .unwrap();
+    };
+    let mut config: Value = serde_json::from_str(&env.read_file("leeward.yaml")).unwrap();
+    config["createKeys"] = json!(true);
+    write("leeward.yaml", &config);
+
+    for site in SITES {
+        let mut secret = json!({
+            "apiVersion": "v1",
+            "kind": "Secret",
+            "metadata": {"name": "minio-keys", "namespace": env.us.namespace},
+            "stringData": {"AWS_ACCESS_KEY_ID": OLD_KEY[0], "AWS_SECRET_ACCESS_KEY": OLD_KEY[1]},
+        });
+        if site == "us" {
+            secret["metadata"]["labels"] = json!({"team": "shop"});
+        }
+        write(&format!("{site}/keys.yaml"), &secret);
+        run(
+            env,
+            &format!(
+                r#"key="$WORK/{site}.agekey" && age-keygen -o "$key" &&
+            kubectl --context {site} create secret generic refused-age -n flux-system --from-file="$key" &&
+            sops encrypt --age "$(age-keygen -y "$key")" --encrypted-regex '^(data|stringData)$' -i {site}/keys.yaml &&
+            echo '  - keys.yaml' >>{site}/kustomization.yaml"#
+            ),
+        );
+    }
+    // `advance` would wait for a Secret that has just changed.
+    run(
+        env,
+        "git add -A && GIT_COMMITTER_DATE=2020-01-01T00:00:00Z git commit -qm 'Add the Secrets'",
+    );
+
+    let readme = FileTree::from([("README.md".to_owned(), "Two sites\n".to_owned())]);
+    let commit = env.repository.push(&readme, "Add a README").unwrap();
+    let decryption =
+        json!({"decryption": {"provider": "sops", "secretRef": {"name": "refused-age"}}});
+    for (flux, site) in [env.testbed.operator_flux(), env.testbed.flux()]
+        .iter()
+        .zip(SITES)
+    {
+        flux.deploy_folders(&env.repository, &[site], &decryption)
+            .unwrap();
+        assert_eq!(
+            flux.reconcile(&env.repository, &commit).unwrap()[site],
+            Ok(())
+        );
+        assert_eq!(live_key(env, site), OLD_KEY);
+    }
+}
+
+fn documented_policy() -> Value {
+    let (_, rest) = include_str!("../../../docs/keys.md")
+        .split_once("```json")
+        .unwrap();
+    let (policy, _) = rest.split_once("```").unwrap();
+    serde_json::from_str::<Value>(&policy.replace("BUCKET", BUCKET)).unwrap()["Statement"].take()
+}
+
+fn live_key(env: &TwoSiteEnv<'_>, site: &str) -> [String; 2] {
+    let get = format!(
+        "kubectl --context {site} get secret minio-keys -n {} -o json",
+        env.us.namespace
+    );
+    let secret: Value = serde_json::from_str(&env.run_script(&get)).unwrap();
+    ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"].map(|field| {
+        String::from_utf8(
+            STANDARD
+                .decode(secret["data"][field].as_str().unwrap())
+                .unwrap(),
+        )
+        .unwrap()
+    })
+}
+
+fn can_write(env: &TwoSiteEnv<'_>, key: &[String; 2], folder: &str) -> bool {
+    let object = format!("{folder}/written");
+    let mut mc = env.storage_a.client(&key[0], &key[1]).unwrap();
+    mc.args(["pipe", &format!("it/{BUCKET}/{object}")]);
+    let is_written = mc.output().unwrap().status.success();
+    if is_written {
+        env.storage_a.remove(BUCKET, &object).unwrap();
+    }
+    is_written
+}
+
+fn count_created_keys(env: &TwoSiteEnv<'_>) -> usize {
+    let listing = env.storage_a.mc(&[
+        "admin",
+        "user",
+        "svcacct",
+        "ls",
+        "--json",
+        "it",
+        KEY_MAKER[0],
+    ]);
+    listing.unwrap().matches("\"accessKey\"").count()
+}
+
+fn list_pulls(env: &TwoSiteEnv<'_>) -> Value {
+    let path = format!("{}/pulls?state=all", env.repository.api_path());
+    env.testbed.gitea().api("GET", &path, None).unwrap()
+}
