@@ -275,6 +275,10 @@ const TESTS: &[RealTest] = &[
         [OPERATOR, FLUX, MINIO, OPERATOR_FILES]
     ),
     test!(
+        advance::refused_key::replaces_a_disabled_key_through_sops_and_flux,
+        [OPERATOR, FLUX, MINIO, SOPS, OPERATOR_FILES]
+    ),
+    test!(
         advance::pipeline::the_generated_workflow_and_cronjob_recover_from_an_outage,
         [OPERATOR, FLUX, MINIO, OPERATOR_FILES, ACT]
     ),

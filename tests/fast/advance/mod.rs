@@ -14,6 +14,7 @@ mod input;
 mod open_pulls;
 pub(crate) mod pipelines;
 mod readiness;
+mod refused_key;
 mod rescue;
 mod silence;
 pub(crate) mod site;

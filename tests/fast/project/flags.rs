@@ -19,7 +19,10 @@ const FOREIGN_ARGUMENTS: &[(&str, &[&str])] = &[
     ("git/remote.rs", &["--all", "--push"]),
     // kustomize
     ("builder/program.rs", &["--load-restrictor"]),
+    // sops and kubeseal
+    ("keys/encrypt.rs", &["--config", "--format"]),
     // kubectl
+    ("core/src/publish.rs", &["--context", "--kubeconfig"]),
     ("command/diagnosis.rs", &["--context", "--prefix"]),
     ("direct/kubectl.rs", &["--context", "--kubeconfig"]),
     ("guard/repair_backups.rs", &["--context"]),

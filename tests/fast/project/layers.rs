@@ -187,7 +187,7 @@ fn workflows_and_state_have_no_import_cycles() {
 
 #[test]
 fn only_the_planning_workflows_import_recovery() {
-    let planners = ["advance", "check", "plan", "propose", "recovery"];
+    let planners = ["advance", "check", "keys", "plan", "propose", "recovery"];
     assert_absent(r"\b(workflow|super)::recovery\b", |file| {
         file.path
             .strip_prefix("src/workflow")

@@ -11,6 +11,7 @@ mod cronjob;
 mod environment;
 pub(crate) mod open_pull;
 pub(crate) mod pipeline;
+pub(crate) mod refused_key;
 pub(crate) mod sites;
 
 use serde_json::Value;

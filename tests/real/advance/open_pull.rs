@@ -5,6 +5,7 @@ use std::time::Duration;
 use serde_json::{Value, json};
 
 use super::environment::TwoSiteEnv;
+use super::sites::fail_backup;
 use crate::testbed::Testbed;
 use crate::testbed::gitea::FileTree;
 use crate::testbed::wait::wait_until;
@@ -16,7 +17,7 @@ pub(crate) fn keeps_a_pull_request_mergeable_and_deletes_its_branch(testbed: &Te
     env.grant_rights();
     env.run_schedules("before");
     env.storage_a.stop();
-    env.eu.fail_backup("during", &env.storage_a);
+    fail_backup(&env.eu.pxc, "during", &env.storage_a);
 
     let number = env.advance()["clusters"][0]["pull_request"]["number"].take();
     let gitea = testbed.gitea();

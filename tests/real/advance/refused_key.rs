@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use super::MAX_ROUNDS;
 use super::environment::TwoSiteEnv;
-use super::sites::BUCKET;
+use super::sites::{BUCKET, fail_backup_with_log};
 use crate::support::two_sites::SITES;
 use crate::testbed::gitea::FileTree;
 use crate::testbed::s3_server::{ROOT_SECRET, ROOT_USER};
@@ -53,7 +53,7 @@ pub(crate) fn replaces_a_disabled_key_through_sops_and_flux(testbed: &Testbed) {
     minio
         .mc(&["admin", "user", "disable", "it", OLD_KEY[0]])
         .unwrap();
-    env.eu.fail_backup_with_log("during", REFUSAL);
+    fail_backup_with_log(&env.eu.pxc, "during", REFUSAL);
 
     let mut output = run(&env, "advance");
     assert!(output.contains("deleted the key again"), "{output}");

@@ -63,25 +63,29 @@ impl OperatorSite<'_> {
 
 /// Runs a backup whose pods cannot connect to `server`.
 pub(crate) fn fail_backup(pxc: &PxcCluster<'_>, name: &str, server: &S3Server) {
+    let log = format!(
+        "Could not connect to the endpoint URL: \"{}/{BUCKET}?list-type=2\"",
+        server.endpoint()
+    );
+    fail_backup_with_log(pxc, name, &log);
+}
+
+pub(super) fn fail_backup_with_log(pxc: &PxcCluster<'_>, name: &str, log: &str) {
     let PxcCluster {
         operator,
         namespace,
         ..
     } = pxc;
     pxc.create_backup(name, "minio-a");
-    let log = format!(
-        "Could not connect to the endpoint URL: \"{}/{BUCKET}?list-type=2\"",
-        server.endpoint()
-    );
 
     // The Job retries once.
     for _ in 0..2 {
         let pod = operator.wait_for_backup_pod(namespace, name).unwrap();
-        operator.set_pod_log(&pod, &log).unwrap();
+        operator.set_pod_log(&pod, log).unwrap();
         let read_log =
             || (operator.kubernetes).kubectl(&["logs", "-n", namespace, object_name(&pod)]);
         wait_until(START_TIMEOUT, || {
-            read_log().and_then(|text| text.contains(&log).then_some(()).ok_or(text))
+            read_log().and_then(|text| text.contains(log).then_some(()).ok_or(text))
         })
         .unwrap();
         operator.terminate_pod(&pod, PodExit::Failed).unwrap();
