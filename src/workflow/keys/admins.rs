@@ -23,6 +23,10 @@ pub(super) fn find(
         return files::read_keys(file).map(Some);
     }
 
+    #[expect(
+        clippy::disallowed_methods,
+        reason = "credentials have no flag, which would show them"
+    )]
     let list = std::env::var_os(VARIABLE).unwrap_or_default();
     let server = scope.server();
     let listed = find_in_list(&list.to_string_lossy(), &server.endpoint)?;

@@ -138,8 +138,7 @@ fn finish_incident(env: &TwoSiteEnv<'_>, output: &mut String) -> String {
         }
     }
 
-    // `us` has no collector to resume, so it may be cleaned up before `eu`.
-    println!("merged: {merged_stages:?}");
+    // `us` has no collector to resume, so its cleanup may be a pull request of its own.
     merged_stages.dedup();
     assert_eq!(merged_stages, ["protect", "resume", "cleanup"]);
     revocation.unwrap()
