@@ -247,6 +247,7 @@ pub(crate) fn plan_with_key(
     }
 
     findings.extend(state.describe_unread());
+    findings.extend(state.warn_unread_history());
     findings.extend(find_left_behind(
         &state,
         selected,

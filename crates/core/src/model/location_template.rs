@@ -6,6 +6,7 @@ use std::sync::LazyLock;
 use regex::Regex;
 
 use super::backup::{BackupSpec, Storage};
+use super::incident::Incident;
 use super::substitution::Substitution;
 
 /// `${NAME}` of Flux, `$NAME` of `envsubst`, and `{{ name }}` of a template.
@@ -21,6 +22,10 @@ pub struct WrittenStorages {
     pub storages: BTreeMap<String, Storage>,
     /// The variables of each installation that Git shows.
     pub sites: Vec<Substitution>,
+    /// The record of the storages that an unmerged branch of this incident adds.
+    pub proposed_incident: Option<Incident>,
+    /// The records of the storages that the cluster had during incidents that have ended.
+    pub closed_incidents: Vec<Incident>,
 }
 
 impl WrittenStorages {

@@ -3,6 +3,7 @@
 //! The target is an S3 location, a *buffer* of volumes, or a storage that the cluster already
 //! *lists*. This serves both an outage and a *planned move* away from a storage that still works.
 
+mod binlog_folder;
 mod entry;
 mod recorded_target;
 
@@ -264,7 +265,9 @@ fn move_pitr(
         .storages
         .get(binlogs.storage)
         .unwrap_or(&backup.storages[&subject.storage]);
-    let mut storage = cluster_target.binlog_storage(failed_storage)?;
+    let folder =
+        binlog_folder::choose(subject, &draft.destination.target, &draft.block["storages"]);
+    let mut storage = cluster_target.subfolder_storage(&folder, failed_storage)?;
 
     // If the target is one of the cluster's own storages, the name `TARGET-binlogs` may already
     // belong to a storage with other settings. The incident id then makes the name unique.

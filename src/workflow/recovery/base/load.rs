@@ -1,5 +1,6 @@
 //! Takes the roots, the settings and the incidents that a request needs from the base.
 
+use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use super::incidents::parse_incidents;
@@ -101,6 +102,7 @@ impl<'a> PlanContext<'a> {
             unset_variable_warnings: Vec::new(),
             broken_roots: Vec::new(),
             unread: Vec::new(),
+            closed_incidents: OnceCell::new(),
             created_kustomizations: FileChanges::new(),
         };
 

@@ -4,6 +4,7 @@
 //! A root is a folder that Flux or Argo CD deploys. It is "plain" if it has no kustomization.
 
 pub(super) mod broken_roots;
+mod closed_incidents;
 pub(super) mod incidents;
 pub(super) mod instances;
 mod live;
@@ -15,6 +16,7 @@ mod stale_overlay;
 pub(super) mod without_incident;
 
 use std::borrow::Cow;
+use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::ops::Range;
 use std::sync::Arc;
@@ -79,6 +81,8 @@ pub(crate) struct PlanContext<'a> {
     pub has_all_roots: bool,
     /// The incidents in the base, sorted by folder.
     pub incidents: Vec<FoundIncident>,
+    /// Read on first use.
+    closed_incidents: OnceCell<closed_incidents::ClosedIncidents>,
     /// The proposals on leeward's branches.
     pub branches: IncidentBranches,
     /// The incident that the request names.

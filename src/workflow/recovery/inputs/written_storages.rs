@@ -60,6 +60,19 @@ pub(super) fn read_written_storages(
         .chain(root.root.owners())
         .map(|owner| owner.substitution.clone().unwrap_or_default())
         .collect();
+
+    let mut proposals = state.branches.open.iter().map(|(_, proposed)| proposed);
+    written.proposed_incident = proposals
+        .find(|proposed| {
+            proposed.id == incident.as_str() && proposed.cluster.matches_id(&cluster.id)
+        })
+        .cloned();
+
+    // The history is needed only to choose a new folder for binlogs.
+    let has_folder = overlay.is_some_and(|overlay| overlay.incident.redirects_binlogs());
+    if cluster.backup.pitr.storage.is_some() && !has_folder {
+        written.closed_incidents = state.closed_incidents_of(&cluster.id);
+    }
     Ok(written)
 }
 

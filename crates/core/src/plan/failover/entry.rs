@@ -36,8 +36,8 @@ pub(crate) const POD_FIELDS: [&str; 13] = [
     "containerOptions",
 ];
 
-/// The subfolder for binlogs, which is also the suffix of their storage's name.
-const BINLOG_FOLDER: &str = "binlogs";
+/// The subfolder for the binlogs of a cluster's first incident on a target.
+pub(super) const BINLOG_FOLDER: &str = "binlogs";
 
 /// A target, resolved for one cluster.
 pub(super) enum ClusterTarget<'a> {
@@ -119,11 +119,7 @@ impl<'a> ClusterTarget<'a> {
         }
     }
 
-    pub(super) fn binlog_storage(&self, failed_storage: &Storage) -> Result<Storage, Finding> {
-        self.subfolder_storage(BINLOG_FOLDER, failed_storage)
-    }
-
-    fn subfolder_storage(
+    pub(super) fn subfolder_storage(
         &self,
         subfolder: &str,
         failed_storage: &Storage,
@@ -150,7 +146,7 @@ impl<'a> ClusterTarget<'a> {
 
 /// Returns `TARGET-SUBFOLDER`. The subfolder is shortened if that makes the name fit into a DNS
 /// label.
-fn entry_name(target: &str, subfolder: &str) -> String {
+pub(super) fn entry_name(target: &str, subfolder: &str) -> String {
     const DNS_LABEL_MAX: usize = 63;
 
     let max_subfolder_length = DNS_LABEL_MAX.saturating_sub(target.len() + "-".len());

@@ -1,0 +1,55 @@
+//! The incidents that have ended. Only the history of the base still has their files.
+
+use std::collections::BTreeMap;
+
+use jiff::Timestamp;
+
+use super::PlanContext;
+use crate::model::cluster::ClusterId;
+use crate::model::finding::{Finding, ids};
+use crate::model::incident::Incident;
+
+/// The incidents by the root of their cluster, or the reason why the history is unreadable.
+pub(super) type ClosedIncidents = anyhow::Result<BTreeMap<String, Vec<Incident>>>;
+
+impl PlanContext<'_> {
+    /// Returns the ended incidents of a cluster. An unreadable history must not hold up a failover,
+    /// so [`Self::warn_unread_history`] reports it instead.
+    pub(crate) fn closed_incidents_of(&self, cluster: &ClusterId) -> Vec<Incident> {
+        let by_root = self
+            .closed_incidents
+            .get_or_init(|| self.read_closed_incidents());
+        by_root
+            .iter()
+            .filter_map(|by_root| by_root.get(cluster.root.as_str()))
+            .flatten()
+            .filter(|incident| incident.cluster.matches_id(cluster))
+            .cloned()
+            .collect()
+    }
+
+    pub(crate) fn warn_unread_history(&self) -> Option<Finding> {
+        let error = self.closed_incidents.get()?.as_ref().err()?;
+        let message = format!(
+            "an earlier incident may have used the same binlog folder, because the history was not read: {error:#}"
+        );
+        Some(Finding::warn(ids::BINLOGS_NOT_DECLARED_EMPTY, message).hint("use a full clone"))
+    }
+
+    fn read_closed_incidents(&self) -> ClosedIncidents {
+        let files =
+            self.repository
+                .deleted_files(&self.base.commit, "incident.yaml", Timestamp::MIN)?;
+
+        let mut by_root: BTreeMap<String, Vec<Incident>> = BTreeMap::new();
+        // Other tools can have files of the same name.
+        for incident in files
+            .iter()
+            .filter_map(|file| Incident::from_bytes(&file.bytes))
+        {
+            let root = incident.cluster.root.clone();
+            by_root.entry(root).or_default().push(incident);
+        }
+        Ok(by_root)
+    }
+}
