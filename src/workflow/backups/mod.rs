@@ -7,6 +7,7 @@
 mod all;
 mod copy;
 mod copy_check;
+mod deletions;
 mod local_endpoints;
 mod target;
 pub(crate) mod verify;
@@ -16,7 +17,7 @@ use std::path::Path;
 
 use jiff::Timestamp;
 
-use crate::backups::{RetainedBackup, list_retained, plan_deletions};
+use crate::backups::{RetainedBackup, list_retained};
 use crate::failure::{Failure, external, refused};
 use crate::integrity::{RestoreVersions, StoredBackup};
 use crate::kubernetes::KubeOptions;
@@ -24,7 +25,7 @@ use crate::model::backup::BackupSpec;
 use crate::model::live::RequestError;
 use crate::model::name::closest_name;
 use crate::model::version::Version;
-use crate::report::{BackupsReport, DeletionsReport, RetainedBackupReport, StorageSummary};
+use crate::report::{BackupsReport, RetainedBackupReport, StorageSummary};
 use crate::state::sites::{ConnectedCluster, cluster_lookup};
 use crate::state::{RepositoryOptions, Workspace};
 use crate::suggestion::{ArgumentValue, Flag, Hint, Subcommand, SuggestedCommand};
@@ -32,6 +33,7 @@ use crate::verify::BackupDestination;
 use crate::workflow::shared::integrity::{
     BackupChecker, CheckOptions, ClusterStorages, StorageKeys,
 };
+use deletions::suggest_deletions;
 use local_endpoints::LocalEndpoints;
 
 pub(crate) use all::{AllOutcome, run_all};
@@ -108,7 +110,7 @@ fn report_cluster(
         now,
     )?;
 
-    let deletions = suggest_deletions(request, live, &retained, &spec);
+    let (deletions, mut notes) = suggest_deletions(request, live, &retained, &spec, now);
     let of_backups = retained.iter().map(|entry| &entry.backup.storage);
     let storage_names: BTreeSet<String> = spec.storages.keys().chain(of_backups).cloned().collect();
     if !request.storages.is_empty() {
@@ -119,7 +121,7 @@ fn report_cluster(
         retained.retain(|entry| request.storages.contains(&entry.backup.storage));
     }
 
-    let mut notes = Vec::from_iter(live.identity_note.clone());
+    notes.extend(live.identity_note.clone());
     let mut script = None;
     let mut sizes = BackupSizes::default();
     if let Some(target) = &request.copy_to {
@@ -166,8 +168,9 @@ fn report_cluster(
             .iter()
             .map(|entry| {
                 RetainedBackupReport::new(entry, sizes.bytes.get(&entry.backup.meta.name).copied())
+                    .with_volume(&entry.backup, &spec)
             })
-            .collect(),
+            .collect::<anyhow::Result<_>>()?,
         next: suggest_copy(request, live, &retained, &spec).map(Into::into),
         read_errors: sizes
             .errors
@@ -262,31 +265,6 @@ fn measure_sizes(
     sizes
 }
 
-/// Suggests deleting the backups on the selected storages that the cluster no longer writes to.
-/// `retained` has to include the backups on all storages.
-fn suggest_deletions(
-    request: &BackupsRequest,
-    live: &ConnectedCluster,
-    retained: &[RetainedBackup],
-    spec: &BackupSpec,
-) -> DeletionsReport {
-    let backups = || retained.iter().map(|entry| &entry.backup);
-    let is_selected =
-        |name: &String| request.storages.is_empty() || request.storages.contains(name);
-    let unused: BTreeSet<String> = backups()
-        .map(|backup| backup.storage.clone())
-        .filter(|name| !spec.uses(name) && is_selected(name))
-        .collect();
-
-    // Another site can have Backups with the same names, so never rely on the current context.
-    let access = KubeOptions {
-        context: live.client.context().map(str::to_owned),
-        ..request.access.clone()
-    };
-    let unused = Vec::from_iter(unused);
-    DeletionsReport::new(plan_deletions(backups(), &unused, &access.to_flags()))
-}
-
 /// Suggests copying the restorable backups from the storages that the cluster no longer writes to.
 fn suggest_copy(
     request: &BackupsRequest,
@@ -297,6 +275,8 @@ fn suggest_copy(
     let unused_storages: BTreeSet<&str> = retained
         .iter()
         .filter(|entry| entry.is_restorable() && !spec.uses(&entry.backup.storage))
+        // The script cannot read volumes.
+        .filter(|entry| !entry.backup.is_on_volume())
         .map(|entry| entry.backup.storage.as_str())
         .collect();
     if unused_storages.is_empty() || request.copy_to.is_some() {

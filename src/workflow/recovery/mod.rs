@@ -58,6 +58,7 @@ use checks::left_behind::find_left_behind;
 use checks::neighbours::Neighbours;
 use checks::nested_roots::refuse_roots_in_plain_folders;
 use cleanup::prove_cleanup;
+use evidence::leftover_binlogs::check_leftover_binlogs;
 use evidence::live_backups::LiveBackups;
 use evidence::site::check_sites;
 use inputs::{collect_subjects, planner_request};
@@ -241,6 +242,7 @@ pub(crate) fn plan_with_key(
     if !plan.is_refused() {
         let mut proof = prove_plan(&state, &tree, &without_incident, &mut plan)?;
         new_key::add_files(&state, deployment, &incident, key, &mut proof.changes)?;
+        check_leftover_binlogs(&state, &live, &mut plan, now)?;
         findings.extend(proof.findings);
         neighbours = proof.neighbours;
         proven = Some(proof.changes);

@@ -42,10 +42,10 @@ fn may_import(importer: &str, imported: &str) -> bool {
         }
         "files" => &["kustomize", "s3"],
         "atomic_file" | "backoff" | "errors" | "memo" | "parallel" | "process" | "http_client"
-        | "stand_ins" | "verbose" | "backups" | "integrity" => &[],
+        | "stand_ins" | "verbose" | "integrity" => &[],
         "advance" => &["diagnose", "integrity", "verify"],
         "readiness" => &["advance", "diagnose", "integrity", "plan"],
-        "diagnose" => &["integrity"],
+        "backups" | "diagnose" => &["integrity"],
         "verify" => &[
             "diagnose",
             "discovery",

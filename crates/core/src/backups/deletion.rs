@@ -1,6 +1,8 @@
 //! Builds the `kubectl delete` commands that free a storage of its Backups. The user runs them, not
 //! leeward.
 
+use super::rclone::is_rclone_command;
+use crate::model::duration::format_time;
 use crate::model::name::parse_object_name;
 use crate::model::observed::BackupObject;
 use crate::suggestion::{Arguments, Hint, SuggestedCommand};
@@ -14,6 +16,9 @@ pub enum DeletionBlocker {
     OnlyBackups,
     /// A Backup is running or being deleted, and there is no other to delete.
     InProgress,
+    /// Volumes have backups, and no newer backup on S3 is known to be complete.
+    #[doc(hidden)]
+    NoCompleteBackup,
 }
 
 impl DeletionBlocker {
@@ -23,6 +28,9 @@ impl DeletionBlocker {
                 "the cluster has no newer successful backup on another storage, so take one first"
             }
             Self::InProgress => "wait for the Backups that are running or being deleted",
+            Self::NoCompleteBackup => {
+                "volumes stay until a check with `--read-secrets` finds a newer complete backup on S3"
+            }
         }
     }
 }
@@ -38,9 +46,20 @@ pub struct BackupDeletion {
     /// The number of successful backups whose data stays in the storage.
     pub orphaned_count: usize,
     pub command: SuggestedCommand,
+    /// The commands that delete what `command` leaves. They have to run after it, because a Backup
+    /// whose claim is gone can never be deleted (docs/operator.md 12.16).
+    #[doc(hidden)]
+    pub data_commands: Vec<SuggestedCommand>,
+    /// Describes each successful backup on a volume, oldest first.
+    #[doc(hidden)]
+    pub lost_restore_points: Vec<String>,
 }
 
 impl BackupDeletion {
+    pub(crate) fn needs_rclone(&self) -> bool {
+        self.data_commands.iter().any(is_rclone_command)
+    }
+
     /// Describes the Backups and what is lost with them.
     pub fn description(&self) -> String {
         let count = self.names.len();
@@ -56,7 +75,11 @@ impl BackupDeletion {
             (lost, 0) if lost == count => "the data is deleted and cannot be restored".to_owned(),
             (lost, _) => format!("the data of {lost} is deleted and cannot be restored"),
         };
-        format!("{subject} ({loss})")
+        if self.lost_restore_points.is_empty() {
+            return format!("{subject} ({loss})");
+        }
+        let points = self.lost_restore_points.join(", ");
+        format!("{subject} ({loss}; restore points lost with the volumes: {points})")
     }
 }
 
@@ -98,11 +121,17 @@ pub fn plan_deletions<'a>(
 
 /// Returns one shell line that runs all deletions, or `None` if there is none.
 pub fn deletion_hint(deletions: &[BackupDeletion]) -> Option<Hint> {
-    match deletions {
+    // The Backups come first, so that the storage is freed even on a machine without `rclone`.
+    let of_backups = deletions.iter().map(|deletion| &deletion.command);
+    let of_data = deletions
+        .iter()
+        .flat_map(|deletion| &deletion.data_commands);
+    let commands: Vec<&SuggestedCommand> = of_backups.chain(of_data).collect();
+    match commands.as_slice() {
         [] => None,
-        [only] => Some(only.command.clone().into()),
+        &[only] => Some(only.clone().into()),
         several => {
-            let commands = several.iter().map(|deletion| deletion.command.to_string());
+            let commands = several.iter().map(ToString::to_string);
             Some(commands.collect::<Vec<_>>().join(" && ").into())
         }
     }
@@ -130,16 +159,27 @@ fn build_deletion(backups: &[&BackupObject], access_flags: &Arguments) -> Option
     // The finalizer of any operator version counts, so that a loss is never understated. Before
     // 1.19, a Backup also owns its volume.
     let lost_count = successful()
-        .filter(|backup| {
-            backup.data_finalizer(None).is_some() || backup.destination.starts_with("pvc/")
-        })
+        .filter(|backup| backup.data_finalizer(None).is_some() || backup.is_on_volume())
         .count();
+    let mut lost_restore_points: Vec<String> = successful()
+        .filter(|backup| backup.is_on_volume())
+        .map(|backup| {
+            let time = backup
+                .completed_at
+                .map_or("the end".to_owned(), format_time);
+            format!("{time} of `{}`", backup.meta.name)
+        })
+        .collect();
+    lost_restore_points.sort();
+
     Some(BackupDeletion {
         is_of_test_backups: first.tested_change.is_some(),
         names,
         lost_count,
         orphaned_count: successful().count() - lost_count,
         command,
+        data_commands: Vec::new(),
+        lost_restore_points,
     })
 }
 

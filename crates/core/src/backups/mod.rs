@@ -3,7 +3,10 @@
 //! A storage and its Secrets are needed as long as a Backup refers to them. Deletion times are
 //! estimates, because they assume that all future backups succeed.
 
+mod data_deletion;
 mod deletion;
+mod rclone;
+mod volume;
 
 use jiff::Timestamp;
 
@@ -12,7 +15,13 @@ use crate::model::backup::BackupSpec;
 use crate::model::cron::Cron;
 use crate::model::observed::{BackupObject, BackupState, ClusterState};
 use crate::model::version::{Quirk, Version, VersionRules};
+#[doc(hidden)]
+pub use data_deletion::DeletionRequest;
 pub use deletion::{BackupDeletion, DeletionBlocker, deletion_hint, plan_deletions};
+pub(crate) use rclone::{delete_binlogs_command, rclone_command};
+#[doc(hidden)]
+pub use volume::BackupVolume;
+pub(crate) use volume::describe_volumes;
 
 /// There is no estimate for a deletion that is more scheduled runs away than this.
 const MAX_ESTIMATED_RUNS: usize = 10_000;

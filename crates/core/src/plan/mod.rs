@@ -18,6 +18,7 @@ mod failover;
 mod guard;
 mod hints;
 mod incident_id;
+mod leftover_binlogs;
 mod live_records;
 mod live_storages;
 mod prediction;
@@ -56,6 +57,8 @@ pub use guard::shared_root::{ClusterInstance, check_instances, describe_instance
 pub(crate) use guard::storage::check_storage_references;
 pub use hints::{new_incident_command, protect_command, repair_command, revoke_command};
 pub use incident_id::{find_open_incident, generate_incident_id};
+#[doc(hidden)]
+pub use leftover_binlogs::LeftoverBinlogs;
 pub use live_records::LiveRecords;
 #[doc(hidden)]
 pub use live_storages::has_storages_of_git;

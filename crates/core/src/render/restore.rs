@@ -7,6 +7,7 @@
 use serde::Serialize;
 
 use super::template;
+use crate::model::observed::BackupObject;
 
 /// The longest cluster name that the operator accepts.
 const MAX_CLUSTER_NAME_CHARS: usize = 22;
@@ -74,6 +75,19 @@ pub fn render_restores(
     )?)?;
 
     Ok(comment_out_later_documents(&file).into_bytes())
+}
+
+/// Renders the restore of a Backup on a volume. The operator cannot replay binlogs after such a
+/// backup (docs/operator.md 3).
+pub(crate) fn render_volume_restore(backup: &BackupObject) -> anyhow::Result<String> {
+    let context = serde_json::json!({
+        "name": restore_name("volume", &backup.cluster, &backup.meta.name),
+        "namespace": backup.meta.namespace,
+        "cluster": backup.cluster,
+        "backup": backup.meta.name,
+    });
+    let manifest = template::render("restore-volume.yaml.j2", &context)?;
+    Ok(String::from_utf8(manifest)?)
 }
 
 /// Comments out all documents but the first. Each has to start with a `---` line.

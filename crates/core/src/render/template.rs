@@ -44,6 +44,7 @@ const TEMPLATES: &[(&str, &str)] = embed![
     "restore-binlogs.yaml.j2",
     "restore-copy.yaml.j2",
     "restore-gap.yaml.j2",
+    "restore-volume.yaml.j2",
     "restore.yaml.j2",
     "values-edit.yaml.j2",
     "workflow.yaml.j2",

@@ -4,6 +4,7 @@
 mod binlog_location;
 pub(super) mod collect;
 pub(super) mod failed_storages;
+pub(super) mod leftover_binlogs;
 pub(super) mod live_backups;
 mod new_endpoint;
 mod overlay_history;

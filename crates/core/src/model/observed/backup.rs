@@ -61,6 +61,9 @@ pub struct BackupObject {
     pub spec: Value,
     /// `status.verifyTLS`.
     pub verifies_tls: Option<bool>,
+    /// The size in `status.pvc`, which exists from operator 1.19 on.
+    #[doc(hidden)]
+    pub volume_size: Option<String>,
 }
 
 /// The change that a test backup was created to verify.
@@ -146,6 +149,12 @@ impl BackupObject {
         self.state == BackupState::Succeeded && self.meta.deletion_requested_at.is_none()
     }
 
+    /// Returns whether its data is on a volume of its own.
+    #[doc(hidden)]
+    pub fn is_on_volume(&self) -> bool {
+        self.destination.starts_with("pvc/")
+    }
+
     /// Returns the canonical endpoint from `status.s3`.
     pub fn endpoint(&self) -> Option<String> {
         let url = self.s3["endpointUrl"]
@@ -183,6 +192,9 @@ impl BackupObject {
             s3: status["s3"].clone(),
             spec: spec.clone(),
             verifies_tls: status["verifyTLS"].as_bool(),
+            volume_size: status["pvc"]["resources"]["requests"]["storage"]
+                .as_str()
+                .map(str::to_owned),
         }
     }
 

@@ -17,6 +17,7 @@ use cache::Freshness;
 use super::guard::find_different_setting;
 use super::request::PlanSubject;
 use super::stage::failback::{must_pause_pitr, proof_command};
+use crate::backups::rclone_command;
 use crate::model::backup::Storage;
 use crate::model::finding::{Finding, Level, ids};
 use crate::model::incident::{Incident, Stage};
@@ -316,17 +317,6 @@ impl<'a> BinlogSwitch<'a> {
             return format!("delete `{path}` from storage `{}`", storage.name).into();
         }
 
-        let (url, _) = storage.url_and_bucket();
-        let has_own_ca = storage.value.pointer("/s3/caBundle").is_some() && storage.verifies_tls();
-        SuggestedCommand::program("rclone")
-            .operand("deletefile")
-            .operand(format!(":s3:{path}"))
-            .flag("--s3-provider", if url.is_some() { "Other" } else { "AWS" })
-            .switch("--s3-env-auth")
-            .optional_flag("--s3-endpoint", url)
-            .optional_flag("--s3-region", storage.string_field("region"))
-            .optional_flag("--ca-cert", has_own_ca.then(|| placeholder("FILE")))
-            .switch_if("--no-check-certificate", !storage.verifies_tls())
-            .into()
+        rclone_command("deletefile", storage, &path).into()
     }
 }

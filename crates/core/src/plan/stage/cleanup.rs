@@ -7,7 +7,9 @@
 use std::collections::BTreeSet;
 
 use super::protect::new_incident;
-use crate::backups::{BackupDeletion, deletion_hint, plan_deletions};
+use crate::backups::{
+    BackupDeletion, BackupVolume, DeletionBlocker, DeletionRequest, deletion_hint, describe_volumes,
+};
 use crate::lifecycle::{CleanupFacts, IncidentState, StepBeforeCleanup, step_before_cleanup};
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::finding::{Finding, Level, ids};
@@ -343,7 +345,13 @@ fn kept_storages_finding(
     } else {
         "storages"
     };
-    let message = format!("{subject_and_verb} the {noun} `{names}`");
+    let volumes: Vec<BackupVolume> = held()
+        .filter_map(|backup| BackupVolume::from_backup(backup, &subject.current.backup))
+        .collect();
+    let volumes = describe_volumes(&volumes)
+        .map(|volumes| format!(", and {volumes}"))
+        .unwrap_or_default();
+    let message = format!("{subject_and_verb} the {noun} `{names}`{volumes}");
 
     let held_storages: BTreeSet<&String> = held().map(|backup| &backup.storage).collect();
     let list_backups =
@@ -372,16 +380,41 @@ fn kept_storages_refusal(
         return refusal;
     };
 
-    let advice = match plan_deletions(backups, vacated, &subject.access_flags) {
+    let request = DeletionRequest {
+        backups,
+        spec: &subject.current.backup,
+        storages: vacated,
+        checked: &subject.inspected_backups,
+        // With an incident, only a failback leads here, and its overlay has added the storages.
+        owns_folders: subject.incident_in_base.is_some(),
+        access_flags: &subject.access_flags,
+    };
+    let advice = match request.plan() {
         Ok(deletions) => {
             refusal.hint = deletion_hint(&deletions).or(refusal.hint);
             let losses: Vec<String> = deletions.iter().map(BackupDeletion::description).collect();
-            format!(
-                ". Copy those that you want to keep (`backups --copy-to`). Then, while the storage answers, delete {}",
-                losses.join(" and ")
-            )
+            let mut losses = losses.join(" and ");
+            if deletions.iter().any(BackupDeletion::needs_rclone) {
+                losses.push_str(". rclone needs the storage's key in the `AWS_*` variables");
+            }
+
+            let is_in_bucket = |name: &String| !request.spec.storages[name].is_volume();
+            if vacated.iter().any(is_in_bucket) {
+                format!(
+                    ". Copy those that you want to keep (`backups --copy-to`). Then, while the storage answers, delete {losses}"
+                )
+            } else {
+                format!(". Delete {losses}")
+            }
         }
-        Err(blocker) => format!(": {}", blocker.description()),
+        Err(blocker) => {
+            if blocker == DeletionBlocker::NoCompleteBackup
+                && let Some(Hint::Command(list_backups)) = refusal.hint
+            {
+                refusal.hint = Some(list_backups.switch(Flag::READ_SECRETS).into());
+            }
+            format!(": {}", blocker.description())
+        }
     };
     refusal.message.push_str(&advice);
     refusal

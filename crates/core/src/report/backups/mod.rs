@@ -4,6 +4,7 @@
 //! manifest while backups still need them.
 
 mod list;
+mod volumes;
 
 use std::collections::BTreeSet;
 
@@ -14,7 +15,9 @@ use super::clock::format_duration;
 use super::phrases::pluralize;
 use super::writer::TextWriter;
 use super::{Report, StyledText, next_step};
-use crate::backups::{BackupDeletion, DeletionBlocker, RetainedBackup, RetentionReason};
+use crate::backups::{
+    BackupDeletion, BackupVolume, DeletionBlocker, RetainedBackup, RetentionReason,
+};
 use crate::model::quantity::format_size;
 use crate::suggestion::Hint;
 pub use list::{BackupsList, ClusterBackups};
@@ -69,6 +72,10 @@ pub struct DeletionReport {
     /// A human-readable description of the Backups and of the data that their deletion destroys.
     pub description: String,
     pub command: Hint,
+    /// The commands that then delete the remaining data. Absent if there is none.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub data_commands: Vec<Hint>,
 }
 
 impl DeletionsReport {
@@ -78,6 +85,7 @@ impl DeletionsReport {
             backups: deletion.names,
             test_backups: deletion.is_of_test_backups,
             command: deletion.command.into(),
+            data_commands: deletion.data_commands.into_iter().map(Hint::from).collect(),
         };
         Self {
             deletion_blocked: plan.as_ref().err().map(|blocker| blocker.description()),
@@ -98,7 +106,8 @@ impl DeletionsReport {
         for deletion in &self.deletions {
             writer.repeat_label();
             writer.rows("delete", [&deletion.description]);
-            writer.unwrapped_rows("delete", [format!("  {}", deletion.command)]);
+            let commands = std::iter::once(&deletion.command).chain(&deletion.data_commands);
+            writer.unwrapped_rows("delete", commands.map(|command| format!("  {command}")));
         }
     }
 }
@@ -147,6 +156,14 @@ pub struct RetainedBackupReport {
     pub estimated_deletion: Option<Timestamp>,
     /// Whether its data stays in the storage when the Backup object is deleted.
     pub leaves_data: bool,
+    /// Present if the backup is on a volume.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub volume: Option<BackupVolume>,
+    /// Present for a successful backup on a volume: its Restore, as YAML.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub restore_manifest: Option<String>,
     /// Whether it succeeded and is not being deleted.
     #[serde(skip)]
     pub is_restorable: bool,
@@ -171,6 +188,8 @@ impl RetainedBackupReport {
             runs_left: retained.runs_left,
             estimated_deletion: retained.estimated_deletion,
             leaves_data: retained.leaves_data,
+            volume: None,
+            restore_manifest: None,
             is_restorable: retained.is_restorable(),
             stays_until: describe_retention(retained),
         }
@@ -345,6 +364,7 @@ impl BackupsReport {
             writer.table(&HEADERS, self.backups.iter().map(row));
         }
 
+        volumes::write_volumes(writer, &self.backups);
         writer.rows("unchecked", &self.read_errors);
         self.deletions.write(writer);
     }

@@ -59,6 +59,12 @@ findings! {
         action: "Merge before the printed time.",
     }
 
+    BINLOGS_LEFT = "binlogs-left" {
+        meaning: "A cleanup removes the target's binlog storage, but not the binlogs in its bucket.",
+        action: "Run the printed command, if there is one. Otherwise, [keep the \
+            binlogs](steps.md#data-on-the-target).",
+    }
+
     BINLOGS_NEEDED = "binlogs-needed" {
         meaning: "Cleanup would remove the storage whose binlogs continue the newest backup.",
         action: "Take a new full backup, then clean up.",

@@ -1,0 +1,49 @@
+//! The part of `leeward backups` that shows the backups on volumes, and how to restore each.
+
+use super::RetainedBackupReport;
+use crate::backups::BackupVolume;
+use crate::model::backup::BackupSpec;
+use crate::model::observed::BackupObject;
+use crate::render::restore::render_volume_restore;
+use crate::report::writer::TextWriter;
+
+impl RetainedBackupReport {
+    /// Adds the volume of `backup` and the manifest that restores it, if it has a volume.
+    #[doc(hidden)]
+    pub fn with_volume(mut self, backup: &BackupObject, spec: &BackupSpec) -> anyhow::Result<Self> {
+        self.volume = BackupVolume::from_backup(backup, spec);
+        if self.volume.is_some() && backup.is_restorable() {
+            self.restore_manifest = Some(render_volume_restore(backup)?);
+        }
+        Ok(self)
+    }
+}
+
+pub(super) fn write_volumes(writer: &mut TextWriter, backups: &[RetainedBackupReport]) {
+    if backups
+        .iter()
+        .any(|backup| backup.restore_manifest.is_some())
+    {
+        writer.sentence(
+            "To restore from a volume, apply one manifest. It replaces the cluster's data and replays no binlogs. leeward can neither check nor copy a volume.",
+        );
+    }
+
+    for backup in backups {
+        let Some(volume) = &backup.volume else {
+            continue;
+        };
+        let name = backup.name.escape_debug();
+        writer.repeat_label();
+        match &backup.restore_manifest {
+            Some(manifest) => {
+                writer.rows("volume", [format!("{volume} of `{name}`:")]);
+                writer.unwrapped_rows("volume", manifest.lines().map(|line| format!("  {line}")));
+            }
+            None => writer.rows(
+                "volume",
+                [format!("{volume} of `{name}`, which cannot be restored")],
+            ),
+        }
+    }
+}
