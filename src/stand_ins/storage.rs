@@ -63,6 +63,10 @@ impl Storage {
         }
     }
 
+    pub(crate) fn delete_all_objects(&mut self) {
+        self.objects.clear();
+    }
+
     fn download(&self, path: &str, request: &Request) -> Response {
         let Some(Object { content, .. }) = self.objects.get(path) else {
             return error(StatusCode::NOT_FOUND, "NoSuchKey");

@@ -119,6 +119,7 @@ impl Scenario {
         for site in &self.world.sites {
             site.delete_backups("minio-b");
         }
+        self.world.minio_b.state().delete_all_objects();
         self.run_in_details(ADVANCE)?;
         self.world.merge()?;
         self.run(ADVANCE)

@@ -24,7 +24,7 @@ const START_BEFORE_NOW: SignedDuration = SignedDuration::from_hours(4 * 24);
 pub(super) struct World {
     pub(super) shell: Shell,
     pub(super) minio_a: Server<Storage>,
-    minio_b: Server<Storage>,
+    pub(super) minio_b: Server<Storage>,
     forge: Server<Forge>,
     pub(super) sites: [Site; 2],
     now: Timestamp,

@@ -226,6 +226,7 @@ pub(crate) fn plan_with_key(
     let live = LiveBackups::new(&state, &ids);
     let subjects = collect_subjects(&state, &live, &without_incident, selected, &incident, now)?;
     let unread_roots_note = note_unread_roots(request, &subjects);
+    let cleanup_subjects = (incident.stage == Stage::Cleanup).then(|| subjects.clone());
 
     let mut plan = plan::plan(
         &planner_request(request, &incident)?,
@@ -242,10 +243,12 @@ pub(crate) fn plan_with_key(
     if !plan.is_refused() {
         let mut proof = prove_plan(&state, &tree, &without_incident, &mut plan)?;
         new_key::add_files(&state, deployment, &incident, key, &mut proof.changes)?;
-        check_leftover_binlogs(&state, &live, &mut plan, now)?;
         findings.extend(proof.findings);
         neighbours = proof.neighbours;
         proven = Some(proof.changes);
+    }
+    if let Some(subjects) = &cleanup_subjects {
+        check_leftover_binlogs(&state, &live, subjects, &mut plan, now)?;
     }
 
     findings.extend(state.describe_unread());

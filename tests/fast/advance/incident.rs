@@ -18,8 +18,9 @@ fn an_outage_ends_with_the_original_files() {
     let first_commit = world.person.rev_parse("main");
     let mut transcript = String::new();
     let mut advance = |world: &mut World, event: &str| {
-        let output =
-            (world.advance_text()).replace(&world.old.url(), "https://minio.a.example:9000");
+        let output = (world.advance_text())
+            .replace(&world.old.url(), "https://minio.a.example:9000")
+            .replace(&world.new.url(), "https://minio.b.example:9000");
         writeln!(transcript, "# {event}\n{output}").unwrap();
         let contents = world.contents();
         let report = world.advance();

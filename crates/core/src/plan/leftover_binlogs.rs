@@ -3,10 +3,11 @@
 //! A backup from before the outage needs them if the original folder has a gap, as it does after
 //! the nodes have purged binlogs.
 
-use super::ClusterPlan;
+use super::stage::cleanup::plan_deletions;
+use super::{ClusterPlan, PlanSubject};
 use crate::backups::delete_binlogs_command;
 use crate::integrity::{CheckedBackup, Continuity};
-use crate::model::backup::{BackupSpec, Storage};
+use crate::model::backup::Storage;
 use crate::model::cluster::Cluster;
 use crate::model::finding::{Finding, ids};
 use crate::model::incident::Stage;
@@ -15,7 +16,9 @@ use crate::model::location_template::{has_variable, matches_template};
 /// A folder with binlogs whose storage a cleanup removes.
 pub struct LeftoverBinlogs<'a> {
     pub storage: &'a Storage,
-    /// The cluster's successful Backups, each compared with this folder and with the one in use.
+    /// The result of [`ClusterPlan::abandoned_storages`].
+    pub abandoned_storages: &'a [String],
+    /// The successful Backups that remain, each compared with this folder and with the one in use.
     pub backups: &'a [CheckedBackup],
     /// The clusters of all roots.
     pub clusters: &'a [Cluster],
@@ -24,39 +27,87 @@ pub struct LeftoverBinlogs<'a> {
 }
 
 impl ClusterPlan {
-    /// Returns the S3 storages of `current` that this cleanup removes after a failback.
+    /// Returns the storages of a target that this cleanup removes after a failback, or whose
+    /// Backups are all deleted by the command in its refusal.
     #[doc(hidden)]
-    pub fn removed_target_storages<'a>(&self, current: &'a BackupSpec) -> Vec<&'a Storage> {
-        let has_failed_back = self
-            .incident
-            .as_ref()
-            .is_some_and(|incident| incident.stage == Stage::Failback);
-        current
-            .storages
-            .values()
-            .filter(|storage| has_failed_back && storage.kind() == "s3")
-            .filter(|storage| !self.desired_spec.storages.contains_key(&storage.name))
-            .collect()
+    pub fn abandoned_storages(&self, subject: &PlanSubject) -> Vec<String> {
+        let (Some(merged), Some(backups)) = (&subject.incident_in_base, &subject.live_backups)
+        else {
+            return Vec::new();
+        };
+        let current = &subject.current.backup;
+        let mut storages: Vec<String> = current.storages.keys().cloned().collect();
+        storages.retain(|name| !subject.without_overlay.backup.storages.contains_key(name));
+        if merged.stage != Stage::Failback || storages.iter().any(|name| current.uses(name)) {
+            return Vec::new();
+        }
+
+        if !self.is_refused() {
+            storages.retain(|name| !self.desired_spec.storages.contains_key(name));
+            return storages;
+        }
+
+        let held_count = backups
+            .iter()
+            .filter(|backup| storages.contains(&backup.storage))
+            .count();
+        let deletes_all = plan_deletions(subject, backups, &storages).is_ok_and(|deletions| {
+            deletions
+                .iter()
+                .flat_map(|deletion| &deletion.names)
+                .count()
+                == held_count
+        });
+        if deletes_all && self.findings.iter().any(is_about_held_backups) {
+            storages
+        } else {
+            Vec::new()
+        }
     }
 }
 
+fn is_about_held_backups(finding: &Finding) -> bool {
+    finding.id == ids::BACKUPS_HELD
+}
+
 impl LeftoverBinlogs<'_> {
-    /// Returns the finding with the command that deletes the binlogs, or with the reason to keep
-    /// them.
-    pub fn check(&self, plan: &ClusterPlan) -> Finding {
+    /// Adds the command that deletes the binlogs to `plan`, or the reason to keep them.
+    pub fn add_to_plan(&self, plan: &mut ClusterPlan) {
         let location = self.storage.binlog_location().unwrap_or_default();
         let reason = self
             .find_other_user(plan, &location)
             .or_else(|| self.find_needing_backup());
         if let Some(reason) = reason {
             let message = format!("keep the binlogs in `{location}`: {reason}");
-            return Finding::warn(ids::BINLOGS_LEFT, message);
+            plan.findings
+                .push(Finding::warn(ids::BINLOGS_LEFT, message));
+            return;
+        }
+
+        let command = delete_binlogs_command(self.storage);
+        let refusal = plan
+            .findings
+            .iter_mut()
+            .find(|finding| is_about_held_backups(finding));
+        // The Backups on the target need the binlogs, so their deletion has to succeed first.
+        if let Some(Finding {
+            message,
+            hint: Some(hint),
+            ..
+        }) = refusal
+        {
+            *message = format!(
+                "{message}. The command also deletes the binlogs in `{location}`, which no other Backup needs"
+            );
+            *hint = format!("{hint} && {command}").into();
+            return;
         }
 
         let message = format!(
             "no remaining Backup needs the binlogs in `{location}`: delete them, with the target's key in the `AWS_*` variables"
         );
-        Finding::warn(ids::BINLOGS_LEFT, message).hint(delete_binlogs_command(self.storage))
+        plan.findings
+            .push(Finding::warn(ids::BINLOGS_LEFT, message).hint(command));
     }
 
     fn find_other_user(&self, plan: &ClusterPlan, location: &str) -> Option<String> {
@@ -65,13 +116,16 @@ impl LeftoverBinlogs<'_> {
         }
 
         let has_location = |cluster: &&Cluster| {
-            let spec = if cluster.id == plan.cluster.id {
-                &plan.desired_spec
-            } else {
-                &cluster.backup
+            let is_abandoned = |storage: &Storage| {
+                cluster.id == plan.cluster.id && self.abandoned_storages.contains(&storage.name)
             };
-            let mut locations = spec.storages.values().filter_map(Storage::binlog_location);
-            locations.any(|other| matches_template(&other, location))
+            cluster
+                .backup
+                .storages
+                .values()
+                .filter(|storage| !is_abandoned(storage))
+                .filter_map(Storage::binlog_location)
+                .any(|other| matches_template(&other, location))
         };
         let cluster = self.clusters.iter().find(has_location)?;
         Some(format!("`{}` has a storage in that folder", cluster.id))

@@ -158,7 +158,10 @@ impl TextWriter {
             .filter(|(_, finding)| finding.severity() != Some(Level::Note))
         {
             let key = (finding.rank(), finding.id.clone(), finding.message.clone());
-            let command = (finding.hint.clone()).filter(|hint| matches!(hint, Hint::Command(_)));
+            // The deletion of Backups can be a shell line with several commands.
+            let is_command =
+                |hint: &Hint| matches!(hint, Hint::Command(_)) || finding.id == ids::BACKUPS_HELD;
+            let command = finding.hint.clone().filter(is_command);
             let shared = merged.entry(key).or_insert(SharedFinding {
                 finding,
                 subjects: Vec::new(),

@@ -1,37 +1,35 @@
 //! Looks for binlogs in the storages that a cleanup removes after a failback, and compares them
 //! with every Backup that remains.
 
+use anyhow::Context as _;
 use jiff::Timestamp;
 
 use super::live_backups::LiveBackups;
 use crate::integrity::{CheckedBackup, RestoreVersions, binlog_key_prefix};
-use crate::model::backup::{BackupSpec, Storage};
+use crate::model::backup::Storage;
+use crate::model::cluster::ClusterId;
 use crate::model::finding::{Finding, Level, ids};
-use crate::model::incident::Stage;
 use crate::model::live::{ErrorReason, RequestError};
 use crate::model::location_template::fill_from_live;
-use crate::plan::{ClusterPlan, LeftoverBinlogs, Plan};
-use crate::state::sites::{Observation, access_for};
+use crate::plan::{ClusterPlan, LeftoverBinlogs, Plan, PlanSubject};
+use crate::state::sites::access_for;
 use crate::suggestion::{Flag, Hint};
 use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::shared::integrity::{
     BackupChecker, CheckOptions, ClusterStorages, StorageKeys,
 };
 
-/// Adds a finding to `plan` for each folder that has, or may have, such binlogs.
+/// Adds each folder that has, or may have, such binlogs to the findings of a cleanup. `subjects` are
+/// in the order of the plan.
 pub(crate) fn check_leftover_binlogs(
     state: &PlanContext,
     live: &LiveBackups,
+    subjects: &[PlanSubject],
     plan: &mut Plan,
     now: Timestamp,
 ) -> anyhow::Result<()> {
-    if plan.stage != Stage::Cleanup {
-        return Ok(());
-    }
-
-    for cluster in &mut plan.clusters {
-        let findings = check_cluster(state, live, cluster, now)?;
-        cluster.findings.extend(findings);
+    for (subject, cluster) in subjects.iter().zip(&mut plan.clusters) {
+        check_cluster(state, live, subject, cluster, now)?;
         cluster.findings.sort_by_key(|finding| finding.level);
     }
     Ok(())
@@ -40,27 +38,25 @@ pub(crate) fn check_leftover_binlogs(
 fn check_cluster(
     state: &PlanContext,
     live: &LiveBackups,
-    plan: &ClusterPlan,
+    subject: &PlanSubject,
+    plan: &mut ClusterPlan,
     now: Timestamp,
-) -> anyhow::Result<Vec<Finding>> {
-    let id = &plan.cluster.id;
-    // A cleanup removes no storage unless the cluster and its Backups were read.
-    let (
-        Some(current),
-        Some(Observation {
-            state: Ok(live_cluster),
-            backups: Ok(backups),
-            ..
-        }),
-    ) = (state.cluster(id), live.observation(id)?)
-    else {
-        return Ok(Vec::new());
-    };
-    let spec = fill_from_live(&current.backup, &live_cluster.backup()?);
-    let storages = find_binlog_storages(state, plan, &spec);
-    if storages.is_empty() {
-        return Ok(Vec::new());
+) -> anyhow::Result<()> {
+    let id = &subject.current.id;
+    let abandoned = plan.abandoned_storages(subject);
+    if abandoned.is_empty() {
+        return Ok(());
     }
+    let (live_cluster, backups) = live
+        .find_cluster(id)?
+        .zip(subject.live_backups.as_ref())
+        .context("a storage is removed although its cluster was not read")?;
+
+    let spec = fill_from_live(&subject.current.backup, &live_cluster.backup()?);
+    let binlog_storages = list_binlog_storages(state, id);
+    let storages = spec.storages.values().filter(|storage| {
+        abandoned.contains(&storage.name) && binlog_storages.contains(&storage.name)
+    });
 
     let mut client = state
         .sites
@@ -78,7 +74,6 @@ fn check_cluster(
     let mut checker = BackupChecker::new(keys, CheckOptions::quick(now))
         .with_versions(RestoreVersions::from_rules(plan.rules));
 
-    let mut findings = Vec::new();
     for storage in storages {
         let (bucket, folder) = storage.binlog_folder();
         let bucket = checker.open(cluster, storage, &bucket);
@@ -88,6 +83,7 @@ fn check_cluster(
                 let compared: Vec<CheckedBackup> = backups
                     .iter()
                     .filter(|backup| backup.is_restorable() && !backup.is_on_volume())
+                    .filter(|backup| !abandoned.contains(&backup.storage))
                     .map(|backup| CheckedBackup {
                         name: backup.meta.name.clone(),
                         restorability: checker.check_with_former_binlogs(
@@ -99,44 +95,30 @@ fn check_cluster(
                     .collect();
                 let leftover = LeftoverBinlogs {
                     storage,
+                    abandoned_storages: &abandoned,
                     backups: &compared,
                     clusters: &state.deployment.clusters()?.clusters,
                     has_unread_clusters: !state.deployment.unread_sources()?.is_empty(),
                 };
-                findings.push(leftover.check(plan));
+                leftover.add_to_plan(plan);
             }
-            Err(error) => findings.push(describe_unread(storage, error)),
+            Err(error) => plan.findings.push(describe_unread(storage, error)),
         }
     }
-    Ok(findings)
+    Ok(())
 }
 
-/// Returns the removed storages to which an incident has sent binlogs. A failback takes over the
-/// storages of the later incidents that it ends.
-fn find_binlog_storages<'a>(
-    state: &PlanContext,
-    plan: &ClusterPlan,
-    spec: &'a BackupSpec,
-) -> Vec<&'a Storage> {
-    let mut storages = plan.removed_target_storages(spec);
-    if storages.is_empty() {
-        return storages;
-    }
-
-    let id = &plan.cluster.id;
-    let mut incidents = state.closed_incidents_of(id);
-    incidents.extend(
-        state
-            .incidents_of(id)
-            .iter()
-            .map(|overlay| overlay.incident.clone()),
-    );
-    storages.retain(|storage| {
-        incidents
-            .iter()
-            .any(|incident| incident.destination.binlog_storage == storage.name)
-    });
-    storages
+/// Returns the storages to which incidents have sent a cluster's binlogs. Ended incidents count,
+/// because a failback takes over the storages of the later incidents that it ends.
+fn list_binlog_storages(state: &PlanContext, id: &ClusterId) -> Vec<String> {
+    let closed = state.closed_incidents_of(id);
+    let open = state
+        .incidents_of(id)
+        .into_iter()
+        .map(|overlay| &overlay.incident);
+    open.chain(&closed)
+        .map(|incident| incident.destination.binlog_storage.clone())
+        .collect()
 }
 
 fn describe_unread(storage: &Storage, error: RequestError) -> Finding {

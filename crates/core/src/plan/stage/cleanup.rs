@@ -14,6 +14,7 @@ use crate::lifecycle::{CleanupFacts, IncidentState, StepBeforeCleanup, step_befo
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::finding::{Finding, Level, ids};
 use crate::model::incident::{Incident, IncidentTarget, Stage};
+use crate::model::observed::BackupObject;
 use crate::plan::ClusterPlan;
 use crate::plan::affected::AffectedSet;
 use crate::plan::changes::{BackupChange, StorageRole, diff_specs};
@@ -380,16 +381,7 @@ fn kept_storages_refusal(
         return refusal;
     };
 
-    let request = DeletionRequest {
-        backups,
-        spec: &subject.current.backup,
-        storages: vacated,
-        checked: &subject.inspected_backups,
-        // With an incident, only a failback leads here, and its overlay has added the storages.
-        owns_folders: subject.incident_in_base.is_some(),
-        access_flags: &subject.access_flags,
-    };
-    let advice = match request.plan() {
+    let advice = match plan_deletions(subject, backups, vacated) {
         Ok(deletions) => {
             refusal.hint = deletion_hint(&deletions).or(refusal.hint);
             let losses: Vec<String> = deletions.iter().map(BackupDeletion::description).collect();
@@ -398,7 +390,7 @@ fn kept_storages_refusal(
                 losses.push_str(". rclone needs the storage's key in the `AWS_*` variables");
             }
 
-            let is_in_bucket = |name: &String| !request.spec.storages[name].is_volume();
+            let is_in_bucket = |name: &String| !subject.current.backup.storages[name].is_volume();
             if vacated.iter().any(is_in_bucket) {
                 format!(
                     ". Copy those that you want to keep (`backups --copy-to`). Then, while the storage answers, delete {losses}"
@@ -418,4 +410,21 @@ fn kept_storages_refusal(
     };
     refusal.message.push_str(&advice);
     refusal
+}
+
+pub(in crate::plan) fn plan_deletions(
+    subject: &PlanSubject,
+    backups: &[BackupObject],
+    vacated: &[String],
+) -> Result<Vec<BackupDeletion>, DeletionBlocker> {
+    let request = DeletionRequest {
+        backups,
+        spec: &subject.current.backup,
+        storages: vacated,
+        checked: &subject.inspected_backups,
+        // With an incident, only a failback leads here, and its overlay has added the storages.
+        owns_folders: subject.incident_in_base.is_some(),
+        access_flags: &subject.access_flags,
+    };
+    request.plan()
 }
