@@ -1,6 +1,7 @@
 //! Tests of `leeward propose`.
 
 mod bad_disk;
+mod binlog_folders;
 mod binlog_return;
 mod cleanup;
 mod continued;
