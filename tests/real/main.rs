@@ -264,11 +264,19 @@ const TESTS: &[RealTest] = &[
     ),
     test!(
         advance::drives_an_outage_to_cleanup_with_flux,
-        [OPERATOR, FLUX, MINIO, OPERATOR_FILES]
+        [OPERATOR, FLUX, MINIO, RCLONE, OPERATOR_FILES]
     ),
     test!(
         advance::drives_an_outage_to_cleanup_with_argo_cd,
-        [OPERATOR, ARGO_CD, MINIO, OPERATOR_FILES]
+        [OPERATOR, ARGO_CD, MINIO, RCLONE, OPERATOR_FILES]
+    ),
+    test!(
+        advance::long::two_outages_leave_nothing_on_the_target,
+        [OPERATOR, FLUX, MINIO, RCLONE, OPERATOR_FILES, FULL_RUN]
+    ),
+    test!(
+        advance::long::the_printed_commands_delete_a_volume,
+        [OPERATOR, FLUX, MINIO, OPERATOR_FILES, FULL_RUN]
     ),
     test!(
         advance::open_pull::keeps_a_pull_request_mergeable_and_deletes_its_branch,

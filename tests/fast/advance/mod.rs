@@ -11,6 +11,7 @@ pub(crate) mod helm;
 mod helm_commands;
 mod incident;
 mod input;
+mod leftovers;
 mod open_pulls;
 pub(crate) mod pipelines;
 mod readiness;

@@ -256,8 +256,20 @@ impl<'a> TwoSiteEnv<'a> {
         {
             let line = hint.as_str().unwrap();
             assert!(line.starts_with("kubectl delete "), "{line}");
-            self.run_script(line);
+            self.run_with_rclone(line);
         }
+    }
+
+    /// Like [`Self::run_script`], with rclone and the key of the storages.
+    fn run_with_rclone(&self, script: &str) {
+        let rclone = program::path("rclone").unwrap();
+        let folder = rclone.parent().unwrap().display();
+        run_checked(
+            (self.command("sh").args(["-c", script]))
+                .env("PATH", format!("{folder}:{}", Self::search_path()))
+                .env("AWS_ACCESS_KEY_ID", ROOT_USER)
+                .env("AWS_SECRET_ACCESS_KEY", ROOT_SECRET),
+        );
     }
 
     pub(super) fn assert_original_files_are_deployed(&self) {

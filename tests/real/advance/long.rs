@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::advance_to_cleanup;
 use super::environment::TwoSiteEnv;
-use super::sites::BUCKET;
+use super::sites::{BUCKET, fail_backup};
 use crate::support::stored_backup::{Objects, gtid_cache};
 use crate::testbed::Testbed;
 use crate::testbed::operator::CLUSTER;
@@ -22,8 +22,7 @@ pub(crate) fn two_outages_leave_nothing_on_the_target(testbed: &Testbed) {
 
     for name in ["binlogs", "binlogs-2"] {
         env.storage_a.stop();
-        env.eu
-            .fail_backup(&format!("during-{name}"), &env.storage_a);
+        fail_backup(&env.eu.pxc, &format!("during-{name}"), &env.storage_a);
 
         // The foreign objects stay, so the second outage would get a warning in the first folder.
         let folder = format!("eu/{CLUSTER}/{name}");

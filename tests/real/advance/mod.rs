@@ -9,6 +9,7 @@
 
 mod cronjob;
 mod environment;
+pub(crate) mod long;
 pub(crate) mod open_pull;
 pub(crate) mod pipeline;
 pub(crate) mod refused_key;
@@ -52,42 +53,8 @@ fn drive(mut env: TwoSiteEnv<'_>) {
     );
     env.storage_b.restart().unwrap();
 
-    let mut merged_stages = Vec::new();
-    let mut is_a_down = true;
-    for round in 0.. {
-        let report = env.advance();
-        assert!(round < MAX_ROUNDS, "{report:#}");
-        if report["state"] == "idle" {
-            break;
-        }
-
-        let has_reason = |cluster: &Value, reason: &str| cluster["reason"] == reason;
-        let clusters = report["clusters"].as_array().unwrap();
-        let all = |reason| clusters.iter().all(|cluster| has_reason(cluster, reason));
-        let pull = clusters
-            .iter()
-            .find(|cluster| has_reason(cluster, "approval"));
-
-        if let Some(cluster) = pull {
-            let number = cluster["pull_request"]["number"].as_u64().unwrap();
-            merged_stages.push(env.merge_and_apply(number));
-        } else if report["state"] != "waiting" {
-            assert!(all("refused"), "{report:#}");
-            env.run_printed_deletions(clusters);
-        } else if all("original-storage") && is_a_down {
-            env.storage_a.restart().unwrap();
-            is_a_down = false;
-        } else if (clusters.iter())
-            .all(|cluster| cluster["waiting_for"] == "the next scheduled backup")
-        {
-            env.run_schedules("after");
-        } else {
-            env.run_pods();
-        }
-    }
-
-    assert_eq!(merged_stages, ["protect", "resume", "failback", "cleanup"]);
-    env.assert_original_files_are_deployed();
+    advance_to_cleanup(&mut env, "after", |_| {});
+    assert_eq!(env.storage_b.objects(sites::BUCKET, "").unwrap(), []);
 
     let objects_after = env.storage_a.objects(sites::BUCKET, "").unwrap();
     for object in &objects_before {
@@ -105,4 +72,53 @@ fn drive(mut env: TwoSiteEnv<'_>) {
             "{names:?}"
         );
     }
+}
+
+/// Takes an outage of A through all stages, and returns the findings of all runs. `next_backup` names
+/// the scheduled Backup after the failback.
+fn advance_to_cleanup(
+    env: &mut TwoSiteEnv<'_>,
+    next_backup: &str,
+    before_deletions: impl Fn(&TwoSiteEnv<'_>),
+) -> Vec<Value> {
+    let mut merged_stages = Vec::new();
+    let mut findings = Vec::new();
+    let mut is_a_down = true;
+    for round in 0.. {
+        let report = env.advance();
+        assert!(round < MAX_ROUNDS, "{report:#}");
+        findings.extend_from_slice(report["findings"].as_array().unwrap());
+        if report["state"] == "idle" {
+            break;
+        }
+
+        let has_reason = |cluster: &Value, reason: &str| cluster["reason"] == reason;
+        let clusters = report["clusters"].as_array().unwrap();
+        let all = |reason| clusters.iter().all(|cluster| has_reason(cluster, reason));
+        let pull = clusters
+            .iter()
+            .find(|cluster| has_reason(cluster, "approval"));
+
+        if let Some(cluster) = pull {
+            let number = cluster["pull_request"]["number"].as_u64().unwrap();
+            merged_stages.push(env.merge_and_apply(number));
+        } else if report["state"] != "waiting" {
+            assert!(all("refused"), "{report:#}");
+            before_deletions(env);
+            env.run_printed_deletions(clusters);
+        } else if all("original-storage") && is_a_down {
+            env.storage_a.restart().unwrap();
+            is_a_down = false;
+        } else if (clusters.iter())
+            .all(|cluster| cluster["waiting_for"] == "the next scheduled backup")
+        {
+            env.run_schedules(next_backup);
+        } else {
+            env.run_pods();
+        }
+    }
+
+    assert_eq!(merged_stages, ["protect", "resume", "failback", "cleanup"]);
+    env.assert_original_files_are_deployed();
+    findings
 }
