@@ -105,21 +105,26 @@ fn find_reason_to_wait(
     })
 }
 
-/// Returns an open pull request of another incident that a cleanup could conflict with, because both
-/// may edit the kustomization of a root.
+/// Returns an open pull request of another incident that this stage could conflict with. A cleanup
+/// edits the kustomization of its root, and a failback removes the later incidents of its cluster.
 fn find_conflicting_pull<'a>(
     incident: &str,
     stage: Stage,
     tasks: &'a [Task<'_>],
     members: &[usize],
 ) -> Option<&'a PullRequestStatus> {
-    if stage != Stage::Cleanup {
-        return None;
-    }
-
-    let roots: BTreeSet<_> = (members.iter().map(|&index| &tasks[index].cluster.id.root)).collect();
-    (tasks.iter())
-        .filter(|task| roots.contains(&task.cluster.id.root))
+    let ids: BTreeSet<_> = members
+        .iter()
+        .map(|&index| &tasks[index].cluster.id)
+        .collect();
+    let roots: BTreeSet<_> = ids.iter().map(|id| &id.root).collect();
+    tasks
+        .iter()
+        .filter(|task| match stage {
+            Stage::Cleanup => roots.contains(&task.cluster.id.root),
+            Stage::Failback => ids.contains(&task.cluster.id),
+            Stage::Protect | Stage::Resume => false,
+        })
         .filter(|task| {
             task.new_incident.is_some()
                 || task

@@ -181,7 +181,7 @@ fn play_round(world: &mut World, disturbance: Disturbance, random: &mut Random) 
         world.apply();
     }
     world.run_deletions(&report);
-    give_up_volumes(world, &report);
+    world.give_up_volumes(&report);
 
     let is_schedule_awaited = (report.clusters().iter())
         .any(|cluster| cluster["reason"] == "backup" && !cluster["hints"][0].is_null());
@@ -198,24 +198,6 @@ fn play_round(world: &mut World, disturbance: Disturbance, random: &mut Random) 
     world.new.set_down(false);
     world.pass_minutes(35);
     report
-}
-
-/// These storages hold no objects, so no backup is complete, and the person has to decide that the
-/// volumes can go.
-fn give_up_volumes(world: &World, report: &Advance) {
-    for site in &world.sites {
-        let flags = format!("--context {} --read-secrets", site.name);
-        let is_listing =
-            |hint: &&String| hint.starts_with("leeward backups ") && hint.ends_with(&flags);
-        for hint in report.hints().iter().filter(is_listing) {
-            for backup in site.backups() {
-                let storage = backup["spec"]["storageName"].as_str().unwrap();
-                if hint.contains(&format!("--storage {storage} ")) {
-                    site.delete_backup(backup["metadata"]["name"].as_str().unwrap());
-                }
-            }
-        }
-    }
 }
 
 fn kill_a_run(world: &mut World, random: &mut Random) {

@@ -49,6 +49,7 @@ fn continue_until(world: &mut World, is_done: impl Fn(&World) -> bool) {
             return;
         }
         world.run_deletions(&report);
+        world.give_up_volumes(&report);
         world.run_schedules();
         world.pass_minutes(61);
     }

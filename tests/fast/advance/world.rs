@@ -317,6 +317,24 @@ impl World {
         !deletions.is_empty()
     }
 
+    /// These storages hold no objects, so no backup is complete, and the person has to decide that the
+    /// volumes can go.
+    pub(crate) fn give_up_volumes(&self, report: &Advance) {
+        for site in &self.sites {
+            let flags = format!("--context {} --read-secrets", site.name);
+            let is_listing =
+                |hint: &&String| hint.starts_with("leeward backups ") && hint.ends_with(&flags);
+            for hint in report.hints().iter().filter(is_listing) {
+                for backup in site.backups() {
+                    let storage = backup["spec"]["storageName"].as_str().unwrap();
+                    if hint.contains(&format!("--storage {storage} ")) {
+                        site.delete_backup(backup["metadata"]["name"].as_str().unwrap());
+                    }
+                }
+            }
+        }
+    }
+
     pub(crate) fn pulls(&self) -> Vec<StoredPull> {
         self.hosted.forge.state().pulls
     }

@@ -38,7 +38,10 @@ pub(crate) fn advance_goes_to_the_buffer_then_to_the_target_then_home(testbed: &
         body.contains("no failover was proposed to `minio-b`"),
         "{body}"
     );
-    assert!(body.contains("point-in-time recovery stays off"), "{body}");
+    assert!(
+        body.contains("paused until backups go to s3 again"),
+        "{body}"
+    );
     assert_volume_restores(&mut sites.env);
     let time_on_buffer = sites.env.mark_time();
 
