@@ -233,3 +233,29 @@ fn cleanup_after_failback_waits_until_the_target_has_no_backups() {
     let expected = "refuse: point-in-time recovery is still off: stage failback turns it on after a backup at home\n  hint: --stage failback";
     clean_up(PlanCase::buffer(), &[]).assert_findings("cleanup-early", expected);
 }
+
+#[test]
+fn leftover_binlogs_stay_without_a_backup_or_with_an_unread_cluster() {
+    let case = failback(PlanCase::resume())
+        .merged()
+        .with_request(|request| request.stage = Stage::Cleanup);
+    let case = with_backup_counts(case, &[]);
+    let abandoned = case.plan().abandoned_storages(&case.subject);
+    assert_eq!(abandoned, ["minio-b", "minio-b-binlogs"]);
+
+    for (has_unread_clusters, reason) in [(false, "no complete backup"), (true, "has not read")] {
+        let mut plan = case.plan();
+        let leftover = crate::plan::LeftoverBinlogs {
+            storage: &case.subject.current.backup.storages["minio-b-binlogs"],
+            abandoned_storages: &abandoned,
+            backups: &[],
+            clusters: &[],
+            has_unread_clusters,
+        };
+        leftover.add_to_plan(&mut plan);
+
+        let finding = plan.findings.pop().unwrap();
+        assert_eq!((finding.id, finding.hint), ("binlogs-left", None));
+        assert!(finding.message.contains(reason), "{}", finding.message);
+    }
+}
