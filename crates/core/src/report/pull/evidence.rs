@@ -155,3 +155,50 @@ impl SavedFinding {
         Some(Finding::new(id, level, &self.message).optional_hint(self.hint.clone()))
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::super::findings::describe_hint;
+    use super::*;
+    use crate::suggestion::{Flag, Subcommand, SuggestedCommand};
+
+    fn save(finding: &Finding) -> Option<String> {
+        let evidence = SavedEvidence {
+            storage: "old".to_owned(),
+            reads_target: true,
+            diagnosis: vec![SavedFinding::new(finding)],
+            probes: Vec::new(),
+        };
+        evidence.to_comment()
+    }
+
+    #[test]
+    fn a_restored_finding_reads_the_same() {
+        let command = SuggestedCommand::leeward(Subcommand::Diagnose)
+            .flag(Flag::REPO, "/home/a")
+            .flag(Flag::STORAGE, "old");
+        for hint in [
+            command.into(),
+            Hint::flag(Flag::TO, "nas"),
+            "check `nas`".into(),
+        ] {
+            let finding =
+                Finding::warn(ids::DIAGNOSIS_OPEN, "a ---> b\n@all #1").hint(hint.clone());
+            let comment = save(&finding).unwrap();
+            assert_eq!(comment.matches("-->").count(), 1);
+            assert!(!comment.contains(['\n', '@', '#']) && !comment.contains("/home"));
+
+            let evidence =
+                SavedEvidence::from_description(&format!("Text\r\n{comment}\r\n")).unwrap();
+            let restored = evidence.diagnosis_findings().next().unwrap();
+            assert_eq!(restored.message, finding.message);
+            assert_eq!(describe_hint(&restored.hint.unwrap()), describe_hint(&hint));
+        }
+    }
+
+    #[test]
+    fn evidence_that_is_too_long_is_not_saved() {
+        let finding = Finding::warn(ids::DIAGNOSIS_OPEN, "a".repeat(MAX_COMMENT_BYTES));
+        assert_eq!(save(&finding), None);
+    }
+}
