@@ -15,12 +15,13 @@ use super::snapshot::Snapshot;
 use super::targets::ProbeFindings;
 use super::task::{Task, report_failure};
 use super::{RunLog, targets};
-use crate::advance::{TargetCandidate, TargetObstacle, choose_target, keep_better_targets};
 use crate::failure::refused;
 use crate::model::backup::Storage;
 use crate::model::cluster::ClusterId;
 use crate::model::incident::{Action, Stage};
-use crate::readiness::check_target_choice;
+use crate::readiness::{
+    TargetCandidate, TargetObstacle, check_target_choice, choose_target, keep_better_targets,
+};
 use crate::report::DiagnosisReport;
 use crate::s3::{S3Location, StalledServers};
 use crate::suggestion::{ArgumentValue, Arguments, Flag, Hint, placeholder};
@@ -159,9 +160,10 @@ impl Rehearsal<'_> {
                     Some(batch) => batch.absorb(single),
                     None => batches.push(single),
                 },
-                Err(_) if matches!(group.trigger, Trigger::Buffered(_)) => {}
-                // Its open pull request stays as it is.
-                Err(_) if group.proposed_incident(&tasks[index]).is_some() => {}
+                // Its buffer or its open pull request stays as it is.
+                Err(_)
+                    if matches!(group.trigger, Trigger::Buffered(_))
+                        || group.proposed_incident(&tasks[index]).is_some() => {}
                 Err(obstacle) => match left_out.iter_mut().find(|other| other.obstacle == obstacle)
                 {
                     Some(same) => same.members.push(index),

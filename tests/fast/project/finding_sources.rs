@@ -15,6 +15,7 @@ const ABOUT_READING: &[&str] = &[
     "state/incidents/misplaced_overlay.rs",
     "state/unread.rs",
     "workflow/advance/settings.rs",
+    "workflow/advance/silence.rs",
     "workflow/advance/snapshot.rs",
     "workflow/plan/mod.rs",
     "workflow/preview/changes.rs",

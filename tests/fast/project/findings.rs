@@ -101,6 +101,8 @@ fn every_id_is_used_through_a_constant_of_the_same_name() {
             used.insert(captures[1].to_lowercase().replace('_', "-"));
         }
     }
+    // `ids::CATALOG` is the list of all ids.
+    used.remove("catalog");
 
     let declared: BTreeSet<String> = CATALOG
         .iter()

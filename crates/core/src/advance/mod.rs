@@ -3,9 +3,8 @@
 //! [`crate::lifecycle`] defines the order of the stages. This module decides whether a step is safe
 //! without a person, and what to wait for if it is not due yet:
 //!
-//! - `symptoms` and `silence` select the clusters that need a diagnosis.
+//! - `symptoms` selects the clusters that need a diagnosis.
 //! - `rescue` decides whether a diagnosis justifies a pull request.
-//! - `target_choice` chooses where the backups go.
 //! - `refused_key` tells a key that is still refused from one that was replaced.
 //! - `stage` judges a merged stage by the checks of `verify`.
 //! - `failback` decides whether the original storage is stable again.
@@ -19,10 +18,8 @@ mod failback;
 mod progress;
 mod refused_key;
 mod rescue;
-mod silence;
 mod stage;
 mod symptoms;
-mod target_choice;
 mod test_backups;
 #[cfg(test)]
 mod tests;
@@ -33,14 +30,9 @@ pub use progress::{AdvanceState, Progress, Reason};
 #[doc(hidden)]
 pub use refused_key::{KeyState, KeyTest, needs_collector_restart};
 pub use rescue::{Outage, Rescue, RescueEvidence, SiteLocation};
-#[doc(hidden)]
-pub use silence::{ExpectedActivity, UploadSample};
+pub(crate) use stage::MAX_ROLLOUT_TIME;
 pub use stage::{MergedStage, StageStep};
 #[doc(hidden)]
 pub use symptoms::has_failed_last_backup;
 pub use symptoms::has_symptoms;
 pub(crate) use symptoms::is_stuck;
-#[doc(hidden)]
-pub use target_choice::{
-    TargetCandidate, TargetChoice, TargetObstacle, choose_target, keep_better_targets,
-};

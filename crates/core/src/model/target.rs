@@ -13,6 +13,11 @@ use crate::suggestion::{Flag, Hint, placeholder};
 
 /// The region of most servers that are not Amazon's.
 pub const DEFAULT_REGION: &str = "us-east-1";
+
+/// A buffer is a temporary target with one volume per backup, so it keeps few of them
+/// (docs/operator.md 3).
+pub(crate) const DEFAULT_BUFFER_RETENTION: u32 = 2;
+
 /// The limit for old Amazon S3 buckets. New ones have at most 63 characters.
 const MAX_BUCKET_LENGTH: usize = 255;
 /// Kubernetes' limit for a key in the `data` of a Secret.

@@ -70,7 +70,6 @@ pub use request::{
     BackupProof, ForeignSecret, PlanSubject, PriorStorageFailure, RenamedSecret, StageRequest,
     StorageRecovery, StorageScope,
 };
-pub(crate) use retention::DEFAULT_BUFFER_RETENTION;
 pub use site_check::{RequiredSecret, SecretContent, SecretState, SiteFacts};
 pub use stage::cleanup::keep_storages;
 pub use stage::failback::failback_proof_storages;

@@ -11,11 +11,8 @@ use super::request::PlanSubject;
 use crate::model::backup::Schedule;
 use crate::model::finding::{Finding, ids};
 use crate::model::incident::{Action, Incident, MovedSchedule};
+use crate::model::target::DEFAULT_BUFFER_RETENTION;
 use crate::model::version::VersionRules;
-
-/// A buffer is a temporary target with one volume per backup, so it keeps few of them
-/// (docs/operator.md 3).
-pub(crate) const DEFAULT_BUFFER_RETENTION: u32 = 2;
 
 /// Gives a schedule back the retention that it had before a buffer shortened it.
 pub(super) fn restore_after_buffer(

@@ -3,7 +3,7 @@
 //!
 //! The planner, the diagnosis of probes and the verification of backups keep their own rules. This
 //! module converts their results into [`CheckResult`]s, and adds the rules for the age of a backup
-//! and for expiry dates.
+//! and for expiry dates. `advance` applies the same rules through `silence` and `target_choice`.
 
 mod access;
 mod expiring_keys;
@@ -12,8 +12,10 @@ mod failover;
 mod restore;
 mod result;
 mod schedule;
+mod silence;
 mod storage_class;
 mod target;
+mod target_choice;
 mod warnings;
 
 pub use access::{check_access, check_write};
@@ -28,8 +30,13 @@ pub use restore::check_uploads;
 pub use restore::{RestoreFacts, check_paused_binlogs};
 pub use result::{CheckKind, CheckResult, Question, Readiness};
 pub use schedule::{check_backup_age, check_schedules, missing_schedule};
-pub(crate) use schedule::{check_runs_after, last_success};
+#[doc(hidden)]
+pub use silence::{ExpectedActivity, UploadSample};
 pub use storage_class::check_storage_class;
 pub use target::{judge_target, judge_volume_target, unchecked_target};
+#[doc(hidden)]
+pub use target_choice::{
+    TargetCandidate, TargetChoice, TargetObstacle, choose_target, keep_better_targets,
+};
 #[doc(hidden)]
 pub use warnings::{warn_ambiguous_target, warn_damaged_backups, warn_drift, warn_failing_backups};

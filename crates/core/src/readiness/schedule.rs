@@ -67,7 +67,7 @@ pub fn check_backup_age(
 }
 
 /// Returns when the newest successful backup ended.
-pub(crate) fn last_success(backups: &[BackupObject]) -> Option<Timestamp> {
+pub(super) fn last_success(backups: &[BackupObject]) -> Option<Timestamp> {
     backups
         .iter()
         .filter(|backup| backup.is_restorable())
@@ -76,7 +76,7 @@ pub(crate) fn last_success(backups: &[BackupObject]) -> Option<Timestamp> {
 }
 
 /// Checks that the first run after `start` is not overdue. No backup may have succeeded since.
-pub(crate) fn check_runs_after(
+pub(super) fn check_runs_after(
     start: Timestamp,
     spec: &BackupSpec,
     backups: &[BackupObject],

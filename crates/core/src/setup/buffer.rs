@@ -4,7 +4,7 @@ use serde::Serialize;
 
 use crate::model::cluster::Cluster;
 use crate::model::quantity::Quantity;
-use crate::plan::DEFAULT_BUFFER_RETENTION;
+use crate::model::target::DEFAULT_BUFFER_RETENTION;
 
 /// A target with one volume for each backup.
 #[derive(Debug, Clone, Serialize)]

@@ -1,17 +1,17 @@
 //! Finds the failures that leave no failed object behind: a schedule that creates no Backup, and
-//! binlogs that stop arriving. The rules are those of [`crate::readiness`].
+//! binlogs that stop arriving.
 
 use std::collections::BTreeSet;
 
 use jiff::Timestamp;
 
-use super::stage::MAX_ROLLOUT_TIME;
-use super::symptoms::is_stuck;
+use super::Readiness;
+use super::schedule::{check_runs_after, last_success};
+use crate::advance::{MAX_ROLLOUT_TIME, is_stuck};
 use crate::integrity::{binlog_key_prefix, gtid_cache_key, last_collector_write};
 use crate::model::backup::{BackupSpec, PitrSpec, Storage};
 use crate::model::observed::{BackupObject, ClusterState};
 use crate::model::stored_object::StoredObject;
-use crate::readiness::{Readiness, check_runs_after, last_success};
 
 /// The name of a binlog starts with its time in seconds. Without the last four digits, it is the
 /// prefix of all binlogs in a period of this length.

@@ -1,9 +1,9 @@
 //! Chooses among the targets of one cluster, by their order, their plans and their probes.
 
+use super::{OutageRehearsal, ProvenRecovery, RehearsalError};
 use crate::failure::Failure;
 use crate::model::config::Config;
 use crate::model::finding::{Finding, Level, ids};
-use crate::readiness::{OutageRehearsal, ProvenRecovery, RehearsalError};
 
 /// A target that a cluster could move to.
 #[derive(Clone, Copy)]
