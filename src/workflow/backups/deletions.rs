@@ -8,7 +8,7 @@ use super::BackupsRequest;
 use crate::backups::{DeletionRequest, RetainedBackup};
 use crate::integrity::CheckedBackup;
 use crate::kubernetes::KubeOptions;
-use crate::model::backup::BackupSpec;
+use crate::model::backup::{BackupSpec, Storage};
 use crate::model::observed::BackupObject;
 use crate::report::DeletionsReport;
 use crate::state::sites::ConnectedCluster;
@@ -31,8 +31,18 @@ pub(super) fn suggest_deletions(
     let backups: Vec<BackupObject> = retained.iter().map(|entry| entry.backup.clone()).collect();
     let is_selected =
         |name: &String| request.storages.is_empty() || request.storages.contains(name);
+    // leeward cannot verify a volume, so backups on a buffer do not replace those on S3.
+    let used: Vec<&Storage> = spec
+        .storages
+        .values()
+        .filter(|storage| spec.uses(&storage.name))
+        .collect();
+    let is_on_buffer = !used.is_empty() && used.iter().all(|storage| storage.is_volume());
     let unused: BTreeSet<String> = backups
         .iter()
+        .filter(|backup| {
+            !is_on_buffer || backup.is_on_volume() || request.storages.contains(&backup.storage)
+        })
         .map(|backup| backup.storage.clone())
         .filter(|name| !spec.uses(name) && is_selected(name))
         .collect();

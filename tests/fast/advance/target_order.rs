@@ -159,9 +159,15 @@ fn a_target_that_has_recovered_since_the_failed_backup_is_kept() {
 fn backups_go_to_the_buffer_then_to_the_target_then_home() {
     let mut world = on_buffer();
     world.advance().assert_reasons(["original-storage"; 2]);
+    let listing = world
+        .follow("leeward backups --cluster shop/db --context eu")
+        .success();
+    assert!(!listing.stdout.contains("kubectl delete"), "{listing:?}");
 
     world.new.set_down(false);
     assert_moves_to(&mut world, "new");
+    let body = &world.pulls()[1].body;
+    assert!(body.contains("cannot hold binlogs"), "{body}");
 
     continue_until(&mut world, collects_binlogs);
     assert_returns_home(&mut world);

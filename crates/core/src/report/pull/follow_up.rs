@@ -132,8 +132,8 @@ fn describe_next_step(state: IncidentState) -> String {
             "then proposes the cleanup, which removes the overlay and ends the incident."
         }
         NextStep::AwaitOriginalStorage if state.action == Action::Buffer => {
-            "then waits for the original storage and proposes to fail back. To leave the volumes sooner, \
-             fail over to an S3 target."
+            "then waits for the original storage and proposes to fail back. If a preferred S3 target works \
+             sooner, it proposes to move there."
         }
         NextStep::AwaitOriginalStorage => {
             "then waits for the original storage and proposes to fail back. To stay on the new storage, \

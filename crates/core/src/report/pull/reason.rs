@@ -103,6 +103,12 @@ fn explain_first_stage(report: &PlanReport) -> String {
         }
         (None, Effect::RotateKeys) => format!("{storage} gets new keys"),
         (None, Effect::Repair) => format!("the settings of {storage} were reported as wrong"),
+        (None, Effect::FailOver) if leaves_volumes(report) => {
+            format!(
+                "`{}` keeps backups on volumes, which cannot hold binlogs",
+                report.storage
+            )
+        }
         (None, _) => format!("{storage} was reported as failed, without a diagnosis"),
     };
 
@@ -114,6 +120,11 @@ fn explain_first_stage(report: &PlanReport) -> String {
         sentences.push(format!("Reason given: {}", literal(recorded.given)));
     }
     sentences.join(" ")
+}
+
+fn leaves_volumes(report: &PlanReport) -> bool {
+    first_incident(report)
+        .is_some_and(|incident| incident.affected.endpoint.starts_with("filesystem:"))
 }
 
 /// Names the cluster that has gone longest without a backup, if that is known for all.

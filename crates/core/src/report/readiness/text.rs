@@ -163,12 +163,15 @@ fn table_row(cluster: &ClusterReadiness, now: Timestamp) -> Vec<String> {
             format_duration(now.duration_since(time).as_secs())
         )
     };
-    let targets: BTreeSet<&str> = cluster
+    // The results are in the order of preference.
+    let mut seen = BTreeSet::new();
+    let targets: Vec<&str> = cluster
         .checks
         .iter()
         .filter_map(|result| result.target.as_deref())
+        .filter(|target| seen.insert(*target))
         .collect();
-    let targets = (!targets.is_empty()).then(|| Vec::from_iter(targets).join(", "));
+    let targets = (!targets.is_empty()).then(|| targets.join(", "));
     let or_dash = |cell: Option<String>| cell.unwrap_or_else(|| "-".to_owned());
 
     vec![
