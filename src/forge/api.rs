@@ -268,6 +268,7 @@ pub(super) fn parse_pull(item: &Value, draft_prefixes: &[&str]) -> Result<PullRe
             .chain(teams)
             .collect(),
         author: parse_author(&item["user"]),
+        created_at: string_field(item, "created_at").parse().ok(),
         // `Forge::list_pulls` sets this, because it knows the user of the token.
         is_ours: false,
     })

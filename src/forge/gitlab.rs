@@ -225,6 +225,7 @@ fn parse_merge_request(item: &Value) -> Result<PullRequest, ApiError> {
             .collect(),
         reviewers: string_fields(&item["reviewers"], "username"),
         author: parse_author(&item["author"]),
+        created_at: string_field(item, "created_at").parse().ok(),
         // `Forge::list_pulls` sets this, because it knows the user of the token.
         is_ours: false,
     })

@@ -87,6 +87,8 @@ pub struct PullRequest {
     /// The requested reviewers. Teams are written as `ORG/TEAM`.
     pub reviewers: Vec<String>,
     pub author: Author,
+    #[doc(hidden)]
+    pub created_at: Option<jiff::Timestamp>,
     /// Whether it has the marker and its author could be the token's user. Only then does leeward
     /// edit it.
     pub is_ours: bool,

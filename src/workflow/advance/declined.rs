@@ -33,8 +33,8 @@ pub(super) enum EarlierRescue {
     None,
     /// A person has declined a rescue from this outage.
     Declined(Box<Declined>),
-    /// A closed proposal for an earlier outage still has its branch, so the rescue needs a new id.
-    Outdated,
+    /// These incidents of an earlier outage have closed proposals, so the rescue needs another id.
+    Outdated(BTreeSet<String>),
 }
 
 /// An outage for which `advance` is about to open a pull request.
@@ -102,22 +102,23 @@ impl Snapshot<'_> {
         forge.find(&branch, &self.base_branch, &Marker::new(incident, stage))
     }
 
-    /// Returns the closed rescue among those that were named after `storage` and `day`.
-    fn find_closed_rescue(
+    /// Returns the closed rescues among those that were named after `storage` and `day`.
+    fn list_closed_rescues(
         &self,
         storage: &str,
         day: Timestamp,
         mut skipped_ids: BTreeSet<String>,
-    ) -> anyhow::Result<Option<(IncidentId, PullRequest)>> {
+    ) -> anyhow::Result<Vec<(IncidentId, PullRequest)>> {
+        let mut closed = Vec::new();
         loop {
             let id = generate_incident_id(storage, day, &skipped_ids)?;
-            match self.find_pull_request(&id, Stage::Protect)? {
-                Some(pull) if pull.state == PullRequestState::Closed => {
-                    return Ok(Some((id, pull)));
-                }
-                Some(_) => skipped_ids.insert(id.to_string()),
-                None => return Ok(None),
+            let Some(pull) = self.find_pull_request(&id, Stage::Protect)? else {
+                return Ok(closed);
             };
+            skipped_ids.insert(id.to_string());
+            if pull.state == PullRequestState::Closed {
+                closed.push((id, pull));
+            }
         }
     }
 
@@ -129,7 +130,7 @@ impl Snapshot<'_> {
     ) -> anyhow::Result<EarlierRescue> {
         let of_clusters =
             (outage.clusters.iter()).filter_map(|cluster| self.incidents.get(&cluster.id));
-        let mut has_outdated_branch = false;
+        let mut outdated = BTreeSet::new();
 
         for open in of_clusters
             .flatten()
@@ -141,23 +142,30 @@ impl Snapshot<'_> {
             if open.incident.opened_at.parse().ok() > outage.last_good_backup {
                 return Ok(EarlierRescue::Declined(Box::new(declined)));
             }
-            has_outdated_branch |= open.rollout == Rollout::Proposed;
+            if open.rollout == Rollout::Proposed {
+                outdated.insert(open.incident.id.clone());
+            }
         }
 
         // Without its branch, a proposal is known only to the forge, by the id of its day.
         let taken = self.taken_incident_ids()?;
         for day in days_since(outage.last_good_backup, self.now) {
-            if let Some((id, pull)) = self.find_closed_rescue(outage.storage, day, taken.clone())? {
+            for (id, pull) in self.list_closed_rescues(outage.storage, day, taken.clone())? {
+                if pull.created_at.is_some() && pull.created_at < outage.last_good_backup {
+                    outdated.insert(id.to_string());
+                    continue;
+                }
+
                 let propose = propose.clone().flag(Flag::INCIDENT, &id);
                 let declined = report_closed(to_status(pull), Stage::Protect, &propose);
                 return Ok(EarlierRescue::Declined(Box::new(declined)));
             }
         }
 
-        Ok(if has_outdated_branch {
-            EarlierRescue::Outdated
-        } else {
+        Ok(if outdated.is_empty() {
             EarlierRescue::None
+        } else {
+            EarlierRescue::Outdated(outdated)
         })
     }
 

@@ -86,8 +86,11 @@ pub(super) fn check_all(
             && progress.reason == Reason::Approval
         {
             progress.message = format!("{evidence}, so the proposal may not be needed");
-            let withdraw = snapshot.command(Subcommand::Withdraw).operand(&incident.id);
-            progress.hints.push(withdraw.into());
+            // Without a new backup, a withdrawal would also block the rescue if the storage fails again.
+            if state == StorageState::HasNewBackup {
+                let withdraw = snapshot.command(Subcommand::Withdraw).operand(&incident.id);
+                progress.hints.push(withdraw.into());
+            }
         }
     }
     states

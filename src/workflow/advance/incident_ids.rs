@@ -63,7 +63,7 @@ impl<'a> IncidentIds<'a> {
             return Ok(Some(open.incident.id.clone()));
         }
         if unsuitable.is_empty()
-            && !group.needs_new_incident
+            && !group.needs_new_incident()
             && !self.proposed_endpoints.contains(&group.endpoint)
         {
             return Ok(None);
@@ -73,6 +73,7 @@ impl<'a> IncidentIds<'a> {
 
     /// Returns an id that no incident has.
     pub(super) fn reserve(&mut self, group: &RescueGroup<'_>) -> Result<String, Failure> {
+        self.taken.extend(group.earlier_ids.iter().cloned());
         let id = generate_incident_id(&group.storage, self.snapshot.now, &self.taken)?.to_string();
         self.taken.insert(id.clone());
         Ok(id)

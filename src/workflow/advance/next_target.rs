@@ -180,7 +180,7 @@ impl<'a> OnTarget<'a> {
             endpoint: self.storage.endpoint(),
             members: Vec::new(),
             // The incidents of a chain are ordered by the times at which they were opened.
-            needs_new_incident: true,
+            earlier_ids: BTreeSet::from([self.incident.id.clone()]),
         }
     }
 }

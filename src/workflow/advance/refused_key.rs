@@ -222,7 +222,7 @@ impl RescueGroup<'_> {
                 signing: request.signing,
                 build: request.build,
                 incident: self
-                    .needs_new_incident
+                    .needs_new_incident()
                     .then(|| self.unused_incident_id())
                     .transpose()?,
                 diagnosis: Some(failure.report.clone()),

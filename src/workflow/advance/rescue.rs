@@ -40,8 +40,8 @@ pub(super) struct RescueGroup<'a> {
     pub(super) endpoint: String,
     /// The indices of its tasks, one for each cluster. Some may be in an open pull request already.
     pub(super) members: Vec<usize>,
-    /// Whether it must not continue an earlier incident, such as a closed proposal with a branch.
-    pub(super) needs_new_incident: bool,
+    /// If there are any, the rescue opens a new incident, whose id is none of these.
+    pub(super) earlier_ids: BTreeSet<String>,
 }
 
 /// Replaces the step of each cluster that needs a rescue.
@@ -286,7 +286,7 @@ fn interpret_diagnosis<'a>(
                 storage,
                 endpoint,
                 members: Vec::new(),
-                needs_new_incident: false,
+                earlier_ids: BTreeSet::new(),
             });
         }
         (Rescue::Wait, _) => Progress::new(Reason::TemporaryFault, failure.describe_cause())
@@ -414,7 +414,7 @@ impl RescueGroup<'_> {
         let command = self.command(tasks, &members);
         match self.snapshot.find_earlier_rescue(&outage, &command)? {
             EarlierRescue::None => {}
-            EarlierRescue::Outdated => self.needs_new_incident = true,
+            EarlierRescue::Outdated(ids) => self.earlier_ids.extend(ids),
             // The buffer keeps receiving backups, so staying there needs no further decision.
             EarlierRescue::Declined(_) if matches!(self.trigger, Trigger::Buffered(_)) => {
                 return Ok(ControlFlow::Break(()));
@@ -451,18 +451,19 @@ impl RescueGroup<'_> {
             .find_map(|&index| self.proposed_incident(&tasks[index]));
         if may_meet_other_key && let Some(incident) = own_proposal {
             spec.incident = Some(incident.id.clone());
-        } else if may_meet_other_key || self.needs_new_incident {
+        } else if may_meet_other_key || self.needs_new_incident() {
             spec.incident = Some(self.unused_incident_id()?);
         }
         proposals::propose(snapshot, &spec, tasks, &self.members, log);
         Ok(())
     }
 
+    pub(super) fn needs_new_incident(&self) -> bool {
+        !self.earlier_ids.is_empty()
+    }
+
     pub(super) fn unused_incident_id(&self) -> anyhow::Result<String> {
-        let snapshot = self.snapshot;
-        Ok(
-            generate_incident_id(&self.storage, snapshot.now, &snapshot.taken_incident_ids()?)?
-                .to_string(),
-        )
+        let taken = &self.snapshot.taken_incident_ids()? | &self.earlier_ids;
+        Ok(generate_incident_id(&self.storage, self.snapshot.now, &taken)?.to_string())
     }
 }

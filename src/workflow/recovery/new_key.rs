@@ -17,7 +17,6 @@ use crate::kustomize::files::Files as _;
 use crate::model::incident::{Incident, Stage};
 use crate::model::new_key::NewKey;
 use crate::model::path::RepoPath;
-use crate::plan::generate_incident_id;
 use crate::state::Deployment;
 use crate::state::changes::FileChanges;
 use crate::state::incidents::branch_name;
@@ -45,7 +44,7 @@ pub(super) fn select_incident(
     selected: &[SelectedCluster],
     key: Option<&ProposedKey>,
     now: Timestamp,
-) -> Result<(), Failure> {
+) -> anyhow::Result<()> {
     let Some(key) = key else { return Ok(()) };
 
     let mut continued = None;
@@ -70,21 +69,23 @@ pub(super) fn select_incident(
             (false, true) => continued = Some(id.clone()),
             (false, false) => {
                 let message = format!("incident `{id}` already proposes another key");
-                return Err(refused(message).hint(withdraw_command(id)));
+                return Err(refused(message).hint(withdraw_command(id)).into());
             }
             // A person may replace a key that has not helped.
             (true, false) if key.is_from_file => {}
             (true, _) => {
                 let message =
                     format!("incident `{id}` has already replaced the key, and is still open");
-                return Err(refused(message).hint(SuggestedCommand::leeward(Subcommand::Advance)));
+                return Err(refused(message)
+                    .hint(SuggestedCommand::leeward(Subcommand::Advance))
+                    .into());
             }
         }
     }
 
-    let mut taken = state.branches.used_ids.clone();
-    taken.extend(state.known_incidents().map(|incident| incident.id.clone()));
-    let unused = generate_incident_id(&selected[0].storage, now, &taken)?.to_string();
+    let unused = state
+        .unused_incident_id(&selected[0].storage, now)?
+        .to_string();
     state
         .requested
         .id

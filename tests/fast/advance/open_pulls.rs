@@ -395,7 +395,7 @@ fn the_approver_learns_that_the_storage_has_recovered() {
     advance_without_writes(&mut world, &["--dry-run"]);
     let report = world.advance();
     assert_eq!(count(&world, "no new backup confirms"), 2, "{:#}", report.0);
-    assert!(report.hints()[0].starts_with("leeward withdraw "));
+    assert!(report.hints().is_empty());
     assert_is_current(&mut world);
 
     world.run_schedules();

@@ -223,6 +223,27 @@ fn a_closed_rescue_does_not_block_the_next_outage() {
 
 #[test_with::executable(kustomize || kubectl)]
 #[test]
+fn a_withdrawn_rescue_blocks_only_until_the_next_good_backup() {
+    let mut world = World::in_outage();
+    world.advance();
+    let created_at = Some(world.now.to_string());
+    world
+        .hosted
+        .forge
+        .edit(|state| state.pulls[0].created_at = created_at);
+    world.follow("leeward withdraw old-1122").success();
+    world.advance().assert_reasons(["declined"; 2]);
+
+    world.old.set_down(false);
+    world.run_schedules();
+    world.start_outage();
+
+    world.advance().assert_reasons(["approval"; 2]);
+    assert_eq!(world.only_open_pull().head, "leeward/old-1122-2/protect");
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
 fn a_closed_later_stage_is_not_proposed_again() {
     let mut world = World::in_outage();
     world.advance();

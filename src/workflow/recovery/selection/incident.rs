@@ -103,11 +103,7 @@ pub(crate) fn resolve_incident(
     let id = match (requested_id, continued) {
         (Some(id), _) => id,
         (None, Some(incident)) => IncidentId::parse(&incident.id)?,
-        (None, None) => {
-            let mut taken_ids = branches.reserved_ids(state.repository, state.base, now)?;
-            taken_ids.extend(open_incidents.iter().map(|incident| incident.id.clone()));
-            generate_incident_id(&selected[0].storage, now, &taken_ids)?
-        }
+        (None, None) => state.unused_incident_id(&selected[0].storage, now)?,
     };
 
     if let Some(incident) = continued
@@ -161,6 +157,21 @@ pub(crate) fn resolve_incident(
         findings,
         open_incidents,
     })
+}
+
+impl PlanContext<'_> {
+    /// Returns an id that no open or recently ended incident has.
+    pub(crate) fn unused_incident_id(
+        &self,
+        storage: &str,
+        now: Timestamp,
+    ) -> anyhow::Result<IncidentId> {
+        let mut taken = self
+            .branches
+            .reserved_ids(self.repository, self.base, now)?;
+        taken.extend(self.known_incidents().map(|incident| incident.id.clone()));
+        Ok(generate_incident_id(storage, now, &taken)?)
+    }
 }
 
 /// Returns the ids of the incidents whose failback is merged for one of the selected clusters.

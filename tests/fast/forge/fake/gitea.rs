@@ -226,6 +226,7 @@ fn pull_json(pull: &StoredPull) -> Value {
     let head_repo_id = if pull.is_fork { FORK_ID } else { REPO_ID };
     json!({
         "number": pull.number,
+        "created_at": pull.created_at,
         "html_url": format!("https://forge/{}", pull.number),
         "title": pull.title,
         "body": pull.body,

@@ -18,6 +18,8 @@ pub(crate) struct StoredPull {
     pub(crate) labels: Vec<String>,
     pub(crate) reviewers: Vec<String>,
     pub(crate) merge_commit: Option<String>,
+    /// The fake has no clock, so only a test sets this.
+    pub(crate) created_at: Option<String>,
     pub(crate) is_open: bool,
     pub(crate) is_draft: bool,
     /// Whether the source branch is in a fork.
