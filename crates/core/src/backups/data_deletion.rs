@@ -52,6 +52,11 @@ impl DeletionRequest<'_> {
 
         for deletion in &mut deletions {
             self.add_data(deletion);
+            // A cleanup joins its commands in one line, which has to be repeatable after a failure.
+            deletion.command = deletion
+                .command
+                .clone()
+                .switch_if("--ignore-not-found", self.owns_folders);
         }
         Ok(deletions)
     }

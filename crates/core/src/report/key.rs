@@ -342,6 +342,7 @@ impl Report for KeyReport {
         }
 
         writer.rows(WARNING, &self.warnings);
+        self.write_deliveries(&mut writer, with_details);
         if let Some(pull) = self
             .proposal
             .as_ref()
@@ -349,7 +350,6 @@ impl Report for KeyReport {
         {
             writer.sentence(&format!("Merge {} to rotate the key.", pull.url));
         }
-        self.write_deliveries(&mut writer, with_details);
         if self.is_target && self.next.is_some() {
             writer.sentence(
                 "The next command moves the backups to this target. If you are only preparing for \

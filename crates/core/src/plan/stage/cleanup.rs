@@ -387,13 +387,13 @@ fn kept_storages_refusal(
             let losses: Vec<String> = deletions.iter().map(BackupDeletion::description).collect();
             let mut losses = losses.join(" and ");
             if deletions.iter().any(BackupDeletion::needs_rclone) {
-                losses.push_str(". rclone needs the storage's key in the `AWS_*` variables");
+                losses.push_str(". rclone needs the target's key in the `AWS_*` variables");
             }
 
             let is_in_bucket = |name: &String| !subject.current.backup.storages[name].is_volume();
             if vacated.iter().any(is_in_bucket) {
                 format!(
-                    ". Copy those that you want to keep (`backups --copy-to`). Then, while the storage answers, delete {losses}"
+                    ". Copy those on S3 that you want to keep (`backups --copy-to`). Then, while the storage answers, delete {losses}"
                 )
             } else {
                 format!(". Delete {losses}")
