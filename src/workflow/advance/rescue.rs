@@ -12,7 +12,7 @@ use super::proposal_spec::{ProposalSpec, RescueSpec};
 use super::proposals::{self, finish_all};
 use super::snapshot::Snapshot;
 use super::task::{Step, Task, await_approval, report_error};
-use super::{RunLog, failover, next_target, silence};
+use super::{RunLog, failover, next_target};
 use crate::advance::{AdvanceState, Progress, Reason, Rescue, has_symptoms};
 use crate::lifecycle::Rollout;
 use crate::model::cluster::{Cluster, ClusterId};
@@ -266,9 +266,9 @@ fn interpret_diagnosis<'a>(
             left.to_progress(snapshot, cluster)
         }
         (Rescue::NotNeeded | Rescue::Wait | Rescue::AskPerson, _) | (_, None)
-            if let Some(description) = &task.silence =>
+            if let Some(silence) = &task.silence =>
         {
-            silence::to_progress(description, &failure)
+            silence.to_progress(&failure)
         }
         (Rescue::NotNeeded, _) if task.incident.is_some() => return None,
         (Rescue::NotNeeded, _) => {

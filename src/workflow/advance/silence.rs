@@ -12,7 +12,7 @@ use super::task::Task;
 use crate::advance::{AdvanceState, Progress, Reason};
 use crate::diagnose::Remedy;
 use crate::errors::to_failure;
-use crate::integrity::{RestoreVersions, Unchecked};
+use crate::integrity::{OPERATOR_SELECTOR, RestoreVersions, Unchecked};
 use crate::kubernetes::KubeOptions;
 use crate::model::cluster::ClusterId;
 use crate::model::finding::{Finding, ids};
@@ -21,7 +21,7 @@ use crate::readiness::{ExpectedActivity, UploadSample, check_uploads};
 use crate::report::{FindingReport, abbreviate_list};
 use crate::s3::TimeLimits;
 use crate::state::Sites;
-use crate::suggestion::{Flag, Hint, Subcommand};
+use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand};
 use crate::workflow::shared::integrity::{
     BackupChecker, CheckOptions, ClusterStorages, StorageKeys,
 };
@@ -29,6 +29,28 @@ use crate::workflow::shared::probes::{RunClock, map_by_server};
 
 /// The time for reading the binlog folder of one cluster.
 const READ_LIMIT: Duration = Duration::from_mins(2);
+
+/// Backups or binlogs that have not arrived.
+pub(super) struct Silence {
+    description: String,
+    /// The command that shows the component which should have produced them.
+    inspect: SuggestedCommand,
+}
+
+impl Silence {
+    /// Hands the cluster over to a person, with the cause if the diagnosis has found one.
+    pub(super) fn to_progress(&self, failure: &ClusterFailure<'_>) -> Progress {
+        let description = &self.description;
+        if matches!(failure.report.remedy, Remedy::Nothing | Remedy::LookFurther) {
+            let message = format!("{description}; the diagnosis finds no cause");
+            return Progress::new(Reason::Diagnosis, message).hint(self.inspect.clone());
+        }
+
+        let mut progress = failure.to_progress();
+        progress.message = format!("{description}; {}", progress.message);
+        progress
+    }
+}
 
 /// A cluster that shows no failure, and for which this run has nothing else to do.
 struct QuietCluster<'a> {
@@ -48,7 +70,14 @@ pub(super) fn mark_silent_clusters(
 ) {
     let mut quiet = list_quiet_clusters(snapshot, tasks);
     for cluster in &quiet {
-        tasks[cluster.index].silence = cluster.activity.find_missed_run();
+        tasks[cluster.index].silence =
+            cluster
+                .activity
+                .find_missed_run()
+                .map(|description| Silence {
+                    description,
+                    inspect: cluster.operator_command(),
+                });
     }
     if !snapshot.reads_secrets() {
         return;
@@ -72,7 +101,12 @@ pub(super) fn mark_silent_clusters(
     for (cluster, result) in quiet.iter().zip(results) {
         let task = &mut tasks[cluster.index];
         match result {
-            Ok(silence) => task.silence = silence,
+            Ok(problem) => {
+                task.silence = problem.map(|description| Silence {
+                    description,
+                    inspect: cluster.collector_command(),
+                });
+            }
             Err(error) => {
                 let names = names_by_error.entry(error.message).or_default();
                 names.push(snapshot.display_name(task.cluster));
@@ -89,21 +123,6 @@ pub(super) fn mark_silent_clusters(
         let finding = Finding::warn(ids::INTEGRITY_NOT_CHECKED, message).hint(check);
         log.findings.push(FindingReport::new(&finding));
     }
-}
-
-/// Hands a silent cluster over to a person, with the cause if the diagnosis has found one.
-pub(super) fn to_progress(silence: &str, failure: &ClusterFailure<'_>) -> Progress {
-    if matches!(failure.report.remedy, Remedy::Nothing | Remedy::LookFurther) {
-        let diagnose = failure.snapshot.diagnose_command(failure.cluster);
-        let message = format!(
-            "{silence}; the diagnosis finds no cause, so read the logs of the operator and its pods"
-        );
-        return Progress::new(Reason::Diagnosis, message).hint(diagnose);
-    }
-
-    let mut progress = failure.to_progress();
-    progress.message = format!("{silence}; {}", progress.message);
-    progress
 }
 
 fn list_quiet_clusters<'a>(
@@ -134,6 +153,23 @@ fn list_quiet_clusters<'a>(
 }
 
 impl<'a> QuietCluster<'a> {
+    /// Lists the operator's pods, which may run in another namespace than the cluster.
+    fn operator_command(&self) -> SuggestedCommand {
+        SuggestedCommand::kubectl("get")
+            .operand("pods")
+            .switch("--all-namespaces")
+            .flag("--selector", OPERATOR_SELECTOR)
+            .append(&self.access.to_flags())
+    }
+
+    fn collector_command(&self) -> SuggestedCommand {
+        let meta = &self.activity.cluster.meta;
+        SuggestedCommand::kubectl("logs")
+            .operand(format!("deployment/{}-pitr", meta.name))
+            .flag("--namespace", &meta.namespace)
+            .append(&self.access.to_flags())
+    }
+
     /// Returns `None` for a cluster on another site.
     fn from_task(snapshot: &'a Snapshot<'_>, index: usize, task: &Task<'_>) -> Option<Self> {
         let Ok(live) = snapshot.live(task.cluster) else {

@@ -2,6 +2,7 @@
 
 use jiff::Timestamp;
 
+use super::silence::Silence;
 use super::snapshot::Snapshot;
 use crate::advance::{Progress, Reason};
 use crate::errors::to_failure;
@@ -19,8 +20,8 @@ pub(super) struct Task<'a> {
     pub(super) incident: Option<&'a OpenIncident>,
     /// When the incident's current stage was merged.
     pub(super) merged_at: Option<Timestamp>,
-    /// Describes the backups or binlogs that are missing although nothing has failed.
-    pub(super) silence: Option<String>,
+    /// The backups or binlogs that are missing although nothing has failed.
+    pub(super) silence: Option<Silence>,
     pub(super) step: Step,
     /// The id of the incident that this run has proposed for the cluster.
     pub(super) new_incident: Option<String>,

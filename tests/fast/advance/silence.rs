@@ -76,6 +76,11 @@ fn assert_both_report(world: &mut World, problem: &str, phrase: &str) {
     let message = report.clusters()[0]["message"].to_string();
     assert!(message.contains(phrase), "{message}");
 
+    assert_eq!(
+        report.hints()[1],
+        "kubectl logs deployment/db-pitr --namespace shop --context us"
+    );
+
     let check = world.run(&["check", "--format", "json"]).stdout;
     assert!(check.contains(problem), "{check}");
 }
