@@ -54,6 +54,6 @@ fn status_warns_about_an_expiring_key_before_and_after_cleanup() {
     );
 
     // A rotation without `--key-expires` removes the date.
-    propose_and_merge(&rotate, "leeward/minio-a-1122/protect");
+    propose_and_merge(&rotate, "leeward/minio-a-1122-2/protect");
     assert!(!output_at(&[], "2027-03-02T10:00:00Z").contains("ended"));
 }

@@ -211,11 +211,11 @@ fn cleanup_after_failback_waits_until_the_target_has_no_backups() {
     let target_has_backups = clean_up(PlanCase::resume(), &[("minio-b", 2), ("minio-a", 1)]);
     target_has_backups.assert_findings(
         "backups-held",
-        "refuse: 2 Backups still need the storages `minio-b`, `minio-b-binlogs`. Copy those that \
+        "refuse: 2 Backups still need the storages `minio-b`, `minio-b-binlogs`. Copy those on S3 that \
          you want to keep (`backups --copy-to`). Then, while the storage answers, delete 2 \
          scheduled or on-demand backups (the data is deleted and cannot be restored)\n  \
          hint: kubectl delete perconaxtradbclusterbackups.pxc.percona.com minio-b-0 minio-b-1 \
-         -n pxc-a --context prod",
+         -n pxc-a --context prod --ignore-not-found",
     );
     let hint = clean_up(PlanCase::resume(), &[("minio-b-binlogs", 1)]).findings("backups-held");
     assert!(
