@@ -34,7 +34,7 @@ pub(crate) fn the_generated_workflow_and_cronjob_recover_from_an_outage(testbed:
     pipeline.preview_a_fork();
 
     pipeline.env.storage_a.stop();
-    (pipeline.env.eu).fail_backup("during", &pipeline.env.storage_a);
+    fail_backup(&pipeline.env.eu.pxc, "during", &pipeline.env.storage_a);
     pipeline.resume_point_in_time_recovery();
 
     pipeline.env.storage_a.restart().unwrap();

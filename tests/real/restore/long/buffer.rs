@@ -86,7 +86,8 @@ fn stage(pull: &Value) -> &str {
 fn assert_volume_restores(env: &mut RestoreEnv<'_>) {
     let cluster = env.incident.cluster_id();
     let args = ["backups", "--cluster", &cluster];
-    let report = env.run_json(&[&args[..], &CONTEXT].concat(), SUCCESS);
+    // A is down, so the sizes of its backups are unknown.
+    let report = env.run_json(&[&args[..], &CONTEXT].concat(), EXTERNAL);
     let on_volume = items(&report["backups"])
         .iter()
         .find(|backup| !backup["volume"].is_null())
