@@ -1,5 +1,5 @@
 //! Tests of what an incident leaves on its target, and of the commands that delete it.
 
 mod buckets;
-mod stored_world;
+pub(super) mod stored_world;
 mod volumes;
