@@ -9,12 +9,14 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use leeward::redact::Redactor;
 use leeward::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::rescue::refuse_key;
+use super::site::FIRST_KEY;
 use super::world::World;
 use crate::support::exit_code::REFUSED;
-use crate::support::repo::{TestRepo, kustomize_build, search_path};
+use crate::support::http::{Request, Response};
+use crate::support::repo::{TestRepo, search_path};
 use crate::support::s3::{FakeS3, minio_header_error, s3_error, starts_with, url_contains};
 use crate::support::two_sites::{CLUSTER, MANIFEST, SITES};
 
@@ -28,6 +30,81 @@ data: {AWS_ACCESS_KEY_ID: 'ENC[old]', AWS_SECRET_ACCESS_KEY: 'ENC[old]'}
 sops: {encrypted_regex: ^data, age: [{recipient: age1site}]}
 ";
 
+/// Answers as MinIO does after [`FIRST_KEY`] was disabled.
+pub(super) fn refuse_first_key(request: &Request) -> Option<Response> {
+    let is_first_key = request
+        .header("authorization")?
+        .contains(&format!("={FIRST_KEY}/"));
+    let error = if request.method == "HEAD" {
+        minio_header_error
+    } else {
+        s3_error
+    };
+    is_first_key.then(|| error(403, "InvalidAccessKeyId"))
+}
+
+/// Sets `createKeys`, and gives each site a SOPS Secret.
+pub(super) fn allow_new_keys(repo: &TestRepo) {
+    repo.append("leeward.yaml", "createKeys: true\n");
+    for site in SITES {
+        repo.write(&format!("{site}/keys.yaml"), ENCRYPTED_SECRET);
+        repo.append(&format!("{site}/kustomization.yaml"), "  - keys.yaml\n");
+    }
+}
+
+/// Gives the job `sops`, and admin credentials for `endpoint`.
+pub(super) fn equip_job(world: &mut World, endpoint: &str) {
+    let local = &mut world.hosted.local;
+    let path = format!("{}:{}", local.temp_dir().display(), search_path().display());
+    local.set_env("PATH", &path);
+    local.set_env(ADMINS, &endpoint.replace("//", "//maker:p@ss:word@"));
+
+    // Like sops, the script gives another result each time.
+    let output = ENCRYPTED_SECRET.replace("[old]", "[$$]");
+    let script = format!("cat >\"$0.input-$$\"\necho \"$@\" >>\"$0.arguments\"\necho \"{output}\"");
+    set_sops(world, &script);
+}
+
+fn set_sops(world: &World, script: &str) {
+    let path = world.hosted.local.temp_dir().join("sops");
+    std::fs::write(&path, format!("#!/bin/sh\n{script}\n")).unwrap();
+    std::fs::set_permissions(path, std::fs::Permissions::from_mode(0o755)).unwrap();
+}
+
+/// Asserts that every run of sops got the same key, and returns its two parts.
+pub(super) fn only_encrypted_key(world: &World) -> [String; 2] {
+    let mut inputs = BTreeSet::new();
+    for entry in world.hosted.local.temp_dir().read_dir().unwrap() {
+        let path = entry.unwrap().path();
+        if path.to_str().unwrap().contains("sops.input") {
+            inputs.insert(std::fs::read_to_string(path).unwrap());
+        }
+    }
+    // A run that is killed can leave sops without input.
+    inputs.remove("");
+    assert_eq!(inputs.len(), 1);
+    let secret: Value = serde_yaml::from_str(inputs.first().unwrap()).unwrap();
+    ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"].map(|field| {
+        String::from_utf8(
+            STANDARD
+                .decode(secret["data"][field].as_str().unwrap())
+                .unwrap(),
+        )
+        .unwrap()
+    })
+}
+
+/// Deploys the Secrets of `main` that the job has encrypted.
+pub(super) fn apply_secrets(world: &World) {
+    for site in &world.sites {
+        let path = format!("{}/keys.yaml", site.name);
+        if world.person.read(&path) != ENCRYPTED_SECRET {
+            let [access_key, _] = only_encrypted_key(world);
+            site.store_key(&access_key);
+        }
+    }
+}
+
 struct RefusedKey {
     world: World,
     minio: FakeS3,
@@ -36,48 +113,21 @@ struct RefusedKey {
 impl RefusedKey {
     /// Starts two sites with SOPS Secrets, whose last backups have failed.
     fn start(edit: impl FnOnce(&TestRepo)) -> Self {
-        let minio = FakeS3::start().with_rule(|request| {
-            let is_old_key = request.header("authorization")?.contains("=sesame/");
-            let error = if request.method == "HEAD" {
-                minio_header_error
-            } else {
-                s3_error
-            };
-            is_old_key.then(|| error(403, "InvalidAccessKeyId"))
-        });
+        let minio = FakeS3::start().with_rule(refuse_first_key);
         let mut world = World::without_backups(|repo| {
             repo.write(
                 MANIFEST,
                 &CLUSTER.replace("http://127.0.0.1:1", &minio.endpoint()),
             );
-            repo.append("leeward.yaml", "readSecrets: true\ncreateKeys: true\n");
-            for site in SITES {
-                repo.write(&format!("{site}/keys.yaml"), ENCRYPTED_SECRET);
-                repo.write(
-                    &format!("{site}/kustomization.yaml"),
-                    "resources:\n- ../base\n- keys.yaml\n",
-                );
-            }
+            repo.append("leeward.yaml", "readSecrets: true\n");
+            allow_new_keys(repo);
             edit(repo);
         });
-        let local = &mut world.hosted.local;
-        let path = format!("{}:{}", local.temp_dir().display(), search_path().display());
-        local.set_env("PATH", &path);
-        local.set_env(
-            ADMINS,
-            &minio.endpoint().replace("//", "//maker:p@ss:word@"),
-        );
+        equip_job(&mut world, &minio.endpoint());
 
         let mut case = Self { world, minio };
-        // Like sops, the script gives another result each time.
-        let output = ENCRYPTED_SECRET.replace("[old]", "[$$]");
-        case.set_sops(&format!(
-            "cat >\"$0.input-$$\"\necho \"$@\" >>\"$0.arguments\"\necho \"{output}\""
-        ));
-        case.apply();
-        for index in 0..2 {
-            case.store_key(index, "sesame");
-            case.world.sites[index].schedule_backup(case.world.now);
+        for site in &case.world.sites {
+            site.schedule_backup(case.world.now);
         }
         case.complete_backups();
         refuse_key(&case.world);
@@ -85,61 +135,11 @@ impl RefusedKey {
         case
     }
 
-    fn set_sops(&self, script: &str) {
-        let path = self.world.hosted.local.temp_dir().join("sops");
-        std::fs::write(&path, format!("#!/bin/sh\n{script}\n")).unwrap();
-        std::fs::set_permissions(path, std::fs::Permissions::from_mode(0o755)).unwrap();
-    }
-
-    /// Deploys the clusters of `main`, but not their Secrets.
-    fn apply(&self) {
-        for site in &self.world.sites {
-            for document in
-                kustomize_build(&self.world.person.path().join(site.name)).split("\n---\n")
-            {
-                let object: Value = serde_yaml::from_str(document).unwrap();
-                if object["kind"] != "Secret" {
-                    site.apply(object);
-                }
-            }
-        }
-    }
-
-    fn store_key(&self, site: usize, access_key: &str) {
-        self.world.sites[site].api.put(json!({
-            "apiVersion": "v1",
-            "kind": "Secret",
-            "metadata": {"name": "keys", "namespace": "shop"},
-            "data": {"AWS_ACCESS_KEY_ID": STANDARD.encode(access_key), "AWS_SECRET_ACCESS_KEY": "c2VzYW1l"},
-        }));
-    }
-
     fn complete_backups(&mut self) {
         for site in &self.world.sites {
             site.run_backups(self.world.now, |_| None);
         }
         self.world.pass_minutes(5);
-    }
-
-    /// Asserts that every run of sops got the same key, and returns its two parts.
-    fn only_encrypted_key(&self) -> [String; 2] {
-        let mut inputs = BTreeSet::new();
-        for entry in self.world.hosted.local.temp_dir().read_dir().unwrap() {
-            let path = entry.unwrap().path();
-            if path.to_str().unwrap().contains("sops.input") {
-                inputs.insert(std::fs::read_to_string(path).unwrap());
-            }
-        }
-        assert_eq!(inputs.len(), 1);
-        let secret: Value = serde_yaml::from_str(inputs.first().unwrap()).unwrap();
-        ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"].map(|field| {
-            String::from_utf8(
-                STANDARD
-                    .decode(secret["data"][field].as_str().unwrap())
-                    .unwrap(),
-            )
-            .unwrap()
-        })
     }
 
     fn proposed_secrets(&self) -> [String; 2] {
@@ -194,7 +194,7 @@ fn the_collector_stays_off_until_its_secret_has_the_new_key() {
 
     let report = case.world.advance();
     report.assert_reasons(["approval"; 2]);
-    let key = case.only_encrypted_key();
+    let key = only_encrypted_key(&case.world);
     let arguments = case.world.hosted.local.read("../sops.arguments");
     let commits = case.world.hosted.origin.git(&["log", "-p", "--all"]);
     let contents = case.world.contents();
@@ -206,9 +206,9 @@ fn the_collector_stays_off_until_its_secret_has_the_new_key() {
     assert_eq!(case.world.contents(), contents);
 
     case.world.merge(&case.world.only_open_pull());
-    case.apply();
+    case.world.apply();
     case.world.advance().assert_reasons(["rollout"; 2]);
-    case.store_key(0, &key[0]);
+    case.world.sites[0].store_key(&key[0]);
     case.world.advance().assert_reasons(["backup", "rollout"]);
     for site in &case.world.sites {
         assert_eq!(site.backup_spec()["pitr"]["enabled"], false);
@@ -238,7 +238,7 @@ fn the_secrets_survive_repeated_proposals() {
         case.world.follow(command).success();
         assert_eq!(case.proposed_secrets(), secrets);
     }
-    case.only_encrypted_key();
+    only_encrypted_key(&case.world);
 
     case.push_comment("us/keys.yaml");
     for command in [key, propose] {
@@ -262,7 +262,7 @@ fn a_closed_proposal_returns_only_on_request_and_with_the_same_key() {
     case.world.follow(&hints[0]).success();
 
     case.world.advance().assert_reasons(["approval"; 2]);
-    case.only_encrypted_key();
+    only_encrypted_key(&case.world);
 }
 
 #[test_with::executable(kustomize || kubectl)]
@@ -298,7 +298,7 @@ fn no_key_is_created_if_it_cannot_be_encrypted() {
         ("true", "request-failed"),
         ("cat >&2; false", "request-failed"),
     ] {
-        case.set_sops(script);
+        set_sops(&case.world, script);
         let report = case.world.advance();
         report.assert_reasons([reason; 2]);
         assert!(!report.0.to_string().contains(&STANDARD.encode("leewar")));
@@ -327,7 +327,7 @@ fn no_key_is_created_while_a_site_is_down_or_a_secret_is_on_its_way() {
 fn without_permission_a_person_runs_one_command() {
     let mut case = RefusedKey::start(|repo| {
         repo.replace("leeward.yaml", "createKeys: true\n", "");
-        repo.replace("us/kustomization.yaml", "- keys.yaml\n", "");
+        repo.replace("us/kustomization.yaml", "  - keys.yaml\n", "");
         std::fs::remove_file(repo.path().join("us/keys.yaml")).unwrap();
     });
     let hints = case
@@ -363,8 +363,8 @@ fn without_permission_a_person_runs_one_command() {
 #[test]
 fn a_key_that_a_person_has_replaced_gets_its_rotation() {
     let mut case = RefusedKey::start(|_| {});
-    case.store_key(0, "by-hand");
-    case.store_key(1, "by-hand");
+    case.world.sites[0].store_key("by-hand");
+    case.world.sites[1].store_key("by-hand");
 
     case.world.advance().assert_reasons(["approval"; 2]);
     assert!(
@@ -373,7 +373,7 @@ fn a_key_that_a_person_has_replaced_gets_its_rotation() {
             .all(|secret| secret.contains("[old]"))
     );
     case.world.merge(&case.world.only_open_pull());
-    case.apply();
+    case.world.apply();
     case.world.advance().assert_reasons(["backup"; 2]);
 }
 
@@ -381,7 +381,7 @@ fn a_key_that_a_person_has_replaced_gets_its_rotation() {
 #[test]
 fn a_site_with_a_working_key_keeps_it() {
     let mut case = RefusedKey::start(|_| {});
-    case.store_key(1, "by-hand");
+    case.world.sites[1].store_key("by-hand");
 
     case.world.advance().assert_reasons(["approval"; 2]);
 
@@ -398,8 +398,8 @@ fn a_site_with_a_working_key_keeps_it() {
 fn a_replaced_key_without_a_collector_gets_one_backup() {
     let mut case =
         RefusedKey::start(|repo| repo.replace(MANIFEST, "enabled: true", "enabled: false"));
-    case.store_key(0, "by-hand");
-    case.store_key(1, "by-hand");
+    case.world.sites[0].store_key("by-hand");
+    case.world.sites[1].store_key("by-hand");
 
     for _ in 0..2 {
         case.world.advance().assert_reasons(["backup"; 2]);

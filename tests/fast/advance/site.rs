@@ -1,5 +1,7 @@
 //! One site of a [`super::world::World`]: a fake API server, and the work of its operator.
 
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
 use jiff::Timestamp;
 use serde_json::{Value, json};
 
@@ -7,6 +9,9 @@ use crate::support::kube_api::FakeKubeApi;
 use crate::support::live_cluster::{backup_pod, failed_container};
 use crate::support::merged_incident::{collector_deployment, collector_pod, running_since};
 use crate::support::two_sites::succeeded_backup;
+
+/// The access key with which every site starts.
+pub(crate) const FIRST_KEY: &str = "sesame";
 
 const CLUSTERS: &str = "perconaxtradbclusters";
 const BACKUPS: &str = "perconaxtradbclusterbackups";
@@ -21,13 +26,26 @@ pub(crate) struct Site {
 impl Site {
     pub(crate) fn start(name: &'static str) -> Self {
         let api = FakeKubeApi::start(Vec::new());
-        api.put(json!({
+        let site = Self { name, api };
+        site.store_key(FIRST_KEY);
+        site
+    }
+
+    /// Writes the Secret that all storages use.
+    pub(crate) fn store_key(&self, access_key: &str) {
+        self.api.put(json!({
             "apiVersion": "v1",
             "kind": "Secret",
             "metadata": {"name": "keys", "namespace": "shop"},
-            "data": {"AWS_ACCESS_KEY_ID": "c2VzYW1l", "AWS_SECRET_ACCESS_KEY": "c2VzYW1l"},
+            "data": {"AWS_ACCESS_KEY_ID": STANDARD.encode(access_key), "AWS_SECRET_ACCESS_KEY": "c2VzYW1l"},
         }));
-        Self { name, api }
+    }
+
+    pub(crate) fn has_first_key(&self) -> bool {
+        let secrets = self.api.objects("secrets");
+        secrets
+            .iter()
+            .any(|secret| secret["data"]["AWS_ACCESS_KEY_ID"] == STANDARD.encode(FIRST_KEY))
     }
 
     /// Returns the cluster `db`, which every site has.

@@ -77,6 +77,8 @@ pub(crate) struct World {
     /// It is a target only after [`Self::order_targets`].
     pub(crate) spare: Storage,
     pub(crate) now: Timestamp,
+    /// Whether the jobs clone only the newest commit of `main`.
+    pub(crate) has_shallow_clones: bool,
     clone_count: usize,
 }
 
@@ -124,6 +126,7 @@ impl World {
             new,
             spare: Storage::start(),
             now: NOW.parse().unwrap(),
+            has_shallow_clones: false,
             clone_count: 0,
         };
         world.apply();
@@ -233,7 +236,11 @@ impl World {
             .sibling(&format!("job-{}", self.clone_count));
         let url = self.hosted.local.git(&["remote", "get-url", "origin"]);
         let path = clone.path();
-        (self.hosted.local).git(&["clone", "-q", "--template=", &url, path.to_str().unwrap()]);
+        let mut git_args = vec!["clone", "-q", "--template=", &url, path.to_str().unwrap()];
+        if self.has_shallow_clones {
+            git_args.push("--depth=1");
+        }
+        self.hosted.local.git(&git_args);
 
         let mut command = clone.leeward_command(args);
         command.env("LEEWARD_NOW", self.now.to_string());
@@ -401,7 +408,7 @@ impl World {
         self.hosted.origin.git(&["branch", "-q", "-D", &pull.head]);
     }
 
-    /// Deploys `main` on both sites.
+    /// Deploys `main` on both sites, except for its Secrets.
     pub(crate) fn apply(&self) {
         for site in &self.sites {
             let folder = self.person.path().join(site.name);
@@ -415,7 +422,7 @@ impl World {
                 if object["kind"] == "HelmRelease" {
                     site.apply(self.render_chart(&object["spec"]["values"].to_string()));
                     site.apply_release(object);
-                } else {
+                } else if object["kind"] != "Secret" {
                     site.apply(object);
                 }
             }
