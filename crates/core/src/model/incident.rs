@@ -307,7 +307,8 @@ impl FoundIncident {
 
 impl Incident {
     /// Returns whether this incident replaces `earlier`. It does if it is a later incident of the
-    /// same cluster, and it redirects or edits a storage that `earlier` still uses.
+    /// same cluster, and it redirects or edits a storage that `earlier` still uses, or if its
+    /// cleanup ends `earlier` too.
     pub fn supersedes(&self, earlier: &Self) -> bool {
         // A planned move still uses its original storages until it has switched its schedules.
         let is_pending_move = earlier.action == Action::Move && !earlier.writes_to_target();
@@ -317,11 +318,27 @@ impl Incident {
                 || (is_pending_move && earlier.affected.storages.contains(storage))
         };
 
+        let changes_used_storage = (self.action.is_in_place() || self.writes_to_target())
+            && self.affected.storages.iter().any(was_in_use);
+
         self.cluster.is_same_cluster(&earlier.cluster)
             && self.id != earlier.id
             && self.opened_at > earlier.opened_at
-            && (self.action.is_in_place() || self.writes_to_target())
-            && self.affected.storages.iter().any(was_in_use)
+            && (changes_used_storage || self.has_left_target_of(earlier))
+    }
+
+    /// Returns whether this outage came before the cleanup of `earlier`, and both have failed back
+    /// from the same storage. Only the earlier overlay defines that storage, so they end together.
+    #[doc(hidden)]
+    pub fn has_left_target_of(&self, earlier: &Self) -> bool {
+        let has_failed_back =
+            |incident: &Self| incident.action.is_outage() && incident.stage == Stage::Failback;
+        let is_shared = |storage| earlier.destination.storages.contains(storage);
+
+        self.opened_at > earlier.opened_at
+            && has_failed_back(self)
+            && has_failed_back(earlier)
+            && self.destination.storages.iter().any(is_shared)
     }
 
     /// Returns whether this incident affects a storage that `earlier` sent backups or binlogs to.

@@ -17,7 +17,8 @@ use crate::workflow::recovery::overlay::removal::remove_overlay;
 impl PlanContext<'_> {
     /// Removes and returns the overlays of earlier incidents, if the overlay of `id` does not build
     /// without them. A cleanup moves the changes of `id` into the manifests, and after that the
-    /// earlier overlays could no longer be cleaned up on their own.
+    /// earlier overlays could no longer be cleaned up on their own. After a failback, the
+    /// prerequisites are the overlays that have left the same target.
     pub(super) fn remove_prerequisite_overlays(
         &self,
         id: &IncidentId,
@@ -36,7 +37,10 @@ impl PlanContext<'_> {
                 overlay.incident.id != current.id && overlay.incident.opened_at <= current.opened_at
             });
             earlier.sort_by_key(|overlay| &overlay.incident.opened_at);
-            if earlier.is_empty() || current.stage == Stage::Failback {
+            if current.stage == Stage::Failback {
+                earlier.retain(|overlay| current.has_left_target_of(&overlay.incident));
+            }
+            if earlier.is_empty() {
                 continue;
             }
 
@@ -49,7 +53,9 @@ impl PlanContext<'_> {
                     .try_for_each(|overlay| remove_overlay(overlay, &host, self.files, changes))
             };
 
-            let depends_on_earlier = if root.is_values_file() {
+            let depends_on_earlier = if current.stage == Stage::Failback {
+                true
+            } else if root.is_values_file() {
                 (earlier.iter()).any(|overlay| current.affects_target_of(&overlay.incident))
             } else if self.expects_renamed_schedule(&cluster.root, merged, &earlier)? {
                 true

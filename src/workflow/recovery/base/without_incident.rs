@@ -229,16 +229,13 @@ impl PlanContext<'_> {
             .find(|merged| merged.incident.id == id.as_str())
     }
 
-    /// Refuses to undo an edit of a values file that a later incident has edited further. Unlike for an
-    /// overlay, no build would notice that.
+    /// Refuses to undo an edit of a values file that a later incident has edited further, or to remove
+    /// the target of a later incident. No build would notice either.
     fn check_is_last_edit(&self, merged: &FoundIncident) -> Result<(), Failure> {
         let incident = &merged.incident;
         let cluster = incident.cluster.id();
         let is_values_file =
             (self.roots.get(&cluster.root)).is_some_and(|built| built.root.is_values_file());
-        if !is_values_file {
-            return Ok(());
-        }
 
         let others = self
             .incidents_of(&cluster)
@@ -246,7 +243,10 @@ impl PlanContext<'_> {
             .map(|other| &other.incident);
         let later = others
             .filter(|other| {
-                other.opened_at > incident.opened_at && other.affects_target_of(incident)
+                let edits_further = is_values_file
+                    && other.opened_at > incident.opened_at
+                    && other.affects_target_of(incident);
+                edits_further || other.has_left_target_of(incident)
             })
             .max_by_key(|other| &other.opened_at);
         later.map_or(Ok(()), |later| {

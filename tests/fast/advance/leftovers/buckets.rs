@@ -114,3 +114,26 @@ fn binlogs_stay_if_a_backup_or_another_cluster_may_need_them() {
     assert_mentions(&us["fact"], "that folder was not read");
     assert!(!us.to_string().contains("rclone"), "{us}");
 }
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn an_outage_before_the_cleanup_ends_together_with_the_first() {
+    let mut stored = StoredWorld::with_s3_target();
+    let first_commit = stored.world.person.rev_parse("main");
+    stored.play_outage();
+    let report = stored.play_outage();
+    for folder in ["binlogs", "binlogs-2"] {
+        let command = format!("rclone delete :s3:dr/eu/db/{folder}/ ");
+        assert_mentions(&report.clusters()[0]["hints"][0], &command);
+    }
+
+    let world = &mut stored.world;
+    assert!(world.run_deletions(&report));
+    let alone = world.follow("leeward plan --incident old-1122 --stage cleanup");
+    assert!(alone.stderr.contains("--incident old-1122-2"), "{alone:?}");
+
+    world.advance().assert_reasons(["approval"; 2]);
+    world.merge_and_apply();
+    assert_eq!(world.advance().state(), "idle");
+    assert_eq!(world.person.git(&["diff", &first_commit, "main"]), "");
+}
