@@ -85,7 +85,12 @@ fn find_reason_to_wait(
     let current = &tasks[members[0]].incident?.incident;
     let is_at_same_stage = |task: &&Task<'_>| {
         (task.incident).is_some_and(|open| {
-            open.incident.id == current.id && open.incident.stage == current.stage
+            // A cluster without point-in-time recovery fails back from stage protect.
+            let fail_back_together = stage == Stage::Failback
+                && current.writes_to_target()
+                && open.incident.writes_to_target();
+            open.incident.id == current.id
+                && (open.incident.stage == current.stage || fail_back_together)
         })
     };
     let others = tasks

@@ -58,9 +58,11 @@ pub(crate) fn advance_goes_to_the_buffer_then_to_the_target_then_home(testbed: &
     sites.advance_until("no-failure");
     sites.assert_files_restored();
     let stages: Vec<&str> = sites.merged.iter().map(stage).collect();
+    let titles: Vec<&Value> = sites.merged.iter().map(|pull| &pull["title"]).collect();
     assert_eq!(
         stages,
-        ["protect", "protect", "resume", "failback", "cleanup"]
+        ["protect", "protect", "resume", "failback", "cleanup"],
+        "{titles:#?}"
     );
 
     // The collector has caught up on A, so no time of the outage is lost.
