@@ -66,8 +66,10 @@ pub(crate) fn the_printed_commands_delete_a_volume(testbed: &Testbed) {
     let pxc = &env.eu.pxc;
     let kubectl = format!("kubectl --context eu -n {}", pxc.namespace);
     let list_backups = || -> Value {
-        let command =
-            format!("leeward backups --cluster eu:{CLUSTER} --storage buffer --format json");
+        let command = format!(
+            "leeward backups --cluster eu:{}/{CLUSTER} --storage buffer --format json",
+            pxc.namespace
+        );
         serde_json::from_str(&env.run_script(&command)).unwrap()
     };
 
