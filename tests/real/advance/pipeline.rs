@@ -54,7 +54,11 @@ impl Pipeline<'_> {
         env.run_script("leeward init --base draft");
         let draft: Value = serde_yaml::from_str(&env.read_file("leeward.yaml")).unwrap();
         let config: Value = serde_json::from_str(&config).unwrap();
-        assert_eq!(draft["clusters"], config["clusters"]);
+        let mut expected = config["clusters"].clone();
+        for entry in expected.as_object_mut().unwrap().values_mut() {
+            entry["targets"] = json!({"buffer": {"type": "filesystem", "size": "1G"}});
+        }
+        assert_eq!(draft["clusters"], expected);
         assert!(!env.read_file("leeward.yaml").contains("chosen by its name"));
         env.run_script("rm leeward.yaml && git switch -q -c setup main");
 
