@@ -83,7 +83,7 @@ pub(super) struct ClusterFailure<'a> {
     pub(super) report: DiagnosisReport,
 }
 
-/// What a run does about a refused key without a person.
+/// The step that `advance` takes for a refused key.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum KeyStep {
     Create,

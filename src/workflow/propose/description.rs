@@ -39,8 +39,8 @@ pub(super) fn marker_of(recovery: &Recovery) -> Marker {
     Marker::new(&recovery.plan.incident, recovery.plan.stage).with_plan(&recovery.plan.identity())
 }
 
-/// Returns what a refresh cannot find out again, or `None` if the plan rests on neither a diagnosis
-/// nor a probe. `added` are the findings that the caller has added to the plan.
+/// Returns the results of the diagnosis and the probes, which a refresh does not repeat, or `None` if
+/// there are none. `added` are the findings that the caller has added to the plan.
 pub(super) fn collect_evidence(
     recovery: &Recovery,
     request: &RecoveryRequest,

@@ -21,7 +21,7 @@ use crate::verify::{ProofCriteria, TestBackup};
 /// Keeps the name of a test backup within what old operators use for its Job.
 const DIGEST_CHARS: usize = 8;
 
-/// What a probe with the current content of the Secret shows.
+/// The result of probing the storage with the key that is now in the Secret.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum KeyState {
     /// The storage refuses that key too.

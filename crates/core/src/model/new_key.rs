@@ -1,4 +1,4 @@
-//! What Git records about a key that is proposed together with its rotation.
+//! The record in `incident.yaml` of the new key that a rotation delivers.
 
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};

@@ -107,7 +107,7 @@ impl<'a> TargetCandidate<'a> {
         }
     }
 
-    /// Returns what speaks against the target. Each message names it.
+    /// Returns the problems of the plan or the probe. Each message names the target.
     fn problems(&self) -> Vec<Finding> {
         let refusal = |reason: &str| {
             let target = &self.rehearsal.target;
