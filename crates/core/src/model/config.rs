@@ -9,6 +9,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::cluster::ClusterId;
+use super::declared_sources::DeclaredSources;
 use super::helm::version::ChartVersion;
 use super::name::{closest_name, parse_object_name};
 use super::path::RepoPath;
@@ -77,9 +78,19 @@ pub struct Config {
     /// Files of Helm values whose release the repository does not show.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub helm_values: Vec<HelmValuesEntry>,
+    /// Folders that are deployed with Kustomize, although no Flux or Argo CD object in the
+    /// repository shows it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub deployed_roots: Vec<String>,
+    /// Files and folders that look like the source of a cluster, but are not deployed. An entry
+    /// has no effect on what a Flux or Argo CD object in the repository deploys.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub not_clusters: Vec<String>,
     /// The keys of `clusters`, indexed by [`Self::parse`].
     #[serde(skip)]
     selectors: SelectorIndex,
+    #[serde(skip)]
+    sources: DeclaredSources,
 }
 
 /// The type of a service that hosts Git repositories and pull requests.
@@ -200,6 +211,7 @@ impl Config {
         }
 
         config.validate_target_order()?;
+        config.sources = DeclaredSources::parse(&config.deployed_roots, &config.not_clusters)?;
         config.selectors = SelectorIndex::new(config.clusters.keys());
         Ok(config)
     }
@@ -235,6 +247,12 @@ impl Config {
     fn all_targets(&self) -> impl Iterator<Item = (&String, &TargetEntry)> {
         let own = self.clusters.values().flat_map(|entry| &entry.targets);
         self.targets.iter().chain(own)
+    }
+
+    /// Returns the paths of `deployedRoots` and `notClusters`.
+    #[doc(hidden)]
+    pub fn sources(&self) -> &DeclaredSources {
+        &self.sources
     }
 
     /// Returns whether `targetOrder` chooses among the targets.

@@ -10,6 +10,10 @@ pub(crate) mod cause;
 pub mod cluster;
 pub mod config;
 pub mod cron;
+#[doc(hidden)]
+pub mod declared_sources;
+#[doc(hidden)]
+pub mod deployer;
 pub mod duration;
 pub mod finding;
 pub mod git_address;
