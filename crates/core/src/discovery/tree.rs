@@ -56,19 +56,33 @@ impl<'a> IndexedTree<'a> {
         paths: &'a [(String, Entry)],
         remotes: &[String],
     ) -> anyhow::Result<Self> {
+        let config = read_config(files)?.unwrap_or_default();
+        Self::read_with_config(files, paths, remotes, &config)
+    }
+
+    /// Like [`Self::read`], but uses `config` instead of the tree's own `leeward.yaml`.
+    ///
+    /// # Errors
+    /// Fails when a file cannot be read.
+    #[doc(hidden)]
+    pub fn read_with_config(
+        files: &'a dyn Files,
+        paths: &'a [(String, Entry)],
+        remotes: &[String],
+        config: &Config,
+    ) -> anyhow::Result<Self> {
         let scan = TreeScan::read(files, paths)?;
         let graph = IncludeGraph::build(&scan)?;
         let owners = find_owners(&scan, remotes, &graph)?;
         let ignore = SourceIgnore::read(&scan)?;
         let cluster_files = scan.clusters.iter().map(|file| file.path.clone()).collect();
-        let config = read_config(files)?.unwrap_or_default();
 
         let mut tree = Self {
             allows_outside_files: owners.allows_outside_files
                 || config.load_restrictor == Some(LoadRestrictor::None),
-            configured_roots: list_configured_roots(&config),
+            configured_roots: list_configured_roots(config),
             helm_errors: HelmErrors::default(),
-            declared_releases: config.helm_values,
+            declared_releases: config.helm_values.clone(),
             releases: BTreeMap::new(),
             paths,
             scan,
