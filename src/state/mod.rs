@@ -14,6 +14,7 @@ pub(crate) mod credentials_file;
 pub(crate) mod deployment;
 pub(crate) mod incidents;
 mod options;
+pub(crate) mod provenance;
 pub(crate) mod settings;
 mod shared_repository;
 pub(crate) mod sites;

@@ -55,6 +55,8 @@ pub mod model;
 pub mod next;
 pub mod plan;
 pub mod preview;
+#[doc(hidden)]
+pub mod provenance;
 pub mod publish;
 pub mod readiness;
 pub mod redact;

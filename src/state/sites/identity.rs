@@ -50,6 +50,7 @@ pub fn check_identity(
     let wanted: Vec<ReadRequest> = fleet
         .controller_objects(id)
         .into_iter()
+        .chain(fleet.live_owner(id, live))
         .map(|id| ReadRequest {
             id,
             detail: ReadDetail::Whole,

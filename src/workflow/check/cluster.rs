@@ -206,7 +206,10 @@ impl<'a> Checker<'a> {
             .and_then(|access| access.context.as_deref());
         ClusterIdentity {
             cluster: id.to_string(),
-            name: rehearsed.display_name.clone(),
+            name: rehearsed
+                .cluster
+                .describe_unnamed()
+                .unwrap_or_else(|| rehearsed.display_name.clone()),
             context: self
                 .rehearsal
                 .config

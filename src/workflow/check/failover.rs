@@ -7,7 +7,7 @@ use crate::integrity::Unchecked;
 use crate::model::backup::Storage;
 use crate::readiness::{
     CheckKind, CheckResult, KeyExpiry, OutageRehearsal, ProvenRecovery, Readiness,
-    check_certificate, check_key_expiry, check_missing_target, check_storage_class,
+    check_certificate, check_key_expiry, check_missing_target, check_source, check_storage_class,
     check_target_choice, check_write,
 };
 use crate::s3::TlsTrust;
@@ -40,6 +40,16 @@ impl FailoverCheck<'_> {
         } = self.rehearsed;
         let spec = &cluster.backup;
 
+        let plan_command = self
+            .checker
+            .request
+            .plan_command()
+            .flag(Flag::CLUSTER, &cluster.id);
+        let source = check_source(&self.rehearsed.provenance, &plan_command);
+        if source.state.is_problem() {
+            return vec![source.skip_dependent(CheckKind::Plan), source];
+        }
+
         let mut results: Vec<CheckResult> = storages_without_target
             .iter()
             .map(|name| check_missing_target(spec, &spec.storages[name], !outages.is_empty()))
@@ -60,6 +70,7 @@ impl FailoverCheck<'_> {
         } else if let Err(obstacle) = &self.live {
             results.push(CheckKind::Forge.prevented_by(obstacle));
         }
+        results.push(source);
         results
     }
 

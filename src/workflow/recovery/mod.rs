@@ -60,6 +60,7 @@ use checks::nested_roots::refuse_roots_in_plain_folders;
 use cleanup::prove_cleanup;
 use evidence::leftover_binlogs::check_leftover_binlogs;
 use evidence::live_backups::LiveBackups;
+use evidence::provenance::find_provenances;
 use evidence::site::check_sites;
 use inputs::{collect_subjects, planner_request};
 use overlay::editor::RebuiltCluster;
@@ -237,7 +238,8 @@ pub(crate) fn plan_with_key(
     add_installation_findings(&state, &mut plan)?;
     let last_backups = check_sites(&state, &live, &mut plan, now)?;
 
-    let mut findings = state.findings.clone();
+    let mut findings = plan.check_sources(&find_provenances(&state, &live, &ids)?);
+    findings.extend(state.findings.iter().cloned());
     let mut neighbours = Neighbours::default();
     let mut proven = None;
     if !plan.is_refused() {

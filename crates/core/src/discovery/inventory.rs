@@ -38,9 +38,15 @@ pub struct Inventory {
     #[doc(hidden)]
     pub gaps: Gaps,
     installations: BTreeMap<RepoPath, Vec<Installation>>,
+    address_assumptions: BTreeMap<RepoPath, String>,
 }
 
 impl Inventory {
+    /// Returns the doubt whether an owner of the root deploys this repository or another one.
+    pub(crate) fn address_assumption(&self, root: &RepoPath) -> Option<&String> {
+        self.address_assumptions.get(root)
+    }
+
     /// Returns the known installations of a root.
     pub fn installations(&self, root: &RepoPath) -> &[Installation] {
         self.installations
@@ -79,6 +85,7 @@ impl IndexedTree<'_> {
         let paths: BTreeSet<RepoPath> = roots.iter().map(|root| root.path.clone()).collect();
 
         let mut installations: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        let mut address_assumptions = BTreeMap::new();
         for sync in self.owners.all_syncs() {
             let mut deployed = BTreeSet::from_iter(self.kustomizations_built_by(sync, &paths));
             // The deployed folder can also be a root without a kustomization.
@@ -87,6 +94,11 @@ impl IndexedTree<'_> {
             let sync_spec = &sync.spec;
             let is_template = sync_spec.is_generated && has_template_destination(sync_spec);
             for root in deployed {
+                if self.owners.reports_assumptions
+                    && let Some(assumption) = sync.assumption()
+                {
+                    address_assumptions.insert(root.clone(), assumption);
+                }
                 installations.entry(root).or_default().push(Installation {
                     site: sync_spec.site.clone(),
                     owner: sync_spec.owner.clone(),
@@ -115,6 +127,7 @@ impl IndexedTree<'_> {
             unmanaged,
             gaps,
             installations,
+            address_assumptions,
         })
     }
 

@@ -33,6 +33,7 @@ mod hierarchy;
 mod incident;
 mod inventory;
 pub mod kustomization;
+pub(crate) mod live_owner;
 mod manifest_file;
 mod owners;
 mod plain;

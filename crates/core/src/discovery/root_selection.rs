@@ -94,8 +94,7 @@ struct RootSelection<'a> {
     /// Top-level kustomizations that were passed over because a controller deploys their cluster
     /// from another folder.
     skipped_kustomizations: BTreeSet<RepoPath>,
-    /// Notes about sources that are only assumed to be this repository.
-    assumptions: BTreeSet<String>,
+
     /// The folders without a kustomization that have already been listed.
     plain_folders: BTreeSet<RepoPath>,
 }
@@ -110,7 +109,6 @@ impl<'a> RootSelection<'a> {
             unreadable_roots: BTreeMap::new(),
             unreached_manifests: Vec::new(),
             skipped_kustomizations: BTreeSet::new(),
-            assumptions: BTreeSet::new(),
             plain_folders: BTreeSet::new(),
         };
 
@@ -191,7 +189,6 @@ impl<'a> RootSelection<'a> {
         let owner = sync.owner(self.tree.scan.files)?;
         if let Some(root) = self.get_or_add_root(folder) {
             root.add_owner(owner);
-            self.assumptions.extend(sync.assumption());
         }
         Ok(())
     }
@@ -216,9 +213,6 @@ impl<'a> RootSelection<'a> {
             }
         }
 
-        if self.roots.contains_key(folder) {
-            self.assumptions.extend(sync.assumption());
-        }
         Ok(())
     }
 
@@ -339,19 +333,11 @@ impl<'a> RootSelection<'a> {
     }
 
     fn findings(&self) -> Vec<Finding> {
-        let has_owned_root = self.roots.values().any(|root| root.owner.is_some());
         let mut findings: Vec<Finding> = self
             .roots
             .values()
-            .filter_map(|root| ownership_finding(root, has_owned_root))
+            .filter_map(warn_several_owners)
             .collect();
-        if self.tree.owners.reports_assumptions {
-            findings.extend(
-                self.assumptions
-                    .iter()
-                    .map(|message| Finding::note(ids::SOURCE_ASSUMED, message.clone())),
-            );
-        }
 
         findings.extend(self.unreadable_roots.iter().map(|(folder, failure)| {
             let message = format!("`{folder}` is left out: {}", failure.message);
@@ -393,21 +379,8 @@ impl<'a> RootSelection<'a> {
     }
 }
 
-/// Reports a kustomization that has no owner, or a root that has several.
-fn ownership_finding(root: &Root, has_owned_root: bool) -> Option<Finding> {
+fn warn_several_owners(root: &Root) -> Option<Finding> {
     let path = &root.path;
-    if root.owner.is_none() && root.kustomization.is_some() {
-        let message = format!(
-            "no Flux Kustomization or Argo CD Application deploys `{path}`: assuming that something else does, since no kustomization includes it"
-        );
-        // If Git has the owners of other clusters, this one's may have a mistyped path.
-        return Some(if has_owned_root {
-            Finding::warn(ids::ROOT_UNOWNED, message)
-        } else {
-            Finding::note(ids::ROOT_UNOWNED, message)
-        });
-    }
-
     if root.other_owners.is_empty() {
         return None;
     }

@@ -10,16 +10,20 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 use super::ServerFacts;
+use crate::discovery::live_owner::LiveSync;
 use crate::discovery::{Controller, Owner, Root, deploys_remotely};
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::cluster::Cluster;
+use crate::model::deployer::{self, Deployer};
 use crate::model::live::ReadResult;
 use crate::model::object::{Object, ObjectId};
+use crate::model::path::RepoPath;
 use crate::preview::is_different_owner;
 
 /// The properties in Git that can distinguish two clusters with the same name.
 #[derive(Debug, Default)]
 pub(super) struct ClusterFingerprint {
+    root: Option<RepoPath>,
     pub(super) locations: BTreeSet<String>,
     pub(super) owners: Vec<Owner>,
     /// The `HelmRelease` or Application that installs the cluster.
@@ -34,6 +38,7 @@ impl ClusterFingerprint {
                 id,
                 value: manifest.clone(),
             }),
+            root: Some(root.path.clone()),
             locations: locations(&cluster.backup),
             owners: root.owners().cloned().collect(),
         }
@@ -114,6 +119,9 @@ impl<'a> IdentityEvidence<'a> {
     fn ownership(&self, cluster: &ClusterFingerprint) -> Ownership {
         let live_cluster = &self.facts.cluster.value;
         let Some(installer) = &cluster.installer else {
+            if cluster.owners.is_empty() && self.live_owner_applies(cluster) {
+                return Ownership::Confirmed;
+            }
             return self.ownership_of(live_cluster, &cluster.owners);
         };
 
@@ -138,6 +146,18 @@ impl<'a> IdentityEvidence<'a> {
             Some(_) if !deploys_remotely(&installer.value) => Ownership::Refuted,
             Some(_) | None => Ownership::Unknown,
         }
+    }
+
+    /// Returns whether the owner that the live cluster names has the root of `cluster` as its path.
+    fn live_owner_applies(&self, cluster: &ClusterFingerprint) -> bool {
+        let id = Deployer::from_object(&self.facts.cluster.value).controller_id();
+        let Some(owner) = id.and_then(|id| self.find_live(&id)) else {
+            return false;
+        };
+        LiveSync::from_owner(owner)
+            .iter()
+            .flat_map(LiveSync::folder)
+            .any(|folder| Some(folder) == cluster.root)
     }
 
     /// Returns whether one of `owners` applies the live `object`.
@@ -166,30 +186,26 @@ impl<'a> IdentityEvidence<'a> {
 
 /// Returns the name of the Kustomization or Application that the controller recorded in a live
 /// object.
-fn tracked_by(object: &Value, controller: Controller) -> Option<&str> {
-    let metadata = &object["metadata"];
-    match controller {
-        Controller::Flux => metadata["labels"]["kustomize.toolkit.fluxcd.io/name"].as_str(),
-        Controller::ArgoCd => {
-            // The format is `[NAMESPACE_]APPLICATION:GROUP/KIND:NAMESPACE/NAME`.
-            let tracking_id = metadata["annotations"]["argocd.argoproj.io/tracking-id"].as_str()?;
-            tracking_id.split(':').next()?.rsplit('_').next()
-        }
-    }
+fn tracked_by(object: &Value, controller: Controller) -> Option<String> {
+    let reference = match controller {
+        Controller::Flux => deployer::flux_kustomization(object),
+        Controller::ArgoCd => deployer::application(object),
+    };
+    Some(reference?.name)
 }
 
 /// Returns the name of the installer that a live cluster records, if it is of the kind of `id`.
-fn tracked_installer<'a>(cluster: &'a Value, id: &ObjectId) -> Option<&'a str> {
+fn tracked_installer(cluster: &Value, id: &ObjectId) -> Option<String> {
     if id.kind == "Application" {
         tracked_by(cluster, Controller::ArgoCd)
     } else {
-        cluster["metadata"]["labels"]["helm.toolkit.fluxcd.io/name"].as_str()
+        Some(deployer::flux_helm_release(cluster)?.name)
     }
 }
 
 fn names_other_installer(cluster: &Value, id: &ObjectId) -> bool {
-    let namespace = cluster["metadata"]["labels"]["helm.toolkit.fluxcd.io/namespace"].as_str();
-    let has_other_namespace = namespace.is_some() && namespace != id.namespace.as_deref();
+    let namespace = deployer::flux_helm_release(cluster).and_then(|release| release.namespace);
+    let has_other_namespace = namespace.is_some() && namespace != id.namespace;
 
     has_other_namespace || tracked_installer(cluster, id).is_some_and(|name| name != id.name)
 }

@@ -13,6 +13,7 @@ use crate::discovery::Root;
 use crate::failure::{Failure, refused};
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::config::Config;
+use crate::model::deployer::Deployer;
 use crate::model::live::ReadResult;
 use crate::model::object::{Object, ObjectId};
 use crate::model::observed::ClusterState;
@@ -170,6 +171,16 @@ impl Fleet {
             .map(|owner| Object::new(owner.manifest.clone()).id)
             .chain(installer.map(|installer| installer.id.clone()))
             .collect()
+    }
+
+    /// Returns the owner that a live object names, if Git has none that could tell `id` from clusters
+    /// with the same name.
+    #[doc(hidden)]
+    pub fn live_owner(&self, id: &ClusterId, live: &ClusterState) -> Option<ObjectId> {
+        if !self.fingerprint(id)?.owners.is_empty() || !self.has_name_clash(id) {
+            return None;
+        }
+        Deployer::from_object(&live.value).controller_id()
     }
 
     /// Checks that `leeward.yaml` does not give the cluster a context other than `context`.

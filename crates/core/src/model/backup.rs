@@ -177,6 +177,15 @@ impl PitrSpec {
 }
 
 impl Storage {
+    /// Returns whether a storage of a live cluster is this storage from Git.
+    pub(crate) fn matches_live(&self, live: &Self) -> bool {
+        match self.resolved_location() {
+            Some(location) => live.location() == Some(location),
+            // A volume has no location, and one with a Flux variable cannot be compared.
+            None => live.name == self.name,
+        }
+    }
+
     /// Returns whether this storage writes to volumes.
     pub fn is_volume(&self) -> bool {
         self.kind() == "filesystem"

@@ -92,6 +92,23 @@ pub struct Cluster {
 }
 
 impl Cluster {
+    /// Returns the words that stand for the cluster in reports, if its name is unknown.
+    #[doc(hidden)]
+    pub fn describe_unnamed(&self) -> Option<String> {
+        let file = self.backup_source.location()?.file.as_ref()?;
+        self.is_unnamed()
+            .then(|| format!("the cluster of {}", file.path))
+    }
+
+    /// Returns whether the cluster comes from a values file without a known release. The name in its
+    /// id is then only a placeholder.
+    #[doc(hidden)]
+    pub fn is_unnamed(&self) -> bool {
+        self.backup_source
+            .release()
+            .is_some_and(|release| release.is_name_assumed)
+    }
+
     /// Parses a built object, or returns `None` if it is not a cluster. Fails if its name,
     /// namespace or backup settings are invalid.
     pub fn from_object(

@@ -78,8 +78,8 @@ pub struct Config {
     /// Files of Helm values whose release the repository does not show.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub helm_values: Vec<HelmValuesEntry>,
-    /// Folders that are deployed with Kustomize, although no Flux or Argo CD object in the
-    /// repository shows it.
+    /// Roots that are deployed, although no Flux or Argo CD object in the repository shows it. A
+    /// folder has to be deployed by a tool that builds its kustomization.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub deployed_roots: Vec<String>,
     /// Files and folders that look like the source of a cluster, but are not deployed. An entry
@@ -136,7 +136,20 @@ pub struct HelmValuesEntry {
 }
 
 impl HelmValuesEntry {
-    fn validate(&self) -> Result<(), Failure> {
+    #[doc(hidden)]
+    pub fn new(file: &RepoPath, release: &str, namespace: &str) -> Self {
+        Self {
+            file: file.to_string(),
+            release: release.to_owned(),
+            namespace: namespace.to_owned(),
+            key: None,
+            chart_version: None,
+            inherits: Vec::new(),
+        }
+    }
+
+    #[doc(hidden)]
+    pub fn validate(&self) -> Result<(), Failure> {
         for path in self.inherits.iter().chain([&self.file]) {
             RepoPath::parse(path)?;
         }

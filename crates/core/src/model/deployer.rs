@@ -4,6 +4,8 @@ use std::fmt;
 
 use serde_json::Value;
 
+use super::object::ObjectId;
+
 const FLUX_KUSTOMIZE_GROUP: &str = "kustomize.toolkit.fluxcd.io";
 const FLUX_HELM_GROUP: &str = "helm.toolkit.fluxcd.io";
 const EVEREST_GROUP: &str = "everest.percona.com";
@@ -53,6 +55,35 @@ impl Deployer {
             .or_else(|| helm_release(object).map(Self::HelmRelease))
             .or_else(|| spec_manager(object).map(|name| Self::FieldManager(name.to_owned())))
             .unwrap_or(Self::Unknown)
+    }
+
+    /// Returns the Kustomization or Application, if the deployer is one.
+    pub fn controller_id(&self) -> Option<ObjectId> {
+        let (reference, group, version, kind, default_namespace) = match self {
+            Self::FluxKustomization(reference) => (
+                reference,
+                FLUX_KUSTOMIZE_GROUP,
+                "v1",
+                "Kustomization",
+                "flux-system",
+            ),
+            Self::Application(reference) => (
+                reference,
+                "argoproj.io",
+                "v1alpha1",
+                "Application",
+                "argocd",
+            ),
+            _ => return None,
+        };
+        let namespace = reference.namespace.as_deref().unwrap_or(default_namespace);
+        Some(ObjectId::namespaced(
+            group,
+            version,
+            kind,
+            namespace,
+            &reference.name,
+        ))
     }
 }
 
@@ -111,6 +142,27 @@ pub fn application(object: &Value) -> Option<Reference> {
         namespace,
         name: name.to_owned(),
     })
+}
+
+/// Returns the object that `sourceRef` of a Flux Kustomization names.
+pub(crate) fn flux_source_id(kustomization: &Value) -> Option<ObjectId> {
+    let source = kustomization.pointer("/spec/sourceRef")?;
+    let kind = non_empty(&source["kind"])?;
+    let name = non_empty(&source["name"])?;
+    let namespace =
+        non_empty(&source["namespace"]).or(non_empty(&kustomization["metadata"]["namespace"]))?;
+
+    Some(ObjectId::namespaced(
+        "source.toolkit.fluxcd.io",
+        "v1",
+        kind,
+        namespace,
+        name,
+    ))
+}
+
+fn non_empty(value: &Value) -> Option<&str> {
+    value.as_str().filter(|text| !text.is_empty())
 }
 
 /// Helm charts set Argo CD's default label too, so it counts only with Argo CD's field manager.

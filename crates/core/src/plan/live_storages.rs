@@ -15,21 +15,13 @@ pub fn has_storages_of_git(live: &BackupSpec, git: &BackupSpec) -> bool {
         live.storages
             .values()
             .filter(|storage| is_compared(live, storage))
-            .any(|live_storage| is_same_storage(live_storage, git_storage))
+            .any(|live_storage| git_storage.matches_live(live_storage))
     };
 
     git.storages
         .values()
         .filter(|storage| is_compared(git, storage))
         .all(is_live)
-}
-
-fn is_same_storage(live: &Storage, git: &Storage) -> bool {
-    match git.resolved_location() {
-        Some(location) => live.location() == Some(location),
-        // A volume has no location, and one with a Flux variable cannot be compared.
-        None => live.name == git.name,
-    }
 }
 
 #[cfg(test)]

@@ -31,6 +31,7 @@ mod schedule_name;
 pub mod selection;
 mod site_check;
 mod site_folder;
+mod sources;
 mod stage;
 #[cfg(test)]
 mod tests;

@@ -242,7 +242,7 @@ fn missing_target(storage: &Storage) -> CheckResult {
 
 /// The planner's hints are for `plan` and `propose`. `check` lacks their flags, and must not suggest
 /// opening an incident.
-fn adapt_hint(id: &str, hint: Option<&Hint>, plan_command: &SuggestedCommand) -> Hint {
+pub(super) fn adapt_hint(id: &str, hint: Option<&Hint>, plan_command: &SuggestedCommand) -> Hint {
     let plan = plan_command.clone();
     match hint {
         _ if id == ids::BUFFER_CAPACITY => {

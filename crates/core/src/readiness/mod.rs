@@ -13,6 +13,7 @@ mod restore;
 mod result;
 mod schedule;
 mod silence;
+mod source;
 mod storage_class;
 mod target;
 mod target_choice;
@@ -32,6 +33,8 @@ pub use result::{CheckKind, CheckResult, Question, Readiness};
 pub use schedule::{check_backup_age, check_schedules, missing_schedule};
 #[doc(hidden)]
 pub use silence::{ExpectedActivity, UploadSample};
+#[doc(hidden)]
+pub use source::{check_source, warn_assumed_source};
 pub use storage_class::check_storage_class;
 pub use target::{judge_target, judge_volume_target, unchecked_target};
 #[doc(hidden)]

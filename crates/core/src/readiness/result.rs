@@ -103,13 +103,15 @@ pub enum CheckKind {
     Certificate,
     /// The token may open a pull request.
     Forge,
+    /// The files that a recovery changes are what deploys the cluster.
+    Source,
 }
 
 impl_as_str! { CheckKind:
     Backup "backup", Schedule "schedule", Binlogs "binlogs", Storage "storage",
     Target "target", Plan "plan",
     Objects "objects", Access "access", Write "write", KeyExpiry "key-expiry",
-    Certificate "certificate", Forge "forge"
+    Certificate "certificate", Forge "forge", Source "source"
 }
 
 impl CheckKind {
@@ -123,7 +125,8 @@ impl CheckKind {
             | Self::Write
             | Self::KeyExpiry
             | Self::Certificate
-            | Self::Forge => Question::Failover,
+            | Self::Forge
+            | Self::Source => Question::Failover,
         }
     }
 

@@ -124,10 +124,10 @@ impl PullRequestBody<'_> {
                 live,
                 // `--context` says nothing about a cluster that was not found there.
                 context: (configured.as_deref()).or(self.context.filter(|_| live.is_some())),
-                name: if is_unique {
+                name: if is_unique && report.outcome.unnamed.is_none() {
                     short_name
                 } else {
-                    report.cluster.clone()
+                    report.display_name().to_owned()
                 },
             });
         }

@@ -4,6 +4,7 @@
 use serde_json::Value;
 
 use super::{ArgoApplication, ControllerState, DesiredCluster, FluxKustomization};
+use crate::model::deployer::flux_source_id;
 use crate::model::live::{LiveData, ReadResult};
 use crate::model::object::{Object, ObjectId};
 use crate::preview;
@@ -24,26 +25,6 @@ pub fn flux_source_ids(live: &LiveData) -> Vec<ObjectId> {
     kustomizations
         .filter_map(|(_, read_result)| flux_source_id(read_result.found()?))
         .collect()
-}
-
-fn flux_source_id(kustomization: &Value) -> Option<ObjectId> {
-    let source = kustomization.pointer("/spec/sourceRef")?;
-    let kind = non_empty(&source["kind"])?;
-    let name = non_empty(&source["name"])?;
-    let namespace =
-        non_empty(&source["namespace"]).or(non_empty(&kustomization["metadata"]["namespace"]))?;
-
-    Some(ObjectId::namespaced(
-        "source.toolkit.fluxcd.io",
-        "v1",
-        kind,
-        namespace,
-        name,
-    ))
-}
-
-fn non_empty(value: &Value) -> Option<&str> {
-    value.as_str().filter(|text| !text.is_empty())
 }
 
 /// Returns the controller object that Git declares for the cluster, or else the one that the live

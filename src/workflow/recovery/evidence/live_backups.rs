@@ -90,6 +90,11 @@ impl<'a> LiveBackups<'a> {
         }
     }
 
+    /// Returns what has been read so far.
+    pub(super) fn observations(&self) -> Option<&Observations> {
+        self.observations.get().map(Arc::as_ref)
+    }
+
     /// Returns the live cluster object, if it was read.
     pub(crate) fn find_cluster(&self, id: &ClusterId) -> anyhow::Result<Option<&ClusterState>> {
         let observation = self.observation(id)?;

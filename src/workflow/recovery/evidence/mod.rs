@@ -8,6 +8,7 @@ pub(super) mod leftover_binlogs;
 pub(super) mod live_backups;
 mod new_endpoint;
 mod overlay_history;
+pub(super) mod provenance;
 pub(super) mod repair;
 pub(super) mod site;
 pub(super) mod storage_reader;

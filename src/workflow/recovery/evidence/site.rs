@@ -65,9 +65,6 @@ pub(crate) fn check_sites(
                     continue;
                 }
                 Err(reason) => {
-                    if reason.is_absent {
-                        cluster.refuse_assumed_name();
-                    }
                     cluster.note_failed_read("the cluster", &reason.failure.message);
                 }
             },

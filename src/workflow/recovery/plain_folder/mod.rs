@@ -195,15 +195,9 @@ fn describe_conversion(root: &Root) -> Vec<Finding> {
     );
     let mut findings = vec![Finding::warn(ids::KUSTOMIZATION_CREATED, message)];
 
-    if root.owner.is_none() {
-        let json = root.find_json_manifests().next();
-        let json = json.map(|file| {
-            format!("; JSON manifests such as `{file}` are listed, which Flux skips today")
-        });
+    if let (None, Some(file)) = (&root.owner, root.find_json_manifests().next()) {
         let message = format!(
-            "nothing in this repository deploys `{folder}`: check that all its manifests are meant to be applied, \
-             by a tool that builds kustomizations (not `kubectl apply -f`, nor Argo CD with `source.directory`){}",
-            json.unwrap_or_default()
+            "JSON manifests such as `{file}` are listed too: if Flux deploys `{folder}`, it skips them today"
         );
         findings.push(Finding::warn(ids::CONTROLLER_ASSUMED, message));
     }

@@ -14,6 +14,8 @@ use std::sync::Arc;
 use jiff::Timestamp;
 
 use super::base::{PlanContext, named_roots};
+use super::evidence::live_backups::LiveBackups;
+use super::evidence::provenance::find_provenances;
 use super::request::RecoveryRequest;
 use crate::git::{Base, Tree};
 use crate::model::backup::Storage;
@@ -21,8 +23,10 @@ use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::config::Config;
 use crate::model::finding::{Finding, Level};
 use crate::model::incident::Incident;
-use crate::readiness::OutageRehearsal;
+use crate::provenance::Provenance;
+use crate::readiness::{OutageRehearsal, warn_assumed_source};
 use crate::state::Workspace;
+use crate::state::provenance::Provenances;
 use crate::state::sites::Observations;
 use crate::state::unread::UnreadSource;
 use outages::{EndpointIndex, group_by_outage};
@@ -42,6 +46,7 @@ pub(crate) struct Rehearsal {
 pub(crate) struct RehearsedCluster {
     pub cluster: Cluster,
     pub display_name: String,
+    pub provenance: Provenance,
     pub merged_incidents: Vec<Incident>,
     /// The incidents that have no merged stage.
     pub proposed_incidents: Vec<Incident>,
@@ -96,8 +101,14 @@ pub(crate) fn rehearse(
         &ServerFailures::new(),
         &observations,
         now,
-    );
+    )?;
 
+    let mut assumptions: Vec<Finding> = clusters
+        .values()
+        .filter_map(|rehearsed| warn_assumed_source(&rehearsed.provenance))
+        .collect();
+    assumptions.dedup();
+    state.findings.splice(..0, assumptions);
     state.findings.retain(|finding| {
         finding.level != Level::Note && !unread::REPLACED_FINDINGS.contains(&finding.id)
     });
@@ -130,14 +141,14 @@ pub(crate) fn rehearse_failures(
         Some(access) => state.observe(&readable, access)?,
         None => Observations::default(),
     };
-    Ok(rehearse_clusters(
+    rehearse_clusters(
         &mut state,
         &tree,
         &ids,
         failures,
         &Arc::new(observations),
         now,
-    ))
+    )
 }
 
 /// For a cluster that is not in `failures`, each of its servers is assumed to fail in turn.
@@ -148,8 +159,10 @@ fn rehearse_clusters(
     failures: &ServerFailures,
     observations: &Arc<Observations>,
     now: Timestamp,
-) -> BTreeMap<ClusterId, RehearsedCluster> {
-    let mut clusters = describe_clusters(state, ids);
+) -> anyhow::Result<BTreeMap<ClusterId, RehearsedCluster>> {
+    let live = LiveBackups::from_observations(state, ids, Arc::clone(observations));
+    let provenances = find_provenances(state, &live, ids)?;
+    let mut clusters = describe_clusters(state, &provenances);
     // A rehearsal starts from the base alone. Otherwise it would have to keep the clusters of an
     // open pull request together.
     state.branches.open.clear();
@@ -161,6 +174,7 @@ fn rehearse_clusters(
             state,
             tree,
             observations,
+            provenances: &provenances,
             others: endpoints.find_possible_conflicts(state, &outage, &selected),
             now,
         };
@@ -184,23 +198,24 @@ fn rehearse_clusters(
         let outages = &mut rehearsed.outages;
         outages.sort_by_key(|outage| state.config.target_position(&outage.target));
     }
-    clusters
+    Ok(clusters)
 }
 
 fn describe_clusters(
     state: &PlanContext,
-    ids: &BTreeSet<ClusterId>,
+    provenances: &Provenances,
 ) -> BTreeMap<ClusterId, RehearsedCluster> {
     let mut clusters = BTreeMap::new();
     for cluster in state
         .clusters
         .iter()
-        .filter(|cluster| ids.contains(&cluster.id))
+        .filter(|cluster| provenances.contains_key(&cluster.id))
     {
         let overlays = state.incidents_of(&cluster.id);
         let rehearsed = RehearsedCluster {
             cluster: cluster.clone(),
             display_name: state.display_name(&cluster.id),
+            provenance: provenances[&cluster.id].clone(),
             merged_incidents: overlays
                 .iter()
                 .map(|overlay| overlay.incident.clone())

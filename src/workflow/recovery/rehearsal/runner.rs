@@ -13,6 +13,7 @@ use crate::model::finding::Level;
 use crate::model::path::RepoPath;
 use crate::plan::{self, Plan};
 use crate::readiness::{ProvenRecovery, RehearsalError};
+use crate::state::provenance::Provenances;
 use crate::state::sites::Observations;
 use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::recovery::base::without_incident::BaseWithoutIncident;
@@ -31,6 +32,7 @@ pub(super) struct OutageRunner<'a> {
     pub state: &'a PlanContext<'a>,
     pub tree: &'a Tree<'a>,
     pub observations: &'a Arc<Observations>,
+    pub provenances: &'a Provenances,
     /// The clusters that stay as they are, for the checks of conflicts.
     pub others: Vec<Cluster>,
     pub now: Timestamp,
@@ -92,6 +94,7 @@ impl OutageRunner<'_> {
             &self.others,
         );
         add_installation_findings(state, &mut plan)?;
+        plan.check_sources(self.provenances);
         remove_refused(&mut plan, outcomes);
         check_sites(state, &live, &mut plan, now)?;
         remove_refused(&mut plan, outcomes);

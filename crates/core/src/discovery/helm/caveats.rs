@@ -71,19 +71,6 @@ pub(super) fn describe_assumptions(release: &helm::Release) -> Vec<Finding> {
                 );
                 findings.push(Finding::warn(ids::HELM_VALUES_EDITED, message));
             }
-            if release.is_name_assumed {
-                let message = format!(
-                    "Git does not show which release reads `{path}`: assuming a single one named `{}`. The name is \
-                     part of the new backup folders, and two releases must not share them",
-                    release.name
-                );
-                let hint = format!(
-                    "before the first merge of an incident, add to leeward.yaml: \
-                     helmValues: [{{file: {}, release: NAME, namespace: NAMESPACE}}]",
-                    Value::from(path.as_str())
-                );
-                findings.push(Finding::warn(ids::HELM_RELEASE_ASSUMED, message).hint(hint));
-            }
         }
         None if release.location.is_text => {
             let message = "the patch tests the whole `values` string: after any edit of that string, \

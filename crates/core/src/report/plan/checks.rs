@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::PlanReport;
 use crate::model::finding::{Finding, Level, ids};
+use crate::provenance::ASSUMPTION_IDS;
 
 /// The ids of findings about checks that passed, each with its phrase.
 const PASSED: [(&str, &str); 3] = [
@@ -86,6 +87,17 @@ impl PlanReport {
 
     pub(in crate::report) fn skipped_checks(&self) -> Vec<String> {
         self.find_phrases(&SKIPPED)
+    }
+
+    /// Returns a phrase for the assumed sources that no warning states.
+    pub(super) fn unproven_sources(&self) -> Option<String> {
+        let is_assumption = |finding: &Finding| {
+            finding.level == Level::Note && ASSUMPTION_IDS.contains(&finding.id)
+        };
+        self.findings
+            .iter()
+            .any(is_assumption)
+            .then(|| "who deploys these files".to_owned())
     }
 
     fn find_phrases(&self, table: &[(&str, &str)]) -> Vec<String> {

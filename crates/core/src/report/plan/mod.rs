@@ -188,6 +188,13 @@ pub struct ClusterReport {
     pub outcome: ClusterOutcome,
 }
 
+impl ClusterReport {
+    /// Returns the name for people, which is never a placeholder.
+    pub(super) fn display_name(&self) -> &str {
+        self.outcome.unnamed.as_deref().unwrap_or(&self.cluster)
+    }
+}
+
 /// A file that changes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct ChangedFileReport {

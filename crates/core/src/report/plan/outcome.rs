@@ -14,6 +14,9 @@ use crate::redact::Redactor;
 #[derive(Debug, Clone, PartialEq)]
 pub struct ClusterOutcome {
     pub id: ClusterId,
+    /// The description of a cluster whose name is unknown.
+    #[doc(hidden)]
+    pub unnamed: Option<String>,
     /// The cluster's kubeconfig context in `leeward.yaml`.
     pub context: Option<String>,
     /// At a cleanup, this is the record of the last merged stage. `None` if planning failed.
@@ -71,6 +74,7 @@ impl ClusterOutcome {
 
         Self {
             id: plan.cluster.id.clone(),
+            unnamed: plan.cluster.describe_unnamed(),
             context: None,
             incident: plan.incident.clone(),
             state: plan.state,

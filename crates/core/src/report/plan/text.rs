@@ -83,12 +83,12 @@ pub(super) fn render(report: &PlanReport, with_details: bool) -> StyledText {
 }
 
 fn write_summary(writer: &mut TextWriter, report: &PlanReport) {
-    writer.grouped_messages(
-        report
-            .clusters
-            .iter()
-            .map(|cluster| (cluster.cluster.clone(), summarize_changes(report, cluster))),
-    );
+    writer.grouped_messages(report.clusters.iter().map(|cluster| {
+        (
+            cluster.display_name().to_owned(),
+            summarize_changes(report, cluster),
+        )
+    }));
 
     let mut findings = Vec::new();
     for cluster in &report.clusters {
@@ -96,7 +96,7 @@ fn write_summary(writer: &mut TextWriter, report: &PlanReport) {
             cluster
                 .findings
                 .iter()
-                .map(|finding| (cluster.cluster.as_str(), finding)),
+                .map(|finding| (cluster.display_name(), finding)),
         );
     }
 
@@ -137,10 +137,9 @@ fn write_notes_summary<'a>(
 
     writer.rows("space", capacities);
 
-    for (label, phrases) in [
-        ("checked", report.passed_checks()),
-        ("unchecked", report.skipped_checks()),
-    ] {
+    let mut skipped = report.skipped_checks();
+    skipped.extend(report.unproven_sources());
+    for (label, phrases) in [("checked", report.passed_checks()), ("unchecked", skipped)] {
         writer.rows(label, (!phrases.is_empty()).then(|| phrases.join(", ")));
     }
     writer.rows(
@@ -193,7 +192,7 @@ fn write_cluster_details(writer: &mut TextWriter, cluster: &ClusterReport) {
     writer.line("");
     writer.line(&format!(
         "{}{}",
-        cluster.cluster,
+        cluster.display_name(),
         if cluster.is_refused { ": refused" } else { "" }
     ));
     let unchanged = cluster

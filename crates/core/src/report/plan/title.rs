@@ -121,7 +121,7 @@ impl PlanReport {
 
     fn name_clusters(&self) -> String {
         match self.clusters.as_slice() {
-            [only] => only.cluster.clone(),
+            [only] => only.display_name().to_owned(),
             several => format!("{} clusters", several.len()),
         }
     }

@@ -6,6 +6,7 @@ use super::document::Document;
 use super::inline::{code, literal, prose, sentence, whole_code};
 use super::{ClusterView, MAX_NAMED_CLUSTERS, group, name_clusters};
 use crate::model::finding::{Finding, Level, ids};
+use crate::provenance::ASSUMPTION_IDS;
 use crate::report::phrases::{abbreviate_list, pluralize};
 use crate::report::plan::is_summarized;
 use crate::report::{FindingReport, PlanReport};
@@ -109,8 +110,17 @@ impl SortedFindings {
             .map(|cluster| (cluster.report.cluster.as_str(), cluster.label()))
             .collect();
 
-        let findings = list_findings(report).map(|(subject, finding)| {
-            let key = (finding.level, finding.id, &finding.message);
+        // An assumed source comes first at any level: if it is wrong, the merge moves no backup.
+        let is_assumption = |finding: &Finding| ASSUMPTION_IDS.contains(&finding.id);
+        let mut findings: Vec<(&str, &Finding)> = list_findings(report).collect();
+        findings.sort_by_key(|(_, finding)| !is_assumption(finding));
+        let findings = findings.into_iter().map(|(subject, finding)| {
+            let level = if is_assumption(finding) {
+                Level::Warn
+            } else {
+                finding.level
+            };
+            let key = (level, finding.id, &finding.message);
             (key, (subject, finding))
         });
 

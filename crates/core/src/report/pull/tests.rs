@@ -33,6 +33,7 @@ fn cluster(number: usize, text: &str) -> ClusterReport {
         activation: None,
         diff: String::new(),
         outcome: ClusterOutcome {
+            unnamed: None,
             id: ClusterId {
                 root: RepoPath::parse("prod").unwrap(),
                 namespace: Some(format!("pxc-{number}")),

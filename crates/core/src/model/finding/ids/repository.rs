@@ -121,12 +121,17 @@ findings! {
 
     ROOT_UNOWNED = "root-unowned" {
         meaning: "leeward did not find what deploys a folder and assumes that it is deployed.",
-        action: "Check that the folder is deployed.",
+        action: "Add a context, or settle it with `init`.",
     }
 
     SOURCE_ASSUMED = "source-assumed" {
-        meaning: "leeward assumes that Flux or Argo CD deploys this repository.",
-        action: "Add the address as a remote.",
+        meaning: "leeward assumes that a controller's address means this repository, or that a script or helmfile is in use.",
+        action: "Add the address as a remote, or the root to `deployedRoots`.",
+    }
+
+    SOURCE_CONTRADICTED = "source-contradicted" {
+        meaning: "The live cluster [does not come from](repositories.md#who-deploys-a-cluster) the files that leeward would change.",
+        action: "Change its real source with `plan --manual`, and add the files to `notClusters`.",
     }
 
     SUBSTITUTION = "substitution" {

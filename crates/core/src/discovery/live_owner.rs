@@ -1,0 +1,87 @@
+//! Reads what a live Flux Kustomization or Argo CD Application applies.
+
+use serde_json::Value;
+
+use super::folder_sync::{ManifestScope, SyncSpec};
+use super::{Controller, TransformEffect, argo, flux, kustomization, resolve};
+use crate::failure::Failure;
+use crate::kustomize::files::Files;
+use crate::model::path::RepoPath;
+use crate::model::revision::Revision;
+
+/// A path that a live object applies from some repository.
+pub(crate) struct LiveSync(SyncSpec);
+
+impl LiveSync {
+    /// Returns one sync for each source that has a path.
+    pub(crate) fn from_owner(owner: &Value) -> Vec<Self> {
+        let no_file = RepoPath::default();
+        let mut specs = argo::read_sync_specs(owner, &no_file);
+        specs.extend(flux::read_sync_spec(owner, &no_file));
+        specs.into_iter().map(Self).collect()
+    }
+
+    pub(crate) fn path(&self) -> &str {
+        &self.0.path
+    }
+
+    pub(crate) fn folder(&self) -> Result<RepoPath, Failure> {
+        RepoPath::parse(self.0.path.trim_start_matches('/'))
+    }
+
+    /// Returns the URL and the revision of an Application's source. Flux has them in another object.
+    pub(crate) fn argo_source(&self) -> Option<(String, Revision)> {
+        let revision = self.0.revision.clone()?;
+        (self.0.owner.controller == Controller::ArgoCd)
+            .then(|| (self.0.source.display_name(), revision))
+    }
+
+    /// Returns the field that makes Argo CD ignore a kustomization.
+    pub(crate) fn forced_plain_by(&self) -> Option<&str> {
+        self.0.forced_plain_by.as_deref()
+    }
+
+    /// Returns a field that may change backup settings after the build.
+    pub(crate) fn overriding_field(&self) -> Option<&str> {
+        let mut transforms = self.0.owner.transforms.iter();
+        let transform =
+            transforms.find(|transform| transform.effect == TransformEffect::BackupBlock)?;
+        Some(&transform.field)
+    }
+
+    /// Returns whether the sync applies `root`, provided that `files` are those of its repository.
+    pub(crate) fn applies(&self, files: &dyn Files, root: &RepoPath) -> anyhow::Result<bool> {
+        match self.reaches(files, root) {
+            // The path is unusable, for example a link that leaves the repository.
+            Err(error) if error.is::<Failure>() => Ok(false),
+            result => result,
+        }
+    }
+
+    fn reaches(&self, files: &dyn Files, root: &RepoPath) -> anyhow::Result<bool> {
+        let path = self.folder()?;
+        let Some(folder) = resolve(files, &path)?.map(|resolved| resolved.real) else {
+            return Ok(false);
+        };
+        if folder == *root {
+            return Ok(true);
+        }
+
+        match self.0.scope {
+            ManifestScope::FolderOnly => Ok(false),
+            ManifestScope::Recursive => Ok(root.is_in(&folder)),
+            ManifestScope::FluxGenerated => {
+                // Flux does not look below a folder that has a kustomization.
+                for parent in root.ancestors().filter(|parent| parent != root) {
+                    if kustomization::find_in_folder(files, &parent)?.is_some() {
+                        return Ok(false);
+                    }
+                    if parent == folder {
+                        return Ok(true);
+                    }
+                }
+                Ok(false)
+            }
+        }
+    }
+}

@@ -1,0 +1,21 @@
+//! What a site shows about the source of a cluster.
+
+use super::LiveRelease;
+use crate::model::finding::Finding;
+use crate::model::object::ObjectId;
+
+pub(super) enum LiveEvidence {
+    Confirms(String),
+    /// Something else deploys the cluster.
+    Contradicts(Finding),
+    /// The site has no cluster like the one that the source builds.
+    Missing(String),
+    /// The live cluster fits the source, but its tool does not record which files it has read.
+    Fits(Option<String>),
+    /// A change to the source may not reach the cluster.
+    Doubtful(String),
+    /// The answer depends on an object that was not found or not read.
+    Unread(ObjectId),
+    /// Exactly one release has the settings of the values file.
+    Release(Box<LiveRelease>),
+}

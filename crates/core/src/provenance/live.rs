@@ -1,0 +1,127 @@
+//! Compares the tool that applies a live cluster with the one that its source needs.
+
+use serde_json::Value;
+
+use super::evidence::LiveEvidence;
+use super::{LiveCluster, Source, controller};
+use crate::model::deployer::Deployer;
+use crate::model::helm::{Installer, Release};
+use crate::model::live::ReadResult;
+
+pub(super) fn examine(source: &Source<'_>, live: LiveCluster<'_>) -> anyhow::Result<LiveEvidence> {
+    if let Some(release) = source.release() {
+        return examine_release(source, release, live);
+    }
+
+    let evidence = examine_manifest(source, &live.state.value, live)?;
+    // A controller that applies the folder may only be behind. Without one, the settings are the
+    // only link between the source and the cluster.
+    let is_unrelated = matches!(evidence, LiveEvidence::Fits(_))
+        && source.owners().next().is_none()
+        && !source.expects_drift
+        && !source.shares_storage_with(live.state);
+    if is_unrelated && !source.is_declared_root() {
+        let reason = "the live cluster has none of the storages that the folder writes to";
+        return Ok(LiveEvidence::Contradicts(source.refusal(reason)));
+    }
+    Ok(evidence)
+}
+
+/// Examines the live `object` whose manifest the root builds: the cluster, or its installer.
+fn examine_manifest(
+    source: &Source<'_>,
+    object: &Value,
+    live: LiveCluster<'_>,
+) -> anyhow::Result<LiveEvidence> {
+    let deployer = Deployer::from_object(object);
+    if let Some(id) = deployer.controller_id() {
+        let is_owner_in_git = source.owners().any(|owner| {
+            let name = owner.manifest["metadata"]["name"]
+                .as_str()
+                .unwrap_or_default();
+            owner.manifest["kind"] == id.kind.as_str() && may_be_named(name, &id.name)
+        });
+        if is_owner_in_git {
+            return Ok(fits(&deployer));
+        }
+        return controller::examine(source, &id, live);
+    }
+
+    Ok(match &deployer {
+        Deployer::FieldManager(manager)
+            if manager.starts_with("kubectl") && needs_new_tool(source) =>
+        {
+            let hint = "commit a kustomization.yaml there and deploy it with `kubectl apply -k`, or use `plan --manual`";
+            let refusal = source.refusal("kubectl applies its files as they are");
+            LiveEvidence::Contradicts(refusal.hint(hint))
+        }
+        Deployer::FieldManager(_) | Deployer::Unknown => fits(&deployer),
+        _ => created_elsewhere(source, object, &deployer),
+    })
+}
+
+/// Returns whether an overlay needs a kustomization that nothing is known to build.
+fn needs_new_tool(source: &Source<'_>) -> bool {
+    source.is_plain() && source.owners().next().is_none() && !source.is_declared_root()
+}
+
+fn examine_release(
+    source: &Source<'_>,
+    release: &Release,
+    live: LiveCluster<'_>,
+) -> anyhow::Result<LiveEvidence> {
+    let cluster = &live.state.value;
+    let deployer = Deployer::from_object(cluster);
+    Ok(match (&release.installer, &deployer) {
+        (Installer::Flux(id), Deployer::FluxHelmRelease(reference))
+        | (Installer::ArgoCd(id), Deployer::Application(reference))
+            if may_be_named(&id.name, &reference.name) =>
+        {
+            if source.root.is_values_file() || source.owners().next().is_some() {
+                return Ok(fits(&deployer));
+            }
+            // For an Application that is generated, the root builds the `ApplicationSet`.
+            let mut id = source.cluster.backup_source.object.clone();
+            id.namespace = id.namespace.or_else(|| reference.namespace.clone());
+            match live.objects.get(&id).and_then(ReadResult::found) {
+                Some(installer) => examine_manifest(source, installer, live)?,
+                None => LiveEvidence::Unread(id),
+            }
+        }
+        (Installer::Other, Deployer::HelmRelease(reference)) if reference.name == release.name => {
+            if source.shares_storage_with(live.state) {
+                LiveEvidence::Confirms(format!(
+                    "{deployer} has the storages of `{}`",
+                    source.path()
+                ))
+            } else {
+                LiveEvidence::Doubtful(format!("{deployer} has other storages"))
+            }
+        }
+        // A controller that is configured elsewhere may read the file, or apply what Helm renders.
+        (
+            Installer::Other,
+            Deployer::FluxKustomization(_)
+            | Deployer::FluxHelmRelease(_)
+            | Deployer::Application(_),
+        )
+        | (_, Deployer::FieldManager(_) | Deployer::Unknown) => fits(&deployer),
+        _ => created_elsewhere(source, cluster, &deployer),
+    })
+}
+
+/// A name with a variable or a template expression may be any name.
+fn may_be_named(in_git: &str, live: &str) -> bool {
+    in_git == live || in_git.contains('{')
+}
+
+fn fits(deployer: &Deployer) -> LiveEvidence {
+    let remark =
+        (*deployer != Deployer::Unknown).then(|| format!("the live object names {deployer}"));
+    LiveEvidence::Fits(remark)
+}
+
+fn created_elsewhere(source: &Source<'_>, object: &Value, deployer: &Deployer) -> LiveEvidence {
+    let kind = object["kind"].as_str().unwrap_or("object");
+    LiveEvidence::Contradicts(source.refusal(&format!("the live {kind} comes from {deployer}")))
+}

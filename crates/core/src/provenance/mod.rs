@@ -1,0 +1,141 @@
+//! Decides whether the files that leeward would change are what deploys a cluster.
+//!
+//! A source is *proven* by Flux or Argo CD objects in Git, by the live object, or by `leeward.yaml`.
+//! Any other source is *assumed*. The live object can also *contradict* a source, because it records
+//! which tool applies it. A change to such a source would move no backup.
+
+mod controller;
+mod declaration;
+mod evidence;
+mod git;
+mod live;
+mod release;
+mod source;
+
+pub use declaration::Declaration;
+pub use release::LiveRelease;
+pub use source::{LiveCluster, LiveView, RepositoryFacts, Source};
+
+use crate::model::finding::{Finding, ids};
+use crate::model::object::ObjectId;
+use evidence::LiveEvidence;
+
+/// The findings that state an assumed source.
+pub const ASSUMPTION_IDS: [&str; 4] = [
+    ids::CONTROLLER_ASSUMED,
+    ids::HELM_RELEASE_ASSUMED,
+    ids::ROOT_UNOWNED,
+    ids::SOURCE_ASSUMED,
+];
+
+/// The answer for one cluster.
+#[derive(Debug, Clone, PartialEq)]
+pub enum Provenance {
+    Proven {
+        basis: Basis,
+        evidence: String,
+    },
+    Assumed(Assumption),
+    /// Holds the refusal.
+    Contradicted(Finding),
+}
+
+/// The origin of a proof.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Basis {
+    Git,
+    Config,
+    Live,
+}
+
+/// A source that is neither proven nor contradicted.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Assumption {
+    /// States the assumption. Its hint is the entry for `leeward.yaml` that would settle it.
+    pub finding: Finding,
+    /// Whether the live cluster fits the source, and no further read could show more.
+    pub fits_live_cluster: bool,
+    /// The only live release that has the settings of a values file without a known release.
+    pub release: Option<Box<LiveRelease>>,
+}
+
+impl Provenance {
+    /// Returns the reason for the answer.
+    pub fn evidence(&self) -> &str {
+        match self {
+            Self::Proven { evidence, .. } => evidence,
+            Self::Assumed(Assumption { finding, .. }) | Self::Contradicted(finding) => {
+                &finding.message
+            }
+        }
+    }
+}
+
+impl Source<'_> {
+    /// Returns the object that has to be read before [`Self::decide`] can follow the chain of
+    /// controllers further.
+    ///
+    /// # Errors
+    /// Fails when a file cannot be read.
+    pub fn next_read(&self, live: LiveCluster<'_>) -> anyhow::Result<Option<ObjectId>> {
+        Ok(match live::examine(self, live)? {
+            LiveEvidence::Unread(id) if !live.objects.contains_key(&id) => Some(id),
+            _ => None,
+        })
+    }
+
+    /// Combines the evidence of Git, of `leeward.yaml` and of the site.
+    ///
+    /// # Errors
+    /// Fails when a file cannot be read.
+    pub fn decide(&self, view: LiveView<'_>) -> anyhow::Result<Provenance> {
+        let evidence = match view {
+            LiveView::NotRead => return Ok(git::decide(self)),
+            LiveView::Absent(message) => LiveEvidence::Missing(message.to_owned()),
+            LiveView::Found(live) => live::examine(self, live)?,
+            LiveView::Candidates(clusters) => release::examine(self, &clusters),
+        };
+
+        Ok(match (git::decide(self), evidence) {
+            (_, LiveEvidence::Contradicts(finding)) => Provenance::Contradicted(finding),
+            (Provenance::Assumed(assumption), evidence) => self.settle(assumption, evidence),
+            (proven, _) => proven,
+        })
+    }
+
+    fn settle(&self, mut assumption: Assumption, evidence: LiveEvidence) -> Provenance {
+        let remark = match evidence {
+            LiveEvidence::Confirms(evidence) => {
+                return Provenance::Proven {
+                    basis: Basis::Live,
+                    evidence,
+                };
+            }
+            LiveEvidence::Contradicts(finding) => return Provenance::Contradicted(finding),
+            LiveEvidence::Missing(reason) => {
+                let hint = format!(
+                    "name the context that runs it; if there is none, add `{}` to leeward.yaml",
+                    Declaration::NotCluster(self.path().clone())
+                );
+                return Provenance::Contradicted(self.refusal(&reason).hint(hint));
+            }
+            LiveEvidence::Fits(remark) => {
+                assumption.fits_live_cluster = true;
+                remark
+            }
+            LiveEvidence::Doubtful(remark) => Some(remark),
+            LiveEvidence::Unread(id) => Some(format!("`{id}` could not be read")),
+            LiveEvidence::Release(release) => {
+                let remark = release.describe();
+                assumption.finding = assumption.finding.hint(git::release_hint(&release.entry));
+                assumption.release = Some(release);
+                Some(remark)
+            }
+        };
+
+        if let Some(remark) = remark {
+            assumption.finding.message.extend(["; ", &remark]);
+        }
+        Provenance::Assumed(assumption)
+    }
+}

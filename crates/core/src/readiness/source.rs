@@ -1,0 +1,36 @@
+//! Judges whether a recovery would change the files that deploy the cluster.
+
+use super::failover::adapt_hint;
+use super::{CheckKind, CheckResult};
+use crate::model::finding::{Finding, Level};
+use crate::provenance::Provenance;
+use crate::suggestion::{Subcommand, SuggestedCommand};
+
+/// An assumed source passes only if the live cluster fits it, and no further read could prove it.
+pub fn check_source(provenance: &Provenance, plan_command: &SuggestedCommand) -> CheckResult {
+    let check = CheckKind::Source;
+    match provenance {
+        Provenance::Proven { evidence, .. } => check.ready(evidence),
+        Provenance::Assumed(assumption) if assumption.fits_live_cluster => {
+            check.ready("the live cluster fits the assumed source, but cannot prove it")
+        }
+        Provenance::Assumed(_) => check
+            .not_checked("the source is only assumed")
+            .hint(SuggestedCommand::leeward(Subcommand::Init)),
+        Provenance::Contradicted(finding) => check.failed_by(finding).hint(adapt_hint(
+            finding.id,
+            finding.hint.as_ref(),
+            plan_command,
+        )),
+    }
+}
+
+/// Returns the assumption if it is a warning.
+pub fn warn_assumed_source(provenance: &Provenance) -> Option<Finding> {
+    match provenance {
+        Provenance::Assumed(assumption) if assumption.finding.level == Level::Warn => {
+            Some(assumption.finding.clone())
+        }
+        _ => None,
+    }
+}

@@ -1,0 +1,158 @@
+//! Reads the objects that show who deploys a cluster. [`crate::provenance`] has the rules.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::sites::{Observations, access_for};
+use super::{Deployment, Sites};
+use crate::discovery::Inventory;
+use crate::kubernetes::{KubeClient, KubeOptions, ListRequest, ReadDetail, ReadRequest};
+use crate::kustomize::files::Files;
+use crate::model::cluster::ClusterId;
+use crate::model::config::Config;
+use crate::model::live::ReadResult;
+use crate::model::object::{ObjectId, PXC_GROUP, PXC_KIND};
+use crate::model::observed::ClusterState;
+use crate::provenance::{LiveCluster, LiveView, Provenance, RepositoryFacts, Source};
+
+pub(crate) type Provenances = BTreeMap<ClusterId, Provenance>;
+
+/// The objects of one site, besides the observed clusters.
+#[derive(Default)]
+struct SiteObjects {
+    controllers: BTreeMap<ObjectId, ReadResult>,
+    /// `None` if the list was not needed, or could not be read. A source then stays assumed.
+    all_clusters: Option<Vec<ClusterState>>,
+}
+
+impl Deployment {
+    pub(crate) fn repository_facts<'a>(
+        &self,
+        files: &'a dyn Files,
+        inventory: &'a Inventory,
+        config: &'a Config,
+    ) -> anyhow::Result<RepositoryFacts<'a>> {
+        let base = self.repository()?.base_branch(&self.revision)?;
+        let mut facts =
+            RepositoryFacts::new(files, inventory, config, &self.tree()?.remote_addresses()?);
+        facts.branch = base.branch;
+        facts.is_default_branch = base.is_default;
+        Ok(facts)
+    }
+}
+
+impl Sites {
+    /// Returns the answer for each source. Only Git is used for one that has no observation.
+    pub(crate) fn find_provenances(
+        &self,
+        sources: &[Source<'_>],
+        observations: &Observations,
+        flags: &KubeOptions,
+    ) -> anyhow::Result<Provenances> {
+        let mut provenances = Provenances::new();
+        let mut by_context: BTreeMap<Option<String>, Vec<&Source>> = BTreeMap::new();
+        for source in sources {
+            let id = &source.cluster.id;
+            if observations.clusters.contains_key(id) {
+                let context = access_for(source.repository.config, id, flags).context;
+                by_context.entry(context).or_default().push(source);
+            } else {
+                provenances.insert(id.clone(), source.decide(LiveView::NotRead)?);
+            }
+        }
+
+        let mut sites = Vec::new();
+        for (context, sources) in by_context {
+            let site = match self.connect(&KubeOptions {
+                context,
+                ..flags.clone()
+            }) {
+                Ok(client) => SiteObjects::read(&client, &sources, observations)?,
+                // The observations have the same error.
+                Err(_) => SiteObjects::default(),
+            };
+            sites.push((site, sources));
+        }
+
+        let mut views = Vec::new();
+        for (site, sources) in &sites {
+            views.extend(
+                sources
+                    .iter()
+                    .map(|source| (source, site.view(source, observations))),
+            );
+        }
+
+        // If some clusters were found, an absent one may run on a site that was not named.
+        let is_any_found = views
+            .iter()
+            .any(|(_, view)| matches!(view, LiveView::Found(_) | LiveView::Candidates(_)));
+        for (source, view) in views {
+            let view = match view {
+                LiveView::Absent(_) if is_any_found => LiveView::NotRead,
+                other => other,
+            };
+            provenances.insert(source.cluster.id.clone(), source.decide(view)?);
+        }
+        Ok(provenances)
+    }
+}
+
+impl SiteObjects {
+    fn read(
+        client: &KubeClient,
+        sources: &[&Source<'_>],
+        observations: &Observations,
+    ) -> anyhow::Result<Self> {
+        let mut site = Self::default();
+        if sources.iter().any(|source| source.cluster.is_unnamed()) {
+            let everywhere = ListRequest {
+                namespace: None,
+                ..ListRequest::in_namespace(PXC_GROUP, "v1", PXC_KIND, "")
+            };
+            let objects = client.list(&everywhere).ok();
+            site.all_clusters =
+                objects.map(|objects| objects.iter().map(ClusterState::from_value).collect());
+        }
+
+        // Each round reads the next link of every chain: the installer, its owner, and the owner's source.
+        loop {
+            let mut wanted = BTreeSet::new();
+            for source in sources {
+                if let Ok(state) = &observations.clusters[&source.cluster.id].state {
+                    wanted.extend(source.next_read(site.with_cluster(state))?);
+                }
+            }
+            if wanted.is_empty() {
+                return Ok(site);
+            }
+
+            let requests: Vec<ReadRequest> = wanted
+                .into_iter()
+                .map(|id| ReadRequest {
+                    id,
+                    detail: ReadDetail::Whole,
+                })
+                .collect();
+            site.controllers.extend(client.read(&requests));
+        }
+    }
+
+    fn view<'a>(&'a self, source: &Source<'_>, observations: &'a Observations) -> LiveView<'a> {
+        match (
+            &observations.clusters[&source.cluster.id].state,
+            &self.all_clusters,
+        ) {
+            (_, Some(clusters)) if source.cluster.is_unnamed() => source.search(clusters),
+            (Ok(state), _) => LiveView::Found(self.with_cluster(state)),
+            (Err(reason), _) if reason.is_absent => LiveView::Absent(&reason.failure.message),
+            (Err(_), _) => LiveView::NotRead,
+        }
+    }
+
+    fn with_cluster<'a>(&'a self, state: &'a ClusterState) -> LiveCluster<'a> {
+        LiveCluster {
+            state,
+            objects: &self.controllers,
+        }
+    }
+}
