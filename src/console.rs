@@ -109,10 +109,7 @@ impl Console {
         }
 
         loop {
-            self.write(&format!("Number (1 to {}): ", choices.len()));
-            let mut line = String::new();
-            std::io::stdin().read_line(&mut line).ok()?;
-            let input = line.trim();
+            let input = self.ask(&format!("Number (1 to {})", choices.len()))?;
             let by_number = input
                 .parse::<usize>()
                 .ok()
@@ -124,10 +121,19 @@ impl Console {
             {
                 return Some(index);
             }
-            if input.is_empty() {
-                return None;
-            }
         }
+    }
+
+    /// Shows a question and reads one line. Returns `None` if it is empty or the input has ended.
+    pub(crate) fn ask(&self, question: &str) -> Option<String> {
+        // A question can quote file names and live objects.
+        let question = question.replace(|c: char| c.is_control() && c != '\n', " ");
+        progress::clear();
+        self.write(&format!("{question}: "));
+        let mut line = String::new();
+        std::io::stdin().read_line(&mut line).ok()?;
+        let answer = line.trim();
+        (!answer.is_empty()).then(|| answer.to_owned())
     }
 }
 
@@ -149,7 +155,7 @@ pub fn to_ansi(text: &StyledText) -> String {
     clippy::disallowed_methods,
     reason = "`CI` is not a setting of leeward"
 )]
-fn is_interactive() -> bool {
+pub(crate) fn is_interactive() -> bool {
     std::io::stdin().is_terminal()
         && std::io::stderr().is_terminal()
         && std::env::var_os("CI").is_none()

@@ -4,16 +4,23 @@ use std::time::Duration;
 
 use super::CommandOutput;
 use crate::cli::{Format, InitArgs};
+use crate::console::{Console, is_interactive};
 use crate::kubernetes::KubeOptions;
 use crate::setup::{ReleaseUrl, parse_image};
-use crate::workflow::setup::ContextSearch;
 use crate::workflow::setup::init::{self, InitRequest};
+use crate::workflow::setup::{ContextSearch, Prompt};
 
 /// The folder to which the release workflow uploads this build.
 const PUBLISHED_AT: Option<&str> = option_env!("LEEWARD_RELEASE_URL");
 
-pub(super) fn run(args: &InitArgs, format: Format) -> anyhow::Result<CommandOutput> {
-    let report = init::run(&to_request(args)?)?;
+pub(super) fn run(
+    args: &InitArgs,
+    format: Format,
+    console: &Console,
+) -> anyhow::Result<CommandOutput> {
+    let prompt: Prompt = &|question| console.ask(question);
+    let can_ask = format != Format::Json && is_interactive();
+    let report = init::run(&to_request(args)?, can_ask.then_some(prompt))?;
     Ok(CommandOutput::from_report(&report, format))
 }
 

@@ -34,6 +34,7 @@ use std::path::Path;
 use jiff::Timestamp;
 
 use crate::cli::{Cli, CliCommand, Format};
+use crate::console::Console;
 use crate::failure::{Failure, usage};
 use crate::report::{Report, StyledText};
 use crate::state::settings::Settings;
@@ -143,7 +144,7 @@ pub fn run_as(
     match &cli.command {
         CliCommand::Advance(args) => advance::run(args, format, now, show_progress),
         CliCommand::Check(args) => check::run(args, format, now),
-        CliCommand::Init(args) => init::run(args, format),
+        CliCommand::Init(args) => init::run(args, format, &Console::new(cli.color)),
         CliCommand::Rbac(args) => rbac::run(args),
         CliCommand::Demo(args) => demo::run(args, program, format, now),
         CliCommand::Build(args) => build::run(args),

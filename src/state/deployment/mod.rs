@@ -78,6 +78,14 @@ impl Deployment {
         }
     }
 
+    /// Replaces the `leeward.yaml` of the commit. Call this before anything is read.
+    pub(crate) fn with_config(self, config: Config) -> Self {
+        Self {
+            config: Cached::from(Ok(config)),
+            ..self
+        }
+    }
+
     pub(crate) fn repository(&self) -> anyhow::Result<&Repository> {
         self.repository.handle()
     }
@@ -131,8 +139,7 @@ impl Deployment {
     /// Returns every root that a controller deploys or that has a cluster, sorted by path.
     pub(crate) fn deployed_roots(&self) -> anyhow::Result<&[Root]> {
         cached(&self.deployed_roots, || {
-            let tree = self.tree()?;
-            discovery::find_deployed_roots(&tree, self.paths()?, &tree.remote_addresses()?)
+            self.with_index(|index| index.deployed_roots())
         })
         .map(Vec::as_slice)
     }
@@ -169,11 +176,12 @@ impl Deployment {
         query: impl FnOnce(&IndexedTree<'_>) -> anyhow::Result<T>,
     ) -> anyhow::Result<T> {
         let tree = self.tree()?;
-        query(&IndexedTree::read(
-            &tree,
-            self.paths()?,
-            &tree.remote_addresses()?,
-        )?)
+        let (paths, remotes) = (self.paths()?, tree.remote_addresses()?);
+        query(&match self.config() {
+            Ok(config) => IndexedTree::read_with_config(&tree, paths, &remotes, config)?,
+            // Discovery works without the settings, and the workflows report the invalid file.
+            Err(_) => IndexedTree::read(&tree, paths, &remotes)?,
+        })
     }
 }
 

@@ -76,7 +76,7 @@ pub(super) fn find_contexts(
     Ok((choose_contexts(&sightings), findings))
 }
 
-fn select_contexts(search: &ContextSearch) -> anyhow::Result<Vec<String>> {
+pub(super) fn select_contexts(search: &ContextSearch) -> anyhow::Result<Vec<String>> {
     let all = search.access.context_names()?;
     if search.contexts.is_empty() {
         if all.len() > MAX_UNNAMED_CONTEXTS && !search.is_offline {

@@ -8,21 +8,25 @@ use std::path::Path;
 use anyhow::Context as _;
 
 use super::contexts::{ContextSearch, find_contexts};
+use super::questions::Prompt;
 use super::rbac::group_by_site;
+use super::settlement::Settlement;
 use super::steps::{CronJobSite, SetupState, WrittenPipeline};
 use super::subject::SetupSubject;
-use super::work_tree::create_files;
+use super::work_tree::write_files;
 use crate::failure::refused;
 use crate::fleet::context_hint;
 use crate::forge::ForgeKind;
 use crate::model::config::{Config, ForgeName};
 use crate::model::finding::Finding;
 use crate::model::yaml;
+use crate::provenance::Declaration;
 use crate::render::rbac::{SiteRoles, render_manifests};
 use crate::render::setup::{
-    CronJob, NewFile, Pipeline, render_config_with_buffers, render_cronjob, render_pipeline,
+    CronJob, NewFile, Pipeline, add_declarations, render_config_with_buffers, render_cronjob,
+    render_pipeline,
 };
-use crate::report::{FileOutcome, FindingReport, InitFile, InitReport};
+use crate::report::{FileOutcome, FindingReport, InitFile, InitReport, SourceReport};
 use crate::setup::{
     Account, BufferDraft, CiSystem, ContextChoice, ContextSource, DeployedKinds, GITLAB_ENTRY_FILE,
     GITLAB_JOBS_FILE, PinnedArchive, ReleaseUrl, gitlab_stage, namespace_access, parse_branch,
@@ -50,6 +54,8 @@ pub(crate) struct InitRequest {
 struct Initializer<'a> {
     request: &'a InitRequest,
     repository: &'a SetupSubject<'a>,
+    /// Whether there is no `leeward.yaml` yet.
+    is_draft: bool,
     top: &'a Path,
     forge: Option<ForgeKind>,
     account_namespace: String,
@@ -59,18 +65,29 @@ struct Initializer<'a> {
     findings: Vec<Finding>,
 }
 
-pub(crate) fn run(request: &InitRequest) -> anyhow::Result<InitReport> {
+pub(crate) fn run(request: &InitRequest, prompt: Option<Prompt<'_>>) -> anyhow::Result<InitReport> {
     let workspace = Workspace::open(&request.repository, request.build)?;
-    let repository = SetupSubject::read(&workspace, &request.repository)?;
+    let mut repository = SetupSubject::read(&workspace, &request.repository)?;
     let top = repository.git.work_tree().ok_or_else(|| {
         refused("the repository has no work tree").hint(Hint::flag(Flag::REPO, placeholder("DIR")))
     })?;
+
+    let is_draft = repository.config.is_none();
+    let mut settlement = Settlement::find(&repository, &request.search, prompt)?;
+    if settlement.config.is_some() {
+        repository =
+            SetupSubject::with_config(&workspace, &request.repository, settlement.config.clone())?;
+        settlement.refresh(&repository)?;
+    } else {
+        repository.require_cluster()?;
+    }
 
     let requested_forge = (request.forge).or(request.ci.map(|ci| ci.forge().into()));
     let detected_forge = || Some(repository.project(None).ok()?.kind);
     let mut initializer = Initializer {
         request,
         repository: &repository,
+        is_draft,
         top,
         forge: requested_forge.or_else(detected_forge),
         account_namespace: repository.account_namespace()?,
@@ -80,17 +97,18 @@ pub(crate) fn run(request: &InitRequest) -> anyhow::Result<InitReport> {
     };
     initializer
         .findings
-        .extend(warn_deployed_top_folder(repository.deployed_roots));
+        .extend(warn_deployed_top_folder(&repository.deployed_roots));
 
     let pipeline = (request.ci.map(|ci| initializer.add_pipeline(ci))).transpose()?;
-    let (config, clusters) = initializer.add_config()?;
+    let (config, clusters) = initializer.add_config(&settlement.declarations)?;
     let cronjob_sites = match &request.cronjob_image {
         Some(image) => initializer.add_cronjob(image, &config)?,
         None => Vec::new(),
     };
 
-    let mut files = create_files(top, &initializer.files)?;
-    let kept_config = find_work_tree_config(repository.git).filter(|_| repository.config.is_some());
+    let mut files = write_files(top, &initializer.files, settlement.edited_file.as_ref())?;
+    let kept_config = find_work_tree_config(repository.git)
+        .filter(|_| !is_draft && settlement.edited_file.is_none());
     files.extend(kept_config.map(|(name, _)| InitFile {
         path: name.to_owned(),
         outcome: FileOutcome::Kept,
@@ -106,6 +124,7 @@ pub(crate) fn run(request: &InitRequest) -> anyhow::Result<InitReport> {
         buffer_gib: initializer.buffer_gib,
         clusters: &clusters,
         files: &files,
+        settlement: &settlement,
         pipeline,
         cronjob_sites,
     };
@@ -114,6 +133,7 @@ pub(crate) fn run(request: &InitRequest) -> anyhow::Result<InitReport> {
         findings: (initializer.findings.iter().map(FindingReport::new)).collect(),
         requirements: state.requirements(),
         steps: state.steps(),
+        sources: settlement.sources.iter().map(SourceReport::new).collect(),
         clusters,
         files,
     })
@@ -121,9 +141,13 @@ pub(crate) fn run(request: &InitRequest) -> anyhow::Result<InitReport> {
 
 impl Initializer<'_> {
     /// Drafts `leeward.yaml` unless there is one. Returns the settings and the contexts that apply.
-    fn add_config(&mut self) -> anyhow::Result<(Config, Vec<ContextChoice>)> {
+    fn add_config(
+        &mut self,
+        declarations: &[Declaration],
+    ) -> anyhow::Result<(Config, Vec<ContextChoice>)> {
         let repository = self.repository;
-        if let Some(config) = &repository.config {
+        if !self.is_draft {
+            let config = repository.base.config()?;
             let choices = repository.fleet.clusters().map(|id| {
                 let context = config.context(id);
                 ContextChoice {
@@ -145,13 +169,17 @@ impl Initializer<'_> {
         let buffers: BTreeMap<String, BufferDraft> = repository
             .clusters
             .iter()
+            .filter(|cluster| !cluster.is_unnamed())
             .filter_map(|cluster| {
                 Some((cluster.id.to_string(), BufferDraft::for_cluster(cluster)?))
             })
             .collect();
         self.buffer_gib = buffers.values().map(|buffer| buffer.total_gib).sum();
-        let draft =
+        let mut draft =
             render_config_with_buffers(forge, repository.reads_outside_files, &choices, &buffers)?;
+        if !declarations.is_empty() {
+            draft.content = add_declarations(&draft.content, declarations)?;
+        }
         let config = Config::parse(str::from_utf8(&draft.content)?)
             .context("failed to draft leeward.yaml")?;
         self.files.push(draft);
@@ -251,9 +279,9 @@ impl Initializer<'_> {
         }
         if sites.is_empty() {
             let message = "a CronJob needs the context of its site, and no cluster has one";
-            let hint = match repository.config {
-                Some(_) => context_hint(&repository.clusters[0].id),
-                None => "run this without `--cronjob` first, and fill in leeward.yaml".to_owned(),
+            let hint = match repository.fleet.clusters().next() {
+                Some(id) if !self.is_draft => context_hint(id),
+                _ => "run this without `--cronjob` first, and fill in leeward.yaml".to_owned(),
             };
             return Err(refused(message).hint(hint).into());
         }

@@ -3,9 +3,13 @@
 
 mod contexts;
 pub(crate) mod init;
+mod questions;
 pub(crate) mod rbac;
+mod settlement;
+mod sources;
 mod steps;
 mod subject;
 mod work_tree;
 
 pub(crate) use contexts::ContextSearch;
+pub(crate) use questions::Prompt;

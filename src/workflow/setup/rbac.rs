@@ -40,6 +40,7 @@ pub(super) type Sites<'a> = BTreeMap<Option<&'a str>, Vec<&'a Cluster>>;
 pub(crate) fn run(request: &RbacRequest) -> anyhow::Result<RbacOutput> {
     let workspace = Workspace::open(&request.repository, request.build)?;
     let repository = SetupSubject::read(&workspace, &request.repository)?;
+    repository.require_cluster()?;
     let config = repository.config.clone().unwrap_or_default();
     let mut notes = coverage_notes(&repository, &config, &request.accounts);
 

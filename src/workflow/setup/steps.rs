@@ -2,8 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use super::settlement::Settlement;
 use crate::forge::ForgeKind;
 use crate::model::config::Config;
+use crate::provenance::{Declaration, Provenance};
 use crate::report::{FileOutcome, InitFile, Requirement, RequirementKind, SetupStep};
 use crate::setup::{
     Account, CHECK_SCHEDULE, CiSystem, ContextChoice, ContextSource, GITLAB_ENTRY_FILE,
@@ -41,6 +43,7 @@ pub(super) struct SetupState<'a> {
     /// The most space that the buffers take together, if this run has drafted any.
     pub(super) buffer_gib: u128,
     pub(super) clusters: &'a [ContextChoice],
+    pub(super) settlement: &'a Settlement,
     pub(super) files: &'a [InitFile],
     pub(super) pipeline: Option<WrittenPipeline>,
     pub(super) cronjob_sites: Vec<CronJobSite>,
@@ -90,6 +93,7 @@ impl SetupState<'_> {
 
     pub(super) fn steps(&self) -> Vec<SetupStep> {
         let mut steps = Vec::from_iter(self.config_step());
+        steps.extend(self.source_step());
         if let Some(pipeline) = &self.pipeline {
             steps.extend(self.pipeline_steps(pipeline));
         }
@@ -132,6 +136,26 @@ impl SetupState<'_> {
             ));
         }
         (!edits.is_empty()).then(|| step(sentences.join(" "), []))
+    }
+
+    fn source_step(&self) -> Option<SetupStep> {
+        let unwritten = self.settlement.unwritten();
+        if !unwritten.is_empty() {
+            let lines = Declaration::to_lines(unwritten)
+                .into_iter()
+                .map(Hint::Advice);
+            return Some(step("Add to leeward.yaml:", lines));
+        }
+
+        let is_open = self.settlement.sources.iter().any(|source| {
+            source.is_unsettled()
+                && matches!(
+                    source.provenance(),
+                    Some(Provenance::Assumed(_) | Provenance::Contradicted(_))
+                )
+        });
+        let text = "Settle the sources that are not proven: run this in a terminal, or list them in leeward.yaml under `deployedRoots`, `helmValues` or `notClusters`.";
+        is_open.then(|| step(text, []))
     }
 
     fn pipeline_steps(&self, pipeline: &WrittenPipeline) -> Vec<SetupStep> {

@@ -22,34 +22,45 @@ use crate::workflow::shared::broken_roots::unbuildable_root_warning;
 /// The clusters and settings that `init` and `rbac` write their files for.
 pub(super) struct SetupSubject<'a> {
     pub(super) git: &'a Repository,
-    pub(super) base: &'a Deployment,
+    pub(super) base: Deployment,
     pub(super) sites: &'a Sites,
     /// The `leeward.yaml` of the work tree, which may not be committed yet, or else that of the base.
     pub(super) config: Option<Config>,
     pub(super) clusters: Vec<Cluster>,
-    /// The same clusters, for telling their live objects apart.
+    /// Those of the clusters whose name is known, for telling their live objects apart.
     pub(super) fleet: Fleet,
     /// Whether a root builds only without a load restrictor.
     pub(super) reads_outside_files: bool,
     pub(super) findings: Vec<Finding>,
-    pub(super) deployed_roots: &'a [Root],
+    pub(super) deployed_roots: Vec<Root>,
     builder: Builder,
 }
 
 impl<'a> SetupSubject<'a> {
     /// # Errors
-    /// Refuses an invalid `leeward.yaml`, and a repository without a cluster that leeward can change.
+    /// Refuses an invalid `leeward.yaml`.
     pub(super) fn read(
         workspace: &'a Workspace,
         options: &RepositoryOptions,
     ) -> anyhow::Result<Self> {
-        let git = workspace.repository()?;
-        let base = workspace.base()?;
-        let builder = workspace.builder();
-        let config = match find_work_tree_config(git) {
+        let config = match find_work_tree_config(workspace.repository()?) {
             Some((_, path)) => Some(ConfigFile::read(&path)?.config),
-            None => read_committed_config(&base.tree()?)?,
+            None => read_committed_config(&workspace.base()?.tree()?)?,
         };
+        Self::with_config(workspace, options, config)
+    }
+
+    /// Finds the clusters as if `config` were committed.
+    pub(super) fn with_config(
+        workspace: &'a Workspace,
+        options: &RepositoryOptions,
+        config: Option<Config>,
+    ) -> anyhow::Result<Self> {
+        let git = workspace.repository()?;
+        let base = workspace
+            .separate_deployment(&workspace.base()?.revision)
+            .with_config(config.clone().unwrap_or_default());
+        let builder = workspace.builder();
         let inventory = base.inventory()?;
 
         let mut clusters = Vec::new();
@@ -65,7 +76,9 @@ impl<'a> SetupSubject<'a> {
             }
             match result {
                 Ok(found) => {
-                    fleet.add_root(root, &found);
+                    if !found.iter().any(Cluster::is_unnamed) {
+                        fleet.add_root(root, &found);
+                    }
                     clusters.extend(found);
                 }
                 Err(error) => {
@@ -77,9 +90,7 @@ impl<'a> SetupSubject<'a> {
 
         findings.extend(warn_unwatched_clusters(inventory));
 
-        if clusters.is_empty() {
-            return Err(no_cluster_error(&base.revision, &findings).into());
-        }
+        let deployed_roots = base.deployed_roots()?.to_vec();
 
         Ok(Self {
             git,
@@ -90,9 +101,17 @@ impl<'a> SetupSubject<'a> {
             fleet,
             reads_outside_files,
             findings,
-            deployed_roots: base.deployed_roots()?,
+            deployed_roots,
             builder,
         })
+    }
+
+    /// Refuses a repository without a cluster that leeward can change.
+    pub(super) fn require_cluster(&self) -> Result<(), Failure> {
+        if self.clusters.is_empty() {
+            return Err(no_cluster_error(&self.base.revision, &self.findings));
+        }
+        Ok(())
     }
 
     /// Returns the project of the default remote. `kind` overrides the configured type of forge.
@@ -127,7 +146,7 @@ impl<'a> SetupSubject<'a> {
         let mut kinds = DeployedKinds::default();
         let mut failed = Vec::new();
 
-        for root in self.deployed_roots {
+        for root in &self.deployed_roots {
             let root = Root {
                 restrictor: Restrictor::None,
                 ..root.clone()

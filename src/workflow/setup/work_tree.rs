@@ -1,4 +1,4 @@
-//! Creates new files in the work tree. Nothing that exists is changed.
+//! Writes the files of `init` to the work tree.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -10,8 +10,13 @@ use crate::failure::{external, refused};
 use crate::render::setup::NewFile;
 use crate::report::{FileOutcome, InitFile};
 
-/// Creates those of `files` that do not exist below `top`. After an error, none of them is left.
-pub(super) fn create_files(top: &Path, files: &[NewFile]) -> anyhow::Result<Vec<InitFile>> {
+/// Creates those of `files` that do not exist below `top`, and then replaces the `edited` one. After an
+/// error, the work tree is as it was.
+pub(super) fn write_files(
+    top: &Path,
+    files: &[NewFile],
+    edited: Option<&NewFile>,
+) -> anyhow::Result<Vec<InitFile>> {
     let mut created = Vec::new();
     let results = files.iter().map(|file| {
         let outcome = create_file(top, file, &mut created)
@@ -22,7 +27,17 @@ pub(super) fn create_files(top: &Path, files: &[NewFile]) -> anyhow::Result<Vec<
         })
     });
 
-    let outcomes: anyhow::Result<Vec<InitFile>> = results.collect();
+    let replaced = edited.into_iter().map(|file| {
+        atomic_file::write(&top.join(&file.path), &file.content, WriteMode::Replace)
+            .map_err(|error| external(error.to_string()))
+            .with_context(|| format!("failed to write `{}`", file.path))?;
+        Ok(InitFile {
+            path: file.path.clone(),
+            outcome: FileOutcome::Written,
+        })
+    });
+
+    let outcomes: anyhow::Result<Vec<InitFile>> = results.chain(replaced).collect();
     if outcomes.is_err() {
         for path in created.iter().rev() {
             // The first error is the one to report.

@@ -1,5 +1,6 @@
 //! The entries of `leeward.yaml` that settle a source.
 
+use std::collections::BTreeMap;
 use std::fmt;
 
 use serde_json::{Value, json};
@@ -31,20 +32,39 @@ impl Declaration {
             Self::Release(entry) => json!(entry),
         }
     }
-}
 
-impl fmt::Display for Declaration {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        // A JSON string is also a quoted YAML scalar.
+    /// Returns one line of YAML for each list that has items.
+    pub fn to_lines(declarations: &[Self]) -> Vec<String> {
+        let mut lists: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+        for declaration in declarations {
+            lists
+                .entry(declaration.field())
+                .or_default()
+                .push(declaration.item_text());
+        }
+        lists
+            .iter()
+            .map(|(field, items)| format!("{field}: [{}]", items.join(", ")))
+            .collect()
+    }
+
+    /// A JSON string is also a quoted YAML scalar.
+    fn item_text(&self) -> String {
         match self.item() {
             Value::Object(fields) => {
                 let fields: Vec<String> = fields
                     .iter()
                     .map(|(name, value)| format!("{name}: {value}"))
                     .collect();
-                write!(f, "{}: [{{{}}}]", self.field(), fields.join(", "))
+                format!("{{{}}}", fields.join(", "))
             }
-            item => write!(f, "{}: [{item}]", self.field()),
+            item => item.to_string(),
         }
+    }
+}
+
+impl fmt::Display for Declaration {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}: [{}]", self.field(), self.item_text())
     }
 }

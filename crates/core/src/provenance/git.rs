@@ -39,7 +39,7 @@ pub(super) fn decide(source: &Source<'_>) -> Provenance {
 fn assumed(finding: Finding) -> Provenance {
     Provenance::Assumed(Assumption {
         finding,
-        fits_live_cluster: false,
+        is_final: false,
         release: None,
     })
 }

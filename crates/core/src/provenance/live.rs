@@ -20,11 +20,16 @@ pub(super) fn examine(source: &Source<'_>, live: LiveCluster<'_>) -> anyhow::Res
         && source.owners().next().is_none()
         && !source.expects_drift
         && !source.shares_storage_with(live.state);
-    if is_unrelated && !source.is_declared_root() {
-        let reason = "the live cluster has none of the storages that the folder writes to";
-        return Ok(LiveEvidence::Contradicts(source.refusal(reason)));
+    if !is_unrelated {
+        return Ok(evidence);
     }
-    Ok(evidence)
+
+    let reason = "the live cluster has none of the storages that the folder writes to";
+    Ok(if source.is_declared_root() {
+        LiveEvidence::Doubtful(reason.to_owned())
+    } else {
+        LiveEvidence::Contradicts(source.refusal(reason))
+    })
 }
 
 /// Examines the live `object` whose manifest the root builds: the cluster, or its installer.
@@ -94,6 +99,8 @@ fn examine_release(
                     "{deployer} has the storages of `{}`",
                     source.path()
                 ))
+            } else if source.expects_drift {
+                fits(&deployer)
             } else {
                 LiveEvidence::Doubtful(format!("{deployer} has other storages"))
             }

@@ -53,8 +53,8 @@ pub enum Basis {
 pub struct Assumption {
     /// States the assumption. Its hint is the entry for `leeward.yaml` that would settle it.
     pub finding: Finding,
-    /// Whether the live cluster fits the source, and no further read could show more.
-    pub fits_live_cluster: bool,
+    /// Whether the live cluster was read, and neither a further read nor a correction is due.
+    pub is_final: bool,
     /// The only live release that has the settings of a values file without a known release.
     pub release: Option<Box<LiveRelease>>,
 }
@@ -99,6 +99,15 @@ impl Source<'_> {
         Ok(match (git::decide(self), evidence) {
             (_, LiveEvidence::Contradicts(finding)) => Provenance::Contradicted(finding),
             (Provenance::Assumed(assumption), evidence) => self.settle(assumption, evidence),
+            // The proof may be out of date.
+            (proven, LiveEvidence::Doubtful(doubt)) => {
+                let message = format!("{}, but {doubt}", proven.evidence());
+                Provenance::Assumed(Assumption {
+                    finding: Finding::warn(ids::SOURCE_ASSUMED, message),
+                    is_final: true,
+                    release: None,
+                })
+            }
             (proven, _) => proven,
         })
     }
@@ -120,7 +129,7 @@ impl Source<'_> {
                 return Provenance::Contradicted(self.refusal(&reason).hint(hint));
             }
             LiveEvidence::Fits(remark) => {
-                assumption.fits_live_cluster = true;
+                assumption.is_final = true;
                 remark
             }
             LiveEvidence::Doubtful(remark) => Some(remark),

@@ -13,6 +13,7 @@ use crate::model::observed::ClusterState;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LiveRelease {
     pub entry: HelmValuesEntry,
+    pub cluster_name: String,
     /// The UID of its cluster, which is the same in all contexts for one site.
     pub cluster_uid: String,
 }
@@ -67,6 +68,7 @@ fn read_release(source: &Source<'_>, live: &ClusterState) -> Option<LiveRelease>
     };
     entry.validate().is_ok().then(|| LiveRelease {
         entry,
+        cluster_name: live.meta.name.clone(),
         cluster_uid: live.meta.uid.clone(),
     })
 }

@@ -6,13 +6,13 @@ use crate::model::finding::{Finding, Level};
 use crate::provenance::Provenance;
 use crate::suggestion::{Subcommand, SuggestedCommand};
 
-/// An assumed source passes only if the live cluster fits it, and no further read could prove it.
+/// An assumed source passes only if its site was read, and cannot settle it.
 pub fn check_source(provenance: &Provenance, plan_command: &SuggestedCommand) -> CheckResult {
     let check = CheckKind::Source;
     match provenance {
         Provenance::Proven { evidence, .. } => check.ready(evidence),
-        Provenance::Assumed(assumption) if assumption.fits_live_cluster => {
-            check.ready("the live cluster fits the assumed source, but cannot prove it")
+        Provenance::Assumed(assumption) if assumption.is_final => {
+            check.ready("the live cluster neither proves nor rules out the assumed source")
         }
         Provenance::Assumed(_) => check
             .not_checked("the source is only assumed")

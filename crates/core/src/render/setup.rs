@@ -5,7 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::json;
 
 use super::template::render;
+use super::yaml_edit::YamlFile;
+use crate::failure::{Failure, refused};
 use crate::model::config::{CONFIG_FILE_NAMES, ForgeName};
+use crate::provenance::Declaration;
 use crate::setup::{
     Account, BufferDraft, CHECK_SCHEDULE, CiSystem, ContextChoice, ContextSource,
     GITLAB_ENTRY_FILE, GITLAB_JOBS_FILE, PinnedArchive, to_label,
@@ -82,6 +85,29 @@ pub fn render_config_with_buffers(
         "clusters": clusters.collect::<Vec<_>>(),
     });
     new_file(CONFIG_FILE_NAMES[0], "config.yaml.j2", &values)
+}
+
+/// Adds entries to the text of `leeward.yaml`, and keeps its comments and layout.
+#[doc(hidden)]
+pub fn add_declarations(config: &[u8], declarations: &[Declaration]) -> Result<Vec<u8>, Failure> {
+    let edit = || {
+        let mut file = YamlFile::parse(config)?;
+        let mut document = file.documents().first()?.clone();
+        for declaration in declarations {
+            let list = &mut document[declaration.field()];
+            let mut items = list.as_array().cloned().unwrap_or_default();
+            items.push(declaration.item());
+            *list = items.into();
+        }
+        file.set_document(0, document, &[])?;
+        file.to_bytes()
+    };
+
+    edit().ok_or_else(|| {
+        let entries = Declaration::to_lines(declarations);
+        refused("cannot edit leeward.yaml without changing other values")
+            .hint(format!("add `{}` yourself", entries.join("`, `")))
+    })
 }
 
 /// Renders the file with the jobs and, for GitLab, an entry file that includes it.

@@ -8,7 +8,8 @@ use super::phrases::pluralize;
 use super::writer::TextWriter;
 use super::{Report, StyledText};
 use crate::model::config::ForgeName;
-use crate::setup::{ContextChoice, ContextSource};
+use crate::provenance::Provenance;
+use crate::setup::{ContextChoice, ContextSource, FoundSource};
 use crate::suggestion::Hint;
 
 /// The most clusters that are listed without `--details`.
@@ -20,12 +21,53 @@ pub struct InitReport {
     /// The type of the forge; null if it is not known.
     pub forge: Option<ForgeName>,
     pub clusters: Vec<ContextChoice>,
+    /// The files and folders that may deploy a cluster.
+    #[doc(hidden)]
+    pub sources: Vec<SourceReport>,
     pub files: Vec<InitFile>,
     pub findings: Vec<FindingReport>,
     /// The secrets and service accounts that the written files need.
     pub requirements: Vec<Requirement>,
     /// The remaining steps, in order.
     pub steps: Vec<SetupStep>,
+}
+
+#[doc(hidden)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct SourceReport {
+    pub path: String,
+    /// `ROOT:NAMESPACE/NAME`; null if leeward does not know the name, or cannot change the source.
+    pub cluster: Option<String>,
+    pub state: SourceState,
+    pub evidence: String,
+}
+
+/// Ordered by how much attention a source needs.
+#[doc(hidden)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum SourceState {
+    Contradicted,
+    Assumed,
+    /// Only a person can change the source.
+    Manual,
+    Proven,
+}
+
+impl SourceReport {
+    pub fn new(source: &FoundSource) -> Self {
+        Self {
+            path: source.path.to_string(),
+            cluster: source.cluster().map(ToString::to_string),
+            state: match source.provenance() {
+                Some(Provenance::Proven { .. }) => SourceState::Proven,
+                Some(Provenance::Assumed(_)) => SourceState::Assumed,
+                Some(Provenance::Contradicted(_)) => SourceState::Contradicted,
+                None => SourceState::Manual,
+            },
+            evidence: source.evidence().to_owned(),
+        }
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -68,6 +110,12 @@ impl Report for InitReport {
     const KIND: &'static str = "Init";
 
     fn heading(&self) -> String {
+        if self.clusters.is_empty() {
+            return format!(
+                "Found {} of a cluster",
+                pluralize(self.sources.len(), "possible source", "possible sources")
+            );
+        }
         let clusters = pluralize(self.clusters.len(), "cluster", "clusters");
         format!("Found {clusters}")
     }
@@ -75,7 +123,16 @@ impl Report for InitReport {
     fn styled_text(&self, with_details: bool) -> StyledText {
         let mut writer = TextWriter::default();
         writer.sentence(&self.heading());
-        self.write_clusters(&mut writer, with_details);
+        let limit = if with_details {
+            usize::MAX
+        } else {
+            MAX_CLUSTERS
+        };
+        if !self.clusters.is_empty() {
+            self.write_clusters(&mut writer, limit);
+            writer.line("");
+        }
+        self.write_sources(&mut writer, limit);
 
         writer.line("");
         for (label, outcome) in [("wrote", FileOutcome::Written), ("kept", FileOutcome::Kept)] {
@@ -96,12 +153,30 @@ impl Report for InitReport {
 }
 
 impl InitReport {
-    fn write_clusters(&self, writer: &mut TextWriter, with_details: bool) {
-        let limit = if with_details {
-            usize::MAX
-        } else {
-            MAX_CLUSTERS
-        };
+    fn write_sources(&self, writer: &mut TextWriter, limit: usize) {
+        let mut rows: Vec<(SourceState, &String)> = self
+            .sources
+            .iter()
+            .map(|source| (source.state, &source.evidence))
+            .collect();
+        rows.sort_by_key(|(state, _)| *state);
+        rows.dedup();
+
+        for (state, evidence) in rows.iter().take(limit) {
+            let label = match state {
+                SourceState::Contradicted => "problem",
+                SourceState::Assumed => "assumed",
+                SourceState::Manual => "manual",
+                SourceState::Proven => "proven",
+            };
+            writer.rows(label, [evidence]);
+        }
+        if rows.len() > limit {
+            writer.line(&format!("  … and {} more: --details", rows.len() - limit));
+        }
+    }
+
+    fn write_clusters(&self, writer: &mut TextWriter, limit: usize) {
         let to_row = |choice: &ContextChoice| {
             let evidence = match choice.source {
                 ContextSource::Configured => "from leeward.yaml",

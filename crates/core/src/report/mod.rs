@@ -48,7 +48,10 @@ pub use diagnosis::{
 };
 pub use escape::escaped;
 pub use finding::FindingReport;
-pub use init::{FileOutcome, InitFile, InitReport, Requirement, RequirementKind, SetupStep};
+pub use init::{
+    FileOutcome, InitFile, InitReport, Requirement, RequirementKind, SetupStep, SourceReport,
+    SourceState,
+};
 pub use json::failure_json;
 pub use key::{KeyCall, KeyFolder, KeyOperation, KeyReport};
 #[doc(hidden)]

@@ -6,6 +6,7 @@ mod buffer;
 mod contexts;
 mod pipeline;
 mod release;
+mod sources;
 mod warnings;
 
 pub use access::{
@@ -19,5 +20,7 @@ pub use pipeline::{
     parse_image,
 };
 pub use release::{PinnedArchive, ReleaseUrl};
+#[doc(hidden)]
+pub use sources::{FoundSource, SourceKind, combine_provenances, declare_from_sites};
 #[doc(hidden)]
 pub use warnings::{warn_deployed_top_folder, warn_unwatched_clusters};

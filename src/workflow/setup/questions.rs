@@ -1,0 +1,76 @@
+//! Asks the user about the sources that nothing proves.
+
+use std::collections::BTreeSet;
+
+use crate::model::config::HelmValuesEntry;
+use crate::provenance::Declaration;
+use crate::setup::{FoundSource, SourceKind, declare_from_sites};
+
+const ANSWERS: &str = "y = yes, n = it is not deployed at all, Enter = leave it open";
+
+/// Shows a question and returns the answer, or `None` for an empty line.
+pub(crate) type Prompt<'a> = &'a dyn Fn(&str) -> Option<String>;
+
+/// Returns the entries for `leeward.yaml`: those that the sites prove, and the user's answers.
+pub(super) fn settle(sources: &[FoundSource], prompt: Option<Prompt<'_>>) -> Vec<Declaration> {
+    let from_sites = declare_from_sites(sources);
+    let mut seen = BTreeSet::new();
+    sources
+        .iter()
+        .filter(|source| source.is_unsettled() && seen.insert(&source.path))
+        .filter_map(|source| {
+            from_sites
+                .get(&source.path)
+                .cloned()
+                .or_else(|| ask(source, prompt?))
+        })
+        .collect()
+}
+
+/// Returns the entry for the user's answer, or `None` if there is nothing to record.
+fn ask(source: &FoundSource, prompt: Prompt<'_>) -> Option<Declaration> {
+    let path = &source.path;
+    let question = match &source.kind {
+        SourceKind::Root { cluster, .. } if cluster.root == *path => {
+            format!("Is `{path}` deployed, by a tool that builds kustomizations?")
+        }
+        _ => format!("Is a cluster deployed from `{path}`?"),
+    };
+
+    let mut text = format!("\n{}\n{question}\n{ANSWERS}", source.evidence());
+    loop {
+        match prompt(&text)?.to_lowercase().as_str() {
+            "y" | "yes" => return declare_deployed(source, prompt),
+            "n" | "no" => return Some(Declaration::NotCluster(path.clone())),
+            _ => ANSWERS.clone_into(&mut text),
+        }
+    }
+}
+
+fn declare_deployed(source: &FoundSource, prompt: Prompt<'_>) -> Option<Declaration> {
+    match &source.kind {
+        SourceKind::Root { cluster, .. } => Some(Declaration::DeployedRoot(cluster.root.clone())),
+        SourceKind::Values(_) => ask_for_release(source, prompt).map(Declaration::Release),
+        SourceKind::OtherTool(_) => None,
+    }
+}
+
+fn ask_for_release(source: &FoundSource, prompt: Prompt<'_>) -> Option<HelmValuesEntry> {
+    let question = "Its Helm release, as NAMESPACE/NAME";
+    let mut text = question.to_owned();
+    loop {
+        let answer = prompt(&text)?;
+        let Some((namespace, name)) = answer.split_once('/') else {
+            continue;
+        };
+        let entry = match source.live_release().map(|live| &live.entry) {
+            // The live release also shows the version of the chart.
+            Some(live) if live.namespace == namespace && live.release == name => live.clone(),
+            _ => HelmValuesEntry::new(&source.path, name, namespace),
+        };
+        match entry.validate() {
+            Ok(()) => return Some(entry),
+            Err(failure) => text = format!("{}\n{question}", failure.message),
+        }
+    }
+}
