@@ -24,6 +24,7 @@ mod plan;
 mod preview;
 mod project;
 mod propose;
+mod provenance;
 mod reads;
 mod recorded;
 mod released;

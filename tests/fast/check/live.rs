@@ -59,7 +59,10 @@ fn without_keys_no_cluster_is_ready() {
     let report = check(&stored, &[], SUCCESS);
 
     let passed = checks_in_state(site_entry(&report, "us"), "ready");
-    assert_eq!(passed, ["schedule", "target", "plan", "certificate"]);
+    assert_eq!(
+        passed,
+        ["schedule", "target", "plan", "certificate", "source"]
+    );
     assert_eq!(site_entry(&report, "eu")["failover"], "not-checked");
     assert_eq!(stored.new.s3.count_requests(is_signed), 0);
 }

@@ -10,9 +10,10 @@ use regex::Regex;
 use super::sources::source_files;
 
 /// The code between the adapters and the results of `check`, `advance` and `backups --verify`.
-const GUARDED_PATHS: [&str; 11] = [
+const GUARDED_PATHS: [&str; 12] = [
     "crates/core/src/discovery",
     "src/state/deployment",
+    "src/state/provenance.rs",
     "src/state/sites",
     "src/state/workspace.rs",
     "src/workflow/advance",

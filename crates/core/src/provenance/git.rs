@@ -29,6 +29,7 @@ pub(super) fn decide(source: &Source<'_>) -> Provenance {
             declared("helmValues")
         }
         Err(_) if source.is_declared_root() => declared("deployedRoots"),
+        Err(finding) if finding.level == Level::Note => assumed(finding),
         Err(finding) => {
             let entry = Declaration::DeployedRoot(source.root.path.clone());
             assumed(finding.hint(format!("if that is so, add `{entry}` to leeward.yaml")))
@@ -39,7 +40,7 @@ pub(super) fn decide(source: &Source<'_>) -> Provenance {
 fn assumed(finding: Finding) -> Provenance {
     Provenance::Assumed(Assumption {
         finding,
-        is_final: false,
+        is_unprovable: false,
         release: None,
     })
 }

@@ -51,10 +51,10 @@ pub enum Basis {
 /// A source that is neither proven nor contradicted.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Assumption {
-    /// States the assumption. Its hint is the entry for `leeward.yaml` that would settle it.
+    /// States the assumption. It is a warning if there is a reason to doubt it.
     pub finding: Finding,
-    /// Whether the live cluster was read, and neither a further read nor a correction is due.
-    pub is_final: bool,
+    /// Whether the site was read, and can neither prove the source nor rule it out.
+    pub is_unprovable: bool,
     /// The only live release that has the settings of a values file without a known release.
     pub release: Option<Box<LiveRelease>>,
 }
@@ -104,7 +104,7 @@ impl Source<'_> {
                 let message = format!("{}, but {doubt}", proven.evidence());
                 Provenance::Assumed(Assumption {
                     finding: Finding::warn(ids::SOURCE_ASSUMED, message),
-                    is_final: true,
+                    is_unprovable: true,
                     release: None,
                 })
             }
@@ -129,7 +129,7 @@ impl Source<'_> {
                 return Provenance::Contradicted(self.refusal(&reason).hint(hint));
             }
             LiveEvidence::Fits(remark) => {
-                assumption.is_final = true;
+                assumption.is_unprovable = true;
                 remark
             }
             LiveEvidence::Doubtful(remark) => Some(remark),

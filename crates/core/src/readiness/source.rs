@@ -11,7 +11,7 @@ pub fn check_source(provenance: &Provenance, plan_command: &SuggestedCommand) ->
     let check = CheckKind::Source;
     match provenance {
         Provenance::Proven { evidence, .. } => check.ready(evidence),
-        Provenance::Assumed(assumption) if assumption.is_final => {
+        Provenance::Assumed(assumption) if assumption.is_unprovable => {
             check.ready("the live cluster neither proves nor rules out the assumed source")
         }
         Provenance::Assumed(_) => check

@@ -78,6 +78,7 @@ impl PullRequestBody<'_> {
         let mut document = Document::new(max_bytes);
         document.push(&reason::explain(report));
         document.push(&findings.alert());
+        document.push(&findings.assumptions());
         document.push(&destinations::summary_table(&clusters));
         document.push(&diffs.first_screen());
         document.push(&self.list_checks(&clusters));

@@ -42,7 +42,7 @@ fn top_level_kustomization_is_the_root_if_there_is_no_owner() {
 
     assert_eq!(root_paths(&discovery), "prod");
     assert_eq!(unowned_root_paths(&discovery), "prod");
-    assert_eq!(finding_ids(&discovery), ["root-unowned"]);
+    assert!(discovery.findings.is_empty());
 }
 
 #[test]
@@ -59,9 +59,9 @@ fn generated_paths_are_reported_only_if_a_root_has_no_owner() {
     files.extend(rest);
     let discovery = TestRepo::new(&files).discover();
 
-    assert_eq!(finding_ids(&discovery), ["root-unowned", "owner-generated"]);
+    assert_eq!(finding_ids(&discovery), ["owner-generated"]);
     assert!(
-        discovery.findings[1]
+        discovery.findings[0]
             .message
             .contains("`chart/app.yaml`, `set.yaml`"),
         "{}",

@@ -33,6 +33,21 @@ const COMPONENT: [(&str, &str); 3] = [
 
 /// Runs discovery on `COMPONENT` plus the `owners` manifests.
 fn discover_with_owners(owners: &[&str], remote: Option<&str>) -> RepoDiscovery {
+    repo_with_owners(owners, remote).discover()
+}
+
+/// Returns the doubt whether the owner of `apps/wiki` deploys this repository.
+fn address_assumption(owners: &[&str], remote: Option<&str>) -> Option<String> {
+    let repo = repo_with_owners(owners, remote);
+    let paths = repo.paths();
+    let inventory = IndexedTree::read(&repo, &paths, &repo.remotes)
+        .unwrap()
+        .inventory(&[])
+        .unwrap();
+    inventory.address_assumption(&path("apps/wiki")).cloned()
+}
+
+fn repo_with_owners(owners: &[&str], remote: Option<&str>) -> TestRepo {
     let names: Vec<String> = (0..owners.len())
         .map(|index| format!("flux/{index}.yaml"))
         .collect();
@@ -45,7 +60,7 @@ fn discover_with_owners(owners: &[&str], remote: Option<&str>) -> RepoDiscovery 
         tree = tree.with_remote(url);
     }
 
-    tree.discover()
+    tree
 }
 
 /// Asserts that `apps/wiki` is the only root, and returns the names of its owners.
@@ -82,10 +97,7 @@ fn object_with_another_repository_as_source_is_not_an_owner() {
 
     // With only the other repository's object, the root has no owner.
     let discovery = discover_with_owners(&[&crds], Some(THIS_REPO));
-    assert_eq!(
-        (root_paths(&discovery).as_str(), finding_ids(&discovery)),
-        ("apps/wiki", vec!["root-unowned"])
-    );
+    assert_eq!(unowned_root_paths(&discovery), "apps/wiki");
 }
 
 #[test]
@@ -173,20 +185,14 @@ fn uncertain_source_is_assumed_to_be_this_repository_with_a_note() {
         ),
     ] {
         let discovery = discover_with_owners(&[&text], Some(THIS_REPO));
+        assert_eq!(owner_names(&discovery), ["wiki"]);
         assert_eq!(
-            (owner_names(&discovery), finding_ids(&discovery)),
-            (vec!["wiki"], vec!["source-assumed"])
-        );
-        assert_eq!(
-            finding_message(&discovery, "source-assumed"),
+            address_assumption(&[&text], Some(THIS_REPO)).unwrap(),
             format!("assuming that `{source}` is this repository: {reason}")
         );
 
         // With one source and no remote there is no alternative, so no note is needed.
-        assert_eq!(
-            finding_ids(&discover_with_owners(&[&text], None)),
-            Vec::<&str>::new()
-        );
+        assert_eq!(address_assumption(&[&text], None), None);
     }
 }
 
@@ -258,10 +264,8 @@ fn a_fork_or_a_mirror_keeps_its_roots() {
     );
     let discovery = discover_with_owners(&[&charts, &app], Some(THIS_REPO));
 
-    assert_eq!(
-        (owner_names(&discovery), finding_ids(&discovery)),
-        (vec!["wiki"], vec!["source-assumed"])
-    );
+    assert_eq!(owner_names(&discovery), ["wiki"]);
+    assert!(address_assumption(&[&charts, &app], Some(THIS_REPO)).is_some());
 }
 
 #[test]

@@ -33,7 +33,7 @@ fn broken_file_affects_only_the_roots_that_include_it() {
     let discovery = TestRepo::new(&files).discover();
     assert_eq!(
         (root_paths(&discovery).as_str(), finding_ids(&discovery)),
-        ("pxc", vec!["root-unowned", "owner-unreadable"])
+        ("pxc", vec!["owner-unreadable"])
     );
 
     // A kustomization that includes a broken cluster manifest is reported.
@@ -68,7 +68,7 @@ fn a_cluster_beside_a_broken_kustomization_is_left_out_with_the_reason() {
 
     assert_eq!(
         (root_paths(&discovery).as_str(), finding_ids(&discovery)),
-        ("b", vec!["root-unowned", "kustomization-unreadable"])
+        ("b", vec!["kustomization-unreadable"])
     );
     assert_eq!(root_paths(&TestRepo::new(&broken).discover()), "");
 }
@@ -265,6 +265,6 @@ fn utf_16_without_a_byte_order_mark_is_reported() {
 
     assert_eq!(
         (root_paths(&discovery).as_str(), finding_ids(&discovery)),
-        ("prod", vec!["root-unowned", "owner-unreadable"])
+        ("prod", vec!["owner-unreadable"])
     );
 }

@@ -96,6 +96,9 @@ fn list_findings(report: &PlanReport) -> impl Iterator<Item = (&str, &Finding)> 
 #[derive(Default)]
 pub(super) struct SortedFindings {
     alert: Vec<String>,
+    /// The first few of the assumed sources.
+    assumptions: Vec<String>,
+    assumption_count: usize,
     consequences: Vec<String>,
     /// The warnings that have no room on the first screen.
     other_warnings: Vec<String>,
@@ -110,17 +113,8 @@ impl SortedFindings {
             .map(|cluster| (cluster.report.cluster.as_str(), cluster.label()))
             .collect();
 
-        // An assumed source comes first at any level: if it is wrong, the merge moves no backup.
-        let is_assumption = |finding: &Finding| ASSUMPTION_IDS.contains(&finding.id);
-        let mut findings: Vec<(&str, &Finding)> = list_findings(report).collect();
-        findings.sort_by_key(|(_, finding)| !is_assumption(finding));
-        let findings = findings.into_iter().map(|(subject, finding)| {
-            let level = if is_assumption(finding) {
-                Level::Warn
-            } else {
-                finding.level
-            };
-            let key = (level, finding.id, &finding.message);
+        let findings = list_findings(report).map(|(subject, finding)| {
+            let key = (finding.level, finding.id, &finding.message);
             (key, (subject, finding))
         });
 
@@ -131,8 +125,10 @@ impl SortedFindings {
             let count = counts.entry(id).or_insert(0);
             *count += 1;
             let is_sampled = *count <= MAX_ITEMS_PER_ID;
+            sorted.assumption_count += usize::from(ASSUMPTION_IDS.contains(&id));
 
             let list = match (level, CONSEQUENCES.contains(&id)) {
+                _ if is_sampled && ASSUMPTION_IDS.contains(&id) => &mut sorted.assumptions,
                 (Level::Note, _) if !is_sampled => {
                     omitted_notes += 1;
                     continue;
@@ -170,6 +166,24 @@ impl SortedFindings {
             [] => String::new(),
             [only] => format!("> [!WARNING]\n> {only}"),
             several => format!("> [!WARNING]\n> - {}", several.join("\n> - ")),
+        }
+    }
+
+    /// Returns the paragraph about the sources that are not proven.
+    pub(super) fn assumptions(&self) -> String {
+        let mut items = self.assumptions.clone();
+        if self.assumption_count > items.len() {
+            items.push(format!(
+                "And {} more like these.",
+                self.assumption_count - items.len()
+            ));
+        }
+
+        let label = "**Not proven:**";
+        match items.as_slice() {
+            [] => String::new(),
+            [only] => format!("{label} {only}"),
+            several => format!("{label}\n{}", to_list(several).join("\n")),
         }
     }
 
