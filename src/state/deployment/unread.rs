@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{BrokenRoot, Deployment, uses_helm_charts};
 use crate::builder::{Builder, Extent};
-use crate::discovery::{ClusterOrigin, Inventory, UnreadableFile};
+use crate::discovery::{Inventory, UnreadableFile};
 use crate::errors::to_failure;
 use crate::failure::{Failure, refused};
 use crate::kustomize::files::{Entry, Files};
@@ -63,8 +63,7 @@ impl UnreadSearch<'_> {
             record(&root.path, UnreadReason::Unowned);
         }
         for cluster in &self.results.inventory.unmanaged {
-            // Nothing deploys an unreferenced manifest.
-            if cluster.origin != ClusterOrigin::Manifest && !cluster.is_unreadable {
+            if !cluster.is_unreferenced() && !cluster.is_unreadable {
                 record(
                     &cluster.file,
                     UnreadReason::Unmanaged(Box::new(cluster.clone())),
@@ -73,6 +72,7 @@ impl UnreadSearch<'_> {
         }
 
         sources.extend(self.list_missing_clusters(&sources));
+        sources.extend(self.list_empty_roots(&sources));
         sources
     }
 
@@ -165,6 +165,36 @@ impl UnreadSearch<'_> {
             });
         }
         missing
+    }
+
+    /// Returns the entries of `deployedRoots` that have neither a cluster nor one of `sources`.
+    fn list_empty_roots(&self, sources: &[UnreadSource]) -> Vec<UnreadSource> {
+        let Some(ids) = &self.results.clusters else {
+            return Vec::new();
+        };
+
+        let mut roots = self.results.inventory.gaps.deployed_roots.clone();
+        for id in ids {
+            roots.remove(&id.root);
+        }
+        for path in sources
+            .iter()
+            .flat_map(|source| RepoPath::parse(&source.name))
+        {
+            roots.remove(&path);
+        }
+
+        let describe = |root: RepoPath| {
+            let failure = refused(format!(
+                "`{root}` in leeward.yaml has no cluster that leeward can change"
+            ))
+            .hint("repair its files, or correct the entry under `deployedRoots`");
+            UnreadSource {
+                name: root.to_string(),
+                reason: UnreadReason::MissingCluster(failure),
+            }
+        };
+        roots.into_iter().map(describe).collect()
     }
 
     fn suggest_key(&self, key: &str, ids: &[&ClusterId]) -> Option<String> {

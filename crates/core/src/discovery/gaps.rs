@@ -9,10 +9,11 @@ use std::sync::LazyLock;
 use regex::Regex;
 
 use super::application_set::find_broken_files;
+use super::classify::helm_markers;
 use super::config_objects::mentioned_names;
 use super::read_error::{UnreadableFile, decode, is_template};
 use super::rendering::{parse_objects, read_text};
-use super::{IndexedTree, Root, documents, helm, helm_markers, plain, scan};
+use super::{IndexedTree, Root, documents, helm, plain, scan};
 use crate::failure::Failure;
 use crate::kustomize::encoding;
 use crate::model::object::PXC_KIND;
@@ -34,6 +35,8 @@ pub struct Gaps {
     pub possible_roots: BTreeSet<RepoPath>,
     /// The kustomizations that show no cluster, although `leeward.yaml` names one in them.
     pub configured_roots: BTreeSet<RepoPath>,
+    /// `deployedRoots` of `leeward.yaml`, each of which should have a cluster.
+    pub deployed_roots: BTreeSet<RepoPath>,
 }
 
 impl IndexedTree<'_> {
@@ -60,7 +63,10 @@ impl IndexedTree<'_> {
         let candidates: BTreeSet<_> = controller_files.chain(&self.scan.helm_candidates).collect();
         for path in candidates {
             let is_reported = found.contains_key(path) || self.graph.read_errors.contains_key(path);
-            if is_reported || helm::chart_of_template(&self.scan, path).is_some() {
+            if is_reported
+                || self.usage().is_excluded(path)
+                || helm::chart_of_template(&self.scan, path).is_some()
+            {
                 continue;
             }
 
@@ -82,7 +88,9 @@ impl IndexedTree<'_> {
         for file in &self.scan.clusters {
             let path = &file.path;
             if let Some(cause) = &file.error
-                && (has_only_loose_roots || self.configured_roots.contains(&path.parent()))
+                && (has_only_loose_roots
+                    || self.configured_roots.contains(&path.parent())
+                    || self.is_declared_plain(&path.parent()))
                 && !self.is_applied(path)
                 && !self.graph.is_patch(path)
                 && !self.is_rendered_elsewhere(path)
@@ -102,6 +110,7 @@ impl IndexedTree<'_> {
         let mut found = Vec::new();
         for file in &self.scan.controller_candidates {
             if file.text.contains("ApplicationSet")
+                && !self.usage().is_excluded(&file.path)
                 && (release_files.contains(&file.path)
                     || helm_markers::may_describe_cluster(&file.text))
             {
@@ -139,6 +148,7 @@ impl IndexedTree<'_> {
         for path in &self.scan.config_candidates {
             let text = read_text(self.scan.files, path)?;
             if let Some(cause) = documents::parse_matching(&text, may_define_source).error
+                && !self.usage().is_excluded(path)
                 && (self.is_applied(path) || !is_template(&text))
             {
                 found.push(UnreadableFile::new(path, cause));
@@ -181,6 +191,7 @@ impl IndexedTree<'_> {
             if names.is_empty() {
                 names.push(path);
             }
+            names.retain(|name| *name == file.path || !self.usage().is_excluded(name));
             for name in names {
                 gaps.files.entry(name).or_insert_with(|| file.clone());
             }
@@ -199,13 +210,21 @@ impl IndexedTree<'_> {
                 signs.push(file.path.parent());
             }
         }
+        signs.extend(self.fragments.iter().map(RepoPath::parent));
         signs.extend(self.helm_errors.unbuilt_roots.iter().cloned());
 
         gaps.possible_roots = signs
             .iter()
             .flat_map(|path| self.find_roots_above(path))
             .filter(|folder| self.owners.syncs.is_empty() || self.is_deployed(folder))
+            .filter(|folder| !self.usage().is_excluded(folder))
             .collect();
+        gaps.deployed_roots.clone_from(&self.sources.deployed_roots);
+        let declared = gaps
+            .deployed_roots
+            .iter()
+            .filter(|folder| !self.is_declared_plain(folder));
+        gaps.possible_roots.extend(declared.cloned());
         gaps.configured_roots.clone_from(&self.configured_roots);
         gaps.configured_roots
             .retain(|folder| self.graph.kustomizations.contains_key(folder));

@@ -66,7 +66,7 @@ impl IncludeGraph {
             }
         }
 
-        for ClusterFile { path, error } in &scan.clusters {
+        for ClusterFile { path, error, .. } in &scan.clusters {
             if let Some(error) = error {
                 graph.read_errors.insert(
                     path.clone(),

@@ -140,7 +140,10 @@ impl IndexedTree<'_> {
             .scan
             .clusters
             .iter()
-            .flat_map(|file| self.graph.includers(&file.path))
+            .flat_map(|file| {
+                let includers = self.graph.includers(&file.path).into_iter();
+                includers.filter(|folder| !self.usage().is_excluded_from(&file.path, folder))
+            })
             .collect();
 
         for root in &discovery.roots {

@@ -10,15 +10,18 @@
 //! the folders that are deployed. `root_selection` combines the three. A path that a controller
 //! generates at run time is never guessed. `unmanaged_search` and `helm` find the clusters outside
 //! all roots, and `gaps` the broken files that may hide one.
+//! `classify` decides what a file is, `script` what scripts deploy, and `usage` what is in use.
 
 use memchr::memmem;
 
 use crate::kustomize::files::{Entry, Files};
 use crate::model::path::RepoPath;
 
+mod advice;
 mod application_set;
 pub(crate) mod argo;
 mod build_inputs;
+mod classify;
 mod config_objects;
 mod created;
 mod deploy_source;
@@ -28,7 +31,6 @@ mod folder_sync;
 mod gaps;
 mod graph;
 mod helm;
-mod helm_markers;
 mod hierarchy;
 mod incident;
 mod inventory;
@@ -43,6 +45,7 @@ mod resolve;
 mod root;
 mod root_selection;
 mod scan;
+mod script;
 mod secret;
 mod site;
 mod source_ignore;
@@ -50,12 +53,17 @@ mod transform_effect;
 mod tree;
 mod unmanaged;
 mod unmanaged_search;
+mod usage;
 mod variables;
 
 #[cfg(test)]
 mod tests;
 
+#[doc(hidden)]
+pub use advice::EVEREST_ADVICE;
 pub use build_inputs::list_build_inputs;
+#[doc(hidden)]
+pub use classify::Tool;
 pub use created::CreatedKustomization;
 pub use documents::argo_sources;
 #[doc(hidden)]

@@ -58,6 +58,47 @@ pub(super) struct ControllerObjects {
     pub(super) sources_and_projects: Vec<FileObject>,
 }
 
+impl ControllerObjects {
+    /// Adds the objects that scripts apply. A script often bootstraps an object that is also in a
+    /// file, and that copy is no second owner.
+    fn add_here_documents(&mut self, scan: &TreeScan<'_>) {
+        let name_of = |object: &Object| (object.id.kind.clone(), object.id.name.clone());
+        let in_files: BTreeSet<_> = self.objects.values().flatten().map(name_of).collect();
+        let mut seen = BTreeSet::new();
+
+        for (script, text) in &scan.scripts.here_documents {
+            let parsed =
+                documents::parse_matching(text, |part| mentions_controller(part.as_bytes()));
+            for mut object in parsed
+                .values
+                .into_iter()
+                .map(Object::new)
+                .filter(is_followed)
+            {
+                if in_files.contains(&name_of(&object)) || !seen.insert(object.value.to_string()) {
+                    continue;
+                }
+
+                // A variable of the shell must not become the namespace of a cluster.
+                for pointer in ["/spec/targetNamespace", "/spec/destination/namespace"] {
+                    if let Some(namespace) = object.value.pointer_mut(pointer)
+                        && namespace.as_str().is_some_and(|text| text.contains('$'))
+                    {
+                        namespace.take();
+                    }
+                }
+                if DeploySource::is_git_repository(&object) {
+                    self.sources_and_projects.push(FileObject {
+                        file: script.clone(),
+                        object: object.clone(),
+                    });
+                }
+                self.objects.entry(script.clone()).or_default().push(object);
+            }
+        }
+    }
+}
+
 /// Returns whether `object` is one of the Flux or Argo CD kinds that the walk follows.
 pub(super) fn is_followed(object: &Object) -> bool {
     [
@@ -131,10 +172,12 @@ impl Owners {
             }
         }
 
-        ControllerObjects {
+        let mut found = ControllerObjects {
             objects,
             sources_and_projects,
-        }
+        };
+        found.add_here_documents(scan);
+        found
     }
 
     /// Adds the sync specs whose folders are in this tree.
@@ -282,9 +325,15 @@ impl Owners {
     }
 
     /// Returns notes about the owners that could not be followed.
-    pub(super) fn findings(&self) -> Vec<Finding> {
+    pub(super) fn findings(&self, is_excluded: impl Fn(&RepoPath) -> bool) -> Vec<Finding> {
+        let list = |files: &[RepoPath]| {
+            let mut files = files.to_vec();
+            files.retain(|file| !is_excluded(file));
+            format_file_list(&files)
+        };
+
         let mut findings = Vec::new();
-        if let Some(files) = format_file_list(&self.dynamic_path_files) {
+        if let Some(files) = list(&self.dynamic_path_files) {
             let message = format!(
                 "leeward does not follow paths that are generated at run time (ApplicationSet, templates): {files}"
             );
@@ -296,7 +345,7 @@ impl Owners {
             );
         }
 
-        if let Some(files) = format_file_list(&self.unreadable_files) {
+        if let Some(files) = list(&self.unreadable_files) {
             findings.push(Finding::note(
                 ids::OWNER_UNREADABLE,
                 format!("these files cannot be read, so what they deploy is not known: {files}"),

@@ -110,6 +110,9 @@ pub struct Root {
     pub manifests_ambiguity: Option<String>,
     /// The Helm releases whose values the root has, before Flux substitutes variables.
     pub releases: Vec<Release>,
+    /// For plain folders without an owner: a script that applies the cluster without kustomize.
+    #[doc(hidden)]
+    pub applying_script: Option<RepoPath>,
 }
 
 impl Root {
@@ -203,6 +206,14 @@ impl Root {
             )));
         }
 
+        if let Some(script) = &self.applying_script {
+            let message = format!(
+                "`{script}` applies the files in `{}` as they are: a kustomization there has no effect",
+                self.path
+            );
+            return Some(refused(message).hint(script_advice(script, &self.path)));
+        }
+
         let reason = self.manifests_ambiguity.as_ref()?;
         let folder = &self.path;
         let candidates =
@@ -238,4 +249,14 @@ impl Root {
 
         Some(refused(message).hint(Hint::switch(Flag::CREATE_KUSTOMIZATION)))
     }
+}
+
+/// Says how to recover a cluster in `folder`, whose manifest `script` applies without kustomize.
+pub(super) fn script_advice(script: &RepoPath, folder: &RepoPath) -> String {
+    format!(
+        "commit a kustomization.yaml in `{folder}` and make `{script}` deploy it with `kubectl apply \
+         -k`, or edit the manifest as `plan --manual` shows; if the script is not used, add \
+         `notClusters: {}` to leeward.yaml",
+        serde_json::json!([script])
+    )
 }

@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::folder_sync::FolderSync;
 use super::scan::ClusterFile;
-use super::{CreatedKustomization, IncidentFile, IndexedTree, Root, find_incident_files, plain};
+use super::{CreatedKustomization, IncidentFile, IndexedTree, Root, plain};
 use crate::failure::Failure;
 use crate::model::finding::{Finding, ids};
 use crate::model::path::RepoPath;
@@ -43,14 +43,14 @@ impl IndexedTree<'_> {
         } = RootSelection::for_clusters(self, UnreadableRoots::Skip)?.finish()?;
         // Owners that could not be followed only matter if they may explain a gap in the result.
         if roots.is_empty() || roots.iter().any(|root| root.owner.is_none()) {
-            findings.extend(self.owners.findings());
+            findings.extend(self.owners.findings(|file| self.usage().is_excluded(file)));
         }
 
         Ok(RepoDiscovery {
             roots,
             unreadable_roots,
             findings,
-            incidents: find_incident_files(self.scan.files, self.paths)?,
+            incidents: self.incidents.clone(),
         })
     }
 
@@ -91,6 +91,8 @@ struct RootSelection<'a> {
     unreadable_roots: BTreeMap<RepoPath, Failure>,
     /// Cluster manifests that nothing includes or deploys.
     unreached_manifests: Vec<RepoPath>,
+    /// Components with a cluster that nothing includes.
+    unused_components: BTreeSet<RepoPath>,
     /// Top-level kustomizations that were passed over because a controller deploys their cluster
     /// from another folder.
     skipped_kustomizations: BTreeSet<RepoPath>,
@@ -108,6 +110,7 @@ impl<'a> RootSelection<'a> {
             roots: BTreeMap::new(),
             unreadable_roots: BTreeMap::new(),
             unreached_manifests: Vec::new(),
+            unused_components: BTreeSet::new(),
             skipped_kustomizations: BTreeSet::new(),
             plain_folders: BTreeSet::new(),
         };
@@ -123,8 +126,33 @@ impl<'a> RootSelection<'a> {
     fn add_cluster_file(&mut self, cluster_file: &ClusterFile) -> anyhow::Result<()> {
         let file = &cluster_file.path;
         let includers = self.tree.graph.includers(file);
-        let top_level = self.tree.top_level_kustomizations(&includers);
         let is_deployed = self.add_deployed_roots(file, &includers)?;
+        if !is_deployed && self.tree.is_excluded_manifest(file) {
+            return Ok(());
+        }
+
+        let usage = self.tree.usage();
+        let mut top_level = self.tree.top_level_kustomizations(&includers);
+        top_level.retain(|folder| !usage.is_excluded_from(file, folder));
+        for folder in includers.intersection(&self.tree.sources.deployed_roots) {
+            self.get_or_add_root(folder);
+            // A kustomization around a declared root would build the same cluster again.
+            let outer = self.tree.graph.includers(folder);
+            top_level.retain(|other| !outer.contains(other) || usage.has_incident(other));
+            top_level.push(folder.clone());
+        }
+
+        let parent = file.parent();
+        if !is_deployed && cluster_file.error.is_none() && self.tree.is_declared_plain(&parent) {
+            if self.plain_folders.insert(parent.clone()) {
+                self.roots
+                    .insert(parent.clone(), self.tree.list_plain_root(&parent)?);
+            }
+            if top_level.is_empty() {
+                return Ok(());
+            }
+        }
+
         if is_deployed {
             // A context in `leeward.yaml` shows that a cluster runs, even if its owner is not found.
             for folder in &top_level {
@@ -155,6 +183,8 @@ impl<'a> RootSelection<'a> {
             // An include cycle has no top-level kustomization. Add one of its members, so that the
             // cycle is reported.
             self.get_or_add_root(folder);
+        } else if let Some(component) = usage.unused_component(file) {
+            self.unused_components.insert(component);
         } else if cluster_file.error.is_none() && !self.tree.is_rendered_elsewhere(file) {
             self.unreached_manifests.push(file.clone());
         }
@@ -219,12 +249,13 @@ impl<'a> RootSelection<'a> {
     /// Falls back to the folders of `unreached_manifests` if no other roots were found.
     ///
     /// A root without an owner does not count if leeward created its kustomization: it was such a
-    /// folder itself, and an incident there must not hide the others.
+    /// folder itself, and an incident there must not hide the others. Nor does a plain folder in
+    /// `deployedRoots`.
     fn add_unreached_folders(&mut self) -> anyhow::Result<()> {
         for root in self.roots.values() {
             let is_created_by_leeward = root.owner.is_none()
                 && CreatedKustomization::read(self.tree.files(), &root.path)?.is_some();
-            if !is_created_by_leeward {
+            if !is_created_by_leeward && !self.tree.is_declared_plain(&root.path) {
                 return Ok(());
             }
         }
@@ -253,7 +284,11 @@ impl<'a> RootSelection<'a> {
             .filter_map(|path| tree.values_root(path))
             .partition(|root| root.releases.iter().all(|release| release.is_name_assumed));
 
-        let is_manifest = |file: &ClusterFile| !tree.is_rendered_elsewhere(&file.path);
+        let is_manifest = |file: &ClusterFile| {
+            !tree.is_rendered_elsewhere(&file.path)
+                && !tree.is_excluded_manifest(&file.path)
+                && tree.usage().unused_component(&file.path).is_none()
+        };
         let has_other_clusters = !named.is_empty() || tree.scan.clusters.iter().any(is_manifest);
         let has_incident = |root: &Root| {
             let folder = format!("{}/recovery/", root.path);
@@ -263,8 +298,16 @@ impl<'a> RootSelection<'a> {
                 .is_some_and(|(path, _)| path.starts_with(&folder))
         };
 
-        let assumed =
-            (assumed.into_iter()).filter(|root| !has_other_clusters || has_incident(root));
+        let is_name_in_use = |root: &Root| {
+            let mut files = root
+                .releases
+                .iter()
+                .flat_map(|release| &release.location.file);
+            files.any(|file| tree.assumed_names.covers(&file.path))
+        };
+
+        let assumed = (assumed.into_iter())
+            .filter(|root| !has_other_clusters || has_incident(root) || is_name_in_use(root));
         for root in named.into_iter().chain(assumed) {
             self.roots.insert(root.path.clone(), root);
         }
@@ -366,6 +409,13 @@ impl<'a> RootSelection<'a> {
             );
             findings.push(Finding::warn(ids::ROOT_LEFT_OUT, message).hint(hint));
         }
+
+        findings.extend(self.unused_components.iter().map(|folder| {
+            let message = format!(
+                "`{folder}` has a cluster that is not deployed: nothing includes the Component"
+            );
+            Finding::note(ids::CLUSTER_UNREACHED, message)
+        }));
 
         // A strategic merge patch looks like a manifest, but is in use without being included.
         let unused_files =

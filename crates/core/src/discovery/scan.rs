@@ -7,12 +7,13 @@
 use std::collections::BTreeMap;
 
 use memchr::memmem;
-use serde_json::Value;
 
+use super::classify::{self, EVEREST_GROUP, EmbeddedCluster, Tool, helm_markers};
+use super::documents;
 use super::kustomization::KUSTOMIZATION_FILE_NAMES as KUSTOMIZATION_NAMES;
-use super::read_error::decode;
+use super::read_error::{decode, is_template};
 use super::resolve::{PathKind, resolve};
-use super::{documents, helm_markers};
+use super::script::{MAX_SOURCE_BYTES, Scripts};
 use crate::failure::Failure;
 use crate::kustomize::encoding;
 use crate::kustomize::files::{Entry, Files};
@@ -52,45 +53,29 @@ impl TextFile {
         }
     }
 
-    /// Returns whether the file defines a cluster. Fails if it may define one but cannot be decoded
-    /// or parsed.
-    fn contains_cluster(&self) -> Result<bool, Failure> {
+    /// Returns `None` unless the file has an object of the cluster's kind, or may have one.
+    fn into_cluster_file(self) -> Option<ClusterFile> {
         let parsed = documents::parse_matching(&self.text, |document| document.contains(PXC_KIND));
-        let has_cluster = parsed
-            .values
-            .into_iter()
-            .any(|value| Object::new(value).is_cluster());
+        let objects = parsed.values.into_iter().map(Object::new);
+        let clusters: Vec<Object> = objects.filter(Object::is_cluster).collect();
 
-        // If a cluster was found, kustomize must still be able to decode the file. If none was
-        // found, there may be one in a document that did not parse.
-        let error = if has_cluster {
-            self.encoding_error.clone()
-        } else {
-            parsed.error
-        };
-        match error {
-            Some(error) => Err(error),
-            None => Ok(has_cluster),
+        // If no cluster was found, there may be one in a document that did not parse.
+        if clusters.is_empty() {
+            return Some(ClusterFile {
+                error: Some(parsed.error?),
+                is_partial: is_template(&self.text)
+                    && !classify::defines_cluster(&self.text, &Tool::Template),
+                path: self.path,
+            });
         }
-    }
-}
-
-/// Returns whether a file passes a cluster to Ansible's module `k8s`.
-fn has_ansible_task(text: &str) -> bool {
-    let parsed = documents::parse_matching(text, |document| document.contains("definition:"));
-    parsed.values.iter().any(has_cluster_definition)
-}
-
-fn has_cluster_definition(value: &Value) -> bool {
-    match value {
-        Value::Array(items) => items.iter().any(has_cluster_definition),
-        Value::Object(fields) => {
-            ["definition", "resource_definition"]
-                .iter()
-                .any(|name| value[name]["kind"] == PXC_KIND)
-                || fields.values().any(has_cluster_definition)
-        }
-        _ => false,
+        Some(ClusterFile {
+            is_partial: parsed.error.is_none()
+                && clusters
+                    .iter()
+                    .all(|cluster| classify::is_fragment(&cluster.value)),
+            error: self.encoding_error,
+            path: self.path,
+        })
     }
 }
 
@@ -99,6 +84,8 @@ pub(super) struct ClusterFile {
     pub(super) path: RepoPath,
     /// Why the file cannot be decoded or parsed.
     pub(super) error: Option<Failure>,
+    /// Whether it has only parts of a cluster, or is a template that only refers to the kind.
+    pub(super) is_partial: bool,
 }
 
 /// The files of a tree that matter to discovery.
@@ -107,8 +94,11 @@ pub(super) struct TreeScan<'a> {
     /// All entries of the tree, by path.
     pub(super) entries: BTreeMap<&'a str, &'a Entry>,
     pub(super) clusters: Vec<ClusterFile>,
-    /// Files in which an Ansible task applies a cluster.
-    pub(super) ansible_tasks: Vec<RepoPath>,
+    /// The clusters that other tools create from YAML files.
+    pub(super) embedded: BTreeMap<RepoPath, Vec<EmbeddedCluster>>,
+    /// The scripts, templates and programs. Only the scripts have been read.
+    pub(super) tool_files: BTreeMap<RepoPath, Tool>,
+    pub(super) scripts: Scripts,
     /// Kustomization files. A symbolic link has its own path and the content of its target.
     pub(super) kustomizations: Vec<TextFile>,
     /// Kustomization files that are invalid symbolic links, each with its error.
@@ -126,7 +116,7 @@ pub(super) struct TreeScan<'a> {
 }
 
 impl<'a> TreeScan<'a> {
-    /// Reads every YAML and JSON blob of the tree.
+    /// Reads every YAML file, JSON file and script of the tree.
     pub(super) fn read(files: &'a dyn Files, paths: &'a [(String, Entry)]) -> anyhow::Result<Self> {
         let mut scan = Self {
             files,
@@ -135,7 +125,9 @@ impl<'a> TreeScan<'a> {
                 .map(|(path, entry)| (path.as_str(), entry))
                 .collect(),
             clusters: Vec::new(),
-            ansible_tasks: Vec::new(),
+            embedded: BTreeMap::new(),
+            tool_files: BTreeMap::new(),
+            scripts: Scripts::default(),
             kustomizations: Vec::new(),
             invalid_links: Vec::new(),
             controller_candidates: Vec::new(),
@@ -149,7 +141,7 @@ impl<'a> TreeScan<'a> {
 
         let kind_finder = memmem::Finder::new(PXC_KIND);
         for (raw_path, entry) in paths {
-            if !matches!(entry, Entry::File { .. }) || !has_yaml_or_json_name(raw_path) {
+            if !matches!(entry, Entry::File { .. }) {
                 continue;
             }
 
@@ -158,27 +150,29 @@ impl<'a> TreeScan<'a> {
                 continue;
             };
 
+            if !has_yaml_or_json_name(raw_path) {
+                scan.add_tool_file(path)?;
+                continue;
+            }
+
             let bytes = files.read(raw_path)?;
             let content = encoding::likely_text(&bytes);
             if KUSTOMIZATION_NAMES.contains(&path.name()) {
                 scan.kustomizations
                     .push(TextFile::decode(path.clone(), &bytes));
-            } else if mentions_cluster_kind(&kind_finder, content.as_bytes()) {
-                match TextFile::decode(path.clone(), &bytes).contains_cluster() {
-                    Ok(true) => scan.clusters.push(ClusterFile {
-                        path: path.clone(),
-                        error: None,
-                    }),
-                    Ok(false) if has_ansible_task(&content) => {
-                        scan.ansible_tasks.push(path.clone());
-                    }
-                    Ok(false) => {}
-                    Err(error) => scan.clusters.push(ClusterFile {
-                        path: path.clone(),
-                        error: Some(error),
-                    }),
+            } else if mentions_cluster_kind(&kind_finder, content.as_bytes())
+                || content.contains(EVEREST_GROUP)
+            {
+                let manifest = mentions_cluster_kind(&kind_finder, content.as_bytes())
+                    .then(|| TextFile::decode(path.clone(), &bytes))
+                    .and_then(TextFile::into_cluster_file);
+                if manifest.is_none() || content.contains(EVEREST_GROUP) {
+                    scan.embedded
+                        .insert(path.clone(), classify::find_embedded(&content));
                 }
+                scan.clusters.extend(manifest);
             }
+            scan.scripts.read_pipeline(&scan.entries, &path, &content);
 
             if mentions_config_kind(&content) {
                 scan.config_candidates.push(path.clone());
@@ -198,8 +192,38 @@ impl<'a> TreeScan<'a> {
             }
         }
 
+        scan.embedded.retain(|_, clusters| !clusters.is_empty());
         scan.add_linked_kustomizations(paths)?;
         Ok(scan)
+    }
+
+    /// Records a file that another tool reads, and the commands of a script.
+    fn add_tool_file(&mut self, path: RepoPath) -> anyhow::Result<()> {
+        let mut tool = Tool::from_path(path.as_str());
+        let may_be_script = match &tool {
+            Some(tool) => matches!(tool, Tool::Script | Tool::Make),
+            None => !path.name().contains('.'),
+        };
+        if may_be_script
+            && let Some(text) = self.read_source(&path)?
+            && (tool.is_some() || text.starts_with("#!"))
+        {
+            self.scripts.read_script(&self.entries, &path, &text);
+            tool.get_or_insert(Tool::Script);
+        }
+
+        self.tool_files.extend(tool.map(|tool| (path, tool)));
+        Ok(())
+    }
+
+    /// Reads a script, template or program. Returns `None` if it exceeds [`MAX_SOURCE_BYTES`].
+    pub(super) fn read_source(&self, path: &RepoPath) -> anyhow::Result<Option<String>> {
+        let size = self.files.size(path.as_str())?;
+        if size.is_some_and(|size| size > MAX_SOURCE_BYTES as u64) {
+            return Ok(None);
+        }
+        let bytes = self.files.read(path.as_str())?;
+        Ok((bytes.len() <= MAX_SOURCE_BYTES).then(|| encoding::likely_text(&bytes).into_owned()))
     }
 
     /// Adds the kustomization files that are symbolic links.

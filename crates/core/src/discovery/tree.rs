@@ -9,26 +9,27 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::folder_sync::FolderSync;
 use super::graph::IncludeGraph;
-use super::helm::{self, HelmErrors, HelmInputs, ManagedRelease};
+use super::helm::{self, AssumedNames, HelmErrors, HelmInputs, ManagedRelease};
 use super::hierarchy::find_owners;
 use super::owners::Owners;
 use super::plain::FolderLister;
 use super::resolve::{PathKind, ResolvedPath, resolve};
 use super::scan::{ClusterFile, TreeScan};
 use super::source_ignore::SourceIgnore;
-use super::{Controller, Root, kustomization, plain};
+use super::usage::Usage;
+use super::{Controller, IncidentFile, Root, find_incident_files, kustomization, plain};
 use crate::failure::refused;
 use crate::kustomize::encoding;
 use crate::kustomize::files::{Entry, Files};
 use crate::kustomize::restrict::Restrictor;
 use crate::model::config::{CONFIG_FILE_NAMES, Config, HelmValuesEntry, LoadRestrictor};
+use crate::model::declared_sources::DeclaredSources;
 use crate::model::path::RepoPath;
 use crate::model::selector::Selector;
 use crate::suggestion::{Flag, Hint, placeholder};
 
 /// A Git tree with its cluster manifests, include graph, and Flux and Argo CD objects (owners).
 pub struct IndexedTree<'a> {
-    pub(super) paths: &'a [(String, Entry)],
     pub(super) scan: TreeScan<'a>,
     pub(super) graph: IncludeGraph,
     pub(super) owners: Owners,
@@ -44,6 +45,14 @@ pub struct IndexedTree<'a> {
     pub(super) helm_errors: HelmErrors,
     /// The roots of the clusters to which `leeward.yaml` gives a context.
     pub(super) configured_roots: BTreeSet<RepoPath>,
+    pub(super) sources: DeclaredSources,
+    pub(super) incidents: Vec<IncidentFile>,
+    incident_roots: BTreeSet<RepoPath>,
+    pub(super) assumed_names: AssumedNames,
+    /// The patches that nothing includes or deploys.
+    pub(super) fragments: BTreeSet<RepoPath>,
+    /// The cluster manifests that `notClusters` removes.
+    excluded_manifests: BTreeSet<RepoPath>,
 }
 
 impl<'a> IndexedTree<'a> {
@@ -75,7 +84,7 @@ impl<'a> IndexedTree<'a> {
         let graph = IncludeGraph::build(&scan)?;
         let owners = find_owners(&scan, remotes, &graph)?;
         let ignore = SourceIgnore::read(&scan)?;
-        let cluster_files = scan.clusters.iter().map(|file| file.path.clone()).collect();
+        let incidents = find_incident_files(files, paths)?;
 
         let mut tree = Self {
             allows_outside_files: owners.allows_outside_files
@@ -84,22 +93,90 @@ impl<'a> IndexedTree<'a> {
             helm_errors: HelmErrors::default(),
             declared_releases: config.helm_values.clone(),
             releases: BTreeMap::new(),
-            paths,
             scan,
             graph,
             owners,
             ignore,
-            cluster_files,
+            cluster_files: BTreeSet::new(),
+            sources: config.sources().clone(),
+            incident_roots: incidents.iter().map(|file| file.root.clone()).collect(),
+            incidents,
+            assumed_names: AssumedNames::Files(BTreeSet::new()),
+            fragments: BTreeSet::new(),
+            excluded_manifests: BTreeSet::new(),
         };
-        tree.add_releases()?;
+        tree.select_cluster_files();
+        tree.add_releases(config)?;
         Ok(tree)
+    }
+
+    pub(super) fn usage(&self) -> Usage<'_> {
+        Usage {
+            scan: &self.scan,
+            graph: &self.graph,
+            owners: &self.owners,
+            sources: &self.sources,
+            incident_roots: &self.incident_roots,
+        }
+    }
+
+    /// Removes the fragments and the excluded files from the cluster manifests.
+    fn select_cluster_files(&mut self) {
+        for file in std::mem::take(&mut self.scan.clusters) {
+            let path = &file.path;
+            let usage = self.usage();
+            // The template of a chart counts as long as a release uses it.
+            let is_in_chart = helm::chart_of_template(&self.scan, path).is_some();
+            let may_be_fragment = if is_in_chart {
+                file.error.is_some()
+            } else {
+                !self.configured_roots.contains(&path.parent())
+            };
+
+            if !is_in_chart && !self.graph.is_included(path) && usage.is_excluded(path) {
+                self.excluded_manifests.insert(file.path);
+            } else if !may_be_fragment || !usage.is_loose_fragment(&file) {
+                self.cluster_files.insert(path.clone());
+                self.scan.clusters.push(file);
+            } else if file.error.is_none() {
+                self.fragments.insert(file.path);
+            }
+        }
+    }
+
+    /// Returns the selectors with which `leeward.yaml` and the open incidents refer to clusters.
+    fn stored_selectors(&self, config: &Config) -> Vec<String> {
+        let mut selectors: Vec<String> = config.clusters.keys().cloned().collect();
+        for file in &self.incidents {
+            // The workflows report a record that does not parse.
+            if let Ok(incident) = file.parse() {
+                let cluster = incident.cluster;
+                let namespace = if cluster.namespace.is_empty() {
+                    "-"
+                } else {
+                    &cluster.namespace
+                };
+                selectors.push(format!("{}:{namespace}/{}", file.root, cluster.name));
+            }
+        }
+        selectors
     }
 
     /// Indexes the Helm releases. The file of a release that an overlay can patch then counts as
     /// the manifest of a cluster.
-    fn add_releases(&mut self) -> anyhow::Result<()> {
+    fn add_releases(&mut self, config: &Config) -> anyhow::Result<()> {
         let mut errors = HelmErrors::default();
-        let releases = helm::find_managed(&self.helm_inputs(), &mut errors)?;
+        let mut releases = helm::find_managed(&self.helm_inputs(), &mut errors)?;
+        if self.scan.mentions_helm_cluster {
+            let selectors = self.stored_selectors(config);
+            let files =
+                helm::find_files_with_assumed_names(&self.helm_inputs(), &releases, selectors)?;
+            if !files.is_empty() {
+                self.assumed_names = AssumedNames::Files(files);
+                errors = HelmErrors::default();
+                releases = helm::find_managed(&self.helm_inputs(), &mut errors)?;
+            }
+        }
         self.helm_errors = errors;
 
         for managed in releases {
@@ -108,6 +185,7 @@ impl<'a> IndexedTree<'a> {
                 self.scan.clusters.push(ClusterFile {
                     path: file.clone(),
                     error: None,
+                    is_partial: false,
                 });
             }
 
@@ -124,6 +202,8 @@ impl<'a> IndexedTree<'a> {
             graph: &self.graph,
             owners: &self.owners,
             declared_releases: &self.declared_releases,
+            usage: self.usage(),
+            assumed_names: &self.assumed_names,
         }
     }
 
@@ -160,6 +240,14 @@ impl<'a> IndexedTree<'a> {
             cluster_files: &self.cluster_files,
         };
         let mut root = lister.list_root(folder, &syncs)?;
+        if syncs.is_empty() {
+            root.manifests
+                .retain(|file| !self.excluded_manifests.contains(file));
+            let mut manifests = root.cluster_manifests.iter();
+            root.applying_script = manifests
+                .find_map(|file| self.usage().applying_script(file))
+                .cloned();
+        }
         for sync in syncs {
             root.add_owner(sync.owner(self.scan.files)?);
         }
@@ -199,6 +287,12 @@ impl<'a> IndexedTree<'a> {
                 ))
                 .into());
         };
+
+        if let Some(component) = self.usage().unused_component(&real) {
+            let message = format!("nothing includes the Component `{component}`");
+            let hint = "list it under `components` of the kustomization that deploys it";
+            return Err(refused(message).hint(hint).into());
+        }
 
         let kustomization = kustomization::find_in_folder(files, &real)?;
         let mut root = Root::new(real, kustomization);
@@ -304,6 +398,26 @@ impl<'a> IndexedTree<'a> {
                 .graph
                 .includers(file)
                 .is_disjoint(&self.owners.components)
+    }
+
+    /// Returns whether `notClusters` removes a manifest from all kustomizations that include it.
+    pub(super) fn is_excluded_manifest(&self, file: &RepoPath) -> bool {
+        if self.sources.not_clusters.is_empty() {
+            return false;
+        }
+
+        let usage = self.usage();
+        let roots = self.top_level_kustomizations(&self.graph.includers(file));
+        if roots.is_empty() {
+            return usage.is_excluded(file);
+        }
+        roots.iter().all(|root| usage.is_excluded_from(file, root)) && !usage.is_deployed(file)
+    }
+
+    /// Returns whether a folder without a kustomization is in `deployedRoots`.
+    pub(super) fn is_declared_plain(&self, folder: &RepoPath) -> bool {
+        self.sources.deployed_roots.contains(folder)
+            && !self.graph.kustomizations.contains_key(folder)
     }
 
     /// Returns those of `includers` that are not components and that no other kustomization

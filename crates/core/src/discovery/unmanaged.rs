@@ -2,7 +2,8 @@
 
 use std::fmt;
 
-use super::helm_markers::PXC_CHART;
+use super::classify::Tool;
+use super::classify::helm_markers::PXC_CHART;
 use super::read_error::UnreadableFile;
 use crate::model::backup::BackupSpec;
 use crate::model::object::Object;
@@ -26,6 +27,18 @@ pub enum ClusterOrigin {
     },
     /// A manifest that nothing in the repository includes or deploys.
     Manifest,
+    /// A manifest that this script applies without kustomize.
+    #[doc(hidden)]
+    Applied(RepoPath),
+    /// The `spec` in a settings file, with the file that reads it, if one was found.
+    #[doc(hidden)]
+    Spec(Option<RepoPath>),
+    /// The Component in this folder, which nothing includes.
+    #[doc(hidden)]
+    UnusedComponent(RepoPath),
+    /// A patch for a cluster that is defined elsewhere.
+    #[doc(hidden)]
+    Fragment,
 }
 
 /// A cluster that no root builds.
@@ -49,6 +62,15 @@ pub struct UnmanagedCluster {
     /// Whether the obstacle is one of the unreadable files of the inventory.
     #[doc(hidden)]
     pub is_unreadable: bool,
+    /// The tool that creates the cluster, unless the origin says it.
+    #[doc(hidden)]
+    pub tool: Option<Tool>,
+    /// The entry of `helmValues` with which leeward could change the cluster.
+    #[doc(hidden)]
+    pub helm_values_entry: Option<String>,
+    /// Whether Git shows that `file` is deployed, so that `notClusters` has no effect on it.
+    #[doc(hidden)]
+    pub is_deployed: bool,
 }
 
 impl UnmanagedCluster {
@@ -60,6 +82,15 @@ impl UnmanagedCluster {
                 .backup
                 .as_ref()
                 .is_some_and(|spec| spec.value.is_null())
+    }
+
+    /// Returns whether nothing in the repository uses the file.
+    #[doc(hidden)]
+    pub fn is_unreferenced(&self) -> bool {
+        matches!(
+            self.origin,
+            ClusterOrigin::Manifest | ClusterOrigin::UnusedComponent(_) | ClusterOrigin::Fragment
+        )
     }
 
     /// Returns a cluster whose name and settings are unknown.
@@ -74,6 +105,9 @@ impl UnmanagedCluster {
             unread_inputs: Vec::new(),
             obstacle: None,
             is_unreadable: false,
+            tool: Tool::from_path(file.as_str()),
+            helm_values_entry: None,
+            is_deployed: false,
         }
     }
 
@@ -112,11 +146,15 @@ impl fmt::Display for UnmanagedCluster {
             None => f.write_str("the cluster from ")?,
         }
 
+        let tool = self.tool.as_ref().unwrap_or(&Tool::Template);
         match &self.origin {
+            ClusterOrigin::Chart(chart) if self.tool.is_some() => {
+                write!(f, "the Helm chart `{chart}` in {tool}")?
+            }
             ClusterOrigin::Chart(chart) => write!(f, "the Helm chart `{chart}` in")?,
             ClusterOrigin::Values => f.write_str("the Helm values in")?,
             ClusterOrigin::Template(template) if *template == self.file => {
-                f.write_str("the template")?;
+                write!(f, "{tool}")?;
             }
             ClusterOrigin::Template(template) => {
                 write!(f, "the template `{template}`, installed by")?;
@@ -125,6 +163,17 @@ impl fmt::Display for UnmanagedCluster {
                 write!(f, "`{field}` of `{owner}` in")?;
             }
             ClusterOrigin::Manifest => f.write_str("the unreferenced manifest")?,
+            ClusterOrigin::Applied(script) => write!(f, "`{script}`, which applies")?,
+            ClusterOrigin::Spec(Some(reader)) => {
+                write!(f, "{tool} `{reader}`, which reads its `spec` from")?
+            }
+            ClusterOrigin::Spec(None) => {
+                f.write_str("an unknown tool, which reads its `spec` from")?
+            }
+            ClusterOrigin::UnusedComponent(folder) => {
+                write!(f, "the Component `{folder}`, which nothing includes, in")?
+            }
+            ClusterOrigin::Fragment => f.write_str("an unknown source: Git has only the patch")?,
         }
 
         write!(f, " `{}`", self.file)?;

@@ -3,30 +3,17 @@
 //! or folder of manifests).
 
 use std::collections::BTreeSet;
-use std::sync::LazyLock;
 
-use regex::Regex;
-
-use super::helm_markers::PXC_CHART;
+use super::classify::helm_markers::{PXC_CHART, installs_chart};
+use super::classify::{Tool, defines_cluster, defines_everest_cluster};
 use super::rendering::{ResourceIndex, UNAPPLIED_PATCHES, parse_objects, read_text};
 use super::scan::ClusterFile;
-use super::unmanaged::{ClusterOrigin, UnmanagedCluster};
+use super::script::is_literal;
+use super::unmanaged::{ClusterOrigin, UnmanagedCluster, qualified_name};
 use super::{IndexedTree, Root, helm};
 use crate::kustomize::Cache;
-use crate::kustomize::files::Entry;
-use crate::model::object::{Object, PXC_KIND};
+use crate::model::object::Object;
 use crate::model::path::RepoPath;
-
-/// The extensions or names of files, other than YAML and JSON, that can create a cluster.
-const TEMPLATE_TYPES: &str = "gotmpl tpl tmpl template j2 jinja jinja2 erb in envsubst tf tftpl hcl jsonnet libsonnet cue nix sh bash Makefile";
-
-/// Matches the `kind` field of a cluster in YAML, JSON, HCL and similar languages.
-static KIND_FIELD: LazyLock<Regex> = LazyLock::new(|| {
-    Regex::new(&format!(
-        r#"(?m)^[^#\n]*kind["']? *[:=] *["']?{PXC_KIND}(?-u:\b)"#
-    ))
-    .expect("the pattern is constant")
-});
 
 impl IndexedTree<'_> {
     /// Returns the clusters outside `roots`.
@@ -39,12 +26,16 @@ impl IndexedTree<'_> {
             .flat_map(|root| root.manifests.iter().chain(&root.cluster_manifests))
             .collect();
         let mut clusters = self.component_clusters()?;
-        let mut possible_templates = self.non_yaml_sources();
-        possible_templates.extend(self.scan.ansible_tasks.iter().cloned());
+        let mut possible_templates = Vec::from_iter(self.scan.tool_files.keys().cloned());
+        let usage = self.usage();
 
-        for ClusterFile { path: file, error } in &self.scan.clusters {
+        for ClusterFile {
+            path: file, error, ..
+        } in &self.scan.clusters
+        {
             if files_in_roots.contains(file)
-                || self.graph.is_included(file)
+                || (self.graph.is_included(file) && usage.unused_component(file).is_none())
+                || (self.graph.is_included(file) && usage.is_excluded(file))
                 || self.graph.is_patch(file)
             {
                 continue;
@@ -56,16 +47,103 @@ impl IndexedTree<'_> {
                 continue;
             }
 
-            let objects = parse_objects(&read_text(self.scan.files, file)?)
-                .into_iter()
-                .filter(Object::is_cluster);
-            clusters.extend(objects.map(|object| {
-                UnmanagedCluster::from_object(&object, ClusterOrigin::Manifest, file)
-            }));
+            let origin = match usage.applying_script(file) {
+                Some(script) => ClusterOrigin::Applied(script.clone()),
+                None => ClusterOrigin::Manifest,
+            };
+            clusters.extend(self.manifest_clusters(file, &origin)?);
         }
 
         clusters.extend(self.template_clusters(possible_templates, roots)?);
+        self.add_embedded_clusters(&mut clusters);
+        self.join_specs_with_readers(&mut clusters)?;
+        for cluster in &mut clusters {
+            cluster.is_deployed = usage.is_deployed(&cluster.file);
+            if let Some(folder) = usage.unused_component(&cluster.file) {
+                cluster.origin = ClusterOrigin::UnusedComponent(folder);
+            }
+        }
+
+        // Unused Components and patches are listed only to explain why no root was found.
+        if !roots.is_empty() {
+            clusters.retain(|cluster| !matches!(cluster.origin, ClusterOrigin::UnusedComponent(_)));
+        } else if clusters.is_empty() {
+            for file in &self.fragments {
+                clusters.extend(self.manifest_clusters(file, &ClusterOrigin::Fragment)?);
+            }
+        }
         Ok(clusters)
+    }
+
+    fn manifest_clusters(
+        &self,
+        file: &RepoPath,
+        origin: &ClusterOrigin,
+    ) -> anyhow::Result<Vec<UnmanagedCluster>> {
+        let is_unlisted = *origin == ClusterOrigin::Manifest
+            && self.graph.kustomizations.contains_key(&file.parent())
+            && !self.graph.is_included(file);
+        let objects = parse_objects(&read_text(self.scan.files, file)?);
+        Ok(objects
+            .into_iter()
+            .filter(Object::is_cluster)
+            .map(|object| UnmanagedCluster {
+                obstacle: is_unlisted.then(|| "its folder's kustomization omits it".to_owned()),
+                ..UnmanagedCluster::from_object(&object, origin.clone(), file)
+            })
+            .collect())
+    }
+
+    /// Adds the clusters inside other YAML documents, except those in the values of a known release.
+    fn add_embedded_clusters(&self, clusters: &mut Vec<UnmanagedCluster>) {
+        let known: BTreeSet<RepoPath> = clusters
+            .iter()
+            .flat_map(|cluster| cluster.settings_files.clone())
+            .collect();
+        for (file, embedded) in &self.scan.embedded {
+            if known.contains(file) || self.graph.is_patch(file) || self.is_excluded_manifest(file)
+            {
+                continue;
+            }
+
+            for cluster in embedded {
+                let id = cluster.object.as_ref().map(|object| &object.id);
+                let name = id.map(|id| qualified_name(id.namespace.as_deref(), &id.name));
+                clusters.push(UnmanagedCluster {
+                    name: name.filter(|name| is_literal(name) && !name.ends_with('/')),
+                    ..tool_cluster(file, cluster.tool.clone())
+                });
+            }
+        }
+    }
+
+    /// Makes one cluster of each `spec` in a settings file and the program that names that file.
+    fn join_specs_with_readers(&self, clusters: &mut Vec<UnmanagedCluster>) -> anyhow::Result<()> {
+        let is_spec = |cluster: &UnmanagedCluster| cluster.origin == ClusterOrigin::Spec(None);
+        if !clusters.iter().any(is_spec) {
+            return Ok(());
+        }
+
+        let mut programs = Vec::new();
+        for cluster in clusters.iter() {
+            if matches!(cluster.origin, ClusterOrigin::Template(_)) && cluster.tool.is_some() {
+                programs.push((cluster.clone(), read_text(self.scan.files, &cluster.file)?));
+            }
+        }
+
+        let mut readers = BTreeSet::new();
+        for spec in clusters.iter_mut().filter(|cluster| is_spec(cluster)) {
+            let naming = |name: &str| programs.iter().find(|(_, text)| text.contains(name));
+            if let Some((program, _)) =
+                naming(spec.file.as_str()).or_else(|| naming(spec.file.name()))
+            {
+                spec.origin = ClusterOrigin::Spec(Some(program.file.clone()));
+                spec.tool.clone_from(&program.tool);
+                readers.insert(&program.file);
+            }
+        }
+        clusters.retain(|cluster| !readers.contains(&cluster.file));
+        Ok(())
     }
 
     /// Returns the clusters that the templates among `possible_templates` define, and those of the
@@ -80,11 +158,15 @@ impl IndexedTree<'_> {
         let mut scripts = Vec::new();
         let mut seen_charts = BTreeSet::new();
         for file in possible_templates {
-            let text = read_text(self.scan.files, &file)?;
-            if !defines_cluster(&text) {
-                // A script or Terraform code may install Percona's chart instead.
-                if text.contains(PXC_CHART) {
+            let Some(text) = self.scan.read_source(&file)? else {
+                continue;
+            };
+            let tool = self.scan.tool_files.get(&file).unwrap_or(&Tool::Template);
+            if !defines_cluster(&text, tool) {
+                if installs_chart(&text) || (*tool == Tool::Template && text.contains(PXC_CHART)) {
                     scripts.push(file);
+                } else if defines_everest_cluster(&text) && !self.usage().is_excluded(&file) {
+                    clusters.push(tool_cluster(&file, Tool::Everest));
                 }
                 continue;
             }
@@ -97,11 +179,8 @@ impl IndexedTree<'_> {
             };
             if is_first_of_chart {
                 chart_templates.push(file);
-            } else {
-                clusters.push(UnmanagedCluster::new(
-                    ClusterOrigin::Template(file.clone()),
-                    &file,
-                ));
+            } else if !self.usage().is_excluded(&file) {
+                clusters.push(tool_cluster(&file, tool.clone()));
             }
         }
 
@@ -117,25 +196,6 @@ impl IndexedTree<'_> {
             &managed,
         )?);
         Ok(clusters)
-    }
-
-    /// Returns the files with one of the [`TEMPLATE_TYPES`].
-    fn non_yaml_sources(&self) -> Vec<RepoPath> {
-        let types: BTreeSet<&str> = TEMPLATE_TYPES.split(' ').collect();
-        let files = self
-            .scan
-            .entries
-            .iter()
-            .filter(|(_, entry)| matches!(entry, Entry::File { .. }));
-
-        files
-            .filter(|(path, _)| {
-                path.rsplit(['.', '/'])
-                    .next()
-                    .is_some_and(|suffix| types.contains(suffix))
-            })
-            .filter_map(|(path, _)| RepoPath::parse(path).ok())
-            .collect()
     }
 
     /// Returns the clusters in components that a controller adds to its build.
@@ -186,10 +246,9 @@ impl IndexedTree<'_> {
     }
 }
 
-/// Returns whether a template defines a cluster, and not just the CRD.
-fn defines_cluster(text: &str) -> bool {
-    text.contains(PXC_KIND)
-        && text
-            .split("\n---")
-            .any(|part| KIND_FIELD.is_match(part) && !part.contains("CustomResourceDefinition"))
+fn tool_cluster(file: &RepoPath, tool: Tool) -> UnmanagedCluster {
+    UnmanagedCluster {
+        tool: Some(tool),
+        ..UnmanagedCluster::new(ClusterOrigin::Template(file.clone()), file)
+    }
 }

@@ -2,8 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use crate::discovery::{ClusterOrigin, UnmanagedCluster};
+use crate::discovery::{ClusterOrigin, EVEREST_ADVICE, Tool, UnmanagedCluster};
+use crate::failure::{Failure, refused};
 use crate::model::cluster::Cluster;
+use crate::model::deployer::Deployer;
 use crate::model::object::Object;
 use crate::render::manual::BlockForm;
 use crate::workflow::recovery::base::PlanContext;
@@ -77,15 +79,52 @@ fn find_candidates<'a>(
         &|cluster| cluster.matches_selector(name),
         &|cluster| cluster.name.is_none(),
         // A chart may name the cluster in any way.
-        &|cluster| cluster.origin != ClusterOrigin::Manifest,
+        &|cluster| !cluster.is_unreferenced(),
     ];
 
     let select = |filter: &dyn Fn(&UnmanagedCluster) -> bool| -> Vec<&'a UnmanagedCluster> {
-        unmanaged.iter().filter(|cluster| filter(cluster)).collect()
+        unmanaged
+            .iter()
+            .filter(|cluster| takes_block(cluster) && filter(cluster))
+            .collect()
     };
     (filters.into_iter().map(select))
         .find(|candidates| !candidates.is_empty())
         .unwrap_or_default()
+}
+
+/// Returns whether backup settings would take effect if they were pasted into the cluster's file.
+fn takes_block(cluster: &UnmanagedCluster) -> bool {
+    cluster.tool != Some(Tool::Everest) && cluster.origin != ClusterOrigin::Fragment
+}
+
+/// Refuses a cluster of Percona Everest, which would undo a change to its `spec.backup`.
+pub(super) fn refuse_everest(state: &PlanContext, live: &Object) -> Result<(), Failure> {
+    let deployer = Deployer::from_object(&live.value);
+    let name = format!(
+        "{}/{}",
+        live.id.namespace.as_deref().unwrap_or("-"),
+        live.id.name
+    );
+    let in_git = state
+        .inventory
+        .unmanaged
+        .iter()
+        .find(|cluster| cluster.tool == Some(Tool::Everest) && cluster.matches_selector(&name));
+
+    // The file in Git may belong to a cluster of the same name on another site.
+    let is_owned = match &deployer {
+        Deployer::Owner { kind, .. } => kind == "DatabaseCluster",
+        Deployer::Unknown => in_git.is_some(),
+        _ => false,
+    };
+    if !is_owned {
+        return Ok(());
+    }
+
+    let subject = in_git.map_or_else(|| format!("`{name}` from {deployer}"), ToString::to_string);
+    let message = format!("leeward cannot change {subject}: Everest overwrites its `spec.backup`");
+    Err(refused(message).hint(EVEREST_ADVICE))
 }
 
 fn form_of(cluster: &UnmanagedCluster) -> BlockForm {

@@ -10,6 +10,7 @@ use crate::state::unread::{UnreadReason, UnreadSource};
 use crate::suggestion::{ArgumentValue, Flag, Hint, placeholder};
 use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::recovery::selection::clusters::{all_excluded_error, find_by_name};
+use crate::workflow::recovery::selection::unmanaged::refuse_unmanaged;
 
 /// Applies `--cluster`, `--exclude` and `--context`. `--exclude` also removes paths from `unread`.
 ///
@@ -63,6 +64,9 @@ fn select_by_name(
         ids.extend(state.clusters.iter().map(|cluster| cluster.id.clone()));
     }
     if ids.is_empty() && unread.is_empty() {
+        if let Some(refusal) = refuse_unmanaged(state, |_| true) {
+            return Err(refusal);
+        }
         let message = format!(
             "no root of `{}` has a `PerconaXtraDBCluster`",
             state.base.name

@@ -17,7 +17,7 @@ use crate::model::finding::{Finding, ids};
 use crate::model::incident::Stage;
 use crate::plan::selection::{Outage, resolve_storage_name};
 use crate::state::deployment::select_one_cluster;
-use crate::suggestion::{Flag, Hint, placeholder};
+use crate::suggestion::Hint;
 use crate::workflow::recovery::base::PlanContext;
 
 /// A cluster to recover.
@@ -48,10 +48,13 @@ pub(crate) fn select_clusters(state: &PlanContext) -> anyhow::Result<ClusterSele
             unreadable_suffix(state)
         );
         // An unreadable manifest is more likely to be the cluster than one outside Git.
-        let hint = if unreadable_suffix(state).is_empty() {
-            live_plan_command(state).into()
-        } else {
-            Hint::flag(Flag::BASE, placeholder("REV"))
+        let mut sources = state.unread.iter();
+        let hint = match sources.find_map(|source| Some((&source.name, source.failure()?))) {
+            Some((name, failure)) => failure
+                .hint
+                .clone()
+                .unwrap_or_else(|| Hint::from(format!("correct `{name}`"))),
+            None => live_plan_command(state).into(),
         };
         return Err(refuse_unmanaged(state, |_| true)
             .unwrap_or_else(|| refused(message).hint(hint))

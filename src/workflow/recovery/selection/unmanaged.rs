@@ -3,10 +3,10 @@
 
 use std::collections::BTreeSet;
 
-use crate::discovery::{ClusterOrigin, UnmanagedCluster};
+use crate::discovery::UnmanagedCluster;
 use crate::failure::{Failure, refused};
 use crate::plan::selection::list_unmanaged;
-use crate::suggestion::{ArgumentValue, Flag, Hint, SuggestedCommand, quoted};
+use crate::suggestion::{ArgumentValue, Flag, Hint, SuggestedCommand};
 use crate::workflow::recovery::base::PlanContext;
 
 /// Returns the refusal for clusters that leeward cannot change, or `None` if there are none.
@@ -24,13 +24,12 @@ pub(crate) fn refuse_unmanaged(
         return None;
     }
 
-    Some(
-        refused(format!(
-            "leeward cannot change {}",
-            list_unmanaged(&clusters)
-        ))
-        .hint(manual_change_advice(state, &clusters)),
-    )
+    let mut message = format!("leeward cannot change {}", list_unmanaged(&clusters));
+    // For such a cluster, the hint has only the command. One example is enough for all of them.
+    if let Some(cluster) = clusters.iter().find(|cluster| cluster.needs_manual_plan()) {
+        message = format!("{message}: {}", cluster.advice());
+    }
+    Some(refused(message).hint(manual_change_advice(state, &clusters)))
 }
 
 /// Adds the clusters that leeward cannot change to a failure to select clusters: the user may mean
@@ -45,33 +44,22 @@ pub(crate) fn mention_unmanaged(state: &PlanContext, mut failure: Failure) -> Fa
 
 /// Says how to carry out the request for clusters that leeward cannot change.
 pub(crate) fn manual_change_advice(state: &PlanContext, clusters: &[&UnmanagedCluster]) -> Hint {
-    let mut advice = BTreeSet::new();
-    for cluster in clusters {
-        advice.insert(match &cluster.origin {
-            ClusterOrigin::Component { field, root, .. } => format!(
-                "in one commit, move `{field}` from `{}` to `components` of the kustomization \
-                 in `{root}`, then run this again",
-                cluster.file
-            ),
-            ClusterOrigin::Manifest => {
-                let name = format!(
-                    "{}:{}",
-                    cluster.file.parent(),
-                    cluster.name.as_deref().unwrap_or("NAME")
-                );
-                format!(
-                    "if `{}` is deployed, select it with --cluster {}",
-                    cluster.file,
-                    quoted(&name)
-                )
-            }
-            ClusterOrigin::Chart(_) | ClusterOrigin::Values | ClusterOrigin::Template(_) => {
-                return live_plan_command(state).into();
-            }
-        });
+    let (manual, others): (Vec<&UnmanagedCluster>, Vec<_>) = clusters
+        .iter()
+        .partition(|cluster| cluster.needs_manual_plan());
+    if others.is_empty() {
+        return live_plan_command(state).into();
     }
 
-    Vec::from_iter(advice).join("; ").into()
+    let distinct: BTreeSet<String> = others.into_iter().map(UnmanagedCluster::advice).collect();
+    let mut advice = Vec::from_iter(distinct);
+    if !manual.is_empty() {
+        advice.push(format!(
+            "for the others, run `{}`",
+            live_plan_command(state)
+        ));
+    }
+    advice.join("; ").into()
 }
 
 /// Returns this request as a command that plans from the live clusters.

@@ -7,8 +7,8 @@ use super::inputs::CandidateFiles;
 use super::layer::ValuesLayer;
 use super::local_chart::{LocalChart, NAME_TEMPLATE, PxcDependency};
 use super::release::Release;
+use crate::discovery::classify::helm_markers::PXC_CHART;
 use crate::discovery::documents::{items, text_field};
-use crate::discovery::helm_markers::PXC_CHART;
 use crate::discovery::rendering::read_text;
 use crate::discovery::scan::{TreeScan, has_yaml_or_json_name};
 use crate::kustomize::files::Entry;
@@ -61,6 +61,7 @@ impl LocalCharts {
             let metadata = ValuesLayer::read(scan, &folder, "Chart.yaml")?.values;
             let chart = charts.entry(folder).or_default();
             chart.version = text_field(&metadata, "version");
+            chart.is_percona_copy = metadata["name"] == PXC_CHART;
             chart.copies_backup_values = copies_backup_values;
             chart.template = Some(template.clone());
         }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::inputs::HelmInputs;
 use super::layer::ValuesLayer;
 use super::release::Release;
-use crate::discovery::helm_markers::PXC_CHART;
+use crate::discovery::classify::helm_markers::PXC_CHART;
 use crate::discovery::scan::TreeScan;
 use crate::discovery::unmanaged::qualified_name;
 use crate::model::config::HelmValuesEntry;

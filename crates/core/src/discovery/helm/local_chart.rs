@@ -17,6 +17,8 @@ pub(super) struct LocalChart {
     pub(super) version: Option<String>,
     /// The template that defines a cluster.
     pub(super) template: Option<RepoPath>,
+    /// Whether its `Chart.yaml` has the name of Percona's chart.
+    pub(super) is_percona_copy: bool,
     /// Whether the template copies the storages and schedules of the `backup` value unchanged.
     pub(super) copies_backup_values: bool,
     /// Whether it has its own definition of [`NAME_TEMPLATE`], which Helm also uses for dependencies.

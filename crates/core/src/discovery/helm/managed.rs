@@ -16,7 +16,7 @@ use super::local_chart::LocalChart;
 use super::release::{ChartUse, Release, ReleaseKey, find_obstacle, split_umbrella};
 use super::sharing::LayerReaders;
 use crate::discovery::Controller;
-use crate::discovery::helm_markers::PXC_CHART;
+use crate::discovery::classify::helm_markers::PXC_CHART;
 use crate::discovery::plain::applies_plain_file;
 use crate::discovery::read_error::{UnreadableFile, decode, is_template};
 use crate::failure::Failure;

@@ -2,8 +2,10 @@
 //! merged as Helm merges them; charts are never rendered.
 
 mod argo;
+mod assumed_names;
 mod caveats;
 mod chart;
+mod commands;
 mod controllers;
 mod declared;
 mod flux;
@@ -18,16 +20,19 @@ mod tools;
 
 use std::collections::BTreeSet;
 
-use super::helm_markers::{PXC_CHART, installs_chart, may_be_values, mentions_backup_settings};
+use super::classify::helm_markers::{
+    PXC_CHART, installs_chart, may_be_values, mentions_backup_settings,
+};
 use super::rendering::{parse_objects, read_text};
 use super::unmanaged::{ClusterOrigin, UnmanagedCluster};
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
 
+pub(super) use assumed_names::find_files_with_assumed_names;
 use chart::LocalCharts;
 pub(super) use chart::chart_of_template;
 use inputs::CandidateFiles;
-pub(super) use inputs::HelmInputs;
+pub(super) use inputs::{AssumedNames, HelmInputs};
 use layer::ValuesLayer;
 pub(super) use managed::{HelmErrors, ManagedRelease};
 use release::{Release, ReleaseKey};
@@ -119,7 +124,10 @@ fn read_releases(
     scripts: &[RepoPath],
 ) -> anyhow::Result<Option<HelmFiles>> {
     let scan = tree.scan;
-    let has_signs = scan.mentions_helm_cluster || !tree.declared_releases.is_empty();
+    let mut commands = scan.scripts.helm_commands.iter();
+    let has_signs = scan.mentions_helm_cluster
+        || commands.any(|command| command.chart.contains(PXC_CHART))
+        || !tree.declared_releases.is_empty();
     if !has_signs && templates.is_empty() && scripts.is_empty() {
         return Ok(None);
     }
@@ -132,6 +140,7 @@ fn read_releases(
     let charts = LocalCharts::read(scan, templates, &candidates)?;
     let mut releases = controllers::find_releases(tree, &candidates)?;
     releases.extend(tools::find_releases(scan, &candidates)?);
+    let read_scripts = commands::add_releases(tree, &charts, &mut releases)?;
     releases.extend(charts.implied_releases(scan, &releases)?);
     for release in &mut releases {
         if let Some(chart) = charts.find(release) {
@@ -151,14 +160,21 @@ fn read_releases(
         known_files.extend(release.layers.iter().flat_map(|layer| layer.files.clone()));
         known_files.insert(release.file.clone());
     }
+    // A script is known only if all of its commands for Percona's chart are.
+    for command in &scan.scripts.helm_commands {
+        known_files.remove(&command.script);
+    }
+    known_files.extend(read_scripts);
+    known_files.extend(scan.embedded.keys().cloned());
+    releases.retain(|release| !tree.is_excluded(release));
 
     let mut installers = Vec::new();
     for (file, text) in &candidates {
-        if known_files.contains(file) || tree.graph.is_patch(file) {
+        if known_files.contains(file) || tree.graph.is_patch(file) || tree.usage.is_excluded(file) {
             continue;
         }
 
-        let values = read_values_without_release(file, text);
+        let values = read_values_without_release(tree, file, text);
         if values.is_empty() && installs_chart(text) {
             installers.push(file.clone());
         }
@@ -173,7 +189,7 @@ fn read_releases(
 }
 
 /// Takes each document with backup settings and no `kind` for the values of an unknown chart.
-fn read_values_without_release(file: &RepoPath, text: &str) -> Vec<Release> {
+fn read_values_without_release(tree: &HelmInputs<'_>, file: &RepoPath, text: &str) -> Vec<Release> {
     if !mentions_backup_settings(text) {
         return Vec::new();
     }
@@ -189,6 +205,7 @@ fn read_values_without_release(file: &RepoPath, text: &str) -> Vec<Release> {
         .filter(|document| document.id.kind.is_empty())
         .filter_map(|document| {
             let mut release = Release::with_unknown_chart(file);
+            release.keeps_assumed_name = tree.assumed_names.covers(file);
             release.add_inline(&document.value, slot.clone());
             (!release.clusters(None, &BTreeSet::new()).is_empty()).then_some(release)
         })

@@ -10,19 +10,18 @@ use serde_json::Value;
 use super::installation::{Installation, Slot};
 use super::layer::ValuesLayer;
 use super::local_chart::{LocalChart, PxcDependency};
+use crate::discovery::classify::helm_markers::PXC_CHART;
+use crate::discovery::classify::{SettingsKind, classify_settings, is_other_operator_chart};
 use crate::discovery::documents::items;
-use crate::discovery::helm_markers::PXC_CHART;
 use crate::discovery::read_error::UnreadableFile;
 use crate::discovery::unmanaged::{ClusterOrigin, UnmanagedCluster};
 use crate::model::backup::BackupSpec;
 use crate::model::helm::values::merge_release;
+use crate::model::helm::version::ChartVersion;
 use crate::model::json_pointer;
 use crate::model::object::child_pointer;
 use crate::model::path::RepoPath;
 
-/// Percona Server's chart. Its backup values look the same, but it uses another operator and is
-/// skipped.
-const PERCONA_SERVER_CHART: &str = "ps-db";
 /// The JSON pointer to the top of the values.
 const TOP_POINTER: &str = "";
 /// The JSON pointer to the backup settings in the values of Percona's chart.
@@ -70,6 +69,8 @@ pub(super) struct Release {
     pub(super) installation: Installation,
     /// Whether `leeward.yaml` declares the release.
     pub(super) is_declared: bool,
+    /// Whether the file counts as Helm values even if it looks like the `spec` of a cluster.
+    pub(super) keeps_assumed_name: bool,
 }
 
 impl Release {
@@ -88,11 +89,12 @@ impl Release {
             layers: Vec::new(),
             installation: Installation::default(),
             is_declared: false,
+            keeps_assumed_name: false,
         }
     }
 
     /// Returns the bare name, such as `pxc-db` for `oci://registry/charts/pxc-db:1.2`.
-    fn chart_name(&self) -> Option<&str> {
+    pub(super) fn chart_name(&self) -> Option<&str> {
         let chart = self.chart.as_deref()?;
         // The query of an address can contain slashes too, as in `?ref=release/1.2`.
         let without_query = chart.split_once('?').map_or(chart, |(address, _)| address);
@@ -189,12 +191,11 @@ impl Release {
 
         let keys = (pointers.iter()).filter_map(|pointer| pointer.strip_suffix(BACKUP_POINTER));
         keys.filter_map(|key| {
-            // In a chart that leeward cannot read, only this key shows a dependency. Values with
-            // `mysql` are those of Percona Server's chart.
+            // In a chart that leeward cannot read, only this key shows a dependency.
             let is_dependency = key.rsplit('/').next() == Some(PXC_CHART);
             let is_values_file = self.chart.is_none()
                 && key.matches('/').count() <= 1
-                && values.pointer(key)?.get("mysql").is_none();
+                && self.classify(values, key) == SettingsKind::ChartValues;
 
             if self.is_declared {
                 Some(with_own_version(key))
@@ -265,7 +266,7 @@ impl Release {
             } else {
                 read_backup_spec(&values, &pointer)
             };
-            let name = if has_several_clusters {
+            let name = if has_several_clusters && origin != ClusterOrigin::Spec(None) {
                 self.name_with_parent_key(&pointer)
             } else {
                 self.name.clone()
@@ -276,23 +277,76 @@ impl Release {
             clusters.push(UnmanagedCluster {
                 obstacle: find_obstacle(&values, &pointer).filter(|_| !is_template),
                 name,
-                origin,
-                file: self.file.clone(),
+                helm_values_entry: self.suggest_entry(&values, &pointer, local_chart),
                 settings_files: self.files_setting(&pointer),
                 values_pointer: Some(pointer),
                 backup,
                 unread_inputs: self.unread_sources(),
-                is_unreadable: false,
+                ..UnmanagedCluster::new(origin, &self.file)
             });
         }
 
         clusters
     }
 
+    fn classify(&self, values: &Value, key: &str) -> SettingsKind {
+        match classify_settings(values, key) {
+            SettingsKind::Spec | SettingsKind::Patch if self.keeps_assumed_name => {
+                SettingsKind::ChartValues
+            }
+            kind => kind,
+        }
+    }
+
+    /// Returns the entry of `helmValues` for the backup settings at `pointer`, if leeward lacks only
+    /// the name of the release to change them.
+    fn suggest_entry(
+        &self,
+        values: &Value,
+        pointer: &str,
+        chart: Option<&LocalChart>,
+    ) -> Option<String> {
+        let installation = &self.installation;
+        if installation.name.is_some()
+            || installation.object.is_some()
+            || installation.is_read_only
+            || find_obstacle(values, pointer).is_some()
+        {
+            return None;
+        }
+
+        let layer = self
+            .layers
+            .iter()
+            .rfind(|layer| layer.values.pointer(pointer).is_some())?;
+        let file = Value::from(self.file_of(layer.slot.as_ref()?).as_str());
+        let key = pointer.strip_suffix(BACKUP_POINTER)?;
+        let version = match chart {
+            Some(chart) if chart.is_percona_copy && key == TOP_POINTER => &chart.version,
+            _ if self
+                .chart_uses(values, chart)
+                .iter()
+                .any(|used| used.key == key) =>
+            {
+                &installation.version
+            }
+            _ => return None,
+        };
+        ChartVersion::resolve(version.as_deref())?;
+
+        let mut fields = vec![format!("file: {file}, release: NAME, namespace: NAMESPACE")];
+        fields.extend(
+            version
+                .as_deref()
+                .map(|version| format!("chartVersion: {}", Value::from(version))),
+        );
+        Some(format!("{{{}}}", fields.join(", ")))
+    }
+
     /// Finds the clusters in the merged `values`.
     fn find_origins(&self, values: &Value, local_chart: Option<&LocalChart>) -> OriginsByPointer {
         let origin = match self.chart_name() {
-            Some(PERCONA_SERVER_CHART) => return OriginsByPointer::new(),
+            Some(name) if is_other_operator_chart(name) => return OriginsByPointer::new(),
             Some(name) => ClusterOrigin::Chart(name.to_owned()),
             None => ClusterOrigin::Values,
         };
@@ -310,7 +364,14 @@ impl Release {
             // The chart's content is unknown, so count all values that look like backup settings.
             find_backup_values(values, TOP_POINTER)
                 .into_iter()
-                .map(|pointer| (pointer, origin.clone()))
+                .filter_map(|pointer| {
+                    let (key, _) = pointer.rsplit_once('/').unwrap_or_default();
+                    match (self.classify(values, key), &self.chart) {
+                        (SettingsKind::OtherOperator, _) | (SettingsKind::Patch, None) => None,
+                        (SettingsKind::Spec, None) => Some((pointer, ClusterOrigin::Spec(None))),
+                        _ => Some((pointer, origin.clone())),
+                    }
+                })
                 .collect()
         }
     }
@@ -458,7 +519,7 @@ fn find_backup_values(value: &Value, pointer: &str) -> Vec<String> {
 
     fields
         .chain(elements)
-        .filter(|(key, _)| key != PERCONA_SERVER_CHART)
+        .filter(|(key, _)| !is_other_operator_chart(key))
         .flat_map(|(key, child)| find_backup_values(child, &child_pointer(pointer, &key)))
         .collect()
 }

@@ -171,7 +171,10 @@ impl<'a> OldStorage<'a> {
 
         let may_not_be_deployed = matches!(
             cluster.origin,
-            ClusterOrigin::Manifest | ClusterOrigin::Values
+            ClusterOrigin::Manifest
+                | ClusterOrigin::Values
+                | ClusterOrigin::Spec(_)
+                | ClusterOrigin::Applied(_)
         );
         self.usage_by(backup).map(|usage| {
             if may_not_be_deployed {

@@ -4,20 +4,27 @@ use std::sync::LazyLock;
 
 use regex::Regex;
 
-pub(super) use crate::model::helm::chart::CHART_NAME as PXC_CHART;
+use super::values::mentions_other_operator;
+pub(in crate::discovery) use crate::model::helm::chart::CHART_NAME as PXC_CHART;
 
 /// Matches the chart outside comments, as in `chart = "pxc-db"` or
 /// `helm install db percona/pxc-db`.
 static CHART_REFERENCE: LazyLock<Regex> = LazyLock::new(|| {
-    let before = r#"(?:chart(?:_ref|Name)?["']? *[:=] *["']?(?:[!-~]*/)?|percona/|helm .*/)"#;
+    let before = r#"(?:[Cc]hart(?:_ref|Name)?["']? *[:=] *(?:pulumi.String\()?["']?(?:[!-~]*/)?|percona/|helm .*/)"#;
     Regex::new(&format!(
         r"(?m)^[^#\n]*{before}{PXC_CHART}(?:[^a-z0-9/.-]|$)"
     ))
     .expect("the pattern is constant")
 });
 
+/// Matches a line that names a chart without installing it.
+static CHART_QUERY: LazyLock<Regex> = LazyLock::new(|| {
+    Regex::new(r"helm +(?:show|inspect|search|lint|diff|package|dep)|^[ \t@]*(?://|echo )")
+        .expect("the pattern is constant")
+});
+
 /// Returns whether a YAML file may have a release or backup values.
-pub(super) fn is_candidate(text: &str) -> bool {
+pub(in crate::discovery) fn is_candidate(text: &str) -> bool {
     let markers = [
         PXC_CHART,
         "storageName",
@@ -29,12 +36,12 @@ pub(super) fn is_candidate(text: &str) -> bool {
 }
 
 /// Returns whether a YAML file, other than a cluster manifest, suggests that Helm creates a cluster.
-pub(super) fn suggests_cluster(text: &str) -> bool {
+pub(in crate::discovery) fn suggests_cluster(text: &str) -> bool {
     text.contains(PXC_CHART) || mentions_backup_settings(text)
 }
 
 /// Returns whether a document, which need not be valid, installs Percona's chart or has its values.
-pub(super) fn may_describe_cluster(document: &str) -> bool {
+pub(in crate::discovery) fn may_describe_cluster(document: &str) -> bool {
     let is_helm_input = top_level_kind(document).is_none_or(|kind| {
         [
             "HelmRelease",
@@ -45,39 +52,37 @@ pub(super) fn may_describe_cluster(document: &str) -> bool {
         ]
         .contains(&kind)
     });
-    // Percona's charts for MongoDB and for Percona Server have similar values.
-    let is_other_database = ["psmdb", "replsets", "ps-db", "\nmysql:"]
-        .iter()
-        .any(|word| document.contains(word));
     let is_dependency =
         document.contains("dependencies") && document.contains(&format!("name: {PXC_CHART}"));
 
     is_helm_input
-        && ((mentions_backup_settings(document) && !is_other_database)
+        && ((mentions_backup_settings(document) && !mentions_other_operator(document))
             || is_dependency
             || installs_chart(document))
 }
 
 /// Returns whether Helm may read a file, because it has neither objects nor helmfile's releases.
-pub(super) fn may_be_values(text: &str) -> bool {
+pub(in crate::discovery) fn may_be_values(text: &str) -> bool {
     top_level_kind(text).is_none() && !text.contains("\"apiVersion\"") && !has_releases_key(text)
 }
 
 /// Returns whether a file such as a script or Terraform code installs Percona's chart.
-pub(super) fn installs_chart(text: &str) -> bool {
+pub(in crate::discovery) fn installs_chart(text: &str) -> bool {
     // A Flux source only makes the chart available. It installs nothing.
     let is_flux_source =
         text.contains("source.toolkit.fluxcd.io/") && !text.contains("HelmRelease");
+    let is_installation =
+        |line: &str| CHART_REFERENCE.is_match(line) && !CHART_QUERY.is_match(line);
 
-    !is_flux_source && text.contains(PXC_CHART) && CHART_REFERENCE.is_match(text)
+    !is_flux_source && text.contains(PXC_CHART) && text.lines().any(is_installation)
 }
 
-pub(super) fn mentions_backup_settings(text: &str) -> bool {
+pub(in crate::discovery) fn mentions_backup_settings(text: &str) -> bool {
     text.contains("storageName") && text.contains("storages")
 }
 
 /// Returns whether a text has helmfile's key `releases`, with or without quotes.
-pub(super) fn has_releases_key(text: &str) -> bool {
+pub(in crate::discovery) fn has_releases_key(text: &str) -> bool {
     let mut rests = text.split("releases").skip(1);
     rests.any(|rest| {
         rest.trim_start_matches(['"', '\'', ' ', '\t'])
