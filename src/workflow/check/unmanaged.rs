@@ -62,7 +62,14 @@ fn describe_source(checker: &Checker<'_>, source: &UnreadSource) -> ClusterReadi
                 .fallback_hint(checker.request.repository.apply_to(build))
         }
         UnreadReason::HelmCharts(_) => skip_plan(checker, "a cluster from `helmCharts`", &any_site),
-        UnreadReason::Unmanaged(cluster) => skip_plan(checker, &cluster.to_string(), &any_site),
+        UnreadReason::Unmanaged(cluster) if cluster.needs_manual_plan() => skip_plan(
+            checker,
+            &format!("{cluster}: {}", cluster.advice()),
+            &any_site,
+        ),
+        UnreadReason::Unmanaged(cluster) => check
+            .not_checked(format!("leeward cannot change {cluster}"))
+            .hint(cluster.advice()),
         UnreadReason::Unowned => check
             .not_checked("no Flux or Argo CD object of this repository deploys the folder")
             .hint(Hint::flag(
