@@ -15,6 +15,8 @@ const SPELLING_MODULES: [&str; 4] = ["cli", "commands", "main", "suggestion"];
 /// The arguments for other programs that have the name of one of leeward's flags, by the end of
 /// the file's path.
 const FOREIGN_ARGUMENTS: &[(&str, &[&str])] = &[
+    // helm and kubectl in the scripts of a repository
+    ("discovery/script/mod.rs", &["--dry-run", "--kubeconfig"]),
     // git
     ("git/remote.rs", &["--all", "--push"]),
     // kustomize

@@ -21,13 +21,24 @@ impl UnmanagedCluster {
             }
 
             let settings = self.settings_files.last().unwrap_or(&self.file);
-            let change = format!("change the backup settings in `{settings}` by hand");
+            let change = match (&self.origin, self.values_pointer.as_deref()) {
+                (ClusterOrigin::Spec(None), Some("/backup")) => format!(
+                    "change the backup settings in `{settings}` by hand, or name the file under \
+                     `helmValues` if Percona's chart reads it"
+                ),
+                _ => format!("change the backup settings in `{settings}` by hand"),
+            };
             if self.is_deployed {
                 return change;
             }
+
+            let mut files = vec![&self.file];
+            if let ClusterOrigin::Spec(Some(reader)) = &self.origin {
+                files.push(reader);
+            }
             format!(
                 "{change}, or add `notClusters: {}` to leeward.yaml if it is not deployed",
-                json!([self.file])
+                json!(files)
             )
         })
     }

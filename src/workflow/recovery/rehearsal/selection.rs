@@ -71,7 +71,12 @@ fn select_by_name(
             "no root of `{}` has a `PerconaXtraDBCluster`",
             state.base.name
         );
-        return Err(refused(message).hint(Hint::flag(Flag::BASE, placeholder("REV"))));
+        let hint = if state.config.sources().not_clusters.is_empty() {
+            Hint::flag(Flag::BASE, placeholder("REV"))
+        } else {
+            "remove the cluster's files from `notClusters` in leeward.yaml".into()
+        };
+        return Err(refused(message).hint(hint));
     }
 
     for name in &options.exclude {

@@ -244,6 +244,12 @@ pub(crate) fn find_by_name<'a>(state: &'a PlanContext, name: &str) -> Result<&'a
         return Err(Failure { message, ..failure });
     }
 
+    if state.clusters.is_empty()
+        && let Some(refusal) = refuse_unmanaged(state, |_| true)
+    {
+        return Err(refusal);
+    }
+
     result.map_err(|failure| {
         mention_unmanaged(
             state,

@@ -25,9 +25,9 @@ pub(crate) fn refuse_unmanaged(
     }
 
     let mut message = format!("leeward cannot change {}", list_unmanaged(&clusters));
-    // For such a cluster, the hint has only the command. One example is enough for all of them.
-    if let Some(cluster) = clusters.iter().find(|cluster| cluster.needs_manual_plan()) {
-        message = format!("{message}: {}", cluster.advice());
+    // In this case the hint has only the command.
+    if clusters.iter().any(|cluster| cluster.needs_manual_plan()) {
+        message = format!("{message}: {}", list_advice(&clusters));
     }
     Some(refused(message).hint(manual_change_advice(state, &clusters)))
 }
@@ -44,22 +44,16 @@ pub(crate) fn mention_unmanaged(state: &PlanContext, mut failure: Failure) -> Fa
 
 /// Says how to carry out the request for clusters that leeward cannot change.
 pub(crate) fn manual_change_advice(state: &PlanContext, clusters: &[&UnmanagedCluster]) -> Hint {
-    let (manual, others): (Vec<&UnmanagedCluster>, Vec<_>) = clusters
-        .iter()
-        .partition(|cluster| cluster.needs_manual_plan());
-    if others.is_empty() {
-        return live_plan_command(state).into();
+    if clusters.iter().any(|cluster| cluster.needs_manual_plan()) {
+        live_plan_command(state).into()
+    } else {
+        list_advice(clusters).into()
     }
+}
 
-    let distinct: BTreeSet<String> = others.into_iter().map(UnmanagedCluster::advice).collect();
-    let mut advice = Vec::from_iter(distinct);
-    if !manual.is_empty() {
-        advice.push(format!(
-            "for the others, run `{}`",
-            live_plan_command(state)
-        ));
-    }
-    advice.join("; ").into()
+fn list_advice(clusters: &[&UnmanagedCluster]) -> String {
+    let advice: BTreeSet<String> = clusters.iter().map(|cluster| cluster.advice()).collect();
+    Vec::from_iter(advice).join("; ")
 }
 
 /// Returns this request as a command that plans from the live clusters.

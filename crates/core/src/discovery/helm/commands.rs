@@ -5,11 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::json;
 
 use super::chart::LocalCharts;
-use super::inputs::HelmInputs;
+use super::inputs::{CandidateFiles, HelmInputs};
 use super::installation::overriding_field;
 use super::layer::ValuesLayer;
 use super::release::Release;
-use crate::discovery::classify::helm_markers::PXC_CHART;
+use crate::discovery::classify::helm_markers::{PXC_CHART, mentions_backup_settings};
 use crate::discovery::classify::is_other_operator_chart;
 use crate::discovery::script::{HelmCommand, is_literal};
 use crate::discovery::unmanaged::qualified_name;
@@ -20,23 +20,43 @@ use crate::model::path::RepoPath;
 pub(super) fn add_releases(
     tree: &HelmInputs<'_>,
     charts: &LocalCharts,
+    candidates: &CandidateFiles,
     releases: &mut Vec<Release>,
 ) -> anyhow::Result<BTreeSet<RepoPath>> {
     let known_readers = list_readers(tree, releases);
     let mut scripts = BTreeSet::new();
     let mut conflicting_scripts = BTreeSet::new();
     let mut seen = BTreeSet::new();
+    let mut seen_names = BTreeSet::new();
     let mut named_inputs = BTreeSet::new();
 
-    // A command with a literal name comes first, so that it stands for the others with its files.
+    // The commands that say the most about a release come first, and stand for the others.
     let mut commands = Vec::from_iter(&tree.scan.scripts.helm_commands);
-    commands.sort_by_key(|command| literal(command.release.as_deref()).is_none());
+    commands.sort_by_key(|command| {
+        (
+            command.values_files.is_empty(),
+            literal(command.release.as_deref()).is_none(),
+        )
+    });
     for command in commands {
         let Some(release) = read_release(tree, charts, command)? else {
+            // If the chart is a variable, the values file counts as the cluster on its own.
+            let mut files = command.values_files.iter().flatten();
+            if command.chart.contains('$')
+                && files.any(|file| has_backup_settings(candidates, file))
+            {
+                scripts.insert(command.script.clone());
+            }
             continue;
         };
         if release.chart_name() == Some(PXC_CHART) {
             scripts.insert(command.script.clone());
+        }
+
+        let is_repeated =
+            release.name.is_some() && !seen_names.insert((release.name.clone(), &command.site));
+        if is_repeated && command.values_files.is_empty() {
+            continue;
         }
 
         let mut files: Vec<&RepoPath> = command.values_files.iter().flatten().collect();
@@ -70,7 +90,11 @@ pub(super) fn add_releases(
         } else if named_inputs.contains(&inputs) {
             continue;
         }
-        if seen.insert((release.name.clone(), inputs)) {
+        if seen.insert((
+            release.name.clone(),
+            release.chart_name().map(str::to_owned),
+            inputs,
+        )) {
             releases.push(release);
         }
     }
@@ -105,6 +129,12 @@ fn list_readers(
         }
     }
     readers
+}
+
+fn has_backup_settings(candidates: &CandidateFiles, file: &RepoPath) -> bool {
+    candidates
+        .get(file)
+        .is_some_and(|text| mentions_backup_settings(text))
 }
 
 fn literal(word: Option<&str>) -> Option<String> {

@@ -140,7 +140,7 @@ fn read_releases(
     let charts = LocalCharts::read(scan, templates, &candidates)?;
     let mut releases = controllers::find_releases(tree, &candidates)?;
     releases.extend(tools::find_releases(scan, &candidates)?);
-    let read_scripts = commands::add_releases(tree, &charts, &mut releases)?;
+    let read_scripts = commands::add_releases(tree, &charts, &candidates, &mut releases)?;
     releases.extend(charts.implied_releases(scan, &releases)?);
     for release in &mut releases {
         if let Some(chart) = charts.find(release) {

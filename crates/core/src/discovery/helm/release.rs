@@ -310,6 +310,7 @@ impl Release {
         if installation.name.is_some()
             || installation.object.is_some()
             || installation.is_read_only
+            || read_backup_spec(values, pointer).is_none()
             || find_obstacle(values, pointer).is_some()
         {
             return None;
