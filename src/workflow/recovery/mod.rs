@@ -88,7 +88,7 @@ pub use crate::state::incidents::{
 pub use direct::DirectOptions;
 pub use follow_up::{command_after_merge, pull_request_follow_up};
 pub use manual::ManualOptions;
-pub(crate) use manual::plan_manual_change;
+pub(crate) use manual::{LiveSurvey, WatchedCluster, plan_manual_change, rehearse_manual_change};
 pub(crate) use new_key::{EncryptedFile, ProposedKey};
 pub(crate) use rehearsal::{Rehearsal, RehearsedCluster, rehearse};
 pub(crate) use rehearsal::{ServerFailure, ServerFailures, rehearse_failures};

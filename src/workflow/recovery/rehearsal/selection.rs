@@ -9,6 +9,7 @@ use crate::state::sites::Observations;
 use crate::state::unread::{UnreadReason, UnreadSource};
 use crate::suggestion::{ArgumentValue, Flag, Hint, placeholder};
 use crate::workflow::recovery::base::PlanContext;
+use crate::workflow::recovery::manual::LiveSurvey;
 use crate::workflow::recovery::selection::clusters::{all_excluded_error, find_by_name};
 use crate::workflow::recovery::selection::unmanaged::refuse_unmanaged;
 
@@ -18,9 +19,10 @@ use crate::workflow::recovery::selection::unmanaged::refuse_unmanaged;
 /// Refuses an unknown name and an empty selection, which must not look like a passed check.
 pub(super) fn select_and_observe(
     state: &PlanContext,
+    survey: &LiveSurvey,
     unread: &mut Vec<UnreadSource>,
 ) -> anyhow::Result<(BTreeSet<ClusterId>, Observations)> {
-    let mut ids = select_by_name(state, unread)?;
+    let mut ids = select_by_name(state, survey, unread)?;
     check_target_name(state)?;
     let Some(access) = &state.request.access else {
         return Ok((ids, Observations::default()));
@@ -42,7 +44,8 @@ pub(super) fn select_and_observe(
     let may_have_others = unread
         .iter()
         .any(|source| !matches!(source.reason, UnreadReason::Unowned));
-    if ids.is_empty() && access.context.is_some() && !may_have_others {
+    if ids.is_empty() && access.context.is_some() && !may_have_others && survey.clusters.is_empty()
+    {
         let context = access.context.as_deref().unwrap_or_default().escape_debug();
         let hint = Hint::flag(Flag::CONTEXT, ArgumentValue::known_or(configured, "NAME"));
         let message = format!("none of the selected clusters runs in context `{context}`");
@@ -53,17 +56,21 @@ pub(super) fn select_and_observe(
 
 fn select_by_name(
     state: &PlanContext,
+    survey: &LiveSurvey,
     unread: &mut Vec<UnreadSource>,
 ) -> Result<BTreeSet<ClusterId>, Failure> {
     let options = &state.request.selection;
     let mut ids = BTreeSet::new();
-    for name in &options.clusters {
+    let is_only_live = |name: &str| {
+        survey.has_cluster(name) && state.count_clusters(|id| id.matches_selector(name)) == 0
+    };
+    for name in options.clusters.iter().filter(|name| !is_only_live(name)) {
         ids.insert(find_by_name(state, name)?.id.clone());
     }
-    if ids.is_empty() {
+    if options.clusters.is_empty() {
         ids.extend(state.clusters.iter().map(|cluster| cluster.id.clone()));
     }
-    if ids.is_empty() && unread.is_empty() {
+    if ids.is_empty() && unread.is_empty() && survey.clusters.is_empty() {
         if let Some(refusal) = refuse_unmanaged(state, |_| true) {
             return Err(refusal);
         }
@@ -81,7 +88,7 @@ fn select_by_name(
 
     for name in &options.exclude {
         let excluded_paths = unread.extract_if(.., |source| source.name == *name);
-        if excluded_paths.count() == 0 {
+        if excluded_paths.count() == 0 && !is_only_live(name) {
             let cluster = find_by_name(state, name).map_err(|failure| {
                 failure.hint(Hint::flag(
                     Flag::EXCLUDE,
@@ -91,7 +98,7 @@ fn select_by_name(
             ids.remove(&cluster.id);
         }
     }
-    if ids.is_empty() && unread.is_empty() {
+    if ids.is_empty() && unread.is_empty() && survey.clusters.is_empty() {
         return Err(all_excluded_error());
     }
     Ok(ids)
