@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::finding::FindingReport;
-use super::{PullRequestStatus, Report, StyledText};
+use super::{ManualChange, PullRequestStatus, Report, StyledText};
 use crate::advance::{AdvanceState, Progress, Reason};
 use crate::model::incident::Stage;
 use crate::redact::{redact_lines, redact_url_credentials};
@@ -61,7 +61,7 @@ pub enum StepKind {
 /// The situation of a cluster in one incident.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct ClusterProgress {
-    /// The cluster, as `ROOT:NAMESPACE/NAME`.
+    /// The cluster, as `ROOT:NAMESPACE/NAME`; without the root if leeward cannot change it.
     pub cluster: String,
     /// The name for people, with the site.
     pub name: String,
@@ -77,6 +77,9 @@ pub struct ClusterProgress {
     pub progress: Progress,
     /// The pull request that awaits approval or was closed.
     pub pull_request: Option<PullRequestStatus>,
+    /// The change to make by hand, for a failing cluster that leeward cannot change in Git.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub manual: Option<ManualChange>,
 }
 
 impl AdvanceReport {

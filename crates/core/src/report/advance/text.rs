@@ -48,7 +48,7 @@ pub(super) fn render(report: &AdvanceReport, with_details: bool) -> StyledText {
     if report.state == AdvanceState::CannotTell && in_state(AdvanceState::CannotTell).is_empty() {
         writer.styled_line(
             Style::Error,
-            "Cannot tell: a part of Git was not read, as the warnings say.",
+            "Cannot tell: a site or a part of Git was not read, as the warnings say.",
         );
     }
     for (state, heading) in [
@@ -66,6 +66,10 @@ pub(super) fn render(report: &AdvanceReport, with_details: bool) -> StyledText {
             };
             writer.first_commands(distinct_hints(&clusters), limit);
         }
+    }
+
+    for change in report.clusters.iter().flat_map(|cluster| &cluster.manual) {
+        change.write(&mut writer);
     }
 
     writer.finish()

@@ -1,5 +1,6 @@
 //! The part of a plan that the user carries out: a block to paste, and the steps after that.
 
+use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::Value;
 
@@ -8,11 +9,13 @@ use crate::report::writer::TextWriter;
 use crate::suggestion::Hint;
 
 /// The change of one cluster that leeward cannot make in Git.
-#[derive(Debug, Clone, PartialEq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct ManualChange {
+    /// The name of the cluster.
     pub cluster: String,
     /// The files that may define the backup settings. Empty if the repository has none.
     pub files: Vec<String>,
+    /// The kind of document that the block belongs in.
     pub form: ManualForm,
     /// The settings below their parent keys.
     pub block: Value,
@@ -23,16 +26,21 @@ pub struct ManualChange {
 }
 
 /// The kind of document that a block belongs in.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum ManualForm {
+    /// The manifest of the cluster.
     Manifest,
+    /// The values of its Helm release.
     HelmValues,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+/// A step that follows a change by hand.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct ManualStep {
+    /// The step in a sentence.
     pub text: String,
+    /// The command for it, if there is one.
     pub command: Option<Hint>,
 }
 
@@ -55,7 +63,7 @@ impl ManualChange {
         )
     }
 
-    pub(super) fn write(&self, writer: &mut TextWriter) {
+    pub(in crate::report) fn write(&self, writer: &mut TextWriter) {
         writer.line("");
         writer.sentence(&self.instruction());
         writer.line("");
