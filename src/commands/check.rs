@@ -8,14 +8,14 @@ use crate::failure::usage;
 use crate::state::RepositoryOptions;
 use crate::state::config::ConfigFile;
 use crate::suggestion::{Hint, placeholder};
-use crate::workflow::check::{self, CheckOutcome, CheckRequest};
+use crate::workflow::check::{self, CheckRequest};
 
 pub(super) fn run(
     args: &CheckArgs,
     format: Format,
     now: Timestamp,
 ) -> anyhow::Result<CommandOutput> {
-    let CheckOutcome { report, notes } = check::run(&to_request(args)?, now)?;
+    let report = check::run(&to_request(args)?, now)?;
     let output = match format {
         Format::Html => CommandOutput::success(report.html()?),
         Format::Prometheus => CommandOutput::success(report.metrics()),
@@ -24,7 +24,6 @@ pub(super) fn run(
 
     Ok(CommandOutput {
         exit_code: report.state.exit_code(),
-        notes,
         ..output
     })
 }

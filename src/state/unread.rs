@@ -5,7 +5,10 @@
 
 use crate::discovery::UnmanagedCluster;
 use crate::failure::Failure;
+use crate::kubernetes::KubeOptions;
+use crate::model::config::Config;
 use crate::model::finding::{Finding, ids};
+use crate::model::selector::Selector;
 use crate::redact::redact_url_credentials;
 
 #[derive(Clone)]
@@ -59,6 +62,38 @@ impl UnreadSource {
         )
     }
 
+    /// Returns whether this is a key `NAMESPACE/NAME` of `leeward.yaml`, which needs no source in Git.
+    pub(crate) fn may_name_live_cluster(&self, config: &Config) -> bool {
+        matches!(self.reason, UnreadReason::MissingCluster(_))
+            && config.clusters.contains_key(&self.name)
+            && is_live_key(Selector::new(&self.name))
+    }
+
+    /// Returns whether this key names one of the `live` clusters, or a site that `flags` leave out.
+    pub(crate) fn is_resolved_key<'a>(
+        &self,
+        config: &Config,
+        flags: &KubeOptions,
+        mut live: impl Iterator<Item = (&'a KubeOptions, String)>,
+    ) -> bool {
+        if !self.may_name_live_cluster(config) {
+            return false;
+        }
+        let context = &config.clusters[&self.name].context;
+        let is_elsewhere = flags.context.is_some() && flags.context != *context;
+        is_elsewhere || live.any(|(access, name)| access.context == *context && name == self.name)
+    }
+
+    /// Returns the advice for a source whose cluster is on none of the listed sites.
+    pub(crate) fn undeployed_hint(&self) -> String {
+        // A JSON string is also a quoted YAML string.
+        let path = serde_json::Value::from(self.name.as_str());
+        format!(
+            "in leeward.yaml, add `notClusters: [{path}]` if nothing deploys it, or else the \
+             cluster's context under `clusters`"
+        )
+    }
+
     /// Returns a warning that names the source and the reason.
     pub(crate) fn to_finding(&self) -> Finding {
         let name = &self.name;
@@ -86,14 +121,8 @@ impl UnreadSource {
                 let message = format!("clusters of {name} may be missing: {}", failure.message);
                 Finding::warn(ids::CONTEXT_UNREAD, message).optional_hint(failure.hint.as_ref())
             }
-            UnreadReason::Unowned => Finding::warn(
-                ids::CLUSTER_NOT_WATCHED,
-                format!("`advance` does not watch the clusters of `{name}`, which nothing deploys"),
-            ),
-            UnreadReason::Unmanaged(cluster) => Finding::warn(
-                ids::CLUSTER_NOT_WATCHED,
-                format!("`advance` does not watch {cluster}"),
-            ),
+            UnreadReason::Unowned => self.warn_unwatched(&format!("the clusters of `{name}`")),
+            UnreadReason::Unmanaged(cluster) => self.warn_unwatched(&cluster.to_string()),
         };
 
         for text in finding.texts_mut() {
@@ -101,4 +130,23 @@ impl UnreadSource {
         }
         finding
     }
+
+    fn warn_unwatched(&self, subject: &str) -> Finding {
+        let message =
+            format!("`advance` does not watch {subject}, which it has not found on a site");
+        Finding::warn(ids::CLUSTER_NOT_WATCHED, message).hint(self.undeployed_hint())
+    }
+}
+
+/// Returns the keys under `clusters` that may name a cluster outside Git, with their contexts.
+pub(crate) fn live_cluster_keys(config: &Config) -> impl Iterator<Item = (Selector<'_>, &str)> {
+    config
+        .clusters
+        .iter()
+        .filter_map(|(key, entry)| Some((Selector::new(key), entry.context.as_deref()?)))
+        .filter(|(key, _)| is_live_key(*key))
+}
+
+fn is_live_key(key: Selector<'_>) -> bool {
+    key.root.is_none() && key.namespace.is_some_and(|namespace| namespace != "-")
 }

@@ -11,7 +11,7 @@ mod identity;
 mod observe;
 mod selector;
 
-pub(crate) use all_clusters::{AllClusters, Visited};
+pub(crate) use all_clusters::{AllClusters, ListedCluster, SiteListing, UnlistedSite, Visited};
 pub(crate) use cluster_lookup::cluster_request;
 pub(crate) use connections::{Connection, Sites};
 pub use identity::{access_for, access_for_single, check_identity, find_live};

@@ -17,6 +17,7 @@ use crate::model::cluster::ClusterId;
 use crate::model::name::closest_cluster_name;
 use crate::model::observed::ClusterState;
 use crate::model::selector::Selector;
+use crate::state::unread::live_cluster_keys;
 use crate::state::{Sites, sites};
 use crate::suggestion::{ArgumentValue, Flag, Hint};
 
@@ -146,7 +147,10 @@ impl ClusterSelector<'_> {
 
         if let Some(context) = &self.access.context {
             let allows_context = |id: &&ClusterId| fleet.check_context(id, Some(context)).is_ok();
-            if self.names.is_empty() || candidates.iter().any(allows_context) {
+            // `leeward.yaml` may name a cluster outside Git that has the same name.
+            let is_named_there = live_cluster_keys(fleet.config())
+                .any(|(key, own)| own == context && self.names == [key.without_root]);
+            if self.names.is_empty() || is_named_there || candidates.iter().any(allows_context) {
                 return Ok(self.access.clone());
             }
         } else if has_several_contexts(fleet, candidates) {

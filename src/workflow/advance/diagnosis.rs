@@ -10,6 +10,7 @@ use crate::advance::{
     needs_collector_restart,
 };
 use crate::diagnose::{Cause, ProbeSummary, Remedy};
+use crate::kubernetes::KubeOptions;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::duration::format_time;
 use crate::model::incident::Action;
@@ -29,6 +30,7 @@ pub(super) struct Diagnoser<'a> {
 }
 
 /// A cluster to diagnose. The snapshot must have read it.
+#[derive(Clone)]
 pub(super) struct DiagnosisJob<'a> {
     pub(super) cluster: &'a Cluster,
     /// `None` selects the storage that fails.
@@ -52,16 +54,26 @@ impl<'a> Diagnoser<'a> {
         &self,
         jobs: &[DiagnosisJob<'_>],
     ) -> Vec<anyhow::Result<DiagnosisReport>> {
+        self.diagnose_on_sites(
+            jobs.iter()
+                .map(|job| (job.clone(), self.snapshot.access(job.cluster))),
+        )
+    }
+
+    /// Like [`Self::diagnose`], for clusters whose site does not follow from Git.
+    pub(super) fn diagnose_on_sites<'j>(
+        &self,
+        jobs: impl Iterator<Item = (DiagnosisJob<'j>, KubeOptions)>,
+    ) -> Vec<anyhow::Result<DiagnosisReport>> {
         let Self {
             snapshot, shared, ..
         } = self;
         let now = snapshot.now;
         let diagnoses: Vec<ClusterDiagnosis<'_>> = jobs
-            .iter()
-            .map(|job| ClusterDiagnosis {
+            .map(|(job, access)| ClusterDiagnosis {
                 cluster: job.cluster,
-                access: snapshot.access(job.cluster),
-                storage: job.storage.clone(),
+                access,
+                storage: job.storage,
                 reads_secrets: snapshot.reads_secrets(),
                 writes_test_object: job.writes_test_object,
                 timeout: snapshot.request.build.timeout,
@@ -92,6 +104,14 @@ pub(super) enum KeyStep {
 }
 
 impl ClusterFailure<'_> {
+    pub(super) const NO_FAULT: &'static str =
+        "the cluster or a backup has failed, but the diagnosis finds no fault now";
+
+    pub(super) fn await_recovery(&self) -> Progress {
+        Progress::new(Reason::TemporaryFault, self.describe_cause())
+            .waiting_for("a backup that succeeds")
+    }
+
     pub(super) fn key_step(&self) -> Option<KeyStep> {
         let Self {
             snapshot,

@@ -236,7 +236,7 @@ impl Rehearsal<'_> {
 }
 
 /// Returns the flags for the one rescue that needs no second server.
-fn buffer_flags() -> Arguments {
+pub(super) fn buffer_flags() -> Arguments {
     Arguments::new()
         .flag(Flag::ACTION, Action::Buffer.as_str())
         .flag(Flag::SIZE, placeholder("QUANTITY"))

@@ -9,7 +9,8 @@
 //!    targets (`failover`, `targets`);
 //! 4. starts test backups (`verification`) and opens pull requests (`proposals`);
 //! 5. updates the open ones (`open_pulls`), comments on them (`early_recovery`, `holds`), and deletes
-//!    the branches of merged ones (`merged_branches`).
+//!    the branches of merged ones (`merged_branches`);
+//! 6. watches the live clusters that leeward cannot change (`unmanaged`).
 //!
 //! An error that concerns one cluster becomes its entry in the report, and does not stop the others.
 
@@ -36,6 +37,7 @@ mod snapshot;
 mod suggestions;
 mod targets;
 mod task;
+mod unmanaged;
 mod verification;
 
 use std::time::{Duration, Instant};
@@ -48,6 +50,7 @@ use crate::report::{AdvanceReport, AdvanceStep, FindingReport, StepKind};
 use crate::state::Workspace;
 use diagnosis::Diagnoser;
 use snapshot::Snapshot;
+use unmanaged::UnmanagedClusters;
 
 pub(crate) use request::AdvanceRequest;
 
@@ -69,12 +72,11 @@ pub(crate) fn run(
     on_progress: &dyn Fn(&str),
 ) -> anyhow::Result<AdvanceReport> {
     let started = Instant::now();
-    let mut report = run_once(request, now)?;
+    let (mut report, mut awaited) = run_once(request, now, started)?;
     let mut pause = FIRST_PAUSE;
 
-    while let Some(event) = awaited_event(&report)
-        && let Some(remaining) = request.wait.checked_sub(started.elapsed())
-    {
+    while let Some(event) = awaited {
+        let remaining = request.wait.saturating_sub(started.elapsed());
         on_progress(&format!("waiting for {event}"));
         std::thread::sleep(pause.min(remaining));
         pause = (pause * 2).min(MAX_PAUSE);
@@ -82,7 +84,7 @@ pub(crate) fn run(
         // Each run repeats the diagnosis of a lasting failure.
         let mut steps = report.steps;
         steps.retain(|step| step.kind != StepKind::Diagnosis);
-        report = run_once(request, now + started.elapsed())?;
+        (report, awaited) = run_once(request, now + started.elapsed(), started)?;
         steps.append(&mut report.steps);
         report.steps = steps;
     }
@@ -122,7 +124,12 @@ fn fetch_base(request: &AdvanceRequest) -> anyhow::Result<(Workspace, String)> {
     Ok((deepened.with_base(&base_name), base_name))
 }
 
-fn run_once(request: &AdvanceRequest, now: Timestamp) -> anyhow::Result<AdvanceReport> {
+/// Returns the report, and the event to wait for if another round has to follow.
+fn run_once(
+    request: &AdvanceRequest,
+    now: Timestamp,
+    started: Instant,
+) -> anyhow::Result<(AdvanceReport, Option<String>)> {
     // Each round has a workspace of its own, so that it repeats a read that has failed.
     let (workspace, base_name) = fetch_base(request)?;
     let remote = workspace
@@ -131,6 +138,8 @@ fn run_once(request: &AdvanceRequest, now: Timestamp) -> anyhow::Result<AdvanceR
 
     let mut log = RunLog::default();
     let snapshot = Snapshot::read(&workspace, &remote, &base_name, request, now, &mut log)?;
+
+    let listed = list_if_git_has_none(&snapshot, &mut log)?;
 
     let diagnoser = Diagnoser::new(&snapshot);
     let mut tasks = incidents::list_tasks(&snapshot, &diagnoser);
@@ -146,21 +155,68 @@ fn run_once(request: &AdvanceRequest, now: Timestamp) -> anyhow::Result<AdvanceR
     let clusters: Vec<_> = (tasks.into_iter())
         .map(|task| task.into_report(&snapshot))
         .collect();
-    let lower_bound = if snapshot.is_incomplete {
-        AdvanceState::CannotTell
-    } else {
-        AdvanceState::Idle
-    };
-
-    let report = AdvanceReport {
-        state: (clusters.iter().map(|cluster| cluster.state)).fold(lower_bound, Ord::max),
+    let mut report = AdvanceReport {
+        state: AdvanceState::Idle,
         dry_run: request.is_dry_run,
         base: snapshot.base.name.clone(),
         commit: snapshot.base.commit.id.clone(),
         read_at: now.strftime("%Y-%m-%dT%H:%M:%SZ").to_string(),
-        steps: log.steps,
+        steps: std::mem::take(&mut log.steps),
         clusters,
-        findings: log.findings,
+        findings: Vec::new(),
     };
-    Ok(report.redacted())
+
+    // Only the last round watches the other clusters, so that they cannot end or slow the wait.
+    let awaited = awaited_event(&report)
+        .filter(|_| started.elapsed() < request.wait)
+        .map(str::to_owned);
+    let mut is_incomplete = snapshot.is_incomplete;
+    if awaited.is_none() {
+        let listed = listed.unwrap_or_else(|| UnmanagedClusters::list(&snapshot, &mut log));
+        is_incomplete |= listed.is_incomplete;
+        let watched = unmanaged::watch(&snapshot, &diagnoser, &listed.clusters, &mut log);
+        report.clusters.extend(watched);
+    }
+
+    let lower_bound = if is_incomplete {
+        AdvanceState::CannotTell
+    } else {
+        AdvanceState::Idle
+    };
+    let states = report.clusters.iter().map(|cluster| cluster.state);
+    report.state = states.fold(lower_bound, Ord::max);
+    report.findings = log.findings;
+    Ok((report.redacted(), awaited))
+}
+
+/// Lists the sites before the first step if the run covers no cluster of Git.
+///
+/// # Errors
+/// Refuses a run that has no cluster to watch either.
+fn list_if_git_has_none(
+    snapshot: &Snapshot<'_>,
+    log: &mut RunLog,
+) -> anyhow::Result<Option<UnmanagedClusters>> {
+    let Err(refusal) = snapshot.refuse_empty_selection() else {
+        return Ok(None);
+    };
+    // In an unrelated repository, the current context says nothing about what to watch.
+    if !snapshot.config().has_contexts()
+        && !snapshot.request.access.is_explicit()
+        && snapshot.unmanaged_sources.is_empty()
+    {
+        return Err(refusal.into());
+    }
+
+    let mut listed = UnmanagedClusters::list(snapshot, log);
+    let may_have_clusters =
+        listed.is_incomplete || (listed.has_forbidden_site && snapshot.clusters.is_empty());
+    if listed.clusters.is_empty() && !may_have_clusters {
+        return Err(refusal.into());
+    }
+    listed.is_incomplete |= listed
+        .clusters
+        .iter()
+        .all(|cluster| cluster.live.backups.is_err());
+    Ok(Some(listed))
 }

@@ -58,7 +58,7 @@ impl ProposalSpec<'_> {
             .switch(Flag::PR)
     }
 
-    fn flags<'a>(
+    pub(super) fn flags<'a>(
         &self,
         snapshot: &Snapshot<'_>,
         clusters: impl IntoIterator<Item = &'a Cluster>,

@@ -268,14 +268,11 @@ fn interpret_diagnosis<'a>(
         (Rescue::NotNeeded | Rescue::Wait | Rescue::AskPerson, _) | (_, None)
             if let Some(silence) = &task.silence =>
         {
-            silence.to_progress(&failure)
+            silence.explain(&failure, failure.to_progress())
         }
         (Rescue::NotNeeded, _) if task.incident.is_some() => return None,
-        (Rescue::NotNeeded, _) => {
-            let message =
-                "the cluster or a backup has failed, but the diagnosis finds no fault now";
-            Progress::new(Reason::Diagnosis, message).hint(snapshot.diagnose_command(cluster))
-        }
+        (Rescue::NotNeeded, _) => Progress::new(Reason::Diagnosis, ClusterFailure::NO_FAULT)
+            .hint(snapshot.diagnose_command(cluster)),
         // The incident has already moved the backups away from what the diagnosis blames.
         (_, None) if task.incident.is_some() => return None,
         (Rescue::Propose(action), Some((storage, endpoint))) if !is_second_repair(task, action) => {
@@ -289,8 +286,7 @@ fn interpret_diagnosis<'a>(
                 earlier_ids: BTreeSet::new(),
             });
         }
-        (Rescue::Wait, _) => Progress::new(Reason::TemporaryFault, failure.describe_cause())
-            .waiting_for("a backup that succeeds"),
+        (Rescue::Wait, _) => failure.await_recovery(),
         (Rescue::Propose(_) | Rescue::AskPerson, _) => failure.to_progress(),
     };
 

@@ -38,52 +38,66 @@ pub(super) struct Silence {
 }
 
 impl Silence {
-    /// Hands the cluster over to a person, with the cause if the diagnosis has found one.
-    pub(super) fn to_progress(&self, failure: &ClusterFailure<'_>) -> Progress {
+    /// Hands the cluster over to a person, with `diagnosed` if the diagnosis has found a cause.
+    pub(super) fn explain(
+        &self,
+        failure: &ClusterFailure<'_>,
+        mut diagnosed: Progress,
+    ) -> Progress {
         let description = &self.description;
         if matches!(failure.report.remedy, Remedy::Nothing | Remedy::LookFurther) {
             let message = format!("{description}; the diagnosis finds no cause");
             return Progress::new(Reason::Diagnosis, message).hint(self.inspect.clone());
         }
 
-        let mut progress = failure.to_progress();
-        progress.message = format!("{description}; {}", progress.message);
-        progress
+        diagnosed.message = format!("{description}; {}", diagnosed.message);
+        diagnosed
     }
 }
 
 /// A cluster that shows no failure, and for which this run has nothing else to do.
-struct QuietCluster<'a> {
-    /// The index of its newest task.
-    index: usize,
+pub(super) struct QuietCluster<'a> {
+    name: String,
     activity: ExpectedActivity<'a>,
     access: KubeOptions,
     versions: RestoreVersions,
 }
 
-/// Sets [`Task::silence`]. Binlogs are checked only if the run may read Secrets.
+/// Sets [`Task::silence`].
 pub(super) fn mark_silent_clusters(
     snapshot: &Snapshot<'_>,
     diagnoser: &Diagnoser<'_>,
     tasks: &mut [Task<'_>],
     log: &mut RunLog,
 ) {
-    let mut quiet = list_quiet_clusters(snapshot, tasks);
-    for cluster in &quiet {
-        tasks[cluster.index].silence =
-            cluster
-                .activity
-                .find_missed_run()
-                .map(|description| Silence {
-                    description,
-                    inspect: cluster.operator_command(),
-                });
+    let (indices, quiet): (Vec<_>, Vec<_>) =
+        list_quiet_clusters(snapshot, tasks).into_iter().unzip();
+    let silences = find_silences(snapshot, diagnoser, &quiet, log);
+    for (index, silence) in indices.into_iter().zip(silences) {
+        tasks[index].silence = silence;
     }
+}
+
+/// Returns a result for each cluster. Binlogs are checked only if the run may read Secrets.
+pub(super) fn find_silences(
+    snapshot: &Snapshot<'_>,
+    diagnoser: &Diagnoser<'_>,
+    clusters: &[QuietCluster<'_>],
+    log: &mut RunLog,
+) -> Vec<Option<Silence>> {
+    let find_missed_run = |cluster: &QuietCluster<'_>| {
+        Some(Silence {
+            description: cluster.activity.find_missed_run()?,
+            inspect: cluster.operator_command(),
+        })
+    };
+    let mut silences: Vec<Option<Silence>> = clusters.iter().map(find_missed_run).collect();
     if !snapshot.reads_secrets() {
-        return;
+        return silences;
     }
 
-    quiet.retain(|cluster| tasks[cluster.index].silence.is_none());
+    let mut quiet: Vec<_> = clusters.iter().enumerate().collect();
+    quiet.retain(|&(index, _)| silences[index].is_none());
     let reader = BinlogReader {
         sites: snapshot.workspace.sites(),
         keys: StorageKeys::from_secrets(true, Hint::switch(Flag::READ_SECRETS))
@@ -93,23 +107,22 @@ pub(super) fn mark_silent_clusters(
     };
     let results = map_by_server(
         &quiet,
-        |cluster| cluster.activity.binlog_source().map(|(storage, _)| storage),
-        |cluster| reader.find_missing_uploads(cluster),
+        |(_, cluster)| cluster.activity.binlog_source().map(|(storage, _)| storage),
+        |(_, cluster)| reader.find_missing_uploads(cluster),
     );
 
     let mut names_by_error: BTreeMap<String, Vec<String>> = BTreeMap::new();
-    for (cluster, result) in quiet.iter().zip(results) {
-        let task = &mut tasks[cluster.index];
+    for (&(index, cluster), result) in quiet.iter().zip(results) {
         match result {
             Ok(problem) => {
-                task.silence = problem.map(|description| Silence {
+                silences[index] = problem.map(|description| Silence {
                     description,
                     inspect: cluster.collector_command(),
                 });
             }
             Err(error) => {
                 let names = names_by_error.entry(error.message).or_default();
-                names.push(snapshot.display_name(task.cluster));
+                names.push(cluster.name.clone());
             }
         }
     }
@@ -123,12 +136,14 @@ pub(super) fn mark_silent_clusters(
         let finding = Finding::warn(ids::INTEGRITY_NOT_CHECKED, message).hint(check);
         log.findings.push(FindingReport::new(&finding));
     }
+    silences
 }
 
+/// Returns each quiet cluster with the index of its newest task.
 fn list_quiet_clusters<'a>(
     snapshot: &'a Snapshot<'_>,
     tasks: &[Task<'_>],
-) -> Vec<QuietCluster<'a>> {
+) -> Vec<(usize, QuietCluster<'a>)> {
     let mut by_cluster: BTreeMap<&ClusterId, Vec<usize>> = BTreeMap::new();
     for (index, task) in tasks.iter().enumerate() {
         by_cluster.entry(&task.cluster.id).or_default().push(index);
@@ -148,7 +163,7 @@ fn list_quiet_clusters<'a>(
                 .into_iter()
                 .max_by_key(|&index| tasks[index].merged_at)
         })
-        .filter_map(|index| QuietCluster::from_task(snapshot, index, &tasks[index]))
+        .filter_map(|index| Some((index, QuietCluster::from_task(snapshot, &tasks[index])?)))
         .collect()
 }
 
@@ -171,7 +186,7 @@ impl<'a> QuietCluster<'a> {
     }
 
     /// Returns `None` for a cluster on another site.
-    fn from_task(snapshot: &'a Snapshot<'_>, index: usize, task: &Task<'_>) -> Option<Self> {
+    fn from_task(snapshot: &'a Snapshot<'_>, task: &Task<'_>) -> Option<Self> {
         let Ok(live) = snapshot.live(task.cluster) else {
             return None;
         };
@@ -180,21 +195,39 @@ impl<'a> QuietCluster<'a> {
             // Git still says which backups are due.
             Err(_) => task.cluster.backup.clone(),
         };
-        let entry = snapshot.config().cluster(&task.cluster.id);
-        let operator_version = entry.and_then(|entry| entry.operator_version.as_deref());
+        let activity = ExpectedActivity {
+            cluster: live.state,
+            spec,
+            backups: live.backups,
+            merged_at: task.merged_at,
+            now: snapshot.now,
+        };
+        let name = snapshot.display_name(task.cluster);
+        let access = snapshot.access(task.cluster);
+        Some(Self::new(
+            snapshot,
+            &task.cluster.id,
+            name,
+            activity,
+            access,
+        ))
+    }
 
-        Some(Self {
-            index,
-            activity: ExpectedActivity {
-                cluster: live.state,
-                spec,
-                backups: live.backups,
-                merged_at: task.merged_at,
-                now: snapshot.now,
-            },
-            access: snapshot.access(task.cluster),
-            versions: RestoreVersions::parse(operator_version, &live.state.cr_version),
-        })
+    pub(super) fn new(
+        snapshot: &Snapshot<'_>,
+        id: &ClusterId,
+        name: String,
+        activity: ExpectedActivity<'a>,
+        access: KubeOptions,
+    ) -> Self {
+        let entry = snapshot.config().cluster(id);
+        let operator_version = entry.and_then(|entry| entry.operator_version.as_deref());
+        Self {
+            name,
+            versions: RestoreVersions::parse(operator_version, &activity.cluster.cr_version),
+            activity,
+            access,
+        }
     }
 }
 

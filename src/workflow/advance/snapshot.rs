@@ -19,6 +19,7 @@ use crate::model::observed::{BackupObject, ClusterState};
 use crate::report::FindingReport;
 use crate::state::settings::Settings;
 use crate::state::sites::{Observation, Unobserved, access_for};
+use crate::state::unread::UnreadSource;
 use crate::state::{RepositoryOptions, Workspace};
 use crate::suggestion::{Flag, Hint, placeholder};
 use crate::workflow::status::{IncidentFilter, IncidentReview, OpenIncident, PullRequestLookup};
@@ -42,6 +43,8 @@ pub(super) struct Snapshot<'a> {
     pub(super) incidents: BTreeMap<ClusterId, Vec<OpenIncident>>,
     /// Whether Git has clusters or incidents that could not be read.
     pub(super) is_incomplete: bool,
+    /// The sources whose clusters only the sites can show.
+    pub(super) unmanaged_sources: Vec<UnreadSource>,
     observations: BTreeMap<ClusterId, Observation>,
 }
 
@@ -80,16 +83,13 @@ impl<'a> Snapshot<'a> {
         let forge = connect_forge(remote, forge_kind, request, log)?;
 
         let declared = deployment.clusters()?;
-        let unread = deployment.unread_sources()?;
+        let config = deployment.config()?;
+        let (unmanaged_sources, unread): (Vec<_>, Vec<_>) = deployment
+            .unread_sources()?
+            .into_iter()
+            .partition(|source| source.failure().is_none() || source.may_name_live_cluster(config));
         warn_unread(&unread, request, log);
-        let is_incomplete = !declared.broken_roots.is_empty()
-            || unread.iter().any(|source| source.failure().is_some());
-        if declared.clusters.is_empty() && !is_incomplete {
-            let message = format!("no kustomization in `{base_name}` has a `PerconaXtraDBCluster`");
-            return Err(refused(message)
-                .hint(Hint::flag(Flag::REPO, placeholder("DIR")))
-                .into());
-        }
+        let is_incomplete = !declared.broken_roots.is_empty() || !unread.is_empty();
 
         let fleet = deployment.fleet()?;
         let is_on_selected_site = |id: &&ClusterId| {
@@ -120,19 +120,27 @@ impl<'a> Snapshot<'a> {
             is_incomplete,
             clusters: &declared.clusters,
             incidents: BTreeMap::new(),
+            unmanaged_sources,
             observations,
         };
-        snapshot.refuse_empty_selection()?;
         snapshot.read_incidents(log)?;
         Ok(snapshot)
     }
 
     /// A run that covers no cluster must not report that all is well.
-    fn refuse_empty_selection(&self) -> Result<(), Failure> {
+    pub(super) fn refuse_empty_selection(&self) -> Result<(), Failure> {
         let is_elsewhere =
             |cluster: &Cluster| matches!(self.live(cluster), Err(NotRead::OtherSite));
         if self.is_incomplete || !self.clusters.iter().all(is_elsewhere) {
             return Ok(());
+        }
+
+        if self.clusters.is_empty() {
+            let message = format!(
+                "no kustomization in `{}` has a `PerconaXtraDBCluster`",
+                self.base.name
+            );
+            return Err(refused(message).hint(Hint::flag(Flag::REPO, placeholder("DIR"))));
         }
 
         let site = match &self.request.access.context {
@@ -217,6 +225,22 @@ impl<'a> Snapshot<'a> {
             }
             (Err(reason), _) | (_, Err(reason)) => Err(NotRead::Failed(&reason.failure)),
         }
+    }
+
+    /// Returns the contexts in which the request for every cluster has failed. Those clusters report
+    /// the error, and another request could wait for a second timeout.
+    pub(super) fn failed_contexts(&self) -> BTreeSet<Option<String>> {
+        let (mut failed, mut others) = (BTreeSet::new(), BTreeSet::new());
+        for (id, observation) in &self.observations {
+            let context = access_for(self.config(), id, &self.request.access).context;
+            match &observation.state {
+                Err(reason) if reason.failure.kind == FailureKind::External => {
+                    failed.insert(context)
+                }
+                _ => others.insert(context),
+            };
+        }
+        &failed - &others
     }
 
     fn is_on_other_site(&self, cluster: &Cluster, reason: &Unobserved) -> bool {

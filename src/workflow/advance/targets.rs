@@ -10,7 +10,9 @@ use crate::kubernetes::{KubeClient, KubeOptions};
 use crate::model::backup::Storage;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::finding::Finding;
-use crate::readiness::{check_target_choice, judge_target, judge_volume_target, unchecked_target};
+use crate::readiness::{
+    OutageRehearsal, check_target_choice, judge_target, judge_volume_target, unchecked_target,
+};
 use crate::suggestion::{Flag, Hint};
 use crate::workflow::recovery::RehearsedCluster;
 use crate::workflow::shared::integrity::{ClusterStorages, StorageKeys};
@@ -43,24 +45,52 @@ pub(super) fn probe_all<'a>(
         if snapshot.live(cluster).is_err() || check_target_choice(config, outages).is_some() {
             continue;
         }
-        for outage in outages {
-            let Ok(recovery) = &outage.outcome else {
-                continue;
-            };
-            // A claim can also bind without a `StorageClass`, so the only target is worth a try.
-            if outages.len() == 1 && recovery.storages.iter().any(Storage::is_volume) {
-                continue;
-            }
-
-            probes.push(TargetProbe {
-                cluster,
-                access: snapshot.access(cluster),
-                target: &outage.target,
-                storages: &recovery.storages,
-            });
-        }
+        probes.extend(list_probes(cluster, &snapshot.access(cluster), outages));
     }
+    run_probes(snapshot, diagnoser, &probes)
+}
 
+/// Probes the targets of a cluster whose site does not follow from Git.
+pub(super) fn probe_one(
+    snapshot: &Snapshot<'_>,
+    diagnoser: &Diagnoser<'_>,
+    cluster: &Cluster,
+    access: &KubeOptions,
+    outages: &[OutageRehearsal],
+) -> ProbeFindings {
+    run_probes(snapshot, diagnoser, &list_probes(cluster, access, outages))
+}
+
+fn list_probes<'a>(
+    cluster: &'a Cluster,
+    access: &KubeOptions,
+    outages: &'a [OutageRehearsal],
+) -> Vec<TargetProbe<'a>> {
+    let mut probes = Vec::new();
+    for outage in outages {
+        let Ok(recovery) = &outage.outcome else {
+            continue;
+        };
+        // A claim can also bind without a `StorageClass`, so the only target is worth a try.
+        if outages.len() == 1 && recovery.storages.iter().any(Storage::is_volume) {
+            continue;
+        }
+
+        probes.push(TargetProbe {
+            cluster,
+            access: access.clone(),
+            target: &outage.target,
+            storages: &recovery.storages,
+        });
+    }
+    probes
+}
+
+fn run_probes(
+    snapshot: &Snapshot<'_>,
+    diagnoser: &Diagnoser<'_>,
+    probes: &[TargetProbe<'_>],
+) -> ProbeFindings {
     let keys =
         StorageKeys::from_secrets(snapshot.reads_secrets(), Hint::switch(Flag::READ_SECRETS));
     let timeout = snapshot.request.build.timeout;
@@ -81,7 +111,7 @@ pub(super) fn probe_all<'a>(
             finding?,
         ))
     };
-    map_by_server(&probes, |probe| probe.storages, run)
+    map_by_server(probes, |probe| probe.storages, run)
         .into_iter()
         .flatten()
         .collect()

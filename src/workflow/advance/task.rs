@@ -105,6 +105,7 @@ impl<'a> Task<'a> {
             state: progress.reason.state(),
             progress,
             pull_request: self.pull_request,
+            manual: None,
         }
     }
 }

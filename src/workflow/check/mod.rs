@@ -28,13 +28,7 @@ use cluster::Checker;
 
 pub(crate) use request::CheckRequest;
 
-pub(crate) struct CheckOutcome {
-    pub(crate) report: ReadinessReport,
-    /// Remarks for the user, such as a site whose clusters could not be listed.
-    pub(crate) notes: Vec<String>,
-}
-
-pub(crate) fn run(request: &CheckRequest, now: Timestamp) -> anyhow::Result<CheckOutcome> {
+pub(crate) fn run(request: &CheckRequest, now: Timestamp) -> anyhow::Result<ReadinessReport> {
     let clock = RunClock::start(now);
     let workspace = Workspace::new(&request.repository, request.build);
     let repository = workspace.repository()?;
@@ -48,8 +42,8 @@ pub(crate) fn run(request: &CheckRequest, now: Timestamp) -> anyhow::Result<Chec
     let mut clusters = map_by_server(&rehearsal.clusters, RehearsedCluster::storages, |cluster| {
         checker.check(cluster)
     });
-    let mut notes = Vec::new();
-    clusters.extend(unmanaged::check(&checker, &mut notes));
+    let mut findings = rehearsal.findings.clone();
+    clusters.extend(unmanaged::check(&checker, &mut findings));
 
     for result in clusters.iter_mut().flat_map(|cluster| &mut cluster.checks) {
         result.hint = result
@@ -58,8 +52,13 @@ pub(crate) fn run(request: &CheckRequest, now: Timestamp) -> anyhow::Result<Chec
             .map(|hint| request.repository.apply_to_hint(hint));
     }
 
-    let findings = rehearsal.findings.iter().map(FindingReport::new).collect();
+    let findings = findings.iter().map(FindingReport::new).collect();
     let base = rehearsal.base;
-    let report = ReadinessReport::new(clusters, findings, base.name, base.commit.id, now);
-    Ok(CheckOutcome { report, notes })
+    Ok(ReadinessReport::new(
+        clusters,
+        findings,
+        base.name,
+        base.commit.id,
+        now,
+    ))
 }

@@ -1,52 +1,106 @@
 //! Reports the clusters whose recovery cannot be rehearsed: those of a root that does not build,
 //! and those from Terraform and similar tools.
 
+use std::sync::Arc;
+
 use super::cluster::{Checker, ReadCluster};
 use super::restore;
+use crate::errors::to_failure;
 use crate::failure::FailureKind;
-use crate::model::finding::ids;
+use crate::integrity::Unchecked;
+use crate::kubernetes::{ReadDetail, ReadRequest};
+use crate::model::backup::Storage;
+use crate::model::finding::{Finding, ids};
+use crate::model::live::{ErrorReason, ReadResult};
+use crate::model::object::ObjectId;
 use crate::parallel;
 use crate::readiness::{CheckKind, CheckResult, missing_schedule};
 use crate::report::{ClusterIdentity, ClusterReadiness, FindingReport};
+use crate::state::sites::{Observation, UnlistedSite};
 use crate::state::unread::{UnreadReason, UnreadSource};
 use crate::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand, placeholder};
-use crate::workflow::backups::verify::{SelectedCluster, read_undeclared};
+use crate::workflow::backups::verify::SelectedCluster;
+use crate::workflow::recovery::WatchedCluster;
+use crate::workflow::shared::integrity::StorageKeys;
+use crate::workflow::shared::probes::Prober;
 
-/// Returns an entry for each unread folder or file, and for each live cluster that such a file may
-/// have created. Git does not show which file created which cluster.
-pub(super) fn check(checker: &Checker<'_>, notes: &mut Vec<String>) -> Vec<ClusterReadiness> {
-    let request = checker.request;
-    let sources = &checker.rehearsal.unread;
-    let mut entries: Vec<ClusterReadiness> = sources
-        .iter()
-        .map(|source| describe_source(checker, source))
-        .collect();
-
-    if sources.iter().any(UnreadSource::is_generated)
-        && let Some(access) = &request.access
-    {
-        let surveyed = checker.workspace.survey_fleet();
-        let undeclared = read_undeclared(checker.workspace.sites(), surveyed.fleet, access, notes);
-
-        // The rehearsal has listed the other sources in Git.
-        let unread = surveyed
-            .unread
-            .iter()
-            .filter(|source| matches!(source.reason, UnreadReason::Repository(_)))
-            .chain(&undeclared.unread);
-        entries.extend(unread.map(|source| describe_source(checker, source)));
-        entries.extend(parallel::map(&undeclared.clusters, |cluster| {
-            check_undeclared(checker, cluster)
-        }));
+/// Returns an entry for each live cluster that leeward cannot change, and for each unread folder or
+/// file that none of them stands for.
+pub(super) fn check(checker: &Checker<'_>, warnings: &mut Vec<Finding>) -> Vec<ClusterReadiness> {
+    let survey = &checker.rehearsal.survey;
+    let mut sources: Vec<&UnreadSource> = checker.rehearsal.unread.iter().collect();
+    warnings.extend(survey.warnings.iter().cloned());
+    for site in &survey.unlisted {
+        if is_listing_required(checker, site) {
+            sources.push(&site.source);
+        } else {
+            warnings.push(site.source.to_finding());
+        }
     }
-    entries
+
+    let keyless = without_keys(checker);
+    let live = parallel::map(&survey.clusters, |cluster| {
+        check_watched(checker, &keyless, cluster)
+    });
+    let unread = sources
+        .into_iter()
+        .map(|source| describe_source(checker, source));
+    unread.chain(live).collect()
+}
+
+/// Returns whether the failed listing of a site fails the check. The right to list is optional,
+/// unless a file shows that a cluster is missing.
+fn is_listing_required(checker: &Checker<'_>, site: &UnlistedSite) -> bool {
+    let Checker {
+        request, rehearsal, ..
+    } = checker;
+    if !request.clusters.is_empty() {
+        return false;
+    }
+    if rehearsal.unread.iter().any(UnreadSource::is_generated) {
+        return true;
+    }
+
+    // If none of the site's clusters in Git was read, they are excluded or report the error.
+    let flag = request
+        .access
+        .as_ref()
+        .and_then(|access| access.context.as_deref());
+    let was_read = rehearsal
+        .observations
+        .clusters
+        .iter()
+        .any(|(id, observation)| {
+            observation.state.is_ok()
+                && rehearsal.config.resolve_context(id, flag) == site.context.as_deref()
+        });
+    !site.is_forbidden && (was_read || !site.has_managed_clusters)
 }
 
 fn describe_source(checker: &Checker<'_>, source: &UnreadSource) -> ClusterReadiness {
     let check = CheckKind::Plan;
     let path = source.name.clone();
     let any_site = Arguments::new().flag(Flag::CONTEXT, placeholder("NAME"));
+    let config = &checker.rehearsal.config;
+    let is_on_unlisted_site = || {
+        let mut unlisted = checker.rehearsal.survey.unlisted.iter();
+        unlisted.any(|site| site.context == config.clusters[&path].context)
+    };
     let plan = match &source.reason {
+        UnreadReason::Unmanaged(_) | UnreadReason::Unowned
+            if checker.rehearsal.survey.is_complete =>
+        {
+            check
+                .not_checked(format!(
+                    "nothing deploys `{path}` on the sites that were listed"
+                ))
+                .hint(source.undeployed_hint())
+        }
+        _ if source.may_name_live_cluster(config) && is_on_unlisted_site() => {
+            check.cannot_tell("leeward.yaml names a cluster whose site could not be listed")
+        }
+        _ if source.may_name_live_cluster(config) && checker.request.access.is_none() => check
+            .not_checked("leeward.yaml names a cluster that is not in Git, and only Git was read"),
         UnreadReason::Unbuildable(failure) => {
             let result = match failure.kind {
                 FailureKind::External => check.cannot_tell(&failure.message),
@@ -104,36 +158,120 @@ fn describe_source(checker: &Checker<'_>, source: &UnreadSource) -> ClusterReadi
     ClusterReadiness::new(identity, results)
 }
 
-fn check_undeclared(checker: &Checker<'_>, cluster: &SelectedCluster) -> ClusterReadiness {
-    let context = cluster.access.context.clone();
+fn check_watched(
+    checker: &Checker<'_>,
+    keyless: &Checker<'_>,
+    watched: &WatchedCluster,
+) -> ClusterReadiness {
     let identity = ClusterIdentity {
-        cluster: cluster.selector.clone(),
-        name: match &context {
-            Some(context) => format!("{context} {}", cluster.selector),
-            None => cluster.selector.clone(),
-        },
-        context,
+        cluster: watched.id.namespaced_name(),
+        name: watched.display_name(),
+        context: watched.live.access.context.clone(),
     };
-    let flags = cluster
-        .access
-        .to_flags()
-        .flag(Flag::CLUSTER, &cluster.selector);
-    let mut results = vec![skip_plan(checker, "a cluster that no root builds", &flags)];
+    let by_hand = checker
+        .request
+        .plan_command()
+        .switch(Flag::MANUAL)
+        .append(&watched.to_flags());
+    let plan = CheckKind::Plan
+        .not_checked(watched.describe_source())
+        .hint(watched.source_hint().unwrap_or_else(|| by_hand.into()));
+    let mut results = vec![plan];
 
-    match ReadCluster::connect(checker.workspace.sites(), cluster.clone()) {
-        Ok(mut live) => {
-            let outcome = restore::check_live(checker, &mut live, None);
-            results.extend(outcome.results);
-            ClusterReadiness {
-                findings: outcome.warnings.iter().map(FindingReport::new).collect(),
-                history: outcome.history,
-                ..ClusterReadiness::new(identity, results)
-            }
-        }
+    let mut live = match connect(checker, watched) {
+        Ok(live) => live,
         Err(obstacle) => {
             results.extend(restore::CHECKS.map(|check| check.prevented_by(&obstacle)));
-            ClusterReadiness::new(identity, results)
+            return ClusterReadiness::new(identity, results);
         }
+    };
+    let outcome = if checker.request.reads_secrets && has_forbidden_keys(&live) {
+        restore::check_live(keyless, &mut live, None)
+    } else {
+        restore::check_live(checker, &mut live, None)
+    };
+    results.extend(outcome.results);
+    if let Some(problem) = check_paused_binlogs(checker, watched) {
+        results.retain(|result| result.check != CheckKind::Binlogs || result.state.is_problem());
+        results.push(problem);
+    }
+    ClusterReadiness {
+        findings: outcome.warnings.iter().map(FindingReport::new).collect(),
+        history: outcome.history,
+        ..ClusterReadiness::new(identity, results)
+    }
+}
+
+fn connect(checker: &Checker<'_>, watched: &WatchedCluster) -> Result<ReadCluster, Unchecked> {
+    let live = &watched.live;
+    let backups = live.backups.clone().map_err(|error| Unchecked {
+        // The cluster may belong to another team.
+        reason: match error.reason {
+            ErrorReason::Forbidden => ErrorReason::NotRequested,
+            _ => ErrorReason::CannotTell,
+        },
+        message: error.message,
+        hint: error.hint,
+    })?;
+    let observation = Observation {
+        state: Ok(live.state.clone()),
+        backups: Ok(backups),
+    };
+    let cluster = SelectedCluster::from_observation(&watched.id, &observation, live.access.clone());
+    ReadCluster::connect(checker.workspace.sites(), cluster)
+}
+
+fn check_paused_binlogs(checker: &Checker<'_>, watched: &WatchedCluster) -> Option<CheckResult> {
+    let check = CheckKind::Binlogs;
+    match watched.parse() {
+        Ok((cluster, records)) => watched
+            .find_paused_binlogs(&cluster, &records, &checker.request.repository)
+            .map(|paused| {
+                check
+                    .not_ready("binlogs-paused", paused.message)
+                    .hint(paused.next_stage)
+            }),
+        Err(error) => {
+            let failure = to_failure(&error);
+            Some(
+                check
+                    .cannot_tell(&failure.message)
+                    .optional_hint(failure.hint.as_ref()),
+            )
+        }
+    }
+}
+
+/// Returns whether the run may read none of the cluster's keys. The generated roles cover only the
+/// Secrets of the clusters in Git.
+fn has_forbidden_keys(live: &ReadCluster) -> bool {
+    let storages = live.cluster.spec.storages.values();
+    let requests: Vec<ReadRequest> = storages
+        .filter_map(Storage::credentials_secret)
+        .map(|name| ReadRequest {
+            id: ObjectId::namespaced("", "v1", "Secret", &live.cluster.namespace, name),
+            detail: ReadDetail::MetadataOnly,
+        })
+        .collect();
+    let is_forbidden = |result: &ReadResult| matches!(result, ReadResult::Unread(error) if error.reason == ErrorReason::Forbidden);
+    !requests.is_empty() && live.client.read(&requests).values().all(is_forbidden)
+}
+
+/// Returns a checker that reports what needs a key as not checked.
+fn without_keys<'a>(checker: &Checker<'a>) -> Checker<'a> {
+    let Checker {
+        workspace,
+        request,
+        rehearsal,
+        clock,
+        ..
+    } = *checker;
+    let hint = Hint::from("grant `get` on the Secrets of the cluster's storages");
+    let keys = StorageKeys::from_secrets(false, hint);
+    Checker {
+        prober: Prober::new(keys.clone(), request.build.timeout, clock, Arc::default()),
+        keys,
+        ..Checker::new(workspace, request, rehearsal, None, clock)
     }
 }
 

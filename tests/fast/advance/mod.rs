@@ -22,4 +22,5 @@ pub(crate) mod site;
 mod target_order;
 mod targets;
 mod test_backups;
+mod unmanaged;
 pub(crate) mod world;

@@ -27,7 +27,41 @@ pub struct ManualCommands<'a> {
     pub open_incidents: &'a [Incident],
 }
 
+/// Binlogs that a change by hand has turned off.
+#[doc(hidden)]
+pub struct PausedBinlogs {
+    pub message: String,
+    pub next_stage: SuggestedCommand,
+}
+
 impl ManualCommands<'_> {
+    /// Returns `None` unless an open incident has left point-in-time recovery off.
+    #[doc(hidden)]
+    pub fn find_paused_binlogs(&self) -> Option<PausedBinlogs> {
+        let was_enabled = self.open_incidents.iter().any(|open| open.pitr.was_enabled);
+        if self.spec.pitr.enabled || !was_enabled {
+            return None;
+        }
+
+        let newest = self.open_incidents.last()?;
+        let id = &newest.id;
+        let (step, next_stage) = match (newest.stage, newest.action) {
+            (Stage::Failback, _) => (
+                "repeat stage failback after a full backup",
+                self.plan_stage(id, Stage::Failback),
+            ),
+            (_, Action::Buffer) => ("move the backups to S3", self.leave_buffer(newest)),
+            _ => (
+                "apply stage resume after a full backup",
+                self.plan_stage(id, Stage::Resume),
+            ),
+        };
+        Some(PausedBinlogs {
+            message: format!("incident `{id}` has paused point-in-time recovery: {step}"),
+            next_stage,
+        })
+    }
+
     /// Returns the command for the stage that follows a successful backup, if one has to.
     pub fn next_stage(&self, plan: &ClusterPlan) -> Option<SuggestedCommand> {
         match lifecycle::next_step(plan.state?, APPLIED) {

@@ -4,7 +4,7 @@ use crate::discovery::{Inventory, Root};
 use crate::model::finding::{Finding, ids};
 use crate::model::path::RepoPath;
 
-/// Names the clusters that `advance` will not cover.
+/// Names the clusters that `advance` can find only by listing their site.
 pub fn warn_unwatched_clusters(inventory: &Inventory) -> Vec<Finding> {
     let unmanaged = inventory.unmanaged.iter().map(ToString::to_string);
     let unowned = (inventory.unowned_roots.iter())
@@ -12,7 +12,9 @@ pub fn warn_unwatched_clusters(inventory: &Inventory) -> Vec<Finding> {
     unmanaged
         .chain(unowned)
         .map(|cluster| {
-            let message = format!("`advance` does not watch {cluster}");
+            let message = format!(
+                "`advance` cannot change {cluster}, and watches only the sites in leeward.yaml"
+            );
             Finding::warn(ids::CLUSTER_NOT_WATCHED, message)
         })
         .collect()

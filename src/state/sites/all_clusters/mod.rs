@@ -4,8 +4,9 @@
 //! are independent, so one that cannot be read does not stop the others.
 
 mod site;
+mod unmanaged;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::ConnectedCluster;
@@ -15,13 +16,16 @@ use crate::failure::refused;
 use crate::fleet::Fleet;
 use crate::kubernetes::KubeOptions;
 use crate::model::cluster::ClusterId;
+use crate::model::config::Config;
 use crate::parallel;
 use crate::report::ClusterRow;
 use crate::state::Sites;
 use crate::state::deployment::SurveyedFleet;
-use crate::state::unread::UnreadSource;
+use crate::state::unread::{UnreadSource, live_cluster_keys};
 use crate::suggestion::{Flag, Hint, placeholder};
 use site::{FoundCluster, GitIndex, Site};
+
+pub(crate) use unmanaged::{ListedCluster, SiteListing, UnlistedSite};
 
 /// The most connections to one API server.
 const CONNECTIONS_PER_SITE: usize = 4;
@@ -53,8 +57,9 @@ impl AllClusters {
         surveyed: SurveyedFleet,
         flags: &KubeOptions,
     ) -> anyhow::Result<Self> {
-        let SurveyedFleet { fleet, unread } = surveyed;
-        let mut all = Self::list(connections, fleet, flags);
+        let SurveyedFleet { fleet, mut unread } = surveyed;
+        let mut all = Self::list(connections, &fleet, flags);
+        unread.retain(|source| !all.resolves_key(source, flags));
         let failed = unread.iter().filter(|source| source.failure().is_some());
         all.notes
             .extend(failed.map(|source| source.to_finding().message));
@@ -74,9 +79,19 @@ impl AllClusters {
     }
 
     /// Lists the clusters on the sites of `fleet`. [`Self::unread_sites`] has the errors.
-    pub(crate) fn list(connections: &Sites, fleet: Arc<Fleet>, flags: &KubeOptions) -> Self {
+    pub(crate) fn list(connections: &Sites, fleet: &Arc<Fleet>, flags: &KubeOptions) -> Self {
+        let contexts = group_by_context(fleet.config(), &fleet.clusters().collect(), flags);
+        Self::list_contexts(connections, Arc::clone(fleet), contexts, flags)
+    }
+
+    fn list_contexts(
+        connections: &Sites,
+        fleet: Arc<Fleet>,
+        contexts: BTreeMap<Option<String>, Vec<&ClusterId>>,
+        flags: &KubeOptions,
+    ) -> Self {
         let index = GitIndex::new(&fleet);
-        let contexts = Vec::from_iter(group_by_context(&fleet, flags));
+        let contexts = Vec::from_iter(contexts);
         let mut sites = parallel::map(&contexts, |(context, expected)| {
             let access = KubeOptions {
                 context: context.clone(),
@@ -94,6 +109,15 @@ impl AllClusters {
                 .collect(),
             sites,
         }
+    }
+
+    /// Returns whether `source` is a key of `leeward.yaml` that needs no report.
+    pub(crate) fn resolves_key(&self, source: &UnreadSource, flags: &KubeOptions) -> bool {
+        let live = self.undeclared().flat_map(|(access, names)| {
+            let names = names.into_iter();
+            names.map(move |found| (access, format!("{}/{}", found.namespace, found.name)))
+        });
+        source.is_resolved_key(self.fleet.config(), flags, live)
     }
 
     /// Returns the sites whose clusters could not be listed.
@@ -222,24 +246,27 @@ impl AllClusters {
 /// Returns the contexts to read, each with the clusters that `leeward.yaml` places there. `None` is
 /// the current context, which is read if a cluster has no configured one.
 fn group_by_context<'a>(
-    fleet: &'a Fleet,
+    config: &Config,
+    ids: &BTreeSet<&'a ClusterId>,
     flags: &KubeOptions,
 ) -> BTreeMap<Option<String>, Vec<&'a ClusterId>> {
     let mut contexts: BTreeMap<Option<String>, Vec<&ClusterId>> = BTreeMap::new();
-    for id in fleet.clusters() {
-        let context = fleet.config().context(id);
+    for &id in ids {
+        let context = config.context(id);
         let expected = contexts.entry(context.map(str::to_owned)).or_default();
         expected.extend(context.map(|_| id));
     }
 
     // A site may run only clusters that were not read from Git.
-    let config = fleet.config();
-    for key in config.unmatched_context_keys(fleet.clusters()) {
+    for (_, context) in live_cluster_keys(config) {
+        contexts.entry(Some(context.to_owned())).or_default();
+    }
+    for key in config.unmatched_context_keys(ids.iter().copied()) {
         contexts
             .entry(config.clusters[key].context.clone())
             .or_default();
     }
-    if fleet.clusters().next().is_none() && config.context.is_some() {
+    if ids.is_empty() && config.context.is_some() {
         contexts.entry(config.context.clone()).or_default();
     }
 

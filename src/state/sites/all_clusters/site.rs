@@ -6,27 +6,27 @@ use anyhow::Context as _;
 
 use crate::errors::to_external_failure;
 use crate::failure::{Failure, external, refused};
-use crate::fleet::{Fleet, context_hint};
+use crate::fleet::{Fleet, IdentityMismatch, context_hint};
 use crate::kubernetes::{KubeClient, KubeOptions, ListRequest};
 use crate::model::cluster::ClusterId;
 use crate::model::live::ErrorReason;
 use crate::model::object::{PXC_GROUP, PXC_KIND};
 use crate::model::observed::ClusterState;
 use crate::report::ClusterRow;
-use crate::state::unread::{UnreadReason, UnreadSource};
+use crate::state::unread::{UnreadReason, UnreadSource, live_cluster_keys};
 use crate::state::{Sites, sites};
 use crate::suggestion::{Flag, Hint, placeholder};
 
 pub(super) struct Site {
     pub(super) access: KubeOptions,
     /// The kubeconfig context, also if it is the current one.
-    context: Option<String>,
+    pub(super) context: Option<String>,
     /// Sorted by namespace and name.
     pub(super) clusters: Vec<FoundCluster>,
     /// The reason why the site was not read. `clusters` then has those that Git places there.
     pub(super) error: Option<anyhow::Error>,
     /// Whether `error` is a missing permission.
-    is_forbidden: bool,
+    pub(super) is_forbidden: bool,
     /// A remark for the user, if the list may be incomplete.
     pub(super) note: Option<String>,
 }
@@ -37,6 +37,10 @@ pub(super) struct FoundCluster {
     /// The value of `--cluster` that selects it.
     pub(super) selector: String,
     pub(super) id: Option<ClusterId>,
+    /// The clusters of Git that it is or may be.
+    pub(super) candidates: Vec<ClusterId>,
+    /// `None` if its object was not read.
+    pub(super) state: Option<ClusterState>,
     /// The names of its storages, if its object was read.
     pub(super) storages: Option<Vec<String>>,
     /// The reason why a cluster of Git was not found.
@@ -64,14 +68,27 @@ impl<'a> GitIndex<'a> {
         // The namespace `-` means that Git does not specify one.
         let names = [format!("{namespace}/{name}"), format!("-/{name}")];
         let namesakes = names.iter().filter_map(|name| self.by_name.get(name));
-        let matching: Vec<&ClusterId> = (namesakes.flatten().copied())
-            .filter(|id| self.fleet.check_context(id, client.context()).is_ok())
-            .filter(|id| sites::check_identity(self.fleet, id, client, live).is_ok())
-            .collect();
+        let mut matching = Vec::new();
+        let mut candidates = BTreeSet::new();
+        for &id in namesakes.flatten() {
+            if self.fleet.check_context(id, client.context()).is_err() {
+                continue;
+            }
+            let identity = sites::check_identity(self.fleet, id, client, live);
+            if identity.is_ok() {
+                matching.push(id);
+            }
+            candidates.insert(match identity {
+                Err(IdentityMismatch::OtherCluster(other)) => other,
+                _ => id.clone(),
+            });
+        }
 
         let id = (matching.len() == 1).then(|| matching[0]);
         let spec = live.backup().ok();
         FoundCluster {
+            candidates: Vec::from_iter(candidates),
+            state: Some(live.clone()),
             storages: spec.map(|spec| spec.storages.into_keys().collect()),
             ..self.describe(namespace, name, id)
         }
@@ -85,6 +102,8 @@ impl<'a> GitIndex<'a> {
             selector: (id.filter(needs_root))
                 .map_or_else(|| format!("{namespace}/{name}"), ToString::to_string),
             id: id.cloned(),
+            candidates: Vec::new(),
+            state: None,
             storages: None,
             failure: None,
         }
@@ -101,9 +120,13 @@ impl<'a> GitIndex<'a> {
 
     /// Returns the namespaces in which Git may have a cluster on this site.
     fn namespaces(&self, context: Option<&str>) -> BTreeSet<&str> {
+        let named = live_cluster_keys(self.fleet.config())
+            .filter(|(_, own)| Some(*own) == context)
+            .filter_map(|(key, _)| key.namespace);
         (self.fleet.clusters())
             .filter(|id| self.fleet.check_context(id, context).is_ok())
             .filter_map(|id| id.namespace.as_deref())
+            .chain(named)
             .collect()
     }
 }

@@ -1,7 +1,6 @@
 //! Selects the live clusters to verify, and reads their Backups.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
 use anyhow::Context as _;
 use serde_json::Value;
@@ -90,23 +89,17 @@ pub(super) fn read(
 
     let mut clusters = read_fleet(sites, &fleet, &source.access, notes)?;
     if has_failed_read || unread.iter().any(UnreadSource::is_generated) {
-        let undeclared = read_undeclared(sites, fleet, &source.access, notes);
-        clusters.extend(undeclared.clusters);
-        unread.extend(undeclared.unread);
+        let mut listed = AllClusters::list(sites, &fleet, &source.access);
+        notes.append(&mut listed.notes);
+        clusters.extend(read_undeclared(sites, &listed));
+        unread.retain(|unread| !listed.resolves_key(unread, &source.access));
+        unread.extend(listed.unread_sites());
     }
     Ok(Selection { clusters, unread })
 }
 
-/// Reads the live clusters that are not in `fleet`.
-pub(crate) fn read_undeclared(
-    sites: &Sites,
-    fleet: Arc<Fleet>,
-    flags: &KubeOptions,
-    notes: &mut Vec<String>,
-) -> Selection {
-    let mut listed = AllClusters::list(sites, fleet, flags);
-    notes.append(&mut listed.notes);
-
+/// Reads the live clusters that are not in Git.
+fn read_undeclared(sites: &Sites, listed: &AllClusters) -> Vec<SelectedCluster> {
     let by_site: Vec<_> = listed
         .undeclared()
         .filter(|(_, names)| !names.is_empty())
@@ -114,10 +107,7 @@ pub(crate) fn read_undeclared(
     let clusters = parallel::map(&by_site, |(access, names)| {
         read_each(sites.connect(access), access, names)
     });
-    Selection {
-        clusters: clusters.into_iter().flatten().collect(),
-        unread: listed.unread_sites().collect(),
-    }
+    clusters.into_iter().flatten().collect()
 }
 
 /// Reads clusters of one site. Each records its own error.

@@ -17,7 +17,7 @@ use crate::state::Workspace;
 use crate::suggestion::{Arguments, Flag, Subcommand, SuggestedCommand};
 use crate::workflow::shared::integrity::CheckOptions;
 
-pub(crate) use clusters::{SelectedCluster, read_undeclared};
+pub(crate) use clusters::SelectedCluster;
 pub(crate) use live::{suggest_full_backup, verify_connected};
 pub(crate) use restores::RestoreRequest;
 pub(crate) use url::UrlSource;

@@ -57,7 +57,7 @@ pub(super) fn find_live_clusters(
     let mut other_names = Vec::new();
     for object in read_objects(&client, selectors)? {
         let in_git = identify(state, &fleet, &client, &object);
-        let id = live_id(&object, in_git, &client)?;
+        let id = live_id(&object, in_git, client.context())?;
         if !selectors.is_empty() && !selectors.iter().any(|name| id.matches_selector(name)) {
             other_names.push(id.namespaced_name());
         } else if in_git.is_some() {
@@ -165,16 +165,16 @@ fn identify<'a>(
 ///
 /// The root is part of the folder on a new storage. Clusters with the same name on other sites must
 /// not share that folder, so one without a root in Git gets its namespace and the start of its UID.
-fn live_id(
+pub(super) fn live_id(
     object: &Object,
     in_git: Option<&Cluster>,
-    client: &KubeClient,
+    context: Option<&str>,
 ) -> Result<ClusterId, Failure> {
     let namespace = object.id.namespace.clone();
     let root = if let Some(cluster) = in_git {
         cluster.id.root.clone()
     } else {
-        let unique = (object.string_at("/metadata/uid")).or(client.context());
+        let unique = (object.string_at("/metadata/uid")).or(context);
         let characters = unique.unwrap_or_default().chars();
         let suffix: String = (characters.filter(char::is_ascii_alphanumeric))
             .take(UID_PREFIX_LENGTH)

@@ -6,6 +6,7 @@
 mod clusters;
 mod definition;
 mod script;
+mod survey;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -25,14 +26,19 @@ use super::selection::incident::{ResolvedIncident, resolve_incident};
 use super::selection::repair::narrow_to_repairable;
 use super::selection::target::choose_target;
 use super::{Recovery, RecoveryRequest};
+use crate::advance::everest_advice;
+use crate::errors::to_failure;
 use crate::failure::{Failure, refused, usage};
 use crate::kubernetes::KubeOptions;
 use crate::model::cluster::{Cluster, ClusterId};
+use crate::model::deployer::Deployer;
+use crate::model::finding::Level;
 use crate::model::incident::Stage;
 use crate::model::path::RepoPath;
 use crate::next::FlagOrder;
 use crate::next::manual::{ManualCommands, plan_accepted};
 use crate::plan::{self, ClusterPlan};
+use crate::readiness::RehearsalError;
 use crate::redact::{Redactor, secret_values};
 use crate::render::manual::{BlockForm, PastedBlock};
 use crate::render::manual_findings::{refuse_inline_keys, warn_about_omitted, warn_patch_undone};
@@ -40,6 +46,8 @@ use crate::report::{ManualChange, ManualForm, list_manual_steps};
 use crate::state::Workspace;
 use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
 use clusters::{ManualCluster, find_live_clusters};
+
+pub(crate) use survey::{LiveSurvey, WatchedCluster};
 
 type ManualClusters = BTreeMap<ClusterId, ManualCluster>;
 
@@ -62,6 +70,86 @@ pub(crate) fn plan_manual_change(
     options: &ManualOptions,
     now: Timestamp,
 ) -> anyhow::Result<Option<RecoveryOutcome>> {
+    let Some(ManualPlan {
+        recovery,
+        changes,
+        clusters,
+        access,
+    }) = plan_from_live(workspace, request, options, now)?
+    else {
+        return Ok(None);
+    };
+    for plan in &recovery.plan.clusters {
+        refuse_everest(&clusters[&plan.cluster.id])?;
+    }
+
+    if let Some(failure) = failure_if_refused(&recovery, request) {
+        let command = request.plan_command(&request.repository);
+        let hint = plan_accepted(&recovery.plan, command).map(Hint::from);
+        let failure = Failure {
+            hint: hint.or(failure.hint),
+            ..failure
+        };
+        let report = build_report(&recovery, request);
+        return Ok(Some(RecoveryOutcome::new(report, Some(failure))));
+    }
+
+    let mut report = build_report(&recovery, request);
+    if options.direct_script {
+        report.direct_script = script::render(&recovery.plan, &clusters, &changes, &access)?;
+        report.findings.push(warn_patch_undone());
+    }
+    report.next = (recovery.plan.clusters.first())
+        .and_then(|plan| {
+            commands_for(&clusters[&plan.cluster.id], request, &access).next_stage(plan)
+        })
+        .map(Hint::from);
+    report.manual = changes;
+    Ok(Some(RecoveryOutcome::success(report)))
+}
+
+/// Plans for the one cluster that the request names.
+pub(crate) fn rehearse_manual_change(
+    workspace: &Workspace,
+    request: &RecoveryRequest,
+    now: Timestamp,
+) -> Result<(ManualChange, ClusterPlan), RehearsalError> {
+    let options = ManualOptions {
+        is_requested: true,
+        direct_script: false,
+        has_output_folder: false,
+    };
+    let (change, mut plan) = plan_from_live(workspace, request, &options, now)
+        .map_err(|error| RehearsalError::Failed(to_failure(&error)))?
+        .and_then(|mut planned| {
+            planned
+                .changes
+                .pop()
+                .zip(planned.recovery.plan.clusters.pop())
+        })
+        .ok_or_else(|| RehearsalError::Failed(refused("the plan has no cluster")))?;
+    if plan.is_refused() {
+        plan.findings
+            .retain(|finding| finding.level == Level::Refuse);
+        return Err(RehearsalError::Refused(plan.findings));
+    }
+    Ok((change, plan))
+}
+
+struct ManualPlan {
+    recovery: Recovery,
+    /// In the order of the plan.
+    changes: Vec<ManualChange>,
+    clusters: ManualClusters,
+    access: KubeOptions,
+}
+
+fn plan_from_live(
+    workspace: &Workspace,
+    request: &RecoveryRequest,
+    options: &ManualOptions,
+    now: Timestamp,
+) -> anyhow::Result<Option<ManualPlan>> {
     let Some(access) = &request.access else {
         let hint = Hint::flag(Flag::CONTEXT, placeholder("NAME"));
         let failure = usage("`--manual` plans from the live cluster").hint(hint);
@@ -91,29 +179,25 @@ pub(crate) fn plan_manual_change(
         changes.push(describe_change(plan, live, &commands));
     }
 
-    if let Some(failure) = failure_if_refused(&recovery, request) {
-        let command = request.plan_command(&request.repository);
-        let hint = plan_accepted(&recovery.plan, command).map(Hint::from);
-        let failure = Failure {
-            hint: hint.or(failure.hint),
-            ..failure
-        };
-        let report = build_report(&recovery, request);
-        return Ok(Some(RecoveryOutcome::new(report, Some(failure))));
-    }
+    Ok(Some(ManualPlan {
+        recovery,
+        changes,
+        clusters,
+        access,
+    }))
+}
 
-    let mut report = build_report(&recovery, request);
-    if options.direct_script {
-        report.direct_script = script::render(&recovery.plan, &clusters, &changes, &access)?;
-        report.findings.push(warn_patch_undone());
-    }
-    report.next = (recovery.plan.clusters.first())
-        .and_then(|plan| {
-            commands_for(&clusters[&plan.cluster.id], request, &access).next_stage(plan)
-        })
-        .map(Hint::from);
-    report.manual = changes;
-    Ok(Some(RecoveryOutcome::success(report)))
+/// Everest has no document that a block could be pasted into.
+fn refuse_everest(live: &ManualCluster) -> Result<(), Failure> {
+    let deployer = Deployer::from_object(&live.object);
+    let Some(advice) = everest_advice(&deployer, None) else {
+        return Ok(());
+    };
+    let message = format!(
+        "{deployer} writes the backup settings of `{}`",
+        live.selector
+    );
+    Err(refused(message).hint(advice))
 }
 
 fn commands_for<'a>(

@@ -3,6 +3,7 @@
 //! The steps are those of [`super::plan_recovery`], with two differences: the base is read once
 //! for all outages, and a cluster that cannot recover does not stop the others.
 
+mod live;
 mod outages;
 mod runner;
 mod selection;
@@ -16,7 +17,9 @@ use jiff::Timestamp;
 use super::base::{PlanContext, named_roots};
 use super::evidence::live_backups::LiveBackups;
 use super::evidence::provenance::find_provenances;
+use super::manual::LiveSurvey;
 use super::request::RecoveryRequest;
+use super::selection::clusters::all_excluded_error;
 use crate::git::{Base, Tree};
 use crate::model::backup::Storage;
 use crate::model::cluster::{Cluster, ClusterId};
@@ -39,6 +42,8 @@ pub(crate) struct Rehearsal {
     /// Empty if the request has no access to the sites.
     pub observations: Arc<Observations>,
     pub unread: Vec<UnreadSource>,
+    /// The selected live clusters that leeward cannot change.
+    pub survey: LiveSurvey,
     /// The warnings of discovery.
     pub findings: Vec<Finding>,
 }
@@ -92,7 +97,13 @@ pub(crate) fn rehearse(
     let mut state = PlanContext::read_roots(workspace, &tree, request, &builder, roots.as_deref())?;
 
     let mut unread = unread::find(&state);
-    let (ids, observations) = selection::select_and_observe(&state, &mut unread)?;
+    let mut survey = LiveSurvey::read(&state)?;
+    live::require_listing(&state, &survey, &unread)?;
+    let (ids, observations) = selection::select_and_observe(&state, &survey, &mut unread)?;
+    live::select(&state, &mut survey, &mut unread);
+    if ids.is_empty() && unread.is_empty() && survey.clusters.is_empty() {
+        return Err(all_excluded_error().into());
+    }
     let observations = Arc::new(observations);
     let clusters = rehearse_clusters(
         &mut state,
@@ -118,6 +129,7 @@ pub(crate) fn rehearse(
         clusters: clusters.into_values().collect(),
         observations,
         unread,
+        survey,
         base: state.base.clone(),
     })
 }

@@ -4,9 +4,10 @@ findings! {
     section INIT = "`init`";
 
     CLUSTER_NOT_WATCHED = "cluster-not-watched" {
-        meaning: "leeward [cannot change a cluster](repositories.md#other-tools), so `advance` \
-            does not look at it.",
-        action: "Watch its backups in another way.",
+        meaning: "leeward [cannot change a cluster](repositories.md#other-tools), and has not \
+            found it on a site or may not list its Backups.",
+        action: "Name its context under `clusters` and apply the output of `leeward rbac`. If \
+            nothing deploys the file, add it to `notClusters`.",
     }
 
     CONTEXT_UNREAD = "context-unread" {

@@ -1,0 +1,191 @@
+//! Reads the live clusters that leeward cannot change in Git, for `check` and `advance`.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use super::site::{FoundCluster, Site};
+use super::{AllClusters, group_by_context};
+use crate::fleet::Fleet;
+use crate::kubernetes::{KubeOptions, ListRequest};
+use crate::model::cluster::ClusterId;
+use crate::model::config::Config;
+use crate::model::live::RequestError;
+use crate::model::object::{BACKUP_KIND, PXC_GROUP};
+use crate::model::observed::{BackupObject, ClusterState, NamespaceBackups};
+use crate::parallel;
+use crate::state::Sites;
+use crate::state::unread::{UnreadSource, live_cluster_keys};
+
+/// The result of listing the sites.
+#[derive(Default)]
+pub(crate) struct SiteListing {
+    pub(crate) clusters: Vec<ListedCluster>,
+    pub(crate) unlisted: Vec<UnlistedSite>,
+    /// Remarks about the namespaces that were not listed, and the named clusters that are absent.
+    pub(crate) notes: Vec<String>,
+    /// Whether all namespaces of all known sites were listed.
+    pub(crate) is_complete: bool,
+}
+
+pub(crate) struct ListedCluster {
+    pub(crate) access: KubeOptions,
+    /// The kubeconfig context, also if it is the current one.
+    pub(crate) context: Option<String>,
+    pub(crate) state: ClusterState,
+    pub(crate) backups: Result<Vec<BackupObject>, RequestError>,
+    /// The clusters of Git that it may be. Nothing deploys them, or they are read from another site.
+    pub(crate) candidates: Vec<ClusterId>,
+}
+
+pub(crate) struct UnlistedSite {
+    pub(crate) context: Option<String>,
+    pub(crate) source: UnreadSource,
+    pub(crate) is_forbidden: bool,
+    /// Whether Git has a cluster that is read from this site.
+    pub(crate) has_managed_clusters: bool,
+}
+
+impl SiteListing {
+    /// Lists each site except those in `skipped`, and leaves out the `managed` clusters.
+    pub(crate) fn read(
+        connections: &Sites,
+        fleet: &Arc<Fleet>,
+        managed: &BTreeSet<&ClusterId>,
+        flags: &KubeOptions,
+        skipped: &BTreeSet<Option<String>>,
+    ) -> anyhow::Result<Self> {
+        let config = fleet.config();
+        let mut contexts = group_by_context(config, managed, flags);
+        contexts.retain(|context, _| !skipped.contains(context));
+        let own_contexts = config.clusters.values().map(|entry| &entry.context);
+        let has_all_sites = skipped.is_empty()
+            && own_contexts
+                .filter(|context| context.is_some())
+                .all(|context| contexts.contains_key(context));
+        let all = AllClusters::list_contexts(connections, Arc::clone(fleet), contexts, flags);
+
+        let current_context = flags.current_context();
+        let is_managed = |site: &Site, cluster: &FoundCluster| {
+            // A cluster in a wrong context of its own has that error in its own result.
+            let is_read_here = |id: &ClusterId| {
+                let context = config.resolve_context(id, flags.context.as_deref());
+                all.sites.len() == 1
+                    || config.own_context(id).is_some()
+                    || context.or(current_context.as_deref()) == site.context.as_deref()
+            };
+            let mut candidates = cluster.candidates.iter();
+            candidates.any(|id| managed.contains(id) && is_read_here(id))
+        };
+        let selected = select_unmanaged(&all.sites, is_managed);
+        let by_site = parallel::map(&selected, |(site, clusters)| {
+            read_backups(connections, site, clusters)
+        });
+
+        let mut listing = Self::default();
+        for (site, clusters) in all.sites.iter().zip(by_site) {
+            listing.clusters.extend(clusters?);
+            listing
+                .unlisted
+                .extend(site.to_unread().map(|source| UnlistedSite {
+                    context: site.access.context.clone(),
+                    source,
+                    is_forbidden: site.is_forbidden,
+                    has_managed_clusters: managed.iter().any(|id| {
+                        config.resolve_context(id, flags.context.as_deref())
+                            == site.access.context.as_deref()
+                    }),
+                }));
+        }
+        listing.is_complete = has_all_sites && listing.unlisted.is_empty() && all.notes.is_empty();
+        listing.notes = all.notes;
+        listing.notes.extend(describe_absent(config, &all.sites));
+        Ok(listing)
+    }
+}
+
+/// Describes each cluster that `leeward.yaml` names and that its site does not list.
+fn describe_absent(config: &Config, sites: &[Site]) -> Vec<String> {
+    let mut notes = Vec::new();
+    for (key, context) in live_cluster_keys(config) {
+        let is_named = |cluster: &FoundCluster| {
+            key.namespace == Some(cluster.namespace.as_str()) && key.name == cluster.name
+        };
+        let site = sites
+            .iter()
+            .find(|site| site.access.context.as_deref() == Some(context));
+        if site.is_some_and(|site| site.error.is_none() && !site.clusters.iter().any(is_named)) {
+            let (name, context) = (key.without_root.escape_debug(), context.escape_debug());
+            notes.push(format!(
+                "`{name}` in leeward.yaml was not found in context {context}"
+            ));
+        }
+    }
+    notes
+}
+
+/// Returns the unmanaged clusters of each site. Two contexts can lead to one API server, so each
+/// object counts only once.
+fn select_unmanaged(
+    sites: &[Site],
+    is_managed: impl Fn(&Site, &FoundCluster) -> bool,
+) -> Vec<(&Site, Vec<&FoundCluster>)> {
+    let mut seen = BTreeSet::new();
+    let mut selected = Vec::new();
+    for site in sites {
+        let (managed, others): (Vec<_>, Vec<_>) = site
+            .clusters
+            .iter()
+            .partition(|cluster| is_managed(site, cluster));
+        seen.extend(managed.into_iter().filter_map(object_key));
+        selected.push((site, others));
+    }
+    for (_, clusters) in &mut selected {
+        clusters.retain(|cluster| object_key(cluster).is_none_or(|key| seen.insert(key)));
+    }
+    selected
+}
+
+fn object_key(cluster: &FoundCluster) -> Option<[&str; 3]> {
+    let uid = cluster.state.as_ref()?.value["metadata"]["uid"].as_str()?;
+    Some([&cluster.namespace, &cluster.name, uid])
+}
+
+/// Sends one request for each namespace.
+fn read_backups(
+    connections: &Sites,
+    site: &Site,
+    clusters: &[&FoundCluster],
+) -> anyhow::Result<Vec<ListedCluster>> {
+    let selected: Vec<(&FoundCluster, &ClusterState)> = clusters
+        .iter()
+        .copied()
+        .filter_map(|cluster| Some((cluster, cluster.state.as_ref()?)))
+        .collect();
+    if selected.is_empty() {
+        return Ok(Vec::new());
+    }
+
+    let namespaces: BTreeSet<&String> =
+        selected.iter().map(|(found, _)| &found.namespace).collect();
+    let requests: Vec<ListRequest> = namespaces
+        .iter()
+        .map(|namespace| ListRequest::in_namespace(PXC_GROUP, "v1", BACKUP_KIND, namespace))
+        .collect();
+    let lists = connections.connect(&site.access)?.list_all(&requests);
+    let parsed = lists
+        .into_iter()
+        .map(|list| list.map(|objects| NamespaceBackups::parse(&objects)));
+    let by_namespace: BTreeMap<_, _> = namespaces.into_iter().zip(parsed).collect();
+
+    let clusters = selected.into_iter().map(|(found, state)| ListedCluster {
+        access: site.access.clone(),
+        context: site.context.clone(),
+        state: state.clone(),
+        backups: match &by_namespace[&found.namespace] {
+            Ok(backups) => Ok(backups.of_cluster(&found.name, &state.cr_version)),
+            Err(error) => Err(error.clone()),
+        },
+        candidates: found.candidates.clone(),
+    });
+    Ok(clusters.collect())
+}

@@ -1,0 +1,241 @@
+//! Plans the change that a person has to make in a failing cluster, as `plan --manual` does. The
+//! target is probed and chosen as for a pull request.
+
+use std::collections::BTreeMap;
+
+use crate::advance::{Progress, Reason, everest_advice};
+use crate::errors::to_failure;
+use crate::failure::refused;
+use crate::model::backup::Storage;
+use crate::model::finding::{Finding, Level};
+use crate::model::incident::{Action, Stage};
+use crate::plan::selection::TargetRanking;
+use crate::readiness::{
+    OutageRehearsal, RehearsalError, TargetCandidate, TargetObstacle, check_target_choice,
+    choose_target,
+};
+use crate::report::{FindingReport, ManualChange};
+use crate::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand};
+use crate::workflow::advance::RunLog;
+use crate::workflow::advance::diagnosis::{ClusterFailure, Diagnoser};
+use crate::workflow::advance::failover::buffer_flags;
+use crate::workflow::advance::proposal_spec::{ProposalSpec, RescueSpec};
+use crate::workflow::advance::targets::probe_one;
+use crate::workflow::recovery::{
+    KeyOptions, RecoveryRequest, WatchedCluster, rehearse_manual_change,
+};
+
+pub(super) struct ChangePlanner<'a> {
+    pub(super) diagnoser: &'a Diagnoser<'a>,
+    pub(super) watched: &'a WatchedCluster,
+    pub(super) failure: &'a ClusterFailure<'a>,
+    pub(super) action: Action,
+    pub(super) storage: String,
+    pub(super) endpoint: String,
+}
+
+struct PlannedChange {
+    change: ManualChange,
+    findings: Vec<Finding>,
+    /// `None` for a repair.
+    target: Option<String>,
+    /// The storage that would receive the backups.
+    destination: Option<Storage>,
+}
+
+impl ChangePlanner<'_> {
+    pub(super) fn run(&self, log: &mut RunLog) -> (Progress, Option<ManualChange>) {
+        let Self {
+            watched, failure, ..
+        } = self;
+        let mut progress = Progress::new(Reason::Diagnosis, failure.describe_cause());
+        // The planner would give this cluster the folder of its namesake.
+        if watched.namesake.is_some() {
+            return (progress.hints(watched.source_hint()), None);
+        }
+
+        let targets = self.list_targets();
+        let planned = match self.choose(&targets) {
+            Ok(planned) => Some(planned),
+            Err(obstacle) => {
+                progress.message = format!("{}; {}", progress.message, describe(obstacle));
+                None
+            }
+        };
+
+        let destination = planned
+            .as_ref()
+            .and_then(|planned| planned.destination.as_ref());
+        if let Some(advice) = everest_advice(&watched.deployer, destination) {
+            let advice = if self.action.is_outage() {
+                advice
+            } else {
+                format!(
+                    "in BackupStorage `{}`: {}",
+                    self.storage, failure.report.advice
+                )
+            };
+            return (progress.hint(advice), None);
+        }
+
+        progress = progress.hints(watched.source_hint());
+        let Some(mut planned) = planned else {
+            let mut commands: Vec<Hint> = targets
+                .iter()
+                .map(|target| self.command(target.as_ref()).into())
+                .collect();
+            if commands.is_empty() {
+                commands.push(self.command(None).append(&buffer_flags()).into());
+            }
+            return (progress.hints(commands), None);
+        };
+
+        for mut finding in planned.findings {
+            if finding.level == Level::Warn {
+                finding.message = format!("{}: {}", watched.display_name(), finding.message);
+                log.findings.push(FindingReport::new(&finding));
+            }
+        }
+        planned.change.cluster = watched.display_name();
+        planned.change.files.clone_from(&watched.files);
+        (
+            progress.hint(self.command(planned.target.as_ref())),
+            Some(planned.change),
+        )
+    }
+
+    /// Returns the target of each plan to try. A repair has one plan without a target.
+    fn list_targets(&self) -> Vec<Option<String>> {
+        if !self.action.is_outage() {
+            return vec![None];
+        }
+        let ClusterFailure {
+            snapshot, cluster, ..
+        } = self.failure;
+        let ranking = TargetRanking::new(snapshot.config(), &[cluster], None, &self.endpoint);
+        ranking
+            .preferred
+            .into_iter()
+            .map(|target| Some(target.name))
+            .collect()
+    }
+
+    fn choose(&self, targets: &[Option<String>]) -> Result<PlannedChange, TargetObstacle> {
+        let ClusterFailure {
+            snapshot, cluster, ..
+        } = self.failure;
+        if targets.is_empty() {
+            let failure = refused("`leeward.yaml` has no target on another server");
+            return Err(TargetObstacle::PlanFailed(failure));
+        }
+
+        let mut changes = BTreeMap::new();
+        let mut outages = Vec::new();
+        for target in targets {
+            let name = target.clone().unwrap_or_default();
+            let planned = self
+                .to_request(target.as_ref())
+                .map_err(|error| RehearsalError::Failed(to_failure(&error)))
+                .and_then(|request| {
+                    rehearse_manual_change(snapshot.workspace, &request, snapshot.now)
+                });
+            let outcome = planned.map(|(change, plan)| {
+                changes.insert(name.clone(), (target, change, plan.findings.clone()));
+                plan.into()
+            });
+            outages.push(OutageRehearsal {
+                storage: self.storage.clone(),
+                target: name,
+                outcome,
+            });
+        }
+        if let Some(choice) = check_target_choice(snapshot.config(), &outages) {
+            return Err(TargetObstacle::PlanFailed(refused(choice.message)));
+        }
+
+        let probed = if self.action.is_outage() {
+            outages.as_slice()
+        } else {
+            &[]
+        };
+        let probes = probe_one(
+            snapshot,
+            self.diagnoser,
+            cluster,
+            &self.watched.live.access,
+            probed,
+        );
+        let candidates: Vec<TargetCandidate<'_>> = outages
+            .iter()
+            .map(|rehearsal| TargetCandidate {
+                rehearsal,
+                probe: probes.get(&(cluster.id.clone(), rehearsal.target.clone())),
+            })
+            .collect();
+        let choice = choose_target(&candidates)?;
+        let (target, change, findings) = changes
+            .remove(&choice.rehearsal.target)
+            .expect("the chosen target has a plan");
+        Ok(PlannedChange {
+            change,
+            findings: [choice.findings, findings].concat(),
+            target: target.clone(),
+            destination: choice.recovery.storages.first().cloned(),
+        })
+    }
+
+    fn to_spec(&self) -> ProposalSpec<'_> {
+        ProposalSpec {
+            incident: None,
+            stage: Stage::Protect,
+            rescue: Some(RescueSpec {
+                action: self.action,
+                storage: &self.storage,
+                // Only a repair needs it, for the new value.
+                diagnosis: self.action.is_in_place().then_some(&self.failure.report),
+                target: None,
+            }),
+        }
+    }
+
+    fn to_request(&self, target: Option<&String>) -> anyhow::Result<RecoveryRequest> {
+        let mut request = self.to_spec().to_request(self.failure.snapshot, &[])?;
+        request.selection.clusters = vec![self.watched.id.namespaced_name()];
+        request.access = Some(self.watched.live.access.clone());
+        request.target.name = target.cloned();
+        // The target decides between a failover and a buffer.
+        request.incident.action.take_if(|action| action.is_outage());
+        request.flags.plan_only = Arguments::new().switch(Flag::MANUAL);
+        // The probes test the keys, so the planner needs none.
+        request.keys = KeyOptions::default();
+        Ok(request)
+    }
+
+    fn command(&self, target: Option<&String>) -> SuggestedCommand {
+        let snapshot = self.failure.snapshot;
+        let command = snapshot
+            .command(Subcommand::Plan)
+            .switch(Flag::MANUAL)
+            .append(&self.watched.to_flags())
+            .append(&self.to_spec().flags(snapshot, []).settings)
+            .optional_flag(Flag::TO, target);
+        if self.action.is_outage() {
+            command.without(&[Flag::ACTION])
+        } else {
+            command
+        }
+    }
+}
+
+fn describe(obstacle: TargetObstacle) -> String {
+    match obstacle {
+        TargetObstacle::PlanFailed(failure) => failure.message,
+        TargetObstacle::PlanRefused(findings) | TargetObstacle::TargetUnusable(findings) => {
+            let messages: Vec<String> = findings
+                .into_iter()
+                .map(|finding| finding.message)
+                .collect();
+            messages.join("; ")
+        }
+    }
+}
