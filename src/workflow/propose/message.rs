@@ -35,12 +35,17 @@ pub(super) fn commit_message(recovery: &Recovery, request: &RecoveryRequest) -> 
 
 fn describe_reason(plan: &Plan) -> String {
     // All clusters share the cause and the endpoint, so any incident record will do.
-    let incident = plan
+    let planned = plan
         .clusters
         .iter()
-        .find_map(|cluster| cluster.incident.as_ref());
-    let recorded_reason = incident.map_or("", |incident| &incident.cause.reason);
-    let endpoint = incident.map_or("", |incident| &incident.affected.endpoint);
+        .find_map(|planned| Some((&planned.cluster, planned.incident.as_ref()?)));
+    let recorded_reason = planned.map_or("", |(_, incident)| &incident.cause.reason);
+    let endpoint = planned
+        .and_then(|(cluster, incident)| {
+            let storage = incident.affected.storages.first().map(String::as_str);
+            cluster.known_endpoint(incident).or(storage)
+        })
+        .unwrap_or_default();
 
     match (plan.stage, plan.action) {
         (Stage::Cleanup, _) => "Backups keep going to the same storages.".to_owned(),

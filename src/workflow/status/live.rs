@@ -212,6 +212,9 @@ impl LiveClusters {
             .collect();
         errors.dedup();
 
+        let on_site = declared.map(|cluster| cluster.on_site(live));
+        let declared = on_site.as_ref();
+
         // An older backup would only hide what is wrong with the newest one.
         let proof = declared
             .and_then(|cluster| find_confirming_backup(&backups, incident, cluster, bounds));

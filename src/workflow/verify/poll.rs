@@ -19,7 +19,6 @@ use super::{BackupSelection, VerifyRequest, controller, lock, operator};
 use crate::integrity::Restorability;
 use crate::kubernetes::{KubeClient, WatchedObject};
 use crate::model::live::{ReadResult, RequestError};
-use crate::model::location_template::fill_from_live;
 use crate::model::object::BACKUP_KIND;
 use crate::model::observed::{BackupObject, ClusterState};
 use crate::report::CheckedBackup;
@@ -117,10 +116,10 @@ impl Poll<'_> {
                 .applied_at
                 .get_or_insert(applied_at.unwrap_or(self.started_at));
 
-            // Only the live cluster shows the value of a variable that is not in Git.
+            // Only the live cluster shows the variables and Helm values that are not in Git.
             let mut on_site = desired.clone();
             if let Ok(live_spec) = live_cluster.backup() {
-                on_site.cluster.backup = fill_from_live(&desired.cluster.backup, &live_spec);
+                on_site.cluster.backup = desired.cluster.backup_on_site(&live_spec);
             }
             let git = GitSnapshot {
                 desired: &on_site,

@@ -49,6 +49,7 @@ pub mod stored_object;
 pub mod substitution;
 pub mod target;
 pub mod target_entry;
+mod unread_settings;
 pub mod url;
 pub mod version;
 pub mod yaml;

@@ -42,7 +42,7 @@ pub(super) fn find_affected(
     let failed_storage = backup
         .storages
         .get(storage)
-        .ok_or_else(|| missing_storage_finding(backup, storage))?;
+        .ok_or_else(|| missing_storage_finding(&subject.without_overlay, storage))?;
     let endpoint = failed_storage.endpoint();
 
     // A key rotation only affects the storages that use the same Secret.
@@ -89,7 +89,17 @@ pub(super) fn find_affected(
     Ok(affected)
 }
 
-fn missing_storage_finding(backup: &BackupSpec, storage: &str) -> Finding {
+fn missing_storage_finding(cluster: &Cluster, storage: &str) -> Finding {
+    let backup = &cluster.backup;
+    if backup.uses(storage) && !cluster.unread_values().is_empty() {
+        let message = format!(
+            "Git does not define storage `{storage}`, and leeward cannot read {}",
+            cluster.unread_values().join(", ")
+        );
+        let hint = format!("add `backup.storages.{storage}.type` to the values in Git");
+        return Finding::refuse(ids::STORAGE_MISSING, message).hint(hint);
+    }
+
     let names: Vec<&str> = backup.storages.keys().map(String::as_str).collect();
     if names.is_empty() {
         return Finding::refuse(

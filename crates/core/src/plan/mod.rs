@@ -14,6 +14,7 @@ mod binlogs;
 mod changes;
 mod desired;
 mod drift;
+mod failback_rehearsal;
 mod failover;
 mod guard;
 mod hints;
@@ -240,7 +241,13 @@ fn plan_cluster(request: &StageRequest, subject: PlanSubject) -> ClusterPlan {
     desired.incident.inherited_schedules =
         (source.inherited_schedules_digest()).filter(|_| copies_schedules);
 
-    let findings = check_cluster(request, &subject, &desired);
+    let mut findings = check_cluster(request, &subject, &desired);
+    if findings
+        .iter()
+        .all(|finding| finding.level != Level::Refuse)
+    {
+        findings.extend(failback_rehearsal::check(request, &subject, &desired));
+    }
     let changes_on_merge = find_changes_on_merge(request.stage, &subject.current.backup, &desired);
 
     // The incident only pauses point-in-time recovery if the user's own manifests have it on.
@@ -299,7 +306,11 @@ fn check_cluster(
         findings.extend(check_schedules_left_behind(subject, desired));
     }
 
-    guard::missing_location::require_locations(&desired.backup, &mut findings);
+    guard::missing_location::require_locations(
+        &desired.backup,
+        |storage| subject.without_overlay.is_location_missing(storage),
+        &mut findings,
+    );
     findings
 }
 

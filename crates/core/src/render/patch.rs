@@ -94,7 +94,7 @@ pub fn render_backup_patch(
     let context = json!({
         "id": incident.id,
         "stage": incident.stage,
-        "summary": summary(incident, cluster_name),
+        "summary": summary(cluster, incident, cluster_name),
         "steps": steps,
     });
 
@@ -137,8 +137,8 @@ fn text_operation(operation: &Value) -> Value {
 }
 
 /// Returns one line that says what the file does.
-fn summary(incident: &Incident, cluster_name: &str) -> String {
-    let from = describe_failed_storage(incident);
+fn summary(cluster: &Cluster, incident: &Incident, cluster_name: &str) -> String {
+    let from = describe_failed_storage(cluster, incident);
     // For a key rotation, the target is the name of the new Secret, or empty if the Secret stays.
     match incident.action {
         _ if incident.binlogs_remain_on.is_some() => {
@@ -181,13 +181,12 @@ fn summary(incident: &Incident, cluster_name: &str) -> String {
     }
 }
 
-/// Returns the endpoint of the failed storages if it has a dot, as a domain name or an IPv4 address
-/// does. Otherwise returns their names.
-fn describe_failed_storage(incident: &Incident) -> String {
-    if incident.affected.endpoint.contains('.') {
-        incident.affected.endpoint.clone()
-    } else {
-        incident.affected.storages.join(" and ")
+/// Returns the endpoint of the failed storages if it is known and has a dot, as a domain name or an
+/// IPv4 address does. Otherwise returns their names.
+fn describe_failed_storage(cluster: &Cluster, incident: &Incident) -> String {
+    match cluster.known_endpoint(incident) {
+        Some(endpoint) if endpoint.contains('.') => endpoint.to_owned(),
+        _ => incident.affected.storages.join(" and "),
     }
 }
 

@@ -138,7 +138,7 @@ fn check_backup_spec(
     }
 
     for storage in backup.storages.values() {
-        if backup.uses(&storage.name) && !storage.has_location() {
+        if backup.uses(&storage.name) && plan.cluster.is_location_missing(storage) {
             return Err(mismatch(
                 STORAGES_HAVE_LOCATION,
                 &format!("/storages/{}", storage.name),

@@ -10,7 +10,7 @@
 use jiff::{SignedDuration, Timestamp};
 
 use super::claim::{CheckedBackup, OverlayHistory, VerdictClaim};
-use super::{ProofCriteria, location_mismatch};
+use super::{BackupDestination, ProofCriteria, location_mismatch};
 use crate::lifecycle::has_resume_stage;
 use crate::model::backup::Storage;
 use crate::model::cluster::Cluster;
@@ -237,6 +237,13 @@ impl BackupRequirement<'_> {
         let storage = self.cluster.backup.storages.get(storage);
         if self.stage == Stage::Failback
             && storage.is_some_and(|storage| storage.is_own_volume(destination))
+        {
+            return None;
+        }
+
+        // Git has no location to compare with, but `verify` has used that of the live cluster.
+        if storage.is_some_and(|storage| self.cluster.is_location_unknown(storage))
+            && BackupDestination::parse(destination).is_some()
         {
             return None;
         }

@@ -30,6 +30,16 @@ pub fn find_next_binlog_storage(stage: Stage, subject: &PlanSubject) -> Option<&
     BinlogSwitch::find(stage, subject).map(|switch| switch.storage)
 }
 
+/// Returns the refusal of binlogs on `storage`, which has no Secret.
+pub(super) fn refuse_missing_secret(storage: &Storage) -> Finding {
+    let name = &storage.name;
+    let message = format!(
+        "storage `{name}` has no Secret, and the binlog collector cannot get its keys from a role"
+    );
+    let field = format!("storages.{name}.{}.credentialsSecret", storage.kind());
+    Finding::refuse(ids::PITR_WITHOUT_SECRET, message).hint(field)
+}
+
 /// A change that starts the binlog collector on a storage that it does not use now.
 pub(super) struct BinlogSwitch<'a> {
     stage: Stage,
@@ -130,34 +140,41 @@ impl<'a> BinlogSwitch<'a> {
 
     fn find_access_problem(&self) -> Option<Finding> {
         let name = &self.storage.name;
-        let Some(secret) = self.storage.credentials_secret() else {
+        let secret = match self.storage.credentials_secret() {
+            Some(secret) => format!("Secret `{secret}`"),
+            None if !self.subject.current.unread_values().is_empty() => "the Secret".to_owned(),
             // At stage `resume`, the guard for the target reports this.
-            let message = format!(
-                "storage `{name}` has no Secret, and the binlog collector cannot get its keys from a role"
-            );
-            let field = format!("storages.{name}.{}.credentialsSecret", self.storage.kind());
-            return (self.stage == Stage::Failback && !self.storage.is_volume())
-                .then(|| Finding::refuse(ids::PITR_WITHOUT_SECRET, message).hint(field));
+            None => {
+                return (self.stage == Stage::Failback && !self.storage.is_volume())
+                    .then(|| refuse_missing_secret(self.storage));
+            }
+        };
+        let bucket = match self.storage.bucket() {
+            Some(bucket) => format!("bucket `{bucket}`"),
+            None => "the bucket".to_owned(),
         };
 
-        let bucket = self.storage.bucket().unwrap_or_default();
         let (message, hint): (String, Hint) = match &self.subject.binlogs.location {
             LocationState::SecretMissing => (
-                format!("Secret `{secret}` of `{name}` does not exist"),
-                format!("create Secret `{secret}` with keys for bucket `{bucket}`").into(),
+                format!("{secret} of `{name}` does not exist"),
+                format!("create {secret} with keys for {bucket}").into(),
             ),
             LocationState::SecretIncomplete(reason) => (
                 format!("the keys of `{name}` are incomplete: {reason}"),
-                format!("put keys for bucket `{bucket}` into Secret `{secret}`").into(),
+                format!("put keys for {bucket} into {secret}").into(),
             ),
             LocationState::KeyRefused(reason) => (
-                format!("`{name}` refuses the keys of Secret `{secret}`: {reason}"),
+                format!("`{name}` refuses the keys of {secret}: {reason}"),
                 self.probe_command().into(),
             ),
-            LocationState::BucketMissing => (
-                format!("bucket `{bucket}` of `{name}` does not exist"),
-                format!("create bucket `{bucket}` on `{}`", self.storage.endpoint()).into(),
-            ),
+            LocationState::BucketMissing => {
+                let hint = if self.subject.current.is_address_unknown(self.storage) {
+                    format!("create {bucket} on the server of `{name}`")
+                } else {
+                    format!("create {bucket} on `{}`", self.storage.endpoint())
+                };
+                (format!("{bucket} of `{name}` does not exist"), hint.into())
+            }
             LocationState::NotRequested | LocationState::Unread(_) | LocationState::Read { .. } => {
                 return None;
             }
@@ -311,6 +328,11 @@ impl<'a> BinlogSwitch<'a> {
     /// Returns the command that deletes the cache. It takes its keys from the `AWS_*` variables.
     fn remove_cache_command(&self) -> Hint {
         let storage = self.storage;
+        if self.subject.current.is_address_unknown(storage) {
+            let key = cache_key(storage);
+            return format!("delete `{key}` from storage `{}`", storage.name).into();
+        }
+
         let (bucket, _) = storage.binlog_folder();
         let path = format!("{bucket}/{}", cache_key(storage));
         if storage.kind() != "s3" {

@@ -2,12 +2,16 @@
 //!
 //! Such a plan would otherwise fail later, when leeward builds and checks the generated patch.
 
-use crate::model::backup::BackupSpec;
+use crate::model::backup::{BackupSpec, Storage};
 use crate::model::finding::{Finding, Level, ids};
 
 /// Adds a refusal for each used storage without a bucket, container or volume claim, unless the
 /// plan is already refused.
-pub(in crate::plan) fn require_locations(backup: &BackupSpec, findings: &mut Vec<Finding>) {
+pub(in crate::plan) fn require_locations(
+    backup: &BackupSpec,
+    is_location_missing: impl Fn(&Storage) -> bool,
+    findings: &mut Vec<Finding>,
+) {
     if findings
         .iter()
         .any(|finding| finding.level == Level::Refuse)
@@ -18,7 +22,7 @@ pub(in crate::plan) fn require_locations(backup: &BackupSpec, findings: &mut Vec
     for storage in backup
         .storages
         .values()
-        .filter(|storage| backup.uses(&storage.name) && !storage.has_location())
+        .filter(|storage| backup.uses(&storage.name) && is_location_missing(storage))
     {
         let (missing, field) = match storage.kind() {
             "s3" => ("bucket below `s3`", "s3.bucket"),

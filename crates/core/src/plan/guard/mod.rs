@@ -22,6 +22,7 @@ mod shared_quota;
 pub(super) mod shared_root;
 mod site_variable;
 pub(super) mod storage;
+mod unread_settings;
 mod volume;
 
 pub(super) use pitr::{check_failback, find_different_setting};

@@ -82,7 +82,11 @@ fn check_storage(context: &GuardContext, storage: &Storage) -> Vec<Finding> {
         findings.push(Finding::new(id, level, message).hint(hint));
     };
 
-    if storage.kind() == "s3" && bucket.is_none_or(|bucket| bucket.starts_with('/')) {
+    let lacks_bucket = match bucket {
+        Some(bucket) => bucket.starts_with('/'),
+        None => !context.subject.without_overlay.is_location_unknown(storage),
+    };
+    if storage.kind() == "s3" && lacks_bucket {
         let message = format!(
             "storage `{name}` has no bucket: the operator writes the backup into the pod and reports success"
         );

@@ -39,6 +39,11 @@ findings! {
         action: "Run `diagnose` with more evidence.",
     }
 
+    FAILBACK_BLOCKED = "failback-blocked" {
+        meaning: "Git shows that the failback of this failover or buffer would be refused.",
+        action: "Correct the setting that the message names before you fail back.",
+    }
+
     FORGE_NOT_READ = "forge-not-read" {
         meaning: "`advance --dry-run` has no access to the forge, so it does not know of open or \
             closed pull requests.",
