@@ -89,7 +89,7 @@ pub(super) fn check(
         storages: &storages,
         merged_at: bounds.merged_at,
         change_digest: &bounds.change_digest,
-        spec: &cluster.backup,
+        spec: &cluster.on_site(Some(live.state)).backup,
         settings: incident.settings_in_use(),
     };
     let first_proof_at = (criteria.proofs(live.backups))

@@ -10,7 +10,7 @@ use crate::model::cluster::Cluster;
 use crate::model::finding::{Finding, ids};
 use crate::model::observed::ClusterState;
 use crate::model::version::Version;
-use crate::suggestion::{Flag, Hint};
+use crate::suggestion::{Flag, Subcommand, SuggestedCommand, placeholder};
 
 impl ClusterPlan {
     /// Refuses the plan if `live` differs from `current`, the cluster in the base, for no known
@@ -21,9 +21,13 @@ impl ClusterPlan {
             return;
         };
 
+        self.check_unread_settings(&live_spec);
+
         let allows_other_storages = !release.unread.is_empty();
-        let differences =
-            |spec: &BackupSpec| find_differences(spec, &live_spec, allows_other_storages);
+        let differences = |spec: &BackupSpec| {
+            let spec = current.fill_unread_settings(spec, &live_spec);
+            find_differences(&spec, &live_spec, allows_other_storages)
+        };
         let mut paths = differences(&current.backup);
 
         // A range may have installed any version in it. Operators differ by their minor version.
@@ -60,7 +64,12 @@ impl ClusterPlan {
                 "the live cluster differs from the Helm values in Git at `{paths}`: values that leeward \
                  cannot see, a failed upgrade or a manual edit may override this change too"
             );
-            Finding::refuse(ids::HELM_LIVE_DIFFERS, message).hint(Hint::switch(Flag::MANUAL))
+            let plan_by_hand = SuggestedCommand::leeward(Subcommand::Plan)
+                .switch(Flag::MANUAL)
+                .flag(Flag::CLUSTER, current.id.namespaced_name())
+                .flag(Flag::STORAGE, placeholder("NAME"))
+                .flag(Flag::CONTEXT, placeholder("NAME"));
+            Finding::refuse(ids::HELM_LIVE_DIFFERS, message).hint(plan_by_hand)
         };
         self.findings.push(finding);
     }

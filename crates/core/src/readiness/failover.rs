@@ -14,9 +14,10 @@ use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand};
 const SECRET_PROBLEMS: [&str; 2] = [ids::SECRET_MISSING, ids::SECRET_NOT_APPLIED];
 /// These warnings can be resolved before an outage. The others describe the effects of the merge,
 /// which matter only to the person who approves it.
-const ACTIONABLE_WARNINGS: [&str; 7] = [
+const ACTIONABLE_WARNINGS: [&str; 8] = [
     ids::CLUSTER_PAUSED,
     ids::CONTROLLER_SUSPENDED,
+    ids::FAILBACK_BLOCKED,
     ids::HELM_LIVE_DIFFERS,
     ids::NEIGHBOUR_UNBUILDABLE,
     ids::OWNER_FOLLOWS_OTHER,

@@ -57,6 +57,14 @@ pub(crate) fn attach_backup_proofs(
         let proof = if verdicts.is_empty() {
             match live.find(&requirement.cluster.id)? {
                 BackupLookup::Found(backups) => {
+                    let cluster = requirement.cluster;
+                    let on_site = cluster.on_site(live.find_cluster(&cluster.id)?);
+                    let requirement = BackupRequirement {
+                        cluster: &on_site,
+                        later_incidents: requirement.later_incidents.clone(),
+                        change_digest: requirement.change_digest.clone(),
+                        ..*requirement
+                    };
                     requirement.check_backups(backups, confirmed_backup)
                 }
                 BackupLookup::NotRequested => {

@@ -10,7 +10,6 @@ use crate::model::backup::Storage;
 use crate::model::cluster::ClusterId;
 use crate::model::finding::{Finding, Level, ids};
 use crate::model::live::{ErrorReason, RequestError};
-use crate::model::location_template::fill_from_live;
 use crate::plan::{ClusterPlan, LeftoverBinlogs, Plan, PlanSubject};
 use crate::state::sites::access_for;
 use crate::suggestion::{Flag, Hint};
@@ -52,7 +51,7 @@ fn check_cluster(
         .zip(subject.live_backups.as_ref())
         .context("a storage is removed although its cluster was not read")?;
 
-    let spec = fill_from_live(&subject.current.backup, &live_cluster.backup()?);
+    let spec = subject.current.backup_on_site(&live_cluster.backup()?);
     let binlog_storages = list_binlog_storages(state, id);
     let storages = spec.storages.values().filter(|storage| {
         abandoned.contains(&storage.name) && binlog_storages.contains(&storage.name)

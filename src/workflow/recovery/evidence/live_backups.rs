@@ -9,6 +9,7 @@ use anyhow::Context as _;
 
 use crate::failure::{Failure, refused};
 use crate::kubernetes::KubeOptions;
+use crate::model::backup::BackupSpec;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::incident::{Action, Stage};
 use crate::model::observed::{BackupObject, ClusterState};
@@ -155,7 +156,7 @@ impl<'a> LiveBackups<'a> {
 
         match self.observation(id)?.map(|observation| &observation.state) {
             Some(Err(reason)) => self.handle_unobserved(id, reason),
-            Some(Ok(live)) if !has_storages_of_git(&live.backup()?, &cluster.backup) => {
+            Some(Ok(live)) if !is_in_sync(cluster, &live.backup()?) => {
                 let message = format!(
                     "the live `{}` does not back up where Git says",
                     id.namespaced_name()
@@ -217,6 +218,11 @@ impl<'a> LiveBackups<'a> {
             .clusters
             .get(id))
     }
+}
+
+/// Returns whether the `live` settings write to the storages of `cluster`.
+fn is_in_sync(cluster: &Cluster, live: &BackupSpec) -> bool {
+    has_storages_of_git(live, &cluster.backup_on_site(live))
 }
 
 /// Returns the advice for running a stage without the API server that the flags select. A verdict

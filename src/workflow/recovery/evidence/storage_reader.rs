@@ -13,7 +13,6 @@ use crate::integrity::{CheckedBackup, Restorability, RestoreVersions};
 use crate::kubernetes::KubeClient;
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::incident::Stage;
-use crate::model::location_template::fill_from_live;
 use crate::model::observed::{BackupObject, BackupState, ClusterState};
 use crate::plan::{BackupProof, PlanSubject, find_next_binlog_storage};
 use crate::state::sites::access_for;
@@ -102,7 +101,7 @@ impl StorageReader<'_> {
     ) {
         let keys = self.keys_for(subject);
         let spec = match live_spec {
-            Some(live_spec) => fill_from_live(&subject.current.backup, live_spec),
+            Some(live_spec) => subject.current.backup_on_site(live_spec),
             None => subject.current.backup.clone(),
         };
         let namespace = subject.current.id.namespace.clone().unwrap_or_default();
@@ -129,7 +128,9 @@ impl StorageReader<'_> {
             } else {
                 storage
             };
-            subject.binlogs = reader.read(self.stage, subject, storage);
+            if storage.has_location() {
+                subject.binlogs = reader.read(self.stage, subject, storage);
+            }
         }
 
         if let Some(client) = &mut client {

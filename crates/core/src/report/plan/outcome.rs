@@ -38,7 +38,7 @@ pub struct ClusterOutcome {
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Destination {
     pub storage: String,
-    /// `host:port/bucket/folder`, or `None` for volumes.
+    /// `host:port/bucket/folder`, the storage's name if Git does not show that, or `None` for volumes.
     pub location: Option<String>,
 }
 
@@ -48,7 +48,11 @@ impl ClusterOutcome {
         let spec = &plan.desired_spec;
         let to_destination = |storage: &Storage, location: Option<String>| Destination {
             storage: storage.name.clone(),
-            location: location.map(|location| redactor.redact(&location)),
+            location: if plan.cluster.is_address_unknown(storage) {
+                Some(storage.name.clone())
+            } else {
+                location.map(|location| redactor.redact(&location))
+            },
         };
         let for_backups = |storage: &Storage| to_destination(storage, storage.location());
         let has_schedule = |name: &str| spec.schedules_on(name).next().is_some();
@@ -72,11 +76,18 @@ impl ClusterOutcome {
             .active_pitr_storage()
             .and_then(|name| spec.storages.get(name));
 
+        let mut incident = plan.incident.clone();
+        if let Some(incident) = &mut incident
+            && plan.cluster.known_endpoint(incident).is_none()
+        {
+            incident.affected.endpoint.clear();
+        }
+
         Self {
             id: plan.cluster.id.clone(),
             unnamed: plan.cluster.describe_unnamed(),
             context: None,
-            incident: plan.incident.clone(),
+            incident,
             state: plan.state,
             backups: scheduled.map(for_backups).collect(),
             binlogs: binlog_storage
