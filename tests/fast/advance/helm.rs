@@ -3,26 +3,32 @@
 
 use serde_json::{Value, json};
 
-use super::world::World;
+use super::world::{SECRET_VALUES, World};
 use crate::support::repo::TestRepo;
 use crate::support::two_sites::MANIFEST;
 
-pub(crate) fn install_with_helm(repo: &TestRepo) {
+/// Returns a `HelmRelease` with the backup settings of the shared manifest.
+fn helm_release(repo: &TestRepo) -> Value {
     let mut cluster: Value = serde_yaml::from_str(&repo.read(MANIFEST)).unwrap();
     let mut backup = cluster["spec"]["backup"].take();
     backup.as_object_mut().unwrap().remove("image");
     let values = json!({"fullnameOverride": "db", "backup": backup});
 
-    let release = json!({
+    json!({
         "apiVersion": "helm.toolkit.fluxcd.io/v2",
         "kind": "HelmRelease",
         "metadata": {"name": "db", "namespace": "shop"},
         "spec": {"chart": {"spec": {"chart": "pxc-db", "version": "1.20.0"}}, "values": values},
-    });
+    })
+}
+
+pub(crate) fn install_with_helm(repo: &TestRepo) {
+    let release = helm_release(repo);
+    let values = &release["spec"]["values"];
     repo.write(MANIFEST, &serde_yaml::to_string(&release).unwrap());
 
     std::fs::remove_dir_all(repo.path().join("us")).unwrap();
-    repo.write("us/values.yaml", &serde_yaml::to_string(&values).unwrap());
+    repo.write("us/values.yaml", &serde_yaml::to_string(values).unwrap());
     repo.replace("leeward.yaml", "'us:shop/db'", "'us/values:shop/db'");
     repo.append(
         "leeward.yaml",
@@ -34,7 +40,30 @@ pub(crate) fn install_with_helm(repo: &TestRepo) {
 #[test_with::executable(helm)]
 #[test]
 fn an_outage_ends_with_the_original_files() {
-    let mut world = World::healthy_with(install_with_helm);
+    run_whole_outage(World::healthy_with(install_with_helm));
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test_with::executable(helm)]
+#[test]
+fn an_outage_of_storages_in_a_secret_ends_with_the_original_files() {
+    run_whole_outage(World::healthy_with(|repo| {
+        let mut release = helm_release(repo);
+        let mut secret = json!({});
+        let storages = &mut release["spec"]["values"]["backup"]["storages"];
+        for (name, storage) in storages.as_object_mut().unwrap() {
+            for field in ["bucket", "endpointUrl"] {
+                let value = storage["s3"].as_object_mut().unwrap().remove(field);
+                secret["backup"]["storages"][name]["s3"][field] = value.unwrap();
+            }
+        }
+        release["spec"]["valuesFrom"] = json!([{"kind": "Secret", "name": "storages"}]);
+        repo.write(MANIFEST, &serde_yaml::to_string(&release).unwrap());
+        repo.write(&format!("../{SECRET_VALUES}"), &secret.to_string());
+    }));
+}
+
+fn run_whole_outage(mut world: World) {
     let first_commit = world.person.rev_parse("main");
     let assert_storages = |world: &World, backups: &str, binlogs: &str| {
         for site in &world.sites {

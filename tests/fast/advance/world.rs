@@ -19,6 +19,9 @@ use crate::support::s3::{EMPTY_LIST, is_signed, minio_header_error};
 use crate::support::suggestions::parse_leeward_args;
 use crate::support::two_sites::{CONTEXTS, SITES, files, merge_kubeconfigs};
 
+/// An optional file beside the repository, with Helm values that are not in Git.
+pub(crate) const SECRET_VALUES: &str = "secret-values.yaml";
+
 /// A bucket that a probe with keys does not find.
 pub(crate) const LOST_BUCKET: &str = "lost";
 
@@ -436,6 +439,9 @@ impl World {
         std::fs::write(&file, values).unwrap();
 
         let mut helm = helm_chart::template_command(home, "db", &helm_chart::folder());
+        if home.join(SECRET_VALUES).exists() {
+            helm.arg("--values").arg(home.join(SECRET_VALUES));
+        }
         helm.args(["--namespace", "shop", "--values"]).arg(file);
         helm_chart::find_cluster(&helm_chart::render(&mut helm).unwrap()).clone()
     }
