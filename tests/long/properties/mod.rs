@@ -5,7 +5,7 @@
 //!
 //! | Variable | Effect |
 //! | --- | --- |
-//! | `LEEWARD_LAWS_CASES` | repositories per test in `generated`, `helm`, `plain` and `shared_roots` |
+//! | `LEEWARD_LAWS_CASES` | repositories per test in `deployers`, `generated`, `helm`, `plain` and `shared_roots` |
 //! | `LEEWARD_LAWS_KILLS` | killed runs in `kill` |
 //! | `LEEWARD_LAWS_STATES` | recoveries in `states` |
 //! | `LEEWARD_LAWS_SEED` | run only this seed, to reproduce a failure |
@@ -20,6 +20,7 @@
 
 mod case;
 mod cluster;
+mod deployers;
 mod expected_build;
 mod generated;
 mod helm;

@@ -3,8 +3,8 @@
 //!
 //! After each stage, the real kustomize and Helm render both clusters. Neither uses leeward's code.
 
-mod site;
-mod style;
+pub(super) mod site;
+pub(super) mod style;
 
 use serde_json::{Value, json};
 

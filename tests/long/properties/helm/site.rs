@@ -48,7 +48,7 @@ pub(super) struct HelmSite {
 impl HelmSite {
     /// Writes the files of the site. The cluster of every site is named `db`.
     pub(super) fn write(&self, repo: &TestRepo, random: &mut Random) {
-        let values = self.generate_values(random);
+        let values = generate_values(random, self.folder);
         let (lower, upper) = split_values(random, &values);
         let write = |random: &mut Random, file: &str, document: &Value| {
             let path = format!("{}/{file}", self.folder);
@@ -95,26 +95,6 @@ impl HelmSite {
         repo.write(&path, &documents.join("---\n"));
         let kustomization = json!({"resources": ["release.yaml"]});
         write(random, "deploy/kustomization.yaml", &kustomization);
-    }
-
-    fn generate_values(&self, random: &mut Random) -> Value {
-        // Bucket names end with this name, so each site has its own buckets.
-        let text = generate_cluster(random, &self.folder.replace('/', "-"), None).text;
-        let mut spec = serde_yaml::from_str::<Value>(&text).unwrap()["spec"].take();
-        spec["backup"].as_object_mut().unwrap().remove("image");
-
-        // leeward refuses a buffer for two schedules that start at the same time.
-        let schedules = spec["backup"]["schedule"].as_array_mut().unwrap();
-        for (index, schedule) in schedules.iter_mut().enumerate() {
-            schedule["schedule"] = format!("{} 2 * * *", index * 7 + 1).into();
-        }
-
-        json!({
-            "fullnameOverride": "db",
-            "crVersion": spec["crVersion"],
-            "pxc": {"size": 3},
-            "backup": spec["backup"],
-        })
     }
 
     fn write_umbrella(&self, repo: &TestRepo) {
@@ -207,6 +187,27 @@ impl HelmSite {
     }
 }
 
+/// Returns the values of a cluster named `db`.
+pub(crate) fn generate_values(random: &mut Random, folder: &str) -> Value {
+    // Bucket names end with this name, so each site has its own buckets.
+    let text = generate_cluster(random, &folder.replace('/', "-"), None).text;
+    let mut spec = serde_yaml::from_str::<Value>(&text).unwrap()["spec"].take();
+    spec["backup"].as_object_mut().unwrap().remove("image");
+
+    // leeward refuses a buffer for two schedules that start at the same time.
+    let schedules = spec["backup"]["schedule"].as_array_mut().unwrap();
+    for (index, schedule) in schedules.iter_mut().enumerate() {
+        schedule["schedule"] = format!("{} 2 * * *", index * 7 + 1).into();
+    }
+
+    json!({
+        "fullnameOverride": "db",
+        "crVersion": spec["crVersion"],
+        "pxc": {"size": 3},
+        "backup": spec["backup"],
+    })
+}
+
 /// Divides values at random into a lower and an upper layer. The lower one always has a schedule
 /// list, which the upper one may replace.
 fn split_values(random: &mut Random, values: &Value) -> (Value, Value) {
@@ -235,7 +236,7 @@ fn split_values(random: &mut Random, values: &Value) -> (Value, Value) {
 }
 
 /// Returns a `HelmRelease` with its source and, if there are `lower` values, their `ConfigMap`.
-fn flux_objects(values: &Value, lower: Option<&str>) -> Vec<Value> {
+pub(crate) fn flux_objects(values: &Value, lower: Option<&str>) -> Vec<Value> {
     let object = |api_version: &str, kind: &str, name: &str| {
         let metadata = json!({"name": name, "namespace": RELEASE});
         json!({"apiVersion": api_version, "kind": kind, "metadata": metadata})
@@ -260,7 +261,7 @@ fn flux_objects(values: &Value, lower: Option<&str>) -> Vec<Value> {
     vec![source, config_map, release]
 }
 
-fn application(source: &Value) -> Value {
+pub(crate) fn application(source: &Value) -> Value {
     json!({
         "apiVersion": "argoproj.io/v1alpha1",
         "kind": "Application",

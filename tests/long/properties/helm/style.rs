@@ -8,7 +8,7 @@ use serde_json::{Map, Value};
 use crate::support::random::Random;
 
 /// Returns a mapping as YAML that ends with a line break.
-pub(super) fn render(random: &mut Random, document: &Value) -> String {
+pub(crate) fn render(random: &mut Random, document: &Value) -> String {
     let mut writer = Writer {
         step: random.pick(&[2, 2, 4]),
         list_indent: random.pick(&[0, 2]),
