@@ -23,6 +23,7 @@ mod copy_manifests;
 mod copy_script;
 mod copy_site;
 mod copy_two_sites;
+mod deployers;
 mod diagnose_cluster;
 mod direct;
 mod fidelity;
@@ -92,7 +93,8 @@ const PITR_UP_TO_1_18: Requirement = Requirement::Programs(&restore::long::recov
 const PITR_1_19: Requirement = Requirement::Programs(&["pitr-1.19.0"]);
 const SCHEMA_VERSION: Requirement =
     Requirement::KubernetesVersion(preview::schemas::KUBERNETES_VERSION);
-const OPERATOR_FILES: Requirement = Requirement::OperatorFiles;
+const OPERATOR_FILES: Requirement = Requirement::Data("pxc-operator");
+const DEPLOYER_CASES: Requirement = Requirement::Data("deployers");
 const MOUNTS: Requirement = Requirement::Mounts;
 const FULL_RUN: Requirement = Requirement::FullRun;
 
@@ -558,6 +560,29 @@ const TESTS: &[RealTest] = &[
     test!(
         controllers::argo_cd_diffs_a_local_checkout,
         [KUBERNETES, ARGO_CD]
+    ),
+    test!(
+        deployers::leeward_changes_only_the_source_that_is_deployed,
+        [
+            KUBERNETES,
+            FLUX,
+            ARGO_CD,
+            HELM,
+            OPERATOR_FILES,
+            DEPLOYER_CASES
+        ]
+    ),
+    test!(
+        deployers::the_live_cluster_agrees_with_the_answer_from_git,
+        [
+            KUBERNETES,
+            FLUX,
+            ARGO_CD,
+            HELM,
+            OPERATOR_FILES,
+            DEPLOYER_CASES,
+            FULL_RUN
+        ]
     ),
     test!(
         sites::an_incident_keeps_two_sites_with_the_same_names_apart,

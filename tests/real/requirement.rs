@@ -15,8 +15,8 @@ pub(crate) enum Requirement {
     IsolatedPrograms(&'static [&'static str]),
     /// An API server of this minor version, such as `1.34`.
     KubernetesVersion(&'static str),
-    /// The operator's CRDs and sample manifests in the shared test data.
-    OperatorFiles,
+    /// A folder of the shared test data.
+    Data(&'static str),
     /// Permission to mount a filesystem in a private mount namespace.
     Mounts,
     /// `LEEWARD_FIDELITY=all`.
@@ -46,8 +46,8 @@ impl Requirement {
             Self::KubernetesVersion(version) => {
                 require(has_api_server(version), &format!("Kubernetes {version}"))
             }
-            Self::OperatorFiles => {
-                let folder = data::root().join("pxc-operator");
+            Self::Data(name) => {
+                let folder = data::root().join(name);
                 require(
                     folder.is_dir(),
                     &format!("`{}` (set LEEWARD_DATA)", folder.display()),
