@@ -66,6 +66,9 @@ impl Neighbours {
             if known_root.is_none() && state.readers.is_included(&folder) {
                 continue;
             }
+            if known_root.is_none() && is_excluded(state, &folder) {
+                continue;
+            }
 
             let root = known_root.cloned().unwrap_or_else(|| Root {
                 path: folder.clone(),
@@ -144,6 +147,16 @@ impl Neighbours {
         let clusters = planned.chain(changes.iter().flat_map(|change| &change.clusters));
         Err(failure.hint(request.propose_command_for(clusters)).into())
     }
+}
+
+/// Returns whether `notClusters` names a folder that neither is nor includes a root that an
+/// `ApplicationSet` may deploy.
+fn is_excluded(state: &PlanContext, folder: &RepoPath) -> bool {
+    let is_in_folder = |root: &Root| {
+        root.path == *folder || state.readers.find_readers([&root.path]).contains(folder)
+    };
+    state.config.sources().is_excluded(folder)
+        && !state.inventory.unowned_roots.iter().any(is_in_folder)
 }
 
 /// Returns the deployed or already built root at `folder`, if that root has a kustomization.
