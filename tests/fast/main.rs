@@ -15,6 +15,7 @@ mod build;
 mod check;
 mod cli;
 mod demo;
+mod deployers;
 mod diagnose;
 mod forge;
 mod git;

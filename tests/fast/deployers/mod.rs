@@ -1,0 +1,3 @@
+//! Tests of who deploys a cluster.
+
+mod cases;
