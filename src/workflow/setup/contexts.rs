@@ -1,6 +1,7 @@
 //! Looks for the clusters of a repository in the contexts of a kubeconfig.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use super::subject::SetupSubject;
 use crate::errors::to_external_failure;
@@ -14,8 +15,8 @@ use crate::model::name::closest_name;
 use crate::model::observed::ClusterState;
 use crate::parallel;
 use crate::report::abbreviate_list;
-use crate::setup::{ContextChoice, Sighting, choose_contexts};
-use crate::state::sites::{check_identity, cluster_request};
+use crate::setup::{ContextChoice, ContextSource, Sighting, choose_contexts};
+use crate::state::sites::{SiteListing, check_identity, cluster_request};
 use crate::suggestion::{Flag, Hint, placeholder};
 
 /// The most contexts that are read without being named. Each may start a credential plugin.
@@ -74,6 +75,64 @@ pub(super) fn find_contexts(
     }
 
     Ok((choose_contexts(&sightings), findings))
+}
+
+/// Returns the clusters of the named contexts that run none of `choices`. Without an entry in
+/// `leeward.yaml`, nothing would watch these sites.
+pub(super) fn find_other_sites(
+    repository: &SetupSubject,
+    search: &ContextSearch,
+    choices: &[ContextChoice],
+) -> anyhow::Result<(Vec<ContextChoice>, Vec<Finding>)> {
+    // The key `NAMESPACE/NAME` would also match a cluster of Git.
+    let mut taken: BTreeSet<String> = repository
+        .fleet
+        .clusters()
+        .map(ClusterId::namespaced_name)
+        .collect();
+    let mut found = Vec::new();
+    let mut findings = Vec::new();
+    for context in &search.contexts {
+        if search.is_offline
+            || choices
+                .iter()
+                .any(|choice| choice.context.as_ref() == Some(context))
+        {
+            continue;
+        }
+
+        let access = KubeOptions {
+            context: Some(context.clone()),
+            ..search.access.clone()
+        };
+        let listing = SiteListing::read(
+            repository.sites,
+            &Arc::default(),
+            &BTreeSet::new(),
+            &access,
+            &BTreeSet::new(),
+        )?;
+        findings.extend(listing.unlisted.iter().map(|site| site.source.to_finding()));
+        for live in listing.clusters {
+            let cluster = format!("{}/{}", live.state.meta.namespace, live.state.meta.name);
+            if taken.insert(cluster.clone()) {
+                found.push(ContextChoice {
+                    cluster,
+                    context: Some(context.clone()),
+                    source: ContextSource::Live,
+                });
+            } else {
+                let message = format!(
+                    "`{cluster}` in context `{context}` gets no entry, because another cluster has its name"
+                );
+                findings.push(
+                    Finding::warn(ids::CLUSTER_NOT_WATCHED, message)
+                        .hint("run `check` and `advance` with that `--context` too"),
+                );
+            }
+        }
+    }
+    Ok((found, findings))
 }
 
 pub(super) fn select_contexts(search: &ContextSearch) -> anyhow::Result<Vec<String>> {

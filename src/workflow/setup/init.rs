@@ -7,7 +7,7 @@ use std::path::Path;
 
 use anyhow::Context as _;
 
-use super::contexts::{ContextSearch, find_contexts};
+use super::contexts::{ContextSearch, find_contexts, find_other_sites};
 use super::questions::Prompt;
 use super::rbac::group_by_site;
 use super::settlement::Settlement;
@@ -78,8 +78,6 @@ pub(crate) fn run(request: &InitRequest, prompt: Option<Prompt<'_>>) -> anyhow::
         repository =
             SetupSubject::with_config(&workspace, &request.repository, settlement.config.clone())?;
         settlement.refresh(&repository)?;
-    } else {
-        repository.require_cluster()?;
     }
 
     let requested_forge = (request.forge).or(request.ci.map(|ci| ci.forge().into()));
@@ -101,6 +99,9 @@ pub(crate) fn run(request: &InitRequest, prompt: Option<Prompt<'_>>) -> anyhow::
 
     let pipeline = (request.ci.map(|ci| initializer.add_pipeline(ci))).transpose()?;
     let (config, clusters) = initializer.add_config(&settlement.declarations)?;
+    if settlement.config.is_none() {
+        repository.require_cluster(&config)?;
+    }
     let cronjob_sites = match &request.cronjob_image {
         Some(image) => initializer.add_cronjob(image, &config)?,
         None => Vec::new(),
@@ -159,11 +160,15 @@ impl Initializer<'_> {
             return Ok((config.clone(), choices.collect()));
         }
 
-        let (choices, unread) = find_contexts(repository, &self.request.search)?;
+        let (mut choices, unread) = find_contexts(repository, &self.request.search)?;
         // A context that was not read matters only if a cluster may be there.
         if (choices.iter()).any(|choice| choice.source != ContextSource::Live) {
             self.findings.extend(unread);
         }
+
+        let (others, warnings) = find_other_sites(repository, &self.request.search, &choices)?;
+        choices.extend(others);
+        self.findings.extend(warnings);
 
         let forge = self.forge.map(ForgeName::from);
         let buffers: BTreeMap<String, BufferDraft> = repository

@@ -13,6 +13,7 @@ use crate::model::percent;
 use crate::render::rbac::{SecretStore, SiteRoles, render_manifests, render_script};
 use crate::report::abbreviate_list;
 use crate::setup::{Account, CiSystem, DeployedKinds, namespace_access};
+use crate::state::unread::live_cluster_keys;
 use crate::state::{BuildOptions, RepositoryOptions, Workspace};
 use crate::suggestion::{Flag, Hint};
 
@@ -40,8 +41,8 @@ pub(super) type Sites<'a> = BTreeMap<Option<&'a str>, Vec<&'a Cluster>>;
 pub(crate) fn run(request: &RbacRequest) -> anyhow::Result<RbacOutput> {
     let workspace = Workspace::open(&request.repository, request.build)?;
     let repository = SetupSubject::read(&workspace, &request.repository)?;
-    repository.require_cluster()?;
     let config = repository.config.clone().unwrap_or_default();
+    repository.require_cluster(&config)?;
     let mut notes = coverage_notes(&repository, &config, &request.accounts);
 
     let mut deployed = DeployedKinds::default();
@@ -91,6 +92,11 @@ pub(super) fn group_by_site<'a>(
     for cluster in clusters {
         let context = config.resolve_context(&cluster.id, selected);
         sites.entry(context).or_default().push(cluster);
+    }
+
+    // A site may run only clusters that another tool deploys.
+    for (_, context) in live_cluster_keys(config) {
+        sites.entry(Some(context)).or_default();
     }
     sites
 }

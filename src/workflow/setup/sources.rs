@@ -71,13 +71,13 @@ pub(super) fn find_sources(
                     provenance,
                 }
             },
-            has_incident: source.expects_drift,
+            is_in_use: source.expects_drift,
         });
     }
     found.extend(other_tools.into_iter().map(|cluster| FoundSource {
         path: cluster.file.clone(),
         kind: SourceKind::OtherTool(format!("leeward cannot change {cluster}")),
-        has_incident: false,
+        is_in_use: cluster.is_deployed,
     }));
     Ok(found)
 }

@@ -15,6 +15,7 @@ use crate::model::git_address::GitAddress;
 use crate::report::abbreviate_list;
 use crate::setup::{DeployedKinds, account_namespace, warn_unwatched_clusters};
 use crate::state::config::{ConfigFile, find_work_tree_config, read_committed_config};
+use crate::state::unread::live_cluster_keys;
 use crate::state::{Deployment, RepositoryOptions, Sites, Workspace};
 use crate::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
 use crate::workflow::shared::broken_roots::unbuildable_root_warning;
@@ -106,9 +107,9 @@ impl<'a> SetupSubject<'a> {
         })
     }
 
-    /// Refuses a repository without a cluster that leeward can change.
-    pub(super) fn require_cluster(&self) -> Result<(), Failure> {
-        if self.clusters.is_empty() {
+    /// Refuses a repository without a cluster that leeward can change or watch.
+    pub(super) fn require_cluster(&self, config: &Config) -> Result<(), Failure> {
+        if self.clusters.is_empty() && live_cluster_keys(config).next().is_none() {
             return Err(no_cluster_error(&self.base.revision, &self.findings));
         }
         Ok(())

@@ -2,9 +2,9 @@
 
 use serde_json::{Value, json};
 
-use super::{World, installed_by_helm};
-use crate::support::repo::Run;
-use crate::support::two_sites::{CONTEXTS, NO_CONTEXTS};
+use super::{World, applied_by, installed_by_helm};
+use crate::support::repo::{Run, TestRepo};
+use crate::support::two_sites::{CLUSTER, CONTEXTS, NO_CONTEXTS};
 
 impl World {
     fn without_config(self) -> Self {
@@ -119,4 +119,30 @@ fn the_release_of_a_values_file_is_asked_until_it_is_valid() {
         "{output}"
     );
     assert_eq!(world.settings()["helmValues"][0]["release"], "orders");
+}
+
+#[test]
+fn a_named_site_is_watched_although_leeward_can_change_none_of_its_clusters() {
+    let world = World::new(TestRepo::with_files([(
+        "roles/db/cluster.yaml.j2",
+        CLUSTER,
+    )]));
+    world.us.put(applied_by("OpenAPI-Generator"));
+    let refused = world.repo.leeward(&["init"]);
+    assert!(
+        refused.stderr.contains("cluster.yaml.j2") && refused.stderr.contains("--context"),
+        "{refused:?}"
+    );
+
+    world.repo.leeward(&["init", "--context", "us"]).success();
+
+    assert_eq!(
+        world.settings()["clusters"],
+        json!({"shop/db": {"context": "us"}})
+    );
+    let roles = world
+        .repo
+        .leeward(&["rbac", "--account", "advance"])
+        .success();
+    assert!(roles.stdout.contains("perconaxtradbclusters"), "{roles:?}");
 }

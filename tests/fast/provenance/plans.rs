@@ -203,3 +203,17 @@ fn a_path_cannot_be_both_deployed_and_no_cluster() {
         "{run:?}"
     );
 }
+
+#[test]
+fn a_script_that_bypasses_the_kustomization_is_named() {
+    let world = World::new(TestRepo::with_files([
+        ("db/db.yaml", CLUSTER),
+        ("db/kustomization.yaml", "resources: [db.yaml]\n"),
+        ("deploy.sh", "kubectl apply -f db/db.yaml\n"),
+        ("leeward.yaml", CONFIG),
+    ]));
+    assert!(world.assumptions(&[]).concat().contains("`deploy.sh`"));
+
+    world.eu.put(applied_by("kubectl"));
+    world.assert_contradicted(&["--context", "eu"], "kubectl apply -k");
+}

@@ -9,13 +9,11 @@
 //! - `stage` judges a merged stage by the checks of `verify`.
 //! - `failback` decides whether the original storage is stable again.
 //! - `test_backups` limits the test backups.
-//! - `everest` describes the failover of a cluster that Percona Everest owns.
 //! - `batch` keeps the clusters of an incident in one pull request.
 //!
 //! No decision depends on an earlier run, except through Git, the forge and the cluster.
 
 mod batch;
-mod everest;
 mod failback;
 mod progress;
 mod refused_key;
@@ -27,8 +25,6 @@ mod test_backups;
 mod tests;
 
 pub use batch::should_wait_for_others;
-#[doc(hidden)]
-pub use everest::everest_advice;
 pub use failback::{DEFAULT_STABLE_PERIOD, FailbackStep, OriginalStorage};
 pub use progress::{AdvanceState, Progress, Reason};
 #[doc(hidden)]

@@ -1,15 +1,11 @@
 //! Says what to do about a cluster that leeward cannot change.
 
-use serde_json::json;
-
 use super::classify::Tool;
 use super::root::script_advice;
 use super::unmanaged::{ClusterOrigin, UnmanagedCluster};
+use crate::model::declaration::Declaration;
+use crate::model::everest;
 use crate::suggestion::quoted;
-
-/// How to move the backups of a cluster whose `spec.backup` Percona Everest overwrites.
-pub const EVEREST_ADVICE: &str = "add a second `BackupStorage` for the new endpoint, and name it \
-    in each `backupStorageName` of the `DatabaseCluster`; keep the old one, which restores need";
 
 impl UnmanagedCluster {
     /// Returns the entry for `leeward.yaml`, or the change to make in the cluster's own files.
@@ -32,13 +28,13 @@ impl UnmanagedCluster {
                 return change;
             }
 
-            let mut files = vec![&self.file];
+            let mut files = vec![Declaration::NotCluster(self.file.clone())];
             if let ClusterOrigin::Spec(Some(reader)) = &self.origin {
-                files.push(reader);
+                files.push(Declaration::NotCluster(reader.clone()));
             }
             format!(
-                "{change}, or add `notClusters: {}` to leeward.yaml if it is not deployed",
-                json!(files)
+                "{change}, or add `{}` to leeward.yaml if it is not deployed",
+                Declaration::to_lines(&files).concat()
             )
         })
     }
@@ -52,7 +48,7 @@ impl UnmanagedCluster {
     fn specific_advice(&self) -> Option<String> {
         let file = &self.file;
         if self.tool == Some(Tool::Everest) {
-            return Some(EVEREST_ADVICE.to_owned());
+            return Some(everest::describe_failover("the `DatabaseCluster`", None));
         }
 
         Some(match &self.origin {
@@ -62,33 +58,33 @@ impl UnmanagedCluster {
             ),
             ClusterOrigin::UnusedComponent(folder) => format!(
                 "if the cluster runs, list `{folder}` under `components` of the kustomization that \
-                 deploys it; otherwise add `notClusters: {}` to leeward.yaml",
-                json!([folder])
+                 deploys it; otherwise add `{}` to leeward.yaml",
+                Declaration::NotCluster(folder.clone())
             ),
             ClusterOrigin::Manifest if self.obstacle.is_none() => {
                 let folder = file.parent().to_string();
                 let selector = format!("{folder}:{}", self.name.as_deref().unwrap_or("NAME"));
                 format!(
-                    "if `{file}` is deployed, select it with --cluster {} or add `deployedRoots: {}` \
-                     to leeward.yaml; otherwise add `notClusters: {}`",
+                    "if `{file}` is deployed, select it with --cluster {} or add `{}` \
+                     to leeward.yaml; otherwise add `{}`",
                     quoted(&selector),
-                    json!([folder]),
-                    json!([file])
+                    Declaration::DeployedRoot(file.parent()),
+                    Declaration::NotCluster(file.clone())
                 )
             }
             ClusterOrigin::Manifest => format!(
                 "if `{file}` is deployed, list it under `resources` of the kustomization next to \
-                 it; otherwise add `notClusters: {}` to leeward.yaml",
-                json!([file])
+                 it; otherwise add `{}` to leeward.yaml",
+                Declaration::NotCluster(file.clone())
             ),
             ClusterOrigin::Applied(script) => script_advice(script, &file.parent()),
             ClusterOrigin::Fragment | ClusterOrigin::Spec(_) => return None,
             ClusterOrigin::Chart(_) | ClusterOrigin::Values | ClusterOrigin::Template(_) => {
                 format!(
-                    "name the release in leeward.yaml with `helmValues: [{}]`, or add `notClusters: {}` \
+                    "name the release in leeward.yaml with `helmValues: [{}]`, or add `{}` \
                  if there is none",
                     self.helm_values_entry.as_ref()?,
-                    json!([self.settings_files.last()?])
+                    Declaration::NotCluster(self.settings_files.last()?.clone())
                 )
             }
         })

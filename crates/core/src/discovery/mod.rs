@@ -59,8 +59,6 @@ mod variables;
 #[cfg(test)]
 mod tests;
 
-#[doc(hidden)]
-pub use advice::EVEREST_ADVICE;
 pub use build_inputs::list_build_inputs;
 #[doc(hidden)]
 pub use classify::Tool;

@@ -8,6 +8,7 @@ use super::manifest_file::extension;
 use crate::failure::{Failure, refused};
 use crate::kustomize::is_remote;
 use crate::kustomize::restrict::Restrictor;
+use crate::model::declaration::Declaration;
 use crate::model::helm::Release;
 use crate::model::path::RepoPath;
 use crate::model::substitution::Substitution;
@@ -110,7 +111,7 @@ pub struct Root {
     pub manifests_ambiguity: Option<String>,
     /// The Helm releases whose values the root has, before Flux substitutes variables.
     pub releases: Vec<Release>,
-    /// For plain folders without an owner: a script that applies the cluster without kustomize.
+    /// For folders without an owner: a script that applies the cluster without kustomize.
     #[doc(hidden)]
     pub applying_script: Option<RepoPath>,
 }
@@ -256,7 +257,7 @@ pub(super) fn script_advice(script: &RepoPath, folder: &RepoPath) -> String {
     format!(
         "commit a kustomization.yaml in `{folder}` and make `{script}` deploy it with `kubectl apply \
          -k`, or edit the manifest as `plan --manual` shows; if the script is not used, add \
-         `notClusters: {}` to leeward.yaml",
-        serde_json::json!([script])
+         `{}` to leeward.yaml",
+        Declaration::NotCluster(script.clone())
     )
 }

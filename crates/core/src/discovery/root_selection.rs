@@ -174,7 +174,10 @@ impl<'a> RootSelection<'a> {
             }
         } else if !top_level.is_empty() {
             for folder in top_level {
-                self.get_or_add_root(&folder);
+                let script = usage.applying_script(file).filter(|_| file.is_in(&folder));
+                if let (Some(root), Some(script)) = (self.get_or_add_root(&folder), script) {
+                    root.applying_script = Some(script.clone());
+                }
             }
         } else if let Some(folder) = includers
             .iter()

@@ -8,7 +8,7 @@ use super::object::ObjectId;
 
 const FLUX_KUSTOMIZE_GROUP: &str = "kustomize.toolkit.fluxcd.io";
 const FLUX_HELM_GROUP: &str = "helm.toolkit.fluxcd.io";
-const EVEREST_GROUP: &str = "everest.percona.com";
+pub(crate) const EVEREST_GROUP: &str = "everest.percona.com";
 
 /// The name of a controller's object or of a Helm release.
 #[derive(Debug, Clone, PartialEq, Eq)]

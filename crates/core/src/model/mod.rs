@@ -11,10 +11,14 @@ pub mod cluster;
 pub mod config;
 pub mod cron;
 #[doc(hidden)]
+pub mod declaration;
+#[doc(hidden)]
 pub mod declared_sources;
 #[doc(hidden)]
 pub mod deployer;
 pub mod duration;
+#[doc(hidden)]
+pub mod everest;
 pub mod finding;
 pub mod git_address;
 pub mod helm;

@@ -58,6 +58,13 @@ fn prove_folder(source: &Source<'_>) -> Result<String, Finding> {
         };
     }
 
+    if let Some(script) = &source.root.applying_script {
+        let message = format!(
+            "`{script}` applies the files in `{folder}` as they are, and would ignore an overlay: assuming \
+             that another tool builds its kustomization"
+        );
+        return Err(Finding::warn(ids::CONTROLLER_ASSUMED, message));
+    }
     if source.is_plain() {
         let message = format!(
             "nothing in this repository deploys `{folder}`: assuming that all its manifests are applied, \

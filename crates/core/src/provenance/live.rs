@@ -56,7 +56,7 @@ fn examine_manifest(
         Deployer::FieldManager(manager)
             if manager.starts_with("kubectl") && needs_new_tool(source) =>
         {
-            let hint = "commit a kustomization.yaml there and deploy it with `kubectl apply -k`, or use `plan --manual`";
+            let hint = "deploy the folder with a kustomization and `kubectl apply -k`, or use `plan --manual`";
             let refusal = source.refusal("kubectl applies its files as they are");
             LiveEvidence::Contradicts(refusal.hint(hint))
         }
@@ -67,7 +67,8 @@ fn examine_manifest(
 
 /// Returns whether an overlay needs a kustomization that nothing is known to build.
 fn needs_new_tool(source: &Source<'_>) -> bool {
-    source.is_plain() && source.owners().next().is_none() && !source.is_declared_root()
+    let is_applied_as_is = source.is_plain() || source.root.applying_script.is_some();
+    is_applied_as_is && source.owners().next().is_none() && !source.is_declared_root()
 }
 
 fn examine_release(

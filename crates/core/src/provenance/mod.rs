@@ -5,14 +5,13 @@
 //! which tool applies it. A change to such a source would move no backup.
 
 mod controller;
-mod declaration;
 mod evidence;
 mod git;
 mod live;
 mod release;
 mod source;
 
-pub use declaration::Declaration;
+pub use crate::model::declaration::Declaration;
 pub use release::LiveRelease;
 pub use source::{LiveCluster, LiveView, RepositoryFacts, Source};
 

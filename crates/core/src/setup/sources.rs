@@ -11,8 +11,9 @@ use crate::provenance::{Assumption, Basis, Declaration, LiveRelease, Provenance}
 pub struct FoundSource {
     pub path: RepoPath,
     pub kind: SourceKind,
-    /// Whether it has an open incident, whose record a new name or an exclusion would orphan.
-    pub has_incident: bool,
+    /// Whether an open incident or a controller depends on it, so that it can neither be renamed nor
+    /// excluded.
+    pub is_in_use: bool,
 }
 
 #[derive(Debug, Clone)]
@@ -62,7 +63,7 @@ impl FoundSource {
                 ..
             })
         );
-        !is_proven_offline && !self.has_incident
+        !is_proven_offline && !self.is_in_use
     }
 
     pub fn live_release(&self) -> Option<&LiveRelease> {

@@ -1,23 +1,32 @@
 //! The warnings of `init` about the layout of a repository.
 
-use crate::discovery::{Inventory, Root};
+use crate::discovery::{Inventory, Root, Tool};
 use crate::model::finding::{Finding, ids};
 use crate::model::path::RepoPath;
 
 /// Names the clusters that `advance` can find only by listing their site.
 pub fn warn_unwatched_clusters(inventory: &Inventory) -> Vec<Finding> {
-    let unmanaged = inventory.unmanaged.iter().map(ToString::to_string);
-    let unowned = (inventory.unowned_roots.iter())
-        .map(|root| format!("the clusters of `{}`, which nothing deploys", root.path));
-    unmanaged
-        .chain(unowned)
-        .map(|cluster| {
-            let message = format!(
-                "`advance` cannot change {cluster}, and watches only the sites in leeward.yaml"
-            );
-            Finding::warn(ids::CLUSTER_NOT_WATCHED, message)
-        })
-        .collect()
+    let warn = |cluster: String| {
+        let message = format!(
+            "`advance` cannot change {cluster}, and watches only the sites in leeward.yaml"
+        );
+        Finding::warn(ids::CLUSTER_NOT_WATCHED, message)
+    };
+    let unmanaged = inventory.unmanaged.iter().map(|cluster| {
+        let hint = if cluster.needs_manual_plan() || cluster.tool == Some(Tool::Everest) {
+            "to watch it, name its site with `--context`, or under `clusters` in an existing leeward.yaml".to_owned()
+        } else {
+            cluster.advice()
+        };
+        warn(cluster.to_string()).hint(hint)
+    });
+    let unowned = inventory.unowned_roots.iter().map(|root| {
+        warn(format!(
+            "the clusters of `{}`, which nothing deploys",
+            root.path
+        ))
+    });
+    unmanaged.chain(unowned).collect()
 }
 
 /// Warns if a controller would take the files that leeward adds for manifests.

@@ -3,10 +3,11 @@
 
 use std::collections::BTreeMap;
 
-use crate::advance::{Progress, Reason, everest_advice};
+use crate::advance::{Progress, Reason};
 use crate::errors::to_failure;
 use crate::failure::refused;
 use crate::model::backup::Storage;
+use crate::model::everest::everest_advice;
 use crate::model::finding::{Finding, Level};
 use crate::model::incident::{Action, Stage};
 use crate::plan::selection::TargetRanking;

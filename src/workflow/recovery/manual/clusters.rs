@@ -4,7 +4,7 @@ use anyhow::Context as _;
 use serde_json::Value;
 
 use super::ManualClusters;
-use super::definition::{Definition, refuse_everest};
+use super::definition::Definition;
 use crate::failure::{Failure, external, refused};
 use crate::fleet::Fleet;
 use crate::kubernetes::{KubeClient, KubeOptions, ListRequest};
@@ -208,7 +208,6 @@ fn load_cluster(
         return Err(refused(message).hint(hint).into());
     }
 
-    refuse_everest(state, &object)?;
     let mut cluster = Cluster::from_partial_object(&id.root, &object, None)
         .with_context(|| format!("failed to read the live `{}`", id.namespaced_name()))?;
     Ok(ManualCluster {

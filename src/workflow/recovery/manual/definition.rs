@@ -2,10 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use crate::discovery::{ClusterOrigin, EVEREST_ADVICE, Tool, UnmanagedCluster};
-use crate::failure::{Failure, refused};
+use crate::discovery::{ClusterOrigin, Tool, UnmanagedCluster};
 use crate::model::cluster::Cluster;
-use crate::model::deployer::Deployer;
 use crate::model::object::Object;
 use crate::render::manual::BlockForm;
 use crate::workflow::recovery::base::PlanContext;
@@ -96,35 +94,6 @@ fn find_candidates<'a>(
 /// Returns whether backup settings would take effect if they were pasted into the cluster's file.
 fn takes_block(cluster: &UnmanagedCluster) -> bool {
     cluster.tool != Some(Tool::Everest) && cluster.origin != ClusterOrigin::Fragment
-}
-
-/// Refuses a cluster of Percona Everest, which would undo a change to its `spec.backup`.
-pub(super) fn refuse_everest(state: &PlanContext, live: &Object) -> Result<(), Failure> {
-    let deployer = Deployer::from_object(&live.value);
-    let name = format!(
-        "{}/{}",
-        live.id.namespace.as_deref().unwrap_or("-"),
-        live.id.name
-    );
-    let in_git = state
-        .inventory
-        .unmanaged
-        .iter()
-        .find(|cluster| cluster.tool == Some(Tool::Everest) && cluster.matches_selector(&name));
-
-    // The file in Git may belong to a cluster of the same name on another site.
-    let is_owned = match &deployer {
-        Deployer::Owner { kind, .. } => kind == "DatabaseCluster",
-        Deployer::Unknown => in_git.is_some(),
-        _ => false,
-    };
-    if !is_owned {
-        return Ok(());
-    }
-
-    let subject = in_git.map_or_else(|| format!("`{name}` from {deployer}"), ToString::to_string);
-    let message = format!("leeward cannot change {subject}: Everest overwrites its `spec.backup`");
-    Err(refused(message).hint(EVEREST_ADVICE))
 }
 
 fn form_of(cluster: &UnmanagedCluster) -> BlockForm {

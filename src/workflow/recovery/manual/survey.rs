@@ -5,13 +5,14 @@ use std::sync::Arc;
 
 use super::clusters::live_id;
 use super::definition::Definition;
-use crate::advance::everest_advice;
 use crate::failure::Failure;
 use crate::fleet::context_hint;
 use crate::kubernetes::KubeOptions;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::config::Config;
+use crate::model::declaration::Declaration;
 use crate::model::deployer::Deployer;
+use crate::model::everest::everest_advice;
 use crate::model::finding::{Finding, ids};
 use crate::model::object::Object;
 use crate::model::selector::Selector;
@@ -245,9 +246,8 @@ impl WatchedCluster {
     /// Returns the advice that takes precedence over `plan --manual`, if there is any.
     pub(crate) fn source_hint(&self) -> Option<Hint> {
         let declare_root = |id: &ClusterId| {
-            // A JSON string is also a quoted YAML string.
-            let root = serde_json::Value::from(id.root.to_string());
-            format!("if that folder is its source, add `deployedRoots: [{root}]` to leeward.yaml")
+            let entry = Declaration::DeployedRoot(id.root.clone());
+            format!("if that folder is its source, add `{entry}` to leeward.yaml")
         };
         everest_advice(&self.deployer, None)
             .or_else(|| self.namesake.as_ref().map(context_hint))

@@ -15,4 +15,4 @@ pub(super) use text::{defines_cluster, defines_everest_cluster};
 pub use tool::Tool;
 pub(super) use values::{SettingsKind, classify_settings, is_other_operator_chart};
 
-pub(super) const EVEREST_GROUP: &str = "everest.percona.com";
+pub(super) use crate::model::deployer::EVEREST_GROUP;

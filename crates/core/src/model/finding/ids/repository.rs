@@ -41,7 +41,7 @@ findings! {
     }
 
     CONTROLLER_ASSUMED = "controller-assumed" {
-        meaning: "Nothing in the repository deploys the plain folder that gets a kustomization.",
+        meaning: "A folder is plain, or a script applies its files, and leeward assumes that something builds a kustomization there.",
         action: "Check that your controller builds kustomizations.",
     }
 

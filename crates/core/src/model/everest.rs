@@ -2,7 +2,7 @@
 //! change belongs in its own objects.
 
 use crate::model::backup::Storage;
-use crate::model::deployer::Deployer;
+use crate::model::deployer::{Deployer, EVEREST_GROUP};
 
 /// Describes the failover, with the values of `target` if it is an S3 storage. Returns `None` for
 /// another deployer.
@@ -10,18 +10,19 @@ pub fn everest_advice(deployer: &Deployer, target: Option<&Storage>) -> Option<S
     let Deployer::Owner { group, kind, name } = deployer else {
         return None;
     };
-    if group != "everest.percona.com" {
-        return None;
-    }
+    (group == EVEREST_GROUP).then(|| describe_failover(&format!("{kind} `{name}`"), target))
+}
 
+/// `owner` names the `DatabaseCluster`.
+pub(crate) fn describe_failover(owner: &str, target: Option<&Storage>) -> String {
     let storage = target
         .and_then(describe_fields)
         .unwrap_or_else(|| "for another server".to_owned());
-    Some(format!(
-        "to fail over, add a BackupStorage {storage}. In {kind} `{name}`, rename each schedule, set \
+    format!(
+        "to fail over, add a `BackupStorage` {storage}. In {owner}, rename each schedule, set \
          its `backupStorageName`, and set `pitr.enabled: false`. After a full backup, move `pitr` \
-         there too and enable it again. Keep the old BackupStorage"
-    ))
+         there too and enable it again. Keep the old storage"
+    )
 }
 
 fn describe_fields(storage: &Storage) -> Option<String> {
