@@ -7,7 +7,7 @@ pub(crate) mod metrics;
 use jiff::tz::TimeZone;
 use serde_json::{Value, json};
 
-use crate::support::exit_code::EXTERNAL;
+use crate::support::exit_code::{EXTERNAL, FOUND, SUCCESS};
 use crate::support::readiness::{checks_in_state, site_entry};
 use crate::support::stored_backup::{chunk_key, gtid_cache};
 use crate::support::two_sites::SITES;
@@ -24,6 +24,7 @@ pub(crate) fn finds_each_problem_and_raises_no_false_alarm(testbed: &Testbed) {
     let mut env = CheckEnv::start(testbed);
     missing_and_late_backups(&env);
     healthy_setup(&env);
+    cluster_of_another_tool(&env);
     broken_backups(&env);
     live_edits(&env);
     unusable_storage(&mut env);
@@ -37,6 +38,28 @@ pub(crate) fn finds_each_problem_and_raises_no_false_alarm(testbed: &Testbed) {
     let report = env.check("--to nas", EXTERNAL);
     assert_eq!(site_entry(&report, "us")["restore"], "cannot-tell");
     assert_eq!(site_entry(&report, "eu")["state"], "ready");
+}
+
+/// The account has no binding in the namespace of this cluster.
+fn cluster_of_another_tool(env: &CheckEnv<'_>) {
+    let manifest = env
+        .sites
+        .repo
+        .read("us/db.yaml")
+        .replace("namespace: shop", "namespace: blog");
+    env.us.create_namespace("blog").unwrap();
+    let create = ["create", "--field-manager=Terraform", "-f", "-"];
+    env.us.kubectl_with_input(&create, &manifest).unwrap();
+
+    let report = env.check("", FOUND);
+    let entry = report["clusters"][0].to_string();
+    for expected in ["us blog/db", "`Terraform`", "backup-missing"] {
+        assert!(entry.contains(expected), "{entry}");
+    }
+    assert!(!entry.contains("cannot-tell"), "{entry}");
+    env.check("--exclude blog/db", SUCCESS);
+
+    env.us.kubectl(&["delete", "pxc/db", "-n", "blog"]).unwrap();
 }
 
 fn missing_and_late_backups(env: &CheckEnv<'_>) {
