@@ -50,12 +50,19 @@ fn ask(source: &FoundSource, prompt: Prompt<'_>) -> Option<Declaration> {
 fn declare_deployed(source: &FoundSource, prompt: Prompt<'_>) -> Option<Declaration> {
     match &source.kind {
         SourceKind::Root { cluster, .. } => Some(Declaration::DeployedRoot(cluster.root.clone())),
-        SourceKind::Values(_) => ask_for_release(source, prompt).map(Declaration::Release),
-        SourceKind::OtherTool(_) => None,
+        SourceKind::Values(_) => ask_for_release(source, None, prompt).map(Declaration::Release),
+        SourceKind::OtherTool { entry, .. } => {
+            let version = entry.as_ref()?.chart_version.as_deref();
+            ask_for_release(source, version, prompt).map(Declaration::Release)
+        }
     }
 }
 
-fn ask_for_release(source: &FoundSource, prompt: Prompt<'_>) -> Option<HelmValuesEntry> {
+fn ask_for_release(
+    source: &FoundSource,
+    chart_version: Option<&str>,
+    prompt: Prompt<'_>,
+) -> Option<HelmValuesEntry> {
     let question = "Its Helm release, as NAMESPACE/NAME";
     let mut text = question.to_owned();
     loop {
@@ -66,7 +73,10 @@ fn ask_for_release(source: &FoundSource, prompt: Prompt<'_>) -> Option<HelmValue
         let entry = match source.live_release().map(|live| &live.entry) {
             // The live release also shows the version of the chart.
             Some(live) if live.namespace == namespace && live.release == name => live.clone(),
-            _ => HelmValuesEntry::new(&source.path, name, namespace),
+            _ => HelmValuesEntry {
+                chart_version: chart_version.map(str::to_owned),
+                ..HelmValuesEntry::new(&source.path, name, namespace)
+            },
         };
         match entry.validate() {
             Ok(()) => return Some(entry),

@@ -74,10 +74,20 @@ pub(super) fn find_sources(
             is_in_use: source.expects_drift,
         });
     }
-    found.extend(other_tools.into_iter().map(|cluster| FoundSource {
-        path: cluster.file.clone(),
-        kind: SourceKind::OtherTool(format!("leeward cannot change {cluster}")),
-        is_in_use: cluster.is_deployed,
+    found.extend(other_tools.into_iter().map(|cluster| {
+        FoundSource {
+            path: cluster
+                .settings_files
+                .last()
+                .filter(|_| cluster.helm_values_entry.is_some())
+                .unwrap_or(&cluster.file)
+                .clone(),
+            kind: SourceKind::OtherTool {
+                description: format!("leeward cannot change {cluster}"),
+                entry: cluster.helm_values_entry.clone(),
+            },
+            is_in_use: cluster.is_deployed,
+        }
     }));
     Ok(found)
 }

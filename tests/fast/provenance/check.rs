@@ -44,3 +44,17 @@ fn a_tool_that_records_no_files_passes_and_a_contradiction_fails() {
 
     assert_eq!(source_states(&world, &[]), ["ready", "not-ready"]);
 }
+
+#[test]
+fn not_watched_leaves_out_only_clusters_without_a_source() {
+    let world = World::with_live_flux(CONTEXTS);
+    world.us.put(installed_by_helm("wiki", "wiki"));
+    let count_clusters = || {
+        let report = world.repo.leeward(&["check", "--format", "json"]).json();
+        report["clusters"].as_array().unwrap().len()
+    };
+    assert_eq!(count_clusters(), 3);
+
+    world.configure("notWatched: [shop]\n");
+    assert_eq!(count_clusters(), 2);
+}

@@ -81,9 +81,9 @@ impl UnmanagedCluster {
             ClusterOrigin::Fragment | ClusterOrigin::Spec(_) => return None,
             ClusterOrigin::Chart(_) | ClusterOrigin::Values | ClusterOrigin::Template(_) => {
                 format!(
-                    "name the release in leeward.yaml with `helmValues: [{}]`, or add `{}` \
+                    "name the release in leeward.yaml with `{}`, or add `{}` \
                  if there is none",
-                    self.helm_values_entry.as_ref()?,
+                    Declaration::Release(self.helm_values_entry.clone()?),
                     Declaration::NotCluster(self.settings_files.last()?.clone())
                 )
             }

@@ -6,6 +6,7 @@ use super::classify::Tool;
 use super::classify::helm_markers::PXC_CHART;
 use super::read_error::UnreadableFile;
 use crate::model::backup::BackupSpec;
+use crate::model::config::HelmValuesEntry;
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
 use crate::model::selector::Selector;
@@ -67,7 +68,7 @@ pub struct UnmanagedCluster {
     pub tool: Option<Tool>,
     /// The entry of `helmValues` with which leeward could change the cluster.
     #[doc(hidden)]
-    pub helm_values_entry: Option<String>,
+    pub helm_values_entry: Option<HelmValuesEntry>,
     /// Whether Git shows that `file` is deployed, so that `notClusters` has no effect on it.
     #[doc(hidden)]
     pub is_deployed: bool,

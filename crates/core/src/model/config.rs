@@ -22,6 +22,9 @@ use crate::suggestion::{Subcommand, SuggestedCommand};
 
 pub const CONFIG_FILE_NAMES: [&str; 2] = ["leeward.yaml", "leeward.yml"];
 
+/// Stand for the release and the namespace in a suggested entry of `helmValues`.
+pub(super) const RELEASE_PLACEHOLDERS: [&str; 2] = ["NAME", "NAMESPACE"];
+
 /// Each listed target is rehearsed and probed for each cluster.
 const MAX_ORDERED_TARGETS: usize = 64;
 
@@ -86,6 +89,10 @@ pub struct Config {
     /// has no effect on what a Flux or Argo CD object in the repository deploys.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub not_clusters: Vec<String>,
+    /// Live clusters that `check` and `advance` leave out, as `NAMESPACE` or `NAMESPACE/NAME`. An
+    /// entry has no effect on a cluster that leeward can change.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub not_watched: BTreeSet<String>,
     /// The keys of `clusters`, indexed by [`Self::parse`].
     #[serde(skip)]
     selectors: SelectorIndex,
@@ -146,6 +153,12 @@ impl HelmValuesEntry {
             chart_version: None,
             inherits: Vec::new(),
         }
+    }
+
+    /// Returns an entry whose release and namespace the user has to fill in.
+    pub(crate) fn with_placeholders(file: &RepoPath) -> Self {
+        let [release, namespace] = RELEASE_PLACEHOLDERS;
+        Self::new(file, release, namespace)
     }
 
     #[doc(hidden)]
@@ -223,6 +236,19 @@ impl Config {
                 .map_err(|failure| with_context(&format!("helmValues[{index}]"), failure))?;
         }
 
+        for part in config
+            .not_watched
+            .iter()
+            .flat_map(|entry| entry.splitn(2, '/'))
+        {
+            parse_object_name("name", part).map_err(|failure| {
+                with_context(
+                    "notWatched",
+                    failure.hint("write `NAMESPACE` or `NAMESPACE/NAME`"),
+                )
+            })?;
+        }
+
         config.validate_target_order()?;
         config.sources = DeclaredSources::parse(&config.deployed_roots, &config.not_clusters)?;
         config.selectors = SelectorIndex::new(config.clusters.keys());
@@ -266,6 +292,13 @@ impl Config {
     #[doc(hidden)]
     pub fn sources(&self) -> &DeclaredSources {
         &self.sources
+    }
+
+    /// Returns false for a live cluster that `notWatched` names.
+    #[doc(hidden)]
+    pub fn watches(&self, namespace: &str, name: &str) -> bool {
+        !self.not_watched.contains(namespace)
+            && !self.not_watched.contains(&format!("{namespace}/{name}"))
     }
 
     /// Returns whether `targetOrder` chooses among the targets.

@@ -5,7 +5,7 @@ use std::fmt;
 
 use serde_json::{Value, json};
 
-use crate::model::config::HelmValuesEntry;
+use crate::model::config::{HelmValuesEntry, RELEASE_PLACEHOLDERS};
 use crate::model::path::RepoPath;
 
 /// An item of a top-level list. It is displayed as one line of YAML.
@@ -48,18 +48,24 @@ impl Declaration {
             .collect()
     }
 
-    /// A JSON string is also a quoted YAML scalar.
     fn item_text(&self) -> String {
-        match self.item() {
-            Value::Object(fields) => {
-                let fields: Vec<String> = fields
-                    .iter()
-                    .map(|(name, value)| format!("{name}: {value}"))
-                    .collect();
-                format!("{{{}}}", fields.join(", "))
-            }
-            item => item.to_string(),
+        // A JSON string is also a quoted YAML scalar.
+        let item = self.item();
+        if !item.is_object() {
+            return item.to_string();
         }
+
+        let format_field = |name: &str| match item.get(name)? {
+            Value::String(text) if RELEASE_PLACEHOLDERS.contains(&text.as_str()) => {
+                Some(format!("{name}: {text}"))
+            }
+            value => Some(format!("{name}: {value}")),
+        };
+        let fields: Vec<String> = ["file", "release", "namespace", "chartVersion"]
+            .into_iter()
+            .filter_map(format_field)
+            .collect();
+        format!("{{{}}}", fields.join(", "))
     }
 }
 

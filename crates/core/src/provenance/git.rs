@@ -112,7 +112,7 @@ fn unknown_release(source: &Source<'_>) -> Finding {
         "Git does not show which release reads `{file}`: assuming a single one, of Percona's chart. The \
          cluster's name is unknown, so its id and its new backup folders come from that path"
     );
-    let entry = HelmValuesEntry::new(file, "NAME", "NAMESPACE");
+    let entry = HelmValuesEntry::with_placeholders(file);
     Finding::warn(ids::HELM_RELEASE_ASSUMED, message).hint(release_hint(&entry))
 }
 

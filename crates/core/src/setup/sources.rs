@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::model::cluster::ClusterId;
+use crate::model::config::HelmValuesEntry;
 use crate::model::path::RepoPath;
 use crate::provenance::{Assumption, Basis, Declaration, LiveRelease, Provenance};
 
@@ -24,15 +25,19 @@ pub enum SourceKind {
     },
     /// A values file without a known release.
     Values(Provenance),
-    /// The input of a tool that leeward cannot change, with its description.
-    OtherTool(String),
+    /// The input of a tool that leeward cannot change.
+    OtherTool {
+        description: String,
+        /// The entry with which leeward could change it, once it has the name of the release.
+        entry: Option<HelmValuesEntry>,
+    },
 }
 
 impl FoundSource {
     pub fn cluster(&self) -> Option<&ClusterId> {
         match &self.kind {
             SourceKind::Root { cluster, .. } => Some(cluster),
-            SourceKind::Values(_) | SourceKind::OtherTool(_) => None,
+            SourceKind::Values(_) | SourceKind::OtherTool { .. } => None,
         }
     }
 
@@ -41,7 +46,7 @@ impl FoundSource {
             SourceKind::Root { provenance, .. } | SourceKind::Values(provenance) => {
                 Some(provenance)
             }
-            SourceKind::OtherTool(_) => None,
+            SourceKind::OtherTool { .. } => None,
         }
     }
 
@@ -50,7 +55,7 @@ impl FoundSource {
             SourceKind::Root { provenance, .. } | SourceKind::Values(provenance) => {
                 provenance.evidence()
             }
-            SourceKind::OtherTool(description) => description,
+            SourceKind::OtherTool { description, .. } => description,
         }
     }
 

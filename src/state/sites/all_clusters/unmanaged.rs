@@ -76,7 +76,10 @@ impl SiteListing {
             let mut candidates = cluster.candidates.iter();
             candidates.any(|id| managed.contains(id) && is_read_here(id))
         };
-        let selected = select_unmanaged(&all.sites, is_managed);
+        let mut selected = select_unmanaged(&all.sites, is_managed);
+        for (_, clusters) in &mut selected {
+            clusters.retain(|cluster| config.watches(&cluster.namespace, &cluster.name));
+        }
         let by_site = parallel::map(&selected, |(site, clusters)| {
             read_backups(connections, site, clusters)
         });
@@ -96,7 +99,10 @@ impl SiteListing {
                     }),
                 }));
         }
-        listing.is_complete = has_all_sites && listing.unlisted.is_empty() && all.notes.is_empty();
+        listing.is_complete = has_all_sites
+            && config.not_watched.is_empty()
+            && listing.unlisted.is_empty()
+            && all.notes.is_empty();
         listing.notes = all.notes;
         listing.notes.extend(describe_absent(config, &all.sites));
         Ok(listing)

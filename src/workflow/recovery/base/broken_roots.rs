@@ -60,6 +60,7 @@ impl PlanContext<'_> {
                 source.failure().is_some() || matches!(source.reason, UnreadReason::HelmCharts(_))
             })
             .filter(|source| !reported.contains(&source.name))
+            .filter(|source| !source.may_name_live_cluster(&self.config))
             .map(UnreadSource::to_finding)
             .collect()
     }

@@ -16,6 +16,7 @@ use crate::discovery::documents::items;
 use crate::discovery::read_error::UnreadableFile;
 use crate::discovery::unmanaged::{ClusterOrigin, UnmanagedCluster};
 use crate::model::backup::BackupSpec;
+use crate::model::config::HelmValuesEntry;
 use crate::model::helm::values::merge_release;
 use crate::model::helm::version::ChartVersion;
 use crate::model::json_pointer;
@@ -305,7 +306,7 @@ impl Release {
         values: &Value,
         pointer: &str,
         chart: Option<&LocalChart>,
-    ) -> Option<String> {
+    ) -> Option<HelmValuesEntry> {
         let installation = &self.installation;
         if installation.name.is_some()
             || installation.object.is_some()
@@ -320,7 +321,7 @@ impl Release {
             .layers
             .iter()
             .rfind(|layer| layer.values.pointer(pointer).is_some())?;
-        let file = Value::from(self.file_of(layer.slot.as_ref()?).as_str());
+        let file = self.file_of(layer.slot.as_ref()?);
         let key = pointer.strip_suffix(BACKUP_POINTER)?;
         let version = match chart {
             Some(chart) if chart.is_percona_copy && key == TOP_POINTER => &chart.version,
@@ -335,13 +336,10 @@ impl Release {
         };
         ChartVersion::resolve(version.as_deref())?;
 
-        let mut fields = vec![format!("file: {file}, release: NAME, namespace: NAMESPACE")];
-        fields.extend(
-            version
-                .as_deref()
-                .map(|version| format!("chartVersion: {}", Value::from(version))),
-        );
-        Some(format!("{{{}}}", fields.join(", ")))
+        Some(HelmValuesEntry {
+            chart_version: version.clone(),
+            ..HelmValuesEntry::with_placeholders(file)
+        })
     }
 
     /// Finds the clusters in the merged `values`.
