@@ -40,12 +40,7 @@ impl FailoverCheck<'_> {
         } = self.rehearsed;
         let spec = &cluster.backup;
 
-        let plan_command = self
-            .checker
-            .request
-            .plan_command()
-            .flag(Flag::CLUSTER, &cluster.id);
-        let source = check_source(&self.rehearsed.provenance, &plan_command);
+        let source = check_source(&self.rehearsed.provenance);
         if source.state.is_problem() {
             return vec![source.skip_dependent(CheckKind::Plan), source];
         }

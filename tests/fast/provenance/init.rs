@@ -134,7 +134,7 @@ fn a_named_site_is_watched_although_leeward_can_change_none_of_its_clusters() {
         "{refused:?}"
     );
 
-    world.repo.leeward(&["init", "--context", "us"]).success();
+    Run::from_command(&mut world.repo.shell_command("leeward init --context us")).success();
 
     assert_eq!(
         world.settings()["clusters"],

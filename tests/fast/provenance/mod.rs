@@ -1,6 +1,7 @@
 //! Tests who deploys a cluster, with two sites whose controllers are not in Git.
 
 mod check;
+mod decoys;
 mod init;
 mod plans;
 

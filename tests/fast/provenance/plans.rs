@@ -55,17 +55,10 @@ impl World {
 }
 
 #[test]
-fn an_assumption_opens_the_pull_request_until_it_is_declared() {
+fn an_assumption_is_stated_until_it_is_declared() {
     let world = World::with_live_flux(NO_CONTEXTS);
-    for flags in [&[][..], &["--cluster", "us:shop/db"]] {
-        let body = world
-            .repo
-            .leeward(&[&["plan", "--format", "markdown"], flags].concat())
-            .success()
-            .stdout;
-        let first_screen = body.split("<details>").next().unwrap();
-        assert!(first_screen.contains("deploys `us`: assuming"), "{body}");
-    }
+    assert_eq!(world.assumptions(&[]).len(), 2);
+    assert_eq!(world.assumptions(&["--cluster", "us:shop/db"]).len(), 1);
 
     world.configure("deployedRoots: [./eu/]\n");
     let assumptions = world.assumptions(&[]);
@@ -216,4 +209,23 @@ fn a_script_that_bypasses_the_kustomization_is_named() {
 
     world.eu.put(applied_by("kubectl"));
     world.assert_contradicted(&["--context", "eu"], "kubectl apply -k");
+}
+
+#[test]
+fn the_manual_plan_of_a_refusal_does_not_name_the_wrong_source() {
+    let world = World::with_live_flux(CONTEXTS);
+    world.us.put(installed_by_helm("db", "db"));
+    let refused = world.repo.leeward(&["propose", "--format", "json"]).json();
+    let hint = refused["clusters"][1]["findings"][0]["hint"]
+        .as_str()
+        .unwrap();
+
+    let args: Vec<&str> = hint
+        .split(' ')
+        .skip(1)
+        .chain(["--format", "json"])
+        .collect();
+    let manual = world.repo.leeward(&args).success().json();
+
+    assert_eq!(manual["manual"][0]["files"], json!([]), "{manual:#}");
 }

@@ -220,11 +220,17 @@ impl Root {
         let candidates =
             self.to_resource_entries(&[&self.manifests[..], &self.possible_manifests[..]].concat());
         let message = format!("cannot tell what is applied from `{folder}` today: {reason}");
-        let hint = format!(
+        let mut hint = format!(
             "commit a kustomization.yaml in `{folder}` that lists exactly what is deployed from \
              there; the candidates are `resources: {}`",
             serde_json::json!(candidates)
         );
+        if self.owner.is_none() {
+            let entry = Declaration::NotCluster(folder.clone());
+            hint = format!(
+                "if nothing deploys the folder, add `{entry}` to leeward.yaml; otherwise {hint}"
+            );
+        }
         Some(refused(message).hint(hint))
     }
 
@@ -237,16 +243,22 @@ impl Root {
             return Some(refusal);
         }
 
-        let message = match &self.owner {
-            Some(owner) => format!(
-                "`{}` has no kustomization: {} `{}` applies its manifests as they are",
-                self.path, owner.controller, owner.display_name
-            ),
-            None => format!(
+        let Some(owner) = &self.owner else {
+            let message = format!(
                 "`{}` has no kustomization, and no Flux or Argo CD object in the repository deploys it",
                 self.path
-            ),
+            );
+            return Some(refused(message).hint(format!(
+                "only if Flux or Argo CD deploys this folder, add {}. `kubectl apply -f` would ignore that commit: \
+                 then edit the manifest as `plan --manual` shows",
+                Flag::CREATE_KUSTOMIZATION.name()
+            )));
         };
+
+        let message = format!(
+            "`{}` has no kustomization: {} `{}` applies its manifests as they are",
+            self.path, owner.controller, owner.display_name
+        );
 
         Some(refused(message).hint(Hint::switch(Flag::CREATE_KUSTOMIZATION)))
     }
@@ -255,8 +267,8 @@ impl Root {
 /// Says how to recover a cluster in `folder`, whose manifest `script` applies without kustomize.
 pub(super) fn script_advice(script: &RepoPath, folder: &RepoPath) -> String {
     format!(
-        "commit a kustomization.yaml in `{folder}` and make `{script}` deploy it with `kubectl apply \
-         -k`, or edit the manifest as `plan --manual` shows; if the script is not used, add \
+        "commit a kustomization.yaml in `{folder}` that lists what `{script}` applies and deploy it with \
+         `kubectl apply -k`, or edit the manifest as `plan --manual` shows; if the script is not used, add \
          `{}` to leeward.yaml",
         Declaration::NotCluster(script.clone())
     )

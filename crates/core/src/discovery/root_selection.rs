@@ -8,6 +8,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::classify::helm_markers::may_pass_values;
 use super::folder_sync::FolderSync;
 use super::scan::ClusterFile;
 use super::{CreatedKustomization, IncidentFile, IndexedTree, Root, plain};
@@ -280,8 +281,8 @@ impl<'a> RootSelection<'a> {
     }
 
     /// Adds the files of Helm values. One without a known release may be only an example, so it
-    /// counts only if there is no other cluster, or if it has an incident.
-    fn add_values_files(&mut self) {
+    /// counts only if nothing else creates a cluster, or if it has an incident.
+    fn add_values_files(&mut self) -> anyhow::Result<()> {
         let tree = self.tree;
         let (assumed, named): (Vec<Root>, Vec<Root>) = (tree.releases.keys())
             .filter_map(|path| tree.values_root(path))
@@ -309,11 +310,25 @@ impl<'a> RootSelection<'a> {
             files.any(|file| tree.assumed_names.covers(&file.path))
         };
 
-        let assumed = (assumed.into_iter())
-            .filter(|root| !has_other_clusters || has_incident(root) || is_name_in_use(root));
+        let installers = if assumed.is_empty() {
+            Vec::new()
+        } else {
+            tree.read_chart_installers()?
+        };
+        let may_be_installed = |root: &Root| {
+            let name = format!("{}.", root.path.name());
+            installers.is_empty() || installers.iter().any(|text| may_pass_values(text, &name))
+        };
+
+        let assumed = assumed.into_iter().filter(|root| {
+            (!has_other_clusters && may_be_installed(root))
+                || has_incident(root)
+                || is_name_in_use(root)
+        });
         for root in named.into_iter().chain(assumed) {
             self.roots.insert(root.path.clone(), root);
         }
+        Ok(())
     }
 
     /// Returns the root at `folder`, adding it if necessary. Returns `None` if it is skipped as
@@ -364,7 +379,7 @@ impl<'a> RootSelection<'a> {
         self.unreached_manifests
             .retain(|file| !self.unreadable_roots.contains_key(&file.parent()));
         self.add_unreached_folders()?;
-        self.add_values_files();
+        self.add_values_files()?;
         for root in self.roots.values_mut() {
             self.tree.complete_root(root);
         }

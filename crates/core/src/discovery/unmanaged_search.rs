@@ -75,6 +75,24 @@ impl IndexedTree<'_> {
         Ok(clusters)
     }
 
+    /// Returns the text of each script or program that installs Percona's chart.
+    pub(super) fn read_chart_installers(&self) -> anyhow::Result<Vec<String>> {
+        let mut texts = Vec::new();
+        for file in self
+            .scan
+            .tool_files
+            .keys()
+            .filter(|file| !self.usage().is_excluded(file))
+        {
+            texts.extend(
+                self.scan
+                    .read_source(file)?
+                    .filter(|text| installs_chart(text)),
+            );
+        }
+        Ok(texts)
+    }
+
     fn manifest_clusters(
         &self,
         file: &RepoPath,

@@ -20,7 +20,7 @@ impl Plan {
 
         for planned in &mut self.clusters {
             match provenances.get(&planned.cluster.id) {
-                Some(Provenance::Contradicted(finding)) => {
+                Some(Provenance::Contradicted(contradiction)) => {
                     let level = if is_first_stage {
                         Level::Refuse
                     } else {
@@ -30,7 +30,7 @@ impl Plan {
                         0,
                         Finding {
                             level,
-                            ..finding.clone()
+                            ..contradiction.refusal.clone()
                         },
                     );
                     planned.findings.sort_by_key(|finding| finding.level);

@@ -48,7 +48,7 @@ pub(super) fn examine(
         }
     }
     let Some(sync) = sync_of_root.or(syncs.first()) else {
-        return Ok(LiveEvidence::Contradicts(source.refusal(&format!(
+        return Ok(LiveEvidence::other_source(source.refusal(&format!(
             "the live `{id}` applies no folder of a repository"
         ))));
     };
@@ -115,18 +115,18 @@ impl AppliedPath<'_> {
                 return LiveEvidence::Doubtful(fact);
             }
             let hint = format!(
-                "run leeward in that repository; only if it mirrors or includes this folder, add `{}` to leeward.yaml",
+                "propose the change in that repository; only if it mirrors or includes this folder, add `{}` to leeward.yaml",
                 Declaration::DeployedRoot(source.root.path.clone())
             );
-            return LiveEvidence::Contradicts(source.refusal(&fact).hint(hint));
+            return LiveEvidence::other_source(source.refusal(&fact).hint(hint));
         }
         if !applies_root {
-            return LiveEvidence::Contradicts(source.refusal(&fact));
+            return LiveEvidence::other_source(source.refusal(&fact));
         }
         if let Some(field) = sync.forced_plain_by() {
             let reason =
                 format!("the live `{owner}` builds no kustomization, because it has `{field}`");
-            return LiveEvidence::Contradicts(source.refusal(&reason));
+            return LiveEvidence::ignores_overlay(source.refusal(&reason));
         }
 
         if let Some(field) = sync.overriding_field() {

@@ -1,13 +1,13 @@
 //! What a site shows about the source of a cluster.
 
-use super::LiveRelease;
+use super::{Contradiction, LiveRelease};
 use crate::model::finding::Finding;
 use crate::model::object::ObjectId;
 
 pub(super) enum LiveEvidence {
     Confirms(String),
     /// Something else deploys the cluster.
-    Contradicts(Finding),
+    Contradicts(Contradiction),
     /// The site has no cluster like the one that the source builds.
     Missing(String),
     /// The live cluster fits the source, but its tool does not record which files it has read.
@@ -18,4 +18,17 @@ pub(super) enum LiveEvidence {
     Unread(ObjectId),
     /// Exactly one release has the settings of the values file.
     Release(Box<LiveRelease>),
+}
+
+impl LiveEvidence {
+    pub(super) fn other_source(refusal: Finding) -> Self {
+        Self::Contradicts(refusal.into())
+    }
+
+    pub(super) fn ignores_overlay(refusal: Finding) -> Self {
+        Self::Contradicts(Contradiction {
+            refusal,
+            is_applied_as_is: true,
+        })
+    }
 }

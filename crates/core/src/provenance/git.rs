@@ -1,6 +1,6 @@
 //! Decides what Git and `leeward.yaml` prove about a source.
 
-use super::{Assumption, Basis, Declaration, Provenance, Source};
+use super::{Assumption, Basis, Contradiction, Declaration, Provenance, Source};
 use crate::model::config::HelmValuesEntry;
 use crate::model::finding::{Finding, Level, ids};
 use crate::model::helm::{Installer, Release};
@@ -9,6 +9,18 @@ use crate::model::object::Object;
 pub(super) fn decide(source: &Source<'_>) -> Provenance {
     if source.cluster.is_unnamed() {
         return assumed(unknown_release(source));
+    }
+
+    if source.root.is_plain()
+        && source.root.applying_script.is_some()
+        && let Some(failure) = source.root.conversion_refusal()
+    {
+        let refusal =
+            Finding::refuse(ids::SOURCE_CONTRADICTED, failure.message).optional_hint(failure.hint);
+        return Provenance::Contradicted(Contradiction {
+            refusal,
+            is_applied_as_is: true,
+        });
     }
 
     let proof = match source.release() {
@@ -67,7 +79,7 @@ fn prove_folder(source: &Source<'_>) -> Result<String, Finding> {
     }
     if source.is_plain() {
         let message = format!(
-            "nothing in this repository deploys `{folder}`: assuming that all its manifests are applied, \
+            "no Flux or Argo CD object in Git deploys `{folder}`: assuming that all its manifests are applied, \
              by a tool that builds kustomizations (not `kubectl apply -f`, nor Argo CD with `source.directory`)"
         );
         return Err(Finding::warn(ids::CONTROLLER_ASSUMED, message));

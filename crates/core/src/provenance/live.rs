@@ -28,7 +28,7 @@ pub(super) fn examine(source: &Source<'_>, live: LiveCluster<'_>) -> anyhow::Res
     Ok(if source.is_declared_root() {
         LiveEvidence::Doubtful(reason.to_owned())
     } else {
-        LiveEvidence::Contradicts(source.refusal(reason))
+        LiveEvidence::other_source(source.refusal(reason))
     })
 }
 
@@ -58,7 +58,7 @@ fn examine_manifest(
         {
             let hint = "deploy the folder with a kustomization and `kubectl apply -k`, or use `plan --manual`";
             let refusal = source.refusal("kubectl applies its files as they are");
-            LiveEvidence::Contradicts(refusal.hint(hint))
+            LiveEvidence::ignores_overlay(refusal.hint(hint))
         }
         Deployer::FieldManager(_) | Deployer::Unknown => fits(&deployer),
         _ => created_elsewhere(source, object, &deployer),
@@ -131,5 +131,5 @@ fn fits(deployer: &Deployer) -> LiveEvidence {
 
 fn created_elsewhere(source: &Source<'_>, object: &Value, deployer: &Deployer) -> LiveEvidence {
     let kind = object["kind"].as_str().unwrap_or("object");
-    LiveEvidence::Contradicts(source.refusal(&format!("the live {kind} comes from {deployer}")))
+    LiveEvidence::other_source(source.refusal(&format!("the live {kind} comes from {deployer}")))
 }

@@ -30,13 +30,9 @@ pub const ASSUMPTION_IDS: [&str; 4] = [
 /// The answer for one cluster.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Provenance {
-    Proven {
-        basis: Basis,
-        evidence: String,
-    },
+    Proven { basis: Basis, evidence: String },
     Assumed(Assumption),
-    /// Holds the refusal.
-    Contradicted(Finding),
+    Contradicted(Contradiction),
 }
 
 /// The origin of a proof.
@@ -58,14 +54,30 @@ pub struct Assumption {
     pub release: Option<Box<LiveRelease>>,
 }
 
+/// The reason why a commit of leeward would not reach the cluster.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Contradiction {
+    pub refusal: Finding,
+    /// Whether the files are applied as they are, so that only an overlay has no effect.
+    pub is_applied_as_is: bool,
+}
+
+impl From<Finding> for Contradiction {
+    fn from(refusal: Finding) -> Self {
+        Self {
+            refusal,
+            is_applied_as_is: false,
+        }
+    }
+}
+
 impl Provenance {
     /// Returns the reason for the answer.
     pub fn evidence(&self) -> &str {
         match self {
             Self::Proven { evidence, .. } => evidence,
-            Self::Assumed(Assumption { finding, .. }) | Self::Contradicted(finding) => {
-                &finding.message
-            }
+            Self::Assumed(assumption) => &assumption.finding.message,
+            Self::Contradicted(contradiction) => &contradiction.refusal.message,
         }
     }
 }
@@ -96,18 +108,20 @@ impl Source<'_> {
         };
 
         Ok(match (git::decide(self), evidence) {
-            (_, LiveEvidence::Contradicts(finding)) => Provenance::Contradicted(finding),
             (Provenance::Assumed(assumption), evidence) => self.settle(assumption, evidence),
+            (_, LiveEvidence::Contradicts(contradiction)) => {
+                Provenance::Contradicted(contradiction)
+            }
             // The proof may be out of date.
-            (proven, LiveEvidence::Doubtful(doubt)) => {
-                let message = format!("{}, but {doubt}", proven.evidence());
+            (Provenance::Proven { evidence, .. }, LiveEvidence::Doubtful(doubt)) => {
+                let message = format!("{evidence}, but {doubt}");
                 Provenance::Assumed(Assumption {
                     finding: Finding::warn(ids::SOURCE_ASSUMED, message),
                     is_unprovable: true,
                     release: None,
                 })
             }
-            (proven, _) => proven,
+            (from_git, _) => from_git,
         })
     }
 
@@ -119,13 +133,15 @@ impl Source<'_> {
                     evidence,
                 };
             }
-            LiveEvidence::Contradicts(finding) => return Provenance::Contradicted(finding),
+            LiveEvidence::Contradicts(contradiction) => {
+                return Provenance::Contradicted(contradiction);
+            }
             LiveEvidence::Missing(reason) => {
                 let hint = format!(
                     "name the context that runs it; if there is none, add `{}` to leeward.yaml",
                     Declaration::NotCluster(self.path().clone())
                 );
-                return Provenance::Contradicted(self.refusal(&reason).hint(hint));
+                return Provenance::Contradicted(self.refusal(&reason).hint(hint).into());
             }
             LiveEvidence::Fits(remark) => {
                 assumption.is_unprovable = true;

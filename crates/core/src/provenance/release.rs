@@ -49,7 +49,9 @@ pub(super) fn examine(source: &Source<'_>, candidates: &[&ClusterState]) -> Live
                 source.path()
             );
             let hint = "if only one reads it, name that release under `helmValues` in leeward.yaml; otherwise use `plan --manual`";
-            LiveEvidence::Contradicts(Finding::refuse(ids::SOURCE_CONTRADICTED, message).hint(hint))
+            LiveEvidence::other_source(
+                Finding::refuse(ids::SOURCE_CONTRADICTED, message).hint(hint),
+            )
         }
     }
 }

@@ -13,7 +13,6 @@ use crate::model::live::ReadResult;
 use crate::model::object::ObjectId;
 use crate::model::observed::ClusterState;
 use crate::model::path::RepoPath;
-use crate::suggestion::{Flag, Hint};
 
 /// The facts that all sources of one commit share.
 pub struct RepositoryFacts<'a> {
@@ -156,9 +155,9 @@ impl<'a> Source<'a> {
 
     pub(super) fn refusal(&self, reason: &str) -> Finding {
         let message = format!(
-            "a change to `{}` would move no backup: {reason}",
+            "leeward's commit for `{}` would move no backup: {reason}",
             self.path()
         );
-        Finding::refuse(ids::SOURCE_CONTRADICTED, message).hint(Hint::switch(Flag::MANUAL))
+        Finding::refuse(ids::SOURCE_CONTRADICTED, message)
     }
 }

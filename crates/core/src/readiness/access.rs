@@ -83,7 +83,7 @@ fn suggest_fix(suspect: &Suspect, storage: &Storage) -> String {
             "put the server's CA into the Secret that `ca` of the target, or `s3.caBundle` of the storage, names"
         }
         (_, Remedy::Failover) => {
-            "start the server or correct its address; if only pods reach it, run leeward inside the site"
+            "start the server or correct its address; if only pods reach it, run the check inside the site"
         }
         _ => &suspect.advice.text,
     };

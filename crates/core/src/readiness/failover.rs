@@ -243,7 +243,7 @@ fn missing_target(storage: &Storage) -> CheckResult {
 
 /// The planner's hints are for `plan` and `propose`. `check` lacks their flags, and must not suggest
 /// opening an incident.
-pub(super) fn adapt_hint(id: &str, hint: Option<&Hint>, plan_command: &SuggestedCommand) -> Hint {
+fn adapt_hint(id: &str, hint: Option<&Hint>, plan_command: &SuggestedCommand) -> Hint {
     let plan = plan_command.clone();
     match hint {
         _ if id == ids::BUFFER_CAPACITY => {

@@ -1,13 +1,12 @@
 //! Judges whether a recovery would change the files that deploy the cluster.
 
-use super::failover::adapt_hint;
 use super::{CheckKind, CheckResult};
 use crate::model::finding::{Finding, Level};
 use crate::provenance::Provenance;
 use crate::suggestion::{Subcommand, SuggestedCommand};
 
 /// An assumed source passes only if its site was read, and cannot settle it.
-pub fn check_source(provenance: &Provenance, plan_command: &SuggestedCommand) -> CheckResult {
+pub fn check_source(provenance: &Provenance) -> CheckResult {
     let check = CheckKind::Source;
     match provenance {
         Provenance::Proven { evidence, .. } => check.ready(evidence),
@@ -17,11 +16,7 @@ pub fn check_source(provenance: &Provenance, plan_command: &SuggestedCommand) ->
         Provenance::Assumed(_) => check
             .not_checked("the source is only assumed")
             .hint(SuggestedCommand::leeward(Subcommand::Init)),
-        Provenance::Contradicted(finding) => check.failed_by(finding).hint(adapt_hint(
-            finding.id,
-            finding.hint.as_ref(),
-            plan_command,
-        )),
+        Provenance::Contradicted(contradiction) => check.failed_by(&contradiction.refusal),
     }
 }
 

@@ -5,9 +5,10 @@ use std::collections::BTreeSet;
 use super::live_backups::LiveBackups;
 use crate::model::cluster::ClusterId;
 use crate::model::incident::Action;
-use crate::provenance::Source;
+use crate::provenance::{Provenance, Source};
 use crate::state::provenance::Provenances;
-use crate::state::sites::Observations;
+use crate::state::sites::{Observations, access_for};
+use crate::suggestion::{Flag, SuggestedCommand};
 use crate::workflow::recovery::base::PlanContext;
 
 /// Uses a site only if `live` has already read the cluster there.
@@ -34,7 +35,51 @@ pub(crate) fn find_provenances(
 
     let nothing_read = Observations::default();
     let observations = live.observations().unwrap_or(&nothing_read);
-    state
+    let mut provenances = state
         .sites
-        .find_provenances(&sources, observations, &live.access())
+        .find_provenances(&sources, observations, &live.access())?;
+    for (id, provenance) in &mut provenances {
+        if let Provenance::Contradicted(contradiction) = provenance {
+            contradiction
+                .refusal
+                .hint
+                .get_or_insert_with(|| manual_plan_command(state, live, id).into());
+        }
+    }
+    Ok(provenances)
+}
+
+/// Returns whether the live cluster comes from other files than those of its namesake `id` in Git.
+pub(crate) fn has_other_source(state: &PlanContext, id: &ClusterId) -> anyhow::Result<bool> {
+    let ids = BTreeSet::from([id.clone()]);
+    let live = LiveBackups::new(state, &ids);
+    live.observation(id)?;
+    let provenance = find_provenances(state, &live, &ids)?.remove(id);
+    Ok(
+        matches!(provenance, Some(Provenance::Contradicted(contradiction)) if !contradiction.is_applied_as_is),
+    )
+}
+
+fn manual_plan_command(
+    state: &PlanContext,
+    live: &LiveBackups,
+    id: &ClusterId,
+) -> SuggestedCommand {
+    let mut access = access_for(&state.config, id, &live.access());
+    access.context = access.context.clone().or_else(|| access.current_context());
+
+    let request = state.request;
+    request
+        .plan_command(&request.repository)
+        .without(&[
+            Flag::ALL,
+            Flag::CLUSTER,
+            Flag::EXCLUDE,
+            Flag::CONTEXT,
+            Flag::KUBECONFIG,
+            Flag::CREATE_KUSTOMIZATION,
+        ])
+        .switch(Flag::MANUAL)
+        .flag(Flag::CLUSTER, id)
+        .append(&access.to_flags())
 }

@@ -18,6 +18,7 @@ use crate::plan::LiveRecords;
 use crate::state::sites::{check_identity, cluster_request};
 use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
 use crate::workflow::recovery::base::PlanContext;
+use crate::workflow::recovery::evidence::provenance::has_other_source;
 
 /// The number of characters of a cluster's UID in the name of its root.
 const UID_PREFIX_LENGTH: usize = 8;
@@ -210,9 +211,13 @@ fn load_cluster(
 
     let mut cluster = Cluster::from_partial_object(&id.root, &object, None)
         .with_context(|| format!("failed to read the live `{}`", id.namespaced_name()))?;
+    let source = match in_git {
+        Some(_) if has_other_source(state, id)? => None,
+        other => other,
+    };
     Ok(ManualCluster {
         records: LiveRecords::extract(&mut cluster)?,
-        definition: Definition::find(state, &object, in_git),
+        definition: Definition::find(state, &object, source),
         selector: in_git.map_or_else(|| id.namespaced_name(), |_| id.to_string()),
         object: object.value,
         cluster,

@@ -183,17 +183,31 @@ pub(crate) fn describe_conversions(state: &PlanContext, changes: &FileChanges) -
         .filter(|file| changes.contains_key(file));
     let roots = created.filter_map(|file| state.roots.get(&file.parent()));
     roots
-        .flat_map(|built| describe_conversion(&built.root))
+        .flat_map(|built| describe_conversion(&built.root, &built.built))
         .collect()
 }
 
-fn describe_conversion(root: &Root) -> Vec<Finding> {
+fn describe_conversion(root: &Root, built: &BuildOutput) -> Vec<Finding> {
     let folder = &root.path;
     let message = format!(
         "`{folder}` gets a kustomization that lists its manifests: \
          until cleanup, a manifest that is added, renamed or removed there needs the same change in `resources`"
     );
     let mut findings = vec![Finding::warn(ids::KUSTOMIZATION_CREATED, message)];
+
+    // Without a controller, the folder may hold manifests that people apply one at a time.
+    let mut object_ids = built.objects.iter().map(|built| &built.object.id);
+    let restore = object_ids.find(|id| id.kind == "PerconaXtraDBClusterRestore");
+    if let (None, Some(restore)) = (&root.owner, restore) {
+        let message = format!(
+            "the new kustomization lists `{restore}`: unless that object exists already, applying it erases the cluster's data"
+        );
+        let hint = format!("move its manifest out of `{folder}`, and propose again");
+        findings.insert(
+            0,
+            Finding::warn(ids::KUSTOMIZATION_CREATED, message).hint(hint),
+        );
+    }
 
     if let (None, Some(file)) = (&root.owner, root.find_json_manifests().next()) {
         let message = format!(

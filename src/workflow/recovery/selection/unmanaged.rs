@@ -5,6 +5,8 @@ use std::collections::BTreeSet;
 
 use crate::discovery::UnmanagedCluster;
 use crate::failure::{Failure, refused};
+use crate::model::config::Config;
+use crate::model::finding::ids;
 use crate::plan::selection::list_unmanaged;
 use crate::suggestion::{ArgumentValue, Flag, Hint, SuggestedCommand};
 use crate::workflow::recovery::base::PlanContext;
@@ -28,6 +30,15 @@ pub(crate) fn refuse_unmanaged(
     // In this case the hint has only the command.
     if clusters.iter().any(|cluster| cluster.needs_manual_plan()) {
         message = format!("{message}: {}", list_advice(&clusters));
+        if state.request.access.is_none() {
+            message.push_str(". Without a context, see docs/repositories.md#fail-over-by-hand");
+        }
+    }
+    let mut findings = state.findings.iter();
+    if let Some(ignored) = findings.find(|finding| finding.id == ids::CONFIG_UNCOMMITTED) {
+        message = format!("{message}. {}", ignored.message);
+    } else if state.config == Config::default() {
+        message.push_str(". A new leeward.yaml starts with `version: 1`, and has to be committed");
     }
     Some(refused(message).hint(manual_change_advice(state, &clusters)))
 }

@@ -27,7 +27,8 @@ pub(in crate::discovery) fn is_fragment(object: &Value) -> bool {
 
 pub(super) fn is_partial_spec(spec: &Value) -> bool {
     let has_nodes = spec.get("pxc").is_some_and(|nodes| {
-        nodes.get("volumeSpec").is_some() || spec.pointer("/backup/storages").is_some()
+        (nodes.get("volumeSpec").is_some() && nodes.get("size").is_some())
+            || spec.pointer("/backup/storages").is_some()
     });
     spec.is_object() && spec.get("crVersion").is_none() && !has_nodes
 }
@@ -73,6 +74,9 @@ fn collect(value: &Value, tool: &Tool, found: &mut Vec<EmbeddedCluster>) {
             tool: Tool::Everest,
             object: Some(Object::new(value.clone())),
         }),
+        // A list of partial objects that no known tool reads is a list of patches.
+        Value::Object(_)
+            if value["kind"] == PXC_KIND && *tool == Tool::Template && is_fragment(value) => {}
         Value::Object(fields) if value["kind"] == PXC_KIND && fields.contains_key("spec") => {
             found.push(EmbeddedCluster {
                 tool: tool.clone(),

@@ -23,6 +23,21 @@ static CHART_QUERY: LazyLock<Regex> = LazyLock::new(|| {
         .expect("the pattern is constant")
 });
 
+/// Matches the path of a values file whose last part is computed, in a command or in Terraform.
+static COMPUTED_PATH: LazyLock<Regex> = LazyLock::new(|| {
+    let argument = r"(?:-f|--values)[ =]+\S*\$[^/\s]*(?:\s|$)";
+    let function = r#"file\(\s*(?:[a-z]|"[^"]*\$\{[^"/]*")"#;
+    Regex::new(&format!(
+        r"{argument}|{function}|values *= *\[?\s*(?:var|local|each)\."
+    ))
+    .expect("the pattern is constant")
+});
+
+/// Returns whether a file that installs the chart may pass it the values file `name`.
+pub(in crate::discovery) fn may_pass_values(text: &str, name: &str) -> bool {
+    text.contains(name) || COMPUTED_PATH.is_match(text)
+}
+
 /// Returns whether a YAML file may have a release or backup values.
 pub(in crate::discovery) fn is_candidate(text: &str) -> bool {
     let markers = [

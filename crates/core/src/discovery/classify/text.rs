@@ -19,9 +19,12 @@ static KIND: LazyLock<Regex> =
     LazyLock::new(|| compile(r"(?-u)[Pp]erconaXtraD[Bb]Cluster(?:V1)?\b"));
 static KIND_FIELD: LazyLock<Regex> =
     LazyLock::new(|| compile(r#"(?-u)[Kk]ind[\\"']* *[:=] *[\\"']*PerconaXtraDBCluster\b"#));
-/// Matches a line that compares, declares or queries the kind.
+/// Matches a line that compares, declares or queries the kind, or has it in a sentence.
 static INSPECTION: LazyLock<Regex> = LazyLock::new(|| {
-    compile(r"(?-u)[=!]=|Cluster\{\}|^\s*(?:type|func|class|import|from|case)\b|\b(?:grep|sed|yq) ")
+    compile(concat!(
+        r"(?-u)[=!]=|Cluster\{\}|^\s*(?:type|func|class|import|from|case)\b|\b(?:grep|sed|yq) |",
+        r#"[\w"'`] ?PerconaXtraDBCluster [A-Za-z$%]"#
+    ))
 });
 /// Matches the name of a field or block that refers to objects without creating them.
 static REFERENCE: LazyLock<Regex> = LazyLock::new(|| {

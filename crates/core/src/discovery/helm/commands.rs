@@ -90,7 +90,10 @@ pub(super) fn add_releases(
         } else if named_inputs.contains(&inputs) {
             continue;
         }
+        // Without a name or a file, nothing shows that two scripts install the same release.
+        let script = (name.is_none() && inputs.0.is_empty()).then_some(&command.script);
         if seen.insert((
+            script,
             release.name.clone(),
             release.chart_name().map(str::to_owned),
             inputs,

@@ -472,7 +472,9 @@ pub(super) fn find_obstacle(values: &Value, pointer: &str) -> Option<String> {
 
     let storages = backup["storages"].as_object();
     if storages.is_none_or(serde_json::Map::is_empty) {
-        Some(format!("its values in Git have no `{path}.storages`"))
+        Some(format!(
+            "the values that were read have no `{path}.storages`"
+        ))
     } else if backup.to_string().contains("{{") {
         Some(format!("`{path}` has a template expression"))
     } else {

@@ -1,5 +1,5 @@
 //! Finds the file or folder that a word of a script names. A script is assumed to start in its own
-//! folder or at the top of the repository.
+//! folder or at the top of the repository, or else in a folder between them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -97,7 +97,11 @@ impl<'a> PathResolver<'a> {
         if matches!(word, "." | "./") {
             return BTreeSet::from([self.script.parent()]);
         }
-        self.find_in([self.script.parent(), RepoPath::default()], word)
+        let found = self.find_in([self.script.parent(), RepoPath::default()], word);
+        if !found.is_empty() {
+            return found;
+        }
+        self.find_in(self.script.ancestors(), word)
     }
 
     fn find_in(
