@@ -259,3 +259,17 @@ fn leftover_binlogs_stay_without_a_backup_or_with_an_unread_cluster() {
         assert!(finding.message.contains(reason), "{}", finding.message);
     }
 }
+
+#[test]
+fn a_rescue_warns_if_its_failback_would_be_refused() {
+    for case in [PlanCase::failover(), PlanCase::buffer()] {
+        case.assert_findings("failback-blocked", "");
+        case.patch_manifest("pitr: {resources: {requests: {cpu: 100m}}}")
+            .assert_findings(
+                "failback-blocked",
+                "warn: a failback will be refused until this is corrected: `pitr.resources` sets \
+                 no memory, which crashes the operator\n  \
+                 hint: resources.requests.memory",
+            );
+    }
+}
