@@ -210,25 +210,33 @@ impl Deployer {
 
     fn applied_objects(self, repo: &TestRepo) -> Vec<Value> {
         let has_kustomization = repo.path().join(FOLDER).join("kustomization.yaml").exists();
-        let is_top_level = |file: &str| !file.contains('/');
+        let is_top_level = |file: &str, _: &str| !file.contains('/');
 
         match self.tool {
-            Tool::KubectlApplyFile => read_manifests(repo, FOLDER, |file| file == "db.yaml"),
+            Tool::KubectlApplyFile => read_manifests(repo, FOLDER, |file, _| file == "db.yaml"),
             Tool::KubectlApplyFolder => read_manifests(repo, FOLDER, is_top_level),
-            Tool::RecursiveArgoCd(_) => read_manifests(repo, "apps", |_| true),
-            Tool::Flux if !has_kustomization => read_manifests(repo, FOLDER, |_| true),
+            Tool::RecursiveArgoCd(_) => {
+                read_manifests(repo, "apps", |_, text| is_read_by_argo(text))
+            }
+            Tool::Flux if !has_kustomization => read_manifests(repo, FOLDER, |_, _| true),
             Tool::ArgoCd(_) if !has_kustomization => read_manifests(repo, FOLDER, is_top_level),
             _ => build_root(repo, "main", FOLDER).into_values().collect(),
         }
     }
 }
 
-/// Reads files that a tool applies as they are. Each has to be an object that an API server takes.
-fn read_manifests(repo: &TestRepo, folder: &str, is_applied: fn(&str) -> bool) -> Vec<Value> {
+/// Argo CD skips a file that has its marker, or that is no Kubernetes object.
+fn is_read_by_argo(text: &str) -> bool {
+    let document: Value = serde_yaml::from_str(text).unwrap();
+    document["kind"].is_string() && !text.contains("+argocd:skip-file-rendering")
+}
+
+/// Reads the files that a tool applies as they are. `is_applied` gets the path and the text of each.
+fn read_manifests(repo: &TestRepo, folder: &str, is_applied: fn(&str, &str) -> bool) -> Vec<Value> {
     let mut objects = Vec::new();
     for (path, bytes) in files_below(&repo.path().join(folder)) {
         let (file, text) = (path.to_str().unwrap(), String::from_utf8(bytes).unwrap());
-        if !is_applied(file) || text.contains("+argocd:skip-file-rendering") {
+        if !is_applied(file, &text) {
             continue;
         }
 
