@@ -215,6 +215,7 @@ pub fn plan(request: &StageRequest, subjects: Vec<PlanSubject>, others: &[Cluste
         }
     }
 
+    guard::narrow_binlog_hints(&mut clusters);
     for cluster in &mut clusters {
         cluster.findings.sort_by_key(|finding| finding.level);
     }

@@ -25,7 +25,7 @@ pub(super) mod storage;
 mod unread_settings;
 mod volume;
 
-pub(super) use pitr::{check_failback, find_different_setting};
+pub(super) use pitr::{check_failback, find_different_setting, narrow_binlog_hints};
 pub(super) use repair::check as check_repair;
 
 use super::ClusterPlan;

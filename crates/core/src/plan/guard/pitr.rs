@@ -7,6 +7,8 @@
 //! turns it on again, once a backup has succeeded there. Some checks run in both stages, at a more
 //! severe level in `resume`.
 
+use std::collections::BTreeMap;
+
 use serde_json::Value;
 
 use super::GuardContext;
@@ -14,6 +16,7 @@ use crate::model::backup::{BackupSpec, Storage};
 use crate::model::finding::{Finding, Level, ids};
 use crate::model::incident::{Action, Stage};
 use crate::model::version::Quirk;
+use crate::plan::ClusterPlan;
 use crate::plan::hints::test_backup_command;
 use crate::plan::request::BackupProof;
 use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
@@ -209,6 +212,33 @@ fn check_unmoved_binlogs(context: &GuardContext) -> Option<Finding> {
     let hint = (storage.name != incident.destination.target)
         .then(|| Hint::flag(Flag::STORAGE, &storage.name));
     Some(Finding::warn(ids::PITR_STAYS, message).optional_hint(hint))
+}
+
+/// Replaces the flag hint of [`check_unmoved_binlogs`] if another cluster of the plan does not
+/// use that storage. A failover of it for all clusters would be refused.
+pub(in crate::plan) fn narrow_binlog_hints(plans: &mut [ClusterPlan]) {
+    let mut is_used_by_all = BTreeMap::new();
+    for plan in plans.iter() {
+        if let Some(storage) = plan.desired_spec.active_pitr_storage() {
+            is_used_by_all
+                .entry(storage.to_owned())
+                .or_insert_with(|| plans.iter().all(|other| other.cluster.backup.uses(storage)));
+        }
+    }
+
+    for plan in plans {
+        let storage = plan.desired_spec.active_pitr_storage();
+        let Some(storage) = storage.filter(|storage| !is_used_by_all[*storage]) else {
+            continue;
+        };
+        for finding in &mut plan.findings {
+            if finding.id == ids::PITR_STAYS && matches!(finding.hint, Some(Hint::Flags(_))) {
+                let advice =
+                    format!("if so, fail over `{storage}` of this cluster in a second incident");
+                finding.hint = Some(advice.into());
+            }
+        }
+    }
 }
 
 /// Warns if only the binlogs moved, because scheduled backups then prove nothing about the target.
