@@ -3,7 +3,7 @@
 
 use serde_json::{Value, json};
 
-use super::repository::{CONTEXT, CaseRepo, has_warning};
+use super::repository::{CONTEXT, CaseRepo, has_finding};
 use super::site::Site;
 use crate::testbed::argocd::{ArgoApplyMode, ArgoSyncPolicy};
 use crate::testbed::gitea::FileTree;
@@ -14,7 +14,7 @@ fn push_unowned_root<'a>(site: &'a Site<'a>) -> CaseRepo<'a> {
     let case = CaseRepo::push_without(site, "mention-counted-as-cluster", &omitted);
 
     let offline = case.run_failover("plan").success();
-    assert!(has_warning(&offline, "root-unowned"), "{}", offline.json());
+    assert!(has_finding(&offline, "root-unowned"), "{}", offline.json());
     case
 }
 

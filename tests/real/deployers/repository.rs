@@ -126,7 +126,7 @@ impl<'a> CaseRepo<'a> {
             "helm-release-assumed",
             "failback-blocked",
         ] {
-            assert!(!has_warning(&proposal, id), "{id}: {}", proposal.json());
+            assert!(!has_finding(&proposal, id), "{id}: {}", proposal.json());
         }
 
         self.merge("protect");
@@ -153,11 +153,11 @@ impl<'a> CaseRepo<'a> {
     }
 }
 
-/// Returns whether the report of a plan for one cluster has the warning `id`.
-pub(super) fn has_warning(run: &Run, id: &str) -> bool {
+/// Returns whether the report of a plan for one cluster has the finding `id`.
+pub(super) fn has_finding(run: &Run, id: &str) -> bool {
     let report = run.json();
     [&report["findings"], &report["clusters"][0]["findings"]]
         .into_iter()
         .flat_map(|findings| findings.as_array().unwrap())
-        .any(|finding| finding["id"] == id && finding["level"] == "warn")
+        .any(|finding| finding["id"] == id)
 }

@@ -68,8 +68,16 @@ impl<'a> Site<'a> {
 
     fn publish_charts(&self, folder: &Path) {
         let pinned = folder.join("pinned");
-        copy_dir(&helm_chart::folder(), &folder.join("newest"));
-        copy_dir(&helm_chart::folder(), &pinned);
+        let newest = folder.join("newest");
+        copy_dir(&helm_chart::folder(), &newest);
+
+        // The test chart lacks Helm's conventional label, from which `init` takes the version.
+        let template = newest.join("templates/cluster.yaml");
+        let label = "\n  labels: {helm.sh/chart: 'pxc-db-{{ .Chart.Version }}'}\nspec:";
+        let text = std::fs::read_to_string(&template).unwrap();
+        std::fs::write(template, text.replace("\nspec:", label)).unwrap();
+
+        copy_dir(&newest, &pinned);
         for file in ["Chart.yaml", "values.yaml"] {
             let text = std::fs::read_to_string(pinned.join(file)).unwrap();
             std::fs::write(
