@@ -264,9 +264,15 @@ impl<'a> RootSelection<'a> {
             }
         }
 
+        // If a script applies one manifest, the others may be only examples.
+        let usage = self.tree.usage();
+        let is_applied = |file: &RepoPath| usage.applying_script(file).is_some();
+        let has_applied = self.unreached_manifests.iter().any(is_applied);
+
         let folders: BTreeSet<RepoPath> = self
             .unreached_manifests
             .iter()
+            .filter(|file| !has_applied || is_applied(file))
             .map(RepoPath::parent)
             .collect();
         for folder in folders {
