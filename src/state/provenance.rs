@@ -82,13 +82,20 @@ impl Sites {
             );
         }
 
-        // If some clusters were found, an absent one may run on a site that was not named.
+        // If some clusters were found, an absent one without a context may run on another site.
         let is_any_found = views
             .iter()
             .any(|(_, view)| matches!(view, LiveView::Found(_) | LiveView::Candidates(_)));
         for (source, view) in views {
+            let has_context = source
+                .repository
+                .config
+                .own_context(&source.cluster.id)
+                .is_some();
             let view = match view {
-                LiveView::Absent(_) if is_any_found => LiveView::NotRead,
+                LiveView::Absent(reason) if is_any_found && !has_context => {
+                    LiveView::PossiblyElsewhere(reason)
+                }
                 other => other,
             };
             provenances.insert(source.cluster.id.clone(), source.decide(view)?);
@@ -144,7 +151,9 @@ impl SiteObjects {
         ) {
             (_, Some(clusters)) if source.cluster.is_unnamed() => source.search(clusters),
             (Ok(state), _) => LiveView::Found(self.with_cluster(state)),
-            (Err(reason), _) if reason.is_absent => LiveView::Absent(&reason.failure.message),
+            (Err(reason), _) if reason.is_absent || reason.is_other_site => {
+                LiveView::Absent(&reason.failure.message)
+            }
             (Err(_), _) => LiveView::NotRead,
         }
     }

@@ -137,6 +137,10 @@ impl Deployment {
     }
 
     /// Returns every root that a controller deploys or that has a cluster, sorted by path.
+    #[expect(
+        clippy::redundant_closure_for_method_calls,
+        reason = "the method is not generic over the lifetime of the index"
+    )]
     pub(crate) fn deployed_roots(&self) -> anyhow::Result<&[Root]> {
         cached(&self.deployed_roots, || {
             self.with_index(|index| index.deployed_roots())

@@ -3,7 +3,7 @@
 //! Such a cluster was left out of the pull request, or could not be read at the time. It shows no
 //! failure until its next backup, which may be a day away.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::diagnosis::ClusterFailure;
 use super::incident_ids::is_active;
@@ -60,6 +60,10 @@ impl<'a> OpenOutages<'a> {
             snapshot,
             by_endpoint,
         }
+    }
+
+    pub(super) fn endpoints(&self) -> BTreeSet<String> {
+        self.by_endpoint.keys().map(ToString::to_string).collect()
     }
 
     /// Returns `None` if the cluster uses none of the servers, or has backed up there since.

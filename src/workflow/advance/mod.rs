@@ -144,7 +144,7 @@ fn run_once(
     let diagnoser = Diagnoser::new(&snapshot);
     let mut tasks = incidents::list_tasks(&snapshot, &diagnoser);
     silence::mark_silent_clusters(&snapshot, &diagnoser, &mut tasks, &mut log);
-    rescue::rescue_failing_clusters(&snapshot, &diagnoser, &mut tasks, &mut log);
+    let outages = rescue::rescue_failing_clusters(&snapshot, &diagnoser, &mut tasks, &mut log);
     verification::start_test_backups(&snapshot, &mut tasks, &mut log);
     proposals::propose_all(&snapshot, &mut tasks, &mut log);
     let storages = early_recovery::check_all(&snapshot, &diagnoser, &mut tasks, &mut log);
@@ -174,7 +174,7 @@ fn run_once(
     if awaited.is_none() {
         let listed = listed.unwrap_or_else(|| UnmanagedClusters::list(&snapshot, &mut log));
         is_incomplete |= listed.is_incomplete;
-        let watched = unmanaged::watch(&snapshot, &diagnoser, &listed.clusters, &mut log);
+        let watched = unmanaged::watch(&snapshot, &diagnoser, &listed.clusters, &outages, &mut log);
         report.clusters.extend(watched);
     }
 

@@ -44,13 +44,14 @@ pub(super) struct RescueGroup<'a> {
     pub(super) earlier_ids: BTreeSet<String>,
 }
 
-/// Replaces the step of each cluster that needs a rescue.
+/// Replaces the step of each cluster that needs a rescue. Returns the endpoints that are known to
+/// have an outage.
 pub(super) fn rescue_failing_clusters<'a>(
     snapshot: &'a Snapshot<'a>,
     diagnoser: &Diagnoser<'_>,
     tasks: &mut [Task<'a>],
     log: &mut RunLog,
-) {
+) -> BTreeSet<String> {
     pause_earlier_incidents(snapshot, tasks);
 
     let mut groups = find_groups(snapshot, diagnoser, tasks);
@@ -101,6 +102,10 @@ pub(super) fn rescue_failing_clusters<'a>(
             group.report_error(&error, tasks);
         }
     }
+
+    let mut endpoints = OpenOutages::new(snapshot).endpoints();
+    endpoints.extend(outages.into_iter().map(|group| group.endpoint));
+    endpoints
 }
 
 /// Stops the earlier incidents of each cluster whose rescue awaits its merge. Their test backups and

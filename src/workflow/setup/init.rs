@@ -18,7 +18,7 @@ use crate::failure::refused;
 use crate::fleet::context_hint;
 use crate::forge::ForgeKind;
 use crate::model::config::{Config, ForgeName};
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::yaml;
 use crate::provenance::Declaration;
 use crate::render::rbac::{SiteRoles, render_manifests};
@@ -167,6 +167,10 @@ impl Initializer<'_> {
         }
 
         let (others, warnings) = find_other_sites(repository, &self.request.search, &choices)?;
+        if !others.is_empty() {
+            self.findings
+                .retain(|finding| finding.id != ids::CLUSTER_NOT_WATCHED);
+        }
         choices.extend(others);
         self.findings.extend(warnings);
 

@@ -71,7 +71,7 @@ pub(super) fn find_sources(
                     provenance,
                 }
             },
-            is_in_use: source.expects_drift,
+            is_in_use: source.expects_drift || source.applying_script().is_some(),
         });
     }
     found.extend(other_tools.into_iter().map(|cluster| {

@@ -293,3 +293,30 @@ fn a_namesake_in_git_does_not_hide_that_a_named_cluster_is_gone() {
     world.sites[1].api.remove(&pxc_path("shop", CLUSTERS, "db"));
     assert_mentions(&world.advance().0["findings"], &["not found in context us"]);
 }
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_cluster_without_a_good_backup_shares_the_outage_and_needs_a_person_until_it_has_one() {
+    let mut world = start();
+    edit_live(&world, |cluster| {
+        cluster["spec"]["backup"]["pitr"]["enabled"] = false.into();
+    });
+    let backups = "perconaxtradbclusterbackups";
+    for backup in world.sites[1].api.objects(backups) {
+        world.sites[1].api.remove(&pxc_path(
+            "shop",
+            backups,
+            backup["metadata"]["name"].as_str().unwrap(),
+        ));
+    }
+    world.start_outage();
+
+    let report = world.advance();
+    assert_mentions(&report.clusters()[1]["manual"], &[&world.new.url()]);
+
+    paste(&world, &report.clusters()[1]["manual"]);
+    assert_mentions(&world.advance().clusters()[1], &["none has succeeded yet"]);
+
+    world.run_schedules();
+    world.advance().assert_reasons(["approval", "no-failure"]);
+}

@@ -98,7 +98,7 @@ impl Output {
 #[track_caller]
 fn run(repo: &TestRepo, arguments: &str, code: i32) -> Output {
     repo.commit("Update");
-    let run = repo.leeward(&Vec::from_iter(arguments.split_whitespace()));
+    let run = repo.leeward(&arguments.split_whitespace().collect::<Vec<_>>());
     assert_eq!(run.code, code, "{run:?}");
     Output(one_line(&format!("{} {}", run.stdout, run.stderr)))
 }

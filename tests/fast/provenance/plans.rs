@@ -205,6 +205,7 @@ fn a_script_that_bypasses_the_kustomization_is_named() {
         ("deploy.sh", "kubectl apply -f db/db.yaml\n"),
         ("leeward.yaml", CONFIG),
     ]));
+    world.configure("deployedRoots: [db]\n");
     assert!(world.assumptions(&[]).concat().contains("`deploy.sh`"));
 
     world.eu.put(applied_by("kubectl"));
@@ -228,4 +229,29 @@ fn the_manual_plan_of_a_refusal_does_not_name_the_wrong_source() {
     let manual = world.repo.leeward(&args).success().json();
 
     assert_eq!(manual["manual"][0]["files"], json!([]), "{manual:#}");
+}
+
+#[test]
+fn a_stale_copy_of_a_folder_is_refused() {
+    let world = World::with_live_flux(CONTEXTS);
+    world
+        .repo
+        .write("eu-old/kustomization.yaml", "resources: [../base]\n");
+    world.repo.commit("Keep a copy");
+    world.assert_contradicted(
+        &["--cluster", "eu-old:shop/db", "--context", "eu"],
+        "is `eu:shop/db`",
+    );
+
+    world.configure("  'eu-old:shop/db': {context: eu}\n");
+    world.assert_contradicted(&[], "is `eu:shop/db`");
+}
+
+#[test]
+fn a_declared_release_that_does_not_exist_is_refused() {
+    let world = World::with_lone_values();
+    world.eu.put(installed_by_helm("orders", "orders-pxc-db"));
+    world.configure("helmValues: [{file: prod/values.yaml, release: wrong, namespace: shop}]\n");
+
+    world.assert_contradicted(&["--context", "eu"], "`shop/wrong-pxc-db` is not in");
 }

@@ -74,12 +74,12 @@ impl<'a> CaseRepo<'a> {
 
     pub(super) fn sync_flux(&self) {
         let results = self.site.flux.reconcile(&self.repository, &self.head());
-        assert_eq!(Vec::from_iter(results.unwrap().into_values()), [Ok(())]);
+        assert_eq!(results.unwrap().into_values().collect::<Vec<_>>(), [Ok(())]);
     }
 
     pub(super) fn sync_argo(&self) {
         let results = self.site.argo.sync(&self.repository, &self.head());
-        assert_eq!(Vec::from_iter(results.unwrap().into_values()), [Ok(())]);
+        assert_eq!(results.unwrap().into_values().collect::<Vec<_>>(), [Ok(())]);
     }
 
     fn head(&self) -> String {

@@ -150,7 +150,7 @@ impl fmt::Display for UnmanagedCluster {
         let tool = self.tool.as_ref().unwrap_or(&Tool::Template);
         match &self.origin {
             ClusterOrigin::Chart(chart) if self.tool.is_some() => {
-                write!(f, "the Helm chart `{chart}` in {tool}")?
+                write!(f, "the Helm chart `{chart}` in {tool}")?;
             }
             ClusterOrigin::Chart(chart) => write!(f, "the Helm chart `{chart}` in")?,
             ClusterOrigin::Values => f.write_str("the Helm values in")?,
@@ -166,13 +166,13 @@ impl fmt::Display for UnmanagedCluster {
             ClusterOrigin::Manifest => f.write_str("the unreferenced manifest")?,
             ClusterOrigin::Applied(script) => write!(f, "`{script}`, which applies")?,
             ClusterOrigin::Spec(Some(reader)) => {
-                write!(f, "{tool} `{reader}`, which reads its `spec` from")?
+                write!(f, "{tool} `{reader}`, which reads its `spec` from")?;
             }
             ClusterOrigin::Spec(None) => {
-                f.write_str("an unknown tool, which reads its `spec` from")?
+                f.write_str("an unknown tool, which reads its `spec` from")?;
             }
             ClusterOrigin::UnusedComponent(folder) => {
-                write!(f, "the Component `{folder}`, which nothing includes, in")?
+                write!(f, "the Component `{folder}`, which nothing includes, in")?;
             }
             ClusterOrigin::Fragment => f.write_str("an unknown source: Git has only the patch")?,
         }

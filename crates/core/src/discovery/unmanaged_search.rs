@@ -26,7 +26,7 @@ impl IndexedTree<'_> {
             .flat_map(|root| root.manifests.iter().chain(&root.cluster_manifests))
             .collect();
         let mut clusters = self.component_clusters()?;
-        let mut possible_templates = Vec::from_iter(self.scan.tool_files.keys().cloned());
+        let mut possible_templates: Vec<RepoPath> = self.scan.tool_files.keys().cloned().collect();
         let usage = self.usage();
 
         for ClusterFile {

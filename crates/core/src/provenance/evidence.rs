@@ -10,6 +10,8 @@ pub(super) enum LiveEvidence {
     Contradicts(Contradiction),
     /// The site has no cluster like the one that the source builds.
     Missing(String),
+    /// The cluster was not found, but may run on another site.
+    NotFound(String),
     /// The live cluster fits the source, but its tool does not record which files it has read.
     Fits(Option<String>),
     /// A change to the source may not reach the cluster.

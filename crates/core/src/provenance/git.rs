@@ -5,22 +5,15 @@ use crate::model::config::HelmValuesEntry;
 use crate::model::finding::{Finding, Level, ids};
 use crate::model::helm::{Installer, Release};
 use crate::model::object::Object;
+use crate::model::path::RepoPath;
 
 pub(super) fn decide(source: &Source<'_>) -> Provenance {
     if source.cluster.is_unnamed() {
         return assumed(unknown_release(source));
     }
 
-    if source.root.is_plain()
-        && source.root.applying_script.is_some()
-        && let Some(failure) = source.root.conversion_refusal()
-    {
-        let refusal =
-            Finding::refuse(ids::SOURCE_CONTRADICTED, failure.message).optional_hint(failure.hint);
-        return Provenance::Contradicted(Contradiction {
-            refusal,
-            is_applied_as_is: true,
-        });
+    if let Some(script) = source.applying_script() {
+        return judge_script(source, script);
     }
 
     let proof = match source.release() {
@@ -49,6 +42,34 @@ pub(super) fn decide(source: &Source<'_>) -> Provenance {
     }
 }
 
+/// Judges a folder whose files a script applies as they are. `deployedRoots` does not change that.
+fn judge_script(source: &Source<'_>, script: &RepoPath) -> Provenance {
+    if source.root.is_plain()
+        && let Some(failure) = source.root.conversion_refusal()
+    {
+        let refusal =
+            Finding::refuse(ids::SOURCE_CONTRADICTED, failure.message).optional_hint(failure.hint);
+        return Provenance::Contradicted(Contradiction {
+            refusal,
+            is_applied_as_is: true,
+        });
+    }
+
+    let message = format!(
+        "`{script}` applies the files in `{}` as they are, and would ignore an overlay: assuming that \
+         another tool builds its kustomization",
+        source.root.path
+    );
+    assumed(Finding::warn(ids::CONTROLLER_ASSUMED, message).hint(script_hint(script)))
+}
+
+pub(super) fn script_hint(script: &RepoPath) -> String {
+    let entry = Declaration::NotCluster(script.clone());
+    format!(
+        "change `{script}` to `kubectl apply -k`; if it is not used, add `{entry}` to leeward.yaml"
+    )
+}
+
 fn assumed(finding: Finding) -> Provenance {
     Provenance::Assumed(Assumption {
         finding,
@@ -70,13 +91,6 @@ fn prove_folder(source: &Source<'_>) -> Result<String, Finding> {
         };
     }
 
-    if let Some(script) = &source.root.applying_script {
-        let message = format!(
-            "`{script}` applies the files in `{folder}` as they are, and would ignore an overlay: assuming \
-             that another tool builds its kustomization"
-        );
-        return Err(Finding::warn(ids::CONTROLLER_ASSUMED, message));
-    }
     if source.is_plain() {
         let message = format!(
             "no Flux or Argo CD object in Git deploys `{folder}`: assuming that all its manifests are applied, \

@@ -3,8 +3,9 @@
 use serde_json::Value;
 
 use super::evidence::LiveEvidence;
-use super::{LiveCluster, Source, controller};
+use super::{LiveCluster, Source, controller, git};
 use crate::model::deployer::Deployer;
+use crate::model::finding::Finding;
 use crate::model::helm::{Installer, Release};
 use crate::model::live::ReadResult;
 
@@ -53,22 +54,31 @@ fn examine_manifest(
     }
 
     Ok(match &deployer {
-        Deployer::FieldManager(manager)
-            if manager.starts_with("kubectl") && needs_new_tool(source) =>
-        {
-            let hint = "deploy the folder with a kustomization and `kubectl apply -k`, or use `plan --manual`";
-            let refusal = source.refusal("kubectl applies its files as they are");
-            LiveEvidence::ignores_overlay(refusal.hint(hint))
+        Deployer::FieldManager(manager) if manager.starts_with("kubectl") => {
+            refuse_kubectl(source).map_or_else(|| fits(&deployer), LiveEvidence::ignores_overlay)
         }
         Deployer::FieldManager(_) | Deployer::Unknown => fits(&deployer),
         _ => created_elsewhere(source, object, &deployer),
     })
 }
 
-/// Returns whether an overlay needs a kustomization that nothing is known to build.
-fn needs_new_tool(source: &Source<'_>) -> bool {
-    let is_applied_as_is = source.is_plain() || source.root.applying_script.is_some();
-    is_applied_as_is && source.owners().next().is_none() && !source.is_declared_root()
+/// Refuses a folder if Git shows that kubectl builds no kustomization there.
+fn refuse_kubectl(source: &Source<'_>) -> Option<Finding> {
+    if let Some(script) = source.applying_script() {
+        let reason = format!(
+            "kubectl applies the live cluster, and `{script}` passes it the files as they are"
+        );
+        return Some(source.refusal(&reason).hint(git::script_hint(script)));
+    }
+
+    let hint = "commit a kustomization there and deploy it with `kubectl apply -k`, or use `plan --manual`";
+    let lacks_kustomization =
+        source.is_plain() && source.owners().next().is_none() && !source.is_declared_root();
+    lacks_kustomization.then(|| {
+        source
+            .refusal("kubectl applies its files as they are")
+            .hint(hint)
+    })
 }
 
 fn examine_release(

@@ -103,14 +103,26 @@ impl Source<'_> {
         let evidence = match view {
             LiveView::NotRead => return Ok(git::decide(self)),
             LiveView::Absent(message) => LiveEvidence::Missing(message.to_owned()),
+            LiveView::PossiblyElsewhere(message) => LiveEvidence::NotFound(message.to_owned()),
             LiveView::Found(live) => live::examine(self, live)?,
             LiveView::Candidates(clusters) => release::examine(self, &clusters),
         };
 
         Ok(match (git::decide(self), evidence) {
+            (contradicted @ Provenance::Contradicted(_), _) => contradicted,
             (Provenance::Assumed(assumption), evidence) => self.settle(assumption, evidence),
             (_, LiveEvidence::Contradicts(contradiction)) => {
                 Provenance::Contradicted(contradiction)
+            }
+            (
+                Provenance::Proven {
+                    basis: Basis::Config,
+                    ..
+                },
+                LiveEvidence::Missing(reason),
+            ) => {
+                let hint = "name the context that runs it, or correct its entry in leeward.yaml";
+                Provenance::Contradicted(self.refusal(&reason).hint(hint).into())
             }
             // The proof may be out of date.
             (Provenance::Proven { evidence, .. }, LiveEvidence::Doubtful(doubt)) => {
@@ -147,7 +159,7 @@ impl Source<'_> {
                 assumption.is_unprovable = true;
                 remark
             }
-            LiveEvidence::Doubtful(remark) => Some(remark),
+            LiveEvidence::Doubtful(remark) | LiveEvidence::NotFound(remark) => Some(remark),
             LiveEvidence::Unread(id) => Some(format!("`{id}` could not be read")),
             LiveEvidence::Release(release) => {
                 let remark = release.describe();

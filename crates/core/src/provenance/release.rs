@@ -28,31 +28,28 @@ impl LiveRelease {
 }
 
 pub(super) fn examine(source: &Source<'_>, candidates: &[&ClusterState]) -> LiveEvidence {
-    let names: Vec<String> = candidates
-        .iter()
-        .map(|live| format!("`{}/{}`", live.meta.namespace, live.meta.name))
-        .collect();
+    let name = |live: &&ClusterState| format!("`{}/{}`", live.meta.namespace, live.meta.name);
+    let [only] = candidates else {
+        let names: Vec<String> = candidates.iter().map(name).collect();
+        let message = format!(
+            "{} all have the storages of `{}`: if they all read it, they would share the new folders",
+            abbreviate_list(&names),
+            source.path()
+        );
+        let hint = "if only one reads it, name that release under `helmValues` in leeward.yaml; \
+                    otherwise use `plan --manual`";
+        return LiveEvidence::other_source(
+            Finding::refuse(ids::SOURCE_CONTRADICTED, message).hint(hint),
+        );
+    };
 
-    match candidates {
-        [only] => match read_release(source, only) {
-            Some(release) => LiveEvidence::Release(Box::new(release)),
-            None => LiveEvidence::Doubtful(format!(
-                "the live cluster {} has its storages, but comes from {}",
-                names[0],
-                Deployer::from_object(&only.value)
-            )),
-        },
-        _ => {
-            let message = format!(
-                "{} all have the storages of `{}`: if they all read it, they would share the new folders",
-                abbreviate_list(&names),
-                source.path()
-            );
-            let hint = "if only one reads it, name that release under `helmValues` in leeward.yaml; otherwise use `plan --manual`";
-            LiveEvidence::other_source(
-                Finding::refuse(ids::SOURCE_CONTRADICTED, message).hint(hint),
-            )
-        }
+    match read_release(source, only) {
+        Some(release) => LiveEvidence::Release(Box::new(release)),
+        None => LiveEvidence::Doubtful(format!(
+            "the live cluster {} has its storages, but comes from {}",
+            name(only),
+            Deployer::from_object(&only.value)
+        )),
     }
 }
 

@@ -73,8 +73,10 @@ pub struct Source<'a> {
 /// What was read from the site of a source.
 pub enum LiveView<'a> {
     NotRead,
-    /// The site has no cluster of this name. Holds the message that says so.
+    /// The site does not run this cluster. Holds the message that says so.
     Absent(&'a str),
+    /// The same, for a cluster that may run on a site that was not read.
+    PossiblyElsewhere(&'a str),
     Found(LiveCluster<'a>),
     /// The clusters that have the storages of a source that does not show its cluster's name.
     Candidates(Vec<&'a ClusterState>),
@@ -123,6 +125,14 @@ impl<'a> Source<'a> {
         self.root
             .owners()
             .chain(installations.iter().map(|installation| &installation.owner))
+    }
+
+    /// Returns a script that applies the cluster without kustomize, unless a controller deploys it.
+    pub fn applying_script(&self) -> Option<&'a RepoPath> {
+        self.root
+            .applying_script
+            .as_ref()
+            .filter(|_| self.owners().next().is_none())
     }
 
     pub(super) fn is_declared_root(&self) -> bool {

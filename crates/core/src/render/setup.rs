@@ -96,7 +96,10 @@ pub fn add_declarations(config: &[u8], declarations: &[Declaration]) -> Result<V
         for declaration in declarations {
             let list = &mut document[declaration.field()];
             let mut items = list.as_array().cloned().unwrap_or_default();
-            items.push(declaration.item());
+            let item = declaration.item();
+            if !items.contains(&item) {
+                items.push(item);
+            }
             *list = items.into();
         }
         file.set_document(0, document, &[])?;

@@ -65,7 +65,10 @@ impl SourceReport {
                 Some(Provenance::Contradicted(_)) => SourceState::Contradicted,
                 None => SourceState::Manual,
             },
-            evidence: source.evidence().to_owned(),
+            evidence: match source.hint() {
+                Some(hint) => format!("{}; {hint}", source.evidence()),
+                None => source.evidence().to_owned(),
+            },
         }
     }
 }

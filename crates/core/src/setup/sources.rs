@@ -4,16 +4,17 @@ use std::collections::BTreeMap;
 
 use crate::model::cluster::ClusterId;
 use crate::model::config::HelmValuesEntry;
+use crate::model::finding::ids;
 use crate::model::path::RepoPath;
 use crate::provenance::{Assumption, Basis, Declaration, LiveRelease, Provenance};
+use crate::suggestion::Hint;
 
 /// A file or folder that may be the source of a cluster.
 #[derive(Debug, Clone)]
 pub struct FoundSource {
     pub path: RepoPath,
     pub kind: SourceKind,
-    /// Whether an open incident or a controller depends on it, so that it can neither be renamed nor
-    /// excluded.
+    /// Whether an open incident, a controller or a script uses it, so that an answer cannot settle it.
     pub is_in_use: bool,
 }
 
@@ -56,6 +57,19 @@ impl FoundSource {
                 provenance.evidence()
             }
             SourceKind::OtherTool { description, .. } => description,
+        }
+    }
+
+    /// Returns the remedy for a folder in which an overlay may have no effect.
+    pub fn hint(&self) -> Option<&Hint> {
+        match self.provenance()? {
+            Provenance::Contradicted(contradiction) if contradiction.is_applied_as_is => {
+                contradiction.refusal.hint.as_ref()
+            }
+            Provenance::Assumed(assumption) if assumption.finding.id == ids::CONTROLLER_ASSUMED => {
+                assumption.finding.hint.as_ref()
+            }
+            _ => None,
         }
     }
 

@@ -8,7 +8,7 @@ use crate::errors::to_failure;
 use crate::failure::refused;
 use crate::model::backup::Storage;
 use crate::model::everest::everest_advice;
-use crate::model::finding::{Finding, Level};
+use crate::model::finding::{Finding, Level, ids};
 use crate::model::incident::{Action, Stage};
 use crate::plan::selection::TargetRanking;
 use crate::readiness::{
@@ -92,7 +92,11 @@ impl ChangePlanner<'_> {
         };
 
         for mut finding in planned.findings {
-            if finding.level == Level::Warn {
+            // Nobody approves this change, so a Secret that was not checked is a warning too.
+            if finding.level == Level::Warn || finding.id == ids::SECRET_DECLARED {
+                finding.level = Level::Warn;
+                // `advance` lacks the flags of `plan`.
+                finding.hint.take_if(|hint| matches!(hint, Hint::Flags(_)));
                 finding.message = format!("{}: {}", watched.display_name(), finding.message);
                 log.findings.push(FindingReport::new(&finding));
             }

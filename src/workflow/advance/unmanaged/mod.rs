@@ -4,6 +4,8 @@
 mod change;
 mod listing;
 
+use std::collections::BTreeSet;
+
 use super::RunLog;
 use super::diagnosis::{ClusterFailure, Diagnoser, DiagnosisJob};
 use super::silence::{QuietCluster, Silence, find_silences};
@@ -12,8 +14,10 @@ use super::task::report_error;
 use crate::advance::{AdvanceState, Progress, Reason, Rescue, has_symptoms};
 use crate::model::cluster::Cluster;
 use crate::model::finding::{Finding, ids};
+use crate::model::incident::Action;
 use crate::model::live::ErrorReason;
-use crate::model::observed::BackupObject;
+use crate::model::observed::{BackupObject, BackupState};
+use crate::next::full_backup_command;
 use crate::plan::LiveRecords;
 use crate::readiness::ExpectedActivity;
 use crate::report::{ClusterProgress, FindingReport};
@@ -31,11 +35,13 @@ struct Subject<'a> {
     backups: &'a [BackupObject],
 }
 
-/// Returns an entry for each cluster, except for those whose Backups the run may not list.
+/// Returns an entry for each cluster, except for those whose Backups the run may not list. `outages`
+/// has the endpoints that have failed for the clusters of Git.
 pub(super) fn watch(
     snapshot: &Snapshot<'_>,
     diagnoser: &Diagnoser<'_>,
     clusters: &[WatchedCluster],
+    outages: &BTreeSet<String>,
     log: &mut RunLog,
 ) -> Vec<ClusterProgress> {
     let mut entries = Vec::new();
@@ -86,7 +92,7 @@ pub(super) fn watch(
         }
     }
 
-    entries.extend(diagnose(snapshot, diagnoser, &failing, log));
+    entries.extend(diagnose(snapshot, diagnoser, &failing, outages, log));
     entries.sort_by(|a, b| a.name.cmp(&b.name));
     entries
 }
@@ -95,6 +101,7 @@ fn diagnose(
     snapshot: &Snapshot<'_>,
     diagnoser: &Diagnoser<'_>,
     failing: &[(&Subject<'_>, Option<Silence>)],
+    outages: &BTreeSet<String>,
     log: &mut RunLog,
 ) -> Vec<ClusterProgress> {
     let reports = diagnoser.diagnose_on_sites(failing.iter().map(|(subject, _)| {
@@ -118,7 +125,7 @@ fn diagnose(
                     cluster,
                     report,
                 };
-                report_failure(diagnoser, watched, &failure, silence.as_ref(), log)
+                report_failure(diagnoser, watched, &failure, silence.as_ref(), outages, log)
             }
             Err(error) => to_entry(
                 watched,
@@ -134,9 +141,18 @@ fn report_failure(
     watched: &WatchedCluster,
     failure: &ClusterFailure<'_>,
     silence: Option<&Silence>,
+    outages: &BTreeSet<String>,
     log: &mut RunLog,
 ) -> ClusterProgress {
-    let rescue = failure.decide();
+    // Without a good backup of its own, a cluster cannot tell an outage from a wrong address.
+    let is_known_outage = failure.report.worked_before.is_some()
+        && failure
+            .failing_storage()
+            .is_some_and(|(_, endpoint)| outages.contains(&endpoint));
+    let rescue = match failure.decide() {
+        Rescue::AskPerson if is_known_outage => Rescue::Propose(Action::Failover),
+        decided => decided,
+    };
     if let (Rescue::Propose(action), Some((storage, endpoint))) =
         (rescue, failure.failing_storage())
     {
@@ -203,6 +219,37 @@ impl Subject<'_> {
         )
     }
 
+    /// Asks for a backup if a change by hand has moved the schedules, and none has succeeded there.
+    fn find_untested_change(&self) -> Option<Progress> {
+        let incident = self
+            .records
+            .open
+            .last()
+            .filter(|incident| incident.writes_to_target())?;
+        let storages = &incident.destination.storages;
+        let is_proof = |backup: &BackupObject| {
+            backup.state == BackupState::Succeeded && storages.contains(&backup.storage)
+        };
+        if self.backups.iter().any(is_proof) {
+            return None;
+        }
+
+        let storage = storages.first()?;
+        let live = &self.watched.live;
+        let message = format!(
+            "incident `{}` has moved the backups to `{storage}`, where none has succeeded yet",
+            incident.id
+        );
+        let meta = &live.state.meta;
+        let command = full_backup_command(
+            &meta.namespace,
+            &meta.name,
+            Some(storage),
+            &live.access.to_flags(),
+        );
+        Some(Progress::new(Reason::Diagnosis, message).hint(command))
+    }
+
     fn report_no_failure(&self, snapshot: &Snapshot<'_>) -> ClusterProgress {
         let Self {
             watched,
@@ -215,7 +262,9 @@ impl Subject<'_> {
                 Some(paused) => {
                     Progress::new(Reason::Diagnosis, paused.message).hint(paused.next_stage)
                 }
-                None => Progress::new(Reason::NoFailure, "no failed backup"),
+                None => self
+                    .find_untested_change()
+                    .unwrap_or_else(|| Progress::new(Reason::NoFailure, "no failed backup")),
             };
         let incident = records.open.last();
         ClusterProgress {

@@ -75,9 +75,9 @@ fn find_candidates<'a>(
     let filters: [&dyn Fn(&UnmanagedCluster) -> bool; 4] = [
         &|cluster| cluster.matches_selector(&qualified),
         &|cluster| cluster.matches_selector(name),
-        &|cluster| cluster.name.is_none(),
+        &|cluster| cluster.name.is_none() && may_have_storages(cluster, live),
         // A chart may name the cluster in any way.
-        &|cluster| !cluster.is_unreferenced(),
+        &|cluster| !cluster.is_unreferenced() && may_have_storages(cluster, live),
     ];
 
     let select = |filter: &dyn Fn(&UnmanagedCluster) -> bool| -> Vec<&'a UnmanagedCluster> {
@@ -89,6 +89,18 @@ fn find_candidates<'a>(
     (filters.into_iter().map(select))
         .find(|candidates| !candidates.is_empty())
         .unwrap_or_default()
+}
+
+/// Returns false if Git shows the storages of a definition, and `live` has none of them.
+fn may_have_storages(cluster: &UnmanagedCluster, live: &Object) -> bool {
+    let live_storages = &live.value["spec"]["backup"]["storages"];
+    cluster.backup.as_ref().is_none_or(|spec| {
+        spec.storages.is_empty()
+            || spec
+                .storages
+                .keys()
+                .any(|name| live_storages.get(name).is_some())
+    })
 }
 
 /// Returns whether backup settings would take effect if they were pasted into the cluster's file.

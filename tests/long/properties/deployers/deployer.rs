@@ -166,7 +166,7 @@ impl Deployer {
             }
             Tool::KubectlApplyFile => write_script(&format!("kubectl apply -f {FOLDER}/db.yaml")),
             Tool::KubectlApplyFolder => {
-                write_script(&format!("kubectl -n shop apply -f ./{FOLDER}/"))
+                write_script(&format!("kubectl -n shop apply -f ./{FOLDER}/"));
             }
             Tool::KubectlApplyKustomization => write_script(&format!("kubectl apply -k {FOLDER}")),
             Tool::NotInGit => {}

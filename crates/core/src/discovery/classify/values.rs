@@ -5,7 +5,7 @@ use serde_json::Value;
 use super::document::is_partial_spec;
 use super::helm_markers::PXC_CHART;
 
-/// Percona's charts for Percona Server, MongoDB and PostgreSQL.
+/// The charts for the databases of Percona's other operators.
 const OTHER_CHARTS: [&str; 3] = ["ps-db", "psmdb-db", "pg-db"];
 const OTHER_OPERATOR_FIELDS: [&str; 7] = [
     "/mysql/clusterType",

@@ -63,21 +63,19 @@ pub(super) fn describe_assumptions(release: &helm::Release) -> Vec<Finding> {
     }
 
     match &release.location.file {
-        Some(FileDocument { path, .. }) => {
-            if release.installer == Installer::Other {
-                let message = format!(
-                    "`{path}` is edited in place: deploy it after the merge. Values outside Git, \
+        Some(FileDocument { path, .. }) if release.installer == Installer::Other => {
+            let message = format!(
+                "`{path}` is edited in place: deploy it after the merge. Values outside Git, \
                      such as those of a pipeline, may override it"
-                );
-                findings.push(Finding::warn(ids::HELM_VALUES_EDITED, message));
-            }
+            );
+            findings.push(Finding::warn(ids::HELM_VALUES_EDITED, message));
         }
         None if release.location.is_text => {
             let message = "the patch tests the whole `values` string: after any edit of that string, \
                            its folder does not build until you propose stage protect again";
             findings.push(Finding::warn(ids::HELM_VALUES_TEXT, message));
         }
-        None => {}
+        _ => {}
     }
     findings
 }
