@@ -17,6 +17,13 @@ kind: ClusterRole
 metadata:
   name: leeward-shop-gitops-advance-controllers
 rules:
+  # Finds and watches the clusters that other tools deploy.
+  - apiGroups: [pxc.percona.com]
+    resources: [perconaxtradbclusters]
+    verbs: [get, list]
+  - apiGroups: [pxc.percona.com]
+    resources: [perconaxtradbclusterbackups]
+    verbs: [list]
   - apiGroups: [kustomize.toolkit.fluxcd.io]
     resources: [kustomizations]
     verbs: [get]

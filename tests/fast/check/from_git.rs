@@ -38,7 +38,7 @@ fn proves_the_plans_lists_the_rest_and_changes_nothing() {
         assert_eq!(checks_in_state(cluster, "ready"), ["target", "plan"]);
         assert_eq!(
             checks_in_state(cluster, "not-checked").join(" "),
-            "backup schedule binlogs storage objects access write key-expiry certificate forge"
+            "backup schedule binlogs storage objects access write key-expiry certificate forge source"
         );
     }
     assert_eq!(sites.repo.snapshot(), before);
@@ -102,7 +102,7 @@ fn a_failed_proof_keeps_roots_that_include_each_other_together() {
     for cluster in &clusters[1..] {
         assert_eq!(
             checks_in_state(cluster, "ready"),
-            ["target", "plan"],
+            ["target", "plan", "source"],
             "{cluster:#}"
         );
     }

@@ -98,7 +98,9 @@ fn unreadable_manifest_error(cause: &str) -> String {
         format!("; `clusters/{root}/pxc` is left out: `{MANIFEST}` cannot be read: {cause}")
     };
     let roots = left_out("prod-a") + &left_out("prod-b");
-    format!("error: no `PerconaXtraDBCluster` in any root of the base{roots}\nhint: --base REV\n")
+    format!(
+        "error: no `PerconaXtraDBCluster` in any root of the base{roots}\nhint: correct `clusters/prod-a/pxc`\n"
+    )
 }
 
 #[test]

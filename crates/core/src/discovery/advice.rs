@@ -22,6 +22,9 @@ impl UnmanagedCluster {
                     "change the backup settings in `{settings}` by hand, or name the file under \
                      `helmValues` if Percona's chart reads it"
                 ),
+                _ if self.settings_files.is_empty() => format!(
+                    "change the backup settings in `{settings}` by hand, or in a file that it reads"
+                ),
                 _ => format!("change the backup settings in `{settings}` by hand"),
             };
             if self.is_deployed {

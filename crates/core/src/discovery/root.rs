@@ -228,7 +228,7 @@ impl Root {
         if self.owner.is_none() {
             let entry = Declaration::NotCluster(folder.clone());
             hint = format!(
-                "if nothing deploys the folder, add `{entry}` to leeward.yaml; otherwise {hint}"
+                "if nothing deploys the folder, commit `{entry}` in leeward.yaml, below `version: 1`; otherwise {hint}"
             );
         }
         Some(refused(message).hint(hint))
@@ -249,7 +249,7 @@ impl Root {
                 self.path
             );
             return Some(refused(message).hint(format!(
-                "only if Flux or Argo CD deploys this folder, add {}. `kubectl apply -f` would ignore that commit: \
+                "only if Flux, Argo CD or `kubectl apply -k` deploys this folder, add {}. `kubectl apply -f` would ignore that commit: \
                  then edit the manifest as `plan --manual` shows",
                 Flag::CREATE_KUSTOMIZATION.name()
             )));

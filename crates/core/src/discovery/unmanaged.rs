@@ -143,6 +143,9 @@ impl UnmanagedCluster {
 impl fmt::Display for UnmanagedCluster {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.name {
+            Some(name) if self.values_pointer.is_some() => {
+                write!(f, "the release `{name}` from ")?;
+            }
             Some(name) => write!(f, "`{name}` from ")?,
             None => f.write_str("the cluster from ")?,
         }

@@ -87,8 +87,11 @@ pub(super) fn watch(
         .zip(find_silences(snapshot, diagnoser, &expected, log))
     {
         match silence {
-            Some(_) => failing.push((subject, silence)),
-            None => entries.push(subject.report_no_failure(snapshot)),
+            // Until the new storage has a backup, a diagnosis would blame the old one again.
+            Some(_) if subject.find_untested_change().is_none() => {
+                failing.push((subject, silence));
+            }
+            _ => entries.push(subject.report_no_failure(snapshot)),
         }
     }
 

@@ -81,7 +81,7 @@ fn select_by_name(
         let hint = if state.config.sources().not_clusters.is_empty() {
             Hint::flag(Flag::BASE, placeholder("REV"))
         } else {
-            "remove the cluster's files from `notClusters` in leeward.yaml".into()
+            "if another tool deploys the cluster, name its site with `--context`; otherwise check `notClusters` in leeward.yaml".into()
         };
         return Err(refused(message).hint(hint));
     }

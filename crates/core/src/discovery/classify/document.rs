@@ -77,7 +77,10 @@ fn collect(value: &Value, tool: &Tool, found: &mut Vec<EmbeddedCluster>) {
         // A list of partial objects that no known tool reads is a list of patches.
         Value::Object(_)
             if value["kind"] == PXC_KIND && *tool == Tool::Template && is_fragment(value) => {}
-        Value::Object(fields) if value["kind"] == PXC_KIND && fields.contains_key("spec") => {
+        Value::Object(fields)
+            if value["kind"] == PXC_KIND
+                && (fields.contains_key("spec") || *tool == Tool::Ansible) =>
+        {
             found.push(EmbeddedCluster {
                 tool: tool.clone(),
                 object: Some(Object::new(value.clone())),
