@@ -55,6 +55,10 @@ fn not_watched_leaves_out_only_clusters_without_a_source() {
     };
     assert_eq!(count_clusters(), 3);
 
-    world.configure("notWatched: [shop]\n");
-    assert_eq!(count_clusters(), 2);
+    let settings = world.repo.read("leeward.yaml");
+    for (entry, count) in [("shop", 2), ("shop/wiki", 2), ("*", 2), ("blog", 3)] {
+        world.repo.write("leeward.yaml", &settings);
+        world.configure(&format!("notWatched: ['{entry}']\n"));
+        assert_eq!(count_clusters(), count, "{entry}");
+    }
 }

@@ -334,6 +334,8 @@ fn repository_files(pxc: &PxcCluster<'_>, storage_a: &S3Server, storage_b: &S3Se
         "forge": "gitea",
         "readSecrets": true,
         "failbackAfterMinutes": 0,
+        // Other tests have failing clusters on the same API servers.
+        "notWatched": ["*"],
         "targets": {"minio-b": target},
     });
 

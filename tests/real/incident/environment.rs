@@ -441,5 +441,6 @@ fn leeward_config(storage: &S3Server) -> String {
         "region": "us-east-1",
         "credentialsSecret": "minio-b-keys",
     });
-    json!({"version": 1, "targets": {"minio-b": target}}).to_string()
+    // Other tests have failing clusters on the same API server.
+    json!({"version": 1, "notWatched": ["*"], "targets": {"minio-b": target}}).to_string()
 }

@@ -85,7 +85,7 @@ impl UnmanagedCluster {
             ClusterOrigin::Chart(_) | ClusterOrigin::Values | ClusterOrigin::Template(_) => {
                 format!(
                     "name the release in leeward.yaml with `{}`, or add `{}` \
-                 if there is none",
+                     if there is none",
                     Declaration::Release(self.helm_values_entry.clone()?),
                     Declaration::NotCluster(self.settings_files.last()?.clone())
                 )

@@ -25,6 +25,9 @@ pub const CONFIG_FILE_NAMES: [&str; 2] = ["leeward.yaml", "leeward.yml"];
 /// Stand for the release and the namespace in a suggested entry of `helmValues`.
 pub(super) const RELEASE_PLACEHOLDERS: [&str; 2] = ["NAME", "NAMESPACE"];
 
+/// The entry of `notWatched` that matches every cluster.
+const ALL_CLUSTERS: &str = "*";
+
 /// Each listed target is rehearsed and probed for each cluster.
 const MAX_ORDERED_TARGETS: usize = 64;
 
@@ -89,8 +92,8 @@ pub struct Config {
     /// has no effect on what a Flux or Argo CD object in the repository deploys.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub not_clusters: Vec<String>,
-    /// Live clusters that `check` and `advance` leave out, as `NAMESPACE` or `NAMESPACE/NAME`. An
-    /// entry has no effect on a cluster that leeward can change.
+    /// Live clusters that `check` and `advance` leave out, as `NAMESPACE`, `NAMESPACE/NAME`, or `*` for
+    /// all. An entry has no effect on a cluster that leeward can change.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub not_watched: BTreeSet<String>,
     /// The keys of `clusters`, indexed by [`Self::parse`].
@@ -239,6 +242,7 @@ impl Config {
         for part in config
             .not_watched
             .iter()
+            .filter(|entry| *entry != ALL_CLUSTERS)
             .flat_map(|entry| entry.splitn(2, '/'))
         {
             parse_object_name("name", part).map_err(|failure| {
@@ -297,8 +301,10 @@ impl Config {
     /// Returns false for a live cluster that `notWatched` names.
     #[doc(hidden)]
     pub fn watches(&self, namespace: &str, name: &str) -> bool {
-        !self.not_watched.contains(namespace)
-            && !self.not_watched.contains(&format!("{namespace}/{name}"))
+        let entries = [ALL_CLUSTERS, namespace, &format!("{namespace}/{name}")];
+        !entries
+            .iter()
+            .any(|entry| self.not_watched.contains(*entry))
     }
 
     /// Returns whether `targetOrder` chooses among the targets.
