@@ -116,6 +116,12 @@ fn examine_release(
                 LiveEvidence::Doubtful(format!("{deployer} has other storages"))
             }
         }
+        // A `helm upgrade` by hand removes Flux's labels, but Flux still upgrades that release.
+        (Installer::Flux(_), Deployer::HelmRelease(reference))
+            if may_be_named(&release.name, &reference.name) =>
+        {
+            fits(&deployer)
+        }
         // A controller that is configured elsewhere may read the file, or apply what Helm renders.
         (
             Installer::Other,
