@@ -20,8 +20,8 @@ pub(crate) type Provenances = BTreeMap<ClusterId, Provenance>;
 #[derive(Default)]
 struct SiteObjects {
     controllers: BTreeMap<ObjectId, ReadResult>,
-    /// `None` if the list was not needed, or could not be read. A source then stays assumed.
-    all_clusters: Option<Vec<ClusterState>>,
+    /// `None` if the list was not needed.
+    all_clusters: Option<Result<Vec<ClusterState>, String>>,
 }
 
 impl Deployment {
@@ -94,7 +94,7 @@ impl Sites {
                 .is_some();
             let view = match view {
                 LiveView::Absent(reason) if is_any_found && !has_context => {
-                    LiveView::PossiblyElsewhere(reason)
+                    LiveView::Inconclusive(reason)
                 }
                 other => other,
             };
@@ -116,9 +116,13 @@ impl SiteObjects {
                 namespace: None,
                 ..ListRequest::in_namespace(PXC_GROUP, "v1", PXC_KIND, "")
             };
-            let objects = client.list(&everywhere).ok();
-            site.all_clusters =
-                objects.map(|objects| objects.iter().map(ClusterState::from_value).collect());
+            site.all_clusters = Some(match client.list(&everywhere) {
+                Ok(objects) => Ok(objects.iter().map(ClusterState::from_value).collect()),
+                Err(error) => Err(format!(
+                    "the live clusters were not listed: {}",
+                    error.message
+                )),
+            });
         }
 
         // Each round reads the next link of every chain: the installer, its owner, and the owner's source.
@@ -149,7 +153,8 @@ impl SiteObjects {
             &observations.clusters[&source.cluster.id].state,
             &self.all_clusters,
         ) {
-            (_, Some(clusters)) if source.cluster.is_unnamed() => source.search(clusters),
+            (_, Some(Err(reason))) if source.cluster.is_unnamed() => LiveView::Inconclusive(reason),
+            (_, Some(Ok(clusters))) if source.cluster.is_unnamed() => source.search(clusters),
             (Ok(state), _) => LiveView::Found(self.with_cluster(state)),
             (Err(reason), _) if reason.is_absent || reason.is_other_site => {
                 LiveView::Absent(&reason.failure.message)

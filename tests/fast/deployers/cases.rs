@@ -1,4 +1,4 @@
-//! What Git alone shows about the source of a cluster. The tests here use the repositories in
+//! Tests of discovery without a live cluster. They use the repositories in
 //! `../shared/data/deployers`, and those in the submodules vary them.
 
 mod classes;

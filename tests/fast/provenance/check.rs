@@ -1,6 +1,6 @@
 //! `check` passes a source only if it is proven, or if its site cannot settle it.
 
-use super::{World, applied_by, installed_by_helm};
+use super::{URL, World, applied_by, git_repository, installed_by_helm};
 use crate::support::readiness::site_entry;
 use crate::support::two_sites::{CONTEXTS, SITES};
 
@@ -61,4 +61,21 @@ fn not_watched_leaves_out_only_clusters_without_a_source() {
         world.configure(&format!("notWatched: ['{entry}']\n"));
         assert_eq!(count_clusters(), count, "{entry}");
     }
+}
+
+#[test]
+fn a_declared_root_is_not_ready_if_its_controller_follows_another_branch() {
+    let world = World::with_live_flux(CONTEXTS);
+    world.configure("deployedRoots: [eu, us]\n");
+    world.us.put(git_repository(URL, "release"));
+
+    assert_eq!(source_states(&world, &[]), ["ready", "not-checked"]);
+}
+
+#[test]
+fn an_unreachable_site_does_not_get_the_proof_of_its_namesake() {
+    let world = World::with_live_flux(CONTEXTS);
+    world.us.set_down(true);
+
+    assert_eq!(source_states(&world, &[]), ["ready", "not-checked"]);
 }

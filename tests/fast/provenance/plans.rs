@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 
 use super::{URL, World, applied_by, git_repository, installed_by_helm, live_cluster};
 use crate::support::exit_code::REFUSED;
+use crate::support::kube_api::responses::failure;
 use crate::support::repo::TestRepo;
 use crate::support::text::one_line;
 use crate::support::two_sites::{CLUSTER, CONFIG, CONTEXTS, NO_CONTEXTS, flux_kustomization};
@@ -254,4 +255,19 @@ fn a_declared_release_that_does_not_exist_is_refused() {
     world.configure("helmValues: [{file: prod/values.yaml, release: wrong, namespace: shop}]\n");
 
     world.assert_contradicted(&["--context", "eu"], "`shop/wrong-pxc-db` is not in");
+}
+
+#[test]
+fn a_failed_search_for_the_release_is_stated() {
+    let world = World::with_lone_values();
+    world.eu.server.intercept(|request| {
+        let is_list = request.path.ends_with("perconaxtradbclusters");
+        is_list.then(|| failure(403, "Forbidden", "forbidden"))
+    });
+
+    let run = world.repo.leeward(&["plan", "--context", "eu"]).success();
+    assert!(
+        one_line(&run.stdout).contains("the live clusters were not listed"),
+        "{run:?}"
+    );
 }

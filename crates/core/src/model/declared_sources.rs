@@ -46,6 +46,13 @@ impl DeclaredSources {
 fn parse_paths(field: &str, paths: &[String]) -> Result<BTreeSet<RepoPath>, Failure> {
     paths
         .iter()
-        .map(|path| RepoPath::parse(path).map_err(|failure| with_context(field, failure)))
+        .map(|path| {
+            RepoPath::parse(path).map_err(|failure| {
+                with_context(
+                    field,
+                    failure.hint("write the path from the top of the repository"),
+                )
+            })
+        })
         .collect()
 }

@@ -1,4 +1,4 @@
-//! What a site shows about the source of a cluster.
+//! The evidence from live objects for or against the source of a cluster.
 
 use super::{Contradiction, LiveRelease};
 use crate::model::finding::Finding;
@@ -10,8 +10,8 @@ pub(super) enum LiveEvidence {
     Contradicts(Contradiction),
     /// The site has no cluster like the one that the source builds.
     Missing(String),
-    /// The cluster was not found, but may run on another site.
-    NotFound(String),
+    /// The search has failed, or the cluster may run on another site.
+    Inconclusive(String),
     /// The live cluster fits the source, but its tool does not record which files it has read.
     Fits(Option<String>),
     /// A change to the source may not reach the cluster.

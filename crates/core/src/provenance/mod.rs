@@ -103,7 +103,7 @@ impl Source<'_> {
         let evidence = match view {
             LiveView::NotRead => return Ok(git::decide(self)),
             LiveView::Absent(message) => LiveEvidence::Missing(message.to_owned()),
-            LiveView::PossiblyElsewhere(message) => LiveEvidence::NotFound(message.to_owned()),
+            LiveView::Inconclusive(message) => LiveEvidence::Inconclusive(message.to_owned()),
             LiveView::Found(live) => live::examine(self, live)?,
             LiveView::Candidates(clusters) => release::examine(self, &clusters),
         };
@@ -129,7 +129,7 @@ impl Source<'_> {
                 let message = format!("{evidence}, but {doubt}");
                 Provenance::Assumed(Assumption {
                     finding: Finding::warn(ids::SOURCE_ASSUMED, message),
-                    is_unprovable: true,
+                    is_unprovable: false,
                     release: None,
                 })
             }
@@ -159,7 +159,7 @@ impl Source<'_> {
                 assumption.is_unprovable = true;
                 remark
             }
-            LiveEvidence::Doubtful(remark) | LiveEvidence::NotFound(remark) => Some(remark),
+            LiveEvidence::Doubtful(remark) | LiveEvidence::Inconclusive(remark) => Some(remark),
             LiveEvidence::Unread(id) => Some(format!("`{id}` could not be read")),
             LiveEvidence::Release(release) => {
                 let remark = release.describe();

@@ -70,13 +70,13 @@ pub struct Source<'a> {
     pub expects_drift: bool,
 }
 
-/// What was read from the site of a source.
+/// The result of looking for a source's cluster on its site.
 pub enum LiveView<'a> {
     NotRead,
     /// The site does not run this cluster. Holds the message that says so.
     Absent(&'a str),
-    /// The same, for a cluster that may run on a site that was not read.
-    PossiblyElsewhere(&'a str),
+    /// The search has failed, or the cluster may run on another site. Holds the reason.
+    Inconclusive(&'a str),
     Found(LiveCluster<'a>),
     /// The clusters that have the storages of a source that does not show its cluster's name.
     Candidates(Vec<&'a ClusterState>),

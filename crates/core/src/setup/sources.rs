@@ -113,7 +113,8 @@ pub fn combine_provenances(from_git: Provenance, by_context: Vec<Provenance>) ->
     }
 
     let rank = |provenance: &Provenance| match provenance {
-        Provenance::Proven { .. } => 3,
+        Provenance::Proven { .. } => 4,
+        _ if live_release(provenance).is_some() => 3,
         _ if *provenance == from_git => 0,
         Provenance::Contradicted(_) => 1,
         Provenance::Assumed(_) => 2,

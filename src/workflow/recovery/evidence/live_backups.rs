@@ -91,7 +91,7 @@ impl<'a> LiveBackups<'a> {
         }
     }
 
-    /// Returns what has been read so far.
+    /// Returns the observations, or `None` if no site has been read yet.
     pub(super) fn observations(&self) -> Option<&Observations> {
         self.observations.get().map(Arc::as_ref)
     }

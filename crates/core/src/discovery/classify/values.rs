@@ -29,7 +29,7 @@ const CHART_FIELDS: [&str; 7] = [
 /// The fields of the cluster object that the chart has under other names.
 const SPEC_FIELDS: [&str; 3] = ["/secretsName", "/sslSecretName", "/pxc/volumeSpec"];
 
-/// What a mapping with backup settings is.
+/// The kind of a YAML mapping that has backup settings.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(in crate::discovery) enum SettingsKind {
     ChartValues,
