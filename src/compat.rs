@@ -90,7 +90,7 @@ pub fn preview(
     request: &PreviewRequest,
 ) -> anyhow::Result<PreviewOutcome> {
     let workspace = to_workspace(repository, &request.repository, request.build);
-    preview::execute(&workspace, request)
+    preview::execute(&workspace, request, None)
 }
 
 /// Plans, renders and proves a recovery.

@@ -31,11 +31,11 @@ pub struct DiagnoseArgs {
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Evidence")]
 pub struct EvidenceArgs {
-    /// Logs to read, as `kubectl logs` prints them [default: stdin, if a log is piped in]
+    /// Output of `kubectl logs`, `get` or `describe` [default: stdin, if a log is piped in]
     #[arg(index = 1, value_name = "FILE")]
     pub files: Vec<PathBuf>,
 
-    /// Log of a backup pod, the binlog collector or the operator, repeatable
+    /// Log of a backup, a restore, the binlog collector or the operator, repeatable
     ///
     /// `-` reads stdin.
     #[arg(long, env = "LEEWARD_LOG", value_name = "FILE", value_delimiter = ',')]

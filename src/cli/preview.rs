@@ -129,7 +129,7 @@ pub enum SecretsArg {
     None,
     /// Whether they exist, with labels and annotations
     Metadata,
-    /// Their values too, compared by keyed digests
+    /// Their values too, compared by keyed digests. Also checks the backup of a Restore with its key
     #[value(alias = "values")]
     KeyedDigest,
 }

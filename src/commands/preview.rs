@@ -4,6 +4,8 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use jiff::Timestamp;
+
 use super::CommandOutput;
 use super::comment::CommentStep;
 use super::outputs::{self, StepOutputs, StepResult};
@@ -18,19 +20,23 @@ const PIPELINE_OUTPUTS: [&str; 2] = ["pull-request-number", "operation"];
 /// GitHub limits the summary of a step to 1 MiB.
 const MAX_SUMMARY_BYTES: usize = 1_000_000;
 
-pub(super) fn run(args: &PreviewArgs, format: Format) -> anyhow::Result<CommandOutput> {
+pub(super) fn run(
+    args: &PreviewArgs,
+    format: Format,
+    now: Timestamp,
+) -> anyhow::Result<CommandOutput> {
     outputs::finish_step(
         &args.pipeline,
         &PIPELINE_OUTPUTS,
-        preview_and_comment(args, format),
+        preview_and_comment(args, format, now),
     )
 }
 
-fn preview_and_comment(args: &PreviewArgs, format: Format) -> StepResult {
+fn preview_and_comment(args: &PreviewArgs, format: Format, now: Timestamp) -> StepResult {
     let request = to_request(args);
     let workspace = Workspace::open(&request.repository, request.build)?;
     workspace.enable_helm_charts()?;
-    let outcome = preview::execute(&workspace, &request)?;
+    let outcome = preview::execute(&workspace, &request, Some(now))?;
 
     let exit_code = outcome.exit_code();
     let report = outcome.report;

@@ -208,6 +208,31 @@ const TESTS: &[RealTest] = &[
         restore::expired_binlogs::counts_the_gap_of_a_late_resume,
         [OPERATOR, FLUX, MINIO, MYSQL]
     ),
+    test!(incident::restores::the_operator_fails_the_restores_that_preview_warns_about, [OPERATOR, FLUX, MINIO]),
+    test!(
+        incident::restores::long::a_long_name_and_a_paused_cluster_leave_no_node,
+        [OPERATOR, FLUX, MINIO, FULL_RUN]
+    ),
+    test!(
+        incident::restores::long::a_cluster_without_backup_settings_crashes_the_controller,
+        [OPERATOR, FLUX, MINIO, FULL_RUN]
+    ),
+    test!(
+        incident::restores::long::flux_starts_the_database_during_the_restore,
+        [OPERATOR, FLUX, MINIO, FULL_RUN]
+    ),
+    test!(
+        incident::restores::long::the_suggested_annotation_keeps_the_pause_and_a_deleted_restore_runs_again,
+        [OPERATOR, FLUX, MINIO, FULL_RUN]
+    ),
+    test!(
+        incident::restores::long::flux_stalls_the_replay_by_starting_the_proxy,
+        [OPERATOR, FLUX, MINIO, FULL_RUN]
+    ),
+    test!(
+        incident::restores::long::an_old_cr_version_succeeds_without_a_replay,
+        [OPERATOR, FLUX, MINIO, FULL_RUN]
+    ),
     test!(
         restore::long::expired_binlogs::counts_the_gap_of_a_late_move,
         [OPERATOR, FLUX, MINIO, MYSQL, FULL_RUN]

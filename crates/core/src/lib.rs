@@ -40,6 +40,8 @@ macro_rules! impl_as_str {
 
 pub mod advance;
 pub mod backups;
+#[doc(hidden)]
+pub mod compatibility;
 pub mod diagnose;
 #[doc(hidden)]
 pub mod direct;

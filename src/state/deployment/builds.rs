@@ -83,6 +83,14 @@ impl Deployment {
         })
     }
 
+    /// Builds all objects of a root, with the changes that Flux makes after the build.
+    pub(crate) fn build_as_applied(&self, root: &Root) -> anyhow::Result<Arc<BuildOutput>> {
+        Ok(apply_flux_changes(
+            self.build_all_objects(root, &self.builder)?,
+            root,
+        ))
+    }
+
     /// Returns the database clusters that a root deploys.
     pub(crate) fn load_clusters(
         &self,

@@ -6,6 +6,7 @@ mod builds;
 mod clusters;
 mod fleet;
 mod operator_rules;
+mod operators;
 mod read_clusters;
 mod readers;
 mod roots;
@@ -25,6 +26,7 @@ use crate::model::config::Config;
 use crate::model::path::RepoPath;
 use builds::BuildCache;
 use fleet::BuiltFleet;
+use operators::DeclaredOperators;
 
 pub(crate) use builds::apply_flux_changes;
 pub(crate) use builds::may_be_restricted;
@@ -58,6 +60,7 @@ pub(crate) struct Deployment {
     builds: BuildCache,
     clusters: Cached<ClusterSet>,
     fleet: Cached<BuiltFleet>,
+    operators: Cached<DeclaredOperators>,
 }
 
 impl Deployment {
@@ -75,6 +78,7 @@ impl Deployment {
             builds: BuildCache::default(),
             clusters: Cached::new(),
             fleet: Cached::new(),
+            operators: Cached::new(),
         }
     }
 

@@ -3,9 +3,10 @@
 use std::sync::Arc;
 
 use super::failover::FailoverCheck;
+use super::versions::{Operator, SiteVersions};
 use super::{CheckRequest, restore, warnings};
 use crate::errors::to_external_failure;
-use crate::integrity::Unchecked;
+use crate::integrity::{RestoreVersions, Unchecked};
 use crate::kubernetes::{KubeOptions, ListResult};
 use crate::memo::Memo;
 use crate::model::live::ErrorReason;
@@ -34,6 +35,7 @@ pub(super) struct Checker<'a> {
     pub(super) storage_classes: Memo<Option<String>, ListResult>,
     /// By context.
     pub(super) site_tokens: Memo<Option<String>, Option<CheckResult>>,
+    pub(super) site_versions: SiteVersions,
 }
 
 /// A cluster that was read, with a connection to its site.
@@ -97,6 +99,7 @@ impl<'a> Checker<'a> {
             keys,
             storage_classes: Memo::default(),
             site_tokens: Memo::default(),
+            site_versions: SiteVersions::default(),
         }
     }
 
@@ -105,7 +108,11 @@ impl<'a> Checker<'a> {
         let config = &self.rehearsal.config;
         let mut live = self.connect(rehearsed);
 
-        let rules = resolve_operator_rules(None, config, cluster).ok();
+        let rules_for = |operator| resolve_operator_rules(operator, config, cluster).ok();
+        let configured =
+            rules_for(None).and_then(|rules| RestoreVersions::from_rules(rules).operator);
+        let operator = Operator::from_git(self, &cluster.id, configured);
+        let rules = rules_for(operator.version);
         let mut restore = match &mut live {
             Ok(live) => restore::check_live(self, live, rules),
             Err(obstacle) => {
@@ -122,7 +129,15 @@ impl<'a> Checker<'a> {
             restore.results.push(problem);
         }
 
-        let mut warnings = restore.warnings;
+        let observation = self.rehearsal.observations.clusters.get(&cluster.id);
+        let (version_results, mut warnings) =
+            match (&mut live, observation.map(|found| &found.state)) {
+                (Ok(live), Some(Ok(state))) => operator.check_live(self, live, state),
+                _ => operator.check_declared(cluster),
+            };
+        restore.results.extend(version_results);
+
+        warnings.extend(restore.warnings);
         warnings.extend(warnings::collect(
             self,
             rehearsed,

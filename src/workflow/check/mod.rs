@@ -16,6 +16,7 @@ mod forge;
 mod request;
 mod restore;
 mod unmanaged;
+mod versions;
 mod warnings;
 
 use jiff::Timestamp;

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use super::cluster::{Checker, ReadCluster};
 use super::restore;
+use super::versions::Operator;
 use crate::errors::to_failure;
 use crate::failure::FailureKind;
 use crate::integrity::Unchecked;
@@ -196,8 +197,12 @@ fn check_watched(
         results.retain(|result| result.check != CheckKind::Binlogs || result.state.is_problem());
         results.push(problem);
     }
+    let (version_results, mut warnings) =
+        Operator::default().check_live(checker, &mut live, &watched.live.state);
+    results.extend(version_results);
+    warnings.extend(outcome.warnings);
     ClusterReadiness {
-        findings: outcome.warnings.iter().map(FindingReport::new).collect(),
+        findings: warnings.iter().map(FindingReport::new).collect(),
         history: outcome.history,
         ..ClusterReadiness::new(identity, results)
     }

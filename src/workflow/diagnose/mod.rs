@@ -32,9 +32,11 @@ use jiff::Timestamp;
 
 use crate::diagnose::clock::{self, ClockFacts};
 use crate::diagnose::{
-    Cause, Decision, Diagnosis, Evidence, Intent, NextStep, Observed, SettingsEvidence, decide,
+    Cause, Decision, Diagnosis, Evidence, Intent, NextStep, Observed, SettingsEvidence,
+    decide_with_versions,
 };
 use crate::failure::{Failure, external};
+use crate::integrity::RestoreVersions;
 use crate::model::cluster::Cluster;
 use crate::next::diagnose::CLUSTER_PLACEHOLDER;
 use crate::report::{ClockReport, DiagnosisReport};
@@ -147,7 +149,14 @@ fn diagnose_subject(
         has_target: subject.target.is_some(),
         is_target_test: request.probe.as_target,
     };
-    let mut decision = decide(&diagnosis, &evidence, &settings, intent);
+    // A bundle does not record Git, so a run that saves one does not fall back to it.
+    let may_use_git = request.save_to.is_none() && !may_be_namesake;
+    let versions = if may_use_git && !diagnosis.leading_suspect.matching_bugs().is_empty() {
+        declared_versions(request, workspace, &subject).unwrap_or_default()
+    } else {
+        RestoreVersions::default()
+    };
+    let mut decision = decide_with_versions(&diagnosis, &evidence, &settings, intent, versions);
 
     let observed = evidence.observed.as_ref();
     let advice = fill_from_git(
@@ -166,14 +175,9 @@ fn diagnose_subject(
     fit_subject_to_decision(&mut subject, &decision, &settings, intent);
 
     if let Some(bundle) = bundle {
-        bundle.finish(
-            DiagnosisSubject {
-                storage: diagnosed_storage,
-                ..subject.clone()
-            },
-            snapshot.as_ref(),
-            &settings,
-        )?;
+        let mut diagnosed = subject.clone();
+        diagnosed.storage = diagnosed_storage;
+        bundle.finish(diagnosed, snapshot.as_ref(), &settings)?;
     }
 
     notes.extend(subject_checks::describe_refused_key_file(
@@ -194,9 +198,8 @@ fn diagnose_subject(
         _ => run.command(&decision, cause),
     };
     report.next = next.map(Into::into);
-    // The risk clock is the time left until backups or binlogs are lost. A run that saves a bundle
-    // does not fall back to Git for it.
-    let declared = cluster.filter(|_| request.save_to.is_none() && !may_be_namesake);
+    // The risk clock is the time left until backups or binlogs are lost.
+    let declared = cluster.filter(|_| may_use_git);
     report.clock = live_risk_clock(&evidence, &diagnosis, declared, workspace);
     if report.clock.is_empty() && request.save_to.is_none() {
         report.clock = declared_risk_clock(request, workspace, cluster, &subject, now);
@@ -325,6 +328,20 @@ fn find_declared_cluster<'a>(
         .ok()?
         .select_one(&subject.clusters)
         .ok()
+}
+
+/// Returns the versions in Git. Without them, known bugs are named with a caveat.
+fn declared_versions(
+    request: &DiagnoseRequest,
+    workspace: &Workspace,
+    subject: &DiagnosisSubject,
+) -> Option<RestoreVersions> {
+    let cluster = find_declared_cluster(request, workspace, subject)?;
+    let base = workspace.base().ok()?;
+    Some(RestoreVersions {
+        operator: base.operator_version(&cluster.id),
+        ..RestoreVersions::parse(None, cluster.cr_version.as_deref().unwrap_or_default())
+    })
 }
 
 /// Computes the time until backups or binlogs are lost, from the live cluster.

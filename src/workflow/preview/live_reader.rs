@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
+use super::restores::RestoreReader;
 use super::source::{LiveSource, SchemaDocuments};
 use super::{LiveOptions, SecretAccess};
 use crate::kubernetes::{DryRunRequest, ReadDetail};
@@ -17,6 +18,7 @@ use crate::model::live::{ErrorReason, LiveData, ReadResult, RequestError, Resour
 use crate::model::object::{Object, ObjectId};
 use crate::parallel;
 use crate::preview::changed_roots::{ChangedRoot, remove_roots_of_other_clusters};
+use crate::preview::restore::PendingRestore;
 use crate::preview::schema::KindSchema;
 use crate::preview::{
     self, ApplyMethod, MergeTarget, PreviewOptions, ReleaseChange, RootChange, RootController,
@@ -66,6 +68,7 @@ impl LiveReader {
         &mut self,
         mut changed: Vec<ChangedRoot>,
         merge_target: MergeTarget,
+        restore_reader: RestoreReader<'_>,
     ) -> anyhow::Result<(Vec<RootPreview>, Vec<Finding>)> {
         self.source.restart_timeout();
         self.read_root_objects(&mut changed);
@@ -134,10 +137,35 @@ impl LiveReader {
             preview::add_release_previews(root, &change.releases, &live, &shared);
         }
 
+        self.live = live;
+        for mut restore in PendingRestore::find_all(&mut roots, &changed, &controllers) {
+            let root = &changed[restore.root_index].root;
+            if let Err(error) = restore_reader.find_declared_cluster(&mut restore, root) {
+                let message = format!(
+                    "the cluster of `{}` was not read from Git: {error:#}",
+                    restore.id
+                );
+                findings.push(Finding::note(ids::NOT_CHECKED, message));
+            }
+            self.source.restart_timeout();
+            // The second round reads the Secrets and the controller that the first one has revealed.
+            for _ in 0..2 {
+                self.read_missing_objects(restore.objects_to_read(&self.live));
+            }
+            let evidence = restore_reader.read(
+                &restore,
+                &root.path,
+                &self.source,
+                &self.options,
+                &self.live,
+            );
+            restore.add_findings(&mut roots, &self.live, &evidence, &shared);
+        }
+
         // The process exits soon, and freeing all these JSON values would take a tenth of its run
         // time.
         std::mem::forget(shared);
-        std::mem::forget((changed, controllers, live));
+        std::mem::forget((changed, controllers, std::mem::take(&mut self.live)));
         Ok((roots, findings))
     }
 

@@ -8,6 +8,7 @@ mod changes;
 mod live_files;
 mod live_reader;
 mod request;
+mod restores;
 mod reverted;
 mod revisions;
 mod side;
@@ -18,6 +19,8 @@ mod source;
 pub use crate::compat::preview as run;
 
 pub use request::{LiveOptions, PreviewRequest, SecretAccess};
+
+use jiff::Timestamp;
 
 use crate::failure::Failure;
 use crate::fleet::Fleet;
@@ -31,6 +34,7 @@ use crate::state::config::config_or_warning;
 use crate::workflow::shared::root_contexts;
 use changes::{BuiltChanges, DiscoveredChanges};
 use live_reader::LiveReader;
+use restores::RestoreReader;
 use revisions::resolve_revisions;
 use sites::SitePreviewer;
 
@@ -55,13 +59,14 @@ impl PreviewOutcome {
     }
 }
 
-/// Previews the change in `request`.
+/// Previews the change in `request`. Without `now`, the storage of a Restore is not read.
 ///
 /// # Errors
 /// Fails if Git or the live objects cannot be read, or if the revisions cannot be compared.
 pub(crate) fn execute(
     workspace: &Workspace,
     request: &PreviewRequest,
+    now: Option<Timestamp>,
 ) -> anyhow::Result<PreviewOutcome> {
     let repository = workspace.repository()?;
     let revisions = resolve_revisions(repository, request)?;
@@ -119,12 +124,19 @@ pub(crate) fn execute(
         is_default,
         remote_urls,
     } = base_branch;
+    let base = workspace.deployment(&revisions.base);
+    let head = workspace.deployment(&revisions.head);
     let previewer = SitePreviewer::new(
         &fleet,
         MergeTarget {
             branch,
             is_default,
             remote_urls,
+        },
+        RestoreReader {
+            base: &base,
+            head: &head,
+            now,
         },
     );
 

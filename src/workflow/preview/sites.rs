@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use super::LiveOptions;
 use super::live_reader::{LiveReader, Prefetch};
+use super::restores::RestoreReader;
 use super::source::LiveSource;
 use crate::errors;
 use crate::failure::{Failure, external};
@@ -36,11 +37,16 @@ pub(super) struct SitePreviewer<'a> {
     fleet: &'a Fleet,
     clusters_by_root: BTreeMap<&'a RepoPath, Vec<&'a ClusterId>>,
     merge_target: MergeTarget,
+    restore_reader: RestoreReader<'a>,
     previews: SitePreviews,
 }
 
 impl<'a> SitePreviewer<'a> {
-    pub(super) fn new(fleet: &'a Fleet, merge_target: MergeTarget) -> Self {
+    pub(super) fn new(
+        fleet: &'a Fleet,
+        merge_target: MergeTarget,
+        restore_reader: RestoreReader<'a>,
+    ) -> Self {
         let mut clusters_by_root: BTreeMap<_, Vec<_>> = BTreeMap::new();
         for id in fleet.clusters() {
             clusters_by_root.entry(&id.root).or_default().push(id);
@@ -50,6 +56,7 @@ impl<'a> SitePreviewer<'a> {
             fleet,
             clusters_by_root,
             merge_target,
+            restore_reader,
             previews: SitePreviews::default(),
         }
     }
@@ -120,7 +127,8 @@ impl<'a> SitePreviewer<'a> {
     ) -> anyhow::Result<()> {
         reader.source.restart_timeout();
         let changed = self.keep_roots_of_site(&reader.source, changed)?;
-        let (mut roots, findings) = reader.preview_roots(changed, self.merge_target.clone())?;
+        let (mut roots, findings) =
+            reader.preview_roots(changed, self.merge_target.clone(), self.restore_reader)?;
         for root in &mut roots {
             match &reader.source {
                 LiveSource::Cluster(client) => root.context = client.context().map(str::to_owned),

@@ -77,5 +77,7 @@ pub(super) fn preview_commit(
         },
     };
 
-    Ok(Some(preview::execute(workspace, &preview_request)?.report))
+    Ok(Some(
+        preview::execute(workspace, &preview_request, None)?.report,
+    ))
 }

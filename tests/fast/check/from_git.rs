@@ -38,7 +38,7 @@ fn proves_the_plans_lists_the_rest_and_changes_nothing() {
         assert_eq!(checks_in_state(cluster, "ready"), ["target", "plan"]);
         assert_eq!(
             checks_in_state(cluster, "not-checked").join(" "),
-            "backup schedule binlogs storage objects access write key-expiry certificate forge source"
+            "backup schedule binlogs storage objects access write key-expiry certificate forge source versions"
         );
     }
     assert_eq!(sites.repo.snapshot(), before);

@@ -5,3 +5,4 @@ mod formats;
 mod from_git;
 mod live;
 mod tokens;
+mod versions;

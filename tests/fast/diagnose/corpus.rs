@@ -17,7 +17,7 @@ fn part_folder(part: &str) -> PathBuf {
         .join(part)
 }
 
-fn sorted_entries(folder: &Path) -> Vec<PathBuf> {
+pub(super) fn sorted_entries(folder: &Path) -> Vec<PathBuf> {
     let mut paths: Vec<PathBuf> = std::fs::read_dir(folder)
         .unwrap()
         .map(|entry| entry.unwrap().path())
@@ -26,7 +26,7 @@ fn sorted_entries(folder: &Path) -> Vec<PathBuf> {
     paths
 }
 
-fn all_excerpts() -> impl Iterator<Item = PathBuf> {
+pub(super) fn all_excerpts() -> impl Iterator<Item = PathBuf> {
     PARTS
         .iter()
         .flat_map(|part| sorted_entries(&part_folder(part)))
@@ -38,7 +38,7 @@ fn diagnose_log(bytes: &[u8]) -> Diagnosis {
 }
 
 /// Diagnoses a log, given the endpoints of the cluster's storages.
-fn diagnose_with_endpoints(bytes: &[u8], endpoints: &[&str]) -> Diagnosis {
+pub(super) fn diagnose_with_endpoints(bytes: &[u8], endpoints: &[&str]) -> Diagnosis {
     let mut scanner = Scanner::new("log").with_paste_cleanup();
     scanner.feed(bytes);
     let endpoints = endpoints

@@ -45,6 +45,7 @@ fn the_report_shows_the_cause_the_log_line_and_the_next_command() {
     assert_eq!((run.code, run.stderr.as_str()), (0, ""));
     insta::assert_snapshot!(run.stdout, @r#"
     AccessKeyUnknown: the access key is unknown to the storage, or disabled (certain)
+      job       not shown by the text
       place     ListObjectsV2
       evidence  pod.log:2
                   An error occurred (InvalidAccessKeyId) when calling the ListObjectsV2 operation: The
@@ -61,6 +62,7 @@ fn the_report_shows_the_cause_the_log_line_and_the_next_command() {
 
     ```text
     AccessKeyUnknown: the access key is unknown to the storage, or disabled (certain)
+      job       not shown by the text
       place     ListObjectsV2
       evidence  pod.log:2
                   An error occurred (InvalidAccessKeyId) when calling the ListObjectsV2 operation: The
@@ -75,6 +77,7 @@ fn the_report_shows_the_cause_the_log_line_and_the_next_command() {
 
     ```text
     AccessKeyUnknown: the access key is unknown to the storage, or disabled (certain)
+      job       not shown by the text
       place     ListObjectsV2
       evidence  pod.log:2
                   An error occurred (InvalidAccessKeyId) when calling the ListObjectsV2 operation: The
@@ -263,7 +266,10 @@ fn a_log_of_fifty_megabytes_is_read_in_little_memory() {
     );
 
     assert_eq!(run.code, 0, "{run:?}");
-    assert!(run.stdout.starts_with("QuotaExceeded: "), "{run:?}");
+    assert!(
+        run.stdout.starts_with("QuotaExceeded in the backup: "),
+        "{run:?}"
+    );
     // The error follows the filler lines and the one line of invalid UTF-8.
     assert!(
         run.stdout.contains(&format!("pod.log:{}\n", lines + 2)),
@@ -293,7 +299,8 @@ fn a_signature_error_suggests_testing_the_key_before_rotating_it() {
     repo.write("pod.log", &refused.replace("ListObjectsV2", "PutObject"));
     let run = repo.leeward(&["diagnose", "--log", "pod.log"]);
     assert!(
-        run.stdout.starts_with("RequestRefused: ") && run.stdout.contains("A proxy that"),
+        run.stdout.starts_with("RequestRefused in the backup: ")
+            && run.stdout.contains("A proxy that"),
         "{run:?}"
     );
 }

@@ -4,9 +4,12 @@
 mod all_clusters;
 mod corpus;
 mod git_history;
+mod jobs;
+mod kubectl_output;
 mod live;
 mod logs;
 mod next_command;
+mod peers;
 mod plan_input;
 mod plan_subject;
 mod probe;

@@ -206,7 +206,7 @@ fn clock_skew_is_the_cause_only_if_no_signed_request_succeeded() {
     );
     assert!(
         run.stdout.starts_with(
-            "ClockSkew: the clocks of the node and the storage differ too much (likely)\n"
+            "ClockSkew: the clocks of the client and the storage differ too much (likely)\n"
         ),
         "{run:?}"
     );

@@ -45,7 +45,10 @@ fn a_server_or_a_log_cannot_forge_a_probe_result() {
         &format!("An error occurred (AccessDenied) when calling the PutObject operation: x\n{success_line}\n"),
     );
     let run = repo.leeward(&["diagnose", "--log", "pod.log"]);
-    assert!(run.stdout.starts_with("AccessDenied: "), "{run:?}");
+    assert!(
+        run.stdout.starts_with("AccessDenied in the backup: "),
+        "{run:?}"
+    );
 }
 
 #[test]

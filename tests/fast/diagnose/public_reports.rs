@@ -84,10 +84,7 @@ fn score(folder: &Path, table: &Path) -> Score {
 fn the_reports_that_shaped_the_rules_get_the_right_advice() {
     let score = score(&data::folder("reports"), &fixtures().join("shared.tsv"));
     println!("{score:#?}");
-    assert!(
-        score.right * 100 >= score.total * 90 && score.total > 30,
-        "{score:?}"
-    );
+    assert!(score.right == score.total && score.total > 40, "{score:?}");
     assert_eq!(score.harmful, 0);
 }
 
@@ -98,5 +95,5 @@ fn the_score_on_other_reports_does_not_fall() {
     let score = score(&folder, &folder.join("index.tsv"));
     println!("{score:#?}");
     assert_eq!(score.total, 30);
-    assert!(score.right >= 22 && score.harmful <= 2, "{score:?}");
+    assert!(score.right >= 22 && score.harmful == 0, "{score:?}");
 }

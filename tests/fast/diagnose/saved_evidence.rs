@@ -15,7 +15,9 @@ fn a_pasted_log_is_saved_without_quote_marks_and_line_wraps() {
     repo.write("pod.log", &format!("> x\n> {first}\n> {last}\n"));
     let run = repo.leeward(&["diagnose", "--log", "pod.log", "--save", "kept"]);
     assert!(
-        run.stdout.starts_with("TlsExpired: ") && run.stdout.contains("pod.log:2\n"),
+        run.stdout
+            .starts_with("TlsExpired in the binlog collector: ")
+            && run.stdout.contains("pod.log:2\n"),
         "{run:?}"
     );
     assert_eq!(repo.read("kept/logs/01.log"), format!("x\n{line}\n\n"));
@@ -31,7 +33,9 @@ fn without_prose(report: &str) -> Value {
     }
 
     // The release that wrote the fixtures did not have these fields.
-    report.as_object_mut().unwrap().remove("next_step");
+    for field in ["next_step", "peer"] {
+        report.as_object_mut().unwrap().remove(field);
+    }
     for citation in report["evidence"].as_array_mut().unwrap() {
         citation.as_object_mut().unwrap().remove("error");
     }

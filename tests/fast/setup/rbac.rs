@@ -113,7 +113,11 @@ fn preview_rights(repo: &TestRepo, site: &str) -> Vec<String> {
     for role in leeward::model::yaml::parse_documents(&run.success().stdout).unwrap() {
         let namespace = role["metadata"]["namespace"].as_str().unwrap_or("*");
         for rule in role["rules"].as_array().into_iter().flatten() {
-            assert_eq!(rule["verbs"], json!(["get"]));
+            if rule["resources"] == json!(["perconaxtradbclusterrestores"]) {
+                assert_eq!(rule["verbs"], json!(["get", "list"]));
+            } else {
+                assert_eq!(rule["verbs"], json!(["get"]));
+            }
             let names = rule
                 .get("resourceNames")
                 .map_or("*".to_owned(), Value::to_string);
@@ -177,6 +181,8 @@ fn a_preview_reads_kinds_in_own_namespaces_and_only_names_elsewhere() {
         "monitoring prometheuses shop",
         "shop gateways *",
         "shop perconaxtradbclusters *",
+        "shop perconaxtradbclusterbackups *",
+        "shop perconaxtradbclusterrestores *",
         "wiki networkpolicies *",
     ];
     assert_eq!(preview_rights(&repo, "eu"), expected);
@@ -211,6 +217,8 @@ fn a_preview_reads_objects_where_their_controller_applies_them() {
         "flux-system gitrepositories flux-system",
         "forced services web",
         "shop perconaxtradbclusters *",
+        "shop perconaxtradbclusterbackups *",
+        "shop perconaxtradbclusterrestores *",
     ];
     assert_eq!(preview_rights(&repo, "eu"), on_eu);
     // Argo CD runs elsewhere, so this site may have no namespace `argocd`.
@@ -220,6 +228,8 @@ fn a_preview_reads_objects_where_their_controller_applies_them() {
         "* appprojects shop",
         "filled services web",
         "shop perconaxtradbclusters *",
+        "shop perconaxtradbclusterbackups *",
+        "shop perconaxtradbclusterrestores *",
     ];
     assert_eq!(preview_rights(&repo, "us"), on_us);
 }

@@ -10,6 +10,7 @@ mod backups;
 pub(crate) mod environment;
 pub(crate) mod helm;
 pub(crate) mod planned_move;
+pub(crate) mod restores;
 pub(crate) mod retention;
 
 use serde_json::{Value, json};

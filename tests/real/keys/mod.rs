@@ -141,7 +141,7 @@ fn assert_diagnose_suggests_a_new_key(testbed: &Testbed, env: &KeyEnv) {
     let printed = String::from_utf8_lossy(&output.stdout).into_owned();
 
     assert!(
-        printed.contains("AccessKeyUnknown: ") && printed.contains("`leeward key`"),
+        printed.contains("AccessKeyUnknown") && printed.contains("`leeward key`"),
         "{output:?}"
     );
 

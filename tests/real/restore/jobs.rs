@@ -16,6 +16,7 @@ use super::kubelet::label;
 use super::mysql::{MysqlServer, unique_address};
 use super::workload::Rows;
 use super::xbcloud;
+use crate::support::restore::restore_findings;
 use crate::testbed::operator::{CLUSTER, PodExit};
 use crate::testbed::process::{clean_command, run_checked};
 use crate::testbed::pxc_cluster::object_name;
@@ -38,6 +39,11 @@ impl RestoreEnv<'_> {
     /// succeeded. This stops the writer.
     pub(super) fn restore_in_place(&mut self, manifest: &Value) -> Rows {
         self.writer = None;
+        // Flux reconciles only on request here, so it does not reset the sizes.
+        let mut warnings = restore_findings(&self.incident.preview_restore(manifest).1, "warn");
+        warnings.retain(|warning| !warning.starts_with("restore-interrupted"));
+        assert_eq!(warnings, [""; 0]);
+
         let kubernetes = &self.incident.pxc.operator.kubernetes;
         kubernetes.apply(&manifest.to_string()).unwrap();
         let path = format!(

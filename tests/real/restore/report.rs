@@ -8,6 +8,7 @@ use super::environment::RestoreEnv;
 use super::jobs::{stopping_at, with_binlogs};
 use super::workload::{Rows, count_transactions_before};
 use crate::support::exit_code::EXTERNAL;
+use crate::support::restore::assert_restore_warning;
 
 /// The part of the report that is about the test's cluster.
 pub(super) struct BackupReport(Value);
@@ -144,6 +145,11 @@ impl RestoreEnv<'_> {
         report.assert_binlogs(backup, storage, "gap");
         let binlogs = report.binlogs(backup, storage);
         let manifest = with_binlogs(self.manifest_for(backup), storage);
+
+        assert_restore_warning(
+            &self.incident.preview_restore(&manifest).1,
+            "restore-target-missed",
+        );
 
         // The recoverer succeeds in spite of the gap.
         let rows = self.restore_elsewhere(&manifest).unwrap();

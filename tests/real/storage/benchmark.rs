@@ -202,13 +202,13 @@ fn commands(
             "`leeward diagnose`: cluster, logs, storage",
             &wrong_key_folder,
             diagnose_cluster,
-            "SecretKeyWrong: ",
+            "SecretKeyWrong",
         ),
         timed(
             "`leeward diagnose`: storage alone",
             &wrong_key_folder,
             diagnose_storage.clone(),
-            "SecretKeyWrong: ",
+            "SecretKeyWrong",
         ),
         timed(
             HEALTHY_STORAGE,
@@ -220,7 +220,7 @@ fn commands(
             "`leeward diagnose --log` of 50 MB",
             &valid_key_folder,
             diagnose_log,
-            "QuotaExceeded: ",
+            "QuotaExceeded",
         ),
     ]
 }

@@ -7,12 +7,14 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use super::classify::signature::{LineMeaning, Signature, Specificity};
+use super::kubectl::StatusDetail;
 use super::objects::observed::Observed;
-use super::parse::ErrorFields;
+use super::parse::{ErrorFields, Peer};
 use super::scan::line_match::LineMatch;
 use super::scan::line_subject::LineSubject;
 use super::text::log_time::LogTime;
 use crate::model::cause::Confidence;
+use crate::model::job::Job;
 
 /// All input of one diagnosis.
 #[derive(Debug, Clone, Default)]
@@ -176,6 +178,12 @@ pub struct MatchedLines {
     pub(super) is_from_collector: bool,
     /// The pod that wrote the lines, if the log combines several pods.
     pub(super) writer_pod: Option<String>,
+    /// The job that the lines are from.
+    pub(super) job: Option<Job>,
+    /// Whom the failing call went to, as far as the lines themselves show it.
+    pub(super) peer: Peer,
+    /// Set if the latest line is the status of an object.
+    pub(super) status: Option<StatusDetail>,
     /// How many lines match.
     pub count: u64,
     /// The position of the earliest line in chronological order, starting at 1.
@@ -244,6 +252,7 @@ impl Log {
         let is_similar = |matched: &MatchedLines| {
             std::ptr::eq(matched.signature, found.signature)
                 && matched.is_from_collector == is_from_collector
+                && (matched.job, matched.peer) == (found.job, found.peer)
         };
         let find_group = |subject: &LineSubject, writer_pod: &Option<String>| {
             self.sightings.iter().position(|matched| {
@@ -282,6 +291,9 @@ impl Log {
             subject: group.0.clone(),
             is_from_collector,
             writer_pod: group.1.clone(),
+            job: found.job,
+            peer: found.peer,
+            status: None,
             count: 1,
             first_position: number,
             last_position: number,

@@ -1,4 +1,4 @@
-//! Finds out why backups fail.
+//! Finds out why a backup, a restore or another job of the operator fails.
 //!
 //! The caller collects [`Evidence`]: logs read with a [`Scanner`], probes of the storages, and
 //! Kubernetes objects. [`diagnose`] returns the most likely [`Cause`], a confidence, and the log
@@ -8,8 +8,9 @@
 //! The evidence passes through the folders in this order:
 //!
 //! 1. `objects` and `probe` turn Kubernetes objects and test requests into logs.
-//! 2. `text` splits a log into lines, and `scan` selects the lines that matter.
-//! 3. `parse` splits a line into the parts of an error, and `classify` assigns it a signature.
+//! 2. `text` splits a log into lines, and `scan` selects the lines that matter. `kubectl` reads
+//!    pasted tables and descriptions.
+//! 3. `parse` finds the job, the peer and the parts of an error, and `classify` assigns a signature.
 //! 4. `weigh` ranks the causes, and `context` adds what else blocks backups.
 //! 5. `settings` decides whether the storage ever worked, and `remedy` chooses the next step.
 //!
@@ -22,6 +23,7 @@ pub mod clock;
 mod context;
 mod diagnosis;
 mod evidence;
+mod kubectl;
 mod objects;
 mod parse;
 mod probe;
@@ -39,14 +41,21 @@ pub use context::failure_context::{
 };
 pub use diagnosis::{Diagnosis, OtherFailure, diagnose, diagnose_probe, failing_storage};
 pub use evidence::{ContainerLogId, Evidence, Log, LogContext, LogOrigin, PodRole};
+#[doc(hidden)]
+pub use kubectl::Inspection;
+pub(crate) use kubectl::InspectionTarget;
 pub use objects::log_selection::OperatorLogFilter;
 pub use objects::observed::{
     BACKUPS_LABEL, ClusterSnapshot, FailedRead, JOBS_LABEL, LEASE_LABEL, Observed,
 };
+#[doc(hidden)]
+pub use parse::Peer;
 pub use parse::{Client, ErrorFields, Step};
 pub use probe::comparison::{Contradiction, Mismatch, ProbeSummary};
 pub use probe::results::{PROBE_LOG_NAME, error_lines, is_probe, probe_log_name, scan_probe};
 pub use remedy::advice::{Advice, Check};
+#[doc(hidden)]
+pub use remedy::decision::decide_with_versions;
 pub use remedy::decision::{Decision, Intent, NextStep, decide};
 pub use remedy::recovery_groups::{
     DeclaredEndpoints, RecoveryGroup, RecoveryNeed, group_recoveries,

@@ -54,6 +54,21 @@ impl Inventory {
             .map(Vec::as_slice)
             .unwrap_or_default()
     }
+
+    /// Returns whether two roots are known to be deployed to a common site.
+    #[doc(hidden)]
+    pub fn share_site(&self, root: &RepoPath, other: &RepoPath) -> bool {
+        let has_site = |site: &Site| {
+            self.installations(other)
+                .iter()
+                .any(|installation| installation.site == *site)
+        };
+        root == other
+            || self
+                .installations(root)
+                .iter()
+                .any(|installation| has_site(&installation.site))
+    }
 }
 
 /// Returns whether the target cluster or namespace still contains a `{{...}}` expression.

@@ -119,6 +119,15 @@ impl MetadataFile<'_> {
         )
     }
 
+    /// Parses `server_version` of `xtrabackup_info`.
+    #[doc(hidden)]
+    pub fn parse_server_version(&self, object: &[u8]) -> Result<String, FormatError> {
+        let text = self.decode(object)?;
+        let version = setting(&text, "server_version")
+            .ok_or_else(|| FormatError::new("has no server version"))?;
+        Ok(version.to_owned())
+    }
+
     /// Parses `server_uuid` of `backup-my.cnf`, which not every version of xtrabackup writes.
     #[doc(hidden)]
     pub fn parse_node_uuid(&self, object: &[u8]) -> Result<Option<String>, FormatError> {

@@ -56,6 +56,7 @@ pub use restorability::{BinlogCheck, Restorability, Unchecked};
 pub use timeline::{RestorableRange, Timeline, best_backup};
 #[doc(hidden)]
 pub use upload_times::UploadTimes;
+pub(crate) use versions::parse_operator_image;
 pub use versions::{OPERATOR_SELECTOR, RestoreVersions, operator_image_version};
 
 /// Metadata that does not have the expected format. The message is a phrase that follows the name

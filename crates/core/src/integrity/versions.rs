@@ -84,13 +84,16 @@ impl RestoreVersions {
 #[doc(hidden)]
 pub fn operator_image_version(pods: &[PodState]) -> Option<Version> {
     let containers = pods.iter().flat_map(|pod| &pod.containers);
-    let mut versions = containers.filter_map(|container| {
-        let without_digest = container.image.split('@').next()?;
-        let (name, tag) = without_digest.rsplit_once(':')?;
-        let version = Version::parse(tag).ok()?;
-        name.ends_with("percona-xtradb-cluster-operator")
-            .then_some(version)
-    });
+    let mut versions = containers.filter_map(|container| parse_operator_image(&container.image));
     let first = versions.next()?;
     versions.all(|other| other == first).then_some(first)
+}
+
+/// Returns the version in the tag of an image, if that is the operator's.
+pub(crate) fn parse_operator_image(image: &str) -> Option<Version> {
+    let without_digest = image.split('@').next()?;
+    let (name, tag) = without_digest.rsplit_once(':')?;
+    let version = Version::parse(tag).ok()?;
+    name.ends_with("percona-xtradb-cluster-operator")
+        .then_some(version)
 }

@@ -82,7 +82,8 @@ causes! {
         "move the backups if the site is down; if the name is wrong or starts with the bucket, correct it or use path style";
     /// The certificate is signed by a CA that the client does not trust.
     TlsUnknownCa: Storage, FixWiring, "the storage's certificate is signed by an unknown CA",
-        "add the CA to the storage's `s3.caBundle` (operator 1.19 and newer), or use a certificate of a known CA";
+        "add the CA to the storage's `s3.caBundle` (operator 1.19 and newer), or use a certificate of a known CA. As a \
+         last resort, `verifyTLS: false` (1.11 and newer) turns the check off";
     /// The certificate has expired.
     TlsExpired: Storage, FixWiring, "the storage's certificate has expired",
         "renew the storage's certificate; new keys or another bucket do not help";
@@ -107,8 +108,8 @@ causes! {
     TokenExpired: Storage, Rotate, "the session token is expired or invalid",
         "use a new session token, or a key that needs none";
     /// The clocks of client and server are too far apart.
-    ClockSkew: Storage, FixWiring, "the clocks of the node and {storage} differ too much",
-        "set the clocks of the node and the storage by NTP; a new key does not help";
+    ClockSkew: Storage, FixWiring, "the clocks of the client and {storage} differ too much",
+        "set the clocks by NTP, on the storage and on the machine that sent the request; a new key does not help";
     /// There is no such bucket.
     BucketMissing: Storage, FixWiring, "the bucket does not exist",
         "recreate the bucket, or correct its name; if the storage lost its data, move the backups";
@@ -131,24 +132,26 @@ causes! {
     Throttled: Storage, Wait, "{storage} throttles requests, or is too busy for them",
         "try again later with fewer backups at once; move the backups if it stays unavailable";
     /// The volume that a backup is written to is full.
-    BufferFull: Cluster, FreeSpace, "the volume that the backup is written to is full",
+    BufferFull: Cluster, FreeSpace, "the volume that the pod writes to is full",
         "enlarge the volume or keep fewer backups on it; the S3 storage is not the cause";
     /// A pod or its volume cannot be scheduled.
-    VolumeUnschedulable: Cluster, FixWiring, "the backup's pod or volume cannot be scheduled",
-        "correct the StorageClass, quota, node selector or resources that the event names";
+    VolumeUnschedulable: Cluster, FixWiring, "the pod or its volume cannot be scheduled",
+        "give the pod `resources`, a node selector and tolerations that a node can satisfy, and its volume a \
+         StorageClass that exists in that zone";
     /// A Secret is missing, or lacks keys.
     SecretMissing: Cluster, FixWiring, "a Secret is missing or lacks the keys that backups need",
         "create the Secret that the storage's `credentialsSecret` names, with `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`";
     /// Kubernetes objects are misconfigured, or the operator has a bug.
-    ClusterWiring: Cluster, FixWiring, "a setting or an operator bug in the cluster stops the backup",
-        "correct in Git what the message names";
+    ClusterWiring: Cluster, FixWiring, "a setting or an operator bug in the cluster is at fault",
+        "the cluster has a setting that cannot be used. `leeward check --git-only` tests the backup settings; if it \
+         finds nothing, revert the last change to the cluster's manifest";
     /// The server's S3 implementation is incompatible with the backup tools.
     S3Dialect: Storage, FixWiring, "{storage} does not support S3 requests as the backup tools send them",
         "change the setting or the client or server version that makes this request fail; the storage is up";
     /// The server rejects a request, for a reason that has no cause of its own.
     RequestRefused: Storage, FixWiring, "{storage} is up, but refuses a request",
-        "correct what the message names, in the settings of the storage, the bucket or the client; another storage or a \
-         new key is unlikely to help";
+        "look up the quoted error in the storage's manual, and find the request in the server's log. A probe that \
+         writes shows whether plain requests work; another storage or a new key is unlikely to help";
     /// The server fails with an error that has no cause of its own.
     ServerError: Storage, LookFurther, "{storage} is reachable, but fails with an internal error",
         "on your own server, read its log and check whether its disks are full or failing. At a provider, this is often \
@@ -166,7 +169,8 @@ causes! {
         "wait for it, or delete it if it hangs";
     /// The database could not produce a backup. The storage is not at fault.
     DatabaseSide: Database, LookAtDatabase, "the database causes the failure; nothing points to the storage",
-        "repair what the message names in the database; its own log has the details, and another storage does not help";
+        "read the log of the database pod at the time of the error (`kubectl logs POD -c pxc`), and the donor's \
+         `/var/lib/mysql/innobackup.backup.log` for a backup; another storage does not help";
     /// Backups succeed, but the newest one is damaged or the binlogs after it have a gap.
     NotRestorable: Storage, TakeBackup, "backups succeed, but the newest one cannot be restored up to the present",
         "only a new full backup makes the current data restorable; you need no other storage";

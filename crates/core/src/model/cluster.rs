@@ -15,6 +15,7 @@ use super::name::parse_object_name;
 use super::object::Object;
 use super::path::RepoPath;
 use super::selector::Selector;
+use super::server::ServerSettings;
 use crate::failure::Failure;
 
 /// Says where to set the namespace of a cluster that has none in Git.
@@ -87,6 +88,9 @@ pub struct Cluster {
     #[doc(hidden)]
     #[serde(skip)]
     pub data_volume_size: Option<String>,
+    #[doc(hidden)]
+    #[serde(skip)]
+    pub server: ServerSettings,
     /// Empty if the cluster has no `spec.backup`.
     pub backup: BackupSpec,
 }
@@ -191,6 +195,7 @@ impl Cluster {
             data_volume_size: text(
                 "/spec/pxc/volumeSpec/persistentVolumeClaim/resources/requests/storage",
             ),
+            server: ServerSettings::from_cluster(&object.value),
             is_mysql_57: object
                 .string_at("/spec/pxc/image")
                 .is_some_and(is_mysql_57_image),

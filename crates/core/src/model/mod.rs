@@ -23,6 +23,8 @@ pub mod finding;
 pub mod git_address;
 pub mod helm;
 pub mod incident;
+#[doc(hidden)]
+pub mod job;
 pub mod json_merge;
 pub mod json_pointer;
 pub mod live;
@@ -47,6 +49,8 @@ pub mod schedule_name;
 #[doc(hidden)]
 pub mod selector;
 mod selector_index;
+#[doc(hidden)]
+pub mod server;
 pub mod setting;
 pub mod shell;
 pub mod stored_object;

@@ -11,6 +11,11 @@ use super::selector::Selector;
 use crate::failure::{Failure, refused};
 use crate::suggestion::{Flag, Hint};
 
+/// The limit for the names of a Restore and its cluster together. The operator names its Jobs
+/// `restore-job-RESTORE-CLUSTER` and `prepare-job-RESTORE-CLUSTER`. It creates them after it has
+/// stopped the database, and Kubernetes refuses a Job name of more than 63 characters.
+pub(crate) const MAX_RESTORE_AND_CLUSTER_CHARS: usize = 63 - "restore-job-".len() - "-".len();
+
 /// The maximum length of an incident id, which becomes part of schedule, folder and branch names.
 pub const INCIDENT_ID_MAX: usize = 24;
 /// The maximum length of a schedule name: `<5 hex>-<name>` must fit into a label (docs/operator.md

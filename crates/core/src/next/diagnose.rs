@@ -89,6 +89,8 @@ impl DiagnoseRun<'_> {
             NextStep::Nothing
             | NextStep::Recover(_)
             | NextStep::Repair(_)
+            | NextStep::Inspect(_)
+            | NextStep::PreviewRestore
             | NextStep::ReviewCommit(_)
             | NextStep::ListNetworkPolicies => return None,
         })

@@ -14,7 +14,7 @@ impl RootPreview {
         self.findings
             .retain(|finding| finding.id != ids::CONTROLLER_UNKNOWN);
         self.objects
-            .retain(|object| !object.intended_changes.is_empty() || has_unmodelled_change(object));
+            .retain(|object| !object.intended_changes.is_empty() || has_other_effect(object));
 
         for object in &mut self.objects {
             object.action = ObjectAction::CannotTell;
@@ -26,6 +26,11 @@ impl RootPreview {
     }
 }
 
-fn has_unmodelled_change(object: &ObjectPreview) -> bool {
-    (object.findings.iter()).any(|finding| finding.id == ids::VALUES_UNMODELLED)
+/// Returns whether the merge has an effect through the object that its difference does not show.
+fn has_other_effect(object: &ObjectPreview) -> bool {
+    let ids = [ids::VALUES_UNMODELLED, ids::RESTORE_ERASES];
+    object
+        .findings
+        .iter()
+        .any(|finding| ids.contains(&finding.id))
 }

@@ -28,6 +28,8 @@ mod outcome;
 mod phrases;
 mod redaction;
 mod release;
+#[doc(hidden)]
+pub mod restore;
 mod root;
 pub mod schema;
 mod shared;

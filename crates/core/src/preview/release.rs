@@ -27,7 +27,7 @@ const UNREACHED_FINDINGS: [&str; 2] = [ids::OWNER_FOLLOWS_OTHER, ids::OWNER_OF_O
 /// The cluster of a release in one revision.
 #[derive(Debug, Clone)]
 pub struct PredictedCluster {
-    object: Object,
+    pub(super) object: Object,
     release: Release,
     /// The values of all readable layers. They may contain secrets.
     values: Value,
@@ -55,7 +55,7 @@ impl PredictedCluster {
         })
     }
 
-    fn installer(&self) -> Option<&ObjectId> {
+    pub(super) fn installer(&self) -> Option<&ObjectId> {
         match &self.release.installer {
             Installer::Flux(id) | Installer::ArgoCd(id) => Some(id),
             Installer::Other => None,

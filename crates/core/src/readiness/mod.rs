@@ -17,6 +17,7 @@ mod source;
 mod storage_class;
 mod target;
 mod target_choice;
+mod versions;
 mod warnings;
 
 pub use access::{check_access, check_write};
@@ -43,5 +44,7 @@ pub use target::{judge_target, judge_volume_target, unchecked_target};
 pub use target_choice::{
     TargetCandidate, TargetChoice, TargetObstacle, choose_target, keep_better_targets,
 };
+#[doc(hidden)]
+pub use versions::judge_versions;
 #[doc(hidden)]
 pub use warnings::{warn_ambiguous_target, warn_damaged_backups, warn_drift, warn_failing_backups};

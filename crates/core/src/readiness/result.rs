@@ -105,19 +105,23 @@ pub enum CheckKind {
     Forge,
     /// The files that a recovery changes are what deploys the cluster.
     Source,
+    /// The images, the operator and its CRDs work together.
+    Versions,
 }
 
 impl_as_str! { CheckKind:
     Backup "backup", Schedule "schedule", Binlogs "binlogs", Storage "storage",
     Target "target", Plan "plan",
     Objects "objects", Access "access", Write "write", KeyExpiry "key-expiry",
-    Certificate "certificate", Forge "forge", Source "source"
+    Certificate "certificate", Forge "forge", Source "source", Versions "versions"
 }
 
 impl CheckKind {
     pub fn question(self) -> Question {
         match self {
-            Self::Backup | Self::Schedule | Self::Binlogs | Self::Storage => Question::Restore,
+            Self::Backup | Self::Schedule | Self::Binlogs | Self::Storage | Self::Versions => {
+                Question::Restore
+            }
             Self::Target
             | Self::Plan
             | Self::Objects
@@ -131,9 +135,13 @@ impl CheckKind {
     }
 
     /// Returns whether a cluster can be ready without this check. A write needs the user's consent,
-    /// most servers do not report when a key expires, and forges hide the rights of some tokens.
+    /// most servers do not report when a key expires, forges hide the rights of some tokens, and
+    /// the tag of an image need not show a version.
     fn is_optional(self) -> bool {
-        matches!(self, Self::Write | Self::KeyExpiry | Self::Forge)
+        matches!(
+            self,
+            Self::Write | Self::KeyExpiry | Self::Forge | Self::Versions
+        )
     }
 
     pub fn ready(self, message: impl Into<String>) -> CheckResult {

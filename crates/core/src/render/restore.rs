@@ -7,15 +7,14 @@
 use serde::Serialize;
 
 use super::template;
+use crate::model::name::MAX_RESTORE_AND_CLUSTER_CHARS;
 use crate::model::observed::BackupObject;
 
 /// The longest cluster name that the operator accepts.
 const MAX_CLUSTER_NAME_CHARS: usize = 22;
 
-/// The longest name of a restore. The operator names its Jobs `restore-job-RESTORE-CLUSTER` and
-/// `prepare-job-RESTORE-CLUSTER`. It creates them after it has stopped the database, and Kubernetes
-/// refuses a Job name of more than 63 characters.
-const MAX_NAME_CHARS: usize = 63 - "restore-job-".len() - "-".len() - MAX_CLUSTER_NAME_CHARS;
+/// The longest name of a restore that suits every cluster.
+const MAX_NAME_CHARS: usize = MAX_RESTORE_AND_CLUSTER_CHARS - MAX_CLUSTER_NAME_CHARS;
 
 /// A backup to restore.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]

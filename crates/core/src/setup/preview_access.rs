@@ -24,6 +24,22 @@ const CONTROLLER_RESOURCES: [(&str, &str); 4] = [
     ("source.toolkit.fluxcd.io", "gitrepositories"),
 ];
 
+/// The rights to check a Restore that a pull request adds beside a cluster.
+const RESTORE_RULES: [ReadRule<'static>; 2] = [
+    ReadRule {
+        group: PXC_GROUP,
+        resource: "perconaxtradbclusterbackups",
+        names: None,
+        may_list: false,
+    },
+    ReadRule {
+        group: PXC_GROUP,
+        resource: "perconaxtradbclusterrestores",
+        names: None,
+        may_list: true,
+    },
+];
+
 /// The names of objects, by API group and resource.
 type ObjectNames = BTreeMap<String, BTreeMap<String, BTreeSet<String>>>;
 
@@ -41,13 +57,14 @@ pub struct DeployedKinds {
     assumed_kinds: BTreeSet<String>,
 }
 
-/// The right to `get` one resource.
+/// The right to read one resource.
 #[derive(Serialize)]
 pub(crate) struct ReadRule<'a> {
     group: &'a str,
     resource: &'a str,
     /// `None` allows every name.
     names: Option<&'a BTreeSet<String>>,
+    may_list: bool,
 }
 
 impl DeployedKinds {
@@ -122,6 +139,7 @@ impl DeployedKinds {
                 group,
                 resource,
                 names: None,
+                may_list: false,
             }));
         }
         rules
@@ -135,6 +153,12 @@ impl DeployedKinds {
                 for rule in &mut rules {
                     rule.names = None;
                 }
+            }
+            if rules
+                .iter()
+                .any(|rule| rule.group == PXC_GROUP && rule.resource == "perconaxtradbclusters")
+            {
+                rules.extend(RESTORE_RULES);
             }
             roles.push((namespace.as_str(), rules));
         }
@@ -223,6 +247,7 @@ fn to_rules(objects: &ObjectNames) -> Vec<ReadRule<'_>> {
             group,
             resource,
             names: Some(names),
+            may_list: false,
         }));
     }
     rules

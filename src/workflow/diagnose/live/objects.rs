@@ -15,7 +15,7 @@ use crate::integrity::OPERATOR_SELECTOR;
 use crate::kubernetes::{KubeClient, ListRequest, ReadDetail, ReadRequest};
 use crate::model::backup::Storage;
 use crate::model::live::{Absence, ErrorReason, ReadResult, RequestError};
-use crate::model::object::{BACKUP_KIND, ObjectId, PXC_GROUP, PXC_KIND};
+use crate::model::object::{BACKUP_KIND, ObjectId, PXC_GROUP, PXC_KIND, RESTORE_KIND};
 use crate::model::observed::PodState;
 use crate::next::diagnose::diagnose_log_file;
 use crate::state::sites::cluster_lookup;
@@ -23,7 +23,6 @@ use crate::suggestion::{Flag, Hint, placeholder};
 
 /// The API group of pods, events and volume claims.
 const CORE_GROUP: &str = "";
-const RESTORE_KIND: &str = "PerconaXtraDBClusterRestore";
 
 struct ListQuery {
     /// The name of the objects in reports.

@@ -7,7 +7,7 @@ use crate::kubernetes::{ListRequest, ReadDetail, ReadRequest};
 use crate::model::backup::Storage;
 use crate::model::incident::Stage;
 use crate::model::live::{ErrorReason, RequestError};
-use crate::model::object::{ObjectId, PXC_GROUP};
+use crate::model::object::{ObjectId, PXC_GROUP, RESTORE_KIND};
 use crate::model::observed::Meta;
 use crate::model::version::Quirk;
 use crate::plan::{
@@ -136,8 +136,7 @@ fn read_history(
             detail: ReadDetail::MetadataOnly,
         })
         .collect();
-    let restores =
-        ListRequest::in_namespace(PXC_GROUP, "v1", "PerconaXtraDBClusterRestore", namespace);
+    let restores = ListRequest::in_namespace(PXC_GROUP, "v1", RESTORE_KIND, namespace);
 
     let (claims, restores) = cluster.client.read_and_list(&claims, &[restores]);
     ClusterHistory {

@@ -13,7 +13,7 @@ use crate::model::backup::Storage;
 use crate::model::cluster::ClusterId;
 use crate::model::incident::Stage;
 use crate::model::live::{ErrorReason, ReadResult, RequestError};
-use crate::model::object::{Object, ObjectId, PXC_GROUP};
+use crate::model::object::{Object, ObjectId, PXC_GROUP, RESTORE_KIND};
 use crate::plan::{ClusterPlan, Plan, RequiredSecret, SecretContent, SecretState, SiteFacts};
 use crate::render::proof::produced_secrets;
 use crate::s3::S3Credentials;
@@ -164,9 +164,7 @@ impl<'a> SiteReader<'a> {
             .map(|(id, detail)| ReadRequest { id, detail })
             .collect();
         let listings: Vec<ListRequest> = (namespaces.iter())
-            .map(|name| {
-                ListRequest::in_namespace(PXC_GROUP, "v1", "PerconaXtraDBClusterRestore", name)
-            })
+            .map(|name| ListRequest::in_namespace(PXC_GROUP, "v1", RESTORE_KIND, name))
             .collect();
         let (secrets, restores) = client.read_and_list(&reads, &listings);
         let restores: BTreeMap<String, ListResult> = namespaces.into_iter().zip(restores).collect();

@@ -14,6 +14,7 @@ use crate::failure::{FailureKind, kind_of, refused};
 use crate::kustomize::files::{Entry, Files};
 use crate::kustomize::restrict::Restrictor;
 use crate::model::finding::{Finding, ids};
+use crate::model::object::RESTORE_KIND;
 use crate::model::path::RepoPath;
 use crate::state::changes::{FileChanges, with_changes};
 use crate::state::deployment::render_kustomization;
@@ -197,7 +198,7 @@ fn describe_conversion(root: &Root, built: &BuildOutput) -> Vec<Finding> {
 
     // Without a controller, the folder may hold manifests that people apply one at a time.
     let mut object_ids = built.objects.iter().map(|built| &built.object.id);
-    let restore = object_ids.find(|id| id.kind == "PerconaXtraDBClusterRestore");
+    let restore = object_ids.find(|id| id.kind == RESTORE_KIND);
     if let (None, Some(restore)) = (&root.owner, restore) {
         let message = format!(
             "the new kustomization lists `{restore}`: unless that object exists already, applying it erases the cluster's data"

@@ -6,9 +6,10 @@ use std::time::Instant;
 
 use jiff::Timestamp;
 
-use super::versions::{read_cr_version, read_replay_restriction};
+use super::versions::{read_cr_version, read_replay_restriction, read_series};
 use super::{BinlogFolder, CheckOptions, InspectedBackup, StorageKeys};
-use crate::integrity::{Continuity, Restorability, RestoreVersions, Unchecked};
+use crate::compatibility::Series;
+use crate::integrity::{Continuity, Restorability, RestoreVersions};
 use crate::kubernetes::KubeClient;
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::live::{ErrorReason, RequestError};
@@ -147,6 +148,16 @@ impl BackupChecker {
         self.inspect_once(cluster, backup).restorability([])
     }
 
+    /// Reads which series of MySQL wrote a backup.
+    pub(crate) fn read_series(
+        &mut self,
+        cluster: ClusterStorages<'_>,
+        backup: &BackupObject,
+    ) -> Result<Series, RequestError> {
+        let (bucket, destination) = self.open_backup(cluster, backup)?;
+        read_series(&bucket, &destination.path)
+    }
+
     /// Forgets everything that may have changed, for a caller that polls, and replaces the keys.
     /// Only the results for the data of finished backups are kept.
     pub(crate) fn refresh(&mut self, keys: StorageKeys) {
@@ -199,20 +210,11 @@ impl BackupChecker {
     }
 
     fn inspect(&mut self, cluster: ClusterStorages<'_>, backup: &BackupObject) -> InspectedBackup {
-        let unchecked =
-            |unchecked| InspectedBackup::unchecked(unchecked, &backup.destination, Some(backup));
-        let Some(destination) = BackupDestination::parse(&backup.destination) else {
-            let message = format!(
-                "leeward reads only backups on S3, and this one is at `{}`",
-                backup.destination.escape_debug()
-            );
-            return unchecked(Unchecked::new(ErrorReason::NotModelled, message));
-        };
-
-        let storage = backup.recorded_storage(cluster.spec);
-        let bucket = match self.open(cluster, &storage, &destination.bucket) {
-            Ok(bucket) => bucket,
-            Err(error) => return unchecked(error.into()),
+        let (bucket, destination) = match self.open_backup(cluster, backup) {
+            Ok(opened) => opened,
+            Err(error) => {
+                return InspectedBackup::unchecked(error.into(), &backup.destination, Some(backup));
+            }
         };
 
         let inspected = InspectedBackup::read(
@@ -225,9 +227,29 @@ impl BackupChecker {
         if let Some(outage) = inspected.outage() {
             let error = RequestError::new(outage.reason, &outage.message)
                 .optional_hint(outage.hint.as_ref());
-            self.unreachable.insert(storage.endpoint(), error);
+            self.unreachable
+                .insert(backup.recorded_storage(cluster.spec).endpoint(), error);
         }
         inspected
+    }
+
+    fn open_backup(
+        &mut self,
+        cluster: ClusterStorages<'_>,
+        backup: &BackupObject,
+    ) -> Result<(Rc<Bucket>, BackupDestination), RequestError> {
+        let Some(destination) = BackupDestination::parse(&backup.destination) else {
+            let message = format!(
+                "leeward reads only backups on S3, and this one is at `{}`",
+                backup.destination.escape_debug()
+            );
+            return Err(RequestError::new(ErrorReason::NotModelled, message));
+        };
+        let storage = backup.recorded_storage(cluster.spec);
+        Ok((
+            self.open(cluster, &storage, &destination.bucket)?,
+            destination,
+        ))
     }
 
     /// Opens a bucket on the server of a storage, with the keys of that storage.

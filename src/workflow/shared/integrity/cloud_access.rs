@@ -90,7 +90,8 @@ fn declared_storages(cluster: &Value) -> impl Iterator<Item = Storage> {
     })
 }
 
-fn has_same_connection(first: &Storage, second: &Storage) -> bool {
+/// Returns whether two storages reach the same server, with the same protection.
+pub(crate) fn has_same_connection(first: &Storage, second: &Storage) -> bool {
     first.endpoint() == second.endpoint()
         && first.uses_plain_http() == second.uses_plain_http()
         && first.verifies_tls() == second.verifies_tls()

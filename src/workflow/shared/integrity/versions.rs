@@ -1,12 +1,17 @@
 //! Reads the versions that a restore depends on, where Git and `leeward.yaml` do not settle them.
 
 use super::ClusterStorages;
-use crate::integrity::{Continuity, OPERATOR_SELECTOR, RestoreVersions};
-use crate::kubernetes::{ListRequest, ReadDetail, ReadRequest};
+use super::objects::ObjectReader;
+use crate::compatibility::Series;
+use crate::integrity::{
+    Continuity, MAX_METADATA_BYTES, OPERATOR_SELECTOR, RestoreVersions, StoredBackup,
+};
+use crate::kubernetes::{KubeClient, ListRequest, ReadDetail, ReadRequest};
 use crate::model::live::{ErrorReason, ReadResult, RequestError};
 use crate::model::object::{ObjectId, PXC_GROUP, PXC_KIND};
 use crate::model::observed::{ClusterState, PodState};
 use crate::model::version::Version;
+use crate::s3::Bucket;
 
 /// Reads `crVersion` of the live cluster. If a manifest has none, the operator that first sees the
 /// cluster sets its own version, which later operators keep.
@@ -37,7 +42,7 @@ pub(super) fn read_replay_restriction(
         return None;
     }
 
-    let error = match list_operator_pods(cluster) {
+    let error = match list_operator_pods(cluster.client, cluster.namespace) {
         Ok(pods) => return versions.with_operator_pods(&pods).replay_restriction(),
         Err(error) => error,
     };
@@ -55,18 +60,40 @@ pub(super) fn read_replay_restriction(
 }
 
 /// Searches the cluster's namespace, and then all others.
-fn list_operator_pods(cluster: ClusterStorages<'_>) -> Result<Vec<PodState>, RequestError> {
+pub(crate) fn list_operator_pods(
+    client: &KubeClient,
+    namespace: &str,
+) -> Result<Vec<PodState>, RequestError> {
     let request = ListRequest {
         label_selector: Some(OPERATOR_SELECTOR.to_owned()),
-        ..ListRequest::in_namespace("", "v1", "Pod", cluster.namespace)
+        ..ListRequest::in_namespace("", "v1", "Pod", namespace)
     };
-    let pods = match cluster.client.list(&request) {
+    let pods = match client.list(&request) {
         Ok(pods) if !pods.is_empty() => pods,
         Err(error) if error.reason != ErrorReason::Forbidden => return Err(error),
-        _ => cluster.client.list(&ListRequest {
+        _ => client.list(&ListRequest {
             namespace: None,
             ..request
         })?,
     };
     Ok(pods.iter().map(PodState::from_value).collect())
+}
+
+/// Reads the series of MySQL from the `xtrabackup_info` of the backup at `path`.
+pub(super) fn read_series(bucket: &Bucket, path: &str) -> Result<Series, RequestError> {
+    let unknown = |reason: &str| {
+        RequestError::new(
+            ErrorReason::Undecided,
+            format!("`xtrabackup_info` {reason}"),
+        )
+    };
+    let listing = bucket.list_with_classes(&format!("{path}/xtrabackup_info"))?;
+    let stored = StoredBackup::from_listing(path, &listing.objects);
+    let info = stored.info_file().ok_or_else(|| unknown("is missing"))?;
+
+    let object = ObjectReader::new(bucket).read(info.object, MAX_METADATA_BYTES)?;
+    let version = info
+        .parse_server_version(&object)
+        .map_err(|error| unknown(&error.to_string()))?;
+    Series::from_version(&version).ok_or_else(|| unknown("has an unknown server version"))
 }

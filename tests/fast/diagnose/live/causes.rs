@@ -384,7 +384,7 @@ fn of_two_failing_storages_the_latest_failure_is_reported_first() {
     let text = live.diagnose(&[]).stdout;
     assert!(
         text.contains(
-            "\n  elsewhere storage `minio-a`, `minio-a-binlogs`:\n            EndpointUnreachable: "
+            "\n  elsewhere storage `minio-a`, `minio-a-binlogs`:\n            EndpointUnreachable in the backup: "
         ),
         "{text}"
     );

@@ -139,7 +139,10 @@ fn with_a_log_file_the_cluster_is_read_only_if_a_flag_names_the_kubeconfig() {
     );
 
     assert!(
-        run.code == 0 && run.stdout.starts_with("EndpointUnreachable: "),
+        run.code == 0
+            && run
+                .stdout
+                .starts_with("EndpointUnreachable in the binlog collector: "),
         "{run:?}"
     );
     assert_eq!(api.sorted_requests(), Vec::<String>::new());

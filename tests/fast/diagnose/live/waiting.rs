@@ -89,6 +89,24 @@ fn a_cluster_that_a_restore_has_paused_is_not_to_be_resumed() {
 }
 
 #[test]
+fn a_failed_restore_explains_the_pause() {
+    let mut live = cluster_with_backup("Suspended");
+    live.backups.clear();
+    live.cluster["spec"]["pause"] = true.into();
+    live.restores = vec![json!({
+        "apiVersion": "pxc.percona.com/v1",
+        "kind": "PerconaXtraDBClusterRestore",
+        "metadata": {"name": "r", "namespace": "pxc"},
+        "spec": {"pxcCluster": "cluster1"},
+        "status": {"state": "Failed", "comments": "job restore-job-r-cluster1 failed: Job has reached the specified backoff limit"},
+    })];
+
+    let report = live.diagnose_json();
+    assert_eq!(field(&report, "/job"), "restore");
+    assert_prints(&live, &["kubectl logs job/restore-job-r-cluster1"]);
+}
+
+#[test]
 fn the_deadline_that_ended_a_backup_is_named() {
     let mut live = cluster_with_backup("Failed");
     live.jobs = vec![backup_job("one", Some("DeadlineExceeded"))];

@@ -70,20 +70,47 @@ pub(super) static SIGNATURES: &[Signature] = &[
         .with("storage name does|backupsource|pxccluster|perconaxtradbclusters.|pxc.percona.com \"|serviceaccount \"|configmap \"")
         .advise(
             FixWiring,
-            "an object or storage that the backup refers to does not exist. Correct its name or namespace in Git",
+            "a cluster, storage or other object does not exist under the quoted name. Make `pxcCluster` match `kubectl get \
+             pxc` in the same namespace, and `storageName` a key of `spec.backup.storages`; create any other object",
         ),
-    cause("options", ClusterWiring, Certain, OPERATOR_DOCS).phrases(
-        "wrong pxc options|validate cr:|unknown field \"|unsupported type filesystem|unsupported storage type|\
-         unknown storage type|unknown storage_type|volume.resources.storage can't be empty|backup.image can't be empty|\
-         pvc backups are not supported|strict decoding error|invalid storage name|can't parse cronjob schedule|\
-         backup image should be set|storage is not specified|get config: env:",
-    ),
+    cause("options", ClusterWiring, Certain, OPERATOR_DOCS)
+        .phrases("unknown field \"|strict decoding error|field not declared in schema")
+        .advise(
+            FixWiring,
+            "the CRD does not have the quoted field. Check its spelling and indentation. If the operator supports it, apply \
+             `deploy/crd.yaml` of that version, because `helm upgrade` does not update CRDs",
+        ),
+    cause("options", ClusterWiring, Certain, OPERATOR_DOCS)
+        .phrases("backup.image can't be empty|backup image should be set")
+        .advise(FixWiring, "set `spec.backup.image` to the XtraBackup image for the cluster's series of MySQL"),
+    cause("options", ClusterWiring, Certain, OPERATOR_DOCS)
+        .phrases("can't parse cronjob schedule")
+        .advise(FixWiring, "write the schedule as five cron fields, such as `0 3 * * *`"),
+    cause("options", ClusterWiring, Certain, OPERATOR_DOCS)
+        .phrases(
+            "unsupported type filesystem|unsupported storage type|unknown storage type|unknown storage_type|\
+             volume.resources.storage can't be empty|pvc backups are not supported|invalid storage name|\
+             storage is not specified|get config: env:",
+        )
+        .advise(
+            FixWiring,
+            "complete the entry of `spec.backup.storages`: it needs a `type`, and a block with the bucket, region and Secret \
+             or with the volume's size. Binlogs and the XtraBackup sidecar need type `s3` or `azure`",
+        ),
+    cause("options", ClusterWiring, Certain, OPERATOR_DOCS).phrases("wrong pxc options|validate cr:"),
+    cause("old-garbd", ClusterWiring, Certain, BUG_REPORTS)
+        .phrases("max supported by this node|upgrade the node before joining")
+        .advise(
+            FixWiring,
+            "garbd in the backup image is too old to join the cluster; the database and the storage are not at fault. Use a \
+             `backup.image` that Percona certifies for this version of `pxc.image`, or a newer one",
+        ),
     cause("webhook", ClusterWiring, Certain, OPERATOR_DOCS)
         .phrases("failed calling webhook|denied the request")
         .advise(
             FixWiring,
-            "an admission webhook rejects the object or does not answer. Correct what it names, or repair its Service \
-             and certificate",
+            "an admission webhook rejects the object or does not answer. Find it with `kubectl get \
+             validatingwebhookconfigurations`, and exempt the object from its policy or repair its Service and certificate",
         ),
     cause("image", ClusterWiring, Certain, LIBRARIES)
         .phrases("errimagepull|imagepullbackoff|failed to pull image|invalidimagename|exec format error|errimageneverpull")
@@ -104,25 +131,26 @@ pub(super) static SIGNATURES: &[Signature] = &[
         .with("job.batch|jobs.batch|deployment.apps|persistentvolumeclaim|pod \"")
         .advise(
             FixWiring,
-            "the API server rejects an object that the operator creates. Correct the field that the message names, or \
-             upgrade the operator",
+            "the API server rejects an object that the operator creates. The quoted field comes from the cluster's \
+             settings, usually from the storage's labels, `resources` or `volume`: change it there, or upgrade the operator",
         ),
     cause("pod-security", ClusterWiring, Certain, LIBRARIES)
         .phrases("violates podsecurity|security context constraint|has runasnonroot")
         .advise(
             FixWiring,
-            "the namespace's security policy rejects the pod. Set the storage's `containerSecurityContext` and \
-             `podSecurityContext` to what the message requires",
+            "the namespace's security policy rejects the pod. In the storage's `containerSecurityContext`, set \
+             `runAsNonRoot`, `allowPrivilegeEscalation: false`, a `seccompProfile` and `capabilities.drop: [ALL]`; on \
+             OpenShift, leave out fixed user ids",
         ),
     cause("memory", ClusterWiring, Likely, OPERATOR_CODE)
         .phrases("oomkilled|out of memory|low on resource: memory|cannot allocate memory")
-        .advise(
-            FixWiring,
-            "a container ran out of memory. Raise its limit: the storage's `resources` for a backup, `pitr.resources` \
-             for the binlog collector, `pxc.resources` for a database node",
-        ),
+        .advise(FixWiring, ADVICE_MEMORY),
+    // This is how bash reports a child that got SIGKILL.
+    cause("memory", ClusterWiring, Likely, LIBRARIES).phrases(" killed ").with(": line ").advise(FixWiring, ADVICE_MEMORY),
     cause("file-permissions", ClusterWiring, Likely, BUG_REPORTS)
-        .phrases(": permission denied|read-only file system|operation not permitted")
+        .phrases(
+            ": permission denied|- permission denied|error number 13 |mkdir: 13 |read-only file system|operation not permitted",
+        )
         .without("dial tcp|://|process completed with error")
         .advise(
             FixWiring,
@@ -130,15 +158,22 @@ pub(super) static SIGNATURES: &[Signature] = &[
              `podSecurityContext.fsGroup` and `containerSecurityContext`",
         ),
     cause("missing-program", ClusterWiring, Likely, BUG_REPORTS)
-        .phrases("command not found|executable file not found|.sh: no such file|unbound variable|unknown option|unknown variable")
+        .phrases(
+            "command not found|executable file not found|.sh: no such file|unbound variable|unknown option|unknown variable|\
+             unknown argument",
+        )
         .without("access_key")
-        .advise(
-            FixWiring,
-            "a script, program or option is missing in the image. Use the `backup.image` and `crVersion` that belong \
-             to the operator's version, and check `containerOptions`",
-        ),
+        .advise(FixWiring, ADVICE_MISSING_PROGRAM),
+    cause("missing-program", ClusterWiring, Likely, BUG_REPORTS)
+        .phrases("no such file or directory")
+        .with(": /usr/local/bin/|: /usr/bin/|: /opt/percona/|error while loading shared libraries")
+        .advise(FixWiring, ADVICE_MISSING_PROGRAM),
 ];
 
+const ADVICE_MEMORY: &str = "a container ran out of memory. Raise its limit: the storage's `resources` for a backup, the \
+     Restore's `resources` for a restore, `pitr.resources` for the binlog collector, `pxc.resources` for a database node";
+const ADVICE_MISSING_PROGRAM: &str = "a script, program or option is missing in the pod's image. Use the images and the \
+     `crVersion` that belong to the operator's version, and check `containerOptions`";
 const ADVICE_DATABASE_DISK: &str = "a disk of the database is full. Enlarge its volume or purge old binlogs; the backup storage is not the cause";
 
 /// The errors with which a storage client rejects its own settings or credentials.

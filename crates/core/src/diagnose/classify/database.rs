@@ -30,8 +30,9 @@ pub(super) static SIGNATURES: &[Signature] = &[
         .phrases("access denied for user|command denied to user|access denied; you need|missing required privilege")
         .advise(
             LookAtDatabase,
-            "MySQL refuses the user that the message names. Grant it the missing privilege, or make its password match \
-             the cluster's Secret; the storage's key is not involved",
+            "MySQL refuses this user. Grant it the missing privilege, or make its password match the cluster's Secret. \
+             After a restore, that Secret needs the passwords from the time of the backup. The storage's key is not \
+             involved",
         ),
     cause("binlog-functions", DatabaseSide, Certain, BUG_REPORTS)
         .phrases("binlog_utils_udf|_by_binlog does not exist|install component")
@@ -68,7 +69,8 @@ pub(super) static SIGNATURES: &[Signature] = &[
         .phrases("unsupported redo log|unknown redo log format|unsupported server version|can only perform backups")
         .advise(
             LookAtDatabase,
-            "this `xtrabackup` does not support the database's version. Upgrade to images of the same MySQL version",
+            "this `xtrabackup` does not support the version of the database or the backup. Use a `backup.image` of the same \
+             series of MySQL that is at least as new: XtraBackup 2.4 for 5.7, 8.0 for 8.0, and 8.4 for 8.4",
         ),
     cause("xtrabackup", DatabaseSide, Certain, LIBRARIES)
         .phrases(
@@ -87,10 +89,24 @@ pub(super) static SIGNATURES: &[Signature] = &[
              `OPTIMIZE TABLE`, or use newer images",
         ),
     cause("xtrabackup", DatabaseSide, Certain, LIBRARIES)
-        .phrases("innodb: operating system error|database page corruption|failed to execute query"),
+        .phrases("too many open files|operating system error number 24")
+        .advise(LookAtDatabase, "`xtrabackup` opens every table's file. Raise `open-files-limit` in its section of `pxc.configuration`"),
+    cause("xtrabackup", DatabaseSide, Certain, LIBRARIES).phrases("database page corruption").advise(
+        LookAtDatabase,
+        "a data file is corrupt. Find the table with `CHECK TABLE` and rebuild it, or let the node copy its data from a \
+         healthy one. Keep the older backups",
+    ),
+    cause("xtrabackup", DatabaseSide, Certain, LIBRARIES).phrases("-read-only option").advise(
+        LookAtDatabase,
+        "the database is read-only, as a replica is, and refuses a write. Remove the option that writes, such as `--history`, \
+         or run the job on the primary",
+    ),
+    cause("xtrabackup", DatabaseSide, Certain, LIBRARIES).phrases("innodb: operating system error|failed to execute query"),
     cause("keyring", DatabaseSide, Likely, BUG_REPORTS)
         .phrases("keyring_vault|component_keyring|keyring plugin|keyring component")
         .with("could not connect|curl|failed|cannot|unable")
+        // With a URL, the host identifies the service.
+        .without("://")
         .advise(
             LookAtDatabase,
             "the database or `xtrabackup` cannot use its keyring. Check Vault, its token and the cluster's `vaultSecretName`",
@@ -99,8 +115,8 @@ pub(super) static SIGNATURES: &[Signature] = &[
         .phrases("gap detected in|couldn't find the binlog that contains gtid set")
         .advise(
             TakeBackup,
-            "the database purged binlogs before the collector had uploaded them, so point-in-time recovery has a gap. \
-             Take a full backup. Before operator 1.20.0, a gap can be reported falsely (K8SPXC-1822)",
+            "the database purged binlogs before the collector had uploaded them, so point-in-time recovery has a gap. Take \
+             a full backup",
         ),
     cause("own-deadline", ClientTimeout, Likely, OPERATOR_DOCS)
         .phrases("context deadline exceeded|signal: killed")

@@ -8,9 +8,11 @@ mod database;
 mod known_bugs;
 mod operator;
 mod recorded;
+mod restore;
 mod s3;
 mod script;
 pub(super) mod signature;
+pub(super) mod status;
 #[cfg(test)]
 mod tests;
 mod transport;
@@ -18,9 +20,10 @@ mod unknown;
 
 use self::signature::Signature;
 use super::parse::{ParsedLine, Peer};
-pub(super) use operator::WAITING_STATES;
+pub(super) use operator::{LOCK_SIGNATURE, SCHEDULE_SIGNATURE, WAITING_STATES};
 
-static ALL_TABLES: [&[Signature]; 11] = [
+static ALL_TABLES: [&[Signature]; 12] = [
+    restore::SIGNATURES,
     script::NORMAL_LINES,
     script::CLOSING_LINES,
     script::SUMMARIES,
@@ -71,6 +74,7 @@ pub(super) fn classify(line: &ParsedLine) -> Option<&'static Signature> {
         script::NORMAL_LINES,
         known_bugs::SIGNATURES,
         operator::SIGNATURES,
+        restore::SIGNATURES,
     ]
     .iter()
     .chain(for_cluster)
@@ -80,6 +84,18 @@ pub(super) fn classify(line: &ParsedLine) -> Option<&'static Signature> {
     .flatten()
     .find(|signature| signature.pattern.matches(line))
     .or_else(|| unknown::classify(line))
+}
+
+/// Returns the signature of a line that shows nothing but its job.
+pub(super) fn classify_job_marker(line: &ParsedLine) -> Option<&'static Signature> {
+    Some(&status::JOB_MARKER).filter(|marker| marker.pattern.matches(line))
+}
+
+/// Returns whether lines with this signature point to a bug, whichever job wrote them.
+pub(super) fn is_bug_signature(id: &str) -> bool {
+    known_bugs::SIGNATURES
+        .iter()
+        .any(|signature| signature.id == id)
 }
 
 /// Returns the signatures of all tables.

@@ -5,13 +5,16 @@ use crate::diagnose::classify::signature::source::{OPERATOR_CODE, OPERATOR_DOCS}
 use crate::diagnose::classify::signature::{Signature, cause, signature};
 use crate::diagnose::parse::Client;
 use crate::diagnose::remedy::advice::Check;
-use crate::model::cause::Cause::{BackupWaiting, DatabaseSide};
+use crate::model::cause::Cause::{BackupWaiting, ClusterWiring, DatabaseSide};
 use crate::model::cause::Confidence::{Certain, Likely, Possible};
-use crate::model::cause::Remedy::{LookAtDatabase, Wait};
+use crate::model::cause::Remedy::{FixWiring, LookAtDatabase, Wait};
 
 /// The ids of the states that end when the operator starts or resumes a backup.
 pub(in crate::diagnose) const WAITING_STATES: [&str; 3] =
-    ["not-ready", "suspended", "waits-for-lock"];
+    ["not-ready", "suspended", LOCK_SIGNATURE];
+pub(in crate::diagnose) const LOCK_SIGNATURE: &str = "waits-for-lock";
+/// The id of a line that is normal once, and a fault if it repeats.
+pub(in crate::diagnose) const SCHEDULE_SIGNATURE: &str = "schedule-removed";
 
 pub(super) static SIGNATURES: &[Signature] = &[
     signature("proceeds", WaitEnded, OPERATOR_CODE)
@@ -34,15 +37,22 @@ pub(super) static SIGNATURES: &[Signature] = &[
             "the operator suspends a backup while a database node is not ready, and fails it after \
              `suspendedDeadlineSeconds`. Find out why the node restarts; the backup's load may fail its probes",
         ),
-    cause("waits-for-lock", BackupWaiting, Possible, OPERATOR_CODE)
+    cause(SCHEDULE_SIGNATURE, ClusterWiring, Likely, OPERATOR_CODE)
+        .phrases("deleting outdated backup job")
+        .advise(
+            FixWiring,
+            "the operator removes a schedule again and again, so it never starts a backup. Look for a cluster of the same \
+             name in another namespace, and for two tools that write different schedules",
+        ),
+    cause(LOCK_SIGNATURE, BackupWaiting, Possible, OPERATOR_CODE)
         .phrases("another backup is holding the lock|backup already running|backup is already running")
         .advise(
             Wait,
-            "with `allowParallel: false`, a backup starts when the running one has ended. If that one hangs, diagnose \
-             it and then delete it. Before operator 1.16.0, a failed Job also blocks until it is deleted (K8SPXC-1416)",
+            "with `allowParallel: false`, a backup starts when the running one has ended. If that one hangs, diagnose it \
+             and then delete it",
         ),
     cause("waits-for-restore", BackupWaiting, Likely, OPERATOR_CODE)
-        .phrases("concurrent restore job")
+        .phrases("concurrent restore job|concurent restore job")
         .advise(
             Wait,
             "another Restore of this cluster has not ended. Wait for it, or delete it if it hangs, then create this \

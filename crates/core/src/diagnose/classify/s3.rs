@@ -113,7 +113,7 @@ pub(super) static SIGNATURES: &[Signature] = &[
         .phrases("no such access key|access key not found|access key does not exist|forbidden: no such key")
         .keywords("access key id|access key is|access key has|credentials are not valid"),
     cause("unknown-key", AccessKeyUnknown, Likely, S3_ERRORS).keywords("the key '").with("is not valid"),
-    cause("no-credentials", SecretMissing, Likely, S3_ERRORS).keywords("anonymous|no awsaccesskey"),
+    cause("no-credentials", SecretMissing, Likely, S3_ERRORS).keywords("anonymous|no awsaccesskey").phrases("anonymous users cannot"),
     cause("signature-of-write", S3Dialect, Likely, BUG_REPORTS)
         .codes("SignatureDoesNotMatch")
         .step(Step::Upload)

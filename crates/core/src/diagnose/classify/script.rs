@@ -106,7 +106,7 @@ pub(super) static CLOSING_LINES: &[Signature] = &[
     // A failed listing also leads to these, because the script then tries to delete the backup.
     cause("backup-not-found", ClusterWiring, Possible, OPERATOR_CODE)
         .phrases(
-            "doesn't exists!|backup not found|backup files not found|download failed. cannot list|no binlogs to recover|\
+            "doesn't exists!|backup not found|no backups found|backup files not found|download failed. cannot list|no binlogs to recover|\
              nor xtrabackup_info objects found",
         )
         .specificity(Closing)

@@ -39,6 +39,8 @@ pub enum LineMeaning {
     ManualCommand,
     /// A backup script ran a storage client.
     ScriptCommand,
+    /// The line shows only which job is running.
+    JobMarker,
     /// A false alarm: the line only looks like an error.
     FalseAlarm,
 }

@@ -41,8 +41,8 @@ static UNKNOWN_RESPONSE: Signature =
 
 static DATABASE_NETWORK: Signature = cause("database-network", DatabaseSide, Certain, BUG_REPORTS).advise(
     LookAtDatabase,
-    "a database node cannot be reached. Check its pod, its Service, its TLS certificates and the network policies; the \
-     storage is not involved",
+    "a database node or its sidecar cannot be reached. Check its pod, its Service, its TLS certificates and the \
+     network policies; the storage is not involved",
 );
 static DATABASE_QUERY: Signature =
     cause("collector-database", DatabaseSide, Likely, BUG_REPORTS).specificity(General);
@@ -61,8 +61,8 @@ static OPERATOR_ERROR: Signature = signature("unexplained", Failed, OPERATOR_COD
     .specificity(General)
     .advise_check(
         Check::Cluster,
-        "the operator reports this error, and it names no request to a storage. Correct the object that it names, or \
-         check whether a newer operator version fixes it",
+        "leeward does not know this error of the operator. The state of the cluster's objects shows whether it stops \
+         anything",
     );
 static STORAGE_ERROR: Signature = signature("headline", Failed, BUG_REPORTS)
     .specificity(General)
@@ -75,8 +75,7 @@ static UNEXPLAINED: Signature = signature("unexplained", Failed, LIBRARIES)
     .specificity(General)
     .advise_check(
         Check::Cluster,
-        "leeward does not know this error, and it names neither the storage nor the database. Find its reason before \
-         you change a storage or a key",
+        "leeward does not know this error. Find its reason before you change a storage or a key",
     );
 
 /// Returns the class of an error, or `None` if the line reports none.

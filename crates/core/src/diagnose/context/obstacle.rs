@@ -245,6 +245,13 @@ fn check_readiness(observed: &Observed) -> Option<Finding> {
         );
         return Some(Finding::warn(ids::RESTORE_RUNNING, message));
     }
+    if cluster.is_paused && observed.failed_restore.is_some() {
+        let message = "the cluster is paused and its last Restore has failed, so its data may be erased: no backup runs";
+        return Some(
+            Finding::warn(ids::PAUSED, message)
+                .hint("if that Restore paused it, restore again instead of resuming it"),
+        );
+    }
     if cluster.is_paused {
         return Some(
             Finding::warn(ids::PAUSED, "the cluster is paused: no backup runs")

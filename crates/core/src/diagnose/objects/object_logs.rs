@@ -10,9 +10,12 @@ use super::history::{
 };
 use super::observed::{FailedRead, Observed};
 use crate::diagnose::evidence::{Log, LogContext, LogOrigin, PodRole};
+use crate::diagnose::kubectl::{ObjectStatus, restore_status};
 use crate::diagnose::scan::scanner::Scanner;
 use crate::model::cause::Confidence;
-use crate::model::observed::{BackupObject, BackupState, ContainerState, ObservedEvent, PodState};
+use crate::model::observed::{
+    BackupObject, BackupState, ContainerState, Meta, ObservedEvent, PodState,
+};
 
 /// One line of an object's log.
 enum StatusLine {
@@ -20,6 +23,7 @@ enum StatusLine {
     Known(&'static str, String),
     /// A message from another program, to be matched against all signatures.
     Message(String),
+    Object(ObjectStatus),
 }
 
 impl Observed {
@@ -63,6 +67,7 @@ impl Observed {
         logs.extend(self.events.iter().filter_map(|event| self.event_log(event)));
         logs.extend(self.unbound_claim_logs());
         logs.extend(self.cluster_log());
+        logs.extend(self.failed_restore_log());
         logs.extend(self.missed_run_logs());
 
         logs.retain(|log| log.line_count > 0);
@@ -300,6 +305,40 @@ impl Observed {
         Some(build_log(name, context, lines))
     }
 
+    /// Reports the Restore that has left the cluster paused.
+    fn failed_restore_log(&self) -> Option<Log> {
+        self.cluster.as_ref().filter(|cluster| cluster.is_paused)?;
+        let restore = self.failed_restore.as_ref()?;
+        let meta = Meta::from_object(restore);
+        // A later backup shows that the cluster has run since.
+        if self
+            .backups
+            .iter()
+            .any(|backup| backup.completed_at > meta.created_at)
+        {
+            return None;
+        }
+
+        let comments = restore["status"]["comments"].as_str().unwrap_or_default();
+        let status = restore_status(
+            Some(&self.namespace),
+            &meta.name,
+            &self.name,
+            "Failed",
+            Some(comments),
+        );
+        let context = LogContext {
+            source: LogOrigin::ObjectStatus,
+            time: Some(self.read_at),
+            ..LogContext::default()
+        };
+        let lines = vec![
+            StatusLine::Object(status),
+            StatusLine::Message(comments.to_owned()),
+        ];
+        Some(build_log(format!("Restore {}", meta.name), context, lines))
+    }
+
     /// Returns whether only the database can explain why the cluster is not ready.
     ///
     /// A crashing binlog collector puts the cluster in state `error` even if the database is
@@ -392,6 +431,7 @@ fn build_log(name: String, context: LogContext, lines: Vec<StatusLine>) -> Log {
             StatusLine::Known(signature, text) => {
                 scanner.feed_known_line(&[signature], &single_line(&text));
             }
+            StatusLine::Object(status) => scanner.feed_status(status),
             StatusLine::Message(text) => scanner.feed((single_line(&text) + "\n").as_bytes()),
         }
     }

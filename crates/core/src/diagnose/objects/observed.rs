@@ -121,6 +121,9 @@ pub struct Observed {
     pub lease: Option<LeaseState>,
     /// The name of an unfinished restore of the cluster.
     pub running_restore: Option<String>,
+    /// The newest Restore of the cluster, if it has failed.
+    #[doc(hidden)]
+    pub failed_restore: Option<Value>,
     /// The schedules with a due run for which no Backup was created.
     pub missed_runs: Vec<ScheduleClock>,
     /// The reads that failed.
@@ -200,6 +203,7 @@ impl Observed {
             claims: snapshot.claims.iter().map(ClaimState::from_value).collect(),
             lease: snapshot.lease.as_ref().map(LeaseState::from_value),
             running_restore: find_running_restore(snapshot),
+            failed_restore: find_failed_restore(snapshot),
             missed_runs: Vec::new(),
             failed_reads: snapshot.failed_reads.clone(),
         };
@@ -336,6 +340,16 @@ fn find_running_restore(snapshot: &ClusterSnapshot) -> Option<String> {
             && !matches!(state, None | Some("" | "Succeeded" | "Failed"))
     })?;
     restore["metadata"]["name"].as_str().map(str::to_owned)
+}
+
+fn find_failed_restore(snapshot: &ClusterSnapshot) -> Option<Value> {
+    snapshot
+        .restores
+        .iter()
+        .filter(|restore| restore["spec"]["pxcCluster"] == snapshot.name.as_str())
+        .max_by_key(|restore| restore["metadata"]["creationTimestamp"].as_str())
+        .filter(|restore| restore["status"]["state"] == "Failed")
+        .cloned()
 }
 
 /// Parses pods and sorts them oldest first.

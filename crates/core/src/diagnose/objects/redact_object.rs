@@ -19,7 +19,7 @@ const PATHS_BY_KIND: [(&str, &str); 8] = [
     ("PerconaXtraDBClusterBackup", "spec status"),
     (
         "PerconaXtraDBClusterRestore",
-        "spec/pxcCluster status/state",
+        "spec/pxcCluster status/state status/comments",
     ),
     (
         "Job",

@@ -4,7 +4,9 @@
 //! Parsing states only what the line says. [`super::classify`] decides what that means.
 
 mod client;
+mod job;
 mod names;
+mod peer;
 mod response;
 mod s3_messages;
 mod severity;
@@ -15,26 +17,18 @@ mod tests;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::text::line_text::{contains_any, without_names};
+use super::text::line_text::without_names;
 use super::text::log_metadata::strip_metadata;
 pub use client::Client;
+pub(super) use job::{JOB_MARKERS, detect_job};
+pub use peer::Peer;
+pub(super) use peer::{is_database_host, is_named_like_a_storage};
 pub(super) use severity::ERROR_MARKERS;
 use step::FailedStep;
 pub use step::Step;
 
 /// The operator appends a stack trace to an error, in one of these JSON fields.
 const STACK_TRACE_FIELDS: [&str; 2] = ["\"errorVerbose\"", "\"stacktrace\""];
-/// Phrases that identify the database or its replication.
-const DATABASE_MARKERS: &str = ":3306|:33060|:33062|:4444|:4567|:4568|gcomm|garbd|gu_|tcp://|asio|wsrep|socat[|ssl_accept|\
-     -pxc-unready|-pxc-0|-pxc-1|-pxc-2|-pxc-3|-pxc-4|@tcp(|mysqld|mysql server|to mysql|lock tables";
-/// Phrases that identify the Kubernetes API, the kubelet or a webhook.
-const KUBERNETES_MARKERS: &str = "/api/v1|/apis/|kubernetes.default|calling webhook|admission webhook|leader election|leaderelection|:10250|:6443|\
-     is forbidden:|error from server|etcdserver:";
-
-/// Phrases that identify an event about a pod or a volume. It may quote the error of a registry or a
-/// cloud API, which looks like that of a storage.
-const EVENT_MARKERS: &str = "pull image|errimagepull|imagepullbackoff|probe failed:|podsandbox|pod sandbox|failedscheduling|\
-     provisioningfailed|provision volume|failedmount|mountvolume.|attachvolume";
 
 /// The structured parts of an error. A part is absent if the line does not have it.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -57,15 +51,6 @@ impl ErrorFields {
     pub(super) fn is_empty(&self) -> bool {
         *self == Self::default()
     }
-}
-
-/// The system that the client was talking to.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Peer {
-    Storage,
-    Database,
-    Kubernetes,
-    Unknown,
 }
 
 /// A log line, split into its parts.
@@ -96,7 +81,7 @@ impl ParsedLine {
         let client = Client::detect(&original, &text);
         let failed_step = FailedStep::find(&original, &text);
         let step = failed_step.map(|found| found.step);
-        let mut peer = identify_peer(&text, client, failed_step);
+        let mut peer = Peer::identify(line, &text, client, failed_step);
 
         let mut fields = ErrorFields {
             client,
@@ -110,7 +95,10 @@ impl ParsedLine {
             (fields.status, fields.code) = (found.status, found.code);
             let message = text[found.message_start..].split("</message>").next();
             response = message.map(str::to_owned);
-            peer = Peer::Storage;
+            // Any HTTP server returns a status, but only a storage returns an S3 error code.
+            if fields.code.is_some() {
+                peer = Peer::Storage;
+            }
         }
 
         Self {
@@ -141,23 +129,4 @@ pub(super) fn without_stack_trace(line: &str) -> &str {
         .min()
         .filter(|start| !line[*start..].contains("\"error\":"))
         .map_or(line, |start| &line[..start])
-}
-
-/// A client's own format is the strongest evidence, then the failed step, then an address.
-fn identify_peer(text: &str, client: Option<Client>, failed_step: Option<FailedStep>) -> Peer {
-    let has_url = |text: &str| text.contains("http://") || text.contains("https://");
-    let is_query = |failed: FailedStep| {
-        failed.step == Step::QueryDatabase && !has_url(&text[failed.name_end..])
-    };
-    match (client, failed_step) {
-        _ if contains_any(text, EVENT_MARKERS) => Peer::Kubernetes,
-        (Some(client), _) if client.is_storage_client() => Peer::Storage,
-        _ if contains_any(text, KUBERNETES_MARKERS) => Peer::Kubernetes,
-        (Some(Client::Mysql), _) => Peer::Database,
-        (_, Some(failed)) if is_query(failed) => Peer::Database,
-        (_, Some(_)) => Peer::Storage,
-        _ if has_url(text) => Peer::Storage,
-        _ if contains_any(text, DATABASE_MARKERS) => Peer::Database,
-        _ => Peer::Unknown,
-    }
 }

@@ -26,7 +26,7 @@ static ERROR_FIELD: LazyLock<Regex> = LazyLock::new(|| regex(r#""error": ?"[^"]"
 /// The wording of a failure, for lines without a level.
 static FAILURE_WORDING: LazyLock<Regex> = LazyLock::new(|| {
     regex(concat!(
-        r"(?:error|exception|fatal|panic)(?::|\s\(|\s\d)|error (?:occurred|message:)|\bfailed\b|\bfailure\b|unable to |cannot |can't ",
+        r"(?:error|exception|fatal|panic)(?::|\s\(|\s\d)|error (?:occurred|message:)|^error \w+ing |\bfailed\b|\bfailure\b|unable to |cannot |can't ",
         r"|could not |couldn't |\bdenied\b|\brefused\b|timed out|command not found|segmentation fault|no such file",
     ))
 });

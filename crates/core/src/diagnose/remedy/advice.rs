@@ -41,7 +41,9 @@ impl From<Cause> for Advice {
             _ => None,
         };
         let check = match cause {
-            Cause::ServerError | Cause::ClientTimeout => Some(Check::WriteProbe),
+            Cause::ServerError | Cause::ClientTimeout | Cause::RequestRefused => {
+                Some(Check::WriteProbe)
+            }
             Cause::CannotTell => Some(Check::Cluster),
             _ => None,
         };

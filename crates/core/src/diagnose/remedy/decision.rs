@@ -5,10 +5,12 @@
 
 use super::advice::{Advice, Check};
 use super::repair::{fill_value, fit_to_cluster};
+use super::restore::decide_for_restore;
 use crate::diagnose::clock::PitrState;
 use crate::diagnose::context::waiting::advice_for_waiting;
 use crate::diagnose::diagnosis::Diagnosis;
 use crate::diagnose::evidence::Evidence;
+use crate::diagnose::kubectl::Inspection;
 use crate::diagnose::objects::observed::{BACKUPS_LABEL, Observed};
 use crate::diagnose::probe::comparison::{Mismatch, ProbeSummary};
 use crate::diagnose::probe::results::PROBE_LOG_NAME;
@@ -17,8 +19,10 @@ use crate::diagnose::settings::settings_evidence::SettingsEvidence;
 use crate::diagnose::settings::worked_before::{
     TrackRecord, WorkedBefore, find_track_record, find_untried_changes, list_changes,
 };
+use crate::integrity::RestoreVersions;
 use crate::model::cause::{Cause, Confidence, Remedy};
 use crate::model::incident::Action;
+use crate::model::job::Job;
 use crate::model::setting::SuggestedSetting;
 use crate::model::version::{Version, VersionSource};
 
@@ -73,7 +77,9 @@ pub struct Decision {
     pub remedy: Remedy,
     /// The condition under which the remedy helps.
     condition: Option<&'static str>,
-    text: String,
+    pub(super) text: String,
+    /// The sources of the bugs that the advice names.
+    pub(crate) known_bugs: Vec<String>,
     /// The setting that `--action repair` should change.
     pub repair: Option<SuggestedSetting>,
     /// Whether the storage ever worked, if a wrong setting could explain the cause.
@@ -105,6 +111,12 @@ pub enum NextStep {
     /// Review the commit with this id.
     ReviewCommit(String),
     ListNetworkPolicies,
+    /// Diagnose the output of a `kubectl` command.
+    #[doc(hidden)]
+    Inspect(Inspection),
+    /// Check the corrected Restore before it is merged.
+    #[doc(hidden)]
+    PreviewRestore,
 }
 
 impl Decision {
@@ -132,7 +144,7 @@ impl Decision {
         }
     }
 
-    fn new(advice: Advice, cause: Cause) -> Self {
+    pub(super) fn new(advice: Advice, cause: Cause) -> Self {
         let has_value = |repair: &&SuggestedSetting| repair.value.is_some();
         // A check may find the value that a repair lacks.
         let next_step = (advice.repair.as_ref().filter(has_value).cloned())
@@ -151,6 +163,7 @@ impl Decision {
             remedy: advice.remedy,
             condition: None,
             text: advice.text,
+            known_bugs: Vec::new(),
             repair: advice.repair,
             worked_before: None,
             next_step,
@@ -167,11 +180,58 @@ pub fn decide(
     settings: &SettingsEvidence,
     intent: Intent,
 ) -> Decision {
-    let leading = &diagnosis.leading_suspect;
+    decide_with_versions(
+        diagnosis,
+        evidence,
+        settings,
+        intent,
+        RestoreVersions::default(),
+    )
+}
+
+/// Like [`decide`], with the versions that Git declares. Those of the live cluster take precedence.
+#[doc(hidden)]
+pub fn decide_with_versions(
+    diagnosis: &Diagnosis,
+    evidence: &Evidence,
+    settings: &SettingsEvidence,
+    intent: Intent,
+    mut versions: RestoreVersions,
+) -> Decision {
     if intent.is_target_test {
         return decide_for_target(diagnosis);
     }
 
+    let leading = &diagnosis.leading_suspect;
+    let mut decision = if leading.job.is_some_and(Job::is_restore) {
+        decide_for_restore(leading)
+    } else {
+        decide_for_backups(diagnosis, evidence, settings, intent)
+    };
+    if let Some(summary) = &leading.status.summary {
+        decision.text = format!("{summary}; {}", decision.text);
+    }
+    if let Some(inspection) = &leading.status.inspection {
+        decision.next_step = NextStep::Inspect(inspection.clone());
+    }
+
+    if let Some(observed) = &evidence.observed {
+        versions = versions.with_operator_pods(&observed.operators);
+        if let Some(cluster) = &observed.cluster {
+            versions.cr_version = RestoreVersions::parse(None, &cluster.cr_version).cr_version;
+        }
+    }
+    decision.name_known_bugs(leading, versions);
+    decision
+}
+
+fn decide_for_backups(
+    diagnosis: &Diagnosis,
+    evidence: &Evidence,
+    settings: &SettingsEvidence,
+    intent: Intent,
+) -> Decision {
+    let leading = &diagnosis.leading_suspect;
     let storage = FailingStorage::new(diagnosis, evidence, settings);
     let record = find_track_record(diagnosis, evidence, &storage, settings);
     let mut advice = (find_untried_changes(diagnosis, evidence, &storage))

@@ -1,8 +1,12 @@
 //! Derives the advice for a cause from the error that shows it best.
 
+use jiff::SignedDuration;
+
 use super::advice::{Advice, Check};
 use super::endpoint_mistakes::advice_for_address;
+use crate::diagnose::classify::LOCK_SIGNATURE;
 use crate::diagnose::classify::signature::LineMeaning;
+use crate::diagnose::evidence::MatchedLines;
 use crate::diagnose::probe::results::is_probe;
 use crate::diagnose::scan::line_subject::Relevance;
 use crate::diagnose::weigh::ranking::ClassifiedMatch;
@@ -50,6 +54,13 @@ fn specific_advice(classified: &ClassifiedMatch<'_>) -> Option<Advice> {
     };
 
     match (cause, classified.meaning.relevance) {
+        _ if matched.signature.id == LOCK_SIGNATURE && lasts_too_long(matched) => Some(Advice {
+            remedy: Remedy::FixWiring,
+            text: "backups have waited for more than twelve hours, so the one before them has failed or hangs. Find it with \
+                   `kubectl get pxc-backup`, read its log, and delete it with its Job"
+                .to_owned(),
+            ..cause.into()
+        }),
         (Cause::ConnectionLost, _) if matched.signature.id == GATEWAY_SIGNATURE => {
             Some(gateway_advice(matched.latest_line.fields.status))
         }
@@ -65,6 +76,11 @@ fn specific_advice(classified: &ClassifiedMatch<'_>) -> Option<Advice> {
         }),
         _ => None,
     }
+}
+
+fn lasts_too_long(waiting: &MatchedLines) -> bool {
+    let times = waiting.first_time.zip(waiting.last_time);
+    times.is_some_and(|(first, last)| last.is_after(first, SignedDuration::from_hours(12)))
 }
 
 /// Returns the advice for an error of a proxy in the middle of an upload.

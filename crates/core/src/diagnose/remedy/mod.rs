@@ -3,6 +3,8 @@
 pub(super) mod advice;
 pub(super) mod decision;
 pub(super) mod endpoint_mistakes;
+mod known_bugs;
 pub(super) mod match_advice;
 pub(super) mod recovery_groups;
 mod repair;
+mod restore;

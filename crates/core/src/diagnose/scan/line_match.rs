@@ -7,11 +7,12 @@ use regex::bytes::Regex;
 
 use super::line_subject::LineSubject;
 use super::triggers::find_reason;
-use crate::diagnose::classify::classify;
 use crate::diagnose::classify::signature::Signature;
-use crate::diagnose::parse::{ErrorFields, ParsedLine};
+use crate::diagnose::classify::{classify, classify_job_marker};
+use crate::diagnose::parse::{ErrorFields, ParsedLine, Peer, detect_job, without_stack_trace};
 use crate::diagnose::text::line_text::{EXCERPT_BYTES, excerpt_around, unescape_quotes};
 use crate::diagnose::text::log_metadata::pod_prefix;
+use crate::model::job::Job;
 use crate::redact::line::redact_line;
 
 /// The maximum number of lines in the cache.
@@ -38,6 +39,8 @@ pub(crate) struct LineMatch {
     /// The pod that wrote the line, if the log combines several pods.
     pub(crate) writer_pod: Option<String>,
     pub(crate) is_from_collector: bool,
+    pub(crate) job: Option<Job>,
+    pub(crate) peer: Peer,
 }
 
 impl LineMatch {
@@ -57,8 +60,13 @@ impl LineMatch {
 
         let excerpt = excerpt_around(&line, reason_offset);
         let parsed = ParsedLine::parse(excerpt);
-        let signature = classify(&parsed).filter(|signature| signature.is_evidence())?;
+        let job = detect_job(without_stack_trace(&line));
+        let signature = classify(&parsed)
+            .filter(|signature| signature.is_evidence())
+            .or_else(|| job.and(classify_job_marker(&parsed)))?;
         Some(Self {
+            job,
+            peer: parsed.peer,
             fields: parsed.fields,
             is_from_collector: parsed.is_from_collector,
             ..Self::known(signature, excerpt.to_owned())
@@ -73,6 +81,8 @@ impl LineMatch {
             subject: LineSubject::from_line(&excerpt),
             writer_pod: pod_prefix(&excerpt).map(str::to_owned),
             is_from_collector: false,
+            job: None,
+            peer: Peer::Unknown,
             excerpt,
         }
     }

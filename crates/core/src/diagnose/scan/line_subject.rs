@@ -1,7 +1,8 @@
 //! Decides whether a log line concerns a backup storage, another known service (such as a proxy),
 //! or an unrelated host.
 //!
-//! If the hosts of the storages are unknown, no host is treated as unrelated.
+//! If the hosts of the storages are unknown, no host is treated as unrelated. `weigh::peer` then asks
+//! for other evidence.
 
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
@@ -10,6 +11,7 @@ use aho_corasick::{AhoCorasick, AhoCorasickKind};
 use regex::Regex;
 
 use crate::diagnose::objects::observed::Observed;
+use crate::diagnose::parse::{is_database_host, is_named_like_a_storage};
 use crate::diagnose::text::line_text::{authorities, regex, without_names};
 use crate::diagnose::text::log_metadata::strip_metadata;
 use crate::model::backup::Storage;
@@ -18,6 +20,7 @@ use crate::model::observed::BackupObject;
 
 /// How many hosts of one line are kept.
 const MAX_HOSTS: usize = 4;
+const MINIO_PORT: &str = "9000";
 /// AWS has several endpoint names for one region, so all hosts in these domains count as the same.
 const AWS_DOMAINS: [&str; 2] = [".amazonaws.com", ".amazonaws.com.cn"];
 
@@ -122,7 +125,7 @@ pub(super) const SERVICES: &[Service] = services! {
         "unable to connect to the server:|error from server (|error from server:|the connection to the server |\
          logged in to the server|getting credentials: exec|current server api group list";
     "the Kubernetes API" None, "/api/v1|/apis/|leader election|leaderelection|:10250|:6443"
-        at "kubernetes.default|kubernetes.default.svc|kubernetes.default.svc.cluster.local";
+        at "kubernetes.default|kubernetes.default.svc|kubernetes.default.svc.cluster.local|10.96.0.1|10.43.0.1";
     // Backup scripts do not assume roles. Pods use `AssumeRoleWithWebIdentity`, which is
     // deliberately not listed.
     "the account of who typed a command" None,
@@ -156,6 +159,8 @@ pub(crate) enum Relevance {
     Service(&'static Service),
     /// The line concerns a host that has no storage of the cluster.
     Unrelated,
+    /// Nothing shows that the line concerns a storage.
+    Unidentified,
 }
 
 impl LineSubject {
@@ -244,7 +249,9 @@ fn find_service(line: &str, hosts: &[String], has_url: bool) -> Option<&'static 
             .host_label_suffixes
             .split('|')
             .filter(|suffix| !suffix.is_empty());
-        !has_url && suffixes.any(|suffix| first_label.ends_with(suffix))
+        let is_database = !service.host_label_suffixes.is_empty()
+            && hosts.iter().any(|host| is_database_host(host));
+        is_database || (!has_url && suffixes.any(|suffix| first_label.ends_with(suffix)))
     };
 
     by_phrase.map(|index| &SERVICES[index]).or_else(|| {
@@ -311,6 +318,30 @@ impl StorageHosts {
             }
             LineSubject::Hosts(_) | LineSubject::Address { .. } => Relevance::Unrelated,
         }
+    }
+
+    /// Returns whether the line names the host of a storage. If the storages are unknown, the name has
+    /// to suggest one.
+    pub(crate) fn identifies(&self, subject: &LineSubject) -> bool {
+        match subject {
+            LineSubject::Unknown => false,
+            LineSubject::Address { ip, .. } => self.contains(ip),
+            LineSubject::Hosts(hosts) | LineSubject::Service(_, hosts) => {
+                hosts.iter().any(|host| {
+                    self.contains(strip_port(host))
+                        || (self.hosts.is_empty() && is_named_like_a_storage(host))
+                })
+            }
+        }
+    }
+
+    /// Returns whether the line names only an IP address, with a port that a storage has and that is
+    /// not that of every web server.
+    pub(crate) fn has_port_of(&self, subject: &LineSubject) -> bool {
+        let LineSubject::Address { port, .. } = subject else {
+            return false;
+        };
+        port == MINIO_PORT || (self.ports.contains(port) && !["80", "443"].contains(&port.as_str()))
     }
 
     /// Returns whether `host` belongs to a storage. Either name may have extra labels, such as a

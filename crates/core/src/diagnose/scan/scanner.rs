@@ -12,8 +12,11 @@ use super::line_match::{CacheKey, LineMatch, MatchCache};
 use super::triggers::{Triggers, find_trigger, find_upload, has_known_phrase};
 use super::uploads::Uploads;
 use crate::diagnose::classify::find_by_id;
-use crate::diagnose::evidence::{Log, LogContext};
-use crate::diagnose::text::line_decoder::{LineDecoder, MAX_LINE_BYTES, truncate_overlong};
+use crate::diagnose::evidence::{Log, LogContext, LogOrigin};
+use crate::diagnose::kubectl::{self, ObjectStatus, Reading};
+use crate::diagnose::text::line_decoder::{
+    LineDecoder, MAX_LINE_BYTES, MAX_PASTE_BYTES, truncate_overlong,
+};
 use crate::diagnose::text::log_metadata::pod_prefix;
 use crate::diagnose::text::log_time::LogTime;
 use crate::diagnose::weigh::chronology::LinePosition;
@@ -42,6 +45,8 @@ pub struct Scanner {
     unknown_count: usize,
     /// The latest lines, which are held back once `MAX_UNKNOWN_CANDIDATES` is reached.
     tail: Vec<u8>,
+    /// The whole input so far, while it may still be the output of `kubectl get` or `describe`.
+    short_input: Option<Vec<u8>>,
 }
 
 impl Scanner {
@@ -52,6 +57,7 @@ impl Scanner {
 
     /// Creates a scanner for a log whose source is known.
     pub fn with_context(name: impl Into<String>, context: LogContext) -> Self {
+        let short_input = (context.source == LogOrigin::Supplied).then(Vec::new);
         let log = Log {
             name: name.into(),
             context,
@@ -67,6 +73,7 @@ impl Scanner {
             uploads: Uploads::NONE,
             unknown_count: 0,
             tail: Vec::new(),
+            short_input,
         }
     }
 
@@ -83,11 +90,60 @@ impl Scanner {
     pub fn feed(&mut self, block: &[u8]) {
         self.log.byte_count += block.len() as u64;
         let lines = self.decoder.feed(block);
-        self.scan_lines(&lines);
+        match &mut self.short_input {
+            Some(input) if input.len() + lines.len() <= MAX_PASTE_BYTES => input.extend(lines),
+            _ => {
+                self.start_streaming();
+                self.scan_lines(&lines);
+            }
+        }
+    }
+
+    /// Scans the input that was held back, as an ordinary log.
+    fn start_streaming(&mut self) {
+        if let Some(input) = self.short_input.take() {
+            self.scan_lines(&input);
+        }
+    }
+
+    /// Records the next line as the status of an object.
+    pub(in crate::diagnose) fn feed_status(&mut self, status: ObjectStatus) {
+        self.log.line_count += 1;
+        self.record_status(status, self.log.line_count);
+    }
+
+    fn record_status(&mut self, status: ObjectStatus, line_number: u64) {
+        let found = LineMatch {
+            job: status.job,
+            ..LineMatch::known(status.signature, redact_line(&status.text))
+        };
+        let index = self.log.record_match(&found, line_number, None);
+        self.log.sightings[index].status = Some(status.detail);
+    }
+
+    /// Scans a whole input. The rows of a table have a meaning only together, so they are not matched
+    /// one by one.
+    fn scan_short_input(&mut self, input: &[u8]) {
+        let mut readings = kubectl::read(&String::from_utf8_lossy(input));
+        let mut others = Vec::new();
+        for (index, line) in input.split_inclusive(|byte| *byte == b'\n').enumerate() {
+            match readings.remove(&index) {
+                None => others.extend_from_slice(line),
+                Some(reading) => {
+                    // An empty line keeps the numbers of the others.
+                    others.extend(line.last().filter(|byte| **byte == b'\n'));
+                    if let Reading::Status(status) = reading {
+                        self.record_status(status, index as u64 + 1);
+                    }
+                }
+            }
+        }
+        self.scan_lines(&others);
     }
 
     /// Records a line under the given signatures, without matching its text.
     pub(crate) fn feed_known_line(&mut self, signature_ids: &[&str], line: &str) {
+        self.start_streaming();
         self.log.byte_count += line.len() as u64 + 1;
         self.log.line_count += 1;
         let text = redact_line(line);
@@ -102,7 +158,10 @@ impl Scanner {
     pub fn finish(mut self) -> Log {
         self.log.has_overlong_line |= self.decoder.has_overlong_line;
         let rest = std::mem::take(&mut self.decoder).finish();
-        self.scan_lines(&rest);
+        match self.short_input.take() {
+            Some(input) => self.scan_short_input(&[&input[..], &rest].concat()),
+            None => self.scan_lines(&rest),
+        }
         self.unknown_count = 0;
         let tail = std::mem::take(&mut self.tail);
         self.scan_block(&tail, Triggers::All);
@@ -118,6 +177,7 @@ impl Scanner {
         }
         self.log.drop_false_successes();
         self.log.order_by_time(self.uploads);
+        self.log.assign_jobs();
         self.log
     }
 

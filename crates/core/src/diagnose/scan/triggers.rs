@@ -10,7 +10,7 @@ use aho_corasick::{AhoCorasick, AhoCorasickKind, Input};
 use super::line_subject::SERVICES;
 use super::uploads::UploadKind;
 use crate::diagnose::classify::signatures;
-use crate::diagnose::parse::{ERROR_MARKERS, response_phrases};
+use crate::diagnose::parse::{ERROR_MARKERS, JOB_MARKERS, response_phrases};
 
 const UPLOAD_PHRASES: [(&str, UploadKind); 4] = [
     // The collector has read the storage, and found nothing missing.
@@ -26,14 +26,21 @@ static ALL_TRIGGERS: LazyLock<AhoCorasick> = LazyLock::new(|| {
     // A phrase that contains an error marker would only make the automaton larger.
     let specific =
         specific_phrases().filter(|phrase| !markers().any(|marker| phrase.contains(marker)));
-    trigger_automaton(markers().map(str::to_owned).chain(specific))
+    trigger_automaton(
+        markers()
+            .map(str::to_owned)
+            .chain(specific)
+            .chain(job_markers()),
+    )
 });
 static KNOWN_TRIGGERS: LazyLock<AhoCorasick> =
-    LazyLock::new(|| trigger_automaton(specific_phrases()));
+    LazyLock::new(|| trigger_automaton(specific_phrases().chain(job_markers())));
 static UPLOADS: LazyLock<AhoCorasick> = LazyLock::new(|| trigger_automaton(std::iter::empty()));
-/// An NFA builds faster, which suits the few lines that these two search.
+/// An NFA builds faster, which suits the few lines that these search.
 static SPECIFIC_PHRASES: LazyLock<AhoCorasick> =
     LazyLock::new(|| automaton(specific_phrases(), AhoCorasickKind::ContiguousNFA));
+static JOB_PHRASES: LazyLock<AhoCorasick> =
+    LazyLock::new(|| automaton(job_markers(), AhoCorasickKind::ContiguousNFA));
 static KNOWN_PHRASES: LazyLock<AhoCorasick> = LazyLock::new(|| {
     let patterns = signatures().map(|signature| &signature.pattern);
     let phrases = patterns
@@ -84,7 +91,7 @@ pub(super) fn find_upload(line: &[u8]) -> Option<UploadKind> {
 }
 
 pub(super) fn has_known_phrase(line: &[u8]) -> bool {
-    SPECIFIC_PHRASES.is_match(line)
+    SPECIFIC_PHRASES.is_match(line) || JOB_PHRASES.is_match(line)
 }
 
 /// Returns the offset of the most telling part of a line: a known phrase, or else an error marker.
@@ -114,6 +121,10 @@ fn specific_phrases() -> impl Iterator<Item = String> {
         .flat_map(|signature| signature.pattern.phrases.split_terminator('|'))
         .map(str::to_owned)
         .chain(response_phrases())
+}
+
+fn job_markers() -> impl Iterator<Item = String> {
+    JOB_MARKERS.split('|').map(str::to_owned)
 }
 
 /// Builds an automaton whose first patterns are the `UPLOAD_PHRASES`.

@@ -147,6 +147,8 @@ proptest! {
         let successful_run = || normal.iter().copied().chain([SUCCESS]);
         prop_assert_eq!(diagnose_lines(successful_run()).leading_suspect.cause, Cause::Healthy);
 
+        // Timestamps outrank the order of lines.
+        let earlier_errors: Vec<String> = earlier_errors.iter().map(|line| line.replace("03:09", "02:09")).collect();
         let lines = earlier_errors.iter().map(String::as_str).chain(successful_run());
         let leading = diagnose_lines(lines.chain([error.as_str()])).leading_suspect;
         prop_assert_eq!(leading.cause, Cause::CannotTell);

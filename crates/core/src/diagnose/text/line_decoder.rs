@@ -10,7 +10,7 @@ use memchr::{memchr, memrchr};
 use super::paste::restore_pasted;
 
 /// Larger input is assumed not to have been pasted.
-const MAX_PASTE_BYTES: usize = 256 << 10;
+pub(crate) const MAX_PASTE_BYTES: usize = 256 << 10;
 /// The longest line that is read whole.
 pub(crate) const MAX_LINE_BYTES: usize = 256 << 10;
 /// How much of a longer line is kept. Redaction can lengthen a line, and the result must stay below

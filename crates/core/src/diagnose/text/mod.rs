@@ -1,5 +1,6 @@
 //! Prepares the text of a log: splits it into lines, removes metadata and masks secrets.
 
+mod frame;
 pub(super) mod line_decoder;
 pub(super) mod line_text;
 pub(super) mod log_metadata;

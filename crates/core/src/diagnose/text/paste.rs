@@ -8,8 +8,10 @@ use std::sync::LazyLock;
 
 use regex::Regex;
 
+use super::frame::remove_frame;
 use super::line_text::regex;
 use super::log_metadata::pod_prefix;
+use crate::diagnose::kubectl::is_header;
 use crate::diagnose::scan::triggers::has_phrase_across;
 
 /// The widths at which terminals and editors wrap.
@@ -34,16 +36,24 @@ static COMMAND: LazyLock<Regex> = LazyLock::new(|| {
 static LOG_LINE_START: LazyLock<Regex> = LazyLock::new(|| {
     regex(concat!(
         r#"^(?:\[?\d{4}[-/]\d\d[-/]\d\d[T ][\d:.,]+(?:Z|[+-]\d\d:?\d\d)?\]?\s+(?:[^\si]|i[^s]|is[^ ])|\d{6} +\d{1,2}:\d\d:\d\d|"#,
-        r#"[EIW]\d{4} \d\d:|time="|\++ \S|\[pod/|\[SST script\]|<\?xml|-----|(?:xbcloud|mc|aws|socat|panic|API|Time|DeploymentID|RequestID|"#,
+        r#"[EIW]\d{4} \d\d:|time="|\++ \S|\[pod/|\[SST script\]|<\?xml|-----|(?:xbcloud|mc|aws|socat|InnoDB|panic|API|Time|DeploymentID|RequestID|"#,
         r"RemoteHost|Host|UserAgent|fatal error|upload failed|delete failed|ERROR CODE): |RESPONSE \d|An error occurred \(|",
         r"Could not connect to the endpoint URL|(?:Connect|Read) timeout on endpoint|Unable to (?:locate|connect to the server)|successfully |",
-        r"Error from server|goroutine \d)",
+        r"Error from server|ERROR \d{4} \(|/\S+: line \d+: |goroutine \d)",
     ))
+});
+
+/// Matches a field of `kubectl describe`, and the row of a pod.
+static KUBECTL_LINE: LazyLock<Regex> = LazyLock::new(|| {
+    regex(
+        r"^(?:[A-Z][A-Za-z ]{1,20}:  |(?:Spec|Status|Events):$|(?:[a-z0-9.-]+ +){1,2}\d+/\d+ +[A-Z])",
+    )
 });
 
 /// Restores the original lines of a pasted log.
 pub(super) fn restore_pasted(text: &str) -> String {
     let plain: String = text.chars().filter_map(normalize_char).collect();
+    let plain = remove_frame(&plain);
     let mut lines: Vec<&str> = plain
         .split('\n')
         .map(|line| line.strip_suffix('\r').unwrap_or(line))
@@ -74,19 +84,13 @@ fn normalize_char(c: char) -> Option<char> {
     }
 }
 
-/// Removes email quote markers and the frame that a terminal UI draws around a log.
+/// Removes email quote markers.
 fn unquote(lines: &mut [&str]) {
     let is_quoted = lines
         .iter()
         .find(|line| !line.trim().is_empty())
         .is_some_and(|line| line.starts_with('>'));
     for line in lines {
-        if let Some(framed) = line
-            .strip_prefix('│')
-            .and_then(|line| line.trim_end().strip_suffix('│'))
-        {
-            *line = framed.trim();
-        }
         while let Some(rest) = line.strip_prefix('>').filter(|_| is_quoted) {
             *line = rest.strip_prefix(' ').unwrap_or(rest);
         }
@@ -149,10 +153,15 @@ fn rejoin_wrapped(lines: &[&str]) -> String {
         return lines.join("\n");
     }
 
-    let wraps: Vec<Option<Wrap>> = lines
-        .windows(2)
-        .map(|pair| detect_wrap(pair[0], pair[1], width))
-        .collect();
+    // The rows of a table are equally long, which looks like wrapping.
+    let mut is_in_table = false;
+    let mut wraps: Vec<Option<Wrap>> = Vec::new();
+    for pair in lines.windows(2) {
+        is_in_table = is_header(pair[0])
+            || (is_in_table && !pair[0].trim().is_empty() && !is_log_line_start(pair[0]));
+        let is_separate = is_in_table || is_header(pair[1]) || KUBECTL_LINE.is_match(pair[1]);
+        wraps.push(detect_wrap(pair[0], pair[1], width).filter(|_| !is_separate));
+    }
     let count = |wanted: Wrap| wraps.iter().filter(|wrap| **wrap == Some(wanted)).count();
 
     // A width that is not a round number, and that only one line reaches, suggests word wrapping.

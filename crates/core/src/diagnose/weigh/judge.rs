@@ -7,12 +7,11 @@
 //! show the same cause make a suspect.
 
 use super::chronology::mark_outdated;
-use super::meaning::{
-    Meaning, Resolution, interpret, is_explained_closing_line, relevance, resolution,
-};
+use super::meaning::{Meaning, Resolution, interpret, is_explained_closing_line, resolution};
 use super::outcome::{
-    has_start_of_backup, healthy_or_unknown, log_caveats, unexplained_error_note,
+    has_start_of_backup, healthy_or_unknown, log_caveats, unexplained_error_note, unidentified_peer,
 };
+use super::peer::relevance;
 use super::ranking::{ClassifiedMatch, MatchesByCause, Ranking};
 use super::suspect::Suspect;
 use crate::diagnose::evidence::{DatedLog, Log, LogOrigin, MatchedLines};
@@ -42,6 +41,7 @@ pub(crate) fn judge_logs(logs: &[DatedLog<'_>], hosts: &StorageHosts) -> Judgeme
     let mut resolved_matches = MatchesByCause::default();
     // Whether an error could have come either before or after a success.
     let mut has_unordered_error = false;
+    let mut last_unidentified = None;
     for (index, dated) in logs.iter().enumerate() {
         let DatedLog {
             log,
@@ -72,6 +72,11 @@ pub(crate) fn judge_logs(logs: &[DatedLog<'_>], hosts: &StorageHosts) -> Judgeme
                     relevance: Relevance::Unrelated,
                     ..meaning
                 };
+            }
+
+            if status == Resolution::Ongoing && meaning.relevance == Relevance::Unidentified {
+                last_unidentified = Some((*log, matched));
+                continue;
             }
 
             let matches = if status == Resolution::Resolved {
@@ -112,6 +117,8 @@ pub(crate) fn judge_logs(logs: &[DatedLog<'_>], hosts: &StorageHosts) -> Judgeme
 
     let mut leading = if has_relevant_cause {
         suspects.remove(0)
+    } else if let Some((log, matched)) = last_unidentified {
+        unidentified_peer(log, matched)
     } else {
         healthy_or_unknown(&current_logs, &resolved, has_unordered_error)
     };
@@ -149,6 +156,7 @@ fn other_host_notes(logs: &[&Log], hosts: &StorageHosts) -> Vec<String> {
                 let host = host.map(|host| format!(" at `{host}`")).unwrap_or_default();
                 format!("{}{host}, which is not a backup storage", service.name)
             }
+            Relevance::Unidentified => "a server that is not known to be a storage".to_owned(),
             Relevance::Unrelated => format!(
                 "`{}`, which is not a storage of the cluster",
                 host.unwrap_or_default()

@@ -4,14 +4,16 @@
 //! Each group matches a signature (a known message). A probe is a series of test requests from
 //! this machine, and the collector is the pod that uploads binlogs.
 
+use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
 use jiff::SignedDuration;
 use regex::Regex;
 
 use super::chronology::SUPERSEDE_AFTER;
-use crate::diagnose::classify::WAITING_STATES;
+use super::peer::{max_confidence_in_peer, relevance};
 use crate::diagnose::classify::signature::{LineMeaning, Specificity};
+use crate::diagnose::classify::{SCHEDULE_SIGNATURE, WAITING_STATES};
 use crate::diagnose::evidence::{Log, LogOrigin, MatchedLine, MatchedLines};
 use crate::diagnose::parse::{Client, Step};
 use crate::diagnose::probe::results::{is_probe, max_confidence};
@@ -36,6 +38,8 @@ const MANUAL_CLIENT_PHRASES: &str =
 const BUCKET_HOST_ATTEMPTS: u64 = 2;
 /// The id of the signature for a gap in the binlogs, which later uploads do not close.
 const GAP_SIGNATURE: &str = "gap";
+/// How often a normal line has to appear to show a loop.
+const MIN_REPETITIONS: u64 = 3;
 /// The maximum number of lines between a command and its error.
 const MAX_COMMAND_DISTANCE: u64 = 4;
 
@@ -56,6 +60,9 @@ pub(super) fn interpret(
     hosts: &StorageHosts,
 ) -> Option<Meaning> {
     let (cause, confidence) = match matched.signature.meaning {
+        _ if matched.signature.id == SCHEDULE_SIGNATURE && !is_repeated_for_one_name(matched) => {
+            return None;
+        }
         LineMeaning::Cause(cause, confidence) => adjust_for_log(log, matched, cause, confidence),
         // xbcloud tries `bucket.host` first. It is only a DNS failure if path-style access fails
         // too.
@@ -82,9 +89,12 @@ pub(super) fn interpret(
 
     let relevance = relevance(log, matched, hosts);
     let (cause, confidence) = match relevance {
-        Relevance::Storage => (cause, confidence),
+        Relevance::Storage => (
+            cause,
+            confidence.min(max_confidence_in_peer(log, matched, hosts)),
+        ),
         Relevance::Service(service) => (service.cause?, confidence.min(Confidence::Likely)),
-        Relevance::Unrelated => (cause, Confidence::Possible),
+        Relevance::Unrelated | Relevance::Unidentified => (cause, Confidence::Possible),
     };
 
     Some(Meaning {
@@ -94,18 +104,14 @@ pub(super) fn interpret(
     })
 }
 
-/// Ranks an error by the host that it mentions. The host does not matter for probes, or for errors
-/// of the cluster or the database: they get the highest rank, `Relevance::Storage`.
-pub(crate) fn relevance(log: &Log, matched: &MatchedLines, hosts: &StorageHosts) -> Relevance {
-    let blames_storage = match matched.signature.meaning {
-        LineMeaning::Cause(cause, _) => cause.side() == Side::Storage,
-        meaning => meaning == LineMeaning::ConnectionBroke,
-    };
-    if blames_storage && !is_probe(&log.name) {
-        hosts.relevance(&matched.subject)
-    } else {
-        Relevance::Storage
-    }
+/// Returns whether the operator logs a line again and again for the same object, whose name is the
+/// last field of the line.
+fn is_repeated_for_one_name(matched: &MatchedLines) -> bool {
+    let lines = matched.sample_lines.iter().chain([&matched.latest_line]);
+    let names: BTreeSet<&str> = lines
+        .filter_map(|line| line.text.rsplit(':').next())
+        .collect();
+    matched.count >= MIN_REPETITIONS * names.len() as u64
 }
 
 /// Returns whether the lines come from a probe or a manual command instead of a pod.

@@ -4,6 +4,7 @@ pub(super) mod chronology;
 pub(super) mod judge;
 mod meaning;
 mod outcome;
+mod peer;
 mod quote;
 pub(super) mod ranking;
 pub(super) mod suspect;

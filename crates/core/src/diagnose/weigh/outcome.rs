@@ -6,13 +6,14 @@
 
 use std::cmp::Reverse;
 
-use super::meaning::{Resolution, collector_fails, resolution};
+use super::meaning::{Resolution, collector_fails, has_earlier_upload, resolution};
 use super::suspect::{Citation, MAX_CITATIONS, Suspect};
 use crate::diagnose::classify::signature::{LineMeaning, Specificity};
 use crate::diagnose::evidence::{Log, LogOrigin, MatchedLines};
 use crate::diagnose::probe::results::{includes_write, is_probe, is_unused_storage_probe};
 use crate::diagnose::remedy::advice::{Advice, Check};
 use crate::model::cause::{Cause, Confidence};
+use crate::model::job::Job;
 
 /// Returns `Healthy` or `CannotTell` for logs that show no current cause, with the supporting
 /// lines.
@@ -67,17 +68,38 @@ pub(super) fn healthy_or_unknown(
         .collect();
     let is_from_outside = citations.iter().all(|citation| is_probe(&citation.source));
 
-    Suspect {
-        cause,
-        confidence,
+    let mut suspect = Suspect {
         advice,
-        has_earlier_upload: false,
-        operations: Vec::new(),
-        endpoint: None,
-        line_count: citations.len() as u64,
-        citations,
         is_from_outside,
+        ..Suspect::new(cause, confidence, citations)
+    };
+    if let Some((log, matched)) = cited.first().filter(|_| !is_healthy) {
+        suspect.job = matched.job;
+        suspect.peer = matched.peer;
+        suspect.decisive_line.clone_from(&matched.latest_line.text);
+        suspect.has_earlier_upload = has_earlier_upload(log, matched);
+        suspect.status = cited
+            .iter()
+            .find_map(|(_, matched)| matched.status.clone())
+            .unwrap_or_default();
     }
+    suspect
+}
+
+/// Returns `CannotTell` for a failed call to a server that may or may not be the storage.
+pub(super) fn unidentified_peer(log: &Log, matched: &MatchedLines) -> Suspect {
+    let server = matched
+        .subject
+        .host()
+        .map_or_else(|| "a server".to_owned(), |host| format!("`{host}`"));
+    let citation = Citation::new(log, matched, &matched.latest_line);
+    let mut suspect = Suspect::new(Cause::CannotTell, Confidence::Possible, vec![citation]);
+    suspect.job = matched.job;
+    suspect.advice.text = format!(
+        "a call to {server} failed, and nothing shows that this is the storage. Compare it with the storage's \
+         `endpointUrl`, and check that server and the network path to it; do not move backups or change keys yet"
+    );
+    suspect
 }
 
 /// Returns the advice if no cited line has any.
@@ -109,7 +131,12 @@ fn default_advice(cause: Cause, failed_log: Option<&Log>, resolved: &[Suspect]) 
 
 /// Returns whether a log is more than an excerpt, so that asking for it again would not help.
 pub(super) fn has_start_of_backup(log: &Log) -> bool {
-    log.has_line_meaning(LineMeaning::Connected) || log.has_line_meaning(LineMeaning::ScriptCommand)
+    log.sightings.iter().any(|matched| {
+        matches!(
+            matched.signature.meaning,
+            LineMeaning::Connected | LineMeaning::ScriptCommand
+        ) && !matched.job.is_some_and(Job::is_restore)
+    })
 }
 
 /// Returns the matched lines that satisfy `predicate`, the newest first.
@@ -147,7 +174,13 @@ fn failures_without_cause<'a>(logs: &[&'a Log]) -> Vec<(&'a Log, &'a MatchedLine
         resolution(log, matched, Cause::CannotTell) != Resolution::Resolved
     });
     failures.sort_by_key(|(_, matched)| {
-        Reverse((matched.is_relevant_error(), matched.signature.specificity))
+        // Among the rows of a table, the pod of a job matters more than one of the database.
+        let is_job_status = matched.status.is_some() && matched.job.is_some();
+        Reverse((
+            matched.is_relevant_error(),
+            matched.signature.specificity,
+            is_job_status,
+        ))
     });
     if failures.is_empty() {
         return newest_first(logs, |matched| {

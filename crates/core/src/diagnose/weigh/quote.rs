@@ -18,8 +18,10 @@ pub(super) fn quote_error(line: &str) -> String {
     }
 
     let error = without_stack_trace(line);
-    let reason_end =
-        find_last_known_phrase(error).map_or(error.len(), |end| end + BYTES_AFTER_PHRASE);
+    // The fields before the operator's error have ids, which can look like a status.
+    let field_start = error.rfind("\"error\":").unwrap_or_default();
+    let reason_end = find_last_known_phrase(&error[field_start..])
+        .map_or(error.len(), |end| field_start + end + BYTES_AFTER_PHRASE);
     let end = error.floor_char_boundary(reason_end.max(START_BYTES + REASON_BYTES));
     let start = error.ceil_char_boundary(end.saturating_sub(REASON_BYTES));
     let suffix = if end < line.len() { "…" } else { "" };

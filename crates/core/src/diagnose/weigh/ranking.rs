@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 
 use super::chronology::{SUPERSEDE_AFTER, time_zone_caveat};
 use super::meaning::{Meaning, has_earlier_upload, is_from_outside};
+use super::peer::conclude_peer;
 use super::suspect::{Citation, MAX_CITATIONS, Suspect};
 use crate::diagnose::classify::signature::Specificity;
 use crate::diagnose::evidence::{Log, LogOrigin, MatchedLines, differ_only_in_digits};
@@ -19,6 +20,7 @@ use crate::diagnose::scan::line_subject::Relevance;
 use crate::diagnose::text::line_text::{endpoint, operation};
 use crate::diagnose::text::log_time::LogTime;
 use crate::model::cause::{Cause, Confidence, Side};
+use crate::model::job::Job;
 
 /// The maximum number of lines between the code and the message of one error.
 const MAX_ERROR_LINE_DISTANCE: u64 = 2;
@@ -256,7 +258,7 @@ fn host_priority(matches: &[ClassifiedMatch<'_>]) -> HostPriority {
         .map(|classified| match classified.meaning.relevance {
             Relevance::Storage => HostPriority::Storage,
             Relevance::Service(_) => HostPriority::RequiredService,
-            Relevance::Unrelated => HostPriority::Unrelated,
+            Relevance::Unrelated | Relevance::Unidentified => HostPriority::Unrelated,
         });
     priorities.max().unwrap_or(HostPriority::Unrelated)
 }
@@ -345,10 +347,23 @@ fn build_suspect(cause: Cause, confidence: Confidence, matches: &[ClassifiedMatc
         None
     };
 
+    let strongest = strongest_first[0];
+    let mut jobs = strongest_first
+        .iter()
+        .filter_map(|classified| classified.matched.job);
+    // If a storage also fails backups or binlogs, protecting those comes first.
+    let writer = jobs
+        .clone()
+        .find(|job| cause.side() == Side::Storage && matches!(job, Job::Backup | Job::Collector));
+
     Suspect {
+        job: writer.or_else(|| jobs.next()),
+        peer: conclude_peer(strongest.matched, strongest.meaning),
+        decisive_line: strongest.matched.latest_line.text.clone(),
+        status: strongest.matched.status.clone().unwrap_or_default(),
         cause,
         confidence,
-        advice: advise(strongest_first[0], matches),
+        advice: advise(strongest, matches),
         has_earlier_upload: matches
             .iter()
             .any(|classified| has_earlier_upload(classified.log, classified.matched)),

@@ -5,10 +5,12 @@ use serde::{Deserialize, Serialize};
 
 use super::quote::quote_error;
 use crate::diagnose::evidence::{Log, LogOrigin, MatchedLine, MatchedLines};
-use crate::diagnose::parse::ErrorFields;
+use crate::diagnose::kubectl::StatusDetail;
+use crate::diagnose::parse::{ErrorFields, Peer};
 use crate::diagnose::probe::results::PROBE_LOG_NAME;
 use crate::diagnose::remedy::advice::Advice;
 use crate::model::cause::{Cause, Confidence};
+use crate::model::job::Job;
 
 /// How many lines are cited for a cause.
 pub(super) const MAX_CITATIONS: usize = 3;
@@ -35,9 +37,35 @@ pub struct Suspect {
     /// Whether all evidence comes from probes or manual commands, which may use another network
     /// path than the pods.
     pub(crate) is_from_outside: bool,
+    /// The job that the lines are from.
+    pub(crate) job: Option<Job>,
+    pub(crate) peer: Peer,
+    /// What the status of the failed object adds to the lines.
+    pub(in crate::diagnose) status: StatusDetail,
+    /// The strongest line, without the omissions of its citation.
+    pub(in crate::diagnose) decisive_line: String,
 }
 
 impl Suspect {
+    /// Creates a suspect with the usual advice for its cause, and no further details.
+    pub(super) fn new(cause: Cause, confidence: Confidence, citations: Vec<Citation>) -> Self {
+        Self {
+            cause,
+            confidence,
+            advice: cause.into(),
+            has_earlier_upload: false,
+            operations: Vec::new(),
+            endpoint: None,
+            line_count: citations.len() as u64,
+            citations,
+            is_from_outside: false,
+            job: None,
+            peer: Peer::Unknown,
+            status: StatusDetail::default(),
+            decisive_line: String::new(),
+        }
+    }
+
     /// Returns whether the storage rejected a request signature and no probe confirmed that the key
     /// is wrong.
     ///

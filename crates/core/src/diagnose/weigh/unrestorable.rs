@@ -30,15 +30,5 @@ fn not_restorable(backup: UnusableBackup) -> Suspect {
         error: ErrorFields::default(),
     };
 
-    Suspect {
-        cause: Cause::NotRestorable,
-        confidence: Confidence::Certain,
-        advice: Cause::NotRestorable.into(),
-        has_earlier_upload: false,
-        operations: Vec::new(),
-        endpoint: None,
-        citations: vec![citation],
-        line_count: 1,
-        is_from_outside: false,
-    }
+    Suspect::new(Cause::NotRestorable, Confidence::Certain, vec![citation])
 }

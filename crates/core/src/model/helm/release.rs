@@ -51,6 +51,12 @@ pub struct Release {
 }
 
 impl Release {
+    /// Returns whether the chart's defaults are certain, which needs its version and all values.
+    #[doc(hidden)]
+    pub fn has_known_defaults(&self) -> bool {
+        self.chart_version.is_exact && self.unread.is_empty()
+    }
+
     pub fn chart(&self) -> Chart<'_> {
         Chart {
             release: &self.name,

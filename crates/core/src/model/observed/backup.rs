@@ -238,12 +238,7 @@ impl BackupObject {
 
     /// Returns the name of the Backup's Job, truncated as the operator does.
     pub fn job_name(&self) -> String {
-        let name: String = format!("xb-{}", self.meta.name)
-            .chars()
-            .take(MAX_JOB_NAME_LENGTH)
-            .collect();
-        name.trim_end_matches(|last: char| !last.is_ascii_alphanumeric())
-            .to_owned()
+        backup_job_name(&self.meta.name)
     }
 
     /// Returns the label selector for the Backup's pods (docs/operator.md 2).
@@ -256,6 +251,16 @@ impl BackupObject {
             format!("{JOB_NAME_LABEL}={}", self.job_name())
         }
     }
+}
+
+/// Returns the name of the Job for the Backup of this name.
+pub(crate) fn backup_job_name(backup: &str) -> String {
+    let name: String = format!("xb-{backup}")
+        .chars()
+        .take(MAX_JOB_NAME_LENGTH)
+        .collect();
+    name.trim_end_matches(|last: char| !last.is_ascii_alphanumeric())
+        .to_owned()
 }
 
 fn schedule_name(labels: &Value) -> Option<String> {

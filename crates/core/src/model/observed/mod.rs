@@ -9,6 +9,7 @@ mod cluster;
 mod namespace_backups;
 mod workload;
 
+pub(crate) use backup::backup_job_name;
 pub use backup::{
     BackupObject, BackupState, CHANGE_LABEL, INCIDENT_LABEL, STORAGE_FAILED_ANNOTATION,
     STORAGE_PASSED_ANNOTATION,

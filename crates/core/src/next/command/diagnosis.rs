@@ -1,10 +1,11 @@
 //! Converts the step after a diagnosis into a command.
 
 use super::Invocation;
-use crate::diagnose::{Cause, Check, Decision, NextStep};
+use crate::diagnose::{Cause, Check, Decision, Inspection, InspectionTarget, NextStep};
+use crate::integrity::OPERATOR_SELECTOR;
 use crate::model::incident::Action;
 use crate::next::diagnose::{DiagnoseRun, Source};
-use crate::suggestion::Subcommand::{Diagnose, Plan, Propose};
+use crate::suggestion::Subcommand::{Diagnose, Plan, Preview, Propose};
 use crate::suggestion::{ArgumentValue, Arguments, Flag, SuggestedCommand, placeholder};
 
 /// Stands for a cluster whose name is unknown.
@@ -46,6 +47,13 @@ impl DiagnoseRun<'_> {
                 Some(self.invocation.in_repository(show))
             }
             NextStep::ListNetworkPolicies => Some(self.list_network_policies()),
+            NextStep::Inspect(inspection) => Some(self.inspect(inspection)),
+            NextStep::PreviewRestore => {
+                let preview = SuggestedCommand::leeward(Preview)
+                    .flag(Flag::HEAD, placeholder("BRANCH"))
+                    .optional_flag(Flag::CONTEXT, self.context);
+                Some(self.invocation.in_repository(preview))
+            }
             step => self.diagnose_again(step, cause),
         }
     }
@@ -162,6 +170,28 @@ impl DiagnoseRun<'_> {
             .optional_flag(Flag::CLUSTER, self.cluster_values().next())
             .optional_flag(Flag::STORAGE, self.requested_storage);
         self.invocation.in_repository(command)
+    }
+
+    fn inspect(&self, inspection: &Inspection) -> SuggestedCommand {
+        let namespace = inspection
+            .namespace
+            .as_deref()
+            .or(self.object.map(|(namespace, _)| namespace));
+        let command = match &inspection.target {
+            InspectionTarget::Log(kind, name) => SuggestedCommand::kubectl("logs")
+                .operand(format!("{kind}/{name}"))
+                .switch("--all-containers")
+                .optional_flag("-n", namespace),
+            InspectionTarget::Description(kind, name) => SuggestedCommand::kubectl("describe")
+                .operand(*kind)
+                .operand(name)
+                .optional_flag("-n", namespace),
+            InspectionTarget::OperatorLog => SuggestedCommand::kubectl("logs")
+                .flag("-l", OPERATOR_SELECTOR)
+                .flag("--tail", 1000)
+                .flag("-n", placeholder("OPERATOR_NAMESPACE")),
+        };
+        diagnose_output_of(command.optional_flag("--context", self.context))
     }
 
     fn list_network_policies(&self) -> SuggestedCommand {

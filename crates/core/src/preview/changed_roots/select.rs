@@ -10,7 +10,7 @@ use crate::failure::{Failure, refused};
 use crate::model::cluster::ClusterId;
 use crate::model::finding::{Finding, ids};
 use crate::model::name::closest_cluster_name;
-use crate::model::object::Object;
+use crate::model::object::{Object, RESTORE_KIND};
 use crate::suggestion::{Flag, Hint};
 
 /// Keeps the roots of the clusters in `names` and those that they exchange objects with. No names
@@ -157,16 +157,27 @@ fn has_any_cluster(changed: &ChangedRoot, names: &[String]) -> bool {
     cluster_ids(changed).any(|cluster| names.iter().any(|name| cluster.matches_selector(name)))
 }
 
-/// Returns the clusters that the root has in either revision.
+/// Returns the clusters that the root has or restores in either revision.
 fn cluster_ids(changed: &ChangedRoot) -> impl Iterator<Item = ClusterId> {
     let objects = changed.built.before.iter().chain(&changed.built.after);
-    objects
-        .filter(|object| object.is_cluster())
-        .map(|object| &object.id)
-        .chain(changed.releases.iter().map(|release| &release.id))
-        .map(|id| ClusterId {
+    let in_manifests = objects.filter_map(|object| {
+        let name = match object.id.kind.as_str() {
+            RESTORE_KIND => object.string_at("/spec/pxcCluster")?,
+            _ if object.is_cluster() => &object.id.name,
+            _ => return None,
+        };
+        Some((&object.id.namespace, name))
+    });
+    let in_releases = changed
+        .releases
+        .iter()
+        .map(|release| (&release.id.namespace, release.id.name.as_str()));
+
+    in_manifests
+        .chain(in_releases)
+        .map(|(namespace, name)| ClusterId {
             root: changed.built.path.clone(),
-            namespace: id.namespace.clone(),
-            name: id.name.clone(),
+            namespace: namespace.clone(),
+            name: name.to_owned(),
         })
 }

@@ -17,9 +17,10 @@ use super::finding::FindingReport;
 use super::{Report, StyledText, next_step};
 use crate::diagnose::{
     Cause, Citation, Confidence, Contradiction, Decision, Diagnosis, Evidence, FailureContext,
-    FailurePeriod, LastGoodBackup, Observed, PendingDeletion, ProbeSummary, Remedy, Side, Suspect,
-    WorkedBefore,
+    FailurePeriod, LastGoodBackup, Observed, Peer, PendingDeletion, ProbeSummary, Remedy, Side,
+    Suspect, WorkedBefore,
 };
+use crate::model::job::Job;
 use crate::model::live::ErrorReason;
 use crate::model::setting::SuggestedSetting;
 use crate::suggestion::{Arguments, Hint};
@@ -42,6 +43,14 @@ pub struct DiagnosisReport {
     pub remedy: Remedy,
     /// The remedy in a sentence.
     pub advice: String,
+    /// The tickets or issues of the operator's bugs that the advice names.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub known_bugs: Vec<String>,
+    /// What a log without a known cause rules out.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ruled_out: Option<String>,
     /// The setting that `--action repair` should change. `calls_for` is then `fix-wiring`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub repair: Option<SuggestedSetting>,
@@ -117,6 +126,14 @@ pub struct DiagnosisSubject {
 pub struct SuspectReport {
     /// The cause.
     pub cause: Cause,
+    /// The job that fails; absent if the evidence does not show it.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub job: Option<Job>,
+    /// Whom the failing call went to.
+    #[doc(hidden)]
+    #[serde(default)]
+    pub peer: Peer,
     /// How certain the cause is.
     pub confidence: Confidence,
     /// The cause in a sentence.
@@ -245,6 +262,8 @@ impl DiagnosisReport {
             subject: DiagnosisSubject::default(),
             remedy: decision.remedy,
             advice: decision.advice(),
+            known_bugs: decision.known_bugs.clone(),
+            ruled_out: describe_ruled_out(diagnosis).map(str::to_owned),
             repair: decision.repair.clone(),
             worked_before: decision.worked_before.clone(),
             other_suspects: report_all(&diagnosis.other_suspects),
@@ -329,6 +348,26 @@ impl DiagnosisReport {
     }
 }
 
+fn describe_ruled_out(diagnosis: &Diagnosis) -> Option<&'static str> {
+    let leading = &diagnosis.leading_suspect;
+    if leading.cause != Cause::CannotTell || leading.is_from_outside || diagnosis.context.is_some()
+    {
+        return None;
+    }
+    Some(match leading.peer {
+        Peer::Kubernetes => "the storage and its key: this error comes from Kubernetes",
+        _ if leading.has_earlier_upload => {
+            "a wrong address or key: the storage accepted an upload before this line"
+        }
+        Peer::Storage => {
+            "nothing yet, but no line shows that the storage is down or refuses the key"
+        }
+        Peer::Database | Peer::Unknown => {
+            "nothing yet, but no line points to the storage or its key"
+        }
+    })
+}
+
 impl SuspectReport {
     fn new(suspect: &Suspect) -> Self {
         let mut evidence: Vec<Citation> = Vec::new();
@@ -344,6 +383,8 @@ impl SuspectReport {
         let duplicates = suspect.citations.len() - evidence.len();
         Self {
             cause: suspect.cause,
+            job: suspect.job,
+            peer: suspect.peer,
             confidence: suspect.confidence,
             cause_description: suspect.cause.description(),
             endpoint: suspect.endpoint.clone(),

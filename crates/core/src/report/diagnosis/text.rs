@@ -3,7 +3,7 @@
 //! A probe is a series of test requests from this machine. Its results have the label `from here`.
 
 use super::{DiagnosisReport, FailedReadReport, SiteReport, SuspectReport, TargetVerdict};
-use crate::diagnose::{Cause, ProbeSummary, Remedy, TrackRecord, WorkedBefore};
+use crate::diagnose::{Cause, ProbeSummary, Remedy, TrackRecord, WorkedBefore, is_probe};
 use crate::report::StyledText;
 use crate::report::clock::{self, ClockReport, format_time};
 use crate::report::finding::WHOLE_RUN;
@@ -31,6 +31,7 @@ pub(super) fn write_cause_and_remedy(
     let site = report.site.as_ref();
 
     writer.sentence(&headline(leading));
+    writer.rows("job", describe_unknown_job(report));
     // For this cause nothing fails, and the risk clock names the damage or the gap.
     if leading.cause != Cause::NotRestorable {
         let has_failures = site.is_some_and(|site| site.failure_period.is_some());
@@ -42,6 +43,7 @@ pub(super) fn write_cause_and_remedy(
             evidence_lines(leading, if with_details { usize::MAX } else { 1 }),
         );
     }
+    writer.rows("ruled out", &report.ruled_out);
     writer.rows(
         "history",
         report.worked_before.as_ref().and_then(describe_history),
@@ -229,13 +231,33 @@ pub(super) fn write_pending_deletions(writer: &mut TextWriter, site: &SiteReport
 
 /// Returns a cause in one sentence.
 fn headline(suspect: &SuspectReport) -> String {
-    let sentence = format!("{}: {}", suspect.cause.name(), suspect.cause_description);
+    let job = suspect
+        .job
+        .map(|job| format!(" in the {}", job.as_str()))
+        .unwrap_or_default();
+    let sentence = format!(
+        "{}{job}: {}",
+        suspect.cause.name(),
+        suspect.cause_description
+    );
     // An unknown cause has no confidence.
     if suspect.cause == Cause::CannotTell {
         sentence
     } else {
         format!("{sentence} ({})", suspect.confidence.as_str())
     }
+}
+
+/// The headline names a job that is known. A probe has none.
+fn describe_unknown_job(report: &DiagnosisReport) -> Option<&'static str> {
+    let leading = &report.leading_suspect;
+    let is_from_log = report.site.is_none()
+        && leading
+            .evidence
+            .iter()
+            .any(|citation| !is_probe(&citation.source));
+    (is_from_log && leading.job.is_none() && leading.cause != Cause::Healthy)
+        .then_some("not shown by the text")
 }
 
 fn describe_target(target: &TargetVerdict) -> String {
@@ -370,7 +392,7 @@ fn describe_probe(probe: &ProbeSummary) -> String {
             return format!("{name}{}", probe.summary);
         }
         Cause::CannotTell if !probe.server_responded => "not asked",
-        Cause::CannotTell => "nothing wrong as far as it was asked",
+        Cause::CannotTell => "no error in the tested steps",
         cause => cause.name(),
     };
 

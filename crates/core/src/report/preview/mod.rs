@@ -9,6 +9,7 @@ mod edits;
 mod overview;
 #[cfg(test)]
 mod properties;
+mod restores;
 mod sections;
 mod summary;
 #[cfg(test)]
@@ -146,6 +147,7 @@ impl PreviewReport {
     /// Returns the heading if the numbers of predicted changes would mislead.
     fn special_heading(&self) -> Option<String> {
         self.build_failure_heading()
+            .or_else(|| restores::heading(self))
             .or_else(|| self.git_only_heading())
     }
 

@@ -7,7 +7,7 @@
 use super::edits::{Edit, EditKind, Sign};
 use super::sections::{self, Section};
 use super::summary::is_untouched_secret;
-use super::{PreviewReport, notable_objects, text};
+use super::{PreviewReport, notable_objects, restores, text};
 use crate::model::finding::{Finding, ids};
 use crate::model::live::RequestError;
 use crate::preview::{ObjectAction, ObjectPreview, RootPreview};
@@ -49,7 +49,9 @@ pub(super) fn render(report: &PreviewReport, notation: Notation) -> StyledText {
     if notation == Notation::Arrow {
         writer.sentence(&report.heading());
     }
+    restores::write_erasures(&mut writer, report);
     write_problems(&mut writer, report, &objects);
+    restores::write_caveats(&mut writer, report);
     write_clusters(&mut writer, report);
 
     let sections = sections::group(objects.iter().map(|(name, object)| (&**name, *object)));

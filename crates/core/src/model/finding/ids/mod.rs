@@ -33,6 +33,7 @@ mod operator;
 mod preview_objects;
 mod preview_roots;
 mod repository;
+mod restores;
 mod secrets;
 mod storages;
 
@@ -47,6 +48,7 @@ pub use operator::*;
 pub use preview_objects::*;
 pub use preview_roots::*;
 pub use repository::*;
+pub use restores::*;
 pub use secrets::*;
 pub use storages::*;
 
@@ -77,6 +79,7 @@ pub const CATALOG: &[Section] = &[
     HELM,
     PREVIEW_OBJECTS,
     PREVIEW_ROOTS,
+    RESTORES,
     DIAGNOSE,
     INIT,
     CHECK,

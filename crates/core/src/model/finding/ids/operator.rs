@@ -18,15 +18,22 @@ findings! {
         action: "Leave the field out, or upgrade.",
     }
 
+    IMAGE_MISMATCH = "image-mismatch" {
+        meaning: "The backup image does not fit the database image or `crVersion`, or a backup is \
+            from another series of MySQL.",
+        action: "Use the image that the hint names.",
+    }
+
     NOT_CHECKED = "not-checked" {
-        meaning: "leeward did not check the live cluster for running backups and restores.",
-        action: "Run the printed commands.",
+        meaning: "leeward did not check a condition, such as running backups and restores.",
+        action: "Follow the hint, or check it by hand.",
     }
 
     OPERATOR_FAULT = "operator-fault" {
         meaning: "This version of the operator, alone or with this `crVersion`, has a [known \
-            fault](operator.md#13-operators-110-to-116) that affects the recovery.",
-        action: "Do what the message says.",
+            bug](restorability.md#versions-and-known-bugs) that affects the cluster or [the \
+            recovery](operator.md#13-operators-110-to-116).",
+        action: "Use the printed workaround, or upgrade.",
     }
 
     READ_FAILED = "read-failed" {
@@ -48,6 +55,11 @@ findings! {
     VERSION_ASSUMED = "version-assumed" {
         meaning: "leeward does not know the operator's version for certain.",
         action: "Pass `--operator-version`.",
+    }
+
+    VERSION_MISMATCH = "version-mismatch" {
+        meaning: "`crVersion` or a CRD does not fit the operator.",
+        action: "Upgrade the CRDs, then the operator, then `crVersion`.",
     }
 
     VERSION_NEWER = "version-newer" {

@@ -1,0 +1,113 @@
+//! Finds out from their fields whether the CRDs are older than the operator. `helm upgrade` does not
+//! update CRDs, and only those from 1.18 on have a label with their version.
+
+use std::collections::BTreeMap;
+
+use serde_json::Value;
+
+use crate::integrity::RestoreVersions;
+use crate::model::finding::{Finding, Level, ids};
+use crate::model::object::{PXC_GROUP, PXC_KIND, RESTORE_KIND};
+
+/// A kind, one of its fields, and the minor version that added the field. The first row is the
+/// only one whose absence always does damage.
+const MARKERS: [(&str, &str, u32); 9] = [
+    (RESTORE_KIND, "status.clusterSize", 17),
+    (PXC_KIND, "spec.backup.allowParallel", 13),
+    (PXC_KIND, "spec.initContainer", 14),
+    (PXC_KIND, "spec.unsafeFlags", 15),
+    (PXC_KIND, "spec.users", 16),
+    (PXC_KIND, "spec.backup.startingDeadlineSeconds", 17),
+    (PXC_KIND, "spec.pmm.customClusterName", 18),
+    (PXC_KIND, "spec.pxc.mysqlAllocator", 19),
+    (PXC_KIND, "spec.storageScaling", 20),
+];
+
+/// Records for each marker field whether its CRD has it. The fields of an unread CRD are absent.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Crds(BTreeMap<&'static str, bool>);
+
+impl Crds {
+    /// Reads the OpenAPI document that an API server has for the operator's group.
+    pub fn from_openapi(document: &Value) -> Self {
+        let mut crds = Self::default();
+        for kind in [PXC_KIND, RESTORE_KIND] {
+            crds.add_schema(
+                kind,
+                &document["components"]["schemas"][format!("com.percona.pxc.v1.{kind}")],
+            );
+        }
+        crds
+    }
+
+    /// Adds an object, if it is one of the operator's CRDs.
+    pub fn add_manifest(&mut self, object: &Value) {
+        let spec = &object["spec"];
+        if object["kind"] != "CustomResourceDefinition" || spec["group"] != PXC_GROUP {
+            return;
+        }
+        let mut versions = spec["versions"].as_array().into_iter().flatten();
+        if let Some(version) = versions.find(|version| version["storage"] == true)
+            && let Some(kind) = spec["names"]["kind"].as_str()
+        {
+            self.add_schema(kind, &version["schema"]["openAPIV3Schema"]);
+        }
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    fn add_schema(&mut self, kind: &str, schema: &Value) {
+        if !schema["properties"].is_object() {
+            return;
+        }
+        for (_, field, _) in MARKERS
+            .iter()
+            .filter(|(marker_kind, ..)| *marker_kind == kind)
+        {
+            self.0.insert(field, keeps_field(schema, field));
+        }
+    }
+
+    pub fn check(&self, versions: RestoreVersions) -> Option<Finding> {
+        // The operator is at least as new as `crVersion`.
+        let (Some(version), false) = (versions.operator.or(versions.cr_version), self.is_empty())
+        else {
+            return Some(Finding::note(
+                ids::NOT_CHECKED,
+                "the CRDs were not compared with the operator, because their schemas or its version are unknown",
+            ));
+        };
+        let (kind, field, minor) = MARKERS.into_iter().find(|(_, field, minor)| {
+            *minor <= version.minor && self.0.get(field) == Some(&false)
+        })?;
+
+        let (level, effect) = if kind == RESTORE_KIND {
+            (
+                Level::Refuse,
+                "a restore loses the cluster's size and does not start it again",
+            )
+        } else {
+            (Level::Warn, "the API server drops newer settings")
+        };
+        let message = format!(
+            "the CRD of {kind} is older than 1.{minor} and lacks `{field}`, so with version {version} {effect}"
+        );
+        let hint = format!(
+            "apply `deploy/crd.yaml` of operator {version}; `helm upgrade` does not update CRDs"
+        );
+        Some(Finding::new(ids::VERSION_MISMATCH, level, message).hint(hint))
+    }
+}
+
+/// Returns whether the API server stores the field at a dotted path.
+fn keeps_field(mut schema: &Value, path: &str) -> bool {
+    for name in path.split('.') {
+        match schema["properties"].get(name) {
+            Some(child) => schema = child,
+            None => return schema["x-kubernetes-preserve-unknown-fields"] == true,
+        }
+    }
+    true
+}

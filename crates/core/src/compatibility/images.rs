@@ -1,0 +1,131 @@
+//! Compares the backup image of a cluster with its database image, by their tags.
+
+use super::Setup;
+use crate::model::finding::{Finding, ids};
+use crate::model::server::ServerSettings;
+use crate::model::version::Version;
+
+/// From this minor `crVersion` on, the operator brings the backup scripts itself.
+const FIRST_MINOR_WITH_OWN_SCRIPTS: u32 = 18;
+
+/// The backup images of this minor release and later ones need a `crVersion` that is at least as new.
+const FIRST_MINOR_WITH_INIT_CONTAINER: u32 = 15;
+
+/// A series of MySQL. Each needs its own series of `xtrabackup`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Series {
+    V57,
+    V80,
+    V84,
+}
+
+impl_as_str!(Series: V57 "5.7", V80 "8.0", V84 "8.4");
+
+impl Series {
+    /// Parses a version of MySQL, such as `8.0.42-33.1`.
+    pub fn from_version(version: &str) -> Option<Self> {
+        [Self::V57, Self::V80, Self::V84]
+            .into_iter()
+            .find(|series| starts_with_version(version, series.as_str()))
+    }
+
+    pub(crate) fn from_server(server: &ServerSettings) -> Option<Self> {
+        let (_, tag) = split_image(server.image.as_deref()?)?;
+        Self::from_tag(tag)
+    }
+
+    /// Returns the series that a backup image is for.
+    pub(crate) fn from_backup_image(image: &str) -> Option<Self> {
+        let (name, tag) = split_image(image)?;
+        if name.contains("xtrabackup") && starts_with_version(tag, "2.4") {
+            return Some(Self::V57);
+        }
+        Self::from_tag(tag)
+    }
+
+    /// Parses `8.0.35-34.1` and `1.16.1-pxc8.0-backup-pxb8.0.35`.
+    fn from_tag(tag: &str) -> Option<Self> {
+        Self::from_version(tag.split_once("pxc").map_or(tag, |(_, version)| version))
+    }
+
+    /// Names a backup image for this series.
+    fn suggest_backup_image(self, cr_version: Option<Version>) -> String {
+        if let Some(version) =
+            cr_version.filter(|version| version.minor < FIRST_MINOR_WITH_OWN_SCRIPTS)
+        {
+            return format!(
+                "set `backup.image` to the tag of `percona/percona-xtradb-cluster-operator` that starts with `{version}-pxc{}-backup`",
+                self.as_str()
+            );
+        }
+        let tag = match self {
+            Self::V57 => "2.4.29",
+            Self::V80 => "8.0.35-34.1",
+            Self::V84 => "8.4.0-5.1",
+        };
+        format!(
+            "set `backup.image` to `percona/percona-xtrabackup:{tag}`, or to a newer tag of that series"
+        )
+    }
+}
+
+pub(super) fn check(setup: &Setup<'_>) -> Vec<Finding> {
+    let image = setup.backup.value["image"].as_str().unwrap_or_default();
+    let unknown = |field: &str| {
+        let message = format!(
+            "the images were not compared, because `{field}` is not set or shows no version"
+        );
+        vec![Finding::note(ids::NOT_CHECKED, message)]
+    };
+    let Some(server) = Series::from_server(setup.server) else {
+        return unknown("pxc.image");
+    };
+    let Some(backup) = Series::from_backup_image(image) else {
+        return unknown("backup.image");
+    };
+
+    let cr_version = setup.versions.cr_version;
+    let lacks_scripts = cr_version
+        .is_some_and(|version| version.minor < FIRST_MINOR_WITH_OWN_SCRIPTS)
+        && split_image(image).is_some_and(|(name, _)| name.ends_with("percona/percona-xtrabackup"));
+    let release =
+        split_image(image).and_then(|(_, tag)| Version::parse(tag.split_once("-pxc")?.0).ok());
+    let is_too_new = cr_version
+        .is_some_and(|version| version.minor < FIRST_MINOR_WITH_INIT_CONTAINER)
+        && release.is_some_and(|version| version.minor >= FIRST_MINOR_WITH_INIT_CONTAINER);
+    let finding = if backup != server {
+        let message = format!(
+            "`backup.image` has XtraBackup for MySQL {}, which cannot back up or restore the cluster's MySQL {}",
+            backup.as_str(),
+            server.as_str()
+        );
+        Finding::refuse(ids::IMAGE_MISMATCH, message)
+    } else if is_too_new {
+        Finding::refuse(
+            ids::IMAGE_MISMATCH,
+            "a `backup.image` of release 1.15 or newer cannot run with an older `crVersion`",
+        )
+    } else if lacks_scripts {
+        Finding::warn(
+            ids::IMAGE_MISMATCH,
+            "a `crVersion` below 1.18 expects the backup scripts in `backup.image`, but that is the plain XtraBackup image",
+        )
+    } else {
+        return Vec::new();
+    };
+    vec![finding.hint(server.suggest_backup_image(cr_version))]
+}
+
+/// Returns the name and the tag of an image, if it has a tag.
+fn split_image(image: &str) -> Option<(&str, &str)> {
+    let without_digest = image.split('@').next()?;
+    // If a slash follows the last colon, that colon starts the registry's port.
+    without_digest
+        .rsplit_once(':')
+        .filter(|(_, tag)| !tag.contains('/'))
+}
+
+fn starts_with_version(text: &str, version: &str) -> bool {
+    text.strip_prefix(version)
+        .is_some_and(|rest| !rest.starts_with(|next: char| next.is_ascii_digit()))
+}

@@ -1,0 +1,57 @@
+//! Decides whether the images, the operator and the CRDs of a cluster work together, and which of
+//! the operator's known bugs affect it.
+//!
+//! A finding of level `refuse` means that backups or restores cannot work. A note means that a
+//! version is unknown, which is no reason for an alarm.
+
+mod bugs;
+mod condition;
+mod crd;
+mod images;
+mod operator;
+#[cfg(test)]
+mod tests;
+
+pub use bugs::{KnownBug, known_bugs};
+pub use crd::Crds;
+pub use images::Series;
+pub use operator::{DeclaredOperator, may_declare_operator};
+
+use crate::integrity::RestoreVersions;
+use crate::model::backup::BackupSpec;
+use crate::model::finding::Finding;
+use crate::model::server::ServerSettings;
+
+/// A cluster, and the operator that runs it.
+#[derive(Clone, Copy)]
+pub struct Setup<'a> {
+    pub name: &'a str,
+    pub server: &'a ServerSettings,
+    pub backup: &'a BackupSpec,
+    pub versions: RestoreVersions,
+    pub crds: &'a Crds,
+    /// Whether the site has a cluster of the same name in another namespace.
+    pub has_namesake: bool,
+}
+
+impl Setup<'_> {
+    /// Compares the versions of the parts with each other.
+    pub fn check_versions(&self) -> Vec<Finding> {
+        let mut findings = images::check(self);
+        findings.extend(operator::check_cr_version(self.versions));
+        findings.extend(self.crds.check(self.versions));
+        findings
+    }
+
+    /// Reports the known bugs whose condition the settings meet.
+    pub fn check_bugs(&self) -> Vec<Finding> {
+        known_bugs()
+            .iter()
+            .filter(|bug| {
+                bug.condition
+                    .is_some_and(|condition| condition.is_met_by(self))
+            })
+            .filter_map(|bug| bug.to_finding(self.versions))
+            .collect()
+    }
+}

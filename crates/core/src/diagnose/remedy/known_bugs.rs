@@ -1,0 +1,55 @@
+//! Names the known bugs of the operator that fit the evidence and the versions.
+
+use std::cmp::Reverse;
+
+use crate::compatibility::{KnownBug, known_bugs};
+use crate::diagnose::classify::is_bug_signature;
+use crate::diagnose::{Decision, Suspect};
+use crate::integrity::RestoreVersions;
+
+const MAX_BUGS: usize = 2;
+
+impl Suspect {
+    /// Returns the bugs whose symptom the evidence shows, in any version.
+    #[doc(hidden)]
+    pub fn matching_bugs(&self) -> Vec<&'static KnownBug> {
+        let lines = self
+            .citations
+            .iter()
+            .filter(|citation| self.job.is_some() || is_bug_signature(&citation.signature))
+            .map(|citation| &citation.text);
+        let lines: Vec<String> = lines
+            .chain(self.job.map(|_| &self.decisive_line))
+            .chain(&self.status.summary)
+            .map(|line| line.to_lowercase())
+            .collect();
+        known_bugs()
+            .iter()
+            .filter(|bug| self.job.is_none_or(|job| bug.jobs.contains(&job)))
+            .filter(|bug| lines.iter().any(|line| bug.matches(line)))
+            .collect()
+    }
+}
+
+impl Decision {
+    /// Adds the bugs that the versions do not rule out to the advice, the most recent first.
+    pub(super) fn name_known_bugs(&mut self, suspect: &Suspect, versions: RestoreVersions) {
+        let mut bugs = suspect.matching_bugs();
+        bugs.retain(|bug| bug.affects(versions) != Some(false));
+        bugs.sort_by_key(|bug| (bug.fixed.is_some(), Reverse(bug.fixed)));
+
+        for bug in bugs.into_iter().take(MAX_BUGS) {
+            let introduction = match bug.affects(versions) {
+                Some(_) => "This version has a known bug",
+                None => "This may be a known bug",
+            };
+            self.text = format!(
+                "{}. {introduction}: {}. In that case, {}",
+                self.text,
+                bug.describe(),
+                bug.remedy()
+            );
+            self.known_bugs.push(bug.source.clone());
+        }
+    }
+}

@@ -1,0 +1,168 @@
+//! Checks the cluster that a Restore overwrites.
+
+use serde_json::Value;
+
+use super::Review;
+use super::pending::{backup_spec, read_result};
+use crate::compatibility::Setup;
+use crate::model::finding::{Level, ids};
+use crate::model::live::ReadResult;
+use crate::model::name::{MAX_RESTORE_AND_CLUSTER_CHARS, abbreviate_list};
+use crate::model::object::ObjectId;
+use crate::model::observed::ClusterState;
+use crate::model::server::ServerSettings;
+
+const DEPLOY_FIRST: &str = "merge the cluster first, and the Restore when the cluster is `ready`";
+
+impl Review<'_> {
+    pub(super) fn check_cluster(&mut self) {
+        let Some(id) = self.restore.cluster_id() else {
+            self.fail("the Restore names no cluster", "set `spec.pxcCluster`");
+            return;
+        };
+
+        self.check_name_length(&id.name);
+        self.check_state(&id);
+        self.check_other_restores(&id.name);
+        match self.restore.cluster(self.live) {
+            Some(cluster) => self.check_settings(&id.name, cluster),
+            None => self.skip(
+                "the cluster's settings and images",
+                "the cluster was not read",
+            ),
+        }
+    }
+
+    fn check_name_length(&mut self, cluster: &str) {
+        let limit = MAX_RESTORE_AND_CLUSTER_CHARS.saturating_sub(cluster.len());
+        if self.restore.id.name.len() > limit {
+            self.fail(
+                "the name of the restore Job would exceed 63 characters, so the Restore fails after it has stopped the cluster",
+                format!("shorten the Restore's name to {limit} characters"),
+            );
+        }
+    }
+
+    fn check_state(&mut self, id: &ObjectId) {
+        let name = self.restore.describe_cluster();
+        let declared = self.restore.declared_cluster.as_ref();
+        let is_created = format!(
+            "cluster `{name}` is created together with the Restore, which then fails or waits for ever"
+        );
+        let mut is_paused =
+            declared.is_some_and(|cluster| cluster.manifest["spec"]["pause"] == true);
+
+        match read_result(self.live, id) {
+            ReadResult::Absent(_) if declared.is_some() => self.fail(is_created, DEPLOY_FIRST),
+            ReadResult::Unread(_) if declared.is_some_and(|cluster| cluster.is_new) => {
+                self.fail(is_created, DEPLOY_FIRST);
+            }
+            ReadResult::Absent(_) => self.fail(
+                format!("cluster `{name}` does not exist, and a failed Restore is never retried"),
+                format!(
+                    "correct `spec.pxcCluster` or the namespace; for a new cluster, {DEPLOY_FIRST}"
+                ),
+            ),
+            ReadResult::Unread(_) if !self.restore.other_clusters.is_empty() => self.fail(
+                format!(
+                    "Git deploys no cluster `{name}` to this site, only {}, so the Restore fails unless something else deploys it",
+                    abbreviate_list(&self.restore.other_clusters)
+                ),
+                "check the name and the namespace with `kubectl get pxc -A`; the cluster that you name is erased",
+            ),
+            ReadResult::Unread(error) => self.skip_unread("whether the cluster is ready", error),
+            ReadResult::Found(cluster) => {
+                let cluster = ClusterState::from_value(cluster);
+                is_paused |= cluster.is_paused;
+                if !is_paused && !cluster.is_ready() {
+                    let state = if cluster.state.is_empty() {
+                        "new"
+                    } else {
+                        &cluster.state
+                    };
+                    self.fail(
+                        format!("cluster `{name}` is `{state}`, not `ready`; the operator does not wait for it, and the restore may hang"),
+                        "wait until it is `ready`, unless its damaged data is the reason for this restore",
+                    );
+                }
+            }
+        }
+
+        if is_paused {
+            self.fail(
+                format!("cluster `{name}` is paused, so the operator can record its size as 0 and report success without starting a node"),
+                "resume the cluster before you merge the Restore",
+            );
+        }
+    }
+
+    fn check_other_restores(&mut self, cluster: &str) {
+        let mut other = self.restore.competitor.as_deref();
+        match &self.evidence.restores {
+            Ok(restores) => {
+                let running = restores.iter().find(|restore| {
+                    restore["spec"]["pxcCluster"] == cluster
+                        && restore["metadata"]["name"] != self.restore.id.name.as_str()
+                        && !matches!(
+                            restore["status"]["state"].as_str(),
+                            Some("Succeeded" | "Failed")
+                        )
+                });
+                other = other.or(running.and_then(|restore| restore["metadata"]["name"].as_str()));
+            }
+            Err(error) => self.skip_unread("whether another Restore is running", error),
+        }
+
+        if let Some(name) = other {
+            self.warn(
+                ids::RESTORE_UNFINISHED,
+                format!("Restore `{name}` of the same cluster has not ended, so the operator fails one of the two"),
+                "merge one Restore at a time",
+            );
+        }
+    }
+
+    fn check_settings(&mut self, name: &str, cluster: &Value) {
+        let Some(backup) = backup_spec(cluster).filter(|backup| backup.value.is_object()) else {
+            self.fail(
+                "the cluster has no `spec.backup`, so the operator panics and the Restore never ends",
+                "set `spec.backup.image` in the cluster; Helm values need `backup.enabled: true`",
+            );
+            return;
+        };
+
+        let setup = Setup {
+            name,
+            server: &ServerSettings::from_cluster(cluster),
+            backup: &backup,
+            versions: self.versions,
+            crds: &self.evidence.crds,
+            has_namesake: false,
+        };
+        for mut finding in setup.check_versions() {
+            // A preview refuses nothing.
+            if finding.level == Level::Refuse {
+                finding.level = Level::Warn;
+            }
+            self.findings.push(finding);
+        }
+
+        let resets_passwords = self
+            .versions
+            .cr_version
+            .is_some_and(|version| version.minor >= 18)
+            && (!self.restore.has_pitr() || self.is_operator_at_least(20));
+        if !resets_passwords {
+            self.skip(
+                "the system passwords",
+                "with this version, the users Secret must have those from the time of the backup",
+            );
+        }
+        if cluster["spec"]["vaultSecretName"].is_string() {
+            self.skip(
+                "Vault",
+                "an encrypted backup needs the server and the mount that have its transition key",
+            );
+        }
+    }
+}

@@ -1,0 +1,154 @@
+//! Collects the versions of a cluster's parts: from its site if that was read, else from Git.
+
+use super::cluster::{Checker, ReadCluster};
+use crate::compatibility::{Crds, DeclaredOperator, Setup};
+use crate::errors::to_failure;
+use crate::integrity::{RestoreVersions, operator_image_version};
+use crate::memo::Memo;
+use crate::model::cluster::{Cluster, ClusterId};
+use crate::model::finding::Finding;
+use crate::model::live::RequestError;
+use crate::model::object::PXC_GROUP;
+use crate::model::observed::ClusterState;
+use crate::model::server::ServerSettings;
+use crate::model::version::Version;
+use crate::readiness::{CheckResult, judge_versions};
+use crate::workflow::shared::integrity::list_operator_pods;
+
+/// The reads that the clusters of a site share.
+#[derive(Default)]
+pub(super) struct SiteVersions {
+    /// By context.
+    crds: Memo<Option<String>, Result<Crds, RequestError>>,
+    /// By context and namespace.
+    operators: Memo<(Option<String>, String), Result<Option<Version>, RequestError>>,
+}
+
+/// The operator that runs a cluster, as far as it is known.
+#[derive(Default)]
+pub(super) struct Operator {
+    pub(super) version: Option<Version>,
+    crds: Crds,
+    /// Whether it may also run a cluster of the same name.
+    has_namesake: bool,
+    read_errors: Vec<String>,
+}
+
+impl Operator {
+    /// Takes the version from the operator's own manifest, because `configured` can be outdated.
+    pub(super) fn from_git(
+        checker: &Checker<'_>,
+        id: &ClusterId,
+        configured: Option<Version>,
+    ) -> Self {
+        let mut read_errors = Vec::new();
+        let deployment = checker.workspace.deployment(&checker.rehearsal.base);
+        let declared = deployment
+            .declared_operator(&id.root)
+            .unwrap_or_else(|error| {
+                read_errors.push(format!(
+                    "the operator in Git was not read: {}",
+                    to_failure(&error).message
+                ));
+                DeclaredOperator::default()
+            });
+
+        let context = |id| checker.rehearsal.config.resolve_context(id, None);
+        let mut others = checker
+            .rehearsal
+            .clusters
+            .iter()
+            .map(|other| &other.cluster.id);
+        Self {
+            version: declared.version().or(configured),
+            crds: declared.crds,
+            has_namesake: others.any(|other| {
+                other.name == id.name
+                    && other.namespace != id.namespace
+                    && context(other) == context(id)
+            }),
+            read_errors,
+        }
+    }
+
+    pub(super) fn check_declared(self, cluster: &Cluster) -> (Vec<CheckResult>, Vec<Finding>) {
+        let mut server = cluster.server.clone();
+        let mut versions =
+            RestoreVersions::parse(None, cluster.cr_version.as_deref().unwrap_or_default());
+        versions.operator = self.version;
+        if let Some(release) = cluster.backup_source.release()
+            && !release.has_known_defaults()
+        {
+            server.image = None;
+            versions.cr_version = None;
+        }
+
+        let setup = Setup {
+            name: &cluster.id.name,
+            server: &server,
+            backup: &cluster.backup,
+            versions,
+            crds: &self.crds,
+            has_namesake: self.has_namesake,
+        };
+        judge_versions(&setup, &self.read_errors)
+    }
+
+    pub(super) fn check_live(
+        mut self,
+        checker: &Checker<'_>,
+        live: &mut ReadCluster,
+        state: &ClusterState,
+    ) -> (Vec<CheckResult>, Vec<Finding>) {
+        live.client.restart_time_limit();
+        self.read_site(&checker.site_versions, live);
+        let setup = Setup {
+            name: &live.cluster.name,
+            server: &ServerSettings::from_cluster(&state.value),
+            backup: &live.cluster.spec,
+            versions: RestoreVersions {
+                operator: self.version,
+                ..RestoreVersions::parse(None, &state.cr_version)
+            },
+            crds: &self.crds,
+            has_namesake: self.has_namesake,
+        };
+        judge_versions(&setup, &self.read_errors)
+    }
+
+    fn read_site(&mut self, site: &SiteVersions, live: &ReadCluster) {
+        let context = &live.cluster.access.context;
+        let namespace = &live.cluster.namespace;
+
+        let version = site
+            .operators
+            .get_or_init((context.clone(), namespace.clone()), || {
+                list_operator_pods(&live.client, namespace)
+                    .map(|pods| operator_image_version(&pods))
+            });
+        match &*version {
+            Ok(version) => self.version = version.or(self.version),
+            Err(error) => self.read_errors.push(format!(
+                "the operator's pods were not read: {}",
+                error.message
+            )),
+        }
+
+        let crds = site.crds.get_or_init(context.clone(), || {
+            match live
+                .client
+                .openapi_documents(&[format!("{PXC_GROUP}/v1")])
+                .pop_first()
+            {
+                Some((_, document)) => Ok(Crds::from_openapi(&document?)),
+                None => Ok(Crds::default()),
+            }
+        });
+        match &*crds {
+            Ok(crds) => self.crds = crds.clone(),
+            Err(error) => self
+                .read_errors
+                .push(format!("the CRDs were not read: {}", error.message)),
+        }
+    }
+}

@@ -1,0 +1,222 @@
+//! Reads the evidence for a Restore that a merge starts: its operator, the other Restores, and its
+//! backup and binlogs in their buckets.
+
+use std::time::{Duration, Instant};
+
+use jiff::Timestamp;
+
+use super::source::LiveSource;
+use super::{LiveOptions, SecretAccess};
+use crate::compatibility::Crds;
+use crate::discovery::Root;
+use crate::integrity::{RestoreVersions, operator_image_version};
+use crate::kubernetes::{KubeClient, ListRequest};
+use crate::model::backup::{BackupSpec, PitrSpec, Storage};
+use crate::model::cluster::{Cluster, ClusterId};
+use crate::model::live::{ErrorReason, LiveData, RequestError};
+use crate::model::object::{Object, PXC_GROUP, RESTORE_KIND};
+use crate::model::path::RepoPath;
+use crate::model::version::Version;
+use crate::preview::restore::{
+    BackupLocation, BucketEvidence, DeclaredCluster, PendingRestore, RestoreEvidence,
+};
+use crate::s3::TimeLimits;
+use crate::state::Deployment;
+use crate::suggestion::{Flag, Hint};
+use crate::workflow::shared::integrity::{
+    BackupChecker, CheckOptions, ClusterStorages, REQUEST_TIMEOUT, StorageKeys,
+    has_same_connection, list_operator_pods,
+};
+
+/// The time for the backup and the binlogs of one Restore.
+const BUCKET_LIMIT: Duration = Duration::from_mins(10);
+
+#[derive(Clone, Copy)]
+pub(super) struct RestoreReader<'a> {
+    pub(super) base: &'a Deployment,
+    pub(super) head: &'a Deployment,
+    /// Without the time, no request to a storage can be signed.
+    pub(super) now: Option<Timestamp>,
+}
+
+impl RestoreReader<'_> {
+    /// Looks for the cluster in the Helm releases and the other roots of the Restore's site.
+    pub(super) fn find_declared_cluster(
+        self,
+        restore: &mut PendingRestore,
+        root: &Root,
+    ) -> anyhow::Result<()> {
+        let (None, Some(id)) = (&restore.declared_cluster, restore.cluster_id()) else {
+            return Ok(());
+        };
+        let inventory = self.head.inventory_including(std::slice::from_ref(root))?;
+        let (matching, others): (Vec<&Cluster>, Vec<&Cluster>) = self
+            .head
+            .clusters()?
+            .clusters
+            .iter()
+            .filter(|cluster| inventory.share_site(&root.path, &cluster.id.root))
+            .partition(|cluster| {
+                cluster.id.name == id.name
+                    && (cluster.id.namespace.is_none() || cluster.id.namespace == id.namespace)
+            });
+
+        match matching[..] {
+            // A cluster that leeward cannot read may be the one that the Restore names.
+            [] if !self.head.unread_sources()?.is_empty() || !inventory.unmanaged.is_empty() => {}
+            [] => {
+                restore.other_clusters = others
+                    .iter()
+                    .map(|cluster| format!("`{}`", cluster.id.namespaced_name()))
+                    .collect();
+            }
+            [cluster] => {
+                let root = self.head.root_at(&cluster.id.root)?;
+                let built = self.head.build_as_applied(&root)?;
+                let objects: Vec<&Object> =
+                    built.objects.iter().map(|built| &built.object).collect();
+                let is_new = self
+                    .base
+                    .clusters()?
+                    .clusters
+                    .iter()
+                    .all(|earlier| earlier.id != cluster.id);
+                restore.declared_cluster =
+                    DeclaredCluster::from_cluster(cluster, &root, &objects, is_new);
+            }
+            // The root goes to several sites, so only the live cluster shows which one applies.
+            _ => {}
+        }
+        Ok(())
+    }
+
+    pub(super) fn read(
+        self,
+        restore: &PendingRestore,
+        root: &RepoPath,
+        source: &LiveSource,
+        options: &LiveOptions,
+        live: &LiveData,
+    ) -> RestoreEvidence {
+        // The checks list a version that stays unknown as not checked.
+        let root = restore
+            .declared_cluster
+            .as_ref()
+            .map_or(root, |cluster| &cluster.root);
+        let declared = self.head.declared_operator(root).unwrap_or_default();
+        let requested = RestoreVersions::parse(options.operator_version.as_deref(), "").operator;
+        let in_head = declared_version(self.head, restore, root);
+        let upgrade = in_head.filter(|_| in_head != declared_version(self.base, restore, root));
+        let version = requested.or(in_head);
+        let document = live.openapi_documents.get(&format!("{PXC_GROUP}/v1"));
+        let mut evidence = RestoreEvidence {
+            operator_version: version,
+            crds: document.map_or(declared.crds, Crds::from_openapi),
+            restores: Err(not_requested("no API server was read")),
+            bucket: Err(not_requested("no API server was read")),
+            now: self.now,
+        };
+        let (LiveSource::Cluster(client), Some(namespace)) = (source, &restore.id.namespace) else {
+            return evidence;
+        };
+
+        if let Ok(pods) = list_operator_pods(client, namespace) {
+            evidence.operator_version = upgrade.or(operator_image_version(&pods)).or(version);
+        }
+        evidence.restores = client.list(&ListRequest::in_namespace(
+            PXC_GROUP,
+            "v1",
+            RESTORE_KIND,
+            namespace,
+        ));
+        evidence.bucket = match (restore.locate(live), self.now) {
+            (None, _) => Err(not_requested("that needs the live cluster and the Backup")),
+            (Some(location), Some(now)) if options.secrets == SecretAccess::KeyedDigest => {
+                let versions = restore.versions(live, evidence.operator_version);
+                read_bucket(client, namespace, &location, versions, now)
+            }
+            (Some(_), _) => Err(not_requested("the storage was not read").hint(secrets_hint())),
+        };
+        evidence
+    }
+}
+
+fn declared_version(
+    revision: &Deployment,
+    restore: &PendingRestore,
+    root: &RepoPath,
+) -> Option<Version> {
+    let cluster = restore.cluster_id()?;
+    let id = ClusterId {
+        root: root.clone(),
+        namespace: cluster.namespace,
+        name: cluster.name,
+    };
+    revision.operator_version(&id)
+}
+
+fn read_bucket(
+    client: &KubeClient,
+    namespace: &str,
+    location: &BackupLocation,
+    versions: RestoreVersions,
+    now: Timestamp,
+) -> Result<BucketEvidence, RequestError> {
+    let storages = || location.binlogs.iter().chain([&location.storage]);
+    if storages().any(|storage| storage.kind() == "s3" && !is_live(storage, location)) {
+        return Err(not_requested(
+            "leeward sends a key only to an endpoint where the live cluster uses it",
+        ));
+    }
+
+    let spec = BackupSpec {
+        value: serde_json::Value::Null,
+        storages: location
+            .binlogs
+            .iter()
+            .map(|storage| (storage.name.clone(), storage.clone()))
+            .collect(),
+        schedules: Vec::new(),
+        pitr: PitrSpec::default(),
+    };
+    let cluster = ClusterStorages {
+        client,
+        namespace,
+        spec: &spec,
+    };
+    // The checker has to connect exactly as the storage that was compared above.
+    let mut backup = location.backup.clone();
+    backup.s3 = location.storage.value["s3"].clone();
+    backup.verifies_tls = Some(location.storage.verifies_tls());
+
+    let mut checker = BackupChecker::new(
+        StorageKeys::from_secrets(true, secrets_hint()),
+        CheckOptions::quick(now),
+    )
+    .with_versions(versions)
+    .with_time_limits(TimeLimits {
+        response: REQUEST_TIMEOUT,
+        deadline: Instant::now() + BUCKET_LIMIT,
+    });
+    let binlog_storages: Vec<&str> = spec.storages.keys().map(String::as_str).collect();
+    Ok(BucketEvidence {
+        restorability: checker.check_with_former_binlogs(cluster, &backup, &binlog_storages),
+        series: checker.read_series(cluster, &backup),
+    })
+}
+
+/// An unmerged change must not direct a key to a server of its own choice.
+fn is_live(storage: &Storage, location: &BackupLocation) -> bool {
+    location.live_storages.iter().any(|live| {
+        has_same_connection(live, storage)
+            && live.credentials_secret() == storage.credentials_secret()
+    })
+}
+
+fn not_requested(message: &str) -> RequestError {
+    RequestError::new(ErrorReason::NotRequested, message)
+}
+
+fn secrets_hint() -> Hint {
+    Hint::flag(Flag::SECRETS, "keyed-digest")
+}

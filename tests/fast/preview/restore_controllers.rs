@@ -1,0 +1,173 @@
+//! `preview` finds from Git alone the controllers that would disturb or repeat a Restore.
+
+use serde_json::{Value, json};
+
+use crate::support::json::merge_patch;
+use crate::support::repo::TestRepo;
+use crate::support::restore::{assert_restore_warning, restore};
+use crate::support::two_sites::CLUSTER;
+
+fn patched(mut object: Value, patch: &Value) -> Value {
+    merge_patch(&mut object, patch);
+    object
+}
+
+fn flux() -> Value {
+    json!({
+        "apiVersion": "kustomize.toolkit.fluxcd.io/v1",
+        "kind": "Kustomization",
+        "metadata": {"name": "db", "namespace": "flux-system"},
+        "spec": {"path": "db", "sourceRef": {"kind": "GitRepository", "name": "flux-system"}},
+    })
+}
+
+fn argo_cd(self_heal: bool) -> Value {
+    json!({
+        "apiVersion": "argoproj.io/v1alpha1",
+        "kind": "Application",
+        "metadata": {"name": "db", "namespace": "argocd"},
+        "spec": {"source": {"path": "db"}, "syncPolicy": {"automated": {"selfHeal": self_heal}}},
+    })
+}
+
+fn cluster(spec: &Value) -> Value {
+    patched(
+        serde_yaml::from_str(CLUSTER).unwrap(),
+        &json!({"spec": spec}),
+    )
+}
+
+fn preview(controller: &Value, cluster: &Value, restore_patch: &Value) -> Value {
+    let yaml = |value| serde_yaml::to_string(value).unwrap();
+    let repo = TestRepo::empty();
+    repo.write("controller.yaml", &yaml(controller));
+    repo.write("db/kustomization.yaml", "resources: [db.yaml]\n");
+    repo.write("db/db.yaml", &yaml(cluster));
+    repo.commit("Deploy");
+
+    repo.git(&["switch", "-q", "--detach"]);
+    let restore = patched(restore("shop", "r", &json!({})), restore_patch);
+    repo.append("db/db.yaml", &format!("---\n{restore}\n"));
+    repo.commit("Restore");
+    repo.leeward(&["preview", "--git-only", "--format=json"])
+        .json()
+}
+
+#[test]
+fn a_controller_that_corrects_drift_undoes_the_pause() {
+    let unpaused = cluster(&json!({"pause": false}));
+    let exempt = patched(
+        unpaused.clone(),
+        &json!({"metadata": {"annotations": {"kustomize.toolkit.fluxcd.io/reconcile": "disabled"}}}),
+    );
+    let rule = json!({"group": "pxc.percona.com", "kind": "PerconaXtraDBCluster", "jsonPointers": ["/spec/pause"]});
+    let ignoring = patched(
+        argo_cd(true),
+        &json!({"spec": {"ignoreDifferences": [rule]}}),
+    );
+
+    for (controller, cluster, expected) in [
+        (flux(), &unpaused, "resets `spec.pause`"),
+        (flux(), &cluster(&json!({})), ""),
+        (flux(), &exempt, ""),
+        (argo_cd(true), &unpaused, "resets `spec.pause`"),
+        (argo_cd(false), &unpaused, ""),
+        (ignoring, &unpaused, ""),
+    ] {
+        assert_restore_warning(&preview(&controller, cluster, &json!({})), expected);
+    }
+}
+
+#[test]
+fn the_sizes_matter_only_for_a_replay() {
+    let cluster = cluster(&json!({"pxc": {"size": 3}, "haproxy": {"enabled": true, "size": 2}}));
+    let pitr = json!({"spec": {"pitr": {"type": "latest", "backupSource": {"storageName": "old-binlogs"}}}});
+
+    assert_restore_warning(&preview(&flux(), &cluster, &json!({})), "");
+    assert_restore_warning(
+        &preview(&flux(), &cluster, &pitr),
+        "resets `spec.pxc.size`, `spec.haproxy.size`",
+    );
+}
+
+#[test]
+fn a_helm_release_undoes_the_pause_only_with_drift_correction() {
+    for (mode, expected) in [
+        ("enabled", "`HelmRelease shop/db` resets `spec.pause`"),
+        ("warn", ""),
+    ] {
+        let release = json!({
+            "apiVersion": "helm.toolkit.fluxcd.io/v2",
+            "kind": "HelmRelease",
+            "metadata": {"name": "db", "namespace": "shop"},
+            "spec": {
+                "chart": {"spec": {"chart": "pxc-db", "version": "1.20.0"}},
+                "driftDetection": {"mode": mode},
+                "values": {"fullnameOverride": "db", "backup": cluster(&json!({}))["spec"]["backup"]},
+            },
+        });
+        assert_restore_warning(&preview(&flux(), &release, &json!({})), expected);
+    }
+}
+
+#[test]
+fn argo_cd_repeats_a_hook_and_a_forced_replacement() {
+    for annotations in [
+        json!({"argocd.argoproj.io/hook": "PostSync"}),
+        json!({"argocd.argoproj.io/sync-options": "Force=true,Replace=true"}),
+    ] {
+        let patch = json!({"metadata": {"annotations": annotations}});
+        assert_restore_warning(
+            &preview(&argo_cd(true), &cluster(&json!({})), &patch),
+            "restore-repeats",
+        );
+    }
+}
+
+#[test]
+fn mistakes_in_the_manifest_are_found_without_a_cluster() {
+    let future = json!({"type": "date", "date": "2999-01-01 00:00:00", "backupSource": {"storageName": "old-binlogs"}});
+    for (spec, expected) in [
+        (json!({"pxcCluster": "dbb"}), "only `shop/db`"),
+        (json!({"PITR": {"type": "latest"}}), "no field `PITR`"),
+        (json!({"pitr": future}), "in the future"),
+    ] {
+        assert_restore_warning(
+            &preview(&flux(), &cluster(&json!({})), &json!({"spec": spec})),
+            expected,
+        );
+    }
+}
+
+#[test]
+fn the_cluster_may_be_in_another_folder_of_the_same_site() {
+    for (site, expected) in [
+        ("eu", "`Application argocd/eu` resets `spec.pause`"),
+        ("us", ""),
+    ] {
+        let repo = TestRepo::empty();
+        repo.write("applications.yaml", "");
+        let deploy = |folder: &str, site: &str, object: &Value| {
+            let patch = json!({"metadata": {"name": folder}, "spec": {"source": {"path": folder}, "destination": {"name": site}}});
+            let application = serde_yaml::to_string(&patched(argo_cd(true), &patch)).unwrap();
+            repo.append("applications.yaml", &format!("---\n{application}"));
+            repo.write(
+                &format!("{folder}/kustomization.yaml"),
+                "resources: [object.yaml]\n",
+            );
+            repo.write(
+                &format!("{folder}/object.yaml"),
+                &serde_yaml::to_string(object).unwrap(),
+            );
+            repo.commit("Deploy");
+        };
+        deploy("eu", "eu", &cluster(&json!({"pause": false})));
+        deploy("us", "us", &cluster(&json!({})));
+        repo.git(&["switch", "-q", "--detach"]);
+        deploy("restores", site, &restore("shop", "r", &json!({})));
+
+        let run = repo.leeward(&["preview", "--git-only", "--format=json"]);
+
+        assert_restore_warning(&run.json(), expected);
+    }
+}
