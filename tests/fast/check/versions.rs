@@ -9,7 +9,7 @@ use crate::support::data;
 use crate::support::exit_code::FOUND;
 use crate::support::repo::{TestRepo, copy_dir};
 use crate::support::stored_sites::{StoredSites, operator_pod};
-use crate::support::two_sites::{NO_CONTEXTS, SITES, TwoSites};
+use crate::support::two_sites::{CLUSTER, NO_CONTEXTS, SITES, TwoSites};
 
 /// Returns the problem of the check `versions` for each cluster, or null.
 fn problems(report: &Value) -> Value {
@@ -74,6 +74,34 @@ fn the_running_operator_counts_only_for_its_own_site() {
     let report = stored.leeward(&["check", "--format=json"]).json();
 
     assert_eq!(problems(&report), json!([null, "version-mismatch"]));
+}
+
+#[test]
+fn a_pinned_backup_image_has_to_fit_the_default_server_of_the_chart() {
+    for (version, expected) in [
+        ("1.18.0", None),
+        ("1.19.0", Some("image-mismatch")),
+        ("1.19.x", Some("image-mismatch")),
+        (">=1.18.0", None),
+    ] {
+        let cluster: Value = serde_yaml::from_str(CLUSTER).unwrap();
+        let mut backup = cluster["spec"]["backup"].clone();
+        backup["image"] = json!({"tag": "8.0.35-34.1"});
+        let release = json!({
+            "apiVersion": "helm.toolkit.fluxcd.io/v2",
+            "kind": "HelmRelease",
+            "metadata": {"name": "db", "namespace": "shop"},
+            "spec": {"chart": {"spec": {"chart": "pxc-db", "version": version}}, "values": {"backup": backup}},
+        });
+        let repo = TestRepo::empty();
+        repo.write("db/kustomization.yaml", "resources: [db.yaml]\n");
+        repo.write("db/db.yaml", &serde_yaml::to_string(&release).unwrap());
+        repo.commit("Deploy");
+
+        let run = repo.leeward(&["check", "--git-only", "--format=json"]);
+
+        assert_eq!(problems(&run.json()), json!([expected]), "{version}");
+    }
 }
 
 #[test_with::path(../shared/data/pasted)]

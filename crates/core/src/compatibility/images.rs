@@ -93,6 +93,7 @@ pub(super) fn check(setup: &Setup<'_>) -> Vec<Finding> {
     let is_too_new = cr_version
         .is_some_and(|version| version.minor < FIRST_MINOR_WITH_INIT_CONTAINER)
         && release.is_some_and(|version| version.minor >= FIRST_MINOR_WITH_INIT_CONTAINER);
+    let mut hint = server.suggest_backup_image(cr_version);
     let finding = if backup != server {
         let message = format!(
             "`backup.image` has XtraBackup for MySQL {}, which cannot back up or restore the cluster's MySQL {}",
@@ -106,6 +107,7 @@ pub(super) fn check(setup: &Setup<'_>) -> Vec<Finding> {
             "a `backup.image` of release 1.15 or newer cannot run with an older `crVersion`",
         )
     } else if lacks_scripts {
+        hint = format!("upgrade to `crVersion` 1.18.0 or newer, or {hint}");
         Finding::warn(
             ids::IMAGE_MISMATCH,
             "a `crVersion` below 1.18 expects the backup scripts in `backup.image`, but that is the plain XtraBackup image",
@@ -113,7 +115,7 @@ pub(super) fn check(setup: &Setup<'_>) -> Vec<Finding> {
     } else {
         return Vec::new();
     };
-    vec![finding.hint(server.suggest_backup_image(cr_version))]
+    vec![finding.hint(hint)]
 }
 
 /// Returns the name and the tag of an image, if it has a tag.

@@ -8,6 +8,7 @@ use serde_json::Value;
 use super::Crds;
 use crate::integrity::{RestoreVersions, parse_operator_image};
 use crate::model::finding::{Finding, ids};
+use crate::model::helm::version::installed_operator;
 use crate::model::version::Version;
 
 const CHART: &str = "pxc-operator";
@@ -54,10 +55,9 @@ impl DeclaredOperator {
         }
         let version = match values["image"].as_str().filter(|image| !image.is_empty()) {
             Some(image) => parse_operator_image(image),
-            // A range of versions does not parse, and leaves the operator unknown.
             None => reference[version_field]
                 .as_str()
-                .and_then(|text| Version::parse(text).ok()),
+                .and_then(installed_operator),
         };
         self.versions.extend(version);
     }

@@ -223,14 +223,16 @@ fn cr_version_may_lag_by_two_minor_versions() {
 }
 
 #[test]
-fn the_operator_in_git_is_known_only_if_it_has_one_exact_version() {
+fn the_operator_in_git_is_known_only_if_it_has_one_version() {
     let release = |version| json!({"kind": "HelmRelease", "spec": {"chart": {"spec": {"chart": "pxc-operator", "version": version}}}});
     let mut operator = DeclaredOperator::default();
 
     operator.add(&release(">=1.15.0"));
     assert_eq!(operator.version(), None);
-    operator.add(&release("1.18.0"));
-    assert_eq!(operator.version(), Version::parse("1.18.0").ok());
+    for constraint in ["1.13.x", "1.13.5"] {
+        operator.add(&release(constraint));
+        assert_eq!(operator.version(), Version::parse("1.13.0").ok());
+    }
     operator.add(&json!({"kind": "Application", "spec": {"source": {"chart": "pxc-operator", "targetRevision": "1.19.0"}}}));
     assert_eq!(operator.version(), None);
 }

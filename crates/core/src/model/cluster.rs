@@ -147,13 +147,18 @@ impl Cluster {
         source: &Object,
         default_namespace: Option<&str>,
     ) -> Result<Self, Failure> {
-        let data_volume_size = data_volume_size(&release.merged_values(&source.value)?);
+        let values = release.merged_values(&source.value)?;
+        let data_volume_size = data_volume_size(&values);
+        let default_image = release.chart().default_server_image(&values);
         let (backup_source, settings) =
             BackupSource::from_release(release, source, default_namespace)?;
 
         let predicted = backup_source.cluster_object(source)?;
+        let mut server = ServerSettings::from_cluster(&predicted.value);
+        server.image = server.image.or(default_image.map(str::to_owned));
 
         Ok(Self {
+            server,
             backup_source,
             data_volume_size,
             backup: BackupSpec::from_value(&settings)?,

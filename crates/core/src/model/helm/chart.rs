@@ -180,6 +180,18 @@ impl Chart<'_> {
         })
     }
 
+    /// Returns the default database image, with only the series as its tag, unless `values` set a tag.
+    pub(crate) fn default_server_image(&self, values: &Value) -> Option<&'static str> {
+        if !values["pxc"]["image"]["tag"].is_null() {
+            return None;
+        }
+        match self.version.minor {
+            9..=18 => Some("percona/percona-xtradb-cluster:8.0"),
+            19 | 20 => Some("percona/percona-xtradb-cluster:8.4"),
+            _ => None,
+        }
+    }
+
     /// Returns the fields of `spec`, other than `backup`, that a recovery depends on.
     fn database_settings(&self, values: &Value) -> Value {
         let mut spec = json!({"crVersion": app_version(self.version).to_string()});

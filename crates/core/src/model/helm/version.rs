@@ -14,6 +14,10 @@ const FIRST_MINOR: u32 = 9;
 /// The chart versions from which on `appVersion` ends in `.1`, up to the next minor version.
 const PATCHED_OPERATORS: [Version; 4] = [chart(14, 5), chart(15, 1), chart(16, 1), chart(19, 2)];
 
+/// The same for the operator's own chart, `pxc-operator`.
+const PATCHED_OPERATOR_CHARTS: [Version; 4] =
+    [chart(14, 3), chart(15, 1), chart(16, 1), chart(19, 1)];
+
 /// Matches one comparison of a constraint, such as `>= 1.15` or `1.12.x`.
 static COMPARISON: LazyLock<Regex> = LazyLock::new(|| {
     Regex::new(r"([<>=~^]*) *v?([0-9xX*][^ ,]*)").expect("the pattern is constant")
@@ -66,6 +70,11 @@ impl ChartVersion {
             is_exact: false,
         })
     }
+
+    /// Returns `false` for a range that may include releases which leeward does not know.
+    pub(crate) fn has_known_minor(self) -> bool {
+        self.is_exact || published().any(|version| version.minor > self.version.minor)
+    }
 }
 
 fn published() -> impl Iterator<Item = Version> {
@@ -94,8 +103,21 @@ fn parse_range(text: &str) -> Option<semver::VersionReq> {
 
 /// Returns the `appVersion` of a chart version, which is the version of its operator.
 pub(super) fn app_version(version: Version) -> Version {
-    let is_patched =
-        (PATCHED_OPERATORS.iter()).any(|first| first.minor == version.minor && version >= *first);
+    with_operator_patch(version, &PATCHED_OPERATORS)
+}
+
+/// Returns the operator that a version or a range of the chart `pxc-operator` installs. That chart
+/// has the same minor versions as `pxc-db`.
+pub(crate) fn installed_operator(constraint: &str) -> Option<Version> {
+    ChartVersion::resolve(Some(constraint))
+        .filter(|chart| chart.has_known_minor())
+        .map(|chart| with_operator_patch(chart.version, &PATCHED_OPERATOR_CHARTS))
+}
+
+fn with_operator_patch(version: Version, patched_charts: &[Version]) -> Version {
+    let is_patched = patched_charts
+        .iter()
+        .any(|first| first.minor == version.minor && version >= *first);
 
     Version {
         patch: is_patched.into(),

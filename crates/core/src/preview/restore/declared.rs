@@ -63,7 +63,9 @@ impl DeclaredCluster {
                     .unwrap_or_default(),
             });
             let mut manifest = predicted.object.value.clone();
-            if !cluster.backup_source.release()?.has_known_defaults() {
+            if cluster.backup_source.release()?.has_known_defaults() {
+                manifest["spec"]["pxc"]["image"] = cluster.server.image.clone().into();
+            } else {
                 manifest["spec"]["crVersion"].take();
                 manifest["spec"]["pxc"]["image"].take();
             }
