@@ -14,7 +14,7 @@ use crate::kubernetes::{KubeClient, ListRequest};
 use crate::model::backup::{BackupSpec, PitrSpec, Storage};
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::live::{ErrorReason, LiveData, RequestError};
-use crate::model::object::{Object, PXC_GROUP, RESTORE_KIND};
+use crate::model::object::{Object, ObjectId, PXC_GROUP, RESTORE_KIND};
 use crate::model::path::RepoPath;
 use crate::model::version::Version;
 use crate::preview::restore::{
@@ -56,10 +56,7 @@ impl RestoreReader<'_> {
             .clusters
             .iter()
             .filter(|cluster| inventory.share_site(&root.path, &cluster.id.root))
-            .partition(|cluster| {
-                cluster.id.name == id.name
-                    && (cluster.id.namespace.is_none() || cluster.id.namespace == id.namespace)
-            });
+            .partition(|cluster| may_be(cluster, &id));
 
         match matching[..] {
             // A cluster that leeward cannot read may be the one that the Restore names.
@@ -106,11 +103,14 @@ impl RestoreReader<'_> {
         let declared = self.head.declared_operator(root).unwrap_or_default();
         let requested = RestoreVersions::parse(options.operator_version.as_deref(), "").operator;
         let in_head = declared_version(self.head, restore, root);
-        let upgrade = in_head.filter(|_| in_head != declared_version(self.base, restore, root));
+        let in_base = declared_version(self.base, restore, root);
+        let upgrade = in_head.filter(|_| in_head != in_base);
         let version = requested.or(in_head);
         let document = live.openapi_documents.get(&format!("{PXC_GROUP}/v1"));
         let mut evidence = RestoreEvidence {
             operator_version: version,
+            changes_versions: (in_base.is_some() && upgrade.is_some())
+                || self.upgrades_cluster(restore, root),
             crds: document.map_or(declared.crds, Crds::from_openapi),
             restores: Err(not_requested("no API server was read")),
             bucket: Err(not_requested("no API server was read")),
@@ -139,6 +139,29 @@ impl RestoreReader<'_> {
         };
         evidence
     }
+
+    fn upgrades_cluster(self, restore: &PendingRestore, root: &RepoPath) -> bool {
+        let versions_in = |revision: &Deployment| {
+            let id = restore.cluster_id()?;
+            let mut clusters = revision.clusters().ok()?.clusters.iter();
+            let cluster =
+                clusters.find(|cluster| cluster.id.root == *root && may_be(cluster, &id))?;
+            Some((
+                cluster.cr_version.clone(),
+                cluster.server.image.clone(),
+                cluster.backup.value["image"].clone(),
+            ))
+        };
+        versions_in(self.base)
+            .zip(versions_in(self.head))
+            .is_some_and(|(before, after)| before != after)
+    }
+}
+
+/// An object without a namespace in Git gets one when it is applied.
+fn may_be(cluster: &Cluster, id: &ObjectId) -> bool {
+    let namespaces = cluster.id.namespace.as_ref().zip(id.namespace.as_ref());
+    cluster.id.name == id.name && namespaces.is_none_or(|(declared, wanted)| declared == wanted)
 }
 
 fn declared_version(

@@ -38,16 +38,25 @@ fn cluster(spec: &Value) -> Value {
 }
 
 fn preview(controller: &Value, cluster: &Value, restore_patch: &Value) -> Value {
+    preview_change(controller, cluster, cluster, restore_patch)
+}
+
+fn preview_change(
+    controller: &Value,
+    before: &Value,
+    after: &Value,
+    restore_patch: &Value,
+) -> Value {
     let yaml = |value| serde_yaml::to_string(value).unwrap();
     let repo = TestRepo::empty();
     repo.write("controller.yaml", &yaml(controller));
     repo.write("db/kustomization.yaml", "resources: [db.yaml]\n");
-    repo.write("db/db.yaml", &yaml(cluster));
+    repo.write("db/db.yaml", &yaml(before));
     repo.commit("Deploy");
 
     repo.git(&["switch", "-q", "--detach"]);
     let restore = patched(restore("shop", "r", &json!({})), restore_patch);
-    repo.append("db/db.yaml", &format!("---\n{restore}\n"));
+    repo.write("db/db.yaml", &format!("{}---\n{restore}\n", yaml(after)));
     repo.commit("Restore");
     repo.leeward(&["preview", "--git-only", "--format=json"])
         .json()
@@ -131,6 +140,10 @@ fn mistakes_in_the_manifest_are_found_without_a_cluster() {
         (json!({"pxcCluster": "dbb"}), "only `shop/db`"),
         (json!({"PITR": {"type": "latest"}}), "no field `PITR`"),
         (json!({"pitr": future}), "in the future"),
+        (
+            json!({"pitr": {"type": "latest", "date": "2026-01-01 00:00:00"}}),
+            "does not stop at",
+        ),
     ] {
         assert_restore_warning(
             &preview(&flux(), &cluster(&json!({})), &json!({"spec": spec})),
@@ -169,5 +182,48 @@ fn the_cluster_may_be_in_another_folder_of_the_same_site() {
         let run = repo.leeward(&["preview", "--git-only", "--format=json"]);
 
         assert_restore_warning(&run.json(), expected);
+    }
+}
+
+#[test]
+fn an_upgrade_has_to_be_merged_before_the_restore() {
+    let before = cluster(&json!({"crVersion": "1.19.0"}));
+    for (spec, expected) in [
+        (json!({"crVersion": "1.20.0"}), "also changes the version"),
+        (
+            json!({"pxc": {"image": "pxc:new"}}),
+            "also changes the version",
+        ),
+        (json!({"backup": {"schedule": []}}), ""),
+    ] {
+        let after = patched(before.clone(), &json!({"spec": spec}));
+        assert_restore_warning(
+            &preview_change(&flux(), &before, &after, &json!({})),
+            expected,
+        );
+    }
+}
+
+#[test]
+fn a_backup_source_inherits_the_decryption_only_from_a_named_storage() {
+    let options =
+        json!({"args": {"xtrabackup": ["--encrypt=AES256"], "xbstream": ["--decrypt=AES256"]}});
+    let s3 = json!({"bucket": "safe/full"});
+    let cluster = cluster(
+        &json!({"backup": {"storages": {"safe": {"type": "s3", "s3": s3, "containerOptions": options}}}}),
+    );
+    let source = json!({"backupName": null, "backupSource": {"destination": "s3://safe/full/one", "s3": s3}});
+
+    for (change, expected) in [
+        (json!({}), "gets no `--decrypt`"),
+        (json!({"containerOptions": options}), ""),
+        (json!({"backupSource": {"storageName": "safe"}}), ""),
+        (
+            json!({"backupSource": {"destination": "s3://safe/other/one"}}),
+            "",
+        ),
+    ] {
+        let patch = json!({"spec": patched(source.clone(), &change)});
+        assert_restore_warning(&preview(&flux(), &cluster, &patch), expected);
     }
 }

@@ -178,6 +178,7 @@ fn restores_from_both_storages_are_written_but_not_applied() {
     let file = std::fs::read_to_string(fixture.repo.temp_dir().join("restores.yaml")).unwrap();
     let expected = "# Restores of cluster1, made by `leeward verify`. Nothing applies this file: read it first.
 # Apply only one restore. A second one is commented out.
+# Check it first with `leeward preview` on a branch: Flux and Argo CD can interrupt a restore.
 ---
 # The best backup: on minio-b-daily, finished at 2026-11-22T10:04:12Z
 # Data: not checked: no key of the storage was given

@@ -52,6 +52,11 @@ impl KnownBug {
         self.condition == Some(Condition::Replay)
     }
 
+    /// Returns whether the bug makes a Restore run without `pxc.configuration`.
+    pub(crate) fn ignores_configuration(&self) -> bool {
+        self.condition == Some(Condition::RestoreWithConfiguration)
+    }
+
     /// Returns whether these versions have the bug, or `None` if that is unknown.
     pub(crate) fn affects(&self, versions: RestoreVersions) -> Option<bool> {
         let version = if self.follows_cr_version {

@@ -275,6 +275,7 @@
   since: 1.18.0
   fixed: 1.19.0
   log: [["how to run mysqld as root"]]
+  condition: restore-with-configuration
 
 - source: K8SPXC-1408
   symptom: a gap in the binlogs also blocks restores that do not use them

@@ -25,6 +25,8 @@ pub(super) enum Condition {
     StorageWithoutSecret,
     /// A Restore has `pitr`. The settings of a cluster alone never meet this condition.
     Replay,
+    /// A Restore overwrites a cluster that has `pxc.configuration`.
+    RestoreWithConfiguration,
 }
 
 impl Condition {
@@ -67,7 +69,7 @@ impl Condition {
             Self::SerialBackups => !backup.allows_parallel(),
             Self::StorageWithoutSecret => scheduled
                 .any(|storage| storage.kind() == "s3" && storage.credentials_secret().is_none()),
-            Self::Replay => false,
+            Self::Replay | Self::RestoreWithConfiguration => false,
         }
     }
 }

@@ -133,6 +133,7 @@ mod tests {
         let expected = "\
 # Restores of cluster1, made by `leeward verify`. Nothing applies this file: read it first.
 # Apply only one restore. A second one is commented out.
+# Check it first with `leeward preview` on a branch: Flux and Argo CD can interrupt a restore.
 ---
 # the newest backup on minio-b: yes
 # Data: complete

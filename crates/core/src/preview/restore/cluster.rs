@@ -21,9 +21,22 @@ impl Review<'_> {
             return;
         };
 
+        if id.namespace.is_none() {
+            self.skip(
+                "which namespace's cluster is erased",
+                "the Restore has no `metadata.namespace`",
+            );
+        }
         self.check_name_length(&id.name);
         self.check_state(&id);
         self.check_other_restores(&id.name);
+        if self.evidence.changes_versions {
+            self.warn(
+                ids::RESTORE_INTERRUPTED,
+                "the merge also changes the version of the operator or the cluster, and the Restore does not wait for that",
+                "merge the new versions first, and the Restore when the cluster runs them",
+            );
+        }
         match self.restore.cluster(self.live) {
             Some(cluster) => self.check_settings(&id.name, cluster),
             None => self.skip(
@@ -145,24 +158,6 @@ impl Review<'_> {
                 finding.level = Level::Warn;
             }
             self.findings.push(finding);
-        }
-
-        let resets_passwords = self
-            .versions
-            .cr_version
-            .is_some_and(|version| version.minor >= 18)
-            && (!self.restore.has_pitr() || self.is_operator_at_least(20));
-        if !resets_passwords {
-            self.skip(
-                "the system passwords",
-                "with this version, the users Secret must have those from the time of the backup",
-            );
-        }
-        if cluster["spec"]["vaultSecretName"].is_string() {
-            self.skip(
-                "Vault",
-                "an encrypted backup needs the server and the mount that have its transition key",
-            );
         }
     }
 }

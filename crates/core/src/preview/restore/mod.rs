@@ -7,6 +7,7 @@
 mod cluster;
 mod declared;
 mod interference;
+mod job;
 mod pending;
 mod replay;
 mod source;
@@ -45,6 +46,8 @@ const KNOWN_FIELDS: [(&str, &[&str]); 2] = [
 /// What was read for a Restore, apart from single objects.
 pub struct RestoreEvidence {
     pub operator_version: Option<Version>,
+    /// Whether the merge also changes the operator, or the cluster's `crVersion` or images.
+    pub changes_versions: bool,
     pub crds: Crds,
     /// The live Restores of the namespace.
     pub restores: Result<Vec<Value>, RequestError>,
@@ -92,6 +95,7 @@ impl PendingRestore {
             review.check_cluster();
             review.check_source();
             review.check_replay();
+            review.check_job();
             review.check_interference();
         }
         review.findings.push(self.repetition.clone());

@@ -35,9 +35,6 @@ impl PendingRestore {
     fn target(&self) -> Result<Target<'_>, &'static str> {
         let gtid = self.text("/pitr/gtid");
         match self.text("/pitr/type") {
-            Some("latest") if gtid.or(self.text("/pitr/date")).is_some() => {
-                Err("remove `pitr.date` and `pitr.gtid`, or choose another type than `latest`")
-            }
             Some("latest") => Ok(Target::Latest),
             Some("date") => self
                 .text("/pitr/date")
@@ -103,6 +100,17 @@ impl Review<'_> {
                 return self.fail(message, correction);
             }
         };
+
+        let end = self
+            .restore
+            .text("/pitr/date")
+            .or(self.restore.text("/pitr/gtid"));
+        if matches!(target, Target::Latest) && end.is_some() {
+            self.fail(
+                "type `latest` does not stop at `pitr.date` or `pitr.gtid`: operator 1.20 refuses them, and older ones replay everything",
+                "set `pitr.type` to `date` or `transaction`, or remove those fields",
+            );
+        }
 
         let bugs = known_bugs().iter().filter(|bug| bug.affects_every_replay());
         self.findings
@@ -242,9 +250,11 @@ impl Review<'_> {
         if let Continuity::NotChecked(unchecked) = continuity {
             return self.skip(REACHES_TARGET, &unchecked.message);
         }
-        let hint = continuity
-            .required_upgrade()
-            .unwrap_or("choose another backup, or remove `pitr`");
+        // The message already names an upgrade that would help.
+        let hint = match continuity.required_upgrade() {
+            Some(_) => "merge that upgrade before the Restore, or remove `pitr`",
+            None => "choose another backup, or remove `pitr`",
+        };
         self.warn(
             ids::BINLOGS_UNUSABLE,
             format!("the binlogs {continuity}"),

@@ -16,8 +16,9 @@ findings! {
 
     RESTORE_INTERRUPTED = "restore-interrupted" {
         meaning: "A controller would undo the pause or the sizes that the operator sets during \
-            the restore.",
-        action: "Exempt the cluster from that controller until the Restore has ended.",
+            the restore, or roll out an upgrade at the same time.",
+        action: "Merge any upgrade first. Exempt the cluster from the controller until the Restore \
+            has ended.",
     }
 
     RESTORE_REPEATS = "restore-repeats" {
