@@ -113,7 +113,19 @@ fn local_errors_of_a_restore_get_their_own_advice() {
         ),
         (
             "xtrabackup: Can't change dir to '/datadir/' (OS errno 13 - Permission denied)",
-            "fsGroup",
+            "`pxc.podSecurityContext.fsGroup`",
+        ),
+        (
+            "socat[14] E connect(5, AF=2 10.96.3.4:3307, 16): Connection refused",
+            "restore-src",
+        ),
+        (
+            "0 [ERROR] [MY-012526] [InnoDB] This redo log was created with MySQL 5.7.44.",
+            "another version",
+        ),
+        (
+            "0 [ERROR] [MY-012930] [InnoDB] Plugin initialization aborted",
+            "cannot open the restored data",
         ),
         (
             "xb_stream_read_chunk(): wrong chunk magic at offset 0x0.",
@@ -135,4 +147,47 @@ fn local_errors_of_a_restore_get_their_own_advice() {
             "{report}"
         );
     }
+}
+
+fn operator_line(controller: &str, error: &str) -> String {
+    let fields = format!(
+        r#""controller": "{controller}-controller", "namespace": "shop", "name": "r", "error": {error:?}"#
+    );
+    format!("2026-11-22T03:00:00.000Z\tERROR\tReconciler error\t{{{fields}}}\n")
+}
+
+#[test]
+fn the_advice_says_how_far_a_restore_has_come() {
+    let repo = TestRepo::empty();
+    for (log, progress) in [
+        (operator_line("pxcrestore", "failed to validate restore job: no bucket in storage"), "before a Restore changes any data"),
+        (operator_line("pxcrestore", "stop cluster db: failed calling webhook"), "continues after your fix"),
+        ("$ kubectl logs pitr-job-r-db-x7k2p\nERROR 1153 (08S01) at line 9: Got a packet bigger than allowed\n".to_owned(), "set the sizes"),
+    ] {
+        let report = diagnose_text(&repo, &log, &[]);
+        assert!(report["advice"].as_str().unwrap().contains(progress), "{report}");
+    }
+}
+
+#[test]
+fn a_line_of_the_operator_leads_to_its_restore() {
+    let log = operator_line(
+        "pxcrestore",
+        "stop cluster db: shutdown pvc: exceeded wait limit",
+    );
+    assert_eq!(
+        diagnose_text(&TestRepo::empty(), &log, &[])["next"],
+        "kubectl describe pxc-restore r -n shop | leeward diagnose --log -"
+    );
+}
+
+#[test]
+fn a_deletion_without_its_secret_does_not_blame_the_storage() {
+    let log = operator_line(
+        "pxcbackup",
+        r#"failed to delete backup: failed to get secret: Secret "keys" not found"#,
+    );
+    let report = diagnose_text(&TestRepo::empty(), &log, &[]);
+    let answer = ["job", "peer", "calls_for"].map(|field| report[field].clone());
+    assert_eq!(answer, ["deletion", "kubernetes", "fix-wiring"]);
 }

@@ -13,6 +13,7 @@ use crate::model::cause::Remedy::{FixWiring, LookAtDatabase};
 use crate::model::setting::Setting;
 
 const NOT_FOUND: &str = "not found|doesn't exist|does not exist";
+const DELETION_FAILED: &str = "failed to delete backup";
 const DISK_FULL: &str = "no space left on device|disk quota exceeded|enospc";
 
 /// The errors of the API server, the scheduler, the kubelet and the operator's validation.
@@ -37,6 +38,16 @@ pub(super) static SIGNATURES: &[Signature] = &[
     cause("no-space", BufferFull, Certain, OPERATOR_DOCS).phrases(DISK_FULL),
     cause("ephemeral", BufferFull, Likely, LIBRARIES)
         .phrases("low on resource: ephemeral-storage|ephemeral local storage|local ephemeral storage|usage of emptydir"),
+    cause("no-secret", SecretMissing, Certain, OPERATOR_CODE).phrases(DELETION_FAILED).with("failed to get secret: secret").advise(
+        FixWiring,
+        "the Secret in the Backup's `status` is gone, so no request was sent. Create it again to let the operator delete the \
+         data, or remove the Backup's finalizer to keep the data",
+    ),
+    cause("options", ClusterWiring, Certain, OPERATOR_CODE).phrases(DELETION_FAILED).with("storage is not specified").advise(
+        FixWiring,
+        "the Backup's `status` records no storage, so the operator cannot delete its data. Remove the Backup's finalizer; \
+         any data stays in the storage",
+    ),
     cause("no-secret", SecretMissing, Certain, OPERATOR_DOCS)
         .phrases("secret \"|secrets \"|secret/|secret '|: secrets ")
         .with(NOT_FOUND)
@@ -118,6 +129,11 @@ pub(super) static SIGNATURES: &[Signature] = &[
             FixWiring,
             "the pod's image cannot be pulled or run. Check `backup.image`, its pull Secret and the node's architecture",
         ),
+    cause("rights", ClusterWiring, Certain, BUG_REPORTS).phrases("cannot set blockownerdeletion").advise(
+        FixWiring,
+        "the operator's Role needs `update` on `perconaxtradbclusterrestores/finalizers` and \
+         `perconaxtradbclusterbackups/finalizers`, which OpenShift enforces. Add that rule",
+    ),
     // A denied request for pods comes from the user's `kubectl`.
     cause("rights", ClusterWiring, Certain, LIBRARIES)
         .phrases("is forbidden: user|error looking up service account")
@@ -147,6 +163,11 @@ pub(super) static SIGNATURES: &[Signature] = &[
         .advise(FixWiring, ADVICE_MEMORY),
     // This is how bash reports a child that got SIGKILL.
     cause("memory", ClusterWiring, Likely, LIBRARIES).phrases(" killed ").with(": line ").advise(FixWiring, ADVICE_MEMORY),
+    cause("read-only-root", ClusterWiring, Likely, BUG_REPORTS).phrases("read-only file system").with("/tmp/").advise(
+        FixWiring,
+        "the container has to write to `/tmp`. Remove `readOnlyRootFilesystem` from the `containerSecurityContext` of the \
+         storage or, for a restore, of `pxc`",
+    ),
     cause("file-permissions", ClusterWiring, Likely, BUG_REPORTS)
         .phrases(
             ": permission denied|- permission denied|error number 13 |mkdir: 13 |read-only file system|operation not permitted",

@@ -1,6 +1,7 @@
 //! Errors of the database, of Galera and of `xtrabackup`. Another storage would not help with any of
 //! them.
 
+use crate::diagnose::classify::signature::Specificity::General;
 use crate::diagnose::classify::signature::source::{BUG_REPORTS, LIBRARIES, OPERATOR_DOCS};
 use crate::diagnose::classify::signature::{Signature, cause};
 use crate::model::cause::Cause::{ClientTimeout, DatabaseSide};
@@ -34,6 +35,17 @@ pub(super) static SIGNATURES: &[Signature] = &[
              After a restore, that Secret needs the passwords from the time of the backup. The storage's key is not \
              involved",
         ),
+    cause("mysql", DatabaseSide, Certain, BUG_REPORTS).phrases("how to run mysqld as root").advise(
+        LookAtDatabase,
+        "MySQL refuses to start as root. Set a `runAsUser` other than 0 in `pxc.containerSecurityContext`",
+    ),
+    cause("binlog-damaged", DatabaseSide, Certain, BUG_REPORTS)
+        .phrases("is invalid on host|binlog truncated in the middle|binlog has bad magic number")
+        .advise(
+            LookAtDatabase,
+            "a binlog is damaged, usually after a crash or on a full disk. Check the node's free space, and take a full \
+             backup, because point-in-time recovery cannot pass that binlog",
+        ),
     cause("binlog-functions", DatabaseSide, Certain, BUG_REPORTS)
         .phrases("binlog_utils_udf|_by_binlog does not exist|install component")
         .advise(
@@ -43,7 +55,7 @@ pub(super) static SIGNATURES: &[Signature] = &[
         ),
     cause("mysql", DatabaseSide, Certain, LIBRARIES)
         .phrases(
-            "lost connection to mysql|mysql server has gone away|can't connect to mysql|can't connect to local mysql|\
+            "lost connection to mysql|mysql server has gone away|can't connect to mysql|\
              failed to connect to mysql|driver: bad connection|invalid connection|too many connections",
         )
         .advise(
@@ -51,6 +63,10 @@ pub(super) static SIGNATURES: &[Signature] = &[
             "the connection to MySQL failed or was lost. Check the node for restarts, lack of memory, its connection \
              limit and its timeouts",
         ),
+    cause("mysql", DatabaseSide, Certain, LIBRARIES).phrases("can't connect to local mysql").specificity(General).advise(
+        LookAtDatabase,
+        "MySQL is not running in this pod. The earlier lines of its log show why it has stopped or has not started",
+    ),
     cause("mysql", DatabaseSide, Certain, LIBRARIES)
         .phrases("mysqlbinlog: [error]|mysqlbinlog error")
         .advise(

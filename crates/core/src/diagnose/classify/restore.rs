@@ -73,6 +73,24 @@ pub(super) static SIGNATURES: &[Signature] = &[
     ),
     signature("restore-unfinished", Failed, OPERATOR_CODE)
         .phrases("exceeded wait limit")
+        .with("shutdown pods|shutdown pvc")
+        .advise_check(
+            Check::Cluster,
+            "the operator waits until the database pods and all volumes but the first are gone. `kubectl get pods,pvc` shows \
+             what is left: a controller may reset `spec.pause`, or a finalizer may hold an object in `Terminating`. Unless \
+             the Restore is `Failed`, it erases the data as soon as they are gone",
+        ),
+    cause("restore-job-gone", ClusterWiring, Likely, OPERATOR_CODE)
+        .phrases("failed to get restore job|failed to get pitr job|failed to get prepare job")
+        .with("\" not found")
+        .without("secret")
+        .advise(
+            FixWiring,
+            "the operator does not find its Job. A single such line is harmless. If it repeats, something has deleted the \
+             Job: remove the Restore from Git and the cluster, and restore again before you use the data",
+        ),
+    signature("restore-unfinished", Failed, OPERATOR_CODE)
+        .phrases("exceeded wait limit")
         .advise_check(
             Check::Cluster,
             "the cluster did not stop or start in time. Check whether a controller resets `spec.pause`, and read the first \
@@ -87,6 +105,18 @@ pub(super) static SIGNATURES: &[Signature] = &[
              the sizes, and read the first node's log: the system passwords may differ from those in the backup",
         ),
     // The restore Job.
+    cause("restore-volume-source", ClusterWiring, Likely, OPERATOR_CODE).phrases(":3307, ").with("socat[").advise(
+        FixWiring,
+        "the Job cannot reach the pod `restore-src-*`, which serves the backup's volume. Check that this pod runs and has \
+         mounted the volume, and that NetworkPolicies allow port 3307",
+    ),
+    cause("restore-series", ClusterWiring, Certain, LIBRARIES)
+        .phrases("redo log was created with|invalid mysql server downgrade|invalid mysql server upgrade")
+        .advise(
+            FixWiring,
+            "the data is from another version of MySQL. Use a `pxc.image` and a `backup.image` of the series that wrote it, \
+             at least as new as that version, and upgrade afterwards",
+        ),
     cause("restore-download", RequestRefused, Likely, BUG_REPORTS)
         .phrases("download failed. cannot download")
         .specificity(Closing)
@@ -153,6 +183,10 @@ pub(super) static SIGNATURES: &[Signature] = &[
             "the recoverer cannot read the backup's GTID position. Check `destination`, and that `NAME.sst_info` is beside \
              the backup. Otherwise choose a backup that follows a write, or restore without `pitr`",
         ),
+    cause("replay-packet", DatabaseSide, Certain, LIBRARIES).phrases("packet bigger than").advise(
+        LookAtDatabase,
+        "a statement is larger than MySQL accepts. Set `max_allowed_packet=1G` in `pxc.configuration`",
+    ),
     cause("replay-conflict", DatabaseSide, Certain, BUG_REPORTS)
         .phrases("duplicate entry|can't find record in|' already exists")
         .with(" at line ")

@@ -63,7 +63,8 @@ pub(in crate::diagnose) static RESTORE_NOT_STARTED: Signature = state(
 pub(in crate::diagnose) static RESTORE_STOPS_CLUSTER: Signature = state(
     "restore-unfinished",
     "the operator waits until the database pods and all volumes but the first are gone. If that lasts, check whether Flux, \
-     Argo CD or another controller resets `spec.pause`, and whether a pod or volume hangs in `Terminating`",
+     Argo CD or another controller resets `spec.pause`, and whether a pod or volume hangs in `Terminating`. The \
+     Restore erases the data as soon as they are gone",
 );
 pub(in crate::diagnose) static RESTORE_RUNS: Signature = state(
     "restore-unfinished",

@@ -12,13 +12,14 @@ use crate::diagnose::parse::detect_job;
 use crate::model::object::{BACKUP_KIND, RESTORE_KIND};
 
 /// The keys that are read, in lower case and without spaces.
-const KEYS: [&str; 6] = [
+const KEYS: [&str; 7] = [
     "name",
     "namespace",
     "kind",
     "pxccluster",
     "state",
     "comments",
+    "error",
 ];
 
 /// The first value of each key in one object, with the index of its line.
@@ -61,6 +62,12 @@ fn read_object(fields: &Fields<'_>, lines: &[&str]) -> Option<Vec<(usize, Object
     // A manifest has no state either, but it does not show that the object waits.
     let has_status = !state.is_empty() || lines[name_index].starts_with("Name:");
     let status = match value("kind") {
+        // Like a Backup without a state, this one has no Job.
+        Some(BACKUP_KIND)
+            if value("error").is_some_and(|error| error.contains("starting deadline")) =>
+        {
+            Some(backup_status(namespace, name, "", text))
+        }
         Some(BACKUP_KIND) if has_status => Some(backup_status(namespace, name, state, text)),
         Some(RESTORE_KIND) if has_status => {
             let comments = value("comments").unwrap_or_default();

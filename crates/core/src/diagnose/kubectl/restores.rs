@@ -52,6 +52,10 @@ pub(in crate::diagnose) fn restore_status(
     let job_log = InspectionTarget::Log("job", format!("{prefix}-job-{name}-{cluster}"));
     let (signature, target) = match state {
         "Succeeded" => (&status::RESTORED, InspectionTarget::OperatorLog),
+        // No Job exists before the cluster has stopped.
+        "Failed" if mentions("failed to validate") || mentions("stop cluster") => {
+            (&status::FAILED, InspectionTarget::OperatorLog)
+        }
         "Failed" if comments.is_some() => (&status::FAILED, job_log),
         "Failed" => (
             &status::FAILED,

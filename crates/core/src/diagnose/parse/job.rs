@@ -12,7 +12,8 @@ use crate::model::job::Job;
 pub(in crate::diagnose) const JOB_MARKERS: &str = "xbcloud put|garbd --address|garbd was started|socat was started|\
      xbcloud get|/datadir/pxc_sst|rm -rf /datadir|--prepare|--move-back|--copy-back|run recover|starting point-in-time-recovery|\
      current gtid set is|run binlog collector|running binlog collector|backup restore request|perconaxtradbclusterrestore|\
-     pkg/controller/pxcrestore|pkg/controller/pxc/|logs(|--apply-log|--backup=1";
+     pkg/controller/pxcrestore|pkg/controller/pxc/|logs(|--apply-log|--backup=1|\
+     kubectl |k logs |oc logs |stopping cluster|starting restore";
 
 /// The first matching row wins. The operator's rows come before those of the pods, because its lines
 /// also name pods.

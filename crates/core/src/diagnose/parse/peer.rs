@@ -15,7 +15,7 @@ const DATABASE_MARKERS: &str = ":3306|:33060|:33062|:4444|:4567|:4568|:6450|gcom
      -pxc-unready|-pxc-0|-pxc-1|-pxc-2|-pxc-3|-pxc-4|@tcp(|mysqld|mysql server|to mysql|lock tables";
 /// Phrases that identify the Kubernetes API, the kubelet or a webhook.
 const KUBERNETES_MARKERS: &str = "/api/v1|/apis/|kubernetes.default|calling webhook|admission webhook|leader election|leaderelection|:10250|:6443|\
-     is forbidden:|error from server|etcdserver:";
+     is forbidden:|error from server|etcdserver:|failed to get secret:";
 
 /// Phrases that identify an event about a pod or a volume. It may quote the error of a registry or a
 /// cloud API, which looks like that of a storage.

@@ -31,6 +31,9 @@ static COMMAND: LazyLock<Regex> = LazyLock::new(|| {
         r"^(?:sudo |watch )?(?:kubectl|k|oc|k9s|stern|docker|crictl|journalctl|cat|less|more|tail|head|z?grep|vim?|ls|cd|echo|leeward)\b",
     )
 });
+/// Matches a command as far as it shows that its output is from a Job of a restore.
+static RESTORE_COMMAND: LazyLock<Regex> =
+    LazyLock::new(|| regex(r"^(?:kubectl|k|oc) [^|]*?(?:restore|prepare|pitr)-job-"));
 /// Matches the typical start of a log line. A timestamp that is alone or followed by `is` continues
 /// a message instead.
 static LOG_LINE_START: LazyLock<Regex> = LazyLock::new(|| {
@@ -64,8 +67,12 @@ pub(super) fn restore_pasted(text: &str) -> String {
     for line in &mut lines {
         if let Some(prompt) = PROMPT.find(line) {
             let rest = &line[prompt.end()..];
-            // Drop the command, because its arguments could match a signature.
-            *line = if COMMAND.is_match(rest) { "" } else { rest };
+            *line = match RESTORE_COMMAND.find(rest) {
+                Some(start) => start.as_str(),
+                // Drop the command, because its arguments could match a signature.
+                None if COMMAND.is_match(rest) => "",
+                None => rest,
+            };
         }
     }
 
