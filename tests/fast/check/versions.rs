@@ -101,6 +101,10 @@ fn a_pinned_backup_image_has_to_fit_the_default_server_of_the_chart() {
         let run = repo.leeward(&["check", "--git-only", "--format=json"]);
 
         assert_eq!(problems(&run.json()), json!([expected]), "{version}");
+        assert_eq!(
+            run.stdout.contains("set `pxc.image.tag`"),
+            expected.is_some()
+        );
     }
 }
 

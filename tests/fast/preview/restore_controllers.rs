@@ -141,6 +141,18 @@ fn mistakes_in_the_manifest_are_found_without_a_cluster() {
         (json!({"PITR": {"type": "latest"}}), "no field `PITR`"),
         (json!({"pitr": future}), "in the future"),
         (
+            json!({"backupName": "s3://pxc/one"}),
+            "not the name of an object",
+        ),
+        (
+            json!({"backupName": null, "backupSource": {"destination": "s3://pxc/one.sst_info"}}),
+            "names the metadata",
+        ),
+        (
+            json!({"pitr": {"type": "latest", "backupSource": {"storageName": "old"}}}),
+            "the binlogs go to `old-binlogs`",
+        ),
+        (
             json!({"pitr": {"type": "latest", "date": "2026-01-01 00:00:00"}}),
             "does not stop at",
         ),
@@ -159,11 +171,10 @@ fn the_cluster_may_be_in_another_folder_of_the_same_site() {
         ("us", ""),
     ] {
         let repo = TestRepo::empty();
-        repo.write("applications.yaml", "");
         let deploy = |folder: &str, site: &str, object: &Value| {
             let patch = json!({"metadata": {"name": folder}, "spec": {"source": {"path": folder}, "destination": {"name": site}}});
             let application = serde_yaml::to_string(&patched(argo_cd(true), &patch)).unwrap();
-            repo.append("applications.yaml", &format!("---\n{application}"));
+            repo.write(&format!("applications/{folder}.yaml"), &application);
             repo.write(
                 &format!("{folder}/kustomization.yaml"),
                 "resources: [object.yaml]\n",
@@ -206,8 +217,7 @@ fn an_upgrade_has_to_be_merged_before_the_restore() {
 
 #[test]
 fn a_backup_source_inherits_the_decryption_only_from_a_named_storage() {
-    let options =
-        json!({"args": {"xtrabackup": ["--encrypt=AES256"], "xbstream": ["--decrypt=AES256"]}});
+    let options = json!({"args": {"xtrabackup": ["--encrypt=AES256"], "xbstream": ["--decrypt=AES256", "--encrypt-key-file=/key"]}});
     let s3 = json!({"bucket": "safe/full"});
     let cluster = cluster(
         &json!({"backup": {"storages": {"safe": {"type": "s3", "s3": s3, "containerOptions": options}}}}),
@@ -215,7 +225,11 @@ fn a_backup_source_inherits_the_decryption_only_from_a_named_storage() {
     let source = json!({"backupName": null, "backupSource": {"destination": "s3://safe/full/one", "s3": s3}});
 
     for (change, expected) in [
-        (json!({}), "gets no `--decrypt`"),
+        (json!({}), "lacks the algorithm or the key"),
+        (
+            json!({"containerOptions": {"args": {"xbstream": ["--decrypt=AES256"]}}}),
+            "lacks the algorithm or the key",
+        ),
         (json!({"containerOptions": options}), ""),
         (json!({"backupSource": {"storageName": "safe"}}), ""),
         (

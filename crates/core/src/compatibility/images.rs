@@ -54,7 +54,7 @@ impl Series {
             cr_version.filter(|version| version.minor < FIRST_MINOR_WITH_OWN_SCRIPTS)
         {
             return format!(
-                "set `backup.image` to the tag of `percona/percona-xtradb-cluster-operator` that starts with `{version}-pxc{}-backup`",
+                "give `backup.image` the repository `percona/percona-xtradb-cluster-operator` and the tag that starts with `{version}-pxc{}-backup`",
                 self.as_str()
             );
         }
@@ -64,7 +64,7 @@ impl Series {
             Self::V84 => "8.4.0-5.1",
         };
         format!(
-            "set `backup.image` to `percona/percona-xtrabackup:{tag}`, or to a newer tag of that series"
+            "use `percona/percona-xtrabackup:{tag}` or a newer tag of that series as `backup.image`, which Helm values split into `repository` and `tag`"
         )
     }
 }
@@ -95,6 +95,13 @@ pub(super) fn check(setup: &Setup<'_>) -> Vec<Finding> {
         && release.is_some_and(|version| version.minor >= FIRST_MINOR_WITH_INIT_CONTAINER);
     let mut hint = server.suggest_backup_image(cr_version);
     let finding = if backup != server {
+        if setup.server.has_default_image {
+            hint = format!(
+                "MySQL {} is the chart's default: to stay on {}, set `pxc.image.tag`; otherwise {hint}",
+                server.as_str(),
+                backup.as_str()
+            );
+        }
         let message = format!(
             "`backup.image` has XtraBackup for MySQL {}, which cannot back up or restore the cluster's MySQL {}",
             backup.as_str(),

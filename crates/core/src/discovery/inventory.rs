@@ -61,7 +61,7 @@ impl Inventory {
         let has_site = |site: &Site| {
             self.installations(other)
                 .iter()
-                .any(|installation| installation.site == *site)
+                .any(|installation| installation.site.is_same_cluster(site))
         };
         root == other
             || self

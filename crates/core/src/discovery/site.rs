@@ -32,6 +32,15 @@ pub(super) enum Destination {
 }
 
 impl Site {
+    /// Returns whether two sites are the same cluster. Entry points in one folder that name the same
+    /// remote cluster agree on it, whereas each may have its own local one.
+    pub(super) fn is_same_cluster(&self, other: &Self) -> bool {
+        self == other
+            || (self.destination != Destination::Local
+                && self.destination == other.destination
+                && self.entry_point.parent() == other.entry_point.parent())
+    }
+
     /// Returns the site that an owner on this site deploys to.
     #[must_use]
     pub fn destination_of(&self, owner: &Owner) -> Self {

@@ -155,6 +155,7 @@ impl Cluster {
 
         let predicted = backup_source.cluster_object(source)?;
         let mut server = ServerSettings::from_cluster(&predicted.value);
+        server.has_default_image = default_image.is_some();
         server.image = server.image.or(default_image.map(str::to_owned));
 
         Ok(Self {

@@ -6,6 +6,8 @@ use serde_json::Value;
 pub struct ServerSettings {
     /// `spec.pxc.image`.
     pub image: Option<String>,
+    /// Whether `image` is the default of a Helm chart, which an upgrade of the chart changes.
+    pub has_default_image: bool,
     /// Whether `require_secure_transport` is on.
     pub requires_tls: bool,
     /// Whether `proxy_protocol_networks` is set.
@@ -18,6 +20,7 @@ impl ServerSettings {
         let configuration = pxc["configuration"].as_str().unwrap_or_default();
         Self {
             image: pxc["image"].as_str().map(str::to_owned),
+            has_default_image: false,
             requires_tls: is_option_on(configuration, "require_secure_transport"),
             uses_proxy_protocol: is_option_on(configuration, "proxy_protocol_networks"),
         }

@@ -7,7 +7,7 @@ use super::pending::{backup_spec, read_result};
 use crate::compatibility::Setup;
 use crate::model::finding::{Level, ids};
 use crate::model::live::ReadResult;
-use crate::model::name::{MAX_RESTORE_AND_CLUSTER_CHARS, abbreviate_list};
+use crate::model::name::{MAX_RESTORE_AND_CLUSTER_CHARS, abbreviate_list, parse_object_name};
 use crate::model::object::ObjectId;
 use crate::model::observed::ClusterState;
 use crate::model::server::ServerSettings;
@@ -27,26 +27,36 @@ impl Review<'_> {
                 "the Restore has no `metadata.namespace`",
             );
         }
-        self.check_name_length(&id.name);
+        self.check_name(&id.name);
         self.check_state(&id);
         self.check_other_restores(&id.name);
         if self.evidence.changes_versions {
             self.warn(
                 ids::RESTORE_INTERRUPTED,
                 "the merge also changes the version of the operator or the cluster, and the Restore does not wait for that",
-                "merge the new versions first, and the Restore when the cluster runs them",
+                "merge them one after the other: the Restore while the cluster runs the backup's series of MySQL, and after any other upgrade",
             );
         }
         match self.restore.cluster(self.live) {
             Some(cluster) => self.check_settings(&id.name, cluster),
             None => self.skip(
                 "the cluster's settings and images",
-                "the cluster was not read",
+                "the cluster was not read, and Git does not show it on the site of the Restore",
             ),
         }
     }
 
-    fn check_name_length(&mut self, cluster: &str) {
+    fn check_name(&mut self, cluster: &str) {
+        if let Some(name) = self.restore.manifest["metadata"]["name"].as_str()
+            && !name.contains("${")
+            && parse_object_name("Restore", name).is_err()
+        {
+            return self.fail(
+                "the API server rejects the name of the Restore",
+                "use only lower-case letters, digits and `-`",
+            );
+        }
+
         let limit = MAX_RESTORE_AND_CLUSTER_CHARS.saturating_sub(cluster.len());
         if self.restore.id.name.len() > limit {
             self.fail(

@@ -98,8 +98,8 @@ impl Review<'_> {
 
         if written_with.is_some_and(encrypts) && !read_with.is_some_and(may_decrypt) {
             self.fail(
-                "the backup is written with `--encrypt`, but the Restore gets no `--decrypt`, so it fails after the data is erased",
-                "add `--decrypt` and the key to `containerOptions.args.xbstream` of the Restore",
+                "the backup is written with `--encrypt`, but xbstream lacks the algorithm or the key, so the Restore fails after the data is erased",
+                "add `--decrypt=ALGORITHM` and the backup's `--encrypt-key` or `--encrypt-key-file` to `containerOptions.args.xbstream` of the Restore",
             );
         }
     }
@@ -128,6 +128,7 @@ fn encrypts(options: &Value) -> bool {
 
 /// The arguments of xbstream can also come from a Secret, through its variable.
 fn may_decrypt(options: &Value) -> bool {
-    let text = options.to_string();
-    text.contains("--decrypt") || text.contains("XBSTREAM_EXTRA_ARGS")
+    let arguments = options["args"]["xbstream"].to_string();
+    (arguments.contains("--decrypt=") && arguments.contains("--encrypt-key"))
+        || options["env"].to_string().contains("XBSTREAM_EXTRA_ARGS")
 }

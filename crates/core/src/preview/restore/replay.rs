@@ -136,7 +136,10 @@ impl Review<'_> {
 
         match (self.versions.replay_restriction(), &self.evidence.bucket) {
             (Some(continuity), _) => self.report_restriction(&continuity),
-            (None, Err(error)) => self.skip_unread(REACHES_TARGET, error),
+            (None, Err(error)) => {
+                self.compare_with_collector();
+                self.skip_unread(REACHES_TARGET, error);
+            }
             (None, Ok(bucket)) => {
                 for binlogs in &bucket.restorability.binlogs {
                     self.check_binlogs(binlogs, target);
@@ -164,6 +167,24 @@ impl Review<'_> {
         };
         self.fail(format!("{problem}, so the Restore finds no binlogs"), hint);
         false
+    }
+
+    /// Warns if `pitr` names the storage of the full backups instead of that of the binlogs.
+    fn compare_with_collector(&mut self) {
+        if let Some(name) = self.restore.text("/pitr/backupSource/storageName")
+            && let Some(spec) = self.restore.cluster(self.live).and_then(backup_spec)
+            && let Some(active) = spec.active_pitr_storage().filter(|active| *active != name)
+            && spec
+                .schedules
+                .iter()
+                .any(|schedule| schedule.storage == name)
+        {
+            self.warn(
+                ids::RESTORE_TARGET_MISSED,
+                format!("storage `{name}` gets full backups, but the binlogs go to `{active}`"),
+                format!("set `pitr.backupSource.storageName: {active}`, unless the binlogs went to `{name}` at that time"),
+            );
+        }
     }
 
     fn check_backup_allows_replay(&mut self, backup: &BackupObject) {

@@ -11,6 +11,7 @@ use crate::integrity::Completeness;
 use crate::model::backup::Storage;
 use crate::model::finding::ids;
 use crate::model::live::{LiveData, ReadResult};
+use crate::model::name::parse_object_name;
 use crate::model::object::ObjectId;
 use crate::model::observed::{BackupObject, BackupState};
 use crate::model::quantity::{Quantity, format_size};
@@ -123,6 +124,9 @@ impl Review<'_> {
     /// Returns `false` if the Backup is known to be unusable.
     fn check_backup_object(&mut self, id: &ObjectId) -> bool {
         let problem = match read_result(self.live, id) {
+            _ if parse_object_name("Backup", &id.name).is_err() => {
+                "is not the name of an object".to_owned()
+            }
             ReadResult::Unread(error) => {
                 self.skip_unread("whether the Backup exists", error);
                 return true;
@@ -147,6 +151,16 @@ impl Review<'_> {
             .restore
             .text("/backupSource/destination")
             .unwrap_or_default();
+        for suffix in [".sst_info", ".md5"] {
+            if destination.trim_end_matches('/').ends_with(suffix) {
+                self.fail(
+                    "`backupSource.destination` names the metadata of a backup instead of its data",
+                    format!("remove `{suffix}` from its end"),
+                );
+                return false;
+            }
+        }
+
         let (block, fields) = match destination.split_once('/') {
             Some(("s3:", _)) => (
                 "s3",

@@ -17,7 +17,7 @@ findings! {
     RESTORE_INTERRUPTED = "restore-interrupted" {
         meaning: "A controller would undo the pause or the sizes that the operator sets during \
             the restore, or roll out an upgrade at the same time.",
-        action: "Merge any upgrade first. Exempt the cluster from the controller until the Restore \
+        action: "Merge an upgrade separately. Exempt the cluster from the controller until the Restore \
             has ended.",
     }
 
