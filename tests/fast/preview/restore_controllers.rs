@@ -230,6 +230,14 @@ fn a_backup_source_inherits_the_decryption_only_from_a_named_storage() {
             json!({"containerOptions": {"args": {"xbstream": ["--decrypt=AES256"]}}}),
             "lacks the algorithm or the key",
         ),
+        (
+            json!({"containerOptions": {"args": {"xbstream": ["--decrypt=AES128", "--encrypt-key=k"]}}}),
+            "lacks the algorithm or the key",
+        ),
+        (
+            json!({"containerOptions": {"args": {"xbstream": ["--decrypt", "AES256", "--encrypt-key k"]}}}),
+            "",
+        ),
         (json!({"containerOptions": options}), ""),
         (json!({"backupSource": {"storageName": "safe"}}), ""),
         (

@@ -34,7 +34,7 @@ impl Review<'_> {
             self.warn(
                 ids::RESTORE_INTERRUPTED,
                 "the merge also changes the version of the operator or the cluster, and the Restore does not wait for that",
-                "merge them one after the other: the Restore while the cluster runs the backup's series of MySQL, and after any other upgrade",
+                "merge the upgrade first; but if it leaves the backup's series of MySQL, as from 8.0 to 8.4, restore first",
             );
         }
         match self.restore.cluster(self.live) {
@@ -53,7 +53,7 @@ impl Review<'_> {
         {
             return self.fail(
                 "the API server rejects the name of the Restore",
-                "use only lower-case letters, digits and `-`",
+                "use only lower-case letters, digits and, between them, `-`",
             );
         }
 

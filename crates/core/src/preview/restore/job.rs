@@ -74,7 +74,7 @@ impl Review<'_> {
             if spec
                 .storages
                 .values()
-                .any(|storage| encrypts(&storage.value["containerOptions"]))
+                .any(|storage| encryption_algorithm(&storage.value["containerOptions"]).is_some())
             {
                 self.skip(
                     "whether the Restore decrypts the backup",
@@ -96,10 +96,12 @@ impl Review<'_> {
         let written_with = effective_options(backup_object.map(|object| &object["spec"]), origin);
         let read_with = effective_options(Some(restore.spec()), named_storage);
 
-        if written_with.is_some_and(encrypts) && !read_with.is_some_and(may_decrypt) {
+        if let Some(algorithm) = written_with.and_then(encryption_algorithm)
+            && !read_with.is_some_and(|options| may_decrypt(options, algorithm))
+        {
             self.fail(
                 "the backup is written with `--encrypt`, but xbstream lacks the algorithm or the key, so the Restore fails after the data is erased",
-                "add `--decrypt=ALGORITHM` and the backup's `--encrypt-key` or `--encrypt-key-file` to `containerOptions.args.xbstream` of the Restore",
+                format!("add `--decrypt={algorithm}` and the backup's `--encrypt-key` or `--encrypt-key-file` to `containerOptions.args.xbstream` of the Restore"),
             );
         }
     }
@@ -122,13 +124,32 @@ fn holds(storage: &Storage, destination: &str) -> bool {
         .is_some_and(|(folder, _)| folder == format!("{bucket}/{prefix}").trim_end_matches('/'))
 }
 
-fn encrypts(options: &Value) -> bool {
-    options.to_string().contains("--encrypt=")
+fn encryption_algorithm(options: &Value) -> Option<&'static str> {
+    let value = argument(options, "xtrabackup", "--encrypt")?;
+    ["AES128", "AES192", "AES256"]
+        .into_iter()
+        .find(|algorithm| algorithm.eq_ignore_ascii_case(value))
 }
 
-/// The arguments of xbstream can also come from a Secret, through its variable.
-fn may_decrypt(options: &Value) -> bool {
-    let arguments = options["args"]["xbstream"].to_string();
-    (arguments.contains("--decrypt=") && arguments.contains("--encrypt-key"))
-        || options["env"].to_string().contains("XBSTREAM_EXTRA_ARGS")
+fn may_decrypt(options: &Value, algorithm: &str) -> bool {
+    let value = |name| argument(options, "xbstream", name);
+    let has_algorithm =
+        value("--decrypt").is_some_and(|value| value.eq_ignore_ascii_case(algorithm));
+    let has_key = value("--encrypt-key")
+        .or(value("--encrypt-key-file"))
+        .is_some();
+    // This variable replaces the arguments, and may come from a Secret.
+    (has_algorithm && has_key) || options["env"].to_string().contains("XBSTREAM_EXTRA_ARGS")
+}
+
+/// Returns the value of a program's option, written as `--name=value` or `--name value`.
+fn argument<'a>(options: &'a Value, program: &str, name: &str) -> Option<&'a str> {
+    options["args"][program]
+        .as_array()?
+        .iter()
+        .filter_map(Value::as_str)
+        .flat_map(|argument| argument.split([' ', '=']))
+        .skip_while(|word| *word != name)
+        .nth(1)
+        .filter(|value| !value.is_empty())
 }
