@@ -76,8 +76,12 @@ fn missing_and_late_backups(env: &CheckEnv<'_>) {
     env.add_binlog("us", 50, "91-150");
 }
 
+/// No operator runs here and the images show no version, so `versions` stays unchecked.
 fn healthy_setup(env: &CheckEnv<'_>) {
-    for (flags, unchecked) in [("", &["write", "forge"][..]), ("--write-probe", &["forge"])] {
+    for (flags, unchecked) in [
+        ("", &["write", "forge", "versions"][..]),
+        ("--write-probe", &["forge", "versions"]),
+    ] {
         let report = env.expect_ready(flags);
 
         assert_eq!(report["findings"], json!([]));
@@ -189,7 +193,7 @@ fn expiring_and_limited_keys(env: &CheckEnv<'_>) {
     let report = env.expect_ready("");
     assert_eq!(
         checks_in_state(site_entry(&report, "us"), "not-checked"),
-        ["write", "forge"]
+        ["write", "forge", "versions"]
     );
     env.expect_in_us("--write-probe", "AccessDenied");
 
@@ -281,6 +285,6 @@ fn target_that_is_not_minio(env: &CheckEnv<'_>) {
 
     assert_eq!(
         checks_in_state(site_entry(&report, "us"), "not-checked"),
-        ["key-expiry", "forge"]
+        ["key-expiry", "forge", "versions"]
     );
 }
