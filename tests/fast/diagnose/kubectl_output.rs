@@ -133,3 +133,16 @@ fn the_shared_cases_cite_one_line() {
         );
     }
 }
+
+#[test]
+fn a_completed_job_does_not_hide_a_failed_one_in_another_namespace() {
+    let table = "\
+NAMESPACE   NAME     STATUS     COMPLETIONS   DURATION   AGE
+blog        xb-tue   Complete   1/1           5m         2h
+shop        xb-tue   Failed     0/1           3h         3h
+";
+    assert_eq!(
+        diagnose_text(&TestRepo::empty(), table, &[])["next"],
+        "kubectl logs job/xb-tue --all-containers -n shop | leeward diagnose --log -"
+    );
+}

@@ -44,8 +44,8 @@ pub(in crate::diagnose) static NOT_STARTED: Signature = state(
 );
 pub(in crate::diagnose) static BACKUP_BLOCKS_OTHERS: Signature = state(
     "backup-blocks-others",
-    "with `allowParallel: false`, later backups can wait behind this one. Read the log of its pod, then delete the Backup \
-     and its Job",
+    "with `allowParallel: false`, later backups can wait behind this one. Read the log of its pod, and delete the Backup \
+     and its Job only if it has failed or makes no progress",
 );
 pub(in crate::diagnose) static POD_WAITS: Signature = state(
     "pod-waits",

@@ -68,25 +68,32 @@ fn pod_status(row: &Row<'_>) -> Option<ObjectStatus> {
     Some(to_status(row, job, signature, target))
 }
 
-/// Returns the newest Job of a backup or a restore, if it has not completed.
+/// Returns each namespace's newest Job of a backup or a restore, if it has not completed.
 pub(super) fn read_jobs(rows: &[Row<'_>]) -> Vec<(usize, ObjectStatus)> {
-    let incomplete = rows
+    let mut newest: Vec<&Row<'_>> = rows
         .iter()
         .filter(|row| detect_job(row.name).is_some())
-        .min_by_key(|row| row.age_in_seconds())
+        .collect();
+    newest.sort_by_key(|row| (row.namespace, row.age_in_seconds()));
+    newest.dedup_by_key(|row| row.namespace);
+
+    let incomplete = newest
+        .into_iter()
         .filter(|row| matches!(row.fraction(), Some(("0", _))));
-    Vec::from_iter(incomplete.map(|row| {
-        let signature = if row.status() == "Failed" {
-            &status::FAILED
-        } else {
-            &status::UNFINISHED
-        };
-        let log = InspectionTarget::Log("job", row.name.to_owned());
-        (
-            row.index,
-            to_status(row, detect_job(row.name), signature, log),
-        )
-    }))
+    incomplete
+        .map(|row| {
+            let signature = if row.status() == "Failed" {
+                &status::FAILED
+            } else {
+                &status::UNFINISHED
+            };
+            let log = InspectionTarget::Log("job", row.name.to_owned());
+            (
+                row.index,
+                to_status(row, detect_job(row.name), signature, log),
+            )
+        })
+        .collect()
 }
 
 fn to_status(

@@ -56,8 +56,8 @@ fn specific_advice(classified: &ClassifiedMatch<'_>) -> Option<Advice> {
     match (cause, classified.meaning.relevance) {
         _ if matched.signature.id == LOCK_SIGNATURE && lasts_too_long(matched) => Some(Advice {
             remedy: Remedy::FixWiring,
-            text: "backups have waited for more than twelve hours, so the one before them has failed or hangs. Find it with \
-                   `kubectl get pxc-backup`, read its log, and delete it with its Job"
+            text: "backups have waited for more than twelve hours, so the one before them may have failed or hang. Find it with \
+                   `kubectl get pxc-backup`, read its log, and delete it with its Job only if it makes no progress"
                 .to_owned(),
             ..cause.into()
         }),
