@@ -166,13 +166,19 @@ fn mistakes_in_the_manifest_are_found_without_a_cluster() {
 
 #[test]
 fn the_cluster_may_be_in_another_folder_of_the_same_site() {
-    for (site, expected) in [
-        ("eu", "`Application argocd/eu` resets `spec.pause`"),
-        ("us", ""),
+    for (field, scheme, site, expected) in [
+        (
+            "server",
+            "https://",
+            "eu",
+            "`Application argocd/eu` resets `spec.pause`",
+        ),
+        ("server", "https://", "us", ""),
+        ("name", "", "eu", ""),
     ] {
         let repo = TestRepo::empty();
         let deploy = |folder: &str, site: &str, object: &Value| {
-            let patch = json!({"metadata": {"name": folder}, "spec": {"source": {"path": folder}, "destination": {"name": site}}});
+            let patch = json!({"metadata": {"name": folder}, "spec": {"source": {"path": folder}, "destination": {field: format!("{scheme}{site}")}}});
             let application = serde_yaml::to_string(&patched(argo_cd(true), &patch)).unwrap();
             repo.write(&format!("applications/{folder}.yaml"), &application);
             repo.write(

@@ -32,13 +32,14 @@ pub(super) enum Destination {
 }
 
 impl Site {
-    /// Returns whether two sites are the same cluster. Entry points in one folder that name the same
-    /// remote cluster agree on it, whereas each may have its own local one.
+    /// Returns whether two sites are the same cluster. Between entry points, only the URL of an API
+    /// server shows that: each controller can give a name its own meaning.
     pub(super) fn is_same_cluster(&self, other: &Self) -> bool {
-        self == other
-            || (self.destination != Destination::Local
-                && self.destination == other.destination
-                && self.entry_point.parent() == other.entry_point.parent())
+        let has_url = matches!(
+            &self.destination,
+            Destination::Remote(name) if name.contains("://") && !name.contains("://kubernetes.default")
+        );
+        self == other || (has_url && self.destination == other.destination)
     }
 
     /// Returns the site that an owner on this site deploys to.
