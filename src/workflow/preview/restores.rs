@@ -109,6 +109,7 @@ impl RestoreReader<'_> {
         let document = live.openapi_documents.get(&format!("{PXC_GROUP}/v1"));
         let mut evidence = RestoreEvidence {
             operator_version: version,
+            operator_error: None,
             changes_versions: (in_base.is_some() && upgrade.is_some())
                 || self.upgrades_cluster(restore, root),
             crds: document.map_or(declared.crds, Crds::from_openapi),
@@ -120,8 +121,11 @@ impl RestoreReader<'_> {
             return evidence;
         };
 
-        if let Ok(pods) = list_operator_pods(client, namespace) {
-            evidence.operator_version = upgrade.or(operator_image_version(&pods)).or(version);
+        match list_operator_pods(client, namespace) {
+            Ok(pods) => {
+                evidence.operator_version = upgrade.or(operator_image_version(&pods)).or(version);
+            }
+            Err(error) => evidence.operator_error = Some(error),
         }
         evidence.restores = client.list(&ListRequest::in_namespace(
             PXC_GROUP,

@@ -2,6 +2,7 @@
 
 use serde_json::{Value, json};
 
+use crate::support::exit_code::EXTERNAL;
 use crate::support::object_store::ObjectStore;
 use crate::support::repo::Run;
 use crate::support::restore::{assert_restore_warning, restore, restore_findings};
@@ -195,4 +196,34 @@ fn the_manifest_that_leeward_prints_gets_no_warning() {
         &["--secrets=keyed-digest", "--format=json"],
     );
     assert_restore_warning(&run.json(), "");
+}
+
+#[test]
+fn an_operator_that_may_not_be_read_is_listed_as_not_checked() {
+    let stored = start();
+    stored.site("eu").api.deny("list", "pods");
+
+    let notes = restore_findings(&preview(&stored, "eu", &json!({})), "note");
+
+    assert!(
+        notes
+            .concat()
+            .contains("which version of the operator runs"),
+        "{notes:?}"
+    );
+}
+
+#[test]
+fn an_unreachable_site_fails_only_the_preview_of_its_own_restore() {
+    let stored = start();
+    stored.site("us").api.set_down(true);
+
+    assert_restore_warning(&preview(&stored, "eu", &json!({})), "");
+    let run = run_preview(
+        &stored,
+        "us",
+        &restore("shop", "r", &json!({})).to_string(),
+        &[],
+    );
+    assert_eq!(run.code, EXTERNAL, "{run:?}");
 }

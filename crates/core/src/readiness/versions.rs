@@ -6,7 +6,7 @@ use crate::model::finding::{Finding, Level};
 
 const CHECK: CheckKind = CheckKind::Versions;
 
-/// Returns at least one result, and the warnings. `read_errors` explain why a version is unknown.
+/// Returns at least one result, and the warnings. `read_errors` name the versions that were not read.
 pub fn judge_versions(
     setup: &Setup<'_>,
     read_errors: &[String],
@@ -26,12 +26,43 @@ pub fn judge_versions(
         }
     }
 
+    // The version in Git does not prove which one runs.
+    unchecked.extend_from_slice(read_errors);
     if !unchecked.is_empty() {
-        unchecked.extend_from_slice(read_errors);
         results.push(CHECK.not_checked(unchecked.join("; ")).optional_hint(hint));
     }
     if results.is_empty() {
         results.push(CHECK.ready("the images, the operator and its CRDs can work together"));
     }
     (results, warnings)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::compatibility::Crds;
+    use crate::integrity::RestoreVersions;
+    use crate::model::backup::BackupSpec;
+    use crate::model::server::ServerSettings;
+
+    #[test]
+    fn versions_from_git_do_not_hide_a_failed_read() {
+        let schema = json!({"properties": {}, "x-kubernetes-preserve-unknown-fields": true});
+        let document =
+            json!({"components": {"schemas": {"com.percona.pxc.v1.PerconaXtraDBCluster": schema}}});
+        let setup = Setup {
+            name: "db",
+            server: &ServerSettings::from_cluster(&json!({"spec": {"pxc": {"image": "pxc:8.4"}}})),
+            backup: &BackupSpec::from_value(&json!({"image": "backup:8.4"})).unwrap(),
+            versions: RestoreVersions::parse(Some("1.20.0"), "1.20.0"),
+            crds: &Crds::from_openapi(&document),
+            has_namesake: false,
+        };
+        let state = |errors: &[String]| json!(judge_versions(&setup, errors).0[0].state);
+
+        assert_eq!(state(&[]), "ready");
+        assert_eq!(state(&["the pods were not read".to_owned()]), "not-checked");
+    }
 }

@@ -30,6 +30,9 @@ impl Review<'_> {
         self.check_name(&id.name);
         self.check_state(&id);
         self.check_other_restores(&id.name);
+        if let Some(error) = &self.evidence.operator_error {
+            self.skip_unread("which version of the operator runs", error);
+        }
         if self.evidence.changes_versions {
             self.warn(
                 ids::RESTORE_INTERRUPTED,

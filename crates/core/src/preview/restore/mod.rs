@@ -46,6 +46,8 @@ const KNOWN_FIELDS: [(&str, &[&str]); 2] = [
 /// What was read for a Restore, apart from single objects.
 pub struct RestoreEvidence {
     pub operator_version: Option<Version>,
+    /// The error from listing the operator's pods.
+    pub operator_error: Option<RequestError>,
     /// Whether the merge also changes the operator, or the cluster's `crVersion` or images.
     pub changes_versions: bool,
     pub crds: Crds,
