@@ -111,6 +111,7 @@ pub(crate) fn flux_stalls_the_replay_by_starting_the_proxy(testbed: &Testbed) {
     kubectl("delete quota no-pods");
 
     env.pxc.wait_for_state("ready");
+    // A stall has no event to wait for, so give the operator time to move on.
     std::thread::sleep(SEVERAL_ROUNDS);
     env.restore_in_state("r", "Preparing Cluster").unwrap();
 }

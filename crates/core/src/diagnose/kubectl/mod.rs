@@ -19,7 +19,7 @@ use crate::model::job::Job;
 use crate::model::name::is_dns_label;
 use table::TableKind;
 
-/// What a line says, if it is not an ordinary log line.
+/// The meaning of one line of a table or a description.
 pub(super) enum Reading {
     /// The line is about an object that works, or that has nothing to do with backups.
     Irrelevant,
@@ -37,7 +37,7 @@ pub(super) struct ObjectStatus {
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct StatusDetail {
-    /// What the other rows of the table add.
+    /// A summary of the related rows, such as the last good backup.
     pub(super) summary: Option<String>,
     pub(super) inspection: Option<Inspection>,
 }

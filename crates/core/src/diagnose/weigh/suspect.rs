@@ -40,7 +40,7 @@ pub struct Suspect {
     /// The job that the lines are from.
     pub(crate) job: Option<Job>,
     pub(crate) peer: Peer,
-    /// What the status of the failed object adds to the lines.
+    /// The summary and the next command from the failed object's status.
     pub(in crate::diagnose) status: StatusDetail,
     /// The strongest line, without the omissions of its citation.
     pub(in crate::diagnose) decisive_line: String,

@@ -43,7 +43,7 @@ const KNOWN_FIELDS: [(&str, &[&str]); 2] = [
     ("/pitr", &["type", "date", "gtid", "backupSource"]),
 ];
 
-/// What was read for a Restore, apart from single objects.
+/// The versions, other Restores and stored data that a Restore is checked against.
 pub struct RestoreEvidence {
     pub operator_version: Option<Version>,
     /// The error from listing the operator's pods.
@@ -57,7 +57,7 @@ pub struct RestoreEvidence {
     pub now: Option<Timestamp>,
 }
 
-/// What the storage shows about the backup of a Restore.
+/// The result of verifying a Restore's backup in its bucket.
 pub struct BucketEvidence {
     /// Has at most the binlogs that the Restore names.
     pub restorability: Restorability,

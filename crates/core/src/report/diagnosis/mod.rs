@@ -47,7 +47,7 @@ pub struct DiagnosisReport {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub known_bugs: Vec<String>,
-    /// What a log without a known cause rules out.
+    /// The causes that the log excludes, if the true cause is unknown.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ruled_out: Option<String>,
