@@ -2,7 +2,7 @@
 
 use super::Setup;
 use crate::model::finding::{Finding, ids};
-use crate::model::server::ServerSettings;
+use crate::model::server::{ServerSettings, split_image};
 use crate::model::version::Version;
 
 /// From this minor `crVersion` on, the operator brings the backup scripts itself.
@@ -123,15 +123,6 @@ pub(super) fn check(setup: &Setup<'_>) -> Vec<Finding> {
         return Vec::new();
     };
     vec![finding.hint(hint)]
-}
-
-/// Returns the name and the tag of an image, if it has a tag.
-fn split_image(image: &str) -> Option<(&str, &str)> {
-    let without_digest = image.split('@').next()?;
-    // If a slash follows the last colon, that colon starts the registry's port.
-    without_digest
-        .rsplit_once(':')
-        .filter(|(_, tag)| !tag.contains('/'))
 }
 
 fn starts_with_version(text: &str, version: &str) -> bool {

@@ -3,6 +3,7 @@
 use super::{Continuity, Recoverer, ReplayObstacle, Unchecked};
 use crate::model::live::ErrorReason;
 use crate::model::observed::PodState;
+use crate::model::server::split_image;
 use crate::model::version::{Version, VersionRules, VersionSource};
 
 /// Matches the operator's pods, whether they come from its manifests or from its Helm chart.
@@ -91,8 +92,7 @@ pub fn operator_image_version(pods: &[PodState]) -> Option<Version> {
 
 /// Returns the version in the tag of an image, if that is the operator's.
 pub(crate) fn parse_operator_image(image: &str) -> Option<Version> {
-    let without_digest = image.split('@').next()?;
-    let (name, tag) = without_digest.rsplit_once(':')?;
+    let (name, tag) = split_image(image)?;
     let version = Version::parse(tag).ok()?;
     name.ends_with("percona-xtradb-cluster-operator")
         .then_some(version)

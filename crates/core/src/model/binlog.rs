@@ -10,6 +10,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+use super::server::split_image;
+
 /// The default of `MySQL` 8.0 and newer: 30 days.
 const DEFAULT_SECONDS: u64 = 2_592_000;
 const SECONDS_PER_DAY: u64 = 86_400;
@@ -120,21 +122,14 @@ impl BinlogExpiry {
 
 /// Returns whether the image's tag has the version 5.7, as in `5.7.44-31.65` or `1.20.0-pxc5.7`.
 pub(super) fn is_mysql_57_image(image: &str) -> bool {
-    let without_digest = image.split('@').next().unwrap_or_default();
-
-    // If a slash follows the last colon, that colon starts the registry's port instead of a tag.
-    let tag = without_digest
-        .rsplit_once(':')
-        .map(|(_, tag)| tag)
-        .filter(|tag| !tag.contains('/'));
-    tag.is_some_and(|tag| {
+    split_image(image).is_some_and(|(_, tag)| {
         tag.split(|c: char| !c.is_ascii_digit() && c != '.')
             .any(|part| part == "5.7" || part.starts_with("5.7."))
     })
 }
 
 /// Parses the server's options from a `my.cnf`. If an option is repeated, the last value wins.
-fn parse_server_options(text: &str) -> BTreeMap<String, &str> {
+pub(super) fn parse_server_options(text: &str) -> BTreeMap<String, &str> {
     let mut options = BTreeMap::new();
     let mut is_server_group = false;
     for line in text.lines().map(str::trim) {
@@ -184,7 +179,7 @@ fn parse_number(value: &str) -> Option<u64> {
     digits.parse::<u64>().ok()?.checked_mul(factor)
 }
 
-fn is_off(value: &str) -> bool {
+pub(super) fn is_off(value: &str) -> bool {
     matches!(value.to_ascii_uppercase().as_str(), "OFF" | "0" | "FALSE")
 }
 

@@ -2,6 +2,8 @@
 
 use serde_json::Value;
 
+use super::binlog::{is_off, parse_server_options};
+
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ServerSettings {
     /// `spec.pxc.image`.
@@ -17,23 +19,25 @@ pub struct ServerSettings {
 impl ServerSettings {
     pub fn from_cluster(cluster: &Value) -> Self {
         let pxc = &cluster["spec"]["pxc"];
-        let configuration = pxc["configuration"].as_str().unwrap_or_default();
+        let options = parse_server_options(pxc["configuration"].as_str().unwrap_or_default());
         Self {
             image: pxc["image"].as_str().map(str::to_owned),
             has_default_image: false,
-            requires_tls: is_option_on(configuration, "require_secure_transport"),
-            uses_proxy_protocol: is_option_on(configuration, "proxy_protocol_networks"),
+            requires_tls: options
+                .get("require_secure_transport")
+                .is_some_and(|value| !is_off(value)),
+            uses_proxy_protocol: options
+                .get("proxy_protocol_networks")
+                .is_some_and(|networks| !networks.is_empty()),
         }
     }
 }
 
-/// Returns whether the last mention of an option in `my.cnf` turns it on.
-fn is_option_on(configuration: &str, option: &str) -> bool {
-    let last_value = configuration.lines().rev().find_map(|line| {
-        let setting = line.split('#').next()?;
-        let (name, value) = setting.split_once('=').unwrap_or((setting, "on"));
-        (name.trim().replace('-', "_") == option)
-            .then(|| value.trim().trim_matches(['"', '\'']).to_ascii_lowercase())
-    });
-    last_value.is_some_and(|value| !["", "0", "off", "false"].contains(&value.as_str()))
+/// Returns the name and the tag of an image, if it has a tag.
+pub(crate) fn split_image(image: &str) -> Option<(&str, &str)> {
+    let without_digest = image.split('@').next()?;
+    // If a slash follows the last colon, that colon starts the registry's port.
+    without_digest
+        .rsplit_once(':')
+        .filter(|(_, tag)| !tag.contains('/'))
 }
