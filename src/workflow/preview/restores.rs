@@ -121,10 +121,16 @@ impl RestoreReader<'_> {
             return evidence;
         };
 
-        match list_operator_pods(client, namespace) {
-            Ok(pods) => {
-                evidence.operator_version = upgrade.or(operator_image_version(&pods)).or(version);
-            }
+        let running = list_operator_pods(client, namespace).and_then(|pods| {
+            operator_image_version(&pods).ok_or_else(|| {
+                RequestError::new(
+                    ErrorReason::Undecided,
+                    "its pods are missing or show no single version",
+                )
+            })
+        });
+        match running {
+            Ok(running) => evidence.operator_version = upgrade.or(Some(running)),
             Err(error) => evidence.operator_error = Some(error),
         }
         evidence.restores = client.list(&ListRequest::in_namespace(

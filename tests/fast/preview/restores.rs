@@ -199,18 +199,16 @@ fn the_manifest_that_leeward_prints_gets_no_warning() {
 }
 
 #[test]
-fn an_operator_that_may_not_be_read_is_listed_as_not_checked() {
+fn an_operator_without_a_pod_is_listed_as_not_checked() {
     let stored = start();
-    stored.site("eu").api.deny("list", "pods");
-
-    let notes = restore_findings(&preview(&stored, "eu", &json!({})), "note");
-
-    assert!(
-        notes
-            .concat()
-            .contains("which version of the operator runs"),
-        "{notes:?}"
-    );
+    for (site, is_listed) in [("eu", false), ("us", true)] {
+        let notes = restore_findings(&preview(&stored, site, &json!({})), "note").concat();
+        assert_eq!(
+            notes.contains("which version of the operator runs"),
+            is_listed,
+            "{notes}"
+        );
+    }
 }
 
 #[test]

@@ -46,7 +46,7 @@ const KNOWN_FIELDS: [(&str, &[&str]); 2] = [
 /// The versions, other Restores and stored data that a Restore is checked against.
 pub struct RestoreEvidence {
     pub operator_version: Option<Version>,
-    /// The error from listing the operator's pods.
+    /// The reason why the operator's pods did not confirm that version.
     pub operator_error: Option<RequestError>,
     /// Whether the merge also changes the operator, or the cluster's `crVersion` or images.
     pub changes_versions: bool,
