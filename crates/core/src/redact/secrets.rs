@@ -126,6 +126,10 @@ pub(super) fn collect_from_value(value: &Value, secrets: &mut Vec<String>) {
             let text = |field: &str| fields.get(field).and_then(Value::as_str);
             if let (Some(name), Some(secret)) = (text("name"), text("value")) {
                 secrets.extend(variable_secret(name, secret));
+                // A variable such as `XB_EXTRA_ARGS` holds options.
+                if secret.trim_start().starts_with('-') {
+                    collect_from_arguments(&[secret.trim()], secrets);
+                }
             }
             secrets.extend(text("endpointUrl").into_iter().flat_map(url_secrets));
             for (key, value) in fields {
@@ -237,10 +241,13 @@ fn collect_from_text(text: &str, secrets: &mut Vec<String>) {
         if is_command_or_setting(&words) {
             collect_from_arguments(&words, &mut candidates);
             candidates.extend(setting_secret(line));
-        } else if is_multiline {
-            // A line such as `--token=x` in a longer text. If it is a whole list item instead,
-            // `collect_from_value` has already handled it.
-            collect_from_arguments(&[line.trim()], &mut candidates);
+        } else {
+            // A line such as `--token=x` in a longer text. If it is a whole list item or variable
+            // instead, `collect_from_value` has already handled its first option.
+            if is_multiline {
+                collect_from_arguments(&[line.trim()], &mut candidates);
+            }
+            collect_from_arguments(words.get(1..).unwrap_or_default(), &mut candidates);
         }
 
         candidates.retain(|candidate| candidate.len() >= MIN_SECRET_LENGTH);

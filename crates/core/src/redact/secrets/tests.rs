@@ -100,3 +100,24 @@ fn decodes_wrapped_base64() {
     let secret = json!({"apiVersion": "v1", "kind": "Secret", "data": {"password": "c2VzYW1lLXN0cmVl\ndC1odW50ZXItMg==\n"}});
     assert!(secret_values(&secret).contains(&"sesame-street-hunter-2".to_owned()));
 }
+
+#[test]
+fn finds_a_key_among_several_options_in_one_argument_or_variable() {
+    for options in [
+        "--encrypt-key=sesame",
+        "--encrypt-key=sesame --decrypt=AES256",
+        "--decrypt=AES256 --encrypt-key=sesame",
+        "--decrypt AES256 --encrypt-key sesame --parallel 4",
+    ] {
+        for object in [
+            json!([options]),
+            json!({"name": "XB_EXTRA_ARGS", "value": options}),
+        ] {
+            let found = secret_values(&object);
+            assert!(
+                found.iter().any(|secret| secret.starts_with("sesame")),
+                "{object}: {found:?}"
+            );
+        }
+    }
+}
