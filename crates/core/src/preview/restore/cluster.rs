@@ -37,7 +37,7 @@ impl Review<'_> {
             self.warn(
                 ids::RESTORE_INTERRUPTED,
                 "the merge also changes the version of the operator or the cluster, and the Restore does not wait for that",
-                "merge the upgrade first; but if it leaves the backup's series of MySQL, as from 8.0 to 8.4, restore first",
+                "restore before an upgrade to a newer MySQL series than the backup's, such as 8.0 to 8.4; merge any other upgrade first",
             );
         }
         match self.restore.cluster(self.live) {

@@ -101,7 +101,7 @@ impl Review<'_> {
         {
             self.fail(
                 "the backup is written with `--encrypt`, but xbstream lacks the algorithm or the key, so the Restore fails after the data is erased",
-                format!("add `--decrypt={algorithm}` and the backup's `--encrypt-key` or `--encrypt-key-file` to `containerOptions.args.xbstream` of the Restore"),
+                format!("pass `--decrypt={algorithm}` and the backup's `--encrypt-key` or `--encrypt-key-file` in `containerOptions.args.xbstream` of the Restore"),
             );
         }
     }
@@ -151,5 +151,5 @@ fn argument<'a>(options: &'a Value, program: &str, name: &str) -> Option<&'a str
         .flat_map(|argument| argument.split([' ', '=']))
         .skip_while(|word| *word != name)
         .nth(1)
-        .filter(|value| !value.is_empty())
+        .filter(|value| !value.is_empty() && !value.starts_with("--"))
 }
