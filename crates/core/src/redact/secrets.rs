@@ -201,11 +201,14 @@ fn collect_from_arguments(items: &[&str], secrets: &mut Vec<String>) {
         let ends_name = |c: char| c == '=' || (item.starts_with('-') && c.is_whitespace());
         if let Some((name, value)) = item.split_once(ends_name) {
             secrets.extend(option_secrets(name, value.trim()));
-        } else if item.starts_with('-')
+        }
+        if let Some(last_word) = item.split_whitespace().next_back()
+            && last_word.starts_with('-')
+            && !last_word.contains('=')
             && let Some(value) = items.get(index + 1)
             && !value.starts_with("--")
         {
-            secrets.extend(option_secrets(item, value));
+            secrets.extend(option_secrets(last_word, value));
         }
     }
 }

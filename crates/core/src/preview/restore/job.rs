@@ -148,8 +148,9 @@ fn argument<'a>(options: &'a Value, program: &str, name: &str) -> Option<&'a str
         .as_array()?
         .iter()
         .filter_map(Value::as_str)
-        .flat_map(|argument| argument.split([' ', '=']))
-        .skip_while(|word| *word != name)
+        .flat_map(str::split_whitespace)
+        .flat_map(|word| word.split('='))
+        .skip_while(|word| word.replace('_', "-") != name)
         .nth(1)
         .filter(|value| !value.is_empty() && !value.starts_with("--"))
 }

@@ -121,3 +121,9 @@ fn finds_a_key_among_several_options_in_one_argument_or_variable() {
         }
     }
 }
+
+#[test]
+fn finds_the_value_of_an_option_that_ends_the_previous_argument() {
+    let arguments = json!(["--decrypt=AES256 --encrypt-key", "sesame"]);
+    assert_eq!(secret_values(&arguments), ["sesame"]);
+}
