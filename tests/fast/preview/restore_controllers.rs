@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use crate::support::json::merge_patch;
 use crate::support::repo::TestRepo;
-use crate::support::restore::{assert_restore_warning, restore};
+use crate::support::restore::{assert_restore_warning, restore, restore_findings};
 use crate::support::two_sites::CLUSTER;
 
 fn patched(mut object: Value, patch: &Value) -> Value {
@@ -231,14 +231,14 @@ fn a_backup_source_inherits_the_decryption_only_from_a_named_storage() {
     let source = json!({"backupName": null, "backupSource": {"destination": "s3://safe/full/one", "s3": s3}});
 
     for (change, expected) in [
-        (json!({}), "lacks the algorithm or the key"),
+        (json!({}), "does not get `--decrypt=AES256`"),
         (
             json!({"containerOptions": {"args": {"xbstream": ["--decrypt=AES256"]}}}),
-            "lacks the algorithm or the key",
+            "gets no key",
         ),
         (
             json!({"containerOptions": {"args": {"xbstream": ["--decrypt=AES128", "--encrypt-key=k"]}}}),
-            "lacks the algorithm or the key",
+            "does not get `--decrypt=AES256`",
         ),
         (
             json!({"containerOptions": {"args": {"xbstream": ["--decrypt", "AES256", "--encrypt-key k"]}}}),
@@ -253,5 +253,85 @@ fn a_backup_source_inherits_the_decryption_only_from_a_named_storage() {
     ] {
         let patch = json!({"spec": patched(source.clone(), &change)});
         assert_restore_warning(&preview(&flux(), &cluster, &patch), expected);
+    }
+}
+
+/// Previews a Restore with `restore_options` of a backup that was written with `backup_variable`.
+fn preview_decryption(backup_variable: &Value, restore_options: &Value) -> Value {
+    let s3 = json!({"bucket": "safe"});
+    let storage = json!({"type": "s3", "s3": s3, "containerOptions": {"env": [backup_variable]}});
+    let cluster = cluster(&json!({"backup": {"storages": {"safe": storage}}}));
+    let patch = json!({"spec": {
+        "backupName": null,
+        "backupSource": {"destination": "s3://safe/one", "s3": s3},
+        "containerOptions": restore_options,
+    }});
+    preview(&flux(), &cluster, &patch)
+}
+
+fn variable_from_secret(name: &str) -> Value {
+    json!({"name": name, "valueFrom": {"secretKeyRef": {"name": "encryption", "key": "value"}}})
+}
+
+#[test]
+fn decryption_uses_the_arguments_that_xbstream_receives() {
+    let encrypts =
+        json!({"name": "XB_EXTRA_ARGS", "value": "--encrypt=AES256 --encrypt-key=sesame"});
+    let xbstream = |value: &str| json!({"name": "XBSTREAM_EXTRA_ARGS", "value": value});
+    let key = variable_from_secret("KEY");
+    let uses_key = "--decrypt=AES256 --encrypt-key=$(KEY)";
+    let short_options = json!({"xbstream": ["-d", "AES256", "-ksesame"]});
+
+    for (options, expected) in [
+        (json!({"args": short_options}), ""),
+        (
+            json!({"env": [xbstream("-d AES256 -k sesame2")]}),
+            "key differs",
+        ),
+        (
+            json!({"args": short_options, "env": [xbstream("--parallel=4")]}),
+            "does not get `--decrypt=AES256`",
+        ),
+        (
+            json!({"env": [xbstream("--decrypt=AES256")]}),
+            "gets no key",
+        ),
+        (json!({"env": [key, xbstream(uses_key)]}), ""),
+        (json!({"env": [xbstream(uses_key), key]}), "does not expand"),
+        (
+            json!({"env": [key], "args": {"xbstream": [uses_key]}}),
+            "does not expand",
+        ),
+        (
+            json!({"env": [key, xbstream("-d AES256 -k $KEY")]}),
+            "does not expand",
+        ),
+        (
+            json!({"env": [xbstream("--encrypt-key=${KEY}")]}),
+            "does not get `--decrypt=AES256`",
+        ),
+    ] {
+        let report = preview_decryption(&encrypts, &options);
+        assert_restore_warning(&report, expected);
+        assert!(!report.to_string().contains("sesame"), "{report:#}");
+    }
+}
+
+#[test]
+fn decryption_is_not_checked_if_options_come_from_a_secret() {
+    for (backup_variable, options) in [
+        (variable_from_secret("XB_EXTRA_ARGS"), Value::Null),
+        (
+            json!({"name": "XB_EXTRA_ARGS", "value": "--encrypt=AES256"}),
+            json!({"env": [variable_from_secret("XBSTREAM_EXTRA_ARGS")]}),
+        ),
+    ] {
+        let report = preview_decryption(&backup_variable, &options);
+        assert_restore_warning(&report, "");
+        let notes = restore_findings(&report, "note").concat();
+        assert!(
+            notes.contains("not-checked: whether the Restore decrypts"),
+            "{notes}"
+        );
     }
 }

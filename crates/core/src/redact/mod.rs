@@ -5,6 +5,7 @@
 //! [`mod@line`] module finds unknown secrets by pattern, for the output of other programs. When in
 //! doubt, text is redacted.
 
+mod container_options;
 mod encoding;
 mod find;
 mod helm_values;

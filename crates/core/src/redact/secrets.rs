@@ -8,7 +8,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::Value;
 
-use super::{MIN_SECRET_LENGTH, helm_values};
+use super::{MIN_SECRET_LENGTH, container_options, helm_values};
 use crate::model::incident::REVISION_ANNOTATION;
 
 /// Environment variables that hold a forge token. Among child processes only git needs them, for
@@ -24,12 +24,13 @@ pub const FORGE_TOKENS: [&str; 8] = [
     "CI_JOB_TOKEN",
 ];
 /// Words in the name of a variable or an option that make its value a secret.
-const VARIABLE_KEYWORDS: [&str; 8] = [
+const VARIABLE_KEYWORDS: [&str; 9] = [
     "KEY",
     "SECRET",
     "TOKEN",
     "PASS",
     "PWD",
+    "_PW",
     "CREDENTIAL",
     "AUTH",
     "PRIVATE",
@@ -114,7 +115,7 @@ pub(super) fn collect_all_words(value: &Value, secrets: &mut Vec<String>) {
 /// Walks `value` recursively and applies the heuristics that suit each node.
 ///
 /// - An object may have Secret data, a variable's `name` and `value`, an `endpointUrl` with
-///   credentials, fields with sensitive names, or Helm values.
+///   credentials, fields with sensitive names, container options, or Helm values.
 /// - An array is read as the arguments of a command.
 /// - A string is searched by [`collect_from_text`].
 ///
@@ -123,10 +124,13 @@ pub(super) fn collect_from_value(value: &Value, secrets: &mut Vec<String>) {
     match value {
         Value::Object(fields) => {
             secrets.extend(secret_data(value));
+            if fields.contains_key("args") || fields.contains_key("env") {
+                container_options::collect(value, secrets);
+            }
             let text = |field: &str| fields.get(field).and_then(Value::as_str);
             if let (Some(name), Some(secret)) = (text("name"), text("value")) {
                 secrets.extend(variable_secret(name, secret));
-                // A variable such as `XB_EXTRA_ARGS` holds options.
+                // A variable may hold the options of a program.
                 if secret.trim_start().starts_with('-') {
                     collect_from_arguments(&[secret.trim()], secrets);
                 }
@@ -367,10 +371,12 @@ fn url_secrets(url: &str) -> Vec<String> {
 
 /// Returns the value of a variable or option if its name is sensitive.
 fn variable_secret(name: &str, value: &str) -> Option<String> {
+    (may_be_secret(value) && is_sensitive_variable(name)).then(|| value.to_owned())
+}
+
+pub(super) fn is_sensitive_variable(name: &str) -> bool {
     let upper = name.to_ascii_uppercase();
-    let is_secret =
-        may_be_secret(value) && VARIABLE_KEYWORDS.iter().any(|word| upper.contains(word));
-    is_secret.then(|| value.to_owned())
+    VARIABLE_KEYWORDS.iter().any(|word| upper.contains(word))
 }
 
 #[cfg(test)]

@@ -82,7 +82,11 @@ pub(crate) fn the_operator_fails_the_restores_that_preview_warns_about(testbed: 
         env.assert_predicted_failure(&format!("fault-{index}"), patch, warning, comment);
     }
 
-    let (commit, report) = env.preview_restore(&env.restore("good", &json!({})));
+    let options = json!({"containerOptions": {
+        "args": {"xbstream": ["--parallel=2"]},
+        "env": [{"name": "THREADS", "value": "4"}, {"name": "XBSTREAM_EXTRA_ARGS", "value": "--parallel=4"}],
+    }});
+    let (commit, report) = env.preview_restore(&env.restore("good", &options));
     assert_restore_warning(&report, "");
     let notes = restore_findings(&report, "note").concat();
     assert!(
@@ -91,6 +95,7 @@ pub(crate) fn the_operator_fails_the_restores_that_preview_warns_about(testbed: 
     );
     env.merge_commit(&commit);
     env.wait_for_restore("good", "Restoring");
+    assert_env_replaces_args_in_place(&env);
     env.assert_predicted_failure(
         "second",
         &json!({}),
@@ -98,6 +103,29 @@ pub(crate) fn the_operator_fails_the_restores_that_preview_warns_about(testbed: 
         "concurrent restore",
     );
     env.run_restore_until("good", "Succeeded");
+}
+
+/// The check of decryption relies on this order of the restore Job's variables.
+fn assert_env_replaces_args_in_place(env: &IncidentEnv<'_>) {
+    let job = wait_until(TIMEOUT, || {
+        let jobs = env.pxc.list("/apis/batch/v1", "jobs")?;
+        jobs.into_iter()
+            .find(|job| object_name(job).starts_with("restore-job-good"))
+            .ok_or_else(|| "the Restore has no Job".to_owned())
+    })
+    .unwrap();
+
+    let variables = job["spec"]["template"]["spec"]["containers"][0]["env"]
+        .as_array()
+        .unwrap();
+    let values: Vec<&Value> = variables
+        .iter()
+        .filter(|variable| {
+            variable["name"] == "THREADS" || variable["name"] == "XBSTREAM_EXTRA_ARGS"
+        })
+        .map(|variable| &variable["value"])
+        .collect();
+    assert_eq!(values, ["--parallel=4", "4"]);
 }
 
 /// Starts a cluster with the Backup `first`.

@@ -6,6 +6,7 @@
 
 mod cluster;
 mod declared;
+mod decryption;
 mod interference;
 mod job;
 mod pending;

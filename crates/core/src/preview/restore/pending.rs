@@ -178,8 +178,12 @@ impl PendingRestore {
         self.spec()["pitr"].is_object()
     }
 
+    /// Returns whether a variable whose value is not in Git selects the cluster, the backup or the
+    /// point in time.
     pub(super) fn has_variables(&self) -> bool {
-        self.spec().to_string().contains("${")
+        ["pxcCluster", "backupName", "backupSource", "pitr"]
+            .into_iter()
+            .any(|field| self.spec()[field].to_string().contains("${"))
     }
 
     pub(super) fn describe_cluster(&self) -> String {

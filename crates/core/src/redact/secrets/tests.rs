@@ -13,7 +13,7 @@ fn finds_variables_and_options_with_sensitive_names() {
         ],
         "args": {"xbcloud": ["--s3-secret-key=open sesame", "--parallel=8"]},
     }});
-    assert_eq!(secret_values(&object), ["open sesame", "sesame"]);
+    assert_eq!(secret_values(&object), ["open", "open sesame", "sesame"]);
 }
 
 #[test]
@@ -126,4 +126,22 @@ fn finds_a_key_among_several_options_in_one_argument_or_variable() {
 fn finds_the_value_of_an_option_that_ends_the_previous_argument() {
     let arguments = json!(["--decrypt=AES256 --encrypt-key", "sesame"]);
     assert_eq!(secret_values(&arguments), ["sesame"]);
+}
+
+#[test]
+fn finds_keys_in_short_options_and_in_referenced_variables() {
+    let variable = |name: &str, value: &str| json!({"name": name, "value": value});
+    for options in [
+        json!({"args": {"xbstream": ["-d", "AES256", "-k", "sesame"]}}),
+        json!({"args": {"xbstream": ["-p4", "-ksesame"]}}),
+        json!({"args": {"xtrabackup": ["-uroot", "-psesame"]}}),
+        json!({"args": {"xtrabackup": "--encrypt-key=sesame"}}),
+        json!({"args": {"xbstream": ["-k sesame"]}, "env": [variable("XBSTREAM_EXTRA_ARGS", "-p 4")]}),
+        json!({"env": [variable("XBSTREAM_EXTRA_ARGS", "-d AES256 -k \\\n  sesame")]}),
+        json!({"env": [variable("AES", "sesame"), variable("XB_EXTRA_ARGS", "--encrypt-key=$(AES)")]}),
+        json!({"env": [variable("XB_PW", "sesame")]}),
+        json!({"env": {"ENCRYPTION_KEY": "sesame", "REGION": "eu-west-1"}}),
+    ] {
+        assert_eq!(secret_values(&options), ["sesame"], "{options}");
+    }
 }

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use crate::model::backup::Storage;
+use crate::model::container_options::{XBSTREAM, XTRABACKUP};
 use crate::redact::Redactor;
 
 /// The key of the mapping that replaces a secret or unknown string. The API server refuses a mapping
@@ -17,7 +18,7 @@ use crate::redact::Redactor;
 const FILL_IN: &str = "FILL-IN";
 
 /// The variables that replace the arguments of the programs that process the data.
-const DATA_VARIABLES: [&str; 2] = ["XB_EXTRA_ARGS", "XBSTREAM_EXTRA_ARGS"];
+const DATA_VARIABLES: [&str; 2] = [XTRABACKUP.variable, XBSTREAM.variable];
 
 /// The prefixes of the variables that select a server or its keys.
 const CONNECTION_VARIABLES: [&str; 9] = [

@@ -1,0 +1,139 @@
+//! Reads the command-line options that `containerOptions` passes to the programs of a backup or a
+//! restore.
+//!
+//! The operator joins the `args` of each program into one environment variable, and then appends
+//! `env`. An entry of `env` with the name of such a variable replaces it in place.
+
+use serde_json::Value;
+
+/// A program that takes options from `containerOptions`.
+pub(crate) struct Program {
+    /// Its key in `args`.
+    name: &'static str,
+    /// The variable that holds its arguments.
+    pub(crate) variable: &'static str,
+    /// Its short options for credentials and encryption, with their long names.
+    short_options: &'static [(&'static str, &'static str)],
+}
+
+pub(crate) const XTRABACKUP: Program = Program {
+    name: "xtrabackup",
+    variable: "XB_EXTRA_ARGS",
+    short_options: &[("-p", "--password")],
+};
+pub(crate) const XBSTREAM: Program = Program {
+    name: "xbstream",
+    variable: "XBSTREAM_EXTRA_ARGS",
+    short_options: &[
+        ("-d", "--decrypt"),
+        ("-k", "--encrypt-key"),
+        ("-f", "--encrypt-key-file"),
+    ],
+};
+pub(crate) const XBCLOUD: Program = Program {
+    name: "xbcloud",
+    variable: "XBCLOUD_EXTRA_ARGS",
+    short_options: &[],
+};
+
+/// The parsed arguments of a program.
+#[derive(Default)]
+pub(crate) struct Arguments<'a> {
+    /// The long name and the value of each option that has a value.
+    pub(crate) options: Vec<(String, &'a str)>,
+    /// Whether more options may come from a Secret, a `ConfigMap` or another variable.
+    pub(crate) is_incomplete: bool,
+}
+
+impl<'a> Arguments<'a> {
+    /// Returns the value of an option. If the option is repeated, the last one applies.
+    pub(crate) fn value(&self, long_name: &str) -> Option<&'a str> {
+        let (_, value) = self.options.iter().rfind(|(name, _)| name == long_name)?;
+        Some(value)
+    }
+}
+
+impl Program {
+    /// Returns the arguments that the program receives.
+    pub(crate) fn effective_arguments<'a>(&self, options: &'a Value) -> Arguments<'a> {
+        self.declared_arguments(options).last().unwrap_or_default()
+    }
+
+    /// Returns the arguments in `args`, and then those of each variable that replaces them.
+    pub(crate) fn declared_arguments<'a>(
+        &self,
+        options: &'a Value,
+    ) -> impl Iterator<Item = Arguments<'a>> {
+        let from_args = options["args"].get(self.name).map(|args| self.parse(args));
+        let from_env = variables(options)
+            .filter(|variable| variable["name"] == self.variable)
+            .map(|variable| {
+                let mut arguments = self.parse(&variable["value"]);
+                arguments.is_incomplete |= variable["valueFrom"].is_object();
+                arguments
+            });
+        from_args.into_iter().chain(from_env)
+    }
+
+    /// Returns whether Kubernetes expands `$(name)` in the program's arguments. It does so only if
+    /// the variable is defined before them.
+    pub(crate) fn expands(&self, options: &Value, name: &str) -> bool {
+        let has_args = options["args"][self.name].get(0).is_some();
+        !has_args
+            && variables(options)
+                .take_while(|variable| variable["name"] != self.variable)
+                .any(|variable| variable["name"] == name)
+    }
+
+    /// Parses a string or a list of strings.
+    fn parse<'a>(&self, source: &'a Value) -> Arguments<'a> {
+        let items = match source {
+            Value::Array(items) => items.as_slice(),
+            other => std::slice::from_ref(other),
+        };
+        let mut words = items
+            .iter()
+            .filter_map(Value::as_str)
+            .flat_map(str::split_whitespace)
+            .filter(|word| *word != "\\")
+            .peekable();
+
+        let mut arguments = Arguments::default();
+        while let Some(word) = words.next() {
+            let Some((name, attached_value)) = self.split_option(word) else {
+                arguments.is_incomplete |= word.starts_with('$');
+                continue;
+            };
+            let value = attached_value.or_else(|| words.next_if(|next| !next.starts_with('-')));
+            if let Some(value) = value.filter(|value| !value.is_empty()) {
+                arguments.options.push((name.replace('_', "-"), value));
+            }
+        }
+        arguments
+    }
+
+    /// Splits `--name`, `--name=value`, `-n` or `-nvalue` into the long name and the value.
+    fn split_option<'a>(&self, word: &'a str) -> Option<(&'a str, Option<&'a str>)> {
+        if word.starts_with("--") {
+            return Some(match word.split_once('=') {
+                Some((name, value)) => (name, Some(value)),
+                None => (word, None),
+            });
+        }
+        self.short_options.iter().find_map(|(short, long)| {
+            let value = word.strip_prefix(short)?;
+            Some((*long, (!value.is_empty()).then_some(value)))
+        })
+    }
+}
+
+/// Returns the entries of `env`.
+pub(crate) fn variables(options: &Value) -> impl Iterator<Item = &Value> {
+    options["env"].as_array().into_iter().flatten()
+}
+
+/// Returns the name in `$(NAME)`, `${NAME}` or `$NAME`.
+pub(crate) fn referenced_variable(value: &str) -> Option<&str> {
+    let reference = value.trim_matches(['"', '\'']).strip_prefix('$')?;
+    Some(reference.trim_matches(['(', ')', '{', '}']))
+}
