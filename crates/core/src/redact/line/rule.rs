@@ -73,6 +73,8 @@ fn name_rules() -> Vec<(String, SecretExtent)> {
             SecretExtent::Value,
         ),
         (r"(?i)(?:\b|_|-)auth=".to_owned(), SecretExtent::Value),
+        // A shell variable. In lower case, `key` usually names an object.
+        (r"\bKEY=".to_owned(), SecretExtent::Value),
         // NAME: value, "NAME": "value".
         (
             format!(r"(?i){SENSITIVE_NAMES}{END_QUOTE}\s*(?::|%(?:25)*3a|\\+u003a)\s*"),
@@ -149,6 +151,10 @@ fn program_rules() -> Vec<(String, SecretExtent)> {
         ),
         // mysql -pSECRET.
         (r#"[\s"']-p(?:\s+|\\*["']\s*,\s*)?"#.to_owned(), SecretExtent::ClientPassword),
+        // xbstream -k KEY, also in XBSTREAM_EXTRA_ARGS and in the trace of a test of that variable.
+        (r#"(?i:xbstream|xbcrypt|AES(?:128|192|256))[^|;\n]*?[\s"'=]-k(?:\s+|\\*["']\s*,\s*)?"#.to_owned(), SecretExtent::Value),
+        // The trace of a shell test shows a key without its name: [[ -n KEY ]], '[' KEY != null ']'.
+        (r"\+ (?:\[\[|'\['|test) (?:-[nz] )?'?([A-Za-z0-9+/=]{16,})'?(?:\s|$)".to_owned(), SecretExtent::Group),
         // curl -u user:password.
         (r#"[\s"'](?:-[uU]|--(?:proxy-)?user)(?:[\s=]+|\\*["']\s*,\s*)?"#.to_owned(), SecretExtent::UserAndPassword),
         // AUTH SECRET and AUTH PLAIN SECRET, as in Redis and SMTP.

@@ -90,3 +90,14 @@ proptest! {
         prop_assert!(!redacted.contains(&password) && (is_list || redacted.ends_with(" y")), "{}", redacted);
     }
 }
+
+#[test]
+fn masks_a_key_in_the_trace_of_a_shell_test() {
+    for template in ["+ [[ -n {} ]]", "++ '[' -z {} ']'", "+ [[ {} != null ]]"] {
+        let line = template.replace("{}", "c2VzYW1lLXN0cmVldC1odW50ZXItMg==");
+        assert_eq!(redact_line(&line), template.replace("{}", REDACTED));
+    }
+
+    let harmless = "+ '[' -n db-2026-01-02-03:00:00-full ']'";
+    assert_eq!(redact_line(harmless), harmless);
+}

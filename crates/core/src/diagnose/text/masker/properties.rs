@@ -8,7 +8,7 @@ use crate::diagnose::text::line_text::EXCERPT_BYTES;
 use crate::diagnose::{Masker, Scanner};
 
 /// Ways in which a secret can appear in one line. `{}` is the secret.
-const TEMPLATES: [&str; 96] = [
+const TEMPLATES: [&str; 100] = [
     "AWS_SECRET_ACCESS_KEY={}",
     "export AWS_SESSION_TOKEN='{}'",
     "+ AWS_SECRET_ACCESS_KEY=$'{}'",
@@ -84,6 +84,10 @@ const TEMPLATES: [&str; 96] = [
     "[\"--secret-key\", \"{}\"]",
     "--encrypt-key={}",
     "--encrypt-key {}",
+    "+ export KEY={}",
+    "+ [[ -d AES256 -k {} ]]",
+    "xbstream -x -d AES256 -k {} --decompress",
+    "XBSTREAM_EXTRA_ARGS='-k{} -d AES256'",
     "transition-key={}",
     "ENCRYPTION_KEY={}",
     "garbd --options \"socket.ssl_key=/x;socket.password={}\"",
