@@ -146,3 +146,23 @@ shop        xb-tue   Failed     0/1           3h         3h
         "kubectl logs job/xb-tue --all-containers -n shop | leeward diagnose --log -"
     );
 }
+
+#[test]
+fn pasted_commands_tell_failed_jobs_with_the_same_name_apart() {
+    let text = "\
+$ kubectl get jobs -n blog
+NAME     STATUS   COMPLETIONS   DURATION   AGE
+xb-tue   Failed   0/1           3h         3h
+$ kubectl --namespace=shop get jobs
+NAME     STATUS   COMPLETIONS   DURATION   AGE
+xb-tue   Failed   0/1           4m         20m
+";
+    let report = diagnose_text(&TestRepo::empty(), text, &[]);
+
+    assert_eq!(
+        report["next"],
+        "kubectl logs job/xb-tue --all-containers -n shop | leeward diagnose --log -"
+    );
+    let others = "one of 2 failed or unfinished objects in the namespaces `blog`, `shop`";
+    assert!(report.to_string().contains(others), "{report:#}");
+}

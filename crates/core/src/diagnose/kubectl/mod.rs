@@ -9,15 +9,17 @@ mod pods;
 mod restores;
 mod table;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 pub(super) use restores::restore_status;
-pub(super) use table::is_header;
+pub(super) use table::{find_namespace_option, is_header};
 
-use super::classify::signature::Signature;
+use super::classify::signature::{LineMeaning, Signature};
 use crate::model::job::Job;
 use crate::model::name::is_dns_label;
 use table::TableKind;
+
+const MAX_LISTED_NAMESPACES: usize = 5;
 
 /// The meaning of one line of a table or a description.
 pub(super) enum Reading {
@@ -99,7 +101,48 @@ pub(super) fn read(text: &str) -> BTreeMap<usize, Reading> {
                 .map(|(index, status)| (index, Reading::Status(status))),
         );
     }
+    mention_other_failures(&mut readings);
     readings
+}
+
+/// A diagnosis follows one object, so its summary has to say if others also need attention.
+fn mention_other_failures(readings: &mut BTreeMap<usize, Reading>) {
+    let failures: Vec<&mut StatusDetail> = readings
+        .values_mut()
+        .filter_map(|reading| match reading {
+            Reading::Status(status) if status.signature.meaning != LineMeaning::FalseAlarm => {
+                Some(&mut status.detail)
+            }
+            _ => None,
+        })
+        .collect();
+    if failures.len() < 2 {
+        return;
+    }
+
+    let namespaces: BTreeSet<&str> = failures
+        .iter()
+        .filter_map(|detail| detail.inspection.as_ref()?.namespace.as_deref())
+        .collect();
+    let location = match namespaces.len() {
+        0 | 1 => String::new(),
+        2..=MAX_LISTED_NAMESPACES => format!(
+            " in the namespaces `{}`",
+            Vec::from_iter(namespaces).join("`, `")
+        ),
+        count => format!(" in {count} namespaces"),
+    };
+    let note = format!(
+        "this is one of {} failed or unfinished objects{location}",
+        failures.len()
+    );
+
+    for detail in failures {
+        detail.summary = Some(match &detail.summary {
+            Some(summary) => format!("{summary}; {note}"),
+            None => note.clone(),
+        });
+    }
 }
 
 fn is_object_name(text: &str) -> bool {

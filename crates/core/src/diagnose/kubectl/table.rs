@@ -15,7 +15,11 @@ static HEADER: LazyLock<Regex> = LazyLock::new(|| {
     regex(r"^\s*(?:NAMESPACE|NAME|LAST SEEN)[↑↓]?(?:\s+[A-Z%][A-Z%/()↑↓-]*)+\s*$")
 });
 /// Matches the title of a table in k9s, such as `Pods(shop)[3]`.
-static TITLE: LazyLock<Regex> = LazyLock::new(|| regex(r"\w\(([a-z0-9-]+)\)\[\d+\]"));
+static TITLE: LazyLock<Regex> = LazyLock::new(|| regex(r"\w\((?<namespace>[a-z0-9-]+)\)\[\d+\]"));
+/// Matches the namespace option of a command, such as `-n shop`, before any pipe.
+static NAMESPACE_OPTION: LazyLock<Regex> = LazyLock::new(|| {
+    regex(r"^(?:[^|]*\s)?(?<option>(?:-n|--namespace)[\s=]*(?<namespace>[a-z0-9-]+))")
+});
 /// Matches `1/2`, the ready containers of a pod or the completions of a Job.
 static FRACTION: LazyLock<Regex> = LazyLock::new(|| regex(r"^\d+/\d+$"));
 static AGE: LazyLock<Regex> = LazyLock::new(|| regex(r"^(?:\d{1,4}[ydhms]){1,2}$"));
@@ -133,8 +137,7 @@ pub(super) fn find_all<'a>(lines: &[&'a str]) -> Vec<Table<'a>> {
     while let Some(line) = lines.get(index) {
         if let Some(kind) = parse_header(line) {
             let has_namespace = line.trim_start().starts_with("NAMESPACE");
-            let title = lines[..index].last().and_then(|line| TITLE.captures(line));
-            let namespace = title.and_then(|found| Some(found.get(1)?.as_str()));
+            let namespace = lines[..index].last().copied().and_then(find_namespace);
             let rows: Vec<Row<'_>> = (index + 1..lines.len())
                 .map_while(|index| Row::parse(index, lines[index], has_namespace))
                 .map(|row| Row {
@@ -162,6 +165,19 @@ pub(super) fn find_all<'a>(lines: &[&'a str]) -> Vec<Table<'a>> {
         rows: loose_pods,
     });
     tables
+}
+
+/// Returns the namespace in the title or the command above a table.
+fn find_namespace(line: &str) -> Option<&str> {
+    let captures = TITLE
+        .captures(line)
+        .or_else(|| NAMESPACE_OPTION.captures(line))?;
+    Some(captures.name("namespace")?.as_str())
+}
+
+/// Returns the part of a command that selects the namespace.
+pub(in crate::diagnose) fn find_namespace_option(command: &str) -> Option<&str> {
+    Some(NAMESPACE_OPTION.captures(command)?.name("option")?.as_str())
 }
 
 fn parse_header(line: &str) -> Option<TableKind> {

@@ -11,7 +11,7 @@ use regex::Regex;
 use super::frame::remove_frame;
 use super::line_text::regex;
 use super::log_metadata::pod_prefix;
-use crate::diagnose::kubectl::is_header;
+use crate::diagnose::kubectl::{find_namespace_option, is_header};
 use crate::diagnose::scan::triggers::has_phrase_across;
 
 /// The widths at which terminals and editors wrap.
@@ -63,20 +63,31 @@ pub(super) fn restore_pasted(text: &str) -> String {
         .collect();
     unquote(&mut lines);
     strip_numbers(&mut lines);
-
-    for line in &mut lines {
-        if let Some(prompt) = PROMPT.find(line) {
-            let rest = &line[prompt.end()..];
-            *line = match RESTORE_COMMAND.find(rest) {
-                Some(start) => start.as_str(),
-                // Drop the command, because its arguments could match a signature.
-                None if COMMAND.is_match(rest) => "",
-                None => rest,
-            };
-        }
-    }
+    strip_commands(&mut lines);
 
     rejoin_wrapped(&lines)
+}
+
+/// Removes shell prompts, and commands because their arguments could match a signature. Keeps what
+/// the output does not repeat: the namespace of a table, and that a log is from a restore.
+fn strip_commands(lines: &mut [&str]) {
+    for index in 0..lines.len() {
+        let Some(prompt) = PROMPT.find(lines[index]) else {
+            continue;
+        };
+        let rest = &lines[index][prompt.end()..];
+        let precedes_table = lines.get(index + 1).is_some_and(|next| is_header(next));
+
+        lines[index] = if !COMMAND.is_match(rest) {
+            rest
+        } else if precedes_table && rest.contains(" get ") {
+            find_namespace_option(rest).unwrap_or_default()
+        } else {
+            RESTORE_COMMAND
+                .find(rest)
+                .map_or("", |start| start.as_str())
+        };
+    }
 }
 
 /// Maps the typographic characters of chat, mail and office programs to ASCII, and drops invisible
