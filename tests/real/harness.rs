@@ -107,6 +107,8 @@ fn create_trials(
         trials.push(trial);
     }
 
+    // The last tests of the general queue also wait a lot, for Flux and Argo CD.
+    operator_queue.hand_over(PARALLEL_OPERATOR_TESTS / 2, &general_queue);
     trials
 }
 

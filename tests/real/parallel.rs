@@ -41,6 +41,26 @@ impl StartQueue {
         self.next_position += 1;
         ticket
     }
+
+    /// Lets `other` run `count` more tests at a time, as this queue runs out of tests.
+    pub(crate) fn hand_over(mut self, count: usize, other: &Self) {
+        let tickets: Vec<Ticket> = (0..count).map(|_| self.take_ticket()).collect();
+        let gate = Arc::clone(&other.gate);
+
+        thread::spawn(move || {
+            for ticket in &tickets {
+                ticket.wait();
+                gate.admit_next();
+            }
+        });
+    }
+}
+
+impl QueueGate {
+    fn admit_next(&self) {
+        *self.admitted.lock().unwrap() += 1;
+        self.changed.notify_all();
+    }
 }
 
 impl Ticket {
@@ -55,8 +75,7 @@ impl Ticket {
 
 impl Drop for Ticket {
     fn drop(&mut self) {
-        *self.gate.admitted.lock().unwrap() += 1;
-        self.gate.changed.notify_all();
+        self.gate.admit_next();
     }
 }
 
