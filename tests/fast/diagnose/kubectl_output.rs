@@ -163,6 +163,6 @@ xb-tue   Failed   0/1           4m         20m
         report["next"],
         "kubectl logs job/xb-tue --all-containers -n shop | leeward diagnose --log -"
     );
-    let others = "one of 2 failed or unfinished objects in the namespaces `blog`, `shop`";
+    let others = "one of at least 2 failed or unfinished objects in the namespaces `blog`, `shop`";
     assert!(report.to_string().contains(others), "{report:#}");
 }

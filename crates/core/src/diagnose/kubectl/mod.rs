@@ -133,7 +133,7 @@ fn mention_other_failures(readings: &mut BTreeMap<usize, Reading>) {
         count => format!(" in {count} namespaces"),
     };
     let note = format!(
-        "this is one of {} failed or unfinished objects{location}",
+        "this is one of at least {} failed or unfinished objects{location}",
         failures.len()
     );
 
