@@ -318,9 +318,13 @@ fn decryption_uses_the_arguments_that_xbstream_receives() {
 }
 
 #[test]
-fn decryption_is_not_checked_if_options_come_from_a_secret() {
+fn decryption_is_not_checked_if_options_are_unknown() {
     for (backup_variable, options) in [
         (variable_from_secret("XB_EXTRA_ARGS"), Value::Null),
+        (
+            json!({"name": "XB_EXTRA_ARGS", "value": "--compress $(OPTIONS)"}),
+            Value::Null,
+        ),
         (
             json!({"name": "XB_EXTRA_ARGS", "value": "--encrypt=AES256"}),
             json!({"env": [variable_from_secret("XBSTREAM_EXTRA_ARGS")]}),
@@ -334,4 +338,15 @@ fn decryption_is_not_checked_if_options_come_from_a_secret() {
             "{notes}"
         );
     }
+}
+
+#[test]
+fn decryption_is_not_checked_for_a_backup_on_another_storage() {
+    let source = json!({"destination": "s3://other/one", "s3": {"bucket": "other"}});
+    let patch = json!({"spec": {"backupName": null, "backupSource": source}});
+
+    let report = preview(&flux(), &cluster(&json!({})), &patch);
+
+    let notes = restore_findings(&report, "note").concat();
+    assert!(notes.contains("its options are unknown"), "{notes}");
 }

@@ -12,7 +12,7 @@ pub(crate) struct Program {
     name: &'static str,
     /// The variable that holds its arguments.
     pub(crate) variable: &'static str,
-    /// Its short options for credentials and encryption, with their long names.
+    /// Its short options for credentials and encryption, with their long names. Each takes a value.
     short_options: &'static [(&'static str, &'static str)],
 }
 
@@ -104,9 +104,18 @@ impl Program {
                 arguments.is_incomplete |= word.starts_with('$');
                 continue;
             };
-            let value = attached_value.or_else(|| words.next_if(|next| !next.starts_with('-')));
+            let name = name.replace('_', "-");
+            let takes_value = self.short_options.iter().any(|(_, long)| *long == name);
+            // A key may start with one dash.
+            let option_prefix = if takes_value { "--" } else { "-" };
+            let value = attached_value.or_else(|| {
+                let next = words.next_if(|next| !next.starts_with(option_prefix))?;
+                // After a flag such as `--compress`, a variable holds more options.
+                arguments.is_incomplete |= !takes_value && next.starts_with('$');
+                Some(next)
+            });
             if let Some(value) = value.filter(|value| !value.is_empty()) {
-                arguments.options.push((name.replace('_', "-"), value));
+                arguments.options.push((name, value));
             }
         }
         arguments

@@ -58,6 +58,14 @@ impl Review<'_> {
         let backup_object = restore
             .backup_id()
             .and_then(|id| read_result(self.live, &id).found());
+        if backup_object.is_none() && origin.is_none() {
+            self.skip(
+                CONDITION,
+                "the backup is on no storage of this cluster, so its options are unknown",
+            );
+            return;
+        }
+
         let written_with = effective_options(backup_object.map(|object| &object["spec"]), origin);
         let read_with = effective_options(Some(restore.spec()), named_storage);
 

@@ -129,6 +129,12 @@ fn finds_the_value_of_an_option_that_ends_the_previous_argument() {
 }
 
 #[test]
+fn finds_a_key_that_starts_with_a_dash() {
+    let options = json!({"args": {"xbstream": ["-k", "-sesame"]}});
+    assert_eq!(secret_values(&options), ["-sesame"]);
+}
+
+#[test]
 fn finds_keys_in_short_options_and_in_referenced_variables() {
     let variable = |name: &str, value: &str| json!({"name": name, "value": value});
     for options in [
