@@ -29,7 +29,7 @@ spec:
               type: RuntimeDefault
           containers:
             - name: advance
-              image: "leeward:0.2.0"
+              image: "leeward:0.3.0"
               command: [/bin/sh, -ec]
               args:
                 - |
@@ -125,7 +125,7 @@ spec:
               type: RuntimeDefault
           containers:
             - name: check
-              image: "leeward:0.2.0"
+              image: "leeward:0.3.0"
               command: [/bin/sh, -ec]
               args:
                 - |
