@@ -16,6 +16,7 @@ use super::commit_info::CommitCache;
 use super::error::git_error;
 use super::folder::FolderCache;
 use super::hints;
+use super::remote_urls::RemoteUrlCache;
 use crate::failure::{Failure, refused};
 use crate::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
 
@@ -29,6 +30,8 @@ pub struct Repository {
     pub(super) blobs: BlobCache,
     pub(super) folders: FolderCache,
     pub(super) commits: CommitCache,
+    /// `None` unless the handle lives for one run only, because the configuration can change.
+    pub(super) remote_urls: Option<RemoteUrlCache>,
     /// The cached history of the base that was searched last.
     pub(super) history_cache: RefCell<FirstParentHistory>,
     /// The linked work tree from which the repository was opened, if any. It has its own `HEAD`.
@@ -86,6 +89,7 @@ impl Repository {
                 blobs: BlobCache::default(),
                 folders: FolderCache::default(),
                 commits: CommitCache::default(),
+                remote_urls: None,
                 history_cache: RefCell::default(),
                 linked_work_tree: None,
             });
@@ -98,6 +102,7 @@ impl Repository {
             blobs: BlobCache::default(),
             folders: FolderCache::default(),
             commits: CommitCache::default(),
+            remote_urls: None,
             history_cache: RefCell::default(),
             linked_work_tree: Some(opened),
         })
@@ -113,9 +118,13 @@ impl Repository {
         self.work_tree_handle().path()
     }
 
-    /// Makes this handle use `blobs`, which other handles of the repository share.
-    pub(crate) fn with_blob_cache(self, blobs: BlobCache) -> Self {
-        Self { blobs, ..self }
+    /// Makes this handle use caches that the other handles of one run share.
+    pub(crate) fn with_caches(self, blobs: BlobCache, remote_urls: RemoteUrlCache) -> Self {
+        Self {
+            blobs,
+            remote_urls: Some(remote_urls),
+            ..self
+        }
     }
 
     pub fn is_shallow(&self) -> bool {

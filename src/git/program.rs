@@ -9,6 +9,7 @@ use std::env;
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::sync::OnceLock;
 use std::time::Duration;
 
 use anyhow::Context as _;
@@ -20,6 +21,7 @@ use crate::process::{ExitReason, ProcessOutput, run};
 
 /// The oldest major and minor version that has all the options in use.
 const MIN_VERSION: (u32, u32) = (2, 31);
+const INSTALL_HINT: &str = "install git 2.31 or newer";
 /// The time limit for commands that do not use the network.
 pub(super) const LOCAL_TIMEOUT: Duration = Duration::from_secs(20);
 const MAX_OUTPUT_BYTES: u64 = 16 * 1024 * 1024;
@@ -75,9 +77,10 @@ impl GitProgram {
             .iter()
             .map(|folder| folder.join(format!("git{}", env::consts::EXE_SUFFIX)))
             .find(|path| path.is_file());
-        let hint = "install git 2.31 or newer";
         let Some(path) = executable else {
-            return Err(external("program `git` is not in PATH").hint(hint).into());
+            return Err(external("program `git` is not in PATH")
+                .hint(INSTALL_HINT)
+                .into());
         };
 
         let program = Self {
@@ -90,15 +93,26 @@ impl GitProgram {
             timeout,
         };
 
-        let version_text = program.run_local(&["version"])?;
-        match parse_version(&version_text) {
-            Some(version) if version < MIN_VERSION => {
-                Err(external(format!("`{}` is too old", version_text.trim()))
-                    .hint(hint)
-                    .into())
-            }
-            _ => Ok(program),
+        program.check_version()?;
+        Ok(program)
+    }
+
+    fn check_version(&self) -> anyhow::Result<()> {
+        /// The first executable that passed. One run opens its remote many times.
+        static ACCEPTED: OnceLock<PathBuf> = OnceLock::new();
+
+        if ACCEPTED.get() == Some(&self.path) {
+            return Ok(());
         }
+
+        let version_text = self.run_local(&["version"])?;
+        if parse_version(&version_text).is_some_and(|version| version < MIN_VERSION) {
+            let message = format!("`{}` is too old", version_text.trim());
+            return Err(external(message).hint(INSTALL_HINT).into());
+        }
+
+        ACCEPTED.get_or_init(|| self.path.clone());
+        Ok(())
     }
 
     /// Adds a configuration value. It may contain a credential, so it is passed in the environment,

@@ -14,6 +14,7 @@ use super::error::git_error;
 use super::open::Repository;
 use super::program::GitProgram;
 use super::rejection::classify;
+use super::remote_urls::RemoteUrls;
 use crate::failure::{Failure, refused};
 use crate::model::name::closest_name;
 use crate::model::percent::percent_decode;
@@ -120,20 +121,16 @@ impl Repository {
             .remote_name(name)
             .context("failed to choose the remote")?;
         let mut program = GitProgram::find(self, timeout)?;
-        let context = || format!("failed to read the address of remote `{name}`");
-        let fetch_urls = read_urls(&program, &["remote", "get-url", "--all", "--", &name])
-            .with_context(context)?;
-        let push_urls = read_urls(
-            &program,
-            &["remote", "get-url", "--push", "--all", "--", &name],
-        )
-        .with_context(context)?;
+        let urls = match &self.remote_urls {
+            Some(cache) => cache.get_or_read(&program, &name)?,
+            None => RemoteUrls::read(&program, &name)?,
+        };
         let redactor = Redactor::new(credentials(
             &self.config()?,
-            fetch_urls.iter().chain(&push_urls),
+            urls.fetch.iter().chain(&urls.push),
         )?);
-        let [url] = push_urls.as_slice() else {
-            return Err(multiple_push_urls_error(&name, push_urls.len()).into());
+        let [url] = urls.push.as_slice() else {
+            return Err(multiple_push_urls_error(&name, urls.push.len()).into());
         };
 
         // Git refuses to push a single branch to a remote that is configured as a mirror.
@@ -141,7 +138,7 @@ impl Repository {
 
         // `git fetch` and `git ls-remote` use only the fetch URL. To read a different push URL,
         // define a temporary remote for it.
-        let push_remote_name = if fetch_urls.first() == Some(url) {
+        let push_remote_name = if urls.fetch.first() == Some(url) {
             name.clone()
         } else {
             let temporary = format!("leeward-{name}");
@@ -394,14 +391,6 @@ fn user_info(url: &str) -> Option<&str> {
     let (_, rest) = url.split_once("://")?;
     let authority = rest.split('/').next()?;
     authority.rsplit_once('@').map(|(user, _)| user)
-}
-
-fn read_urls(program: &GitProgram, args: &[&str]) -> anyhow::Result<Vec<String>> {
-    Ok(program
-        .run_local(args)?
-        .lines()
-        .map(str::to_owned)
-        .collect())
 }
 
 fn multiple_push_urls_error(name: &str, count: usize) -> Failure {

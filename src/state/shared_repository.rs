@@ -1,6 +1,6 @@
 //! A repository that several threads can read.
 
-use crate::git::{BlobCache, Repository};
+use crate::git::{BlobCache, RemoteUrlCache, Repository};
 use std::path::{Path, PathBuf};
 use thread_local::ThreadLocal;
 
@@ -9,6 +9,7 @@ pub(super) struct SharedRepository {
     path: PathBuf,
     handles: ThreadLocal<Repository>,
     blobs: BlobCache,
+    remote_urls: RemoteUrlCache,
 }
 
 impl SharedRepository {
@@ -17,6 +18,7 @@ impl SharedRepository {
             path,
             handles: ThreadLocal::new(),
             blobs: BlobCache::default(),
+            remote_urls: RemoteUrlCache::default(),
         }
     }
 
@@ -26,7 +28,9 @@ impl SharedRepository {
 
     /// Returns the handle of the current thread.
     pub(super) fn handle(&self) -> anyhow::Result<&Repository> {
-        self.handles
-            .get_or_try(|| Ok(Repository::open(&self.path)?.with_blob_cache(self.blobs.clone())))
+        self.handles.get_or_try(|| {
+            let repository = Repository::open(&self.path)?;
+            Ok(repository.with_caches(self.blobs.clone(), self.remote_urls.clone()))
+        })
     }
 }
