@@ -50,7 +50,7 @@ const TEMPLATES: &[(&str, &str)] = embed![
     "workflow.yaml.j2",
 ];
 
-/// The templates, parsed once.
+/// The templates. Each is parsed on first use.
 static ENVIRONMENT: LazyLock<Environment> = LazyLock::new(|| {
     let syntax = SyntaxConfig::builder()
         .keep_trailing_newline(true)
@@ -76,11 +76,10 @@ static ENVIRONMENT: LazyLock<Environment> = LazyLock::new(|| {
         AutoEscape::Custom(_) => Ok(output.write_str(&quoted(&value.to_string()))?),
         _ => escape_formatter(output, state, value),
     });
-    for &(name, source) in TEMPLATES {
-        environment
-            .add_template(name, source)
-            .expect("the templates are constant");
-    }
+    environment.set_loader(|wanted| {
+        let template = TEMPLATES.iter().find(|(name, _)| *name == wanted);
+        Ok(template.map(|(_, source)| (*source).to_owned()))
+    });
 
     environment
 });
@@ -168,6 +167,13 @@ mod tests {
         files.sort();
         let embedded: Vec<&str> = TEMPLATES.iter().map(|(name, _)| *name).collect();
         assert_eq!(files, embedded);
+    }
+
+    #[test]
+    fn every_template_parses() {
+        for (name, _) in TEMPLATES {
+            assert_eq!(ENVIRONMENT.get_template(name).unwrap().name(), *name);
+        }
     }
 
     #[test]

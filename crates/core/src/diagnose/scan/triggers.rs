@@ -20,22 +20,21 @@ const UPLOAD_PHRASES: [(&str, UploadKind); 4] = [
     ("upload completed", UploadKind::Chunk),
 ];
 
-/// A DFA searches fastest, which suits whole logs.
-static ALL_TRIGGERS: LazyLock<AhoCorasick> = LazyLock::new(|| {
-    let markers = || ERROR_MARKERS.split('|');
-    // A phrase that contains an error marker would only make the automaton larger.
-    let specific =
-        specific_phrases().filter(|phrase| !markers().any(|marker| phrase.contains(marker)));
+/// A DFA searches fastest, but building it takes longer than searching a smaller block with an NFA.
+const MIN_DFA_BLOCK_BYTES: usize = 16 * 1024;
+
+static ALL_TRIGGERS_DFA: LazyLock<AhoCorasick> =
+    LazyLock::new(|| trigger_automaton(all_phrases(), AhoCorasickKind::DFA));
+static ALL_TRIGGERS_NFA: LazyLock<AhoCorasick> =
+    LazyLock::new(|| trigger_automaton(all_phrases(), AhoCorasickKind::NoncontiguousNFA));
+static KNOWN_TRIGGERS: LazyLock<AhoCorasick> = LazyLock::new(|| {
     trigger_automaton(
-        markers()
-            .map(str::to_owned)
-            .chain(specific)
-            .chain(job_markers()),
+        specific_phrases().chain(job_markers()),
+        AhoCorasickKind::DFA,
     )
 });
-static KNOWN_TRIGGERS: LazyLock<AhoCorasick> =
-    LazyLock::new(|| trigger_automaton(specific_phrases().chain(job_markers())));
-static UPLOADS: LazyLock<AhoCorasick> = LazyLock::new(|| trigger_automaton(std::iter::empty()));
+static UPLOADS: LazyLock<AhoCorasick> =
+    LazyLock::new(|| trigger_automaton(std::iter::empty(), AhoCorasickKind::DFA));
 /// An NFA builds faster, which suits the few lines that these search.
 static SPECIFIC_PHRASES: LazyLock<AhoCorasick> =
     LazyLock::new(|| automaton(specific_phrases(), AhoCorasickKind::ContiguousNFA));
@@ -72,7 +71,8 @@ pub(crate) struct Trigger {
 /// Returns the next trigger at or after `from`.
 pub(super) fn find_trigger(block: &[u8], from: usize, triggers: Triggers) -> Option<Trigger> {
     let automaton = match triggers {
-        Triggers::All => &ALL_TRIGGERS,
+        Triggers::All if block.len() < MIN_DFA_BLOCK_BYTES => &ALL_TRIGGERS_NFA,
+        Triggers::All => &ALL_TRIGGERS_DFA,
         Triggers::KnownPhrases => &KNOWN_TRIGGERS,
     };
     let hit = automaton.find(Input::new(block).span(from..block.len()))?;
@@ -113,6 +113,18 @@ pub(crate) fn has_phrase_across(left: &str, separator: &str, right: &str) -> boo
         .any(|hit| hit.start() < left.len() && hit.end() > left.len())
 }
 
+/// Returns the phrases of [`Triggers::All`].
+fn all_phrases() -> impl Iterator<Item = String> {
+    let markers = || ERROR_MARKERS.split('|');
+    // A phrase that contains an error marker would only make the automaton larger.
+    let specific =
+        specific_phrases().filter(move |phrase| !markers().any(|marker| phrase.contains(marker)));
+    markers()
+        .map(str::to_owned)
+        .chain(specific)
+        .chain(job_markers())
+}
+
 /// Returns the phrases of S3 responses and of all signatures, except those that only suppress
 /// other matches.
 fn specific_phrases() -> impl Iterator<Item = String> {
@@ -128,11 +140,11 @@ fn job_markers() -> impl Iterator<Item = String> {
 }
 
 /// Builds an automaton whose first patterns are the `UPLOAD_PHRASES`.
-fn trigger_automaton(phrases: impl Iterator<Item = String>) -> AhoCorasick {
+fn trigger_automaton(phrases: impl Iterator<Item = String>, kind: AhoCorasickKind) -> AhoCorasick {
     let uploads = UPLOAD_PHRASES
         .iter()
         .map(|(phrase, _)| (*phrase).to_owned());
-    automaton(uploads.chain(phrases), AhoCorasickKind::DFA)
+    automaton(uploads.chain(phrases), kind)
 }
 
 fn automaton(phrases: impl Iterator<Item = String>, kind: AhoCorasickKind) -> AhoCorasick {
@@ -141,4 +153,25 @@ fn automaton(phrases: impl Iterator<Item = String>, kind: AhoCorasickKind) -> Ah
         .kind(Some(kind))
         .build(phrases)
         .expect("the tables have no more phrases than an automaton can hold")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_size_of_a_block_does_not_change_its_first_trigger() {
+        let find_offset = |block: &str| {
+            find_trigger(block.as_bytes(), 0, Triggers::All)
+                .unwrap()
+                .offset
+        };
+
+        for phrase in all_phrases() {
+            let small = format!("03:00:14 {}\n", phrase.to_ascii_uppercase());
+            let large = small.clone() + &"\n".repeat(MIN_DFA_BLOCK_BYTES);
+
+            assert_eq!(find_offset(&small), find_offset(&large), "{phrase}");
+        }
+    }
 }
