@@ -7,9 +7,9 @@ use serde_json::{Value, json};
 
 use crate::support::data;
 use crate::support::exit_code::FOUND;
-use crate::support::repo::{TestRepo, copy_dir};
+use crate::support::repo::TestRepo;
 use crate::support::stored_sites::{StoredSites, operator_pod};
-use crate::support::two_sites::{CLUSTER, NO_CONTEXTS, SITES, TwoSites};
+use crate::support::two_sites::{CLUSTER, CONFIG, NO_CONTEXTS, SITES, TwoSites};
 
 /// Returns the problem of the check `versions` for each cluster, or null.
 fn problems(report: &Value) -> Value {
@@ -108,20 +108,23 @@ fn a_pinned_backup_image_has_to_fit_the_default_server_of_the_chart() {
     }
 }
 
-#[test_with::path(../shared/data/pasted)]
 #[test]
-fn finds_the_shared_cases_in_git() {
-    for (case, problem, advice) in [
-        (
-            "backup-image-too-old",
-            "image-mismatch",
-            "percona-xtrabackup:8.4",
-        ),
-        ("binlog-bucket-with-slash", "operator-fault", "K8SPXC-1567"),
+fn finds_an_old_backup_image_and_a_known_operator_bug_in_git() {
+    let old_image = CLUSTER.replace("image: backup", "image: percona/percona-xtrabackup:8.0.35")
+        + "  pxc: {image: 'percona/percona-xtradb-cluster:8.4.8'}\n";
+    let trailing_slash = CLUSTER
+        .replace("1.20.0", "1.16.1")
+        .replace("pxc/binlogs", "pxc/binlogs/");
+
+    for (cluster, problem, advice) in [
+        (old_image, "image-mismatch", "percona-xtrabackup:8.4"),
+        (trailing_slash, "operator-fault", "K8SPXC-1567"),
     ] {
-        let repo = TestRepo::empty();
-        copy_dir(&data::folder("pasted").join(case), &repo.path());
-        repo.commit("Add the cluster");
+        let repo = TestRepo::with_files([
+            ("leeward.yaml", CONFIG),
+            ("kustomization.yaml", "resources: [db.yaml]\n"),
+            ("db.yaml", &cluster),
+        ]);
 
         let run = repo.leeward(&["check", "--git-only", "--format=json"]);
 

@@ -1,13 +1,12 @@
-//! Tests of discovery without a live cluster. They use the repositories in
-//! `../shared/data/deployers`, and those in the submodules vary them.
+//! Tests of discovery without a live cluster.
 
 mod classes;
 mod declared;
 mod scripts;
 
-use crate::support::data;
+use crate::support::deployers::{self, KUSTOMIZATION, VALUES, fragment, indent, manifest};
 use crate::support::exit_code::{EXTERNAL, FOUND, REFUSED};
-use crate::support::repo::{TestRepo, copy_dir, kustomize_build};
+use crate::support::repo::{TestRepo, kustomize_build};
 use crate::support::text::one_line;
 
 const PROPOSE: &str = "propose --incident outage --storage minio-a --endpoint https://minio-b.example:9000 \
@@ -16,39 +15,12 @@ const CHECK: &str = "check --git-only";
 const BRANCH: &str = "leeward/outage/protect";
 const MOVED_SCHEDULE: &str = "storageName: secondary";
 
-const VALUES: &str = "\
-backup:
-  storages:
-    minio-a:
-      type: s3
-      s3: {bucket: shop, region: us-east-1, credentialsSecret: keys, endpointUrl: 'https://minio-a.example:9000'}
-  schedule:
-    - {name: daily, schedule: '0 3 * * *', keep: 5, storageName: minio-a}
-";
-const KUSTOMIZATION: &str = "resources:\n  - cr.yaml\n";
 const FLUX: &str = "\
 apiVersion: kustomize.toolkit.fluxcd.io/v1
 kind: Kustomization
 metadata: {name: db, namespace: flux-system}
 spec: {path: ./db, sourceRef: {kind: GitRepository, name: flux-system}}
 ";
-
-fn indent(text: &str) -> String {
-    text.lines().flat_map(|line| ["  ", line, "\n"]).collect()
-}
-
-/// Returns `db/shop` with only its backup settings.
-fn fragment() -> String {
-    format!(
-        "apiVersion: pxc.percona.com/v1\nkind: PerconaXtraDBCluster\n\
-         metadata: {{name: shop, namespace: db}}\nspec:\n{}",
-        indent(VALUES)
-    )
-}
-
-fn manifest() -> String {
-    fragment() + "  crVersion: 1.19.0\n"
-}
 
 /// Returns a repository in which Flux deploys `db/shop` from the folder `db`.
 fn flux_repo() -> TestRepo {
@@ -57,12 +29,6 @@ fn flux_repo() -> TestRepo {
         ("db/kustomization.yaml", KUSTOMIZATION),
         ("db/cr.yaml", &manifest()),
     ])
-}
-
-fn case(name: &str) -> TestRepo {
-    let repo = TestRepo::empty();
-    copy_dir(&data::folder("deployers").join(name), &repo.path());
-    repo
 }
 
 fn configure(repo: &TestRepo, fields: &str) {
@@ -114,32 +80,31 @@ fn assert_builds_failover(repo: &TestRepo, root: &str) {
     Output(kustomize_build(&repo.path().join(root))).has(MOVED_SCHEDULE);
 }
 
-#[test_with::path(../shared/data/deployers)]
 #[test]
 fn refusals_name_the_file_the_tool_and_the_change() {
-    for (name, source, change) in [
+    for (files, source, change) in [
         (
-            "check-passes-unchecked",
+            deployers::ansible_template(),
             "Ansible file `roles/db/templates/cr.yaml.j2`",
             "by hand",
         ),
         (
-            "everest-not-named",
-            "Everest's `DatabaseCluster` in `db/shop.yaml`",
+            deployers::everest(),
+            "Everest's `DatabaseCluster` in `db/cr.yaml`",
             "`backupStorageName`",
         ),
         (
-            "source-not-named",
+            deployers::jsonnet_function(),
             "Jsonnet file `db/main.jsonnet`",
             "by hand",
         ),
         (
-            "spec-taken-for-values",
-            "Python program `deploy/database.py`, which reads its `spec`",
-            "`settings/database.yaml` by hand",
+            deployers::python_with_spec_file(),
+            "Python program `deploy.py`, which reads its `spec`",
+            "`config/db.yaml` by hand",
         ),
     ] {
-        let repo = case(name);
+        let repo = TestRepo::with_files(files);
         run(&repo, PROPOSE, REFUSED)
             .has(source)
             .has(change)
@@ -152,28 +117,26 @@ fn refusals_name_the_file_the_tool_and_the_change() {
     }
 }
 
-#[test_with::path(../shared/data/deployers)]
 #[test]
 fn one_cluster_is_counted_once() {
-    for name in [
-        "mention-counted-as-cluster",
-        "script-counted-twice",
-        "warning-about-other-operator",
+    for files in [
+        deployers::mention_in_terraform(),
+        deployers::declared_release(),
+        deployers::other_operator(),
     ] {
-        let repo = case(name);
+        let repo = TestRepo::with_files(files);
         run(&repo, CHECK, 0).has("1 of 1 cluster");
         run(&repo, PROPOSE, 0).lacks("cluster-left-behind");
     }
 }
 
-#[test_with::path(../shared/data/deployers)]
 #[test]
 fn the_file_that_a_script_deploys_is_edited() {
-    for (name, file) in [
-        ("fragment-taken-for-cluster", "db/values.yaml"),
-        ("recursive-parent-in-script", "apps/shop/database.yaml"),
+    for (files, file) in [
+        (deployers::unused_patch(), "db/values.yaml"),
+        (deployers::recursive_application(), "apps/shop/db.yaml"),
     ] {
-        let repo = case(name);
+        let repo = TestRepo::with_files(files);
         run(&repo, PROPOSE, 0)
             .has("db/shop-pxc-db")
             .lacks("cluster-left-behind");
@@ -182,18 +145,16 @@ fn the_file_that_a_script_deploys_is_edited() {
     }
 }
 
-#[test_with::path(../shared/data/deployers)]
 #[test]
 fn the_new_location_keeps_the_variable_of_the_site() {
-    let repo = case("site-variable-dropped");
+    let repo = TestRepo::with_files(deployers::site_variable());
     run(&repo, PROPOSE, 0);
-    Output(repo.git(&["diff", "HEAD", BRANCH])).has("pxc-b/data/mysql/shop/${SITE}");
+    Output(repo.git(&["diff", "HEAD", BRANCH])).has("pxc-b/db/shop/${SITE}");
 }
 
-#[test_with::path(../shared/data/deployers)]
 #[test]
 fn an_unused_component_is_no_root() {
-    let repo = case("unused-component");
+    let repo = TestRepo::with_files(deployers::unused_component());
     let selected = format!("{PROPOSE} --cluster components/mysql:shop");
     for command in [PROPOSE, CHECK, &selected] {
         run(&repo, command, REFUSED)
@@ -207,10 +168,9 @@ fn an_unused_component_is_no_root() {
     run(&repo, PROPOSE, REFUSED).lacks("components/mysql");
 }
 
-#[test_with::path(../shared/data/deployers)]
 #[test]
 fn a_vendored_chart_fails_over_with_the_suggested_entry() {
-    let repo = case("vendored-chart");
+    let repo = TestRepo::with_files(deployers::vendored_chart());
     configure(&repo, &run(&repo, PROPOSE, REFUSED).entry("helmValues"));
     run(&repo, PROPOSE, 0)
         .has("db/shop-pxc-db")

@@ -1,7 +1,6 @@
 //! `diagnose` reads the tables and descriptions that people paste.
 
 use super::jobs::diagnose_text;
-use crate::support::data;
 use crate::support::repo::TestRepo;
 
 /// Clusters of the same name. Only that in `shop` has a failure that no success follows.
@@ -100,27 +99,35 @@ fn the_state_of_a_restore_selects_the_log_to_fetch() {
     }
 }
 
-#[test_with::path(../shared/data/pasted)]
 #[test]
-fn the_shared_cases_cite_one_line() {
+fn each_kind_of_output_gets_advice_that_cites_one_line() {
+    let backups = "\
+NAME   CLUSTER   STORAGE   DESTINATION   STATUS      COMPLETED   AGE
+mon    db        minio     s3://s/mon    Succeeded   3d2h        3d2h
+tue    db        minio     s3://s/tue    Failed                  2d2h
+wed    db                                                        26h
+thu    db                                                        2h
+";
+    let pods = "\
+NAME           READY   STATUS             RESTARTS   AGE
+db-pxc-0       1/1     Running            0          9d
+xb-mon-aaaaa   0/1     Completed          0          26h
+xb-tue-bbbbb   0/1     ImagePullBackOff   0          2h
+";
+    let restore = r#"Name:  undo
+Kind:  PerconaXtraDBClusterRestore
+Status:
+  Comments:  get backup mon: PerconaXtraDBClusterBackup.pxc.percona.com "mon" not found
+  State:     Failed
+"#;
+
     let repo = TestRepo::empty();
-    for (file, job, line, advice) in [
-        (
-            "get-backups.txt",
-            "backup",
-            3,
-            "2 later Backups never started",
-        ),
-        ("get-pods.txt", "backup", 7, "image cannot be pulled"),
-        (
-            "describe-restore.txt",
-            "restore",
-            9,
-            "restore from `backupSource`",
-        ),
+    for (text, job, line, advice) in [
+        (backups, "backup", 3, "2 later Backups never started"),
+        (pods, "backup", 4, "image cannot be pulled"),
+        (restore, "restore", 4, "restore from `backupSource`"),
     ] {
-        let text = std::fs::read_to_string(data::folder("pasted").join(file)).unwrap();
-        let report = diagnose_text(&repo, &text, &[]);
+        let report = diagnose_text(&repo, text, &[]);
 
         assert_eq!(report["job"], job);
         assert_eq!(

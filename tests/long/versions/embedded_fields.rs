@@ -9,9 +9,7 @@ use leeward::model::object::Object;
 use leeward::preview::schema::{KindSchema, SchemaNode};
 use serde_json::{Value, json};
 
-use crate::support::data::operator_files;
-use crate::versions::samples::SAMPLES;
-use crate::versions::tables::read_crds;
+use crate::versions::samples::{VERSIONS, upstream_crds, upstream_samples};
 
 /// Reads the operator's custom resources from `folder` and its subfolder `backup`.
 fn read_custom_resources(folder: &Path) -> Vec<Object> {
@@ -100,8 +98,8 @@ fn collect_parsed_defaults(path: &str, node: &SchemaNode, defaults: &mut BTreeMa
 #[test_with::path(../shared/data/pxc-operator)]
 #[test]
 fn the_embedded_schemas_know_keep_and_compare_every_field_of_the_samples() {
-    for (version, _) in SAMPLES {
-        let objects = read_custom_resources(&operator_files().join(version).join("deploy"));
+    for version in VERSIONS {
+        let objects = read_custom_resources(&upstream_samples(version));
         for Object { id, value } in &objects {
             let schema = KindSchema::embedded(id, Some(version))
                 .unwrap_or_else(|| panic!("no {id} of {version}"));
@@ -139,9 +137,9 @@ fn the_embedded_schemas_know_keep_and_compare_every_field_of_the_samples() {
 #[test_with::path(../shared/data/pxc-operator)]
 #[test]
 fn parsed_schemas_have_exactly_the_defaults_of_the_crds() {
-    for (version, file) in SAMPLES {
-        for crd in read_crds(&operator_files().join(file)) {
-            let schema = KindSchema::from_crd(&crd, "v1").unwrap();
+    for version in VERSIONS {
+        for crd in upstream_crds(version) {
+            let schema = KindSchema::from_crd(crd, "v1").unwrap();
             let versions = crd["spec"]["versions"].as_array().unwrap();
             let v1 = versions.iter().find(|entry| entry["name"] == "v1").unwrap();
 

@@ -5,11 +5,12 @@
 
 use serde_json::json;
 
+use crate::run_without_suggestion_check;
 use crate::support::repo::TestRepo;
 use crate::versions::built_root::BuiltRoot;
 use crate::versions::matrix::{assert_refused, finding_ids};
 use crate::versions::repository::{ArchiveKind, RepoSpec};
-use crate::versions::samples::{ClusterCrd, SAMPLES};
+use crate::versions::samples::{ClusterCrd, VERSIONS};
 use crate::versions::validator::validate;
 
 const PROTECT: [&str; 7] = [
@@ -31,9 +32,10 @@ const RESUME: [&str; 7] = [
     "backup-1",
 ];
 
-/// Returns the JSON report of `propose`, and the build after the merge.
+/// Returns the JSON report of `propose`, and the build after the merge. The scenarios of the matrix
+/// check the commands that it suggests.
 fn propose_and_merge(repo: &TestRepo, args: &[&str], stage: &str) -> (String, BuiltRoot) {
-    let run = repo.leeward(args);
+    let run = run_without_suggestion_check(&mut repo.leeward_command(args));
     assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{}", run.stdout);
     repo.git(&[
         "merge",
@@ -47,12 +49,11 @@ fn propose_and_merge(repo: &TestRepo, args: &[&str], stage: &str) -> (String, Bu
     (run.stdout, BuiltRoot::from_main(repo))
 }
 
-#[test_with::path(../shared/data/pxc-operator)]
-#[test_with::executable(kustomize || kubectl)]
 #[test]
+#[ignore = "group versions"]
 fn new_storages_copy_the_existing_one_except_for_the_path() {
-    for (sample, _) in SAMPLES {
-        let crd = ClusterCrd::load(sample);
+    for sample in VERSIONS {
+        let crd = ClusterCrd::embedded(sample);
         let repo = RepoSpec {
             archive: ArchiveKind::Amazon,
             ..RepoSpec::new(sample)
@@ -87,13 +88,12 @@ fn new_storages_copy_the_existing_one_except_for_the_path() {
 }
 
 /// With an IAM role, the storage has no Secret, but the binlog collector needs one.
-#[test_with::path(../shared/data/pxc-operator)]
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn moves_backups_but_not_binlogs_to_a_storage_that_takes_keys_from_a_role() {
     let repo = RepoSpec {
         archive: ArchiveKind::Role,
-        ..RepoSpec::new("1.20.0-dev")
+        ..RepoSpec::new("1.20.0")
     }
     .create();
 

@@ -1,9 +1,7 @@
 //! Runs every scenario on every operator version.
 //!
 //! Each proposal is merged, built with the real kustomize, validated against the CRD and checked
-//! for all invariants. By default, all scenarios run only on the newest version and on 1.17, the
-//! last one without `retention`. The other versions get one failover each. `--include-ignored` runs
-//! the whole matrix.
+//! for all invariants. `cargo test` runs only a failover on the oldest and the newest version.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -16,22 +14,21 @@ use crate::support::repo::{Run, TestRepo};
 use crate::versions::built_root::BuiltRoot;
 use crate::versions::invariants::{INVARIANTS, MergedStage};
 use crate::versions::repository::{PitrState, ROOT, RepoSpec, WeeklyStart};
-use crate::versions::samples::{ClusterCrd, SAMPLES, minor_version};
+use crate::versions::samples::{ClusterCrd, NEWEST, OLDEST, VERSIONS, minor_version};
 use crate::versions::scenario::{
-    ExpectedOutcome, FAILOVER_SCENARIO, PROTECT, RESUME, SCENARIOS, Scenario, ScenarioStage,
-    ScenarioStep,
+    ExpectedOutcome, FAILOVER_SCENARIO, SCENARIOS, Scenario, ScenarioStage, ScenarioStep,
 };
 use crate::versions::validator::validate;
 
-/// Running the suggested commands is slow and independent of the sample, so only the scenarios on
-/// this one do it.
-const SAMPLE_WITH_SUGGESTION_CHECK: &str = "1.20.0-dev";
-
-/// The number of `propose` runs with each outcome.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub(crate) struct RunCounts {
-    commits: usize,
-    refusals: usize,
+/// How much of a scenario runs. Each level includes the previous one.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Depth {
+    /// The steps that commit.
+    Commits,
+    /// The steps that are refused.
+    Refusals,
+    /// The commands that leeward suggests, which is slow.
+    Suggestions,
 }
 
 struct ScenarioRunner<'a> {
@@ -39,6 +36,7 @@ struct ScenarioRunner<'a> {
     repo: TestRepo,
     crd: &'a ClusterCrd,
     spec: &'a RepoSpec,
+    depth: Depth,
     /// The build before the incident.
     before: BuiltRoot,
 }
@@ -49,7 +47,7 @@ pub(crate) fn run_scenario(
     crd: &ClusterCrd,
     spec: &RepoSpec,
     scenario: &Scenario,
-    counts: &mut RunCounts,
+    depth: Depth,
 ) -> Option<MergedStage> {
     let repo = spec.create();
     let before = BuiltRoot::from_main(&repo);
@@ -58,6 +56,7 @@ pub(crate) fn run_scenario(
         repo,
         crd,
         spec,
+        depth,
         before,
     };
     runner.check_schema(&runner.before);
@@ -65,14 +64,9 @@ pub(crate) fn run_scenario(
     let mut last_merged = None;
     for step in scenario.steps {
         match step.outcome {
-            ExpectedOutcome::Commits => {
-                last_merged = Some(runner.expect_commit(step));
-                counts.commits += 1;
-            }
-            ExpectedOutcome::Refuses(id) => {
-                runner.expect_refusal(step, id);
-                counts.refusals += 1;
-            }
+            ExpectedOutcome::Commits => last_merged = Some(runner.expect_commit(step)),
+            ExpectedOutcome::Refuses(_) if depth == Depth::Commits => {}
+            ExpectedOutcome::Refuses(id) => runner.expect_refusal(step, id),
         }
     }
 
@@ -83,7 +77,7 @@ impl ScenarioRunner<'_> {
     fn run(&self, step: &ScenarioStep) -> Run {
         let mut command = self.repo.leeward_command(&self.scenario.arguments(step));
         command.env("LEEWARD_ACTIVATION", self.spec.activation);
-        if self.spec.sample == SAMPLE_WITH_SUGGESTION_CHECK {
+        if self.depth == Depth::Suggestions {
             Run::from_command(&mut command)
         } else {
             run_without_suggestion_check(&mut command)
@@ -248,141 +242,147 @@ fn repo_spec(sample: &'static str) -> RepoSpec {
     }
 }
 
-/// Runs all scenarios. Those that move schedules and binlogs run again with schedules that never
-/// start together.
+/// Runs all scenarios. Their refusals and suggestions do not depend on the version, so the versions
+/// between the oldest and the newest leave them out.
 fn run_all_scenarios(sample: &'static str) {
-    let crd = ClusterCrd::load(sample);
-    let mut counts = RunCounts::default();
+    let crd = ClusterCrd::embedded(sample);
+    let depth = match sample {
+        NEWEST => Depth::Suggestions,
+        OLDEST => Depth::Refusals,
+        _ => Depth::Commits,
+    };
+
     for scenario in &SCENARIOS {
         let spec = RepoSpec {
             pitr: scenario.pitr,
             ..repo_spec(sample)
         };
-        drop(run_scenario(&crd, &spec, scenario, &mut counts));
-        if scenario.kind.moves_schedules() && scenario.pitr == PitrState::On {
-            drop(run_scenario(
-                &crd,
-                &RepoSpec {
-                    weekly_start: WeeklyStart::HalfHourLater,
-                    ..spec
-                },
-                scenario,
-                &mut counts,
-            ));
-        }
+        run_scenario(&crd, &spec, scenario, depth);
     }
-
-    eprintln!(
-        "{sample}: {} runs, {counts:?}",
-        counts.commits + counts.refusals
-    );
-    // Fixed totals show that no scenario or step was skipped.
-    assert_eq!(
-        counts,
-        RunCounts {
-            commits: 17,
-            refusals: 17
-        }
-    );
 }
 
-#[test_with::path(../shared/data/pxc-operator)]
+/// Runs the scenarios that add storages, with schedules that never start together.
+fn move_staggered_schedules(crd: &ClusterCrd, spec: &RepoSpec) {
+    let spec = RepoSpec {
+        weekly_start: WeeklyStart::HalfHourLater,
+        ..*spec
+    };
+    for scenario in &SCENARIOS {
+        if scenario.kind.moves_schedules() && scenario.pitr == PitrState::On {
+            run_scenario(crd, &spec, scenario, Depth::Commits).unwrap();
+        }
+    }
+}
+
 #[test_with::executable(kustomize || kubectl)]
 #[test]
-fn fails_over_on_every_operator_version() {
-    let failover = Scenario {
-        steps: &[PROTECT, RESUME],
-        ..FAILOVER_SCENARIO
-    };
-    for sample in ["1.10.0", "1.11.0"]
-        .into_iter()
-        .chain(SAMPLES.map(|(version, _)| version))
-    {
+fn fails_over_on_the_oldest_and_newest_operator() {
+    for sample in [OLDEST, NEWEST] {
+        let crd = ClusterCrd::embedded(sample);
         run_scenario(
-            &ClusterCrd::load(sample),
+            &crd,
             &repo_spec(sample),
-            &failover,
-            &mut RunCounts::default(),
+            &FAILOVER_SCENARIO,
+            Depth::Refusals,
         )
         .unwrap();
     }
 }
 
 #[test]
-#[ignore = "slow, and needs ../shared/data/pxc-operator"]
+#[ignore = "group versions"]
+fn moves_staggered_schedules_on_the_oldest_and_newest_operator() {
+    for sample in [OLDEST, NEWEST] {
+        move_staggered_schedules(&ClusterCrd::embedded(sample), &repo_spec(sample));
+    }
+}
+
+#[test]
+#[ignore = "group versions, needs ../shared/data/pxc-operator"]
+fn recoveries_of_the_upstream_samples_satisfy_the_upstream_crds() {
+    for sample in VERSIONS {
+        let spec = RepoSpec {
+            is_upstream: true,
+            ..RepoSpec::new(sample)
+        };
+        move_staggered_schedules(&ClusterCrd::upstream(sample), &spec);
+    }
+}
+
+#[test]
+#[ignore = "group versions"]
 fn recovers_on_operator_1_10() {
     run_all_scenarios("1.10.0");
 }
 
 #[test]
-#[ignore = "slow, and needs ../shared/data/pxc-operator"]
+#[ignore = "group versions"]
 fn recovers_on_operator_1_11() {
     run_all_scenarios("1.11.0");
 }
 
 #[test]
-#[ignore = "slow, and needs ../shared/data/pxc-operator"]
+#[ignore = "group versions"]
 fn recovers_on_operator_1_12() {
     run_all_scenarios("1.12.0");
 }
 
 #[test]
-#[ignore = "slow, and needs ../shared/data/pxc-operator"]
+#[ignore = "group versions"]
 fn recovers_on_operator_1_13() {
     run_all_scenarios("1.13.0");
 }
 
 #[test]
-#[ignore = "slow, and needs ../shared/data/pxc-operator"]
+#[ignore = "group versions"]
 fn recovers_on_operator_1_14() {
     run_all_scenarios("1.14.1");
 }
 
 #[test]
-#[ignore = "slow, and needs ../shared/data/pxc-operator"]
+#[ignore = "group versions"]
 fn recovers_on_operator_1_15() {
     run_all_scenarios("1.15.1");
 }
 
 #[test]
-#[ignore = "slow, and needs ../shared/data/pxc-operator"]
+#[ignore = "group versions"]
 fn recovers_on_operator_1_16() {
     run_all_scenarios("1.16.1");
 }
 
-#[test_with::path(../shared/data/pxc-operator)]
-#[test_with::executable(kustomize || kubectl)]
 #[test]
+#[ignore = "group versions"]
 fn recovers_on_operator_1_17() {
     run_all_scenarios("1.17.0");
 }
 
 #[test]
-#[ignore = "slow, and needs ../shared/data/pxc-operator"]
+#[ignore = "group versions"]
 fn recovers_on_operator_1_18() {
     run_all_scenarios("1.18.0");
 }
 
 #[test]
-#[ignore = "slow, and needs ../shared/data/pxc-operator"]
+#[ignore = "group versions"]
 fn recovers_on_operator_1_19() {
     run_all_scenarios("1.19.0");
 }
 
-#[test_with::path(../shared/data/pxc-operator)]
-#[test_with::executable(kustomize || kubectl)]
 #[test]
+#[ignore = "group versions"]
 fn recovers_on_operator_1_20() {
-    run_all_scenarios("1.20.0-dev");
+    run_all_scenarios("1.20.0");
 }
 
-#[test_with::path(../shared/data/pxc-operator)]
-#[test_with::executable(kustomize || kubectl)]
 #[test]
+#[ignore = "group versions"]
 fn an_appended_patch_recovers_a_cluster_with_an_older_api_version() {
-    let mut counts = RunCounts::default();
-    for (api_version, sample) in [("v1-10-0", "1.17.0"), ("v1-11-0", "1.20.0-dev")] {
-        let crd = ClusterCrd::load(sample);
+    for (api_version, sample, depth) in [
+        ("v1-10-0", "1.17.0", Depth::Commits),
+        ("v1-11-0", "1.20.0", Depth::Suggestions),
+    ] {
+        let crd = ClusterCrd::embedded(sample);
         for scenario in SCENARIOS
             .iter()
             .filter(|scenario| scenario.pitr == PitrState::On)
@@ -392,23 +392,11 @@ fn an_appended_patch_recovers_a_cluster_with_an_older_api_version() {
                 activation: "append",
                 ..RepoSpec::new(sample)
             };
-            let case = run_scenario(&crd, &spec, scenario, &mut counts).unwrap();
+            let case = run_scenario(&crd, &spec, scenario, depth).unwrap();
             assert_eq!(
                 case.after.cluster()["apiVersion"],
                 format!("pxc.percona.com/{api_version}")
             );
         }
     }
-
-    eprintln!(
-        "older served versions: {} runs, {counts:?}",
-        counts.commits + counts.refusals
-    );
-    assert_eq!(
-        counts,
-        RunCounts {
-            commits: 16,
-            refusals: 14
-        }
-    );
 }

@@ -5,8 +5,8 @@
 //! writes to `archive`.
 
 use crate::support::repo::TestRepo;
-use crate::versions::samples::{ClusterCrd, minor_version, read_sample};
-use crate::versions::templates::{BACKUP, CONFIG, CREDENTIALS, FLEET, KUSTOMIZATION};
+use crate::versions::samples::{ClusterCrd, minor_version, upstream_cluster};
+use crate::versions::templates::{BACKUP, CLUSTER, CONFIG, CREDENTIALS, FLEET, KUSTOMIZATION};
 
 /// The folder that is deployed.
 pub(crate) const ROOT: &str = "clusters/prod/pxc";
@@ -59,6 +59,8 @@ pub(crate) enum CrVersion {
 pub(crate) struct RepoSpec {
     /// The operator version whose sample cluster is the base.
     pub(crate) sample: &'static str,
+    /// Whether the base is the operator's own sample from the optional test data, or [`CLUSTER`].
+    pub(crate) is_upstream: bool,
     /// The part of the cluster's `apiVersion` after the group.
     pub(crate) api_version: &'static str,
     pub(crate) cr_version: CrVersion,
@@ -79,6 +81,7 @@ impl RepoSpec {
     pub(crate) fn new(sample: &'static str) -> Self {
         Self {
             sample,
+            is_upstream: false,
             api_version: "v1",
             cr_version: CrVersion::Sample,
             operator: None,
@@ -98,8 +101,13 @@ impl RepoSpec {
 
     pub(crate) fn create(&self) -> TestRepo {
         let repo = TestRepo::empty();
-        let crd = ClusterCrd::load(self.sample);
-        let sample = crd.prune(&read_sample(self.sample)).replace(
+        let crd = ClusterCrd::embedded(self.sample);
+        let sample = if self.is_upstream {
+            upstream_cluster(self.sample)
+        } else {
+            CLUSTER.replace("VERSION", self.sample)
+        };
+        let sample = sample.replace(
             "pxc.percona.com/v1\n",
             &format!("pxc.percona.com/{}\n", self.api_version),
         );

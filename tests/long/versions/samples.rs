@@ -1,30 +1,23 @@
-//! Loads the sample cluster (`deploy/cr.yaml`) and the CRD of each operator version from the test
-//! data.
+//! The sample cluster and the schema of each operator version.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex};
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex, OnceLock};
 
 use serde_json::Value;
 
 use crate::support::data::operator_files;
+use crate::versions::tables::table_path;
 use crate::versions::validator::validate;
 
-/// Each version that has a sample cluster, and the path of its CRDs.
-pub(crate) const SAMPLES: [(&str, &str); 9] = [
-    ("1.12.0", "1.12.0/deploy/crd.yaml"),
-    ("1.13.0", "1.13.0/deploy/crd.yaml"),
-    ("1.14.1", "1.14.1/deploy/crd.yaml"),
-    ("1.15.1", "1.15.1/deploy/crd.yaml"),
-    ("1.16.1", "1.16.1/deploy/crd.yaml"),
-    ("1.17.0", "1.17.0/deploy/crd.yaml"),
-    ("1.18.0", "1.18.0/deploy/crd.yaml"),
-    ("1.19.0", "1.19.0/deploy/crd.yaml"),
-    // The CRD next to this sample lacks fields of the 1.20.0 release. The Helm chart has the
-    // released CRD.
-    ("1.20.0-dev", "1.20.0/charts/pxc-operator/crds/crd.yaml"),
+/// The versions whose CRDs have a schema.
+pub(crate) const VERSIONS: [&str; 9] = [
+    "1.12.0", "1.13.0", "1.14.1", "1.15.1", "1.16.1", "1.17.0", "1.18.0", "1.19.0", "1.20.0",
 ];
+pub(crate) const OLDEST: &str = "1.10.0";
+pub(crate) const NEWEST: &str = VERSIONS[VERSIONS.len() - 1];
 
-/// The CRDs of 1.10 and 1.11 have no schema. The tests use the files of this version for them.
+/// The CRDs of 1.10 and 1.11 have no schema. The tests use the schema of this version for them.
 const OLDEST_WITH_SCHEMA: &str = "1.12.0";
 
 /// Returns the backup fields of [`OLDEST_WITH_SCHEMA`] that an older version lacks, or `None` for a
@@ -37,53 +30,96 @@ fn missing_fields(version: &str) -> Option<&'static [&'static str]> {
     }
 }
 
-pub(crate) fn read_sample(version: &str) -> String {
-    let predates_schemas = missing_fields(version).is_some();
-    if predates_schemas {
-        return read_sample(OLDEST_WITH_SCHEMA).replace(
-            &format!("crVersion: {OLDEST_WITH_SCHEMA}"),
-            &format!("crVersion: {version}"),
-        );
+/// Returns the folder of the optional test data that has the sample manifests of a version.
+pub(crate) fn upstream_samples(version: &str) -> PathBuf {
+    // The samples of 1.20.0 are from a commit before the release.
+    let folder = version.replace("1.20.0", "1.20.0-dev");
+    operator_files().join(folder).join("deploy")
+}
+
+pub(crate) fn upstream_cluster(version: &str) -> String {
+    std::fs::read_to_string(upstream_samples(version).join("cr.yaml")).unwrap()
+}
+
+/// Returns the path of a version's CRDs, relative to [`operator_files`].
+pub(crate) fn upstream_crd_path(version: &str) -> String {
+    match version {
+        "1.20.0" => format!("{version}/charts/pxc-operator/crds/crd.yaml"),
+        _ => format!("{version}/deploy/crd.yaml"),
     }
-    std::fs::read_to_string(operator_files().join(version).join("deploy/cr.yaml")).unwrap()
+}
+
+/// Returns the CRDs of a version. They are cached, because the file is slow to parse.
+pub(crate) fn upstream_crds(version: &str) -> &'static [Value] {
+    static CACHE: [OnceLock<Vec<Value>>; VERSIONS.len()] =
+        [const { OnceLock::new() }; VERSIONS.len()];
+
+    let index = VERSIONS.iter().position(|known| *known == version).unwrap();
+    CACHE[index].get_or_init(|| {
+        let path = operator_files().join(upstream_crd_path(version));
+        let text = std::fs::read_to_string(path).unwrap();
+        text.split("\n---\n")
+            .map(|document| serde_yaml::from_str::<Value>(document).unwrap())
+            .filter(|document| document["kind"] == "CustomResourceDefinition")
+            .collect()
+    })
 }
 
 pub(crate) fn minor_version(version: &str) -> u32 {
     version.split('.').nth(1).unwrap().parse().unwrap()
 }
 
-/// The `PerconaXtraDBCluster` CRD of one operator version.
-pub(crate) struct ClusterCrd(Value);
+/// The schemas of `PerconaXtraDBCluster` in one operator version, by served API version.
+pub(crate) struct ClusterCrd(BTreeMap<String, Value>);
 
 impl ClusterCrd {
-    /// Returns the CRD of a version. The result is cached, because the file is large and slow to
-    /// parse.
-    pub(crate) fn load(version: &'static str) -> Arc<Self> {
+    /// Returns the schemas in leeward's table. They have the fields and types of the upstream CRD,
+    /// but no constraints such as `required` and `enum`.
+    pub(crate) fn embedded(version: &'static str) -> Arc<Self> {
         static CACHE: Mutex<BTreeMap<&str, Arc<ClusterCrd>>> = Mutex::new(BTreeMap::new());
-        if let Some(crd) = CACHE.lock().unwrap().get(version) {
-            return Arc::clone(crd);
-        }
 
-        let crd = Arc::new(Self::parse(version));
-        CACHE.lock().unwrap().insert(version, Arc::clone(&crd));
-        crd
+        let mut cache = CACHE.lock().unwrap();
+        let crd = cache
+            .entry(version)
+            .or_insert_with(|| Arc::new(Self::read_table(version)));
+        Arc::clone(crd)
     }
 
-    fn parse(version: &str) -> Self {
+    fn read_table(version: &str) -> Self {
         if let Some(fields) = missing_fields(version) {
-            let mut crd = Self::load(OLDEST_WITH_SCHEMA).0.clone();
+            let mut crd = Self::read_table(OLDEST_WITH_SCHEMA);
             for field in fields {
-                remove_property(&mut crd, field);
+                remove_property(crd.0.get_mut("v1").unwrap(), field);
             }
-            return Self(crd);
+            return crd;
         }
 
-        let (_, path) = SAMPLES.iter().find(|(name, _)| *name == version).unwrap();
-        let text = std::fs::read_to_string(operator_files().join(path)).unwrap();
-        let document = text
-            .split("\n---\n")
-            .find(|document| document.contains("\n    kind: PerconaXtraDBCluster\n"));
-        Self(serde_yaml::from_str(document.unwrap()).unwrap())
+        let bytes = std::fs::read(table_path(&format!("pxc-{version}.json"))).unwrap();
+        let table: Value = serde_json::from_slice(&bytes).unwrap();
+        let mut schemas = BTreeMap::new();
+        for (name, schema) in table["components"]["schemas"].as_object().unwrap() {
+            if let Some(api_version) = name.strip_prefix("PerconaXtraDBCluster.") {
+                schemas.insert(api_version.to_owned(), resolve_references(schema, &table));
+            }
+        }
+        Self(schemas)
+    }
+
+    /// Returns the complete schemas from the optional test data.
+    pub(crate) fn upstream(version: &str) -> Self {
+        let crd = upstream_crds(version)
+            .iter()
+            .find(|crd| crd["spec"]["names"]["kind"] == "PerconaXtraDBCluster")
+            .unwrap();
+
+        let mut schemas = BTreeMap::new();
+        for entry in crd["spec"]["versions"].as_array().unwrap() {
+            if entry["served"] == true {
+                let api_version = entry["name"].as_str().unwrap().to_owned();
+                schemas.insert(api_version, entry["schema"]["openAPIV3Schema"].clone());
+            }
+        }
+        Self(schemas)
     }
 
     /// Returns a manifest without the fields that an API server with this CRD would drop.
@@ -110,11 +146,23 @@ impl ClusterCrd {
 
     /// Returns the schema of an API version such as `v1`.
     pub(crate) fn schema(&self, api_version: &str) -> &Value {
-        let versions = self.0["spec"]["versions"].as_array().unwrap();
-        let version = versions
+        &self.0[api_version]
+    }
+}
+
+/// Returns a schema in which each `$ref` is replaced with its definition in `table`.
+fn resolve_references(schema: &Value, table: &Value) -> Value {
+    if let Some(reference) = schema["$ref"].as_str() {
+        let definition = table.pointer(reference.trim_start_matches('#')).unwrap();
+        return resolve_references(definition, table);
+    }
+
+    match schema {
+        Value::Object(fields) => fields
             .iter()
-            .find(|version| version["name"] == api_version && version["served"] == true);
-        version.unwrap().pointer("/schema/openAPIV3Schema").unwrap()
+            .map(|(name, field)| (name.clone(), resolve_references(field, table)))
+            .collect(),
+        _ => schema.clone(),
     }
 }
 

@@ -72,11 +72,10 @@ fn schedule_names(built: &BuiltRoot) -> Vec<&str> {
         .collect()
 }
 
-#[test_with::path(../shared/data/pxc-operator)]
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn takes_over_paused_binlogs_whose_new_storage_fails_too() {
-    let repo = RepoSpec::new("1.20.0-dev").create();
+    let repo = RepoSpec::new("1.20.0").create();
     let first = move_args("one", "minio-a", "minio-b");
 
     let (_, built) = propose_and_merge(&repo, &first);
@@ -107,7 +106,6 @@ fn takes_over_paused_binlogs_whose_new_storage_fails_too() {
     assert_eq!(pitr_settings(&built), Pitr::On("archive-binlogs"));
 }
 
-#[test_with::path(../shared/data/pxc-operator)]
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn takes_binlogs_along_from_a_buffer_to_s3() {
@@ -128,7 +126,6 @@ fn takes_binlogs_along_from_a_buffer_to_s3() {
     assert_eq!(pitr_settings(&built), Pitr::On("minio-b-binlogs"));
 }
 
-#[test_with::path(../shared/data/pxc-operator)]
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn leaves_paused_binlogs_on_a_healthy_storage_to_the_first_incident() {
@@ -147,13 +144,12 @@ fn leaves_paused_binlogs_on_a_healthy_storage_to_the_first_incident() {
     assert_eq!(pitr_settings(&built), Pitr::On("minio-b-binlogs"));
 }
 
-#[test_with::path(../shared/data/pxc-operator)]
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn leaves_binlogs_off_that_were_off_before() {
     let repo = RepoSpec {
         pitr: PitrState::Off,
-        ..RepoSpec::new("1.20.0-dev")
+        ..RepoSpec::new("1.20.0")
     }
     .create();
     propose_and_merge(&repo, &move_args("one", "minio-a", "minio-b"));

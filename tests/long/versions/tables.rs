@@ -13,7 +13,7 @@ use serde_json::{Map, Value, json};
 use crate::support::data::operator_files;
 use crate::support::repo::{Run, env_var};
 use crate::support::schema_diff::first_schema_difference;
-use crate::versions::samples::SAMPLES;
+use crate::versions::samples::{VERSIONS, upstream_crd_path, upstream_crds};
 
 /// The Go module that contains the OpenAPI documents.
 const KUBERNETES_MODULE: &str = "k8s.io/kubernetes@v1.34.4";
@@ -67,20 +67,10 @@ fn kind_id(group: &str, version: &str, kind: &str) -> ObjectId {
     }
 }
 
-pub(crate) fn read_crds(file: &Path) -> Vec<Value> {
-    let text = std::fs::read_to_string(file).unwrap();
-    let documents = text
-        .split("\n---\n")
-        .map(|document| serde_yaml::from_str::<Value>(document).unwrap());
-    documents
-        .filter(|document| document["kind"] == "CustomResourceDefinition")
-        .collect()
-}
-
-/// Returns each kind and served API version in a file, together with its CRD.
-fn read_served_kinds(file: &Path) -> Vec<(ObjectId, Value)> {
+/// Returns each kind and served API version of an operator version, together with its CRD.
+fn read_served_kinds(operator: &str) -> Vec<(ObjectId, &'static Value)> {
     let mut served_kinds = Vec::new();
-    for crd in read_crds(file) {
+    for crd in upstream_crds(operator) {
         let text = |pointer: &str| crd.pointer(pointer).unwrap().as_str().unwrap();
         let served = crd["spec"]["versions"]
             .as_array()
@@ -91,7 +81,7 @@ fn read_served_kinds(file: &Path) -> Vec<(ObjectId, Value)> {
         for version in served.map(|version| version["name"].as_str().unwrap()) {
             served_kinds.push((
                 kind_id(text("/spec/group"), version, text("/spec/names/kind")),
-                crd.clone(),
+                crd,
             ));
         }
     }
@@ -100,9 +90,9 @@ fn read_served_kinds(file: &Path) -> Vec<(ObjectId, Value)> {
 }
 
 /// Returns the definitions for the table of one operator version.
-fn operator_definitions(served: &[(ObjectId, Value)]) -> Map<String, Value> {
+fn operator_definitions(served: &[(ObjectId, &Value)]) -> Map<String, Value> {
     // Returns the definition name, `KIND.VERSION`, and the top-level schema of one served kind.
-    let root = |(id, crd): &(ObjectId, Value)| {
+    let root = |(id, crd): &(ObjectId, &Value)| {
         let versions = crd["spec"]["versions"].as_array().unwrap();
         let version = versions
             .iter()
@@ -169,7 +159,7 @@ fn read_built_in_kinds(folder: &Path) -> (Vec<(ObjectId, KindSchema)>, Map<Strin
     (schemas, written)
 }
 
-fn table_path(name: &str) -> PathBuf {
+pub(crate) fn table_path(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR"))
         .join("crates/core/src/preview/schema/tables")
         .join(name)
@@ -211,14 +201,13 @@ fn assert_embedded_schemas(schemas: &[(ObjectId, KindSchema)], operator: Option<
     }
 }
 
-#[test_with::path(../shared/data/pxc-operator)]
 #[test]
+#[ignore = "group versions, needs ../shared/data/pxc-operator"]
 fn the_operator_tables_match_the_crds() {
     let folder = operator_files();
-    for (version, file) in SAMPLES {
-        let version = version.trim_end_matches("-dev");
-        let served = read_served_kinds(&folder.join(file));
-        let source = [write::fingerprint(&folder, file)];
+    for version in VERSIONS {
+        let served = read_served_kinds(version);
+        let source = [write::fingerprint(&folder, &upstream_crd_path(version))];
         let text = write::render_table(
             &format!("operator {version}"),
             &source,
@@ -228,13 +217,13 @@ fn the_operator_tables_match_the_crds() {
         assert_table_file(&format!("pxc-{version}.json"), &text);
         let schemas = served
             .into_iter()
-            .map(|(id, crd)| (id.clone(), KindSchema::from_crd(&crd, &id.version).unwrap()));
+            .map(|(id, crd)| (id.clone(), KindSchema::from_crd(crd, &id.version).unwrap()));
         assert_embedded_schemas(&schemas.collect::<Vec<_>>(), Some(version));
     }
 }
 
 #[test]
-#[ignore = "downloads the Kubernetes sources with Go"]
+#[ignore = "group versions, needs Go"]
 fn the_kubernetes_table_matches_the_openapi_documents() {
     let folder = download_openapi_documents();
     let (schemas, definitions) = read_built_in_kinds(&folder);

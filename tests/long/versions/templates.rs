@@ -11,7 +11,7 @@ resources:
 - ../../../fleet/pxc
 ";
 
-/// The kustomization between the root and the operator's sample cluster.
+/// The kustomization between the root and the cluster's manifest.
 pub(crate) const FLEET: &str = "\
 resources:
 - ../../base/pxc
@@ -20,6 +20,28 @@ patches:
 - path: backup.yaml
   target:
     kind: PerconaXtraDBCluster
+";
+
+/// A small cluster. No schedule uses its storages, so every recovery has to leave them alone.
+pub(crate) const CLUSTER: &str = "\
+apiVersion: pxc.percona.com/v1
+kind: PerconaXtraDBCluster
+metadata:
+  name: cluster1
+spec:
+  crVersion: VERSION
+  pxc:
+    size: 3
+    volumeSpec: {persistentVolumeClaim: {resources: {requests: {storage: 10Gi}}}}
+  backup:
+    image: backup
+    storages:
+      unused-bucket:
+        type: s3
+        s3: {bucket: unused, region: eu-west-1, credentialsSecret: unused}
+      unused-volume:
+        type: filesystem
+        volume: {persistentVolumeClaim: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 10Gi}}}}
 ";
 
 /// The credentials of the endpoint that fails.

@@ -10,7 +10,7 @@ use serde_json::{Map, Value};
 
 /// Keywords that [`check_keyword`] skips. They are handled in [`validate_value`], do not affect
 /// validity, or are CEL rules for other parts of the spec.
-const SKIPPED_KEYWORDS: [&str; 14] = [
+const SKIPPED_KEYWORDS: [&str; 15] = [
     "properties",
     "additionalProperties",
     "items",
@@ -21,6 +21,7 @@ const SKIPPED_KEYWORDS: [&str; 14] = [
     "description",
     "default",
     "anyOf",
+    "x-kubernetes-group-version-kind",
     "x-kubernetes-list-type",
     "x-kubernetes-list-map-keys",
     "x-kubernetes-map-type",

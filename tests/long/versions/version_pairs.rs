@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use crate::support::exit_code::REFUSED;
 use crate::support::repo::Run;
 use crate::versions::built_root::BuiltRoot;
-use crate::versions::matrix::{RunCounts, assert_refused, finding_ids, run_scenario};
+use crate::versions::matrix::{Depth, assert_refused, finding_ids, run_scenario};
 use crate::versions::repository::{CrVersion, RepoSpec, RetentionField};
 use crate::versions::samples::ClusterCrd;
 use crate::versions::scenario::{
@@ -105,7 +105,7 @@ const VERSION_CASES: [VersionCase; 11] = [
         sample: "1.17.0",
         cr_version: CrVersion::Sample,
         operator: Some("1.20.0"),
-        crd_version: "1.20.0-dev",
+        crd_version: "1.20.0",
         expected_finding: NO_FINDING,
     },
     VersionCase {
@@ -116,24 +116,24 @@ const VERSION_CASES: [VersionCase; 11] = [
         expected_finding: NO_FINDING,
     },
     VersionCase {
-        sample: "1.20.0-dev",
+        sample: "1.20.0",
         cr_version: CrVersion::Sample,
         operator: Some("1.20.3"),
-        crd_version: "1.20.0-dev",
+        crd_version: "1.20.0",
         expected_finding: NO_FINDING,
     },
     VersionCase {
-        sample: "1.20.0-dev",
+        sample: "1.20.0",
         cr_version: CrVersion::Sample,
         operator: Some("1.21.0"),
-        crd_version: "1.20.0-dev",
+        crd_version: "1.20.0",
         expected_finding: TOO_NEW,
     },
     VersionCase {
-        sample: "1.20.0-dev",
+        sample: "1.20.0",
         cr_version: CrVersion::Is("1.21.0"),
         operator: None,
-        crd_version: "1.20.0-dev",
+        crd_version: "1.20.0",
         expected_finding: TOO_NEW,
     },
     VersionCase {
@@ -144,17 +144,16 @@ const VERSION_CASES: [VersionCase; 11] = [
         expected_finding: "note: `crVersion` is not set: assuming 1.19.1, the operator's version",
     },
     VersionCase {
-        sample: "1.20.0-dev",
+        sample: "1.20.0",
         cr_version: CrVersion::Unset,
         operator: None,
-        crd_version: "1.20.0-dev",
+        crd_version: "1.20.0",
         expected_finding: "warn: the operator's version is not known: the rules of 1.20.0 were used",
     },
 ];
 
-#[test_with::path(../shared/data/pxc-operator)]
-#[test_with::executable(kustomize || kubectl)]
 #[test]
+#[ignore = "group versions"]
 fn output_fits_the_operator_and_assumed_versions_are_reported() {
     for case in VERSION_CASES {
         let spec = RepoSpec {
@@ -178,14 +177,13 @@ fn output_fits_the_operator_and_assumed_versions_are_reported() {
         );
 
         let errors = validate(
-            ClusterCrd::load(case.crd_version).schema("v1"),
+            ClusterCrd::embedded(case.crd_version).schema("v1"),
             built.unwrap().cluster(),
         );
         assert!(errors.is_empty(), "{spec:?}: {errors:?}");
     }
 }
 
-#[test_with::path(../shared/data/pxc-operator)]
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn the_operator_version_decides_between_keep_and_retention() {
@@ -213,10 +211,9 @@ fn the_operator_version_decides_between_keep_and_retention() {
         json!({"keep": 7})
     );
     assert_eq!(retention_fields("1.17.0", Some("1.18.0")), retention);
-    assert_eq!(retention_fields("1.20.0-dev", None), retention);
+    assert_eq!(retention_fields("1.20.0", None), retention);
 }
 
-#[test_with::path(../shared/data/pxc-operator)]
 #[test]
 fn refuses_a_ca_that_the_operator_would_drop() {
     // Sample, configured operator, the version that the error names, and what to upgrade.
@@ -259,14 +256,13 @@ fn assert_ca_refused(run: &Run, old_version: &str, component: &str) {
     );
 }
 
-#[test_with::path(../shared/data/pxc-operator)]
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn renders_a_ca_that_both_versions_know() {
     for (sample, operator) in [
         ("1.19.0", Some("1.20.0")),
         ("1.19.0", None),
-        ("1.20.0-dev", None),
+        ("1.20.0", None),
     ] {
         let spec = RepoSpec {
             operator,
@@ -287,7 +283,6 @@ fn renders_a_ca_that_both_versions_know() {
     }
 }
 
-#[test_with::path(../shared/data/pxc-operator)]
 #[test]
 fn refuses_an_operator_whose_rules_are_not_known() {
     let version_hint = "--operator-version 1.19.0";
@@ -345,7 +340,6 @@ const NO_COLLECTOR: [ScenarioStep; 2] = [
 ];
 
 /// This happens when the operator is upgraded and `crVersion` is not (docs/operator.md 13).
-#[test_with::path(../shared/data/pxc-operator)]
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn refuses_to_resume_where_no_collector_can_start() {
@@ -358,10 +352,10 @@ fn refuses_to_resume_where_no_collector_can_start() {
         ..RepoSpec::new("1.14.1")
     };
     let case = run_scenario(
-        &ClusterCrd::load("1.18.0"),
+        &ClusterCrd::embedded("1.18.0"),
         &spec,
         &scenario,
-        &mut RunCounts::default(),
+        Depth::Refusals,
     )
     .unwrap();
 
@@ -374,10 +368,9 @@ fn refuses_to_resume_where_no_collector_can_start() {
 
 /// A buffer keeps backups on volumes. Two schedules with 9 volumes of 200 GiB each exceed the 3 TiB
 /// quota of the target `nas`.
-#[test_with::path(../shared/data/pxc-operator)]
 #[test]
 fn refuses_the_buffer_that_a_quota_cannot_hold_on_the_oldest_and_newest_version() {
-    for sample in ["1.12.0", "1.20.0-dev"] {
+    for sample in ["1.12.0", "1.20.0"] {
         let repo = RepoSpec::new(sample).create();
         let run = repo.leeward(&[
             "propose",

@@ -1,5 +1,4 @@
-//! The cases of the data set that Flux, Argo CD or Helm deploys. Each function is named after its
-//! folder, whose `NOTE.md` has the expected answer.
+//! Deploys the repositories of [`deployers`]. Each function is named after its repository.
 
 use std::time::Duration;
 
@@ -8,33 +7,34 @@ use serde_json::json;
 use super::repository::{CONTEXT, CaseRepo};
 use super::site::Site;
 use crate::support::two_sites::succeeded_backup;
+use crate::support::{deployers, helm_chart};
 use crate::testbed::gitea::FileTree;
 use crate::testbed::pxc_objects;
 
-pub(super) fn mention_counted_as_cluster(site: &Site<'_>) {
-    let case = CaseRepo::push(site, "mention-counted-as-cluster");
+pub(super) fn mention_in_terraform(site: &Site<'_>) {
+    let case = CaseRepo::push(site, deployers::mention_in_terraform());
     case.bootstrap_flux();
     case.assert_fails_over("db/shop", CaseRepo::sync_flux);
 }
 
 /// The database of the other operator is only in Git, because its chart is not available.
-pub(super) fn warning_about_other_operator(site: &Site<'_>) {
-    let case = CaseRepo::push(site, "warning-about-other-operator");
+pub(super) fn other_operator(site: &Site<'_>) {
+    let case = CaseRepo::push(site, deployers::other_operator());
     case.bootstrap_flux();
     case.assert_fails_over("db/shop", CaseRepo::sync_flux);
 }
 
-pub(super) fn site_variable_dropped(site: &Site<'_>) {
-    let case = CaseRepo::push(site, "site-variable-dropped");
+pub(super) fn site_variable(site: &Site<'_>) {
+    let case = CaseRepo::push(site, deployers::site_variable());
     case.shell("kubectl create configmap site-settings -n flux-system --from-literal SITE=east");
     case.bootstrap_flux();
 
     let storage = case.assert_fails_over("db/shop", CaseRepo::sync_flux);
-    assert_eq!(storage["bucket"], "pxc-b/data/mysql/shop/east");
+    assert_eq!(storage["bucket"], "pxc-b/db/shop/east");
 }
 
 pub(super) fn unused_component(site: &Site<'_>) {
-    let case = CaseRepo::push(site, "unused-component");
+    let case = CaseRepo::push(site, deployers::unused_component());
     case.bootstrap_flux();
 
     assert!(site.clusters().is_empty());
@@ -43,8 +43,8 @@ pub(super) fn unused_component(site: &Site<'_>) {
 
 /// Everest's operator is not available. Flux applies its objects under minimal CRDs, and the test
 /// creates the cluster with the owner reference.
-pub(super) fn everest_not_named(site: &Site<'_>) {
-    let case = CaseRepo::push(site, "everest-not-named");
+pub(super) fn everest(site: &Site<'_>) {
+    let case = CaseRepo::push(site, deployers::everest());
     case.bootstrap_flux();
 
     let owner = site
@@ -66,7 +66,7 @@ pub(super) fn everest_not_named(site: &Site<'_>) {
     });
     site.kubernetes.apply(&cluster.to_string()).unwrap();
 
-    let parts = ["Everest", "db/shop.yaml"];
+    let parts = ["Everest", "db/cr.yaml"];
     case.assert_refused(&parts);
     let report = case.leeward(&format!("check {CONTEXT}")).json();
     assert_eq!(report["clusters"].as_array().unwrap().len(), 1, "{report}");
@@ -75,8 +75,8 @@ pub(super) fn everest_not_named(site: &Site<'_>) {
     }
 }
 
-pub(super) fn storage_in_secret_values(site: &Site<'_>) {
-    let case = CaseRepo::push(site, "storage-in-secret-values");
+pub(super) fn storage_in_secret(site: &Site<'_>) {
+    let case = CaseRepo::push(site, deployers::storage_in_secret());
     let s3 = json!({"bucket": "shop", "endpointUrl": site.old_endpoint});
     let values = json!({"backup": {"storages": {"minio-a": {"s3": s3}}}});
     case.shell(&format!(
@@ -116,42 +116,45 @@ fn run_install_script(case: &CaseRepo<'_>) {
     case.shell("sh install.sh");
 }
 
-pub(super) fn script_counted_twice(site: &Site<'_>) {
-    let case = CaseRepo::push(site, "script-counted-twice");
+pub(super) fn declared_release(site: &Site<'_>) {
+    let case = CaseRepo::push(site, deployers::declared_release());
     run_install_script(&case);
     case.assert_fails_over("db/shop-pxc-db", run_install_script);
 }
 
-pub(super) fn fragment_taken_for_cluster(site: &Site<'_>) {
-    let case = CaseRepo::push(site, "fragment-taken-for-cluster");
+pub(super) fn unused_patch(site: &Site<'_>) {
+    let case = CaseRepo::push(site, deployers::unused_patch());
     run_install_script(&case);
     case.assert_fails_over("db/shop-pxc-db", run_install_script);
 
     let diff = case
         .repository
-        .git(&["diff", "main~", "main", "db/by-hand"]);
+        .git(&["diff", "main~", "main", "db/patches"]);
     assert_eq!(diff.unwrap(), "");
 }
 
 pub(super) fn vendored_chart(site: &Site<'_>) {
-    let case = CaseRepo::push(site, "vendored-chart");
+    let case = CaseRepo::push(site, deployers::vendored_chart());
     let install =
         |case: &CaseRepo<'_>| case.shell("helm upgrade --install shop ./charts/pxc-db -n db");
     install(&case);
     case.assert_refused(&["helmValues", "charts/pxc-db/values"]);
 
-    let config = "\
+    let config = format!(
+        "\
 version: 1
 helmValues:
-  - {file: charts/pxc-db/values.yaml, release: shop, namespace: db, chartVersion: 1.18.0}
-";
-    let files = FileTree::from([("leeward.yaml".to_owned(), config.to_owned())]);
+  - {{file: charts/pxc-db/values.yaml, release: shop, namespace: db, chartVersion: {}}}
+",
+        helm_chart::VERSION
+    );
+    let files = FileTree::from([("leeward.yaml".to_owned(), config)]);
     case.repository.push(&files, "Name the release").unwrap();
     case.assert_fails_over("db/shop-pxc-db", install);
 }
 
-pub(super) fn recursive_parent_in_script(site: &Site<'_>) {
-    let case = CaseRepo::push(site, "recursive-parent-in-script");
+pub(super) fn recursive_application(site: &Site<'_>) {
+    let case = CaseRepo::push(site, deployers::recursive_application());
     run_install_script(&case);
     case.follow("application root -n argocd");
     case.sync_argo();

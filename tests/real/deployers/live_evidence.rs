@@ -5,13 +5,15 @@ use serde_json::{Value, json};
 
 use super::repository::{CONTEXT, CaseRepo, has_finding};
 use super::site::Site;
+use crate::support::deployers;
 use crate::testbed::argocd::{ArgoApplyMode, ArgoSyncPolicy};
 use crate::testbed::gitea::FileTree;
 
 /// Pushes the kustomization `db` with the cluster `db/shop`, and nothing that deploys it.
 fn push_unowned_root<'a>(site: &'a Site<'a>) -> CaseRepo<'a> {
-    let omitted = ["flux/sync.yaml", "terraform/health.tf"];
-    let case = CaseRepo::push_without(site, "mention-counted-as-cluster", &omitted);
+    let mut files = deployers::flux(&deployers::manifest(), &[]);
+    files.remove("flux/sync.yaml");
+    let case = CaseRepo::push(site, files);
 
     let offline = case.run_failover("plan").success();
     assert!(has_finding(&offline, "root-unowned"), "{}", offline.json());
@@ -20,11 +22,8 @@ fn push_unowned_root<'a>(site: &'a Site<'a>) -> CaseRepo<'a> {
 
 /// Pushes `db/values.yaml`, and nothing that names its release.
 fn push_values_file<'a>(site: &'a Site<'a>) -> CaseRepo<'a> {
-    CaseRepo::push_without(
-        site,
-        "script-counted-twice",
-        &["install.sh", "leeward.yaml"],
-    )
+    let files = FileTree::from([("db/values.yaml".to_owned(), deployers::VALUES.to_owned())]);
+    CaseRepo::push(site, files)
 }
 
 pub(super) fn a_live_kustomization_proves_the_source(site: &Site<'_>) {

@@ -1,4 +1,4 @@
-//! Real Flux, Argo CD and Helm deploy the repositories of the data set `deployers`. leeward has to
+//! Real Flux, Argo CD and Helm deploy the repositories of `support::deployers`. leeward has to
 //! find the source of the live cluster, and a merged failover has to reach it.
 //!
 //! leeward lists all clusters of a site, so the scenarios run one after another on an API server of
@@ -18,10 +18,10 @@ pub(crate) fn leeward_changes_only_the_source_that_is_deployed(testbed: &Testbed
     run_scenarios(
         testbed,
         &[
-            cases::everest_not_named,
-            cases::storage_in_secret_values,
-            cases::fragment_taken_for_cluster,
-            cases::recursive_parent_in_script,
+            cases::everest,
+            cases::storage_in_secret,
+            cases::unused_patch,
+            cases::recursive_application,
             live_evidence::a_live_kustomization_proves_the_source,
             live_evidence::a_live_application_proves_the_source,
             live_evidence::a_kustomization_of_another_folder_contradicts_the_source,
@@ -36,11 +36,11 @@ pub(crate) fn the_live_cluster_agrees_with_the_answer_from_git(testbed: &Testbed
     run_scenarios(
         testbed,
         &[
-            cases::mention_counted_as_cluster,
-            cases::warning_about_other_operator,
-            cases::site_variable_dropped,
+            cases::mention_in_terraform,
+            cases::other_operator,
+            cases::site_variable,
             cases::unused_component,
-            cases::script_counted_twice,
+            cases::declared_release,
             cases::vendored_chart,
         ],
     );

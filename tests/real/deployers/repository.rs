@@ -1,11 +1,10 @@
-//! A case of the data set in a Gitea repository, with all its addresses on loopback.
+//! A case in a Gitea repository, with all its addresses on loopback.
 
 use serde_json::Value;
 
 use super::site::Site;
-use crate::support::data;
 use crate::support::exit_code::REFUSED;
-use crate::support::repo::{Run, files_below};
+use crate::support::repo::Run;
 use crate::testbed::gitea::{FileTree, GiteaRepo};
 use crate::testbed::sandbox::unique_number;
 
@@ -19,25 +18,15 @@ pub(super) struct CaseRepo<'a> {
 
 impl<'a> CaseRepo<'a> {
     /// Pushes the files of a case. Deploys nothing.
-    pub(super) fn push(site: &'a Site<'a>, case: &str) -> Self {
-        Self::push_without(site, case, &[])
-    }
-
-    pub(super) fn push_without(site: &'a Site<'a>, case: &str, omitted: &[&str]) -> Self {
+    pub(super) fn push(site: &'a Site<'a>, mut files: FileTree) -> Self {
         let name = format!("deployers-{}", unique_number());
         let repository = site.testbed.gitea().create_repository(&name).unwrap();
         for (key, value) in [("user.name", "bot"), ("user.email", "bot@example.test")] {
             repository.git(&["config", key, value]).unwrap();
         }
 
-        let mut files = FileTree::new();
-        for (path, bytes) in files_below(&data::folder("deployers").join(case)) {
-            let path = path.to_str().unwrap();
-            if path == "NOTE.md" || omitted.contains(&path) {
-                continue;
-            }
-            let text = String::from_utf8(bytes)
-                .unwrap()
+        for (path, text) in &mut files {
+            *text = text
                 .replace("https://git.example/infra.git", &repository.url())
                 .replace("https://charts.example/percona", &site.charts.url())
                 .replace("https://minio-a.example:9000", &site.old_endpoint)
@@ -45,9 +34,8 @@ impl<'a> CaseRepo<'a> {
                 // The testbed finds a GitRepository by the name of its repository.
                 .replace("name: flux-system", &format!("name: {name}"));
             assert!(!text.contains(".example"), "{path} names another host");
-            files.insert(path.to_owned(), text);
         }
-        repository.push(&files, case).unwrap();
+        repository.push(&files, "Add the files").unwrap();
         Self { site, repository }
     }
 

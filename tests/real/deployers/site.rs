@@ -47,9 +47,7 @@ impl<'a> Site<'a> {
         let everest = tests.join("deployers/everest-crds.yaml");
         pxc_objects::install_crds(&kubernetes);
         kubernetes.install_crds(&[&helm_release, &everest]).unwrap();
-        for namespace in ["db", "web"] {
-            kubernetes.create_namespace(namespace).unwrap();
-        }
+        kubernetes.create_namespace("db").unwrap();
 
         let packages = sandbox.folder("charts");
         let site = Self {

@@ -4,14 +4,12 @@
 use serde_json::{Value, json};
 
 use crate::versions::invariants::{INVARIANTS, MergedStage};
-use crate::versions::matrix::{RunCounts, run_scenario};
+use crate::versions::matrix::{Depth, run_scenario};
 use crate::versions::repository::{FAILED_ENDPOINT, ROOT, RepoSpec};
 use crate::versions::samples::ClusterCrd;
-use crate::versions::scenario::{RecoveryKind, SCENARIOS, Scenario, ScenarioStage};
-
-/// The failover scenario's steps are: a refused `resume`, `protect`, a refused `resume`, `resume`.
-const STEPS_THROUGH_PROTECT: usize = 2;
-const STEPS_THROUGH_RESUME: usize = 4;
+use crate::versions::scenario::{
+    FAILOVER_SCENARIO, PROTECT, RESUME, Scenario, ScenarioStage, ScenarioStep,
+};
 
 /// A change to a correct `protect` stage that an invariant has to detect.
 struct Violation {
@@ -192,7 +190,8 @@ const VIOLATIONS: &[Violation] = &[
         invariant: "binlog storage type",
         description: "sends binlogs to a volume",
         apply: |case| {
-            case.after.backup_mut()["pitr"] = json!({"enabled": true, "storageName": "fs-pvc"});
+            case.after.backup_mut()["pitr"] =
+                json!({"enabled": true, "storageName": "unused-volume"});
         },
     },
     Violation {
@@ -253,22 +252,18 @@ fn new_s3(case: &mut MergedStage) -> &mut serde_json::Map<String, Value> {
     backup["storages"][name]["s3"].as_object_mut().unwrap()
 }
 
-/// Runs the first `steps` steps of the failover scenario on operator 1.19.
-fn run_failover(steps: usize) -> MergedStage {
-    let scenario = SCENARIOS
-        .iter()
-        .find(|scenario| scenario.kind == RecoveryKind::Failover)
-        .unwrap();
+/// Runs steps of a failover on operator 1.19.
+fn run_failover(steps: &'static [ScenarioStep]) -> MergedStage {
     let scenario = Scenario {
-        steps: &scenario.steps[..steps],
-        ..*scenario
+        steps,
+        ..FAILOVER_SCENARIO
     };
 
     run_scenario(
-        &ClusterCrd::load("1.19.0"),
+        &ClusterCrd::embedded("1.19.0"),
         &RepoSpec::new("1.19.0"),
         &scenario,
-        &mut RunCounts::default(),
+        Depth::Commits,
     )
     .unwrap()
 }
@@ -281,11 +276,10 @@ fn find_invariant(name: &str) -> super::Invariant {
     check
 }
 
-#[test_with::path(../shared/data/pxc-operator)]
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn each_invariant_detects_its_violations() {
-    let correct = run_failover(STEPS_THROUGH_PROTECT);
+    let correct = run_failover(&[PROTECT]);
     assert_eq!(correct.stage, ScenarioStage::Protect);
 
     for violation in VIOLATIONS {
@@ -300,11 +294,10 @@ fn each_invariant_detects_its_violations() {
     }
 }
 
-#[test_with::path(../shared/data/pxc-operator)]
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn binlogs_with_another_endpoint_or_secret_are_detected() {
-    let correct = run_failover(STEPS_THROUGH_RESUME);
+    let correct = run_failover(&[PROTECT, RESUME]);
     assert_eq!(correct.stage, ScenarioStage::Resume);
 
     let check = find_invariant("binlog connection");

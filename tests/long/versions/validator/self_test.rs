@@ -3,7 +3,7 @@
 
 use serde_json::{Value, json};
 
-use crate::versions::samples::{ClusterCrd, SAMPLES, read_sample};
+use crate::versions::samples::{ClusterCrd, VERSIONS, upstream_cluster};
 use crate::versions::validator::validate;
 
 /// Returns a cluster with one S3 storage and one schedule. The fields of `schedule` are added to a
@@ -28,7 +28,6 @@ fn cluster(s3: &Value, schedule: &Value) -> Value {
     })
 }
 
-#[test_with::path(../shared/data/pxc-operator)]
 #[test]
 fn finds_the_fields_that_each_version_prunes() {
     let with_ca = cluster(
@@ -41,8 +40,8 @@ fn finds_the_fields_that_each_version_prunes() {
     );
     let with_prefix = cluster(&json!({"prefix": "p"}), &json!({"keep": 3}));
     // For each version, the errors of the three clusters. An empty string means none.
-    let errors = SAMPLES.map(|(version, _)| {
-        let crd = ClusterCrd::load(version);
+    let errors = VERSIONS.map(|version| {
+        let crd = ClusterCrd::embedded(version);
         [&with_ca, &with_retention, &with_prefix]
             .map(|object| validate(crd.schema("v1"), object).join(", "))
     });
@@ -61,7 +60,7 @@ fn finds_the_fields_that_each_version_prunes() {
 #[test_with::path(../shared/data/pxc-operator)]
 #[test]
 fn finds_invalid_values() {
-    let crd = ClusterCrd::load("1.20.0-dev");
+    let crd = ClusterCrd::upstream("1.20.0");
     let errors = |s3: Value, schedule: Value| {
         validate(crd.schema("v1"), &cluster(&s3, &schedule)).join(", ")
     };
@@ -138,10 +137,10 @@ fn reports_an_unimplemented_keyword() {
 #[test_with::path(../shared/data/pxc-operator)]
 #[test]
 fn passes_every_sample_of_the_operator() {
-    for (version, _) in SAMPLES {
-        let object: Value = serde_yaml::from_str(&read_sample(version)).unwrap();
+    for version in VERSIONS {
+        let object: Value = serde_yaml::from_str(&upstream_cluster(version)).unwrap();
         assert_eq!(
-            validate(ClusterCrd::load(version).schema("v1"), &object),
+            validate(ClusterCrd::upstream(version).schema("v1"), &object),
             Vec::<String>::new(),
             "{version}"
         );
