@@ -17,7 +17,7 @@ mod monitoring;
 mod open_pulls;
 pub(crate) mod pipelines;
 mod readiness;
-mod refused_key;
+pub(crate) mod refused_key;
 mod rescue;
 mod silence;
 pub(crate) mod site;

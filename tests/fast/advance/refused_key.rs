@@ -72,7 +72,7 @@ fn set_sops(world: &World, script: &str) {
 }
 
 /// Asserts that every run of sops got the same key, and returns its two parts.
-pub(super) fn only_encrypted_key(world: &World) -> [String; 2] {
+pub(crate) fn only_encrypted_key(world: &World) -> [String; 2] {
     let mut inputs = BTreeSet::new();
     for entry in world.hosted.local.temp_dir().read_dir().unwrap() {
         let path = entry.unwrap().path();
@@ -105,14 +105,14 @@ pub(super) fn apply_secrets(world: &World) {
     }
 }
 
-struct RefusedKey {
-    world: World,
-    minio: FakeS3,
+pub(crate) struct RefusedKey {
+    pub(crate) world: World,
+    pub(crate) minio: FakeS3,
 }
 
 impl RefusedKey {
     /// Starts two sites with SOPS Secrets, whose last backups have failed.
-    fn start(edit: impl FnOnce(&TestRepo)) -> Self {
+    pub(crate) fn start(edit: impl FnOnce(&TestRepo)) -> Self {
         let minio = FakeS3::start().with_rule(refuse_first_key);
         let mut world = World::without_backups(|repo| {
             repo.write(

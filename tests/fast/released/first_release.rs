@@ -1,20 +1,19 @@
-//! Compatibility with files that release c53f25b wrote: a repository with a merged failover, a
+//! Compatibility with files that the first release wrote: a repository with a merged failover, a
 //! diagnosis and a verdict.
 
-use super::fixture;
+use super::{V0_1_FIRST, fixture};
 use crate::support::repo::TestRepo;
 
-const RELEASE: &str = "c53f25b";
 const RESUME_BRANCH: &str = "leeward/minio-a-1122/resume";
 
 /// Restores the repository and puts `diagnosis.json` and `verdict.json` in its parent directory.
 fn repo_from_release() -> TestRepo {
     let repo = TestRepo::empty();
     for file in ["diagnosis.json", "verdict.json"] {
-        std::fs::copy(fixture(RELEASE, file), repo.temp_dir().join(file)).unwrap();
+        std::fs::copy(fixture(V0_1_FIRST, file), repo.temp_dir().join(file)).unwrap();
     }
 
-    let bundle = fixture(RELEASE, "repository.bundle");
+    let bundle = fixture(V0_1_FIRST, "repository.bundle");
     repo.git(&["pull", "-q", bundle.to_str().unwrap(), "main"]);
 
     repo

@@ -1,11 +1,11 @@
-//! Checks that every flag of releases a4733b46 and d70c08c5 still exists, including hidden ones.
+//! Checks that every released flag still exists, including hidden ones.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use clap::{Arg, CommandFactory as _};
 use leeward::cli::Cli;
 
-use super::fixture;
+use super::{V0_1_SECOND, V0_1_THIRD, V0_2, fixture};
 
 /// Lists the properties of an argument that a script can depend on.
 fn properties(arg: &Arg) -> BTreeSet<String> {
@@ -49,7 +49,7 @@ fn current_arguments() -> BTreeMap<String, BTreeSet<String>> {
 fn every_flag_keeps_its_variable_default_and_values() {
     let current = current_arguments();
     // Each line is a command, an argument, and that argument's properties.
-    let released = ["a4733b46", "d70c08c5"]
+    let released = [V0_1_SECOND, V0_1_THIRD, V0_2]
         .map(|release| std::fs::read_to_string(fixture(release, "flags.txt")).unwrap());
     assert!(!released.iter().any(String::is_empty));
 

@@ -1,4 +1,4 @@
-//! Repeats each command of the incidents that releases a4733b46 and d70c08c5 handled.
+//! Repeats each command of the incidents that the releases handled.
 //!
 //! Every command starts from the commit that the release had written, so this also tests an upgrade
 //! at each stage of an incident. `tests/fixtures/released/record.sh` made the recordings.
@@ -8,8 +8,8 @@ use std::path::Path;
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::fixture;
 use super::json::find_lost_value;
+use super::{V0_1_SECOND, V0_1_THIRD, V0_2, fixture};
 use crate::support::repo::{TestRepo, copy_dir, kustomize_build};
 
 /// One run of the released program.
@@ -38,7 +38,7 @@ fn assert_same_commit(repo: &TestRepo, release: &str, step: &RecordedStep) {
     };
     assert_eq!(read_trailers(&step.branch), read_trailers(&step.commit));
 
-    if release != "a4733b46" || !step.branch.ends_with("/cleanup") {
+    if release != V0_1_SECOND || !step.branch.ends_with("/cleanup") {
         assert_eq!(repo.git(&["diff", &step.commit, &step.branch]), "");
         return;
     }
@@ -84,36 +84,51 @@ fn replay(release: &str, scenario: &str) {
 
 #[test]
 fn failover_and_failback() {
-    replay("a4733b46", "failover");
+    replay(V0_1_SECOND, "failover");
 }
 
 #[test]
 fn buffer_and_failback() {
-    replay("a4733b46", "buffer");
+    replay(V0_1_SECOND, "buffer");
 }
 
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn planned_move_and_cleanup() {
-    replay("a4733b46", "move");
+    replay(V0_1_SECOND, "move");
 }
 
 #[test]
 fn key_rotation_and_failback() {
-    replay("a4733b46", "rotate");
+    replay(V0_1_SECOND, "rotate");
 }
 
 #[test]
 fn repair_and_cleanup() {
-    replay("d70c08c5", "repair");
+    replay(V0_1_THIRD, "repair");
 }
 
 #[test]
 fn failover_and_cleanup_of_a_helm_release() {
-    replay("d70c08c5", "helm_release");
+    replay(V0_1_THIRD, "helm_release");
 }
 
 #[test]
 fn failover_and_failback_in_a_values_file() {
-    replay("d70c08c5", "helm_values");
+    replay(V0_1_THIRD, "helm_values");
+}
+
+#[test]
+fn failover_and_failback_with_the_fields_of_0_2() {
+    replay(V0_2, "failover");
+}
+
+#[test]
+fn ordered_targets_choose_a_buffer() {
+    replay(V0_2, "ordered_targets");
+}
+
+#[test]
+fn the_sources_that_init_settled_select_the_cluster() {
+    replay(V0_2, "sources");
 }

@@ -3,14 +3,24 @@
 use serde_json::Value;
 
 /// The JSON fields whose text is for people. They have to exist, but their wording may change.
-const TEXT_FIELDS: [&str; 6] = ["advice", "error", "fact", "hint", "message", "waiting_for"];
+const TEXT_FIELDS: [&str; 8] = [
+    "advice",
+    "description",
+    "error",
+    "evidence",
+    "fact",
+    "hint",
+    "message",
+    "waiting_for",
+];
 
 /// Returns the JSON pointer of the first value of `released` that `current` lacks. New fields,
 /// findings and checks are allowed.
 pub(super) fn find_lost_value(released: &Value, current: &Value, pointer: &str) -> Option<String> {
     let field = pointer.rsplit('/').next().unwrap();
+    let is_text = TEXT_FIELDS.contains(&field) || pointer.starts_with("/warnings/");
     // A commit id depends on the wording of the message. `assert_same_commit` checks the rest.
-    let may_differ = TEXT_FIELDS.contains(&field) || pointer == "/proposal/commit";
+    let may_differ = is_text || pointer == "/proposal/commit";
 
     match (released, current) {
         (Value::String(_), Value::String(_)) if may_differ => None,

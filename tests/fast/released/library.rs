@@ -1,4 +1,4 @@
-//! A Rust program written against d70c08c5, which calls the workflows with its own `Repository`.
+//! A Rust program written against 0.1.0, which calls the workflows with its own `Repository`.
 
 #![expect(deprecated, reason = "these tests cover the wrappers")]
 

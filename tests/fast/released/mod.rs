@@ -1,7 +1,7 @@
 //! Checks that scripts and stored data keep working after an upgrade from a released version.
 //!
-//! The fixtures were written by the released programs, and never change. Each release is named by
-//! its commit.
+//! The fixtures were written by the released programs, and never change. Each folder is named after
+//! the commit of its release.
 
 mod automation;
 mod first_release;
@@ -9,8 +9,16 @@ mod flags;
 mod incidents;
 mod json;
 mod library;
+mod recording;
+mod rotation;
 
 use std::path::{Path, PathBuf};
+
+// Three builds were released as 0.1.0.
+const V0_1_FIRST: &str = "c53f25b";
+const V0_1_SECOND: &str = "a4733b46";
+const V0_1_THIRD: &str = "d70c08c5";
+const V0_2: &str = "6516bf4e";
 
 /// Returns the path of a file that `release` wrote.
 fn fixture(release: &str, name: &str) -> PathBuf {
