@@ -85,7 +85,7 @@ impl Declaration {
                 declaration.add_impls(&definition.implementations, renderer);
             }
             ItemEnum::Use(import) => {
-                import.name = format!("{} as {}", import.source, export.path())
+                import.name = format!("{} as {}", import.source, export.path());
             }
             _ => {}
         }
