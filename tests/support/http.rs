@@ -14,6 +14,8 @@ use std::time::Duration;
 use rustls::{ServerConfig, ServerConnection, StreamOwned};
 use serde_json::Value;
 
+use super::listener::Listener;
+
 /// A request that the server received.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Request {
@@ -193,8 +195,7 @@ impl Response {
 type Handler = dyn Fn(&Request) -> Response + Send + Sync;
 type Interceptor = Box<dyn FnMut(&Request) -> Option<Response> + Send>;
 
-/// A handle to a server. The server runs until the test process exits, even if the handle is
-/// dropped.
+/// A handle to a server. The server runs until its test has ended and every handle is dropped.
 #[derive(Clone)]
 pub(crate) struct Server {
     pub(crate) port: u16,
@@ -202,6 +203,8 @@ pub(crate) struct Server {
     handler: Arc<Handler>,
     interceptor: Arc<Mutex<Interceptor>>,
     requests: Arc<Mutex<Vec<Request>>>,
+    /// `None` in the server's own threads, which must not keep it running.
+    listener: Option<Arc<Listener>>,
 }
 
 impl Server {
@@ -286,17 +289,15 @@ impl Server {
             handler,
             interceptor: Arc::new(Mutex::new(Box::new(|_| None))),
             requests: Arc::default(),
+            listener: None,
         };
-        let handle = server.clone();
 
-        thread::spawn(move || {
-            for socket in listener.incoming().flatten() {
-                let server = server.clone();
-                // An I/O error only means that the client has gone, so nothing reads the result.
-                thread::spawn(move || server.serve_connection(socket));
-            }
-        });
-
+        let mut handle = server.clone();
+        handle.listener = Some(Listener::accept(listener, move |socket| {
+            let server = server.clone();
+            // An I/O error only means that the client has gone, so nothing reads the result.
+            thread::spawn(move || server.serve_connection(socket));
+        }));
         handle
     }
 

@@ -18,6 +18,7 @@ pub(crate) mod json;
 pub(crate) mod kube_api;
 pub(crate) mod kustomize_input;
 pub(crate) mod leaks;
+mod listener;
 pub(crate) mod live_cluster;
 pub(crate) mod live_sites;
 pub(crate) mod markdown;
