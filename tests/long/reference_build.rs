@@ -8,7 +8,7 @@ use serde::Deserialize as _;
 use serde_json::Value;
 use tempfile::TempDir;
 
-use crate::support::repo::TestRepo;
+use crate::support::repo::{TestRepo, run_kustomize};
 
 /// The objects of a build, by [`object_key`].
 pub(crate) type BuiltObjects = BTreeMap<String, Value>;
@@ -33,12 +33,12 @@ pub(crate) fn try_build_root(repo: &TestRepo, revision: &str, root: &str) -> Bui
         return result.clone();
     }
 
-    let result = run_kustomize(repo, &tree, root);
+    let result = build_tree(repo, &tree, root);
     CACHE.lock().unwrap().insert(key, result.clone());
     result
 }
 
-fn run_kustomize(repo: &TestRepo, tree: &str, root: &str) -> BuildResult {
+fn build_tree(repo: &TestRepo, tree: &str, root: &str) -> BuildResult {
     let checkout = TempDir::new().unwrap();
     let archive = checkout.path().join("tree.tar");
     repo.git(&["archive", "-o", archive.to_str().unwrap(), tree]);
@@ -52,20 +52,12 @@ fn run_kustomize(repo: &TestRepo, tree: &str, root: &str) -> BuildResult {
 
     assert!(tar.success());
 
-    let run = |program, subcommand| {
-        repo.command(program)
-            .arg(subcommand)
-            .arg(checkout.path().join(root))
-            .output()
-    };
-    let output = run("kustomize", "build")
-        .or_else(|_| run("kubectl", "kustomize"))
-        .expect("this test needs `kustomize` or `kubectl` in PATH");
-    if !output.status.success() {
-        return Err(String::from_utf8_lossy(&output.stderr).into_owned());
+    let run = run_kustomize(&checkout.path().join(root));
+    if run.code != 0 {
+        return Err(run.stderr);
     }
 
-    Ok(serde_yaml::Deserializer::from_slice(&output.stdout)
+    Ok(serde_yaml::Deserializer::from_str(&run.stdout)
         .map(|document| Value::deserialize(document).unwrap())
         .map(|object| (object_key(&object), object))
         .collect())

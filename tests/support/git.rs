@@ -6,6 +6,8 @@ use std::path::Path;
 use std::process::{Command, Output, Stdio};
 use std::thread;
 
+const SYSTEM_CONFIG: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/gitconfig");
+
 /// Runs git in `dir` and returns its stdout without trailing whitespace. Panics if git fails.
 #[track_caller]
 pub(crate) fn run(dir: &Path, args: &[&str]) -> String {
@@ -47,10 +49,10 @@ pub(crate) fn command(dir: &Path) -> Command {
 pub(crate) fn pin_environment(command: &mut Command) -> &mut Command {
     command.envs([
         ("LC_ALL", "C"),
-        // These paths cannot exist. With `/dev/null` itself, `git config --global` as root would
+        // This path cannot exist. With `/dev/null` itself, `git config --global` as root would
         // replace the device with a file.
         ("GIT_CONFIG_GLOBAL", "/dev/null/gitconfig"),
-        ("GIT_CONFIG_SYSTEM", "/dev/null/gitconfig"),
+        ("GIT_CONFIG_SYSTEM", SYSTEM_CONFIG),
         ("GIT_AUTHOR_NAME", "Pat"),
         ("GIT_AUTHOR_EMAIL", "pat@example.org"),
         ("GIT_AUTHOR_DATE", "2026-11-22T09:00:00Z"),

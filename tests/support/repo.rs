@@ -98,9 +98,6 @@ impl TestRepo {
         for directory in [".git/hooks", ".git/info"] {
             fs::create_dir(repo.path.join(directory)).unwrap();
         }
-
-        // Otherwise every commit and merge starts `git maintenance`.
-        repo.append(".git/config", "[maintenance]\n\tauto = false\n");
         repo
     }
 
@@ -140,7 +137,11 @@ impl TestRepo {
     /// Clones this repository into a sibling directory. `options` are passed to `git clone`.
     pub(crate) fn clone_to(&self, name: &str, options: &[&str]) -> Self {
         let clone = self.sibling(name);
-        let url = format!("file://{}", self.path.display());
+        // Cloning from a path is cheaper, but ignores options such as `--depth`.
+        let url = match options {
+            [] | ["--bare"] => self.path.display().to_string(),
+            _ => format!("file://{}", self.path.display()),
+        };
         self.git(
             &[
                 &["clone", "-q"],
@@ -381,15 +382,21 @@ pub(crate) fn search_path_with_leeward() -> OsString {
 /// Builds a kustomization with the installed `kustomize` or `kubectl`, independently of leeward's
 /// builder.
 pub(crate) fn kustomize_build(folder: &Path) -> String {
+    run_kustomize(folder).success().stdout
+}
+
+/// Like [`kustomize_build`], for a build that may fail.
+pub(crate) fn run_kustomize(folder: &Path) -> Run {
     let (program, subcommand) = if programs::find("kustomize").is_some() {
         ("kustomize", "build")
     } else {
         ("kubectl", "kustomize")
     };
-    let output = Command::new(program).arg(subcommand).arg(folder).output();
+    let output = programs::command(program)
+        .arg(subcommand)
+        .arg(folder)
+        .output();
     Run::from_output(output.expect("this test needs `kustomize` or `kubectl` in PATH"))
-        .success()
-        .stdout
 }
 
 /// Returns an environment variable of the test process.

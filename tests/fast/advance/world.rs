@@ -248,11 +248,20 @@ impl World {
             .sibling(&format!("job-{}", self.clone_count));
         let url = self.hosted.local.git(&["remote", "get-url", "origin"]);
         let path = clone.path();
-        let mut git_args = vec!["clone", "-q", "--template=", &url, path.to_str().unwrap()];
+        // Cloning over HTTP would start several more processes.
+        let source = format!("file://{}", self.hosted.origin.path().display());
+        let mut git_args = vec![
+            "clone",
+            "-q",
+            "--template=",
+            &source,
+            path.to_str().unwrap(),
+        ];
         if self.has_shallow_clones {
             git_args.push("--depth=1");
         }
         self.hosted.local.git(&git_args);
+        clone.replace(".git/config", &source, &url);
 
         let mut command = clone.leeward_command(args);
         command.env("LEEWARD_NOW", self.now.to_string());
