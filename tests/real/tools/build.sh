@@ -70,10 +70,14 @@ case "$name" in
 esac
 
 # Disabling inlining saves a quarter of the build time. Programs that benchmarks compare leeward with keep it.
+# The linker would drop the debug information.
 case "$name" in
-    kubectl | mc | kustomize | oracle*) gcflags='' ;;
-    *) gcflags='all=-l' ;;
+    kubectl | mc | kustomize | oracle*) gcflags='all=-dwarf=false' ;;
+    *) gcflags='all=-l -dwarf=false' ;;
 esac
+
+# The compiler collects garbage less often.
+export GOGC=400
 
 cd "$tools/$module"
 # shellcheck disable=SC2086 # a list of files
@@ -108,7 +112,7 @@ select_release() {
 }
 
 compile() {
-    CGO_ENABLED=$cgo "$go" build -modfile="$modfile.mod" -mod=readonly -trimpath ${gcflags:+"-gcflags=$gcflags"} \
+    CGO_ENABLED=$cgo "$go" build -modfile="$modfile.mod" -mod=readonly -trimpath -gcflags="$gcflags" \
         -tags "$tags" -ldflags "$ldflags" -o "$cache/$name.new.$$" "$package"
     mv "$cache/$name.new.$$" "$cache/$name"
 }
