@@ -46,8 +46,8 @@ fn the_summary_is_short_and_does_not_depend_on_the_users_environment() {
     insta::assert_snapshot!(run.stdout);
 }
 
-#[test_with::executable(kustomize || kubectl)]
 #[test]
+#[ignore = "group ci"]
 fn kustomize_builds_a_failover_and_a_failback_from_the_commits() {
     let repo = TestRepo::empty();
     repo.leeward_with_env(&["demo", "--dir", "../demo"], &[CLOCK])

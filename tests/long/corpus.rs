@@ -1,7 +1,7 @@
 //! Compares the built-in builder with the recorded output of kustomize, for public repositories and
 //! for kustomize's own test cases.
 //!
-//! `cargo test --release --test long corpus:: -- --nocapture` prints the totals. If
+//! `cargo test --release --test long corpus:: -- --include-ignored --nocapture` prints the totals. If
 //! `LEEWARD_CORPUS_DIFF` names a folder, both outputs of each differing build are saved there.
 
 #![expect(clippy::print_stdout, reason = "the tests print their totals")]
@@ -112,8 +112,8 @@ fn options(restrictor: Restrictor) -> Options {
     }
 }
 
-#[test_with::path(../shared/data/kustomize-corpus)]
 #[test]
+#[ignore = "group variants, needs ../shared/data/kustomize-corpus"]
 fn builds_real_kustomizations_byte_for_byte() {
     let folder = data::kustomize_corpus("real");
     let files = DiskTree(folder.clone());

@@ -35,6 +35,11 @@ fn env_number(name: &str) -> Option<u64> {
     )
 }
 
+/// Returns the seed of the first generated case. The scheduled run changes it.
+fn first_seed() -> u64 {
+    env_number("LEEWARD_FIRST_SEED").unwrap_or(0)
+}
+
 /// Runs leeward without also running the commands that it suggests. Use it when another run has
 /// already checked them.
 fn run_without_suggestion_check(command: &mut Command) -> Run {

@@ -11,9 +11,9 @@ use std::time::{Duration, Instant};
 
 use leeward::kustomize::{Cache, Limits, Memory, Options, build};
 
-use crate::env_number;
 use crate::support::kustomize_input::load_tree;
 use crate::support::random::Random;
+use crate::{env_number, first_seed};
 
 /// Fragments that are likely to reach rare branches of the YAML parser and the builder.
 const FRAGMENTS: [&str; 34] = [
@@ -110,7 +110,7 @@ fn arbitrary_bytes_give_a_result_or_an_error() {
     let mut successes = 0usize;
     let mut slowest = Duration::ZERO;
     let cache = Cache::new();
-    for seed in 0..count {
+    for seed in first_seed()..first_seed() + count {
         let mut random = Random::new(seed);
         let mut files = fixtures[random.below(fixtures.len())].clone();
         let paths: Vec<String> = files.keys().cloned().collect();
@@ -221,6 +221,7 @@ fn build_outcome(kustomization: &str, file: &str) -> String {
 }
 
 #[test]
+#[ignore = "group variants"]
 #[expect(
     clippy::too_many_lines,
     clippy::format_collect,

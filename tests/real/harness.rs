@@ -2,21 +2,23 @@
 //!
 //! The built-in harness cannot ignore a test at run time, or stop shared servers after the last
 //! test. A test with a missing requirement is ignored. With `--include-ignored`, which CI passes,
-//! it fails instead.
+//! it fails instead, unless the requirement is optional.
 
 #![expect(
     clippy::print_stdout,
-    reason = "the run reports slow tests and memory usage"
+    reason = "the run reports durations and memory usage"
 )]
 
+use std::collections::BTreeSet;
 use std::process::ExitCode;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
-use clap::Parser;
+use clap::error::ErrorKind;
+use clap::{CommandFactory as _, Parser};
 use libtest_mimic::{Arguments, Completion, Trial};
 
-use crate::OPERATOR;
+use crate::groups::OPERATOR;
 use crate::parallel::StartQueue;
 use crate::requirement::{Requirement, network_mode};
 use crate::testbed::{Testbed, operator};
@@ -24,12 +26,24 @@ use crate::testbed::{Testbed, operator};
 /// Tests with the operator mostly wait for cron schedules, so this many run in addition to the
 /// other tests.
 const PARALLEL_OPERATOR_TESTS: usize = 4;
-const SLOW_TEST: Duration = Duration::from_mins(1);
+/// The group that runs if the command line has neither a group nor a filter.
+const DEFAULT_GROUP: &str = "ci";
 
 pub(crate) struct RealTest {
     pub(crate) name: &'static str,
     pub(crate) requirements: &'static [Requirement],
     pub(crate) run: fn(&Testbed),
+}
+
+pub(crate) struct Group {
+    name: &'static str,
+    tests: &'static [RealTest],
+}
+
+impl Group {
+    pub(crate) const fn new(name: &'static str, tests: &'static [RealTest]) -> Self {
+        Self { name, tests }
+    }
 }
 
 #[derive(Parser)]
@@ -38,40 +52,88 @@ struct HarnessArgs {
     libtest: Arguments,
     /// Also run the tests whose name contains one of these strings.
     more_filters: Vec<String>,
+    /// Also run the tests of this group.
+    #[arg(long)]
+    group: Vec<String>,
+    /// Print the programs that the selected tests need, and run nothing.
+    #[arg(long)]
+    list_programs: bool,
 }
 
-pub(crate) fn run(tests: &'static [RealTest]) -> ExitCode {
-    let args = parse_args(tests);
-    let testbed = Arc::new(Testbed::new());
+pub(crate) fn run(groups: &[Group]) -> ExitCode {
+    let mut args = HarnessArgs::parse();
+    // `libtest-mimic` supports only one filter, so `select_tests` applies them all.
+    args.more_filters.extend(args.libtest.filter.take());
+    let tests = select_tests(groups, &args).unwrap_or_else(|message| {
+        HarnessArgs::command()
+            .error(ErrorKind::InvalidValue, message)
+            .exit()
+    });
 
-    let conclusion = libtest_mimic::run(&args, create_trials(tests, &args, &testbed));
+    if args.list_programs {
+        print_programs(&tests);
+        return ExitCode::SUCCESS;
+    }
+
+    // Give each test a thread. The start queues limit how many of them run.
+    args.libtest.test_threads.get_or_insert(tests.len().max(1));
+    let testbed = Arc::new(Testbed::new());
+    let trials = create_trials(&tests, &args.libtest, &testbed);
+
+    let conclusion = libtest_mimic::run(&args.libtest, trials);
     print_memory_usage(&testbed);
     conclusion.exit_code()
 }
 
-fn parse_args(tests: &[RealTest]) -> Arguments {
-    let HarnessArgs {
-        libtest: mut args,
-        more_filters: mut filters,
-    } = HarnessArgs::parse();
-
-    // `libtest-mimic` supports only one filter. With several, skip the tests that match none.
-    if !filters.is_empty() {
-        filters.extend(args.filter.take());
-        for test in tests {
-            if !filters.iter().any(|filter| test.name.contains(filter)) {
-                args.skip.push(test.name.to_owned());
-            }
-        }
+fn select_tests(groups: &[Group], args: &HarnessArgs) -> Result<Vec<&'static RealTest>, String> {
+    let known: Vec<&str> = groups.iter().map(|group| group.name).collect();
+    let mut wanted: Vec<&str> = args.group.iter().map(String::as_str).collect();
+    if let Some(unknown) = wanted.iter().find(|name| !known.contains(name)) {
+        return Err(format!(
+            "there is no group `{unknown}`; use one of: {}",
+            known.join(", ")
+        ));
+    }
+    if wanted.is_empty() && args.more_filters.is_empty() {
+        wanted.push(DEFAULT_GROUP);
     }
 
-    // Give each test a thread. The start queues limit how many of them run.
-    args.test_threads.get_or_insert(tests.len());
-    args
+    let matches_filter = |test: &RealTest| {
+        args.more_filters.iter().any(|filter| {
+            if args.libtest.exact {
+                test.name == filter
+            } else {
+                test.name.contains(filter)
+            }
+        })
+    };
+
+    let mut selected = Vec::new();
+    for group in groups {
+        let is_wanted = wanted.contains(&group.name);
+        selected.extend(
+            group
+                .tests
+                .iter()
+                .filter(|test| is_wanted || matches_filter(test)),
+        );
+    }
+    Ok(selected)
+}
+
+fn print_programs(tests: &[&RealTest]) {
+    let programs: BTreeSet<_> = tests
+        .iter()
+        .flat_map(|test| test.requirements)
+        .flat_map(|requirement| requirement.programs())
+        .collect();
+    for program in programs {
+        println!("{program}");
+    }
 }
 
 fn create_trials(
-    tests: &'static [RealTest],
+    tests: &[&'static RealTest],
     args: &Arguments,
     testbed: &Arc<Testbed>,
 ) -> Vec<Trial> {
@@ -88,13 +150,14 @@ fn create_trials(
             continue;
         }
 
-        let requirements_met = test
-            .requirements
-            .iter()
-            .try_for_each(|requirement| requirement.check());
+        let requirements_met = test.requirements.iter().try_for_each(|requirement| {
+            requirement.check().map_err(|reason| (requirement, reason))
+        });
         let trial = match requirements_met {
-            Err(missing) if args.include_ignored => Trial::test(test.name, || Err(missing.into())),
-            Err(missing) => ignored_trial(test, missing),
+            Err((missing, reason)) if args.include_ignored && !missing.is_optional() => {
+                Trial::test(test.name, || Err(reason.into()))
+            }
+            Err((_, reason)) => ignored_trial(test, reason),
             Ok(()) if test.requirements.contains(&OPERATOR) => {
                 // Bind now, before a connection of another test can take one of the ports.
                 // If this fails, the test reports the error when it starts the operator.
@@ -124,9 +187,8 @@ fn queued_trial(test: &'static RealTest, queue: &mut StartQueue, testbed: Arc<Te
         let started = Instant::now();
         (test.run)(&testbed);
 
-        if started.elapsed() > SLOW_TEST {
-            println!("{} took {} s", test.name, started.elapsed().as_secs());
-        }
+        // `.ci/run` reads this format, which the built-in harness has too.
+        println!("test {} took <{}s>", test.name, started.elapsed().as_secs());
         Ok(())
     })
 }

@@ -13,6 +13,8 @@ pub(crate) enum Requirement {
     /// Programs that always listen on all interfaces, and so may run only in a private network
     /// namespace.
     IsolatedPrograms(&'static [&'static str]),
+    /// A program that `tools/install.sh` cannot install.
+    UserProgram(&'static str),
     /// An API server of this minor version, such as `1.34`.
     KubernetesVersion(&'static str),
     /// A folder of the shared test data.
@@ -24,6 +26,23 @@ pub(crate) enum Requirement {
 }
 
 impl Requirement {
+    /// Returns the programs that `tests/real/run` has to install.
+    pub(crate) fn programs(self) -> &'static [&'static str] {
+        match self {
+            Self::Programs(names) | Self::IsolatedPrograms(names) => names,
+            _ => &[],
+        }
+    }
+
+    /// Returns whether even CI may lack this, because only the user can provide it.
+    pub(crate) fn is_optional(self) -> bool {
+        match self {
+            Self::UserProgram(_) => true,
+            Self::Data(_) => !data::root().exists(),
+            _ => false,
+        }
+    }
+
     /// Fails with a description of the missing part.
     pub(crate) fn check(self) -> Result<(), String> {
         match self {
@@ -43,6 +62,10 @@ impl Requirement {
                 )?;
                 Self::Programs(names).check()
             }
+            Self::UserProgram(name) => require(
+                program::path(name).is_some(),
+                &format!("the program `{name}` in LEEWARD_TESTBED_BIN"),
+            ),
             Self::KubernetesVersion(version) => {
                 require(has_api_server(version), &format!("Kubernetes {version}"))
             }

@@ -3,7 +3,7 @@
 //! The data is in `../shared/data`. A test that needs it has an attribute such as
 //! `#[test_with::path(../shared/data/pxc-operator)]`, and is ignored if that folder is missing at
 //! compile time. To use another folder, set `LEEWARD_DATA` and pass `--include-ignored`.
-//! `.ci/data-tests` finds these tests by the path in their attribute.
+//! A test in a group names the folder in the reason of its `#[ignore]` instead.
 
 use std::path::{Path, PathBuf};
 

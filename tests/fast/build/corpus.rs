@@ -14,9 +14,8 @@ use crate::support::repo::env_var;
 
 const DEFAULT_STEP: usize = 53;
 
-#[test_with::path(../shared/data/kustomize-corpus)]
-#[test_with::executable(kustomize || kubectl)]
 #[test]
+#[ignore = "group variants, needs ../shared/data/kustomize-corpus"]
 fn the_exported_files_build_like_the_whole_checkout() {
     let corpus = data::kustomize_corpus("real");
     let step = env_var("LEEWARD_CORPUS_EVERY")

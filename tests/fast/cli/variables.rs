@@ -86,6 +86,7 @@ fn run_command(repo: &TestRepo, name: &str, variables: &[(&str, &str)]) -> Run {
 }
 
 #[test]
+#[ignore = "group variants"]
 fn a_value_that_one_command_accepts_is_no_usage_error_in_another() {
     let repo = TestRepo::empty();
     let mut variables = all_variables();

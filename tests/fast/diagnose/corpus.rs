@@ -286,6 +286,7 @@ fn pasted_variants(log: &str) -> Vec<(&'static str, String)> {
 }
 
 #[test]
+#[ignore = "group variants"]
 fn a_pasted_log_names_the_same_cause_or_none() {
     let mut total = 0;
     let mut same = 0;

@@ -1,6 +1,6 @@
 //! Scores the advice of `diagnose` on logs from public bug reports whose true cause is known.
 //!
-//! `cargo test --test fast diagnose::public_reports -- --nocapture` prints the scores and each
+//! `cargo test --test fast diagnose::public_reports -- --include-ignored --nocapture` prints the scores and each
 //! miss. `tests/fixtures/reports/README.md` describes the labels.
 
 use std::collections::BTreeMap;
@@ -79,8 +79,8 @@ fn score(folder: &Path, table: &Path) -> Score {
     score
 }
 
-#[test_with::path(../shared/data/reports)]
 #[test]
+#[ignore = "group variants, needs ../shared/data/reports"]
 fn the_reports_that_shaped_the_rules_get_the_right_advice() {
     let score = score(&data::folder("reports"), &fixtures().join("shared.tsv"));
     println!("{score:#?}");

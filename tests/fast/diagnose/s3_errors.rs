@@ -183,6 +183,7 @@ fn rows_with_the_same_message_share_a_cause() {
 }
 
 #[test]
+#[ignore = "group ci"]
 fn xbcloud() {
     assert_causes(&catalogue(), &Operation::ALL, BACKUP_PODS, client::xbcloud);
 }
@@ -258,6 +259,7 @@ fn operator_deletion() {
 }
 
 #[test]
+#[ignore = "group variants"]
 fn mc() {
     assert_causes(
         &s3_catalogue(),
@@ -275,6 +277,7 @@ fn mc() {
 }
 
 #[test]
+#[ignore = "group variants"]
 fn aws_cli() {
     assert_causes(
         &s3_catalogue(),
@@ -285,6 +288,7 @@ fn aws_cli() {
 }
 
 #[test]
+#[ignore = "group variants"]
 fn aws_sdk_v1() {
     // This format does not name the operation.
     assert_causes(
@@ -296,6 +300,7 @@ fn aws_sdk_v1() {
 }
 
 #[test]
+#[ignore = "group variants"]
 fn aws_sdk_v2() {
     assert_causes(
         &s3_catalogue(),
@@ -306,6 +311,7 @@ fn aws_sdk_v2() {
 }
 
 #[test]
+#[ignore = "group variants"]
 fn xml_body() {
     // This format does not name the operation.
     assert_causes(

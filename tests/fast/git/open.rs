@@ -282,7 +282,7 @@ fn refuses_reftable_and_unknown_extensions() {
 }
 
 #[test]
-#[ignore = "needs root"]
+#[ignore = "group ci, needs root"]
 fn refuses_a_repository_of_another_user_as_git_does() {
     let repo = sample_repo();
     let chown = Command::new("chown")

@@ -113,7 +113,7 @@ fn reports_an_exceeded_file_size_limit() {
 }
 
 #[test]
-#[ignore = "needs root, to mount a tmpfs"]
+#[ignore = "group ci, needs root, to mount a tmpfs"]
 fn reports_a_full_disk() {
     let repo = sample_repo();
     let mount = repo.temp_dir().join("small");

@@ -21,4 +21,5 @@ mod layers;
 mod manual;
 mod pages;
 mod sources;
+mod test_groups;
 mod top_level;

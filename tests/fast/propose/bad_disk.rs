@@ -91,7 +91,7 @@ fn reports_an_exceeded_file_size_limit() {
 }
 
 #[test]
-#[ignore = "needs root, to mount a tmpfs"]
+#[ignore = "group ci, needs root, to mount a tmpfs"]
 fn reports_a_full_disk_and_leaves_the_repository_intact() {
     let repo = TestRepo::gitops();
     let before = repo.git(&["for-each-ref"]);

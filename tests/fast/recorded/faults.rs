@@ -60,9 +60,8 @@ fn merge_failover(world: &mut World) {
     world.merge_and_apply();
 }
 
-#[test_with::executable(kustomize || kubectl)]
-#[test_with::executable(helm)]
 #[test]
+#[ignore = "group variants"]
 fn broken_root() {
     assert_recorded("broken_root", |format| {
         let mut sites = RecordedWorld::start(format);
@@ -85,9 +84,8 @@ fn broken_root() {
     });
 }
 
-#[test_with::executable(kustomize || kubectl)]
-#[test_with::executable(helm)]
 #[test]
+#[ignore = "group variants"]
 fn unreachable_site() {
     assert_recorded("unreachable_site", |format| {
         let mut sites = RecordedWorld::start(format);

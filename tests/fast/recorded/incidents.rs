@@ -74,9 +74,8 @@ fn incident_by_hand() {
     });
 }
 
-#[test_with::executable(kustomize || kubectl)]
-#[test_with::executable(helm)]
 #[test]
+#[ignore = "group ci"]
 fn incident_through_advance() {
     assert_recorded("incident_through_advance", |format| {
         let mut sites = RecordedWorld::start(format);

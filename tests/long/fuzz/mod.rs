@@ -40,7 +40,7 @@ enum FuzzOutcome {
 }
 
 #[test]
-#[ignore = "compiles kustomize with Go"]
+#[ignore = "group ci, needs Go"]
 fn matches_kustomize_5_6() {
     let seeds = all_seeds();
     fuzz(
@@ -51,7 +51,7 @@ fn matches_kustomize_5_6() {
 }
 
 #[test]
-#[ignore = "compiles kustomize with Go"]
+#[ignore = "group ci, needs Go"]
 fn matches_kustomize_5_8() {
     let seeds = all_seeds();
     fuzz(

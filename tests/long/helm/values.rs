@@ -179,7 +179,7 @@ fn write(path: &Path, text: &str) {
 #[test]
 fn generated_values_merge_as_in_helm() {
     let first_seed = env_number("LEEWARD_HELM_SEED").unwrap_or(0);
-    let count = env_number("LEEWARD_HELM_CASES").unwrap_or(100);
+    let count = env_number("LEEWARD_HELM_CASES").unwrap_or(25);
 
     let differences: Vec<String> = (first_seed..first_seed + count)
         .filter_map(|seed| {

@@ -300,7 +300,8 @@ fn remove_lock_as_hinted(repo: &TestRepo, lock: &Path) {
 fn a_killed_run_leaves_a_valid_repository_and_the_next_one_converges() {
     let rounds = env_number("LEEWARD_LAWS_KILLS").unwrap_or(DEFAULT_KILLS);
     let baselines = [Baseline::without_branch(), Baseline::with_outdated_branch()];
-    let mut random = Random::new(env_number("LEEWARD_LAWS_SEED").unwrap_or(5));
+    let mut random =
+        Random::new(env_number("LEEWARD_LAWS_SEED").unwrap_or(crate::first_seed() + 5));
     let mut counts = KillCounts::default();
     while counts.killed < rounds {
         println!("{counts:?}");

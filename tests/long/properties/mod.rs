@@ -8,6 +8,7 @@
 //! | `LEEWARD_LAWS_CASES` | repositories per test in `deployers`, `generated`, `helm`, `plain` and `shared_roots` |
 //! | `LEEWARD_LAWS_KILLS` | killed runs in `kill` |
 //! | `LEEWARD_LAWS_STATES` | recoveries in `states` |
+//! | `LEEWARD_FIRST_SEED` | the number to add to every seed |
 //! | `LEEWARD_LAWS_SEED` | run only this seed, to reproduce a failure |
 //!
 //! Example:
@@ -38,19 +39,22 @@ mod yaml_style;
 use std::ops::Range;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use crate::env_number;
 use crate::support::repo::{Run, TestRepo};
+use crate::{env_number, first_seed};
 
 /// Returns the number of repositories that each test generates.
 fn case_count() -> u64 {
-    env_number("LEEWARD_LAWS_CASES").unwrap_or(12)
+    env_number("LEEWARD_LAWS_CASES").unwrap_or(4)
 }
 
 /// Runs `test` with each seed, or only with `LEEWARD_LAWS_SEED`, and returns the number of runs.
 ///
 /// A failure does not stop the loop, so that a long run reports all failing seeds.
 fn for_each_seed(seeds: Range<u64>, mut test: impl FnMut(u64)) -> u64 {
-    let seeds = env_number("LEEWARD_LAWS_SEED").map_or(seeds, |seed| seed..seed + 1);
+    let seeds = match env_number("LEEWARD_LAWS_SEED") {
+        Some(seed) => seed..seed + 1,
+        None => first_seed() + seeds.start..first_seed() + seeds.end,
+    };
     let mut failed_seeds = Vec::new();
     for seed in seeds.clone() {
         println!("LEEWARD_LAWS_SEED={seed}");

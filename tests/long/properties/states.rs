@@ -379,8 +379,8 @@ fn check_recovery(seed: u64) {
     assert_eq!(user.simulation.repo.git(&["ls-files", "*/recovery/*"]), "");
 }
 
-#[test_with::executable(kustomize || kubectl)]
 #[test]
+#[ignore = "group ci"]
 fn suggestions_close_all_incidents_from_a_pairwise_sample_of_states() {
     for_each_seed(
         0..env_number("LEEWARD_LAWS_STATES").unwrap_or(PAIRWISE_STATES),
@@ -389,13 +389,13 @@ fn suggestions_close_all_incidents_from_a_pairwise_sample_of_states() {
 }
 
 #[test]
-#[ignore = "slow; CI runs it with --include-ignored"]
+#[ignore = "group variants"]
 fn suggestions_close_all_incidents_from_the_remaining_states() {
     for_each_seed(PAIRWISE_STATES..FIRST_REPAIR_STATE as u64, check_recovery);
 }
 
 #[test]
-#[ignore = "slow; CI runs it with --include-ignored"]
+#[ignore = "group variants"]
 fn suggestions_close_all_incidents_that_start_with_a_repair() {
     for_each_seed(FIRST_REPAIR_STATE as u64..ALL_STATES, check_recovery);
 }

@@ -3,7 +3,7 @@
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::sync::{Arc, RwLock, RwLockReadGuard};
+use std::sync::{Arc, Mutex, RwLock, RwLockReadGuard};
 use std::time::Duration;
 
 use serde_json::{Value, json};
@@ -30,6 +30,8 @@ pub(crate) struct ControlPlane {
     server_flags: &'static [&'static str],
     /// The port of `kubectl proxy`.
     proxy_port: u16,
+    /// The arguments of the calls of [`Self::install_crds`] that have succeeded.
+    installed_crds: Mutex<Vec<Vec<String>>>,
     sandbox: Arc<Sandbox>,
 }
 
@@ -97,6 +99,7 @@ impl ControlPlane {
             etcd_url,
             server_flags,
             proxy_port,
+            installed_crds: Mutex::default(),
             sandbox,
         })
     }
@@ -188,6 +191,13 @@ impl ControlPlane {
             .iter()
             .map(|path| format!("--filename={}", path.display()))
             .collect();
+
+        // Many tests need the operator's CRDs, and the server takes seconds to apply them.
+        let mut installed = self.installed_crds.lock().unwrap();
+        if installed.contains(&paths) {
+            return Ok(());
+        }
+
         let mut args = vec!["apply", "--server-side", "-o", "name"];
         args.extend(paths.iter().map(String::as_str));
         let names = self.kubectl(&args)?;
@@ -195,7 +205,10 @@ impl ControlPlane {
         let mut wait = vec!["wait", "--for=condition=Established", "--timeout=30s"];
         wait.extend(names.lines());
         // `kubectl wait` fails at once if a new CRD has no conditions yet.
-        wait_until(START_TIMEOUT, || self.kubectl(&wait)).map(drop)
+        wait_until(START_TIMEOUT, || self.kubectl(&wait))?;
+
+        installed.push(paths);
+        Ok(())
     }
 
     pub(crate) fn create_namespace(&self, name: &str) -> Result<(), String> {

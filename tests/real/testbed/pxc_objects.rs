@@ -4,10 +4,13 @@ use serde_json::{Value, json};
 
 use crate::support::data;
 use crate::testbed::kubernetes::ControlPlane;
+use crate::testbed::program;
 
-/// Installs the CRDs of operator 1.20.0 from the shared test data.
+/// Installs the CRDs from the source of the pinned operator.
 pub(crate) fn install_crds(kubernetes: &ControlPlane) {
-    let crds = data::operator_files().join("1.20.0/charts/pxc-operator/crds/crd.yaml");
+    let crds = program::assets("pxc-operator")
+        .expect("the operator is installed")
+        .join("deploy/crd.yaml");
     kubernetes
         .install_crds(&[&crds])
         .expect("the API server accepts the CRDs");

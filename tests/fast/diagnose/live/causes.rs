@@ -498,6 +498,7 @@ fn a_full_volume_is_reported_without_an_endpoint() {
 }
 
 #[test]
+#[ignore = "group variants"]
 fn thousands_of_old_backups_do_not_change_the_diagnosis() {
     let mut live = ready_cluster_with_failed_backup();
     let old = |number: usize| {

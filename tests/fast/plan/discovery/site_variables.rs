@@ -85,8 +85,8 @@ fn every_stage_keeps_the_variable_of_a_manifest() {
     }
 }
 
-#[test_with::executable(kustomize || kubectl)]
 #[test]
+#[ignore = "group variants"]
 fn every_stage_keeps_the_variable_of_a_helm_release() {
     for specs in deployments() {
         let repo = TestRepo::empty();
@@ -102,8 +102,8 @@ fn every_stage_keeps_the_variable_of_a_helm_release() {
     }
 }
 
-#[test_with::executable(kustomize || kubectl)]
 #[test]
+#[ignore = "group variants"]
 fn every_stage_keeps_the_variable_of_a_config_map() {
     for specs in deployments() {
         let repo = TestRepo::empty();

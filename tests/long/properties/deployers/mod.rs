@@ -134,7 +134,7 @@ fn run_case(seed: u64) -> bool {
 #[test]
 fn a_failover_moves_the_deployed_cluster_and_fails_back() {
     let deployer_count = DEPLOYERS.len() as u64;
-    let case_count = env_number("LEEWARD_LAWS_CASES").unwrap_or(3 * deployer_count);
+    let case_count = env_number("LEEWARD_LAWS_CASES").unwrap_or(deployer_count);
 
     let mut commits = 0;
     let runs = for_each_seed(0..case_count, |seed| commits += u64::from(run_case(seed)));

@@ -1,4 +1,4 @@
-//! The restore scenarios that CI leaves out. They run with `LEEWARD_FIDELITY=all`.
+//! The restore scenarios that CI leaves out.
 
 pub(crate) mod buffer;
 pub(crate) mod damage;
