@@ -78,8 +78,5 @@ jobs:
       - name: Run the checks
         env:
           GROUP: ${{ matrix.group }}
-        run: |
-          if [ "$GROUP" = generated ]; then
-            export LEEWARD_FIRST_SEED="$GITHUB_RUN_ID"
-          fi
-          .ci/run all "$GROUP"
+          LEEWARD_FIRST_SEED: ${{ github.run_id }}
+        run: .ci/run all "$GROUP"
