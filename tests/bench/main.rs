@@ -43,6 +43,8 @@ mod helm_root;
 #[expect(dead_code, reason = "the benchmark uses only a part of this module")]
 mod http;
 mod inputs;
+#[path = "../support/listener.rs"]
+mod listener;
 mod merged_incident;
 mod outage;
 #[path = "../support/programs.rs"]
