@@ -22,8 +22,9 @@ pub(super) const KEY: &str = "AWS_ACCESS_KEY_ID=sesame-id\nAWS_SECRET_ACCESS_KEY
 pub(super) const CONTEXTS: &str =
     "version: 1\nclusters: {'eu:shop/db': {context: eu}, 'us:shop/db': {context: us}}\n";
 
-/// A storage that accepts every key.
-pub(super) static ENDPOINT: LazyLock<String> = LazyLock::new(|| FakeS3::start().endpoint());
+/// A storage that accepts every key. This handle keeps it running after the test that started it.
+static STORAGE: LazyLock<FakeS3> = LazyLock::new(FakeS3::start);
+pub(super) static ENDPOINT: LazyLock<String> = LazyLock::new(|| STORAGE.endpoint());
 
 pub(super) fn cluster(name: &str, folder: &str) -> Value {
     let s3 = json!({
