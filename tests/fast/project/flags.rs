@@ -18,7 +18,7 @@ const FOREIGN_ARGUMENTS: &[(&str, &[&str])] = &[
     // helm and kubectl in the scripts of a repository
     ("discovery/script/mod.rs", &["--dry-run", "--kubeconfig"]),
     // git
-    ("git/remote.rs", &["--all", "--push"]),
+    ("git/remote_urls.rs", &["--all", "--push"]),
     // kustomize
     ("builder/program.rs", &["--load-restrictor"]),
     // sops and kubeseal
