@@ -36,9 +36,15 @@ step() {
     current_step=''
 }
 
-# Runs a command, and keeps its test results for the summary.
+# Runs a command, and keeps its test results for the summary. Fails if no test passed, as after a filter has become outdated.
 record_tests() {
-    "$@" | tee -a "$records/tests"
+    "$@" | tee -a "$records/tests" "$records/latest"
+
+    if ! grep -qE '^test result: ok\. [1-9]' "$records/latest"; then
+        echo "error: no test ran: $*" >&2
+        return 1
+    fi
+    rm "$records/latest"
 }
 
 print_summary() {
