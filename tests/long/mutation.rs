@@ -2,7 +2,7 @@
 //! the memory.
 //!
 //! For a long run:
-//! `LEEWARD_MUTATIONS=200000 cargo test --release --test long mutation:: -- --nocapture`.
+//! `LEEWARD_MUTATIONS=200000 cargo test --release --test long mutation:: -- --include-ignored --nocapture`.
 
 use std::collections::BTreeMap;
 use std::path::Path;

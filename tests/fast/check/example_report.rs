@@ -1,6 +1,6 @@
 //! Records the example report in `overlays/live`, from a week of backups on fake servers.
 //!
-//! `LEEWARD_UPDATE=1 cargo test --test fast check::demo` rewrites it.
+//! `LEEWARD_UPDATE=1 cargo test --test fast check::example_report` rewrites it.
 
 use std::path::Path;
 
