@@ -4,6 +4,20 @@
 //! `#[test_with::path(../shared/data/pxc-operator)]`, and is ignored if that folder is missing at
 //! compile time. To use another folder, set `LEEWARD_DATA` and pass `--include-ignored`.
 //! A test in a group names the folder in the reason of its `#[ignore]` instead.
+//!
+//! The recorded cases have this layout:
+//!
+//! - `pxc-db-chart`: `CASE/values.yaml` starts with `# release: NAME, namespace: NAME`.
+//!   `CASE/expected-VERSION.yaml` has the rendered `name`, `crVersion`, `backup` and any
+//!   `generatedSecrets`, or `# does not render`.
+//! - `kustomize-corpus/krusty`: `TEST/input/`, `TEST/expected.yaml`, and `TEST/case.json` with the
+//!   fields that `tests/long/corpus.rs` reads.
+//! - `kustomize-corpus/real`: `OWNER+REPO/` has the inputs, and `_expected/OWNER+REPO/DIR.yaml.gz`
+//!   the output, with `__` for `/`. `manifest.jsonl` has `repo`, `dir` and `load_restrictor` for
+//!   each root.
+//! - `kustomize-newer`: `CASE/` has the inputs, and `expected-VERSION.yaml.out` or
+//!   `expected-VERSION.refused`.
+//! - `reports`: the files that `tests/fixtures/reports/shared.tsv` lists.
 
 use std::path::{Path, PathBuf};
 

@@ -5,6 +5,9 @@
 #   --built  Build nothing, and fail if the program is missing.
 #
 # The cache key is a hash of the module's go.mod, go.sum and local sources.
+#
+# Flux and Argo CD pin the same versions of the Kubernetes client and its dependencies, so that Go compiles them once. So do the
+# operator, kwok and Sealed Secrets. Flux's two controllers also share their cloud libraries.
 set -eu
 tools=$(cd "$(dirname "$0")" && pwd)
 
