@@ -129,7 +129,8 @@ impl FluxControllers {
     }
 
     /// Requests a reconciliation of the repository's `Kustomizations`, and waits until each has
-    /// tried `revision`.
+    /// tried `revision`. Flux may apply a new revision twice: once for the source, and once for the
+    /// request.
     ///
     /// # Errors
     /// Fails on a timeout. A folder that Flux cannot apply is reported in the returned map instead.

@@ -50,11 +50,16 @@ pub(crate) fn flux_starts_the_database_during_the_restore(testbed: &Testbed) {
         ["unpause-a", "unpause-b"],
         &json!({"pause": false}),
     );
-    let commit = env.merge_restore(&json!({}), &json!({}), "resets `spec.pause`");
-    // The operator enters this state only after the pods are gone. Flux may be quick to start them.
+    let restore = env.restore("r", &json!({}));
+    let (commit, report) = env.preview_restore(&restore);
+    assert_restore_warning(&report, "resets `spec.pause`");
+
+    // Flux must not run until the pods are gone. Otherwise the operator's only worker for Restores
+    // waits minutes for them, which blocks the other tests.
+    env.create_restore(&restore);
     env.wait_for_restore("r", "Restoring");
 
-    env.reconcile(&commit);
+    env.merge_commit(&commit);
 
     wait_until(TIMEOUT, || env.find("/api/v1", "pods", "db-pxc-0")).unwrap();
     env.restore_in_state("r", "Restoring").unwrap();

@@ -177,6 +177,12 @@ impl IncidentEnv<'_> {
         restore(&self.pxc.namespace, name, patch)
     }
 
+    /// Creates a Restore without Flux.
+    fn create_restore(&self, manifest: &Value) {
+        let kubernetes = &self.pxc.operator.kubernetes;
+        kubernetes.apply(&manifest.to_string()).unwrap();
+    }
+
     fn merge_commit(&self, commit: &str) {
         self.repository
             .git(&["push", "-q", "origin", &format!("{commit}:refs/heads/main")])
@@ -188,11 +194,7 @@ impl IncidentEnv<'_> {
         let manifest = self.restore(name, patch);
         assert_restore_warning(&self.preview_restore(&manifest).1, warning);
 
-        self.pxc
-            .operator
-            .kubernetes
-            .apply(&manifest.to_string())
-            .unwrap();
+        self.create_restore(&manifest);
         let status = self.wait_for_restore(name, "Failed");
         assert!(
             status["comments"].as_str().unwrap().contains(comment),
