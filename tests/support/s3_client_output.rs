@@ -228,11 +228,17 @@ pub(crate) fn aws_cli(error: &S3Error, operation: Operation, retries: Option<u8>
         format!(" (reached max retries: {count})")
     });
 
+    // The CLI replaces this message with its own advice.
+    let message = if error.message.contains("Please use AWS4-HMAC-SHA256") {
+        "You are attempting to operate on a bucket in a region that requires Signature Version 4."
+    } else {
+        message_or(error, "Unknown")
+    };
+
     let text = format!(
-        "{step}An error occurred ({}) when calling the {} operation{retries}: {}",
+        "{step}An error occurred ({}) when calling the {} operation{retries}: {message}",
         error.code,
         operation.api_name(),
-        message_or(error, "Unknown"),
     );
     ClientOutput::new(text, error.causes)
 }

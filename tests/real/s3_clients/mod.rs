@@ -151,7 +151,13 @@ pub(crate) fn aws_cli_prints_the_assumed_errors(testbed: &Testbed) {
     let object = format!("s3://{BUCKET}/{OBJECT}");
 
     // The CLI needs a second to start.
-    let pairs = sample(&errors_without_redirects(), &Operation::ALL, 20);
+    let mut pairs = sample(&errors_without_redirects(), &Operation::ALL, 20);
+
+    // The CLI treats a failed precondition as a file to skip, and prints nothing.
+    pairs.retain(|(error, operation)| {
+        error.code != "PreconditionFailed" || *operation == Operation::Listing
+    });
+
     assert_cases(pairs.into_iter().map(|(error, operation)| {
         let server = stub::refusing(operation, error);
         let mut command = client_command(testbed, "aws");
