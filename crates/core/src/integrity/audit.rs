@@ -418,3 +418,51 @@ impl<'a> Audit<'a> {
         damage.count += 1;
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Audits a backup of one file with a matching manifest, given the size of each chunk.
+    fn audit_chunks(sizes: &[u64]) -> Completeness {
+        let digest = "0".repeat(32);
+        let object = |key: String, size| StoredObject {
+            key,
+            size,
+            etag: None,
+            modified_at: None,
+        };
+
+        let mut objects = vec![object("full.md5".to_owned(), 1)];
+        let mut manifest_lines = Vec::new();
+        for (index, &size) in sizes.iter().enumerate() {
+            let name = format!("{INFO_FILE}.{index:020}");
+            manifest_lines.push(format!("{digest}  {name}\n"));
+            objects.push(object(format!("full/{name}"), size));
+        }
+
+        let backup = StoredBackup::from_listing("full", &objects);
+        let read = |_: &StoredObject, _| Ok(manifest_lines.concat().into_bytes());
+        let audit = Audit::new(&backup, Depth::Quick, read).unwrap();
+        audit.finish(Vec::new())
+    }
+
+    fn has_damage(completeness: &Completeness, kind: DamageKind) -> bool {
+        matches!(completeness, Completeness::Damaged { damage }
+            if damage.iter().any(|entry| entry.kind == kind))
+    }
+
+    #[test]
+    fn a_file_without_an_end_of_file_chunk_is_damaged_although_the_manifest_matches() {
+        let payload_size = 1000;
+        let end_size = (PREFIX_BYTES + INFO_FILE.len()) as u64;
+
+        let cut_off = audit_chunks(&[payload_size]);
+        assert!(has_damage(&cut_off, DamageKind::UnfinishedFile));
+        assert!(!has_damage(&cut_off, DamageKind::InvalidManifest));
+        assert!(!has_damage(&cut_off, DamageKind::UnlistedChunk));
+
+        let finished = audit_chunks(&[payload_size, end_size]);
+        assert!(!has_damage(&finished, DamageKind::UnfinishedFile));
+    }
+}

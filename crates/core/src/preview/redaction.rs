@@ -157,6 +157,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::model::object::Object;
 
     #[test]
     fn redacts_a_secret_word_everywhere_except_in_fixed_phrases() {
@@ -175,6 +176,42 @@ mod tests {
             let mut findings = [Finding::note("x", message)];
             redactor.redact_findings(&mut findings);
             assert_eq!(findings[0].message, expected);
+        }
+    }
+
+    #[test]
+    fn redacts_the_data_of_a_secret_without_knowing_its_value() {
+        let redactor = PreviewRedactor::from_objects(std::iter::empty(), &SecretReading::NotRead);
+        for (api_version, kind, pointer, expected) in [
+            ("v1", "Secret", "/data/pin", REDACTED),
+            ("v1", "Secret", "/stringData/pin", REDACTED),
+            (
+                "external-secrets.io/v1",
+                "ExternalSecret",
+                "/spec/target/template/data/pin",
+                REDACTED,
+            ),
+            (
+                "bitnami.com/v1alpha1",
+                "SealedSecret",
+                "/spec/template/data/pin",
+                REDACTED,
+            ),
+            ("v1", "Secret", "/metadata/labels/pin", "42"),
+            ("v1", "ConfigMap", "/data/pin", "42"),
+        ] {
+            let object = Object::new(json!({"apiVersion": api_version, "kind": kind}));
+            let mut change = FieldChange {
+                pointer: pointer.to_owned(),
+                path: String::new(),
+                before: None,
+                after: Some(json!("42")),
+                changed_by: None,
+            };
+
+            redactor.redact_change(&object.id, &mut change);
+
+            assert_eq!(change.after, Some(json!(expected)), "{kind} {pointer}");
         }
     }
 }

@@ -105,6 +105,37 @@ fn without_last_applied_nothing_is_removed_and_that_is_a_warning() {
 }
 
 #[test]
+fn a_refused_change_stops_pruning_in_flux() {
+    let claim = |name: &str, class: &str| {
+        json!({"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": name, "namespace": "pxc"},
+            "spec": {"storageClassName": class}})
+    };
+    let removed = claim("removed", "fast");
+    // The storage class of a claim is immutable.
+    let before = claim("changed", "fast");
+    let after = claim("changed", "slow");
+
+    for (method, expected) in [
+        (ApplyMethod::Flux, ObjectAction::Unchanged),
+        (ApplyMethod::ArgoCd, ObjectAction::Delete),
+    ] {
+        let objects = [applied(&before, method), applied(&removed, method)];
+        let preview = run_preview(
+            &changed_root(&[&before, &removed], &[&after]),
+            &live_state(&objects, owner(method)),
+            method,
+            &default_options(),
+        );
+
+        let object = preview
+            .objects
+            .iter()
+            .find(|object| object.id.name == "removed");
+        assert_eq!(object.unwrap().action, expected, "{method:?}");
+    }
+}
+
+#[test]
 fn a_refused_change_stops_the_stage_in_flux() {
     let claim = |class: &str| {
         json!({"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "buffer", "namespace": "pxc"},
