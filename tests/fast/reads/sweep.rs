@@ -287,10 +287,10 @@ impl FileFault {
     }
 }
 
-/// Gives each object of a new clone its own file.
+/// Gives each object of a new clone its own file. A local clone may have no pack.
 fn unpack_objects(repo: &TestRepo) {
-    let script =
-        "mv .git/objects/pack .git/packed && git unpack-objects -q < $(ls .git/packed/*.pack)";
+    let script = "mv .git/objects/pack .git/packed && \
+        for pack in $(find .git/packed -name '*.pack'); do git unpack-objects -q < $pack || exit; done";
     Run::from_command(&mut repo.shell_command(script)).success();
 }
 
