@@ -1,69 +1,59 @@
-//! Finds the proposals that a person has closed or reverted, which `advance` must not repeat.
+//! Reads from the forge and from Git which proposals a person has closed or reverted.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::{SignedDuration, Timestamp};
 
 use super::snapshot::Snapshot;
+use crate::advance::controller::Rejection;
 use crate::advance::{Progress, Reason};
 use crate::forge::{Marker, PullRequest, PullRequestState};
-use crate::lifecycle::Rollout;
 use crate::model::cluster::Cluster;
 use crate::model::incident::Stage;
 use crate::model::name::IncidentId;
 use crate::plan::generate_incident_id;
 use crate::report::PullRequestStatus;
-use crate::state::incidents::{branch_name, incident_id_of, read_removed_ids};
+use crate::state::incidents::branch_name;
 use crate::suggestion::{Flag, Subcommand, SuggestedCommand};
 use crate::workflow::shared::forges::state_name;
-use crate::workflow::status::OpenIncident;
 
 /// How many days of an outage are searched for a closed pull request whose branch is gone.
 const MAX_SEARCH_DAYS: usize = 31;
 const DAY: SignedDuration = SignedDuration::from_hours(24);
 
-/// A decision against a proposal.
-pub(super) struct Declined {
-    pub(super) progress: Progress,
-    pub(super) pull_request: Option<PullRequestStatus>,
+pub(super) struct RejectionReader<'a> {
+    snapshot: &'a Snapshot<'a>,
+    /// The newest pull request of each branch that was looked up.
+    pulls: BTreeMap<String, Option<PullRequest>>,
 }
 
-/// What earlier proposals mean for a new rescue.
-pub(super) enum EarlierRescue {
-    None,
-    /// A person has declined a rescue from this outage.
-    Declined(Box<Declined>),
-    /// These incidents of an earlier outage have closed proposals, so the rescue needs another id.
-    Outdated(BTreeSet<String>),
-}
+impl<'a> RejectionReader<'a> {
+    pub(super) fn new(snapshot: &'a Snapshot<'a>) -> Self {
+        Self {
+            snapshot,
+            pulls: BTreeMap::new(),
+        }
+    }
 
-/// An outage for which `advance` is about to open a pull request.
-pub(super) struct OutageHistory<'a> {
-    pub(super) clusters: &'a [&'a Cluster],
-    pub(super) storage: &'a str,
-    pub(super) endpoint: &'a str,
-    /// Proposals from before this time were about another outage.
-    pub(super) last_good_backup: Option<Timestamp>,
-}
-
-impl Snapshot<'_> {
-    /// Returns a person's decision against the next stage of `incidents`, which share the id `id`.
-    /// `propose` is the command that proposes the stage.
-    pub(super) fn find_declined_stage(
-        &self,
+    /// Returns a person's decision against a later stage of the incident `id`.
+    pub(super) fn find_stage(
+        &mut self,
+        cluster: &Cluster,
         id: &str,
         stage: Stage,
-        incidents: &[&OpenIncident],
-        propose: &SuggestedCommand,
-    ) -> anyhow::Result<Option<Declined>> {
+    ) -> anyhow::Result<Option<Rejection>> {
+        let Snapshot {
+            repository,
+            base,
+            incidents,
+            ..
+        } = self.snapshot;
         let Some(pull) = self.find_pull_request(&IncidentId::parse(id)?, stage)? else {
             return Ok(None);
         };
         let merge = match &pull.state {
-            PullRequestState::Closed => {
-                return Ok(Some(report_closed(to_status(pull), stage, propose)));
-            }
-            PullRequestState::Merged { commit: Some(id) } => self.repository.commit_by_id(id),
+            PullRequestState::Closed => return Ok(Some(to_rejection(id, pull))),
+            PullRequestState::Merged { commit: Some(id) } => repository.commit_by_id(id),
             _ => None,
         };
         let Some(merge) = merge else {
@@ -71,163 +61,102 @@ impl Snapshot<'_> {
         };
 
         // The merge may have covered other clusters only, and a failback can take two pull requests.
-        for open in incidents.iter().filter(|open| open.incident.stage != stage) {
-            if self.repository.is_ancestor(&merge, &self.base.commit)?
-                && self.repository.is_changed_by(&merge, &open.incident_file)?
+        for open in incidents.get(&cluster.id).into_iter().flatten() {
+            if open.incident.id == id
+                && open.incident.stage != stage
+                && repository.is_ancestor(&merge, &base.commit)?
+                && repository.is_changed_by(&merge, &open.incident_file)?
             {
-                let message = format!(
-                    "stage {} is due, but {} was reverted",
-                    stage.as_str(),
-                    pull.url
-                );
-                return Ok(Some(Declined {
-                    progress: Progress::new(Reason::Declined, message).hint(propose.clone()),
-                    pull_request: None,
-                }));
+                return Ok(Some(to_rejection(id, pull)));
             }
         }
         Ok(None)
     }
 
+    /// Returns the closed proposals to leave `storage` whose branch is gone. Only the forge knows them,
+    /// by the id of their day.
+    pub(super) fn list_closed_rescues(
+        &mut self,
+        storage: &str,
+        since: Option<Timestamp>,
+    ) -> anyhow::Result<Vec<Rejection>> {
+        let mut skipped_ids: BTreeSet<String> = self.snapshot.taken_incident_ids()?.clone();
+        let mut closed = Vec::new();
+        for day in days_since(since, self.snapshot.now) {
+            loop {
+                let id = generate_incident_id(storage, day, &skipped_ids)?;
+                let Some(pull) = self.find_pull_request(&id, Stage::Protect)? else {
+                    break;
+                };
+                if pull.state == PullRequestState::Closed {
+                    closed.push(to_rejection(id.as_str(), pull));
+                }
+                skipped_ids.insert(id.to_string());
+            }
+        }
+        Ok(closed)
+    }
+
     /// Returns the newest pull request of a stage, even if its branch was deleted.
     fn find_pull_request(
-        &self,
+        &mut self,
         incident: &IncidentId,
         stage: Stage,
-    ) -> anyhow::Result<Option<PullRequest>> {
-        let Some(forge) = &self.forge else {
+    ) -> anyhow::Result<Option<&PullRequest>> {
+        let Some(forge) = &self.snapshot.forge else {
             return Ok(None);
         };
         let branch = branch_name(incident.as_str(), stage);
-        forge.find(&branch, &self.base_branch, &Marker::new(incident, stage))
-    }
-
-    /// Returns the closed rescues among those that were named after `storage` and `day`.
-    fn list_closed_rescues(
-        &self,
-        storage: &str,
-        day: Timestamp,
-        mut skipped_ids: BTreeSet<String>,
-    ) -> anyhow::Result<Vec<(IncidentId, PullRequest)>> {
-        let mut closed = Vec::new();
-        loop {
-            let id = generate_incident_id(storage, day, &skipped_ids)?;
-            let Some(pull) = self.find_pull_request(&id, Stage::Protect)? else {
-                return Ok(closed);
-            };
-            skipped_ids.insert(id.to_string());
-            if pull.state == PullRequestState::Closed {
-                closed.push((id, pull));
-            }
+        if !self.pulls.contains_key(&branch) {
+            let marker = Marker::new(incident, stage);
+            let pull = forge.find(&branch, &self.snapshot.base_branch, &marker)?;
+            self.pulls.insert(branch.clone(), pull);
         }
-    }
-
-    /// `propose` is the command that proposes the rescue, without an incident id.
-    pub(super) fn find_earlier_rescue(
-        &self,
-        outage: &OutageHistory<'_>,
-        propose: &SuggestedCommand,
-    ) -> anyhow::Result<EarlierRescue> {
-        let of_clusters =
-            (outage.clusters.iter()).filter_map(|cluster| self.incidents.get(&cluster.id));
-        let mut outdated = BTreeSet::new();
-
-        for open in of_clusters
-            .flatten()
-            .filter(|open| open.incident.affected.endpoint == outage.endpoint)
-        {
-            let Some(declined) = self.find_decision(open, propose) else {
-                continue;
-            };
-            if open.incident.opened_at.parse().ok() > outage.last_good_backup {
-                return Ok(EarlierRescue::Declined(Box::new(declined)));
-            }
-            if open.rollout == Rollout::Proposed {
-                outdated.insert(open.incident.id.clone());
-            }
-        }
-
-        // Without its branch, a proposal is known only to the forge, by the id of its day.
-        let taken = self.taken_incident_ids()?;
-        for day in days_since(outage.last_good_backup, self.now) {
-            for (id, pull) in self.list_closed_rescues(outage.storage, day, taken.clone())? {
-                if pull.created_at.is_some() && pull.created_at < outage.last_good_backup {
-                    outdated.insert(id.to_string());
-                    continue;
-                }
-
-                let propose = propose.clone().flag(Flag::INCIDENT, &id);
-                let declined = report_closed(to_status(pull), Stage::Protect, &propose);
-                return Ok(EarlierRescue::Declined(Box::new(declined)));
-            }
-        }
-
-        Ok(if outdated.is_empty() {
-            EarlierRescue::None
-        } else {
-            EarlierRescue::Outdated(outdated)
-        })
-    }
-
-    /// Returns the ids of the incidents that are open, have a branch or have ended recently.
-    pub(super) fn taken_incident_ids(&self) -> anyhow::Result<BTreeSet<String>> {
-        let branches = self.repository.leeward_branches()?;
-        let branch_ids = branches.iter().filter_map(|(name, _)| incident_id_of(name));
-        let open_ids = (self.incidents.values().flatten()).map(|open| open.incident.id.as_str());
-        let mut ids = read_removed_ids(self.repository, &self.base, self.now)?;
-        ids.extend(branch_ids.chain(open_ids).map(str::to_owned));
-        Ok(ids)
-    }
-
-    /// Returns a person's decision against an incident that Git still shows.
-    fn find_decision(&self, open: &OpenIncident, propose: &SuggestedCommand) -> Option<Declined> {
-        let id = &open.incident.id;
-        match open.rollout {
-            Rollout::Reverted => {
-                let message = format!("backups fail, and incident `{id}` was reverted");
-                let status = self.command(Subcommand::Status).flag(Flag::INCIDENT, id);
-                Some(Declined {
-                    progress: Progress::new(Reason::Declined, message).hint(status),
-                    pull_request: None,
-                })
-            }
-            Rollout::Proposed => {
-                let pull = open.proposal.as_ref()?.pull_request.clone()?;
-                let propose = propose.clone().flag(Flag::INCIDENT, id);
-                (pull.is_closed()).then(|| report_closed(pull, Stage::Protect, &propose))
-            }
-            _ => None,
-        }
+        Ok(self.pulls[&branch].as_ref())
     }
 }
 
-fn to_status(pull: PullRequest) -> PullRequestStatus {
-    PullRequestStatus {
-        number: pull.number,
-        state: state_name(&pull.state).to_owned(),
-        url: pull.url,
+fn to_rejection(incident: &str, pull: &PullRequest) -> Rejection {
+    Rejection {
+        incident: incident.to_owned(),
+        proposed_at: pull.created_at,
+        pull_request: Some(PullRequestStatus {
+            number: pull.number,
+            state: state_name(&pull.state).to_owned(),
+            url: pull.url.clone(),
+        }),
     }
 }
 
-/// Reports a closed pull request. `propose` is the command that proposes its stage.
-pub(super) fn report_closed(
-    pull: PullRequestStatus,
+/// `propose` is the command that proposes the stage.
+pub(super) fn report_rejection(
+    snapshot: &Snapshot<'_>,
+    rejection: &Rejection,
     stage: Stage,
     propose: &SuggestedCommand,
-) -> Declined {
-    let message = match stage {
-        Stage::Protect => format!("backups fail, but {} for this outage was closed", pull.url),
-        _ => format!(
-            "stage {} is due, but {} was closed",
-            stage.as_str(),
-            pull.url
+) -> Progress {
+    let id = &rejection.incident;
+    let due = format!("stage {} is due", stage.as_str());
+    let reopen = propose.clone().switch(Flag::REOPEN);
+
+    let (message, hint) = match &rejection.pull_request {
+        Some(pull) if !pull.is_closed() => (
+            format!("{due}, but {} was reverted", pull.url),
+            propose.clone(),
+        ),
+        Some(pull) if stage == Stage::Protect => (
+            format!("backups fail, but {} for this outage was closed", pull.url),
+            reopen,
+        ),
+        Some(pull) => (format!("{due}, but {} was closed", pull.url), reopen),
+        None => (
+            format!("backups fail, and incident `{id}` was reverted"),
+            snapshot
+                .command(Subcommand::Status)
+                .flag(Flag::INCIDENT, id),
         ),
     };
-    Declined {
-        progress: Progress::new(Reason::Declined, message)
-            .hint(propose.clone().switch(Flag::REOPEN)),
-        pull_request: Some(pull),
-    }
+    Progress::new(Reason::Declined, message).hint(hint)
 }
 
 /// Returns a time on each UTC day from `now` back to `start`.

@@ -4,18 +4,17 @@
 use std::collections::BTreeMap;
 
 use super::RunLog;
-use super::early_recovery::{StorageState, StorageStates, find_proposed_outage};
 use super::snapshot::Snapshot;
 use super::task::Task;
 use crate::advance::Reason;
+use crate::advance::controller::Review;
 use crate::errors::to_failure;
 use crate::forge::comment_name;
-use crate::lifecycle::Rollout;
 use crate::model::finding::{Finding, ids};
 use crate::model::incident::Stage;
 use crate::report::{
-    FindingReport, ProposalStatus, PullRequestStatus, hold_comment, obstacle_comment,
-    recovery_comment,
+    FindingReport, ProposalStatus, PullRequestStatus, failed_destination_comment, hold_comment,
+    obstacle_comment, recovery_comment,
 };
 
 const COMMENT_KIND: &str = "hold";
@@ -35,40 +34,23 @@ struct Comment {
     text: Option<String>,
 }
 
-/// Posts or deletes the comments about the original storage. There is one comment per site, because
+/// Posts or deletes the comments about the storages. There is one comment per site, because
 /// each site may run `advance` in a separate CI job.
-pub(super) fn update_comments(
-    snapshot: &Snapshot<'_>,
-    tasks: &[Task<'_>],
-    storages: &StorageStates,
-    log: &mut RunLog,
-) {
-    // By the number of the pull request and the kubeconfig context.
-    let mut failbacks: BTreeMap<_, Vec<_>> = BTreeMap::new();
-    let mut rescues: BTreeMap<_, Vec<_>> = BTreeMap::new();
-    for (index, task) in tasks.iter().enumerate() {
+pub(super) fn update_comments(snapshot: &Snapshot<'_>, tasks: &[Task<'_>], log: &mut RunLog) {
+    // By the number of the pull request, whether it is a failback, and the kubeconfig context.
+    let mut pulls: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for task in tasks {
         if task.reason() != Some(Reason::OtherSite)
             && let Some((proposal, pull)) = find_open_pull(task)
         {
-            let key = (pull.number, snapshot.access(task.cluster).context);
-            if proposal.stage == Stage::Failback {
-                failbacks.entry(key).or_default().push(task);
-            } else if find_proposed_outage(task).is_some() {
-                rescues
-                    .entry(key)
-                    .or_default()
-                    .push((task, storages.get(&index).copied()));
-            }
+            let is_failback = proposal.stage == Stage::Failback;
+            let key = (pull.number, is_failback, &task.subject.access.context);
+            pulls.entry(key).or_default().push(task);
         }
     }
 
-    for ((number, _), members) in failbacks {
-        if let Some(comment) = describe_new_failure(snapshot, &members) {
-            write(snapshot, number, comment, log);
-        }
-    }
-    for ((number, _), members) in rescues {
-        if let Some(comment) = describe_recovery(snapshot, &members) {
+    for ((number, is_failback, _), members) in pulls {
+        if let Some(comment) = describe_storages(snapshot, &members, is_failback) {
             write(snapshot, number, comment, log);
         }
     }
@@ -91,48 +73,47 @@ pub(super) fn update_obstacle(
     write(snapshot, number, Comment { name, text }, log);
 }
 
-/// Returns `None` if the storage was not probed, so that an earlier warning stays.
-fn describe_new_failure(snapshot: &Snapshot<'_>, members: &[&Task<'_>]) -> Option<Comment> {
-    // Jobs on different sites may use the same name for their context, but not for a cluster.
-    let ids: Vec<String> = members
-        .iter()
-        .map(|task| task.cluster.id.to_string())
-        .collect();
-    let name = comment_name(COMMENT_KIND, &ids.join("\n"));
-    let failing: Vec<String> = members
-        .iter()
-        .filter(|task| task.reason() == Some(Reason::StorageFailedAgain))
-        .map(|task| snapshot.display_name(task.cluster))
-        .collect();
-
-    let text = (!failing.is_empty()).then(|| hold_comment(&name, &failing));
-    let is_known = text.is_some() || members.iter().copied().all(has_passed_probe);
-    is_known.then_some(Comment { name, text })
-}
-
 /// Returns `None` if a storage was not checked, so that an earlier comment stays.
-fn describe_recovery(
+fn describe_storages(
     snapshot: &Snapshot<'_>,
-    members: &[(&Task<'_>, Option<StorageState>)],
+    members: &[&Task<'_>],
+    is_failback: bool,
 ) -> Option<Comment> {
-    let mut with_backup = Vec::new();
-    let mut responding = Vec::new();
-    for &(task, state) in members {
-        match state? {
-            StorageState::HasNewBackup => with_backup.push(snapshot.display_name(task.cluster)),
-            StorageState::Responds => responding.push(snapshot.display_name(task.cluster)),
-            StorageState::Failed => {}
-        }
+    let names = |review| -> Vec<String> {
+        let tasks = members.iter().filter(|task| task.review == Some(review));
+        tasks.map(|task| task.subject.name.clone()).collect()
+    };
+    let failing = names(Review::DestinationFails);
+    if failing.is_empty() && members.iter().any(|task| task.review.is_none()) {
+        return None;
+    }
+
+    // Jobs on different sites may use the same name for their context, but not for a cluster.
+    if is_failback {
+        let ids: Vec<String> = members
+            .iter()
+            .map(|task| task.cluster.id.to_string())
+            .collect();
+        let name = comment_name(COMMENT_KIND, &ids.join("\n"));
+        let text = (!failing.is_empty()).then(|| hold_comment(&name, &failing));
+        return Some(Comment { name, text });
     }
 
     // More clusters can join this pull request, so the site's first cluster names the comment.
-    let context = snapshot.access(members.first()?.0.cluster).context;
+    let context = &members.first()?.subject.access.context;
     let first = snapshot.clusters.iter().find(|cluster| {
-        snapshot.access(cluster).context == context && snapshot.live(cluster).is_ok()
+        snapshot.access(cluster).context == *context && snapshot.live(cluster).is_ok()
     })?;
     let name = comment_name(COMMENT_KIND, &first.id.to_string());
-    let has_recovered = !with_backup.is_empty() || !responding.is_empty();
-    let text = has_recovered.then(|| recovery_comment(&name, &with_backup, &responding));
+    let with_backup = names(Review::StorageHasBackup);
+    let responding = names(Review::StorageResponds);
+
+    let text = if failing.is_empty() {
+        let has_recovered = !with_backup.is_empty() || !responding.is_empty();
+        has_recovered.then(|| recovery_comment(&name, &with_backup, &responding))
+    } else {
+        Some(failed_destination_comment(&name, &failing))
+    };
     Some(Comment { name, text })
 }
 
@@ -162,12 +143,6 @@ pub(super) fn warn(error: &anyhow::Error, log: &mut RunLog) {
     if !log.findings.contains(&report) {
         log.findings.push(report);
     }
-}
-
-/// A cluster whose overlay was edited also awaits approval, but its storage is not probed.
-fn has_passed_probe(task: &Task<'_>) -> bool {
-    task.reason() == Some(Reason::Approval)
-        && (task.incident).is_some_and(|open| matches!(open.rollout, Rollout::Merged(_)))
 }
 
 /// Returns the proposal of the task's incident, if its pull request was open when this run started.

@@ -6,49 +6,50 @@
 
 use std::collections::BTreeSet;
 
-use super::rescue::RescueGroup;
 use super::snapshot::Snapshot;
-use crate::failure::Failure;
+use crate::advance::controller::{NewIncident, OpenIncident};
 use crate::lifecycle::Rollout;
 use crate::model::cluster::ClusterId;
 use crate::model::incident::{Action, Stage};
 use crate::plan::generate_incident_id;
-use crate::report::PullRequestStatus;
-use crate::workflow::status::OpenIncident;
 
 pub(super) struct IncidentIds<'a> {
     snapshot: &'a Snapshot<'a>,
-    /// It is not read again after a push, so that two runs at once choose the same ids.
-    taken: BTreeSet<String>,
+    /// The ids that this run has used or suggested.
+    used: BTreeSet<String>,
     /// The failed endpoints for which this run has made a proposal.
     proposed_endpoints: BTreeSet<String>,
 }
 
 impl<'a> IncidentIds<'a> {
-    pub(super) fn new(snapshot: &'a Snapshot<'a>) -> anyhow::Result<Self> {
-        Ok(Self {
+    pub(super) fn new(snapshot: &'a Snapshot<'a>) -> Self {
+        Self {
             snapshot,
-            taken: snapshot.taken_incident_ids()?,
+            used: BTreeSet::new(),
             proposed_endpoints: BTreeSet::new(),
-        })
+        }
     }
 
     /// Returns the incident for a proposal of `clusters`, or `None` if `propose` finds it by itself.
     pub(super) fn choose(
         &mut self,
-        group: &RescueGroup<'_>,
+        new: &NewIncident,
         action: Action,
         target: &str,
         clusters: &BTreeSet<&ClusterId>,
-    ) -> Result<Option<String>, Failure> {
-        let related: Vec<&OpenIncident> = self
-            .snapshot
-            .outage_incidents(&group.endpoint, action)
+    ) -> anyhow::Result<Option<String>> {
+        let incidents = self.snapshot.incidents.values().flatten();
+        let related: Vec<&OpenIncident> = incidents
+            .filter(|OpenIncident { incident, .. }| {
+                incident.action == action
+                    && incident.affected.endpoint == new.endpoint
+                    && !incident.stage.has_reached(Stage::Failback)
+            })
             .collect();
         let is_unsuitable = |open: &&&OpenIncident| {
             let would_be_dropped =
                 open.rollout == Rollout::Proposed && !clusters.contains(&open.cluster);
-            open.incident.destination.target != target || would_be_dropped || is_declined(open)
+            open.incident.destination.target != target || would_be_dropped || open.is_declined()
         };
         let unsuitable: BTreeSet<&String> = related
             .iter()
@@ -63,64 +64,30 @@ impl<'a> IncidentIds<'a> {
             return Ok(Some(open.incident.id.clone()));
         }
         if unsuitable.is_empty()
-            && !group.needs_new_incident()
-            && !self.proposed_endpoints.contains(&group.endpoint)
+            && new.earlier_ids.is_empty()
+            && !self.proposed_endpoints.contains(&new.endpoint)
         {
             return Ok(None);
         }
-        self.reserve(group).map(Some)
+        self.reserve(new).map(Some)
     }
 
     /// Returns an id that no incident has.
-    pub(super) fn reserve(&mut self, group: &RescueGroup<'_>) -> Result<String, Failure> {
-        self.taken.extend(group.earlier_ids.iter().cloned());
-        let id = generate_incident_id(&group.storage, self.snapshot.now, &self.taken)?.to_string();
-        self.taken.insert(id.clone());
+    pub(super) fn reserve(&mut self, new: &NewIncident) -> anyhow::Result<String> {
+        self.used.extend(new.earlier_ids.iter().cloned());
+        let taken = self.snapshot.taken_incident_ids()? | &self.used;
+        let id = generate_incident_id(&new.storage, self.snapshot.now, &taken)?.to_string();
+        self.used.insert(id.clone());
         Ok(id)
     }
 
-    /// Records a proposal of this run.
-    pub(super) fn record(&mut self, group: &RescueGroup<'_>, id: Option<String>) {
-        self.proposed_endpoints.insert(group.endpoint.clone());
-        self.taken.extend(id);
-    }
-}
-
-impl Snapshot<'_> {
-    /// Returns the target that other clusters already have for an outage, possibly by a person's choice.
-    pub(super) fn chosen_target(&self, group: &RescueGroup<'_>) -> Option<&String> {
-        let newest = self
-            .outage_incidents(&group.endpoint, group.action)
-            .filter(|open| is_active(open))
-            .max_by_key(|open| &open.incident.opened_at)?;
-        Some(&newest.incident.destination.target)
+    /// Records a proposal of this run that leaves `endpoint`.
+    pub(super) fn record(&mut self, endpoint: &str, id: Option<String>) {
+        self.proposed_endpoints.insert(endpoint.to_owned());
+        self.record_all(id);
     }
 
-    /// Returns the incidents that leave `endpoint` and have not failed back, once for each cluster.
-    fn outage_incidents(
-        &self,
-        endpoint: &str,
-        action: Action,
-    ) -> impl Iterator<Item = &OpenIncident> {
-        self.incidents.values().flatten().filter(move |open| {
-            let incident = &open.incident;
-            incident.action == action
-                && incident.affected.endpoint == endpoint
-                && !incident.stage.has_reached(Stage::Failback)
-        })
+    pub(super) fn record_all(&mut self, ids: impl IntoIterator<Item = String>) {
+        self.used.extend(ids);
     }
-}
-
-/// Returns whether an incident is merged, or still may be.
-pub(super) fn is_active(open: &OpenIncident) -> bool {
-    open.is_merged() || (open.rollout == Rollout::Proposed && !is_declined(open))
-}
-
-/// Returns whether the first pull request of an incident was closed.
-fn is_declined(open: &OpenIncident) -> bool {
-    let pull = open
-        .proposal
-        .as_ref()
-        .and_then(|proposal| proposal.pull_request.as_ref());
-    open.rollout == Rollout::Proposed && pull.is_some_and(PullRequestStatus::is_closed)
 }

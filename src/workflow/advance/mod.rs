@@ -1,55 +1,56 @@
 //! Takes the next safe step of the life cycle for every cluster, and reports what it waits for.
 //!
-//! This workflow only connects the others, and [`crate::advance`] makes its decisions. One run
+//! One run is one pass of a controller:
 //!
-//! 1. fetches, and reads Git, the forge and the sites (`snapshot`);
-//! 2. finds the next step of each open incident (`incidents`, `original_storage`);
-//! 3. diagnoses the clusters that show a failure or have gone silent (`diagnosis`, `silence`), and
-//!    opens incidents (`rescue`, `next_target`), after rehearsing each failover and probing its
-//!    targets (`failover`, `targets`);
-//! 4. starts test backups (`verification`) and opens pull requests (`proposals`);
-//! 5. updates the open ones (`open_pulls`), comments on them (`early_recovery`, `holds`), and deletes
-//!    the branches of merged ones (`merged_branches`);
-//! 6. watches the live clusters that leeward cannot change (`unmanaged`).
+//! 1. **Observe.** It fetches, and reads Git, the forge and the sites (`snapshot`, `subject`). `observer`
+//!    adds the probes, and each costly fact that the decision asks for (`verification`, `stored_data`,
+//!    `targets`, `declined`).
+//! 2. **Decide.** [`crate::advance::controller::decide`] returns the actions and the result of each cluster.
+//! 3. **Act.** It starts test backups (`test_backups`), opens pull requests (`new_incidents`,
+//!    `proposals`), keeps the open ones up to date (`holds`, `open_pulls`), and deletes merged branches
+//!    (`merged_branches`).
 //!
-//! An error that concerns one cluster becomes its entry in the report, and does not stop the others.
+//! Afterwards, `unmanaged` observes and decides for the live clusters that leeward cannot change. An
+//! error that concerns one cluster becomes its entry in the report, and does not stop the others.
 
 mod declined;
-mod diagnosis;
-mod early_recovery;
-mod failover;
 mod holds;
 mod incident_ids;
-mod incidents;
-mod left_behind;
 mod merged_branches;
-mod next_target;
+mod new_incidents;
+mod observer;
 mod open_pulls;
-mod original_storage;
+mod probes;
 mod proposal_spec;
 mod proposals;
 mod refused_key;
 mod request;
-mod rescue;
 mod settings;
-mod silence;
 mod snapshot;
+mod stored_data;
+mod subject;
 mod suggestions;
 mod targets;
 mod task;
+mod test_backups;
 mod unmanaged;
 mod verification;
 
+use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
 
 use crate::advance::AdvanceState;
+use crate::advance::controller::Unchecked;
 use crate::failure::refused;
-use crate::report::{AdvanceReport, AdvanceStep, FindingReport, StepKind};
+use crate::model::finding::{Finding, ids};
+use crate::report::{AdvanceReport, AdvanceStep, FindingReport, StepKind, abbreviate_list};
 use crate::state::Workspace;
-use diagnosis::Diagnoser;
+use observer::Observer;
 use snapshot::Snapshot;
+use subject::Subject;
 use unmanaged::UnmanagedClusters;
 
 pub(crate) use request::AdvanceRequest;
@@ -62,6 +63,32 @@ const MAX_PAUSE: Duration = Duration::from_secs(30);
 struct RunLog {
     steps: Vec<AdvanceStep>,
     findings: Vec<FindingReport>,
+    /// The names of the clusters for which something could not be checked.
+    unchecked: BTreeMap<Unchecked, Vec<String>>,
+}
+
+impl RunLog {
+    fn add_unchecked(&mut self, name: &str, parts: Vec<Unchecked>) {
+        for part in parts {
+            self.unchecked
+                .entry(part)
+                .or_default()
+                .push(name.to_owned());
+        }
+    }
+
+    fn into_findings(mut self) -> Vec<FindingReport> {
+        for (part, names) in self.unchecked {
+            let names = abbreviate_list(&names);
+            let message = format!(
+                "not checked for {names}: {} ({})",
+                part.subject, part.reason
+            );
+            let finding = Finding::new(ids::INTEGRITY_NOT_CHECKED, part.level, message);
+            self.findings.push(FindingReport::new(&finding));
+        }
+        self.findings
+    }
 }
 
 /// Runs once, or with `request.wait` until nothing is left to wait for. Between two runs,
@@ -141,14 +168,19 @@ fn run_once(
 
     let listed = list_if_git_has_none(&snapshot, &mut log)?;
 
-    let diagnoser = Diagnoser::new(&snapshot);
-    let mut tasks = incidents::list_tasks(&snapshot, &diagnoser);
-    silence::mark_silent_clusters(&snapshot, &diagnoser, &mut tasks, &mut log);
-    let outages = rescue::rescue_failing_clusters(&snapshot, &diagnoser, &mut tasks, &mut log);
-    verification::start_test_backups(&snapshot, &mut tasks, &mut log);
+    let subjects: Vec<Subject<'_>> = snapshot
+        .clusters
+        .iter()
+        .map(|cluster| Subject::from_git(&snapshot, cluster))
+        .collect();
+    let mut observer = Observer::new(&snapshot);
+    let decisions = observer.decide(&subjects);
+    let mut tasks = task::list_tasks(&snapshot, &subjects, decisions, &mut log);
+
+    new_incidents::open_all(&observer, &mut tasks, &mut log);
+    test_backups::start_all(&snapshot, &mut tasks, &mut log);
     proposals::propose_all(&snapshot, &mut tasks, &mut log);
-    let storages = early_recovery::check_all(&snapshot, &diagnoser, &mut tasks, &mut log);
-    holds::update_comments(&snapshot, &tasks, &storages, &mut log);
+    holds::update_comments(&snapshot, &tasks, &mut log);
     open_pulls::refresh_all(&snapshot, &remote, &mut tasks, &mut log);
     merged_branches::delete_all(&snapshot, &remote, &mut log);
 
@@ -170,11 +202,12 @@ fn run_once(
     let awaited = awaited_event(&report)
         .filter(|_| started.elapsed() < request.wait)
         .map(str::to_owned);
+    let probes = Arc::clone(&observer.probes);
     let mut is_incomplete = snapshot.is_incomplete;
     if awaited.is_none() {
         let listed = listed.unwrap_or_else(|| UnmanagedClusters::list(&snapshot, &mut log));
         is_incomplete |= listed.is_incomplete;
-        let watched = unmanaged::watch(&snapshot, &diagnoser, &listed.clusters, &outages, &mut log);
+        let watched = unmanaged::watch(observer, &listed.clusters, &mut log);
         report.clusters.extend(watched);
     }
 
@@ -185,10 +218,10 @@ fn run_once(
     };
     let states = report.clusters.iter().map(|cluster| cluster.state);
     report.state = states.fold(lower_bound, Ord::max);
-    let proxy_findings = diagnoser.probes.proxy_findings();
+    let proxy_findings = probes.proxy_findings();
     log.findings
         .extend(proxy_findings.iter().map(FindingReport::new));
-    report.findings = log.findings;
+    report.findings = log.into_findings();
     Ok((report.redacted(), awaited))
 }
 

@@ -8,7 +8,8 @@ use super::RunLog;
 use super::holds::{self, Obstacle};
 use super::proposal_spec::ProposalSpec;
 use super::snapshot::Snapshot;
-use super::task::{Step, Task};
+use super::task::Task;
+use crate::advance::controller::{Review, Step};
 use crate::advance::{Progress, Reason};
 use crate::errors::to_failure;
 use crate::failure::{Failure, FailureKind, refused};
@@ -74,7 +75,10 @@ pub(super) fn refresh_all(
     for (branch, (pull, members)) in by_branch {
         // A pull request that must not be merged now, or that this run has replaced, stays as it is.
         let awaits_approval = |&index: &usize| {
-            tasks[index].reason() == Some(Reason::Approval) && tasks[index].new_incident.is_none()
+            let task = &tasks[index];
+            task.reason() == Some(Reason::Approval)
+                && task.new_incident.is_none()
+                && task.review != Some(Review::DestinationFails)
         };
         if members.iter().all(awaits_approval)
             && !just_proposed.contains(&pull.number)

@@ -44,6 +44,12 @@ pub(super) struct ProbedTarget {
 }
 
 impl ProposalSpec<'_> {
+    pub(super) const FIRST_STAGE: Self = Self {
+        incident: None,
+        stage: Stage::Protect,
+        rescue: None,
+    };
+
     /// Returns the `propose` command that does the same.
     pub(super) fn command<'a>(
         &self,

@@ -4,11 +4,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::RunLog;
-use super::declined::report_closed;
+use super::declined::report_rejection;
+use super::holds::find_open_pull;
 use super::proposal_spec::ProposalSpec;
 use super::snapshot::Snapshot;
-use super::task::{Step, Task, await_approval, complete_hint, report_error, report_failure};
-use crate::advance::{Progress, Reason, should_wait_for_others};
+use super::task::{Task, complete_hint, report_error, report_failure};
+use crate::advance::controller::{Rejection, Step, await_approval};
+use crate::advance::{Progress, Reason};
 use crate::model::cluster::Cluster;
 use crate::model::finding::{Finding, Level};
 use crate::model::incident::Stage;
@@ -19,95 +21,55 @@ use crate::workflow::recovery::RecoveryOutcome;
 /// Takes the step of each task whose next stage is due, with one pull request for each incident and
 /// stage.
 pub(super) fn propose_all(snapshot: &Snapshot<'_>, tasks: &mut [Task<'_>], log: &mut RunLog) {
-    let mut batches: BTreeMap<(String, usize), Vec<usize>> = BTreeMap::new();
+    let mut batches: BTreeMap<(String, usize, bool), Vec<usize>> = BTreeMap::new();
     for (index, task) in tasks.iter().enumerate() {
-        if let Step::Propose(next) = &task.step {
-            let key = (next.incident.clone(), next.stage.position());
-            batches.entry(key).or_default().push(index);
-        }
+        let key = match &task.step {
+            Step::Propose(next) => (next.incident.clone(), next.stage.position(), false),
+            Step::Declined(stage, rejection) => {
+                (rejection.incident.clone(), stage.position(), true)
+            }
+            _ => continue,
+        };
+        batches.entry(key).or_default().push(index);
     }
 
-    for ((incident, position), members) in batches {
+    for ((incident, position, _), mut members) in batches {
         let stage = Stage::ALL[position];
+        let conflicting = find_conflicting_pull(&incident, stage, tasks, &members).cloned();
         let spec = ProposalSpec {
-            incident: Some(incident.clone()),
+            incident: Some(incident),
             stage,
             rescue: None,
         };
-        let command = spec.command(snapshot, members.iter().map(|index| tasks[*index].cluster));
 
-        if let Some((reason, event)) =
-            find_reason_to_wait(snapshot, &incident, stage, tasks, &members)
-        {
-            for index in members {
-                let progress = Progress::new(reason, summary(&tasks[index])).waiting_for(&event);
-                tasks[index].step = Step::Report(progress);
+        match (&tasks[members[0]].step, conflicting) {
+            (Step::Declined(_, rejection), _) => {
+                let command =
+                    spec.command(snapshot, members.iter().map(|&index| tasks[index].cluster));
+                let progress = report_rejection(snapshot, rejection, stage, &command);
+                let closed = rejection
+                    .pull_request
+                    .clone()
+                    .filter(PullRequestStatus::is_closed);
+                finish_all(tasks, &members, &progress, closed.as_ref());
             }
-            continue;
-        }
-
-        let incidents: Vec<_> = members
-            .iter()
-            .filter_map(|index| tasks[*index].incident)
-            .collect();
-        match snapshot.find_declined_stage(&incident, stage, &incidents, &command) {
-            Ok(None) => propose(snapshot, &spec, tasks, &members, log),
-            Ok(Some(declined)) => {
-                let pull = declined.pull_request.as_ref();
-                finish_all(tasks, &members, &declined.progress, pull);
+            (_, Some(pull)) => {
+                for index in members {
+                    tasks[index].step = Step::Report(await_approval(summary(&tasks[index]), &pull));
+                }
             }
-            Err(error) => finish_all(tasks, &members, &report_error(&error, &command), None),
+            (Step::Propose(next), None) if next.replaces_plan => {
+                // `propose` would refuse to drop the other clusters from the branch.
+                let number = |index: usize| Some(find_open_pull(&tasks[index])?.1.number);
+                let replaced = number(members[0]);
+                members = (0..tasks.len())
+                    .filter(|&index| number(index) == replaced)
+                    .collect();
+                propose(snapshot, &spec, tasks, &members, log);
+            }
+            (_, None) => propose(snapshot, &spec, tasks, &members, log),
         }
     }
-}
-
-/// Returns the event that has to come before the pull request of a batch, if there is one.
-fn find_reason_to_wait(
-    snapshot: &Snapshot<'_>,
-    incident: &str,
-    stage: Stage,
-    tasks: &[Task<'_>],
-    members: &[usize],
-) -> Option<(Reason, String)> {
-    // All clusters share the stage's branch, and a pull request under review should not change.
-    let mut proposals = (snapshot.incidents.values().flatten())
-        .filter(|open| open.incident.id == incident || open.first_in_chain.id == incident)
-        .filter_map(|open| open.proposal.as_ref());
-    let under_review = proposals.find_map(|proposal| {
-        let pull = proposal.pull_request.as_ref()?;
-        (proposal.stage == stage && pull.is_open()).then_some(pull)
-    });
-    let conflicting = || find_conflicting_pull(incident, stage, tasks, members);
-    if let Some(pull) = under_review.or_else(conflicting) {
-        return Some((Reason::Approval, format!("approval of {}", pull.url)));
-    }
-
-    let current = &tasks[members[0]].incident?.incident;
-    let is_at_same_stage = |task: &&Task<'_>| {
-        (task.incident).is_some_and(|open| {
-            // A cluster without point-in-time recovery fails back from stage protect.
-            let fail_back_together = stage == Stage::Failback
-                && current.writes_to_target()
-                && open.incident.writes_to_target();
-            open.incident.id == current.id
-                && (open.incident.stage == current.stage || fail_back_together)
-        })
-    };
-    let others = tasks
-        .iter()
-        .filter(is_at_same_stage)
-        .filter_map(Task::reason);
-    let ready_at = members
-        .iter()
-        .filter_map(|index| match &tasks[*index].step {
-            Step::Propose(next) => next.ready_at,
-            Step::Report(_) | Step::TakeTestBackup(_) => None,
-        });
-
-    should_wait_for_others(stage, ready_at.min(), others, snapshot.now).then(|| {
-        let event = "the other clusters of the incident".to_owned();
-        (Reason::OtherClusters, event)
-    })
 }
 
 /// Returns an open pull request of another incident that this stage could conflict with. A cleanup
@@ -142,7 +104,7 @@ fn find_conflicting_pull<'a>(
 fn summary(task: &Task<'_>) -> String {
     match &task.step {
         Step::Propose(next) => next.summary.clone(),
-        Step::Report(_) | Step::TakeTestBackup(_) => String::new(),
+        _ => String::new(),
     }
 }
 
@@ -260,8 +222,13 @@ pub(super) fn record_outcome(
     let title = report.title();
     let message = match (result, &pull) {
         (_, Some(pull)) if pull.is_closed() => {
-            let declined = report_closed(pull.clone(), spec.stage, &command);
-            return finish_all(tasks, members, &declined.progress, Some(pull));
+            let rejection = Rejection {
+                incident: report.incident.clone(),
+                proposed_at: None,
+                pull_request: Some(pull.clone()),
+            };
+            let progress = report_rejection(snapshot, &rejection, spec.stage, &command);
+            return finish_all(tasks, members, &progress, Some(pull));
         }
         // Another run has proposed the stage, and a person has merged it meanwhile.
         _ if report.files.is_empty() || pull.as_ref().is_some_and(|pull| !pull.is_open()) => {

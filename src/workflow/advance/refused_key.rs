@@ -1,52 +1,57 @@
-//! Replaces a refused key as `leeward key --pr` does, or tries a key that somebody else has replaced.
+//! Replaces a refused key as `leeward key --pr` does.
 
 use std::path::PathBuf;
 
 use super::RunLog;
-use super::diagnosis::ClusterFailure;
+use super::declined::report_rejection;
+use super::incident_ids::IncidentIds;
+use super::new_incidents::Group;
 use super::proposals::{finish_all, record_outcome};
-use super::rescue::{RescueGroup, is_being_rescued};
-use super::snapshot::{NotRead, ObservedCluster};
+use super::snapshot::{LiveObjects, NotRead};
 use super::suggestions::has_same_key_source;
-use super::task::{Step, Task, report_error};
-use crate::advance::{KeyTest, Outage, Progress, Reason};
+use super::task::{Task, report_error, request_failure};
+use crate::advance::controller::IncidentPlan;
+use crate::advance::{Outage, Progress, Reason};
 use crate::failure::{Failure, external, refused};
 use crate::files::decode_secret_entry;
-use crate::kubernetes::{CreateOutcome, ReadDetail, ReadRequest};
+use crate::kubernetes::{ReadDetail, ReadRequest};
+use crate::lifecycle::Rollout;
 use crate::model::backup::Storage;
 use crate::model::cluster::{Cluster, ClusterId};
-use crate::model::live::{ReadResult, RequestError};
+use crate::model::incident::Stage;
+use crate::model::live::ReadResult;
 use crate::model::object::ObjectId;
-use crate::report::{AdvanceStep, StepKind};
-use crate::state::deployment::resolve_operator_rules;
 use crate::suggestion::{Arguments, Flag, Subcommand};
 use crate::workflow::keys::{
     self, KeyAction, KeyRequest, KeyStorage, RecentChange, RotationOptions,
 };
 
-impl RescueGroup<'_> {
+impl Group<'_> {
     /// Adds all clusters with the refused key to the members, and proposes one new key for them.
     pub(super) fn replace_key(
         &mut self,
-        failure: &ClusterFailure<'_>,
+        ids: &mut IncidentIds<'_>,
         tasks: &mut [Task<'_>],
         log: &mut RunLog,
     ) {
-        let Err(error) = self.try_replace_key(failure, tasks, log) else {
+        let failing = tasks[self.members[0]].cluster;
+        let Err(error) = self.try_replace_key(failing, ids, tasks, log) else {
             return;
         };
 
-        let cause = failure.describe_cause();
+        let refusal = format!("{} refuses the key", self.incident.storage);
         let progress = if let Some(change) = error.downcast_ref::<RecentChange>() {
-            Progress::new(Reason::Rollout, format!("{cause}, but {change}"))
+            Progress::new(Reason::Rollout, format!("{refusal}, but {change}"))
                 .waiting_for("that change to reach its Secret")
         } else {
             let command = self
                 .snapshot
-                .new_key_command(failure.cluster, &self.storage);
+                .new_key_command(failing, &self.incident.storage);
             let mut progress = report_error(&error, &command);
-            progress.message =
-                format!("{cause}, and no new key was proposed: {}", progress.message);
+            progress.message = format!(
+                "{refusal}, and no new key was proposed: {}",
+                progress.message
+            );
             progress
         };
         finish_all(tasks, &self.members, &progress, None);
@@ -54,33 +59,39 @@ impl RescueGroup<'_> {
 
     fn try_replace_key(
         &mut self,
-        failure: &ClusterFailure<'_>,
+        failing: &Cluster,
+        ids: &mut IncidentIds<'_>,
         tasks: &mut [Task<'_>],
         log: &mut RunLog,
     ) -> anyhow::Result<()> {
         let snapshot = self.snapshot;
-        let users = self.find_key_users(failure.cluster)?;
-        for user in users.iter().filter(|user| **user != failure.cluster.id) {
-            self.members.extend(
-                tasks
-                    .iter()
-                    .position(|task| task.cluster.id == *user && !is_being_rescued(task)),
-            );
+        let users = self.find_key_users(failing)?;
+        for user in &users {
+            let position = tasks
+                .iter()
+                .position(|task| task.cluster.id == *user && !is_being_rescued(task));
+            if let Some(index) = position.filter(|index| !self.members.contains(index)) {
+                tasks[index].backup = None;
+                self.members.push(index);
+            }
         }
 
-        if self.apply_earlier_decision(tasks)?.is_break() {
+        if let IncidentPlan::Declined { rejection, .. } = &self.incident.plan {
             // `propose` could not restore the Secrets of a deleted branch.
             let reopen = snapshot
                 .command(Subcommand::Key)
-                .flag(Flag::STORAGE, &self.storage)
+                .flag(Flag::STORAGE, &self.incident.storage)
                 .append(&Flag::CLUSTER.with_each(&users))
                 .append(&snapshot.access_flags())
                 .switch(Flag::PR);
-            for &index in &self.members {
-                if let Step::Report(progress) = &mut tasks[index].step {
-                    progress.hints = vec![reopen.clone().into()];
-                }
-            }
+            let mut progress = report_rejection(snapshot, rejection, Stage::Protect, &reopen);
+            progress.hints = vec![reopen.into()];
+            finish_all(
+                tasks,
+                &self.members,
+                &progress,
+                rejection.pull_request.as_ref(),
+            );
             return Ok(());
         }
         if snapshot.request.is_dry_run {
@@ -90,23 +101,23 @@ impl RescueGroup<'_> {
             return Ok(());
         }
 
-        let outcome = keys::run(
-            snapshot.workspace,
-            &self.to_key_request(failure, &users)?,
-            snapshot.now,
-        )?;
+        let needs_id = !self.incident.earlier_ids.is_empty();
+        let id = needs_id.then(|| ids.reserve(&self.incident)).transpose()?;
+        let request = self.to_key_request(id, &users);
+        let outcome = keys::run(snapshot.workspace, &request, snapshot.now)?;
         let Some(rotation) = &outcome.rotation else {
             let message = [vec![outcome.report.describe_verdict()], outcome.notes]
                 .concat()
                 .join("; ");
             let is_certain = outcome.report.works.is_some();
-            return Err(if is_certain {
+            let failure = if is_certain {
                 refused(message)
             } else {
                 external(message)
-            }
-            .into());
+            };
+            return Err(failure.into());
         };
+
         record_outcome(
             snapshot,
             &self.to_spec(),
@@ -115,6 +126,7 @@ impl RescueGroup<'_> {
             &self.members,
             log,
         );
+        ids.record_all([rotation.report.incident.clone()]);
         Ok(())
     }
 
@@ -123,7 +135,7 @@ impl RescueGroup<'_> {
         let snapshot = self.snapshot;
         let refused_key = self.read_access_key(failing)?;
         let server = Outage {
-            endpoint: &self.endpoint,
+            endpoint: &self.incident.endpoint,
             seen_from: snapshot.location(&failing.id),
             started_at: None,
             is_confirmed_by_probe: true,
@@ -131,13 +143,13 @@ impl RescueGroup<'_> {
 
         let mut users = Vec::new();
         for cluster in snapshot.clusters {
-            if !has_same_key_source(failing, cluster, &self.storage) {
+            if !has_same_key_source(failing, cluster, &self.incident.storage) {
                 continue;
             }
             if !server.is_same_server_from(snapshot.location(&cluster.id)) {
                 let message = format!(
                     "`{}` may be another server for {}",
-                    self.endpoint,
+                    self.incident.endpoint,
                     snapshot.display_name(cluster)
                 );
                 return Err(refused(message)
@@ -161,7 +173,7 @@ impl RescueGroup<'_> {
         let Some(name) = cluster
             .backup
             .storages
-            .get(&self.storage)
+            .get(&self.incident.storage)
             .and_then(Storage::credentials_secret)
         else {
             return Ok(None);
@@ -188,7 +200,7 @@ impl RescueGroup<'_> {
         }
     }
 
-    fn require_live(&self, cluster: &Cluster) -> Result<ObservedCluster<'_>, Failure> {
+    fn require_live(&self, cluster: &Cluster) -> Result<LiveObjects<'_>, Failure> {
         let snapshot = self.snapshot;
         snapshot.live(cluster).map_err(|reason| {
             let message = format!(
@@ -202,16 +214,12 @@ impl RescueGroup<'_> {
         })
     }
 
-    fn to_key_request(
-        &self,
-        failure: &ClusterFailure<'_>,
-        users: &[ClusterId],
-    ) -> anyhow::Result<KeyRequest> {
+    fn to_key_request(&self, incident: Option<String>, users: &[ClusterId]) -> KeyRequest {
         let snapshot = self.snapshot;
         let request = snapshot.request;
-        Ok(KeyRequest {
+        KeyRequest {
             action: KeyAction::Provide,
-            storage: KeyStorage::Existing(Some(self.storage.clone())),
+            storage: KeyStorage::Existing(Some(self.incident.storage.clone())),
             clusters: users.iter().map(ClusterId::to_string).collect(),
             key_file: PathBuf::new(),
             admin_key_file: None,
@@ -221,11 +229,8 @@ impl RescueGroup<'_> {
                 reviewers: request.reviewers.clone(),
                 signing: request.signing,
                 build: request.build,
-                incident: self
-                    .needs_new_incident()
-                    .then(|| self.unused_incident_id())
-                    .transpose()?,
-                diagnosis: Some(failure.report.clone()),
+                incident,
+                diagnosis: self.diagnosis.cloned(),
             }),
             lifetime_days: None,
             endpoint: None,
@@ -237,65 +242,15 @@ impl RescueGroup<'_> {
             repository: request.repository.clone(),
             provide_flags: Arguments::new(),
             propose_flags: Arguments::new(),
-        })
-    }
-
-    /// Takes a backup of a cluster whose Secret has a working key again.
-    pub(super) fn test_replaced_key(
-        &self,
-        cluster: &Cluster,
-        tasks: &mut [Task<'_>],
-        log: &mut RunLog,
-    ) {
-        let diagnose = self.snapshot.diagnose_command(cluster);
-        let progress = self
-            .start_backup(cluster, log)
-            .unwrap_or_else(|error| report_error(&error, &diagnose));
-        finish_all(tasks, &self.members, &progress, None);
-    }
-
-    fn start_backup(&self, cluster: &Cluster, log: &mut RunLog) -> anyhow::Result<Progress> {
-        let snapshot = self.snapshot;
-        let live = self.require_live(cluster)?;
-        let test = KeyTest {
-            cluster,
-            state: live.state,
-            backups: live.backups,
-            storage: &self.storage,
-            rules: resolve_operator_rules(None, snapshot.config(), cluster)?,
-            diagnose: &snapshot.diagnose_command(cluster),
-        };
-        let (id, manifest) = match test.next_backup(snapshot.now) {
-            Ok(backup) => backup,
-            Err(progress) => return Ok(progress),
-        };
-        if snapshot.request.is_dry_run {
-            return Ok(Progress::new(Reason::DryRun, "a test backup is due")
-                .waiting_for("a run without --dry-run"));
         }
-
-        let client = snapshot
-            .workspace
-            .sites()
-            .connect(&snapshot.access(cluster))?;
-        if let CreateOutcome::Created(_) = client.create(&id, &manifest).map_err(request_failure)? {
-            log.steps.push(AdvanceStep {
-                kind: StepKind::TestBackup,
-                message: format!(
-                    "Started a test backup of {}.",
-                    snapshot.display_name(cluster)
-                ),
-                clusters: vec![cluster.id.to_string()],
-            });
-        }
-        let message = format!("`{}` is starting on {}", id.name, self.storage);
-        Ok(Progress::new(Reason::Backup, message).waiting_for("a backup"))
     }
 }
 
-fn request_failure(error: RequestError) -> Failure {
-    Failure {
-        hint: error.hint,
-        ..external(error.message)
-    }
+/// Returns whether the cluster's rescue from an outage awaits its merge, or a change is being applied.
+fn is_being_rescued(task: &Task<'_>) -> bool {
+    let proposed = task
+        .incident
+        .filter(|open| open.rollout == Rollout::Proposed);
+    proposed.is_some_and(|open| open.incident.action.is_outage())
+        || task.reason() == Some(Reason::Rollout)
 }

@@ -1,12 +1,15 @@
 //! Reads the state from which one run starts: the base branch, the open incidents with their pull
 //! requests, and each cluster with its Backups.
 
+use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
 
 use super::settings::{check_config, connect_forge, warn_unread};
 use super::{AdvanceRequest, RunLog};
+use crate::advance::SiteLocation;
+use crate::advance::controller::OpenIncident;
 use crate::failure::{Failure, FailureKind, refused};
 use crate::fleet::Fleet;
 use crate::forge::{Forge, ForgeKind};
@@ -17,12 +20,13 @@ use crate::model::config::Config;
 use crate::model::finding::{Finding, ids};
 use crate::model::observed::{BackupObject, ClusterState};
 use crate::report::FindingReport;
+use crate::state::incidents::{incident_id_of, read_removed_ids};
 use crate::state::settings::Settings;
 use crate::state::sites::{Observation, Unobserved, access_for};
 use crate::state::unread::UnreadSource;
 use crate::state::{RepositoryOptions, Workspace};
 use crate::suggestion::{Flag, Hint, placeholder};
-use crate::workflow::status::{IncidentFilter, IncidentReview, OpenIncident, PullRequestLookup};
+use crate::workflow::status::{IncidentFilter, IncidentReview, PullRequestLookup};
 
 pub(super) struct Snapshot<'a> {
     pub(super) request: &'a AdvanceRequest,
@@ -46,11 +50,12 @@ pub(super) struct Snapshot<'a> {
     /// The sources whose clusters only the sites can show.
     pub(super) unmanaged_sources: Vec<UnreadSource>,
     observations: BTreeMap<ClusterId, Observation>,
+    taken_ids: OnceCell<BTreeSet<String>>,
 }
 
 /// A cluster as its API server shows it.
 #[derive(Clone, Copy)]
-pub(super) struct ObservedCluster<'a> {
+pub(super) struct LiveObjects<'a> {
     pub(super) state: &'a ClusterState,
     pub(super) backups: &'a [BackupObject],
 }
@@ -122,6 +127,7 @@ impl<'a> Snapshot<'a> {
             incidents: BTreeMap::new(),
             unmanaged_sources,
             observations,
+            taken_ids: OnceCell::new(),
         };
         snapshot.read_incidents(log)?;
         Ok(snapshot)
@@ -193,7 +199,34 @@ impl<'a> Snapshot<'a> {
             let of_cluster = self.incidents.entry(incident.cluster.clone()).or_default();
             of_cluster.push(incident);
         }
+        for incidents in self.incidents.values_mut() {
+            OpenIncident::share_failback_proposals(incidents);
+        }
         Ok(())
+    }
+
+    /// Returns the ids of the incidents that are open, have a branch or have ended recently. They are not
+    /// read again after a push, so that two runs at once choose the same ids.
+    pub(super) fn taken_incident_ids(&self) -> anyhow::Result<&BTreeSet<String>> {
+        if let Some(ids) = self.taken_ids.get() {
+            return Ok(ids);
+        }
+        let branches = self.repository.leeward_branches()?;
+        let branch_ids = branches.iter().filter_map(|(name, _)| incident_id_of(name));
+        let incidents = self.incidents.values().flatten();
+        let open_ids = incidents.map(|open| open.incident.id.as_str());
+
+        let mut ids = read_removed_ids(self.repository, &self.base, self.now)?;
+        ids.extend(branch_ids.chain(open_ids).map(str::to_owned));
+        Ok(self.taken_ids.get_or_init(|| ids))
+    }
+
+    pub(super) fn location<'s>(&'s self, id: &'s ClusterId) -> SiteLocation<'s> {
+        let selected = self.request.access.context.as_deref();
+        SiteLocation {
+            context: self.config().resolve_context(id, selected),
+            namespace: id.namespace.as_deref(),
+        }
     }
 
     pub(super) fn config(&self) -> &Config {
@@ -213,13 +246,13 @@ impl<'a> Snapshot<'a> {
         access_for(self.config(), &cluster.id, &self.request.access)
     }
 
-    pub(super) fn live(&self, cluster: &Cluster) -> Result<ObservedCluster<'_>, NotRead<'_>> {
+    pub(super) fn live(&self, cluster: &Cluster) -> Result<LiveObjects<'_>, NotRead<'_>> {
         let Some(observation) = self.observations.get(&cluster.id) else {
             return Err(NotRead::OtherSite);
         };
 
         match (&observation.state, &observation.backups) {
-            (Ok(state), Ok(backups)) => Ok(ObservedCluster { state, backups }),
+            (Ok(state), Ok(backups)) => Ok(LiveObjects { state, backups }),
             (Err(reason), _) | (_, Err(reason)) if self.is_on_other_site(cluster, reason) => {
                 Err(NotRead::OtherSite)
             }

@@ -1,120 +1,134 @@
-//! Probes the targets of the failovers that a run is about to propose.
+//! Rehearses the failovers that a run may propose, as `check` does, and probes their targets.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
-use super::diagnosis::Diagnoser;
-use super::snapshot::Snapshot;
+use super::observer::Observer;
+use super::proposal_spec::ProposalSpec;
+use super::subject::Subject;
+use super::task::{report_error, report_failure};
+use crate::advance::controller::{Commands as _, TargetQuery, Targets};
 use crate::errors::to_failure;
+use crate::failure::refused;
 use crate::kubernetes::{KubeClient, KubeOptions};
 use crate::model::backup::Storage;
-use crate::model::cluster::{Cluster, ClusterId};
+use crate::model::cluster::Cluster;
 use crate::model::finding::Finding;
 use crate::readiness::{
     OutageRehearsal, check_target_choice, judge_target, judge_volume_target, unchecked_target,
 };
-use crate::suggestion::{Flag, Hint};
-use crate::workflow::recovery::RehearsedCluster;
-use crate::workflow::shared::integrity::{ClusterStorages, StorageKeys};
+use crate::suggestion::Subcommand;
+use crate::workflow::recovery::{KeyOptions, ServerFailure, ServerFailures, rehearse_failures};
+use crate::workflow::shared::integrity::ClusterStorages;
 use crate::workflow::shared::probes::{Prober, list_storage_classes, map_by_server};
-
-/// The most severe finding of each probe, by cluster and target.
-pub(super) type ProbeFindings = BTreeMap<(ClusterId, String), Finding>;
 
 /// The storages that one cluster would write to.
 struct TargetProbe<'a> {
+    /// The position among the probed clusters.
+    position: usize,
     cluster: &'a Cluster,
-    access: KubeOptions,
+    access: &'a KubeOptions,
     target: &'a str,
     storages: &'a [Storage],
 }
 
-/// Probes the target of each proven recovery, unless the cluster was not read or a person has to
-/// choose. All probes run at once, so that servers that hang cost only one timeout.
-pub(super) fn probe_all<'a>(
-    snapshot: &Snapshot<'_>,
-    diagnoser: &Diagnoser<'_>,
-    clusters: impl Iterator<Item = &'a RehearsedCluster>,
-) -> ProbeFindings {
-    let config = snapshot.config();
-    let mut probes = Vec::new();
-    for RehearsedCluster {
-        cluster, outages, ..
-    } in clusters
-    {
-        if snapshot.live(cluster).is_err() || check_target_choice(config, outages).is_some() {
-            continue;
-        }
-        probes.extend(list_probes(cluster, &snapshot.access(cluster), outages));
+/// Each query belongs to the cluster at a position, which has no other.
+pub(super) fn rehearse_and_probe(observer: &mut Observer<'_>, queries: Vec<(usize, TargetQuery)>) {
+    if queries.is_empty() {
+        return;
     }
-    run_probes(snapshot, diagnoser, &probes)
-}
-
-/// Probes the targets of a cluster whose site does not follow from Git.
-pub(super) fn probe_one(
-    snapshot: &Snapshot<'_>,
-    diagnoser: &Diagnoser<'_>,
-    cluster: &Cluster,
-    access: &KubeOptions,
-    outages: &[OutageRehearsal],
-) -> ProbeFindings {
-    run_probes(snapshot, diagnoser, &list_probes(cluster, access, outages))
-}
-
-fn list_probes<'a>(
-    cluster: &'a Cluster,
-    access: &KubeOptions,
-    outages: &'a [OutageRehearsal],
-) -> Vec<TargetProbe<'a>> {
-    let mut probes = Vec::new();
-    for outage in outages {
-        let Ok(recovery) = &outage.outcome else {
-            continue;
+    let snapshot = observer.snapshot;
+    let to_failure_of = |(index, query): &(usize, TargetQuery)| {
+        let failure = ServerFailure {
+            endpoint: query.endpoint.clone(),
+            chosen_target: query.chosen.clone(),
+            prefers_buffer: query.prefers_buffer,
         };
-        // A claim can also bind without a `StorageClass`, so the only target is worth a try.
-        if outages.len() == 1 && recovery.storages.iter().any(Storage::is_volume) {
-            continue;
-        }
-
-        probes.push(TargetProbe {
-            cluster,
-            access: access.clone(),
-            target: &outage.target,
-            storages: &recovery.storages,
-        });
-    }
-    probes
-}
-
-fn run_probes(
-    snapshot: &Snapshot<'_>,
-    diagnoser: &Diagnoser<'_>,
-    probes: &[TargetProbe<'_>],
-) -> ProbeFindings {
-    let keys =
-        StorageKeys::from_secrets(snapshot.reads_secrets(), Hint::switch(Flag::READ_SECRETS));
-    let timeout = snapshot.request.build.timeout;
-    let prober = Prober::new(
-        keys,
-        timeout,
-        diagnoser.clock,
-        Arc::clone(&diagnoser.probes),
-    );
-    let sites = snapshot.workspace.sites();
-    let run = |probe: &TargetProbe<'_>| {
-        let finding = match sites.connect(&probe.access) {
-            Ok(mut client) => probe.run(&prober, &mut client),
-            Err(error) => Some(unchecked_target(probe.target, &to_failure(&error).message)),
-        };
-        Some((
-            (probe.cluster.id.clone(), probe.target.to_owned()),
-            finding?,
-        ))
+        (observer.clusters[*index].id.clone(), failure)
     };
-    map_by_server(probes, |probe| probe.storages, run)
-        .into_iter()
-        .flatten()
-        .collect()
+    let failures: ServerFailures = queries.iter().map(to_failure_of).collect();
+
+    let mut rehearsed = ProposalSpec::FIRST_STAGE
+        .to_request(snapshot, &[])
+        .and_then(|mut request| {
+            request.repository = snapshot.fetched.clone();
+            // The probes test the keys, so the planner needs none.
+            request.keys = KeyOptions::default();
+            rehearse_failures(snapshot.workspace, &request, &failures, snapshot.now)
+        });
+
+    let mut planned = Vec::new();
+    for (index, query) in queries {
+        let subject = observer.subjects[index];
+        let id = &subject.cluster.id;
+        let check = subject.leeward(Subcommand::Check);
+        let progress = match rehearsed.as_mut().map(|clusters| clusters.remove(id)) {
+            Ok(Some(cluster)) => {
+                planned.push((index, query, cluster.outages));
+                continue;
+            }
+            Ok(None) => {
+                let message = format!("`{}` cannot be built for a recovery", id.root);
+                report_failure(&refused(message), &check)
+            }
+            Err(error) => report_error(error, &check),
+        };
+        let facts = &mut observer.clusters[index].facts;
+        facts.targets.insert(query, Err(progress));
+    }
+
+    let clusters: Vec<_> = planned
+        .iter()
+        .map(|(index, _, rehearsals)| (observer.subjects[*index], rehearsals.as_slice()))
+        .collect();
+    let findings = probe_targets(observer, &clusters);
+    for ((index, query, rehearsals), probes) in planned.into_iter().zip(findings) {
+        let facts = &mut observer.clusters[index].facts;
+        facts
+            .targets
+            .insert(query, Ok(Targets { rehearsals, probes }));
+    }
+}
+
+/// Probes the target of each proven recovery, unless a person has to choose. All probes run at once,
+/// so that servers that hang cost only one timeout. Returns each cluster's findings by target.
+pub(super) fn probe_targets(
+    observer: &Observer<'_>,
+    clusters: &[(&Subject<'_>, &[OutageRehearsal])],
+) -> Vec<BTreeMap<String, Finding>> {
+    let snapshot = observer.snapshot;
+    let mut probes = Vec::new();
+    for (position, (subject, rehearsals)) in clusters.iter().enumerate() {
+        if check_target_choice(snapshot.config(), rehearsals).is_some() {
+            continue;
+        }
+        for rehearsal in *rehearsals {
+            // A claim can also bind without a `StorageClass`, so the only target is worth a try.
+            if let Ok(recovery) = &rehearsal.outcome
+                && (rehearsals.len() > 1 || !recovery.storages.iter().any(Storage::is_volume))
+            {
+                probes.push(TargetProbe {
+                    position,
+                    cluster: subject.cluster,
+                    access: &subject.access,
+                    target: &rehearsal.target,
+                    storages: &recovery.storages,
+                });
+            }
+        }
+    }
+
+    let (prober, sites) = (observer.prober(), snapshot.workspace.sites());
+    let run = |probe: &TargetProbe<'_>| match sites.connect(probe.access) {
+        Ok(mut client) => probe.run(&prober, &mut client),
+        Err(error) => Some(unchecked_target(probe.target, &to_failure(&error).message)),
+    };
+    let results = map_by_server(&probes, |probe| probe.storages, run);
+
+    let mut findings = vec![BTreeMap::new(); clusters.len()];
+    for (probe, finding) in probes.iter().zip(results) {
+        findings[probe.position].extend(finding.map(|finding| (probe.target.to_owned(), finding)));
+    }
+    findings
 }
 
 impl TargetProbe<'_> {

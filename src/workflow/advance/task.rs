@@ -1,65 +1,94 @@
 //! The work of one run for one cluster and incident.
 
-use jiff::Timestamp;
-
-use super::silence::Silence;
-use super::snapshot::Snapshot;
+use super::RunLog;
+use super::snapshot::{NotRead, Snapshot};
+use super::subject::Subject;
+use crate::advance::controller::{
+    Decision, Entry, NewBackup, OpenIncident, ProbeRecord, Review, Step,
+};
 use crate::advance::{Progress, Reason};
 use crate::errors::to_failure;
-use crate::failure::{Failure, FailureKind};
+use crate::failure::{Failure, FailureKind, external};
+use crate::lifecycle::Rollout;
 use crate::model::cluster::Cluster;
-use crate::model::incident::Stage;
+use crate::model::live::RequestError;
 use crate::report::{ClusterProgress, PullRequestStatus};
-use crate::suggestion::{Hint, SuggestedCommand};
-use crate::workflow::status::OpenIncident;
+use crate::suggestion::{Hint, Subcommand, SuggestedCommand};
 
 pub(super) struct Task<'a> {
+    pub(super) subject: &'a Subject<'a>,
     pub(super) cluster: &'a Cluster,
     /// Whether its site was read. If not, it stays in its open pull request, and keeps its report.
     pub(super) is_read: bool,
     pub(super) incident: Option<&'a OpenIncident>,
-    /// When the incident's current stage was merged.
-    pub(super) merged_at: Option<Timestamp>,
-    /// The backups or binlogs that are missing although nothing has failed.
-    pub(super) silence: Option<Silence>,
     pub(super) step: Step,
+    pub(super) review: Option<Review>,
+    pub(super) is_extendable: bool,
+    pub(super) backup: Option<NewBackup>,
+    pub(super) records: Vec<ProbeRecord>,
     /// The id of the incident that this run has proposed for the cluster.
     pub(super) new_incident: Option<String>,
     pub(super) pull_request: Option<PullRequestStatus>,
 }
 
-pub(super) enum Step {
-    /// This run has nothing more to do.
-    Report(Progress),
-    /// `None` selects a storage of the current stage.
-    TakeTestBackup(Option<String>),
-    Propose(NextStage),
+/// Returns at least one task for each subject. Its last one has the cluster's writes to Backups.
+pub(super) fn list_tasks<'a>(
+    snapshot: &'a Snapshot<'a>,
+    subjects: &'a [Subject<'a>],
+    decisions: Vec<Decision>,
+    log: &mut RunLog,
+) -> Vec<Task<'a>> {
+    let mut tasks = Vec::new();
+    for (subject, mut decision) in subjects.iter().zip(decisions) {
+        let incidents = snapshot.incidents.get(&subject.cluster.id);
+        let incidents = incidents.map_or(&[][..], Vec::as_slice);
+        if let Err(reason) = snapshot.live(subject.cluster) {
+            let current = incidents
+                .iter()
+                .rposition(|open| open.is_merged() || open.rollout == Rollout::Proposed);
+            let step = Step::Report(report_unread(snapshot, &reason));
+            decision.entries.push(Entry::new(current, step));
+        }
+
+        for entry in decision.entries {
+            let is_read = subject.site.is_some();
+            let incident = entry.incident.map(|index| &incidents[index]);
+            let pull = incident.and_then(OpenIncident::pull_request);
+            tasks.push(Task {
+                subject,
+                cluster: subject.cluster,
+                is_read,
+                incident,
+                step: entry.step,
+                review: entry.review,
+                is_extendable: entry.is_extendable,
+                backup: None,
+                records: Vec::new(),
+                new_incident: None,
+                pull_request: pull.filter(|_| is_read).cloned(),
+            });
+        }
+
+        let last = tasks.last_mut().expect("each cluster has an entry");
+        last.backup = decision.backup;
+        last.records = decision.records;
+        log.add_unchecked(&subject.name, decision.unchecked);
+    }
+    tasks
 }
 
-/// A stage whose precondition is met.
-pub(super) struct NextStage {
-    /// The incident to continue. A failback continues the first of several outages in a row.
-    pub(super) incident: String,
-    pub(super) stage: Stage,
-    pub(super) ready_at: Option<Timestamp>,
-    /// The evidence in a few words.
-    pub(super) summary: String,
-}
-
-impl<'a> Task<'a> {
-    pub(super) fn new(cluster: &'a Cluster, progress: Progress) -> Self {
-        Self {
-            cluster,
-            is_read: true,
-            incident: None,
-            merged_at: None,
-            silence: None,
-            step: Step::Report(progress),
-            new_incident: None,
-            pull_request: None,
+fn report_unread(snapshot: &Snapshot<'_>, reason: &NotRead<'_>) -> Progress {
+    match reason {
+        NotRead::OtherSite => Progress::new(Reason::OtherSite, "on another site; not read"),
+        NotRead::Failed(failure) => {
+            let advance = snapshot.command(Subcommand::Advance);
+            Progress::new(Reason::RequestFailed, &failure.message)
+                .hint(complete_hint(failure.hint.as_ref(), &advance))
         }
     }
+}
 
+impl Task<'_> {
     /// Records the result of a proposal.
     pub(super) fn finish(&mut self, progress: Progress, pull: Option<&PullRequestStatus>) {
         if self.is_read {
@@ -70,17 +99,14 @@ impl<'a> Task<'a> {
 
     /// Returns `None` while a step is still to be taken.
     pub(super) fn reason(&self) -> Option<Reason> {
-        match &self.step {
-            Step::Report(progress) => Some(progress.reason),
-            Step::TakeTestBackup(_) | Step::Propose(_) => None,
-        }
+        self.step.reason()
     }
 
     pub(super) fn into_report(self, snapshot: &Snapshot<'_>) -> ClusterProgress {
         let Step::Report(mut progress) = self.step else {
             unreachable!("a run takes every step before it reports");
         };
-        let access = snapshot.access(self.cluster);
+        let access = &self.subject.access;
         progress.hints = (progress.hints.into_iter())
             .map(|hint| snapshot.restore_base(hint).on_site(&access.to_flags()))
             .collect();
@@ -98,8 +124,8 @@ impl<'a> Task<'a> {
 
         ClusterProgress {
             cluster: self.cluster.id.to_string(),
-            name: snapshot.display_name(self.cluster),
-            context: access.context,
+            name: self.subject.name.clone(),
+            context: access.context.clone(),
             stage: (continued.filter(|open| open.is_merged())).map(|open| open.incident.stage),
             incident: (continued.map(|open| open.incident.id.clone())).or(self.new_incident),
             state: progress.reason.state(),
@@ -110,9 +136,8 @@ impl<'a> Task<'a> {
     }
 }
 
-/// Returns the event that a cluster with an open pull request waits for.
-pub(super) fn await_approval(summary: impl Into<String>, pull: &PullRequestStatus) -> Progress {
-    Progress::new(Reason::Approval, summary).waiting_for(format!("approval of {}", pull.url))
+pub(super) fn request_failure(error: RequestError) -> Failure {
+    external(error.message).optional_hint(error.hint)
 }
 
 /// Reports that another workflow has failed for a cluster. `command` repeats what was tried.

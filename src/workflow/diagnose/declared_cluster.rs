@@ -23,7 +23,6 @@ pub(crate) struct ClusterDiagnosis<'a> {
     /// `None` selects the storage that fails.
     pub(crate) storage: Option<String>,
     pub(crate) reads_secrets: bool,
-    pub(crate) writes_test_object: bool,
     pub(crate) timeout: Duration,
     /// For the commands that the report suggests.
     pub(crate) repository: &'a RepositoryOptions,
@@ -57,7 +56,6 @@ impl ClusterDiagnosis<'_> {
             reads_secrets: self.reads_secrets,
             probe: ProbeOptions {
                 scope: ProbeScope::Storages,
-                writes: self.writes_test_object,
                 timeout: self.timeout,
                 ..ProbeOptions::default()
             },

@@ -35,7 +35,6 @@ use incident_status::StatusSources;
 use live::LiveClusters;
 
 pub(crate) use filter::IncidentFilter;
-pub(crate) use open_incidents::OpenIncident;
 pub(crate) use overview::{OverviewOutcome, read_overview};
 pub(crate) use pull_requests::PullRequestLookup;
 pub(crate) use review::IncidentReview;

@@ -212,7 +212,7 @@ fn a_lost_bucket_holds_back_only_its_own_cluster() {
     let report = world.advance_with(&["--read-secrets"]);
     assert_eq!(
         report.reasons(),
-        ["original-storage", "backup", "backup"],
+        ["diagnosis", "backup", "backup"],
         "{:#}",
         report.0
     );
@@ -272,6 +272,6 @@ fn the_warning_stays_while_a_storage_is_not_probed() {
 
     world
         .advance()
-        .assert_reasons(["approval", "request-failed"]);
+        .assert_reasons(["storage-failed-again", "request-failed"]);
     assert_eq!(world.hosted.forge.state().comments.len(), 2);
 }

@@ -94,9 +94,10 @@ fn a_collector_that_stops_writing_needs_a_person() {
     let mut world = world_with_store(&store);
 
     world.advance().assert_reasons(["no-failure"; 2]);
+    let requests = store.s3.server.requests();
     assert!(
-        store.s3.server.requests().len() <= 6,
-        "each cluster lists three prefixes at most"
+        requests.len() <= 16,
+        "each cluster needs one probe and four short listings: {requests:#?}"
     );
 
     world.pass_minutes(10);
@@ -117,11 +118,16 @@ fn binlogs_that_never_reach_the_backup_need_a_person() {
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn binlogs_that_cannot_be_read_are_a_warning() {
-    let mut world = World::healthy();
-    world.old.set_down(true);
+    let store = ObjectStore::start();
+    let mut world = world_with_store(&store);
+    world
+        .person
+        .replace(MANIFEST, "bucket: pxc/binlogs", "bucket: missing");
+    world.person.commit("Move the binlogs");
+    world.push();
+    world.apply();
 
-    let report = world.advance_with(&["--read-secrets"]);
-
+    let report = world.advance();
     report.assert_reasons(["no-failure"; 2]);
-    assert_eq!(report.0["findings"][0]["id"], "integrity-not-checked");
+    assert!(report.warnings().contains(&"integrity-not-checked"));
 }

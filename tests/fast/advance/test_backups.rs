@@ -28,25 +28,30 @@ fn a_scheduled_backup_is_proof_enough() {
 #[test]
 fn failed_test_backups_are_retried_twice_with_growing_pauses() {
     let mut world = after_failover();
-    world.new.set_down(true);
+    let fail_backups = |world: &mut World| {
+        world.pass_minutes(1);
+        for site in &world.sites {
+            site.run_backups(world.now, |_| Some("exit status 1\n".to_owned()));
+        }
+        world.pass_minutes(1);
+    };
 
     for (count, pause) in [(1, 30), (2, 60)] {
         world.advance().assert_reasons(["backup"; 2]);
-        world.run_backups();
+        fail_backups(&mut world);
         world.pass_minutes(pause - 5);
         world.advance().assert_reasons(["retry"; 2]);
         assert_eq!(world.sites[0].test_backups().len(), count);
         world.pass_minutes(5);
     }
     world.advance();
-    world.run_backups();
+    fail_backups(&mut world);
 
     world.pass_minutes(24 * 60);
     world.advance().assert_reasons(["too-many-attempts"; 2]);
     assert_eq!(world.sites[0].test_backups().len(), 3);
 
     // Any good backup ends the wait.
-    world.new.set_down(false);
     world.run_schedules();
     world.advance().assert_reasons(["approval"; 2]);
 }

@@ -72,7 +72,7 @@ fn the_printed_changes_move_the_backups_and_resume_the_binlogs() {
     change(&world, |repo| repo.write(TEMPLATE, CLUSTER));
     let report = world.advance();
     report.assert_reasons(["no-failure"; 2]);
-    assert_eq!(report.0["findings"], json!([]));
+    assert_eq!(report.warnings(), [""; 0]);
 
     world.start_outage();
     let report = world.advance();

@@ -504,6 +504,15 @@ impl Advance {
         self
     }
 
+    /// Returns the ids of the findings that are more than notes.
+    pub(crate) fn warnings(&self) -> Vec<&str> {
+        let findings = self.0["findings"].as_array().unwrap().iter();
+        findings
+            .filter(|finding| finding["level"] != "note")
+            .map(|finding| finding["id"].as_str().unwrap())
+            .collect()
+    }
+
     pub(crate) fn hints(&self) -> Vec<String> {
         let lists = self.clusters().iter().map(|cluster| &cluster["hints"]);
         let hints = lists.flat_map(|hints| hints.as_array().unwrap());

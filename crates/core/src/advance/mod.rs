@@ -1,7 +1,7 @@
 //! The decisions of `leeward advance`, which takes the next safe step for every cluster.
 //!
-//! [`crate::lifecycle`] defines the order of the stages. This module decides whether a step is safe
-//! without a person, and what to wait for if it is not due yet:
+//! [`crate::lifecycle`] defines the order of the stages. `controller` decides for all clusters of a
+//! run, with these rules:
 //!
 //! - `symptoms` selects the clusters that need a diagnosis.
 //! - `rescue` decides whether a diagnosis justifies a pull request.
@@ -14,6 +14,8 @@
 //! No decision depends on an earlier run, except through Git, the forge and the cluster.
 
 mod batch;
+#[doc(hidden)]
+pub mod controller;
 mod failback;
 mod progress;
 mod refused_key;
@@ -28,11 +30,13 @@ pub use batch::should_wait_for_others;
 pub use failback::{DEFAULT_STABLE_PERIOD, FailbackStep, OriginalStorage};
 pub use progress::{AdvanceState, Progress, Reason};
 #[doc(hidden)]
-pub use refused_key::{KeyState, KeyTest, needs_collector_restart};
-pub use rescue::{Outage, Rescue, RescueEvidence, SiteLocation};
-pub(crate) use stage::MAX_ROLLOUT_TIME;
-pub use stage::{MergedStage, StageStep};
+pub use refused_key::KeyState;
 #[doc(hidden)]
-pub use symptoms::has_failed_last_backup;
+pub use rescue::buffer_flags;
+pub use rescue::{Outage, Rescue, RescueEvidence, SiteLocation};
+#[doc(hidden)]
+pub use stage::MAX_ROLLOUT_TIME;
+pub use stage::{MergedStage, StageStep};
+use symptoms::has_failed_last_backup;
 pub use symptoms::has_symptoms;
 pub(crate) use symptoms::is_stuck;

@@ -6,6 +6,7 @@ use crate::diagnose::{Confidence, Remedy, TrackRecord};
 use crate::model::incident::Action;
 use crate::model::observed::{BackupObject, BackupState};
 use crate::model::setting::{Setting, SuggestedSetting};
+use crate::suggestion::{Arguments, Flag, placeholder};
 
 /// The parts of a diagnosis that decide the rescue.
 #[derive(Debug, Clone, Copy)]
@@ -58,6 +59,13 @@ impl RescueEvidence<'_> {
             | Remedy::LookFurther => Rescue::AskPerson,
         }
     }
+}
+
+/// Returns the flags for the one rescue that needs no second server.
+pub fn buffer_flags() -> Arguments {
+    Arguments::new()
+        .flag(Flag::ACTION, Action::Buffer.as_str())
+        .flag(Flag::SIZE, placeholder("QUANTITY"))
 }
 
 /// Where a cluster runs. The meaning of a host name can depend on it.

@@ -14,7 +14,7 @@ use crate::suggestion::{Flag, Hint, SuggestedCommand};
 use crate::verify::{Check, CheckName, Outcome, Verdict};
 
 /// A rollout that is still waiting this long after the merge does not finish by itself.
-pub(crate) const MAX_ROLLOUT_TIME: SignedDuration = SignedDuration::from_hours(1);
+pub const MAX_ROLLOUT_TIME: SignedDuration = SignedDuration::from_hours(1);
 
 /// A merged stage and the result of verifying it with the existing Backups.
 #[derive(Debug, Clone, Copy)]

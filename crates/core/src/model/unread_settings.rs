@@ -11,7 +11,8 @@ use super::observed::ClusterState;
 
 impl Cluster {
     /// Returns a description of each layer of Helm values that leeward cannot read.
-    pub(crate) fn unread_values(&self) -> &[String] {
+    #[doc(hidden)]
+    pub fn unread_values(&self) -> &[String] {
         match self.backup_source.release() {
             Some(release) => &release.unread,
             None => &[],

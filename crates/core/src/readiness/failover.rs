@@ -73,6 +73,16 @@ impl From<ClusterPlan> for ProvenRecovery {
 }
 
 impl ProvenRecovery {
+    /// Returns a recovery whose plan has no findings and needs no Secret.
+    #[doc(hidden)]
+    pub fn from_storages(storages: Vec<Storage>) -> Self {
+        Self {
+            storages,
+            secret_count: 0,
+            findings: Vec::new(),
+        }
+    }
+
     pub fn warnings(&self) -> impl Iterator<Item = &Finding> {
         self.with_ids(&ACTIONABLE_WARNINGS)
             .filter(|finding| finding.level == Level::Warn)

@@ -3,12 +3,13 @@
 //!
 //! The planner, the diagnosis of probes and the verification of backups keep their own rules. This
 //! module converts their results into [`CheckResult`]s, and adds the rules for the age of a backup
-//! and for expiry dates. `advance` applies the same rules through `silence` and `target_choice`.
+//! and for expiry dates. `advance` applies the same rules through `health`, `silence` and `target_choice`.
 
 mod access;
 mod expiring_keys;
 mod expiry;
 mod failover;
+mod health;
 mod restore;
 mod result;
 mod schedule;
@@ -29,6 +30,8 @@ pub use expiry::{check_forge_token, check_site_token};
 pub use failover::{
     OutageRehearsal, ProvenRecovery, RehearsalError, check_missing_target, check_target_choice,
 };
+#[doc(hidden)]
+pub use health::Health;
 #[doc(hidden)]
 pub use restore::check_uploads;
 pub use restore::{RestoreFacts, check_paused_binlogs};

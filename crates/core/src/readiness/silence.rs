@@ -21,7 +21,7 @@ const SECONDS_PER_PREFIX: i64 = 10_000;
 pub struct ExpectedActivity<'a> {
     pub cluster: &'a ClusterState,
     /// The live settings.
-    pub spec: BackupSpec,
+    pub spec: &'a BackupSpec,
     pub backups: &'a [BackupObject],
     /// When the newest stage of an incident was merged. It has responded to all earlier failures.
     pub merged_at: Option<Timestamp>,
@@ -40,7 +40,7 @@ impl ExpectedActivity<'_> {
         let start = last_success(self.backups)
             .or(self.cluster.meta.created_at)
             .max(self.merged_at)?;
-        let result = check_runs_after(start, &self.spec, self.backups, self.now);
+        let result = check_runs_after(start, self.spec, self.backups, self.now);
         (result.state == Readiness::NotReady).then_some(result.message)
     }
 

@@ -1,25 +1,11 @@
 //! Decides whether the probe of a target rules out a failover.
-//!
-//! The probe runs on this machine, and the backups run in pods. So a fault counts only if the pods
-//! would have it too.
 
 use serde_json::Value;
 
-use super::{CheckKind, Readiness, check_access, check_storage_class};
-use crate::diagnose::{Cause, diagnose_probe};
+use super::{CheckKind, Health, Readiness, check_access, check_storage_class};
 use crate::model::backup::Storage;
 use crate::model::finding::{Finding, ids};
 use crate::model::probe::ProbeLog;
-
-/// These can be due to this machine's address, clock or trusted CAs, or pass before the merge.
-const INCONCLUSIVE_CAUSES: [Cause; 6] = [
-    Cause::AccessDenied,
-    Cause::CannotTell,
-    Cause::ClockSkew,
-    Cause::RequestRefused,
-    Cause::Throttled,
-    Cause::TlsUnknownCa,
-];
 
 /// Returns a refusal if backups to `storage` would fail, a warning if this machine cannot tell, and
 /// a note if only the key was not tested.
@@ -29,23 +15,19 @@ pub fn judge_target(target: &str, storage: &Storage, log: &ProbeLog) -> Option<F
         let message = format!("target `{target}` responds, but its key was not tested");
         return Some(Finding::note(ids::TARGET_NOT_CHECKED, message));
     };
-    if access.state == Readiness::Ready {
-        return None;
-    }
 
-    // Private DNS and a firewall that drops packets look like a host that is down.
-    if !log.has_reached_host {
-        let reason = format!("leeward's machine cannot reach {}", storage.endpoint());
-        return Some(unchecked_target(target, &reason));
-    }
-    let cause = diagnose_probe(log).cause;
-    if INCONCLUSIVE_CAUSES.contains(&cause) {
-        let reason = format!("from leeward's machine, {}", cause.description());
-        return Some(unchecked_target(target, &reason));
-    }
-
-    let message = format!("no failover was proposed to {}", access.message);
-    Some(Finding::refuse(ids::TARGET_UNUSABLE, message).optional_hint(access.hint))
+    let reason = match Health::from_probe(log) {
+        Health::Works | Health::Responds | Health::NotProbed => return None,
+        Health::CannotJudge(_) if !log.has_reached_host => {
+            format!("leeward's machine cannot reach {}", storage.endpoint())
+        }
+        Health::CannotJudge(cause) => format!("from leeward's machine, {}", cause.description()),
+        Health::Fails(_) => {
+            let message = format!("no failover was proposed to {}", access.message);
+            return Some(Finding::refuse(ids::TARGET_UNUSABLE, message).optional_hint(access.hint));
+        }
+    };
+    Some(unchecked_target(target, &reason))
 }
 
 /// Like [`judge_target`], for a storage on volumes. `classes` are the `StorageClasses` of its site.

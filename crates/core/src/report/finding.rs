@@ -69,7 +69,7 @@ impl FindingReport {
     }
 
     /// Returns the parsed `level`, or `None` for a failed read.
-    fn severity(&self) -> Option<Level> {
+    pub(super) fn severity(&self) -> Option<Level> {
         [Level::Refuse, Level::Warn, Level::Note]
             .into_iter()
             .find(|level| level.as_str() == self.level)

@@ -69,7 +69,7 @@ pub use plan::{
 pub use preview::{PreviewReport, PreviewSummary};
 pub use pull::{FollowUp, PullRequestBody, hold_comment};
 #[doc(hidden)]
-pub use pull::{SavedEvidence, obstacle_comment, recovery_comment};
+pub use pull::{SavedEvidence, failed_destination_comment, obstacle_comment, recovery_comment};
 pub use readiness::{
     BackupHistory, BackupSummary, ClusterIdentity, ClusterReadiness, DataState, IncidentSummary,
     ReadinessReport,

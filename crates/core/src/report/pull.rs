@@ -16,7 +16,7 @@ mod reason;
 
 pub use evidence::SavedEvidence;
 pub use follow_up::FollowUp;
-pub use hold::{hold_comment, obstacle_comment, recovery_comment};
+pub use hold::{failed_destination_comment, hold_comment, obstacle_comment, recovery_comment};
 
 use std::collections::BTreeMap;
 

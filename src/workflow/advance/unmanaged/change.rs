@@ -3,36 +3,34 @@
 
 use std::collections::BTreeMap;
 
-use crate::advance::{Progress, Reason};
+use crate::advance::controller::{Diagnosed, NewIncident, Targets};
+use crate::advance::{Progress, Reason, buffer_flags};
 use crate::errors::to_failure;
 use crate::failure::refused;
 use crate::model::backup::Storage;
 use crate::model::everest::everest_advice;
 use crate::model::finding::{Finding, Level, ids};
-use crate::model::incident::{Action, Stage};
 use crate::plan::selection::TargetRanking;
 use crate::readiness::{
-    OutageRehearsal, RehearsalError, TargetCandidate, TargetObstacle, check_target_choice,
-    choose_target,
+    OutageRehearsal, RehearsalError, TargetObstacle, check_target_choice, choose_target,
 };
-use crate::report::{FindingReport, ManualChange};
+use crate::report::{DiagnosisReport, FindingReport, ManualChange};
 use crate::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand};
 use crate::workflow::advance::RunLog;
-use crate::workflow::advance::diagnosis::{ClusterFailure, Diagnoser};
-use crate::workflow::advance::failover::buffer_flags;
+use crate::workflow::advance::observer::Observer;
 use crate::workflow::advance::proposal_spec::{ProposalSpec, RescueSpec};
-use crate::workflow::advance::targets::probe_one;
+use crate::workflow::advance::subject::Subject;
+use crate::workflow::advance::targets::probe_targets;
 use crate::workflow::recovery::{
     KeyOptions, RecoveryRequest, WatchedCluster, rehearse_manual_change,
 };
 
 pub(super) struct ChangePlanner<'a> {
-    pub(super) diagnoser: &'a Diagnoser<'a>,
+    pub(super) observer: &'a Observer<'a>,
+    pub(super) subject: &'a Subject<'a>,
     pub(super) watched: &'a WatchedCluster,
-    pub(super) failure: &'a ClusterFailure<'a>,
-    pub(super) action: Action,
-    pub(super) storage: String,
-    pub(super) endpoint: String,
+    pub(super) report: &'a DiagnosisReport,
+    pub(super) incident: &'a NewIncident,
 }
 
 struct PlannedChange {
@@ -46,10 +44,9 @@ struct PlannedChange {
 
 impl ChangePlanner<'_> {
     pub(super) fn run(&self, log: &mut RunLog) -> (Progress, Option<ManualChange>) {
-        let Self {
-            watched, failure, ..
-        } = self;
-        let mut progress = Progress::new(Reason::Diagnosis, failure.describe_cause());
+        let watched = self.watched;
+        let diagnosed = Diagnosed::from_report(self.report, &self.subject.cluster.backup);
+        let mut progress = Progress::new(Reason::Diagnosis, diagnosed.describe_cause());
         // The planner would give this cluster the folder of its namesake.
         if watched.namesake.is_some() {
             return (progress.hints(watched.source_hint()), None);
@@ -68,12 +65,12 @@ impl ChangePlanner<'_> {
             .as_ref()
             .and_then(|planned| planned.destination.as_ref());
         if let Some(advice) = everest_advice(&watched.deployer, destination) {
-            let advice = if self.action.is_outage() {
+            let advice = if self.incident.action.is_outage() {
                 advice
             } else {
                 format!(
                     "in BackupStorage `{}`: {}",
-                    self.storage, failure.report.advice
+                    self.incident.storage, self.report.advice
                 )
             };
             return (progress.hint(advice), None);
@@ -111,13 +108,16 @@ impl ChangePlanner<'_> {
 
     /// Returns the target of each plan to try. A repair has one plan without a target.
     fn list_targets(&self) -> Vec<Option<String>> {
-        if !self.action.is_outage() {
+        if !self.incident.action.is_outage() {
             return vec![None];
         }
-        let ClusterFailure {
-            snapshot, cluster, ..
-        } = self.failure;
-        let ranking = TargetRanking::new(snapshot.config(), &[cluster], None, &self.endpoint);
+        let snapshot = self.observer.snapshot;
+        let ranking = TargetRanking::new(
+            snapshot.config(),
+            &[self.subject.cluster],
+            None,
+            &self.incident.endpoint,
+        );
         ranking
             .preferred
             .into_iter()
@@ -126,9 +126,7 @@ impl ChangePlanner<'_> {
     }
 
     fn choose(&self, targets: &[Option<String>]) -> Result<PlannedChange, TargetObstacle> {
-        let ClusterFailure {
-            snapshot, cluster, ..
-        } = self.failure;
+        let snapshot = self.observer.snapshot;
         if targets.is_empty() {
             let failure = refused("`leeward.yaml` has no target on another server");
             return Err(TargetObstacle::PlanFailed(failure));
@@ -149,7 +147,7 @@ impl ChangePlanner<'_> {
                 plan.into()
             });
             outages.push(OutageRehearsal {
-                storage: self.storage.clone(),
+                storage: self.incident.storage.clone(),
                 target: name,
                 outcome,
             });
@@ -158,26 +156,18 @@ impl ChangePlanner<'_> {
             return Err(TargetObstacle::PlanFailed(refused(choice.message)));
         }
 
-        let probed = if self.action.is_outage() {
+        let probed = if self.incident.action.is_outage() {
             outages.as_slice()
         } else {
             &[]
         };
-        let probes = probe_one(
-            snapshot,
-            self.diagnoser,
-            cluster,
-            &self.watched.live.access,
-            probed,
-        );
-        let candidates: Vec<TargetCandidate<'_>> = outages
-            .iter()
-            .map(|rehearsal| TargetCandidate {
-                rehearsal,
-                probe: probes.get(&(cluster.id.clone(), rehearsal.target.clone())),
-            })
-            .collect();
-        let choice = choose_target(&candidates)?;
+        let probes = probe_targets(self.observer, &[(self.subject, probed)]).remove(0);
+        let targets = Targets {
+            rehearsals: outages,
+            probes,
+        };
+
+        let choice = choose_target(&targets.candidates())?;
         let (target, change, findings) = changes
             .remove(&choice.rehearsal.target)
             .expect("the chosen target has a plan");
@@ -191,20 +181,19 @@ impl ChangePlanner<'_> {
 
     fn to_spec(&self) -> ProposalSpec<'_> {
         ProposalSpec {
-            incident: None,
-            stage: Stage::Protect,
             rescue: Some(RescueSpec {
-                action: self.action,
-                storage: &self.storage,
+                action: self.incident.action,
+                storage: &self.incident.storage,
                 // Only a repair needs it, for the new value.
-                diagnosis: self.action.is_in_place().then_some(&self.failure.report),
+                diagnosis: self.incident.action.is_in_place().then_some(self.report),
                 target: None,
             }),
+            ..ProposalSpec::FIRST_STAGE
         }
     }
 
     fn to_request(&self, target: Option<&String>) -> anyhow::Result<RecoveryRequest> {
-        let mut request = self.to_spec().to_request(self.failure.snapshot, &[])?;
+        let mut request = self.to_spec().to_request(self.observer.snapshot, &[])?;
         request.selection.clusters = vec![self.watched.id.namespaced_name()];
         request.access = Some(self.watched.live.access.clone());
         request.target.name = target.cloned();
@@ -217,14 +206,14 @@ impl ChangePlanner<'_> {
     }
 
     fn command(&self, target: Option<&String>) -> SuggestedCommand {
-        let snapshot = self.failure.snapshot;
+        let snapshot = self.observer.snapshot;
         let command = snapshot
             .command(Subcommand::Plan)
             .switch(Flag::MANUAL)
             .append(&self.watched.to_flags())
             .append(&self.to_spec().flags(snapshot, []).settings)
             .optional_flag(Flag::TO, target);
-        if self.action.is_outage() {
+        if self.incident.action.is_outage() {
             command.without(&[Flag::ACTION])
         } else {
             command

@@ -2,7 +2,6 @@
 
 use crate::errors::to_failure;
 use crate::model::finding::{Finding, ids};
-use crate::model::incident::Stage;
 use crate::report::FindingReport;
 use crate::state::sites::SiteListing;
 use crate::workflow::advance::RunLog;
@@ -68,10 +67,6 @@ fn survey(snapshot: &Snapshot<'_>) -> anyhow::Result<LiveSurvey> {
         &snapshot.failed_contexts(),
     )?;
 
-    let spec = ProposalSpec {
-        incident: None,
-        stage: Stage::Protect,
-        rescue: None,
-    };
-    LiveSurvey::from_listing(workspace, &spec.to_request(snapshot, &[])?, listing)
+    let request = ProposalSpec::FIRST_STAGE.to_request(snapshot, &[])?;
+    LiveSurvey::from_listing(workspace, &request, listing)
 }

@@ -4,52 +4,48 @@
 mod change;
 mod listing;
 
-use std::collections::BTreeSet;
-
 use super::RunLog;
-use super::diagnosis::{ClusterFailure, Diagnoser, DiagnosisJob};
-use super::silence::{QuietCluster, Silence, find_silences};
+use super::observer::Observer;
 use super::snapshot::Snapshot;
+use super::subject::Subject;
 use super::task::report_error;
-use crate::advance::{AdvanceState, Progress, Reason, Rescue, has_symptoms};
+use crate::advance::controller::{Decision, Step};
+use crate::advance::{AdvanceState, Progress, Reason, has_symptoms};
 use crate::model::cluster::Cluster;
 use crate::model::finding::{Finding, ids};
-use crate::model::incident::Action;
 use crate::model::live::ErrorReason;
 use crate::model::observed::{BackupObject, BackupState};
 use crate::next::full_backup_command;
 use crate::plan::LiveRecords;
-use crate::readiness::ExpectedActivity;
 use crate::report::{ClusterProgress, FindingReport};
-use crate::suggestion::{Flag, Subcommand, SuggestedCommand};
+use crate::suggestion::Subcommand;
 use crate::workflow::recovery::WatchedCluster;
 use change::ChangePlanner;
 
 pub(super) use listing::UnmanagedClusters;
 
 /// A cluster whose settings and Backups were read.
-struct Subject<'a> {
+struct ParsedCluster<'a> {
     watched: &'a WatchedCluster,
     cluster: Cluster,
     records: LiveRecords,
     backups: &'a [BackupObject],
 }
 
-/// Returns an entry for each cluster, except for those whose Backups the run may not list. `outages`
-/// has the endpoints that have failed for the clusters of Git.
+/// Returns an entry for each cluster, except for those whose Backups the run may not list. `observer`
+/// knows the outages of the clusters in Git.
 pub(super) fn watch(
-    snapshot: &Snapshot<'_>,
-    diagnoser: &Diagnoser<'_>,
+    observer: Observer<'_>,
     clusters: &[WatchedCluster],
-    outages: &BTreeSet<String>,
     log: &mut RunLog,
 ) -> Vec<ClusterProgress> {
+    let snapshot = observer.snapshot;
     let mut entries = Vec::new();
-    let mut subjects = Vec::new();
+    let mut parsed = Vec::new();
     for watched in clusters {
         match (&watched.live.backups, watched.parse()) {
             (Ok(backups), Ok((cluster, records))) => {
-                subjects.push(Subject {
+                parsed.push(ParsedCluster {
                     watched,
                     cluster,
                     records,
@@ -68,158 +64,83 @@ pub(super) fn watch(
                 entries.push(to_entry(watched, progress.hints(error.hint.clone())));
             }
             (_, Err(error)) => {
-                let progress = report_error(&error, &diagnose_command(snapshot, watched));
+                let diagnose = snapshot.command(Subcommand::Diagnose);
+                let progress = report_error(&error, &diagnose.append(&watched.to_flags()));
                 entries.push(to_entry(watched, progress));
             }
         }
     }
 
-    let (failing, quiet): (Vec<_>, Vec<_>) = subjects
+    let subjects: Vec<Subject<'_>> = parsed
         .iter()
-        .partition(|subject| subject.shows_failure(snapshot));
-    let mut failing: Vec<_> = failing.into_iter().map(|subject| (subject, None)).collect();
-    let expected: Vec<_> = quiet
-        .iter()
-        .map(|subject| subject.to_quiet(snapshot))
+        .map(|found| Subject::from_site(snapshot, found.watched, &found.cluster, found.backups))
         .collect();
-    for (subject, silence) in quiet
-        .into_iter()
-        .zip(find_silences(snapshot, diagnoser, &expected, log))
-    {
-        match silence {
-            // Until the new storage has a backup, a diagnosis would blame the old one again.
-            Some(_) if subject.find_untested_change().is_none() => {
-                failing.push((subject, silence));
-            }
-            _ => entries.push(subject.report_no_failure(snapshot)),
+    if !subjects.is_empty() {
+        // The new binding may borrow `subjects`, which the caller's observer outlives.
+        let mut observer = observer;
+        let decisions = observer.decide(&subjects);
+        for ((found, subject), decision) in parsed.iter().zip(&subjects).zip(decisions) {
+            entries.push(found.report(&observer, subject, decision, log));
         }
     }
-
-    entries.extend(diagnose(snapshot, diagnoser, &failing, outages, log));
     entries.sort_by(|a, b| a.name.cmp(&b.name));
     entries
 }
 
-fn diagnose(
-    snapshot: &Snapshot<'_>,
-    diagnoser: &Diagnoser<'_>,
-    failing: &[(&Subject<'_>, Option<Silence>)],
-    outages: &BTreeSet<String>,
-    log: &mut RunLog,
-) -> Vec<ClusterProgress> {
-    let reports = diagnoser.diagnose_on_sites(failing.iter().map(|(subject, _)| {
-        let job = DiagnosisJob {
-            cluster: &subject.cluster,
-            storage: None,
-            writes_test_object: false,
-        };
-        (job, subject.watched.live.access.clone())
-    }));
-
-    let mut entries = Vec::new();
-    for ((subject, silence), report) in failing.iter().zip(reports) {
-        let Subject {
-            watched, cluster, ..
-        } = subject;
-        entries.push(match report {
-            Ok(report) => {
-                let failure = ClusterFailure {
-                    snapshot,
-                    cluster,
-                    report,
-                };
-                report_failure(diagnoser, watched, &failure, silence.as_ref(), outages, log)
-            }
-            Err(error) => to_entry(
-                watched,
-                report_error(&error, &diagnose_command(snapshot, watched)),
-            ),
-        });
-    }
-    entries
-}
-
-fn report_failure(
-    diagnoser: &Diagnoser<'_>,
-    watched: &WatchedCluster,
-    failure: &ClusterFailure<'_>,
-    silence: Option<&Silence>,
-    outages: &BTreeSet<String>,
-    log: &mut RunLog,
-) -> ClusterProgress {
-    // Without a good backup of its own, a cluster cannot tell an outage from a wrong address.
-    let is_known_outage = failure.report.worked_before.is_some()
-        && failure
-            .failing_storage()
-            .is_some_and(|(_, endpoint)| outages.contains(&endpoint));
-    let rescue = match failure.decide() {
-        Rescue::AskPerson if is_known_outage => Rescue::Propose(Action::Failover),
-        decided => decided,
-    };
-    if let (Rescue::Propose(action), Some((storage, endpoint))) =
-        (rescue, failure.failing_storage())
-    {
-        let planner = ChangePlanner {
-            diagnoser,
+impl ParsedCluster<'_> {
+    fn report(
+        &self,
+        observer: &Observer<'_>,
+        subject: &Subject<'_>,
+        mut decision: Decision,
+        log: &mut RunLog,
+    ) -> ClusterProgress {
+        let Self {
             watched,
-            failure,
-            action,
-            storage,
-            endpoint,
-        };
-        let (progress, manual) = planner.run(log);
-        return ClusterProgress {
-            manual,
-            ..to_entry(watched, progress)
-        };
-    }
+            cluster,
+            backups,
+            ..
+        } = self;
+        let snapshot = observer.snapshot;
+        log.add_unchecked(&subject.name, decision.unchecked);
 
-    // The commands that the diagnosis suggests need a cluster in Git.
-    let diagnosed = Progress {
-        hints: vec![diagnose_command(failure.snapshot, watched).into()],
-        ..failure.to_progress()
-    };
-    let progress = match (silence, rescue) {
-        (Some(silence), _) => silence.explain(failure, diagnosed),
-        (None, Rescue::Wait) => failure.await_recovery(),
-        (None, Rescue::NotNeeded) => Progress {
-            message: ClusterFailure::NO_FAULT.to_owned(),
-            ..diagnosed
-        },
-        (None, Rescue::Propose(_) | Rescue::AskPerson) => diagnosed,
-    };
-    to_entry(watched, progress)
-}
+        // Until the new storage has a backup, a diagnosis would blame the old one again.
+        let awaits_first_backup = self.find_untested_change().is_some()
+            && !has_symptoms(
+                &watched.live.state,
+                backups,
+                &cluster.backup,
+                None,
+                snapshot.now,
+            );
 
-impl Subject<'_> {
-    fn shows_failure(&self, snapshot: &Snapshot<'_>) -> bool {
-        let state = &self.watched.live.state;
-        has_symptoms(
-            state,
-            self.backups,
-            &self.cluster.backup,
-            None,
-            snapshot.now,
-        )
-    }
-
-    fn to_quiet(&self, snapshot: &Snapshot<'_>) -> QuietCluster<'_> {
-        let Self { watched, .. } = self;
-        let activity = ExpectedActivity {
-            cluster: &watched.live.state,
-            spec: self.cluster.backup.clone(),
-            backups: self.backups,
-            // The cluster does not record when a change by hand was applied.
-            merged_at: None,
-            now: snapshot.now,
-        };
-        QuietCluster::new(
-            snapshot,
-            &watched.id,
-            watched.display_name(),
-            activity,
-            watched.live.access.clone(),
-        )
+        match decision.entries.remove(0).step {
+            step if awaits_first_backup || step.reason() == Some(Reason::NoFailure) => {
+                self.report_no_failure(snapshot)
+            }
+            Step::Report(progress) => to_entry(watched, progress),
+            Step::OpenIncident(incident) => {
+                let reference = incident
+                    .diagnosis
+                    .as_ref()
+                    .expect("the cluster was diagnosed");
+                let planner = ChangePlanner {
+                    observer,
+                    subject,
+                    watched,
+                    report: &observer.diagnoses[reference],
+                    incident: &incident,
+                };
+                let (progress, manual) = planner.run(log);
+                ClusterProgress {
+                    manual,
+                    ..to_entry(watched, progress)
+                }
+            }
+            Step::TestStage(_) | Step::Propose(_) | Step::Declined(..) => {
+                unreachable!("the cluster has no incident in Git")
+            }
+        }
     }
 
     /// Asks for a backup if a change by hand has moved the schedules, and none has succeeded there.
@@ -276,13 +197,6 @@ impl Subject<'_> {
             ..to_entry(watched, progress)
         }
     }
-}
-
-fn diagnose_command(snapshot: &Snapshot<'_>, watched: &WatchedCluster) -> SuggestedCommand {
-    snapshot
-        .command(Subcommand::Diagnose)
-        .append(&watched.to_flags())
-        .switch_if(Flag::READ_SECRETS, snapshot.needs_secrets_flag())
 }
 
 fn to_entry(watched: &WatchedCluster, mut progress: Progress) -> ClusterProgress {

@@ -28,6 +28,13 @@ pub(crate) fn attach_repair_facts(
     incident: &ResolvedIncident,
     now: Timestamp,
 ) -> anyhow::Result<()> {
+    // A failback has to remove a failing collector too.
+    if incident.stage == Stage::Failback {
+        for subject in subjects.iter_mut() {
+            let cluster = live.find_cluster(&subject.current.id)?;
+            subject.repair.readiness = cluster.map(live_readiness).unwrap_or_default();
+        }
+    }
     if incident.action != Action::Repair
         || !matches!(incident.stage, Stage::Protect | Stage::Cleanup)
     {

@@ -78,8 +78,6 @@ pub(crate) struct ServerFailure {
     /// Whether the diagnosis calls for a buffer. It may be that of another cluster, so this rules out
     /// only S3 targets that have failed.
     pub prefers_buffer: bool,
-    /// False for a cluster whose site is down, or is not part of the run.
-    pub reads_site: bool,
 }
 
 pub(crate) type ServerFailures = BTreeMap<ClusterId, ServerFailure>;
@@ -148,7 +146,7 @@ pub(crate) fn rehearse_failures(
 
     let ids: BTreeSet<ClusterId> = failures.keys().cloned().collect();
     let mut readable = ids.clone();
-    readable.retain(|id| failures[id].reads_site && state.cluster(id).is_some());
+    readable.retain(|id| state.cluster(id).is_some());
     let observations = match &request.access {
         Some(access) => state.observe(&readable, access)?,
         None => Observations::default(),

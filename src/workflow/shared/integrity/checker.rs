@@ -148,6 +148,16 @@ impl BackupChecker {
         self.inspect_once(cluster, backup).restorability([])
     }
 
+    /// Returns whether the bucket has no object of a backup. This takes a single short listing.
+    pub(crate) fn is_gone(
+        &mut self,
+        cluster: ClusterStorages<'_>,
+        backup: &BackupObject,
+    ) -> Result<bool, RequestError> {
+        let (bucket, destination) = self.open_backup(cluster, backup)?;
+        Ok(!bucket.has_objects(&destination.path)?)
+    }
+
     /// Reads which series of MySQL wrote a backup.
     pub(crate) fn read_series(
         &mut self,

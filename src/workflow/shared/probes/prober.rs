@@ -8,13 +8,13 @@ use secrecy::ExposeSecret as _;
 use sha2::{Digest as _, Sha256};
 
 use super::{ProbeCache, RunClock};
-use crate::diagnose::diagnose_probe;
+use crate::diagnose::{Cause, diagnose_probe};
 use crate::failure::{Failure, FailureKind};
 use crate::model::backup::Storage;
 use crate::model::finding::ids;
 use crate::model::live::{ErrorReason, RequestError};
 use crate::model::probe::ProbeLog;
-use crate::readiness::{CheckKind, CheckResult, KeyExpiry, Readiness, check_access};
+use crate::readiness::{CheckKind, CheckResult, Health, KeyExpiry, Readiness, check_access};
 use crate::s3::{MinioAdmin, S3Credentials, S3Location, StorageProbe, TlsTrust, test_object_name};
 use crate::workflow::shared::integrity::{ClusterStorages, StorageKeys};
 
@@ -151,6 +151,16 @@ impl Prober {
 }
 
 impl ProbedStorage {
+    pub(crate) fn health(&self) -> Health {
+        let lacks_key = self.credentials.as_ref().is_err_and(|error| {
+            matches!(error.reason, ErrorReason::Absent | ErrorReason::Rejected)
+        });
+        match Health::from_probe(&self.log) {
+            Health::Responds if lacks_key => Health::Fails(Cause::SecretMissing),
+            health => health,
+        }
+    }
+
     /// Checks that the storage accepts the key. Messages call the storage `name`.
     pub(crate) fn check_access(
         &self,

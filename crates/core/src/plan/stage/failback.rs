@@ -18,7 +18,7 @@ use crate::plan::binlog_switch::BinlogSwitch;
 use crate::plan::changes::diff_specs;
 use crate::plan::desired::{DesiredState, parse_spec};
 use crate::plan::hints::test_backup_command;
-use crate::plan::repair::collector_settings_differ;
+use crate::plan::repair::{ClusterReadiness, collector_settings_differ};
 use crate::plan::request::{BackupProof, PlanSubject, StageRequest};
 use crate::plan::retention::check_pruning_resumes;
 use crate::suggestion::{ArgumentValue, Flag, Subcommand, SuggestedCommand};
@@ -52,7 +52,8 @@ pub(super) fn desired_state(
     }
 
     let switch = BinlogSwitch::find(Stage::Failback, subject);
-    let is_blocked = switch.as_ref().is_some_and(BinlogSwitch::is_blocked);
+    let is_stranded = is_stranded(merged, subject);
+    let is_blocked = !is_stranded && switch.as_ref().is_some_and(BinlogSwitch::is_blocked);
     let binlogs_remain_on = current.active_pitr_storage().filter(|_| is_blocked);
     if let Some(storage) = binlogs_remain_on {
         block["pitr"]["storageName"] = Value::from(storage);
@@ -61,6 +62,7 @@ pub(super) fn desired_state(
     }
 
     let needs_full_backup = match &switch {
+        _ if is_stranded => true,
         Some(switch) => !is_blocked && switch.has_expired(),
         // Proposing a merged failback again does not change what it recorded.
         None => merged.stage == Stage::Failback && merged.needs_full_backup,
@@ -121,7 +123,19 @@ pub(in crate::plan) fn must_pause_pitr(merged: &Incident, subject: &PlanSubject)
     let has_untested_settings = restores_old_settings(merged)
         && (is_paused
             || collector_settings_differ(&subject.current.backup, &subject.without_overlay.backup));
-    has_untested_keys || has_untested_settings || (is_paused && had_volumes)
+    has_untested_keys
+        || has_untested_settings
+        || (is_paused && had_volumes)
+        || is_stranded(merged, subject)
+}
+
+/// Returns whether a failing collector keeps the cluster from taking the backup that a failback needs.
+/// The operator does not update that collector either, so it has to be removed (docs/operator.md 9).
+fn is_stranded(merged: &Incident, subject: &PlanSubject) -> bool {
+    merged.action.is_outage()
+        && merged.writes_to_target()
+        && subject.current.backup.pitr.enabled
+        && matches!(subject.repair.readiness, ClusterReadiness::Failing(_))
 }
 
 /// Returns whether this failback undoes a repair. The old settings cannot be tested before the merge.
@@ -169,6 +183,13 @@ pub(in crate::plan) fn check(subject: &PlanSubject, desired: &DesiredState) -> V
                 check_backup_proof(subject, &desired.incident),
                 Finding::warn(ids::RETENTION_CONTINUES, message),
             ]
+        }
+        Some(merged) if is_stranded(merged, subject) && subject.proof.backup().is_none() => {
+            let message = format!(
+                "no backup has tested `{}`, because the cluster is in state `error` and starts none: make sure that it works before you merge",
+                merged.original_storages().join("`, `")
+            );
+            vec![Finding::warn(ids::BACKUP_NOT_CHECKED, message)]
         }
         _ => vec![check_backup_proof(subject, &desired.incident)],
     };

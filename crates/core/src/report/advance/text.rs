@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use super::{AdvanceReport, ClusterProgress};
 use crate::advance::{AdvanceState, Reason};
+use crate::model::finding::{Level, ids};
 use crate::report::finding::WHOLE_RUN;
 use crate::report::phrases::{abbreviate_list, pluralize};
 use crate::report::writer::{TextWriter, WIDTH, wrapped};
@@ -32,6 +33,13 @@ pub(super) fn render(report: &AdvanceReport, with_details: bool) -> StyledText {
     let idle = in_state(AdvanceState::Idle);
     if report.state == AdvanceState::Idle {
         writer.sentence(&describe_idle(&idle));
+        // Other notes are details, but "nothing to do" must not claim more than was checked.
+        for finding in &report.findings {
+            let is_note = finding.severity() == Some(Level::Note);
+            if is_note && finding.id == ids::INTEGRITY_NOT_CHECKED && !with_details {
+                writer.sentence(&format!("Note: {}.", finding.message));
+            }
+        }
     }
     if with_details {
         write_rows(&mut writer, &idle, with_details);

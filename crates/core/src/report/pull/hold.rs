@@ -18,6 +18,20 @@ pub fn hold_comment(name: &str, clusters: &[String]) -> String {
     )
 }
 
+/// Like [`hold_comment`], for the other stages.
+#[doc(hidden)]
+pub fn failed_destination_comment(name: &str, clusters: &[String]) -> String {
+    let labels: Vec<String> = clusters.iter().map(|cluster| code(cluster)).collect();
+    format!(
+        "{}\n> [!CAUTION]\n> **Do not merge this now.** The storage that {} would use after the merge \
+         fails leeward's probe.\n\n\
+         `leeward advance` deletes this comment once that storage works. If another pull request has moved \
+         the backups, close this one.\n",
+        part_marker(name, 1, 1),
+        name_clusters(&labels, usize::MAX)
+    )
+}
+
 /// Returns the comment for the clusters whose storage has recovered before their failover is merged.
 /// Those in `with_backup` have a new backup there. For those in `responding`, only a probe has passed.
 #[doc(hidden)]

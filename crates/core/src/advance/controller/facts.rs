@@ -1,0 +1,300 @@
+//! The facts that are too costly to read for every cluster in every run.
+
+use std::collections::BTreeMap;
+
+use jiff::Timestamp;
+
+use super::{Interrupt, Reconciler};
+use crate::advance::refused_key::KeyState;
+use crate::advance::{Progress, Rescue, RescueEvidence};
+use crate::diagnose::{Cause, Confidence, Mismatch, ProbeSummary, Remedy, TrackRecord};
+use crate::integrity::Restorability;
+use crate::model::backup::BackupSpec;
+use crate::model::finding::Finding;
+use crate::model::incident::{Action, Stage};
+use crate::model::setting::SuggestedSetting;
+use crate::readiness::{OutageRehearsal, TargetCandidate};
+use crate::report::{DiagnosisReport, PullRequestStatus};
+use crate::suggestion::Hint;
+use crate::verify::Verdict;
+
+/// A fact, or the cluster's result if it could not be read.
+pub type Read<T> = Result<T, Progress>;
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Request {
+    /// The position of the cluster.
+    pub cluster: usize,
+    pub fact: Fact,
+}
+
+/// Names an entry of [`Facts`].
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Fact {
+    /// The merged stage of the incident with this id.
+    Verification(String),
+    /// `None` selects the storage that fails.
+    Diagnosis(Option<String>),
+    /// The newest successful Backup on a storage in use has this name.
+    StoredData(Option<String>),
+    SettledSpec,
+    ClosedRescues {
+        storage: String,
+        since: Option<Timestamp>,
+    },
+    StageRejection {
+        incident: String,
+        stage: Stage,
+    },
+    Targets(TargetQuery),
+}
+
+impl Fact {
+    /// One diagnosis can cover many clusters, and all targets are rehearsed and probed together.
+    pub(super) fn rank(&self) -> u8 {
+        match self {
+            Self::Verification(_) => 0,
+            Self::SettledSpec => 1,
+            Self::Diagnosis(_) => 2,
+            Self::StoredData(_) => 3,
+            Self::ClosedRescues { .. } | Self::StageRejection { .. } => 4,
+            Self::Targets(_) => 5,
+        }
+    }
+}
+
+/// The facts that were read for one cluster.
+#[derive(Default)]
+pub struct Facts {
+    pub verifications: BTreeMap<String, Read<Verification>>,
+    pub diagnoses: BTreeMap<Option<String>, Read<Diagnosed>>,
+    pub stored_data: Option<StoredData>,
+    /// The settings that Git had before the time that a rollout may take. The inner `None` is for a
+    /// cluster that it did not have.
+    pub settled_spec: Option<Read<Option<BackupSpec>>>,
+    /// The closed pull requests whose branch is gone, by the storage that they would have left.
+    pub closed_rescues: BTreeMap<(String, Option<Timestamp>), Read<Vec<Rejection>>>,
+    /// By the id of the incident and the name of the stage.
+    pub stage_rejections: BTreeMap<(String, &'static str), Read<Option<Rejection>>>,
+    pub targets: BTreeMap<TargetQuery, Read<Targets>>,
+}
+
+impl Facts {
+    /// Returns when the newest stage was merged. It has responded to all earlier failures.
+    pub fn merged_at(&self) -> Option<Timestamp> {
+        let verifications = self.verifications.values().flatten();
+        verifications.filter_map(|stage| stage.merged_at).max()
+    }
+}
+
+/// The result of `verify` for a merged stage, with the Backups that exist.
+pub struct Verification {
+    pub verdict: Verdict,
+    /// The name of the Backup that the verdict is about.
+    pub backup: Option<String>,
+    pub restorability: Option<Restorability>,
+    /// When the stage was merged.
+    pub merged_at: Option<Timestamp>,
+    /// When the backups left their original storage.
+    pub left_at: Option<Timestamp>,
+    /// When the first backup that proves the stage ended.
+    pub first_proof_at: Option<Timestamp>,
+    pub change_digest: String,
+}
+
+/// The parts of a diagnosis that a decision depends on.
+#[derive(Debug, Clone)]
+pub struct Diagnosed {
+    pub cause: Cause,
+    pub confidence: Confidence,
+    pub remedy: Remedy,
+    pub repair: Option<SuggestedSetting>,
+    pub track_record: Option<TrackRecord>,
+    /// The storages that it blames.
+    pub storages: Vec<String>,
+    pub started_at: Option<Timestamp>,
+    pub last_good_backup: Option<Timestamp>,
+    /// Whether a probe has found the same fault, so that it is not limited to one site.
+    pub is_confirmed_by_probe: bool,
+    /// Whether a probe could do what the logs show as failing.
+    pub is_refuted_by_probe: bool,
+    pub key: Option<KeyState>,
+    pub advice: String,
+    pub next: Option<Hint>,
+}
+
+impl Diagnosed {
+    /// `spec` is the cluster's backup settings in Git.
+    pub fn from_report(report: &DiagnosisReport, spec: &BackupSpec) -> Self {
+        let cause = report.leading_suspect.cause;
+        let storages = &report.subject.storages;
+        let site = report.site.as_ref();
+        let contradiction = report.contradiction.as_ref();
+        let contradiction = contradiction.map(|found| &found.contradiction);
+
+        let confirms = |probe: &ProbeSummary| {
+            probe.cause == cause && probe.storage.iter().any(|name| storages.contains(name))
+        };
+        let used = storages.iter().find(|name| spec.uses(name));
+        let probe = report
+            .probes
+            .iter()
+            .find(|probe| used.is_some() && probe.storage.as_ref() == used);
+
+        Self {
+            cause,
+            confidence: report.leading_suspect.confidence,
+            remedy: report.remedy,
+            repair: report.repair.clone(),
+            track_record: report.worked_before.as_ref().map(|record| record.answer),
+            storages: storages.clone(),
+            started_at: site.and_then(|site| Some(site.failure_period.as_ref()?.started_at)),
+            last_good_backup: site
+                .and_then(|site| Some(site.last_good_backup.as_ref()?.completed_at)),
+            // A name that does not resolve here may do so on another site.
+            is_confirmed_by_probe: cause != Cause::DnsFailure && report.probes.iter().any(confirms),
+            is_refuted_by_probe: contradiction
+                .is_some_and(|found| found.kind == Mismatch::OnlyTheLogs),
+            key: probe.and_then(|probe| KeyState::find(report.remedy, probe, contradiction)),
+            advice: report.advice.clone(),
+            next: report.next.clone(),
+        }
+    }
+
+    pub fn describe_cause(&self) -> String {
+        let storage = self.storages.first().map_or("the storage", String::as_str);
+        let description = self.cause.description_for(storage);
+        format!("{description} ({})", self.cause.name())
+    }
+
+    pub(super) fn rescue(&self) -> Rescue {
+        let evidence = RescueEvidence {
+            remedy: self.remedy,
+            confidence: self.confidence,
+            repair: self.repair.as_ref(),
+            track_record: self.track_record,
+            has_good_backup: self.last_good_backup.is_some(),
+        };
+
+        match evidence.decide() {
+            // No setting brings back a bucket or its space, but another storage takes the backups.
+            Rescue::AskPerson if is_bucket_fault(self.cause) && !self.is_refuted_by_probe => {
+                let remedy = Remedy::Failover;
+                RescueEvidence { remedy, ..evidence }.decide()
+            }
+            rescue => rescue,
+        }
+    }
+
+    /// Returns the action that moves the backups, if the diagnosis calls for one.
+    pub(super) fn outage_action(&self) -> Option<Action> {
+        match self.rescue() {
+            Rescue::Propose(action) if action.is_outage() => Some(action),
+            _ => None,
+        }
+    }
+}
+
+/// Returns whether a fault spares the other buckets of its server.
+pub(super) fn is_bucket_fault(cause: Cause) -> bool {
+    matches!(cause, Cause::QuotaExceeded | Cause::BucketMissing)
+}
+
+/// What the buckets of a cluster hold. Each error says why that is not known.
+pub struct StoredData {
+    /// Whether the bucket has no object of the requested Backup.
+    pub is_backup_gone: Result<bool, String>,
+    /// The problem, if binlogs are expected and do not arrive.
+    pub binlog_problem: Result<Option<String>, String>,
+}
+
+/// A person's decision against a proposal.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Rejection {
+    pub incident: String,
+    pub proposed_at: Option<Timestamp>,
+    /// It was reverted unless this is a closed pull request.
+    pub pull_request: Option<PullRequestStatus>,
+}
+
+/// The failure of a server, for which the cluster's targets are rehearsed and probed.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct TargetQuery {
+    pub endpoint: String,
+    /// The only target to try, if the cluster has it.
+    pub chosen: Option<String>,
+    pub prefers_buffer: bool,
+}
+
+#[derive(Default)]
+pub struct Targets {
+    /// Sorted by `targetOrder`.
+    pub rehearsals: Vec<OutageRehearsal>,
+    /// The most severe finding of each target's probe.
+    pub probes: BTreeMap<String, Finding>,
+}
+
+impl Targets {
+    pub fn candidates(&self) -> Vec<TargetCandidate<'_>> {
+        self.rehearsals
+            .iter()
+            .map(|rehearsal| TargetCandidate {
+                rehearsal,
+                probe: self.probes.get(&rehearsal.target),
+            })
+            .collect()
+    }
+}
+
+fn require<T>(known: Option<&Read<T>>, fact: impl FnOnce() -> Fact) -> Result<&T, Interrupt> {
+    match known {
+        Some(Ok(value)) => Ok(value),
+        Some(Err(progress)) => Err(Interrupt::Unread(progress.clone())),
+        None => Err(Interrupt::Missing(fact())),
+    }
+}
+
+impl<'a> Reconciler<'a> {
+    pub(super) fn verification(&self, incident: &str) -> Result<&'a Verification, Interrupt> {
+        let known = self.cluster.facts.verifications.get(incident);
+        require(known, || Fact::Verification(incident.to_owned()))
+    }
+
+    pub(super) fn diagnosis(&self, storage: Option<String>) -> Result<&'a Diagnosed, Interrupt> {
+        let known = self.cluster.facts.diagnoses.get(&storage);
+        require(known, || Fact::Diagnosis(storage))
+    }
+
+    pub(super) fn settled_spec(&self) -> Result<Option<&'a BackupSpec>, Interrupt> {
+        let known = self.cluster.facts.settled_spec.as_ref();
+        require(known, || Fact::SettledSpec).map(Option::as_ref)
+    }
+
+    pub(super) fn closed_rescues(
+        &self,
+        storage: &str,
+        since: Option<Timestamp>,
+    ) -> Result<&'a Vec<Rejection>, Interrupt> {
+        let storage = storage.to_owned();
+        let known = &self.cluster.facts.closed_rescues;
+        require(known.get(&(storage.clone(), since)), || {
+            Fact::ClosedRescues { storage, since }
+        })
+    }
+
+    pub(super) fn stage_rejection(
+        &self,
+        incident: &str,
+        stage: Stage,
+    ) -> Result<Option<&'a Rejection>, Interrupt> {
+        let incident = incident.to_owned();
+        let known = &self.cluster.facts.stage_rejections;
+        let known = known.get(&(incident.clone(), stage.as_str()));
+        require(known, || Fact::StageRejection { incident, stage }).map(Option::as_ref)
+    }
+
+    pub(super) fn targets(&self, query: TargetQuery) -> Result<&'a Targets, Interrupt> {
+        let known = self.cluster.facts.targets.get(&query);
+        require(known, || Fact::Targets(query))
+    }
+}

@@ -1,0 +1,259 @@
+//! Collects what the clusters show about the storage servers that they share.
+
+use std::collections::BTreeMap;
+
+use jiff::Timestamp;
+
+use super::facts::is_bucket_fault;
+use super::observed::WRITE_FAULTS;
+use super::probe_backups::{can_take_backup, is_probe_backup};
+use super::{Diagnosed, DiagnosisRef, ObservedCluster, OpenIncident};
+use crate::advance::has_failed_last_backup;
+use crate::diagnose::{Cause, Confidence, Remedy};
+use crate::lifecycle::NextStep;
+use crate::model::backup::Storage;
+use crate::model::incident::{Action, Incident, Stage};
+use crate::model::observed::BackupObject;
+
+/// A storage server as the pods of one site reach it.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Server<'a> {
+    endpoint: String,
+    context: Option<&'a str>,
+    /// Kubernetes resolves a host name without a dot within the namespace.
+    namespace: Option<&'a str>,
+}
+
+impl<'a> Server<'a> {
+    pub(super) fn new(cluster: &ObservedCluster<'a>, storage: &Storage) -> Self {
+        let endpoint = storage.endpoint();
+        let is_local = !endpoint.contains('.');
+        Self {
+            endpoint,
+            context: cluster.location.context,
+            namespace: cluster.location.namespace.filter(|_| is_local),
+        }
+    }
+}
+
+/// The clusters whose probes of one server have failed for one cause.
+#[derive(Default)]
+pub(super) struct Doubt<'a> {
+    /// The test backups that were taken to settle it.
+    pub(super) tests: Vec<&'a BackupObject>,
+    /// The first cluster that can take one.
+    pub(super) tester: Option<usize>,
+    /// Whether a backup of one of the clusters has failed there.
+    pub(super) has_failed_backup: bool,
+}
+
+/// A server that has failed for one cluster.
+pub(super) struct KnownOutage<'a> {
+    pub(super) cluster: usize,
+    pub(super) action: Action,
+    pub(super) storage: &'a Storage,
+    pub(super) is_limited_to_bucket: bool,
+    pub(super) evidence: OutageEvidence<'a>,
+}
+
+pub(super) enum OutageEvidence<'a> {
+    Diagnosis(DiagnosisRef, &'a Diagnosed),
+    Incident(&'a Incident),
+}
+
+pub(super) struct Fleet<'a> {
+    pub(super) clusters: &'a [&'a ObservedCluster<'a>],
+    /// By endpoint.
+    outages: BTreeMap<String, Vec<KnownOutage<'a>>>,
+    /// By server and by the name of the cause.
+    doubts: BTreeMap<(Server<'a>, &'a str), Doubt<'a>>,
+    /// The first cluster that waits to return to each server, and can take a test backup.
+    return_testers: BTreeMap<Server<'a>, usize>,
+    /// When the newest successful Backup was created, for each server that an incident has left.
+    last_successes: BTreeMap<Server<'a>, Timestamp>,
+}
+
+impl<'a> Fleet<'a> {
+    pub(super) fn new(clusters: &'a [&'a ObservedCluster<'a>], now: Timestamp) -> Self {
+        let mut fleet = Self {
+            clusters,
+            outages: BTreeMap::new(),
+            doubts: BTreeMap::new(),
+            return_testers: BTreeMap::new(),
+            last_successes: BTreeMap::new(),
+        };
+
+        // The clusters of other tools are read later, and must not change earlier decisions.
+        for index in (0..clusters.len()).filter(|&index| clusters[index].is_managed) {
+            fleet.add_diagnoses(index);
+            fleet.add_doubts(index, now);
+            for open in clusters[index].incidents {
+                fleet.add_incident(index, open);
+            }
+        }
+        fleet
+    }
+
+    pub(super) fn outages(&self, endpoint: &str) -> &[KnownOutage<'a>] {
+        self.outages.get(endpoint).map_or(&[], Vec::as_slice)
+    }
+
+    pub(super) fn doubt(&self, server: Server<'a>, cause: Cause) -> Option<&Doubt<'a>> {
+        self.doubts.get(&(server, cause.name()))
+    }
+
+    pub(super) fn return_tester(&self, server: &Server<'a>) -> Option<usize> {
+        self.return_testers.get(server).copied()
+    }
+
+    pub(super) fn last_success(&self, server: &Server<'a>) -> Option<Timestamp> {
+        self.last_successes.get(server).copied()
+    }
+
+    /// Returns the target that other clusters already have for an outage, possibly by a person's choice.
+    pub(super) fn chosen_target(&self, endpoint: &str, action: Action) -> Option<&'a String> {
+        let incidents = self
+            .outages(endpoint)
+            .iter()
+            .filter_map(|outage| match outage.evidence {
+                OutageEvidence::Incident(incident) if incident.action == action => Some(incident),
+                _ => None,
+            });
+        let newest = incidents.max_by_key(|incident| &incident.opened_at)?;
+        Some(&newest.destination.target)
+    }
+
+    fn add_diagnoses(&mut self, index: usize) {
+        let cluster = self.clusters[index];
+        for (key, diagnosed) in &cluster.facts.diagnoses {
+            if let Ok(diagnosed) = diagnosed
+                && let Some(storage) = find_blamed_storage(cluster, diagnosed)
+                && let Some(action) = find_outage_action(cluster, storage, diagnosed)
+            {
+                let reference = DiagnosisRef {
+                    cluster: index,
+                    storage: key.clone(),
+                };
+                let outages = self.outages.entry(storage.endpoint()).or_default();
+                outages.push(KnownOutage {
+                    cluster: index,
+                    action,
+                    storage,
+                    is_limited_to_bucket: is_bucket_fault(diagnosed.cause),
+                    evidence: OutageEvidence::Diagnosis(reference, diagnosed),
+                });
+            }
+        }
+    }
+
+    fn add_doubts(&mut self, index: usize, now: Timestamp) {
+        let cluster = self.clusters[index];
+        let Some(live) = cluster.live else {
+            return;
+        };
+
+        for backup in live.backups.iter().filter(|backup| is_probe_backup(backup)) {
+            if let Some(storage) = cluster.declared.storages.get(&backup.storage)
+                && let Some(tested) = &backup.tested_change
+            {
+                let key = (Server::new(cluster, storage), tested.digest.as_str());
+                self.doubts.entry(key).or_default().tests.push(backup);
+            }
+        }
+
+        for storage in cluster.scheduled_storages() {
+            let Some(cause) = cluster.health(&storage.name).fault() else {
+                continue;
+            };
+            let key = (Server::new(cluster, storage), cause.name());
+            let doubt = self.doubts.entry(key).or_default();
+            let there = live
+                .backups
+                .iter()
+                .filter(|backup| backup.storage == storage.name);
+
+            doubt.has_failed_backup |= has_failed_last_backup(there, now);
+            if can_take_backup(cluster, now) {
+                doubt.tester.get_or_insert(index);
+            }
+        }
+    }
+
+    fn add_incident(&mut self, index: usize, open: &'a OpenIncident) {
+        let cluster = self.clusters[index];
+        let incident = &open.incident;
+        let storages = incident.original_storages();
+        let original = storages.first();
+        let Some(storage) = original.and_then(|name| cluster.declared.storages.get(name)) else {
+            return;
+        };
+        if !incident.action.is_outage() {
+            return;
+        }
+
+        let backups = cluster.live.iter().flat_map(|live| live.backups);
+        let successes = backups
+            .filter(|backup| backup.is_restorable() && storages.contains(&backup.storage))
+            .filter_map(|backup| backup.meta.created_at);
+        if let Some(newest) = successes.max() {
+            let known = self.last_successes.entry(Server::new(cluster, storage));
+            let time = known.or_insert(newest);
+            *time = newest.max(*time);
+        }
+
+        let is_ready = cluster.live.is_some_and(|live| live.state.is_ready());
+        if is_ready
+            && open.is_on_target()
+            && open.step_after_backup() == NextStep::AwaitOriginalStorage
+        {
+            let server = Server::new(cluster, storage);
+            self.return_testers.entry(server).or_insert(index);
+        }
+
+        if open.is_active() && !incident.stage.has_reached(Stage::Failback) {
+            let cause = Cause::ALL
+                .iter()
+                .find(|cause| cause.name() == incident.cause.name);
+            let outages = self.outages.entry(incident.affected.endpoint.clone());
+            outages.or_default().push(KnownOutage {
+                cluster: index,
+                action: Action::Failover,
+                storage,
+                is_limited_to_bucket: cause.is_some_and(|cause| is_bucket_fault(*cause)),
+                evidence: OutageEvidence::Incident(incident),
+            });
+        }
+    }
+}
+
+/// Returns the diagnosed storage, if Git still sends backups or binlogs there.
+pub(super) fn find_blamed_storage<'a>(
+    cluster: &ObservedCluster<'a>,
+    diagnosed: &Diagnosed,
+) -> Option<&'a Storage> {
+    let spec = cluster.declared;
+    let name = diagnosed.storages.iter().find(|name| spec.uses(name))?;
+    spec.storages.get(name)
+}
+
+/// Returns the action that moves the backups away from `storage`, if the diagnosis justifies one.
+fn find_outage_action(
+    cluster: &ObservedCluster<'_>,
+    storage: &Storage,
+    diagnosed: &Diagnosed,
+) -> Option<Action> {
+    // For a storage that has never worked, the diagnosis suspects a wrong setting. That makes no
+    // difference for a target, because another storage helps in both cases.
+    let cause = diagnosed.cause;
+    let is_down = (cause.remedy() == Remedy::Failover || is_bucket_fault(cause))
+        && !cluster.health(&storage.name).has_passed();
+    let is_volume_fault =
+        storage.is_volume() && matches!(cause, Cause::BufferFull | Cause::VolumeUnschedulable);
+    let is_target_unusable = cluster.incident_with_target(&storage.name).is_some()
+        && diagnosed.confidence != Confidence::Possible
+        && (is_down || is_volume_fault || WRITE_FAULTS.contains(&cause));
+
+    diagnosed
+        .outage_action()
+        .or(is_target_unusable.then_some(Action::Failover))
+}

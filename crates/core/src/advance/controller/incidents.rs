@@ -1,0 +1,315 @@
+//! Finds the next step of each open incident of a cluster, and judges its open pull request.
+
+use jiff::Timestamp;
+
+use super::observed::needs_write_probe;
+use super::{
+    Entry, Fact, Interrupt, NextStage, OpenIncident, Reconciler, Review, Step, Verification,
+};
+use crate::advance::{MergedStage, Progress, Reason, StageStep};
+use crate::lifecycle::{NextStep, Rollout};
+use crate::model::backup::Storage;
+use crate::model::incident::{Action, Incident, Stage};
+use crate::readiness::Health;
+use crate::report::PullRequestStatus;
+use crate::suggestion::{Flag, Subcommand};
+
+/// Returns the result of a cluster with an open pull request.
+pub fn await_approval(summary: impl Into<String>, pull: &PullRequestStatus) -> Progress {
+    Progress::new(Reason::Approval, summary).waiting_for(format!("approval of {}", pull.url))
+}
+
+/// Returns the result of a cluster whose pull request would fail because of `problem`.
+pub(super) fn hold_merge(problem: &str, pull: &PullRequestStatus) -> Progress {
+    let message = format!("{problem}: do not merge {} now", pull.url);
+    Progress::new(Reason::StorageFailedAgain, message)
+        .hint("leave the pull request open: a later run withdraws this warning")
+}
+
+impl<'a> Reconciler<'a> {
+    /// Adds an entry for each incident that needs attention.
+    pub(super) fn follow_incidents(&mut self) -> Result<(), Fact> {
+        for (index, open) in self.cluster.incidents.iter().enumerate() {
+            let pull = open.pull_request().filter(|pull| pull.is_open());
+            let result = match (open.rollout, pull) {
+                (Rollout::Proposed, Some(pull)) => self.review_first_stage(open, pull),
+                (Rollout::Merged(_), Some(pull)) => self.review_later_stage(open, pull),
+                (Rollout::Merged(_), None) => self
+                    .continue_merged(open)
+                    .map(|step| Entry::new(None, step)),
+                (Rollout::Drifted | Rollout::Unbuildable, _) => {
+                    let progress = self.report_overlay(open, pull);
+                    Ok(Entry::new(None, Step::Report(progress)))
+                }
+                // A closed or reverted change matters only if backups fail.
+                (Rollout::Proposed, None)
+                | (Rollout::Superseded | Rollout::Reverted | Rollout::Removed, _) => continue,
+            };
+
+            let mut entry = match result {
+                Ok(entry) => entry,
+                Err(interrupt) => Entry::new(None, interrupt.into_step()?),
+            };
+            entry.incident = Some(index);
+            self.decision.entries.push(entry);
+        }
+        Ok(())
+    }
+
+    fn report_overlay(&self, open: &OpenIncident, pull: Option<&PullRequestStatus>) -> Progress {
+        if let Some(pull) = open.open_pull_request(Stage::Failback)
+            && let Health::Fails(cause) = self.original_health(&open.first_in_chain)
+        {
+            return hold_merge(&cause.description_for("the original storage"), pull);
+        }
+        if let Some(pull) = pull {
+            return await_approval(&open.description, pull);
+        }
+        let status = self.cluster.commands.leeward(Subcommand::Status);
+        Progress::new(Reason::Overlay, &open.description)
+            .hint(status.flag(Flag::INCIDENT, &open.incident.id))
+    }
+
+    fn review_first_stage(
+        &self,
+        open: &OpenIncident,
+        pull: &PullRequestStatus,
+    ) -> Result<Entry, Interrupt> {
+        let incident = &open.incident;
+        let mut entry = Entry::new(None, Step::Report(await_approval("", pull)));
+        if !incident.action.is_outage() {
+            return Ok(entry);
+        }
+
+        match self.review_target(incident, pull)? {
+            Ok(is_extendable) => entry.is_extendable = is_extendable,
+            Err(step) => {
+                entry.step = step;
+                entry.review = Some(Review::DestinationFails);
+                return Ok(entry);
+            }
+        }
+
+        entry.review = Some(Review::Unchanged);
+        if let Some((review, evidence)) = self.find_recovery(incident) {
+            let message = format!("{evidence}, so the proposal may not be needed");
+            let mut progress = await_approval(message, pull);
+            // Without a new backup, a withdrawal would also block the rescue if the storage fails again.
+            if review == Review::StorageHasBackup {
+                let withdraw = self.cluster.commands.leeward(Subcommand::Withdraw);
+                progress = progress.hint(withdraw.operand(&incident.id));
+            }
+            entry.step = Step::Report(progress);
+            entry.review = Some(review);
+        }
+        Ok(entry)
+    }
+
+    /// Returns the evidence that the storage which an unmerged incident leaves has recovered.
+    fn find_recovery(&self, incident: &Incident) -> Option<(Review, String)> {
+        let affected = &incident.affected.storages;
+        let storages = &self.cluster.declared.storages;
+        // A buffer is left although it works.
+        let is_volume = |name: &String| storages.get(name).is_some_and(Storage::is_volume);
+        if affected.iter().any(is_volume) {
+            return None;
+        }
+        let health = self.original_health(incident);
+        if matches!(health, Health::Fails(_)) {
+            return None;
+        }
+
+        let opened_at = incident.opened_at.parse::<Timestamp>().ok();
+        let backups = self.live.backups.iter();
+        let newest = backups
+            .filter(|backup| backup.state.is_finished() && backup.meta.created_at > opened_at)
+            .filter(|backup| affected.contains(&backup.storage))
+            .max_by_key(|backup| backup.meta.created_at);
+        if let Some(backup) = newest.filter(|backup| backup.is_restorable()) {
+            let name = &backup.meta.name;
+            let evidence = format!("`{name}` has succeeded on {} since", backup.storage);
+            return Some((Review::StorageHasBackup, evidence));
+        }
+
+        let evidence = format!("{} responds to a probe", affected.first()?);
+        (health.has_passed() && !needs_write_probe(incident))
+            .then_some((Review::StorageResponds, evidence))
+    }
+
+    fn review_later_stage(
+        &mut self,
+        open: &'a OpenIncident,
+        pull: &PullRequestStatus,
+    ) -> Result<Entry, Interrupt> {
+        let verification = self.verification(&open.incident.id)?;
+        let is_leaving_target =
+            open.incident.writes_to_target() && open.open_pull_request(Stage::Failback).is_some();
+        let problem = if is_leaving_target {
+            self.recheck_original(open, verification)
+        } else {
+            self.find_failing_storage()
+        };
+
+        let (progress, review) = if let Some(problem) = problem {
+            (hold_merge(&problem, pull), Review::DestinationFails)
+        } else {
+            let summary = match self.judge_stage(open, verification) {
+                StageStep::Proven { summary, .. } => summary,
+                StageStep::Stay(progress) => progress.message,
+                StageStep::TakeTestBackup => String::new(),
+            };
+            (await_approval(summary, pull), Review::Unchanged)
+        };
+        Ok(Entry {
+            review: Some(review),
+            ..Entry::new(None, Step::Report(progress))
+        })
+    }
+
+    fn judge_stage(&self, open: &OpenIncident, verification: &Verification) -> StageStep {
+        let storages = open.incident.destination_storages();
+        let backups = self.live.backups;
+        let followed = verification.backup.as_ref();
+
+        let stage = MergedStage {
+            state: open.state,
+            merged_at: verification.merged_at,
+            storages: &storages,
+            has_schedule: self
+                .cluster
+                .scheduled_storages()
+                .any(|storage| storages.contains(&storage.name)),
+            change_digest: &verification.change_digest,
+            verdict: &verification.verdict,
+            backup: backups
+                .iter()
+                .find(|backup| Some(&backup.meta.name) == followed),
+            restorability: verification.restorability.as_ref(),
+            backups,
+            verify: &self.cluster.commands.verify(&open.incident.id),
+        };
+        stage.decide(self.run.now)
+    }
+
+    fn continue_merged(&mut self, open: &'a OpenIncident) -> Result<Step, Interrupt> {
+        let id = &open.incident.id;
+        let verification = self.verification(id)?;
+        let (next, summary) = match self.judge_stage(open, verification) {
+            StageStep::Stay(progress) => return Ok(Step::Report(progress)),
+            StageStep::TakeTestBackup => return Ok(Step::TestStage(None)),
+            StageStep::Proven { next, summary } => (next, summary),
+        };
+        if open.is_stage_reverted {
+            let propose = self.cluster.commands.propose(id, Stage::Resume);
+            let progress = Progress::new(Reason::Declined, &open.description).hint(propose);
+            return Ok(Step::Report(progress));
+        }
+
+        let step = match next {
+            NextStep::Propose(stage) => Step::Propose(NextStage {
+                incident: id.clone(),
+                stage,
+                ready_at: verification.merged_at.max(verification.first_proof_at),
+                summary,
+                replaces_plan: false,
+            }),
+            NextStep::AwaitOriginalStorage => self.await_original(open, verification, &summary),
+            _ => Step::Report(Progress::new(Reason::NoFailure, summary)),
+        };
+
+        if let Step::Propose(next) = &step
+            && let Some(rejection) = self.stage_rejection(&next.incident, next.stage)?
+        {
+            return Ok(Step::Declined(next.stage, rejection.clone()));
+        }
+        Ok(step)
+    }
+
+    pub(super) fn incident_of(&self, entry: &Entry) -> Option<&'a OpenIncident> {
+        Some(&self.cluster.incidents[entry.incident?])
+    }
+
+    /// Returns the action of an entry's incident if that has no merged stage yet.
+    pub(super) fn proposed_action(&self, entry: &Entry) -> Option<Action> {
+        let open = self.incident_of(entry)?;
+        (open.rollout == Rollout::Proposed).then_some(open.incident.action)
+    }
+
+    /// Returns the pull request that moves the backups, unless its target has failed.
+    pub(super) fn find_rescue_under_review(&self) -> Option<PullRequestStatus> {
+        let entry = self.decision.entries.iter().find(|entry| {
+            self.proposed_action(entry).is_some_and(Action::is_outage)
+                && entry.step.reason() != Some(Reason::StorageFailedAgain)
+        })?;
+        self.incident_of(entry)?.pull_request().cloned()
+    }
+
+    /// The failure that a merged change fixes is still visible while it is being applied.
+    pub(super) fn is_rolling_out(&self) -> bool {
+        let mut reasons = self
+            .decision
+            .entries
+            .iter()
+            .map(|entry| entry.step.reason());
+        reasons.any(|reason| reason == Some(Reason::Rollout))
+    }
+
+    /// Stops the steps that would use the storage which `rescue` leaves.
+    pub(super) fn pause_earlier_incidents(&mut self, rescue: &PullRequestStatus) {
+        self.decision.backup = None;
+        for index in 0..self.decision.entries.len() {
+            let entry = &self.decision.entries[index];
+            let Some(open) = self.incident_of(entry).filter(|open| open.is_merged()) else {
+                continue;
+            };
+
+            // People also leave a buffer that works, and until then it needs a backup.
+            let is_on_working_buffer = open.incident.action == Action::Buffer
+                && open.is_on_target()
+                && !self.has_failed_backup();
+            let is_active = matches!(entry.step.reason(), None | Some(Reason::StorageFailedAgain));
+            if is_active && !is_on_working_buffer {
+                self.decision.entries[index].step = Step::Report(await_approval("", rescue));
+            }
+        }
+    }
+
+    /// Returns the position of the entry that reports the cluster's protection: that of a proposed
+    /// repair or rotation, or else that of the newest merged incident.
+    pub(super) fn main_entry(&self) -> usize {
+        let entries = &self.decision.entries;
+        let position = (0..entries.len()).max_by_key(|&index| {
+            let entry = &entries[index];
+            let action = self.proposed_action(entry);
+            let opened_at = self.incident_of(entry).map(|open| &open.incident.opened_at);
+            (
+                action.is_some_and(Action::is_in_place),
+                action.is_none(),
+                opened_at,
+            )
+        });
+        position.unwrap_or_default()
+    }
+
+    /// Puts `step` before everything that the incidents would do.
+    pub(super) fn replace_step(&mut self, step: Step) {
+        let main = self.main_entry();
+        let entries = &self.decision.entries;
+        let is_held = |entry: &Entry| self.proposed_action(entry).is_some_and(Action::is_outage);
+
+        // The target of the open pull request has failed. A person has to close it first, because no
+        // cluster may be in two.
+        let needs_new_incident = matches!(step, Step::OpenIncident(_));
+        if is_held(&entries[main]) || (needs_new_incident && entries.iter().any(is_held)) {
+            return;
+        }
+
+        for entry in &mut self.decision.entries {
+            if matches!(entry.step, Step::TestStage(_) | Step::Propose(_)) {
+                let progress = Progress::new(Reason::Backup, "").waiting_for("a backup");
+                entry.step = Step::Report(progress);
+            }
+        }
+        self.decision.entries[main].step = step;
+    }
+}

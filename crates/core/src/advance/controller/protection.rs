@@ -1,0 +1,245 @@
+//! Checks the conditions of a protected cluster that leave no failed object behind, and names those
+//! that could not be checked.
+
+use super::probe_backups::ended_at;
+use super::{Fact, Interrupt, OpenIncident, Reconciler, Step, StoredData, Unchecked};
+use crate::advance::{AdvanceState, Progress, Reason};
+use crate::model::backup::BackupSpec;
+use crate::model::finding::Level;
+use crate::model::observed::BackupObject;
+use crate::plan::has_storages_of_git;
+use crate::readiness::{Health, check_paused_binlogs};
+use crate::suggestion::Flag;
+
+impl<'a> Reconciler<'a> {
+    /// Returns whether no stage is still waiting for the backup that proves it.
+    pub(super) fn is_settled(&self) -> bool {
+        !self.decision.entries.iter().any(|entry| {
+            matches!(entry.step, Step::TestStage(None))
+                || matches!(
+                    entry.step.reason(),
+                    Some(Reason::Retry | Reason::TooManyAttempts | Reason::Verification)
+                )
+        })
+    }
+
+    /// Reports a live cluster that sends backups or binlogs elsewhere than Git says.
+    pub(super) fn check_drift(&self) -> Result<Option<Progress>, Interrupt> {
+        // `verify` compares the cluster with a merged stage.
+        let mut incidents = self.cluster.incidents.iter();
+        let has_stage = incidents.any(OpenIncident::is_merged);
+        let Some(intended) = self.live.intended.filter(|_| !has_stage) else {
+            return Ok(None);
+        };
+        let Some(difference) = describe_difference(self.live.spec, intended) else {
+            return Ok(None);
+        };
+
+        let declared = self.cluster.declared;
+        let settled = self.settled_spec()?;
+        if settled.is_none_or(|settled| describe_difference(settled, declared).is_some()) {
+            let progress = Progress::new(Reason::Rollout, difference);
+            return Ok(Some(
+                progress.waiting_for("Flux or Argo CD to apply the change"),
+            ));
+        }
+
+        let mut storages = self.cluster.used_storages();
+        let failing =
+            storages.find(|storage| matches!(self.trusted_health(&storage.name), Health::Fails(_)));
+        Ok(Some(match failing {
+            Some(storage) => {
+                let name = &storage.name;
+                let message = format!(
+                    "{difference}; `{name}` fails its probe, so change Git before the controller applies it again"
+                );
+                Progress::new(Reason::Diagnosis, message)
+                    .hint(self.cluster.commands.fail_over(name))
+            }
+            None => Progress::new(Reason::Diagnosis, difference).hint(
+                "resume the controller that applies the cluster's folder, or commit the live settings",
+            ),
+        }))
+    }
+
+    /// Returns the result of a cluster that shows no failure, unless its incidents may continue.
+    pub(super) fn check_protection(&mut self) -> Result<Option<Progress>, Interrupt> {
+        if self.live.state.is_paused {
+            self.name_unchecked(Level::Note, "the backups", "the cluster is paused");
+            return Ok(None);
+        }
+        // An incident is responding to these.
+        if !self.is_settled() || self.has_failed_backup() || self.find_shared_fault().is_some() {
+            return Ok(None);
+        }
+        if let Some(progress) = self.check_stored_data()? {
+            return Ok(Some(progress));
+        }
+
+        let pending = self.check_probes();
+        let main = &self.decision.entries[self.main_entry()].step;
+        let state = main.reason().map(Reason::state);
+        if state == Some(AdvanceState::NeedsPerson) {
+            return Ok(None);
+        }
+
+        // No stage may build on a storage that fails. One that cannot be judged has its own proof.
+        if let Some(problem) = self.find_failing_storage()
+            && (pending.is_some() || state.is_none())
+        {
+            let progress = Progress::new(Reason::TemporaryFault, problem);
+            return Ok(pending.or(Some(progress.waiting_for("a backup"))));
+        }
+        let has_own_backup = matches!(main, Step::TestStage(_));
+        if has_own_backup {
+            self.decision.backup = None;
+        }
+        if state == Some(AdvanceState::Idle) && pending.is_none() {
+            self.name_unprobed_parts();
+        }
+        Ok(pending.filter(|_| state == Some(AdvanceState::Idle)))
+    }
+
+    /// Returns what the cluster waits for because a storage in use has not passed its probe.
+    fn check_probes(&mut self) -> Option<Progress> {
+        let mut pending = None;
+        for storage in self.cluster.scheduled_storages() {
+            if let Some(cause) = self.cluster.health(&storage.name).fault() {
+                pending = pending.or_else(|| self.settle_doubt(storage, cause));
+            }
+        }
+
+        // The storage of the binlogs usually shares its fault with those of the schedules.
+        let spec = self.cluster.declared;
+        let mut scheduled = self.cluster.scheduled_storages();
+        if let Some(storage) = spec
+            .active_pitr_storage()
+            .and_then(|name| spec.storages.get(name))
+            && let Some(cause) = self.cluster.health(&storage.name).fault()
+            && scheduled.all(|other| self.cluster.health(&other.name).fault() != Some(cause))
+        {
+            self.settle_doubt(storage, cause);
+        }
+        pending
+    }
+
+    /// Returns the newest successful Backup on S3, among the storages in use that pass their probe.
+    fn newest_readable_backup(&self) -> Option<&'a BackupObject> {
+        let backups = self.live.backups.iter();
+        backups
+            .filter(|backup| backup.is_restorable() && self.cluster.declared.uses(&backup.storage))
+            .filter(|backup| self.cluster.health(&backup.storage).has_passed())
+            .max_by_key(|backup| ended_at(backup))
+    }
+
+    /// Returns `None` if the buckets cannot or need not be read.
+    pub(super) fn stored_data(&self) -> Result<Option<&'a StoredData>, Interrupt> {
+        let mut health = self
+            .cluster
+            .used_storages()
+            .map(|storage| self.cluster.health(&storage.name));
+        if !self.run.reads_secrets || self.live.state.is_paused || !health.any(Health::has_passed) {
+            return Ok(None);
+        }
+
+        let known = self.cluster.facts.stored_data.as_ref();
+        known.map(Some).ok_or_else(|| {
+            let backup = self.newest_readable_backup();
+            Interrupt::Missing(Fact::StoredData(
+                backup.map(|backup| backup.meta.name.clone()),
+            ))
+        })
+    }
+
+    /// Replaces a backup that its bucket has lost. A person has to learn of that too, because the
+    /// older backups are usually gone as well.
+    fn check_stored_data(&mut self) -> Result<Option<Progress>, Interrupt> {
+        let Some(stored) = self.stored_data()? else {
+            return Ok(None);
+        };
+        if let Err(reason) = &stored.binlog_problem {
+            self.name_unchecked(Level::Warn, "the binlogs", reason);
+        }
+        let backup = match (&stored.is_backup_gone, self.newest_readable_backup()) {
+            (Ok(true), Some(backup)) => backup,
+            (Err(reason), _) => {
+                self.name_unchecked(Level::Warn, "the newest backup", reason);
+                return Ok(None);
+            }
+            _ => return Ok(None),
+        };
+
+        let storage = &backup.storage;
+        let mut message = format!(
+            "the newest backup, `{}`, is gone from its bucket on {storage}",
+            backup.meta.name
+        );
+        if self.cluster.is_managed {
+            message = self.retry_backup(storage, &message).message;
+        }
+        let verify = self.cluster.commands.list_backups().switch(Flag::VERIFY);
+        Ok(Some(Progress::new(Reason::Diagnosis, message).hint(verify)))
+    }
+
+    /// Names what a cluster without any failure may still lack.
+    fn name_unprobed_parts(&mut self) {
+        if self.cluster.declared.schedules.is_empty() {
+            let reason = "the cluster has no backup schedule";
+            return self.name_unchecked(Level::Warn, "the age of the backups", reason);
+        }
+        if !self.live.backups.iter().any(BackupObject::is_restorable) {
+            self.name_unchecked(Level::Note, "the backups", "none has succeeded yet");
+        }
+
+        for storage in self.cluster.used_storages() {
+            let (subject, reason) = match self.cluster.health(&storage.name) {
+                Health::Works => ("the free space", "a probe only reads"),
+                Health::Responds if !self.run.reads_secrets => (
+                    "the keys, the stored data and the free space",
+                    "`readSecrets` is off",
+                ),
+                Health::Responds => ("the keys", "they could not be read"),
+                Health::NotProbed => (
+                    "the storage",
+                    "it is not on S3, or its settings could not be read",
+                ),
+                Health::Fails(_) | Health::CannotJudge(_) => continue,
+            };
+            self.name_unchecked(Level::Note, subject, reason);
+        }
+    }
+
+    pub(super) fn name_unchecked(&mut self, level: Level, subject: &str, reason: &str) {
+        let unchecked = Unchecked {
+            level,
+            subject: subject.to_owned(),
+            reason: reason.to_owned(),
+        };
+        if !self.decision.unchecked.contains(&unchecked) {
+            self.decision.unchecked.push(unchecked);
+        }
+    }
+}
+
+/// Describes how the `live` settings fall short of those in `git`, by the rules of `check`.
+fn describe_difference(live: &BackupSpec, git: &BackupSpec) -> Option<String> {
+    let list_used = |spec: &BackupSpec| {
+        let names = spec.storages.keys().filter(|name| spec.uses(name));
+        let names: Vec<String> = names.map(|name| format!("`{name}`")).collect();
+        (!names.is_empty()).then(|| names.join(" and "))
+    };
+
+    if let Some(paused) = check_paused_binlogs(git, Some(live), &[]) {
+        return Some(paused.message);
+    }
+    if has_storages_of_git(live, git) {
+        return None;
+    }
+
+    let in_git = list_used(git)?;
+    Some(match list_used(live) {
+        Some(used) if used == in_git => format!("{used} has another location than in Git"),
+        Some(used) => format!("Git sends backups to {in_git}, but the live cluster to {used}"),
+        None => format!("Git sends backups to {in_git}, but the live cluster has no schedule"),
+    })
+}

@@ -1,0 +1,361 @@
+//! Chooses where backups go when their storage has failed, or is only a buffer.
+//!
+//! The original storage comes first if it is known to work, and then the targets. If none of them can be
+//! used, an original storage that this machine cannot judge is still worth a try.
+
+use std::collections::BTreeSet;
+
+use jiff::Timestamp;
+
+use super::incidents::{await_approval, hold_merge};
+use super::observed::needs_write_probe;
+use super::original::Original;
+use super::{
+    ChosenTarget, DiagnosisRef, IncidentPlan, Interrupt, NewIncident, NextStage, OpenIncident,
+    Reconciler, Rejection, Step, TargetQuery, Targets,
+};
+use crate::advance::test_backups::Attempts;
+use crate::advance::{Reason, buffer_flags};
+use crate::failure::refused;
+use crate::lifecycle::Rollout;
+use crate::model::backup::Storage;
+use crate::model::finding::Level;
+use crate::model::incident::{Action, Incident, Stage};
+use crate::readiness::{
+    Health, TargetObstacle, check_target_choice, choose_target, keep_better_targets,
+};
+use crate::report::PullRequestStatus;
+use crate::suggestion::{Flag, Hint};
+
+pub(super) struct FailedStorage<'a> {
+    pub(super) storage: &'a Storage,
+    pub(super) action: Action,
+    pub(super) diagnosis: Option<DiagnosisRef>,
+    /// That of the diagnosed cluster. Proposals from before this time were about another outage.
+    pub(super) last_good_backup: Option<Timestamp>,
+}
+
+impl<'a> Reconciler<'a> {
+    /// Returns `None` if the step of an incident is still the best one.
+    pub(super) fn find_way_out(
+        &mut self,
+        failed: &FailedStorage<'_>,
+    ) -> Result<Option<Step>, Interrupt> {
+        let storage = failed.storage;
+        let current = self.cluster.incident_with_target(&storage.name);
+        let originals = match current {
+            Some(open) => self.list_possible_originals(open)?,
+            None => Vec::new(),
+        };
+        if let Some(open) = current
+            && let Some(original) = originals
+                .iter()
+                .find(|original| self.is_known_to_work(original))
+            && let Some(step) = self.return_early(open, original)
+        {
+            return Ok(Some(step));
+        }
+
+        let incident = self.plan_move(failed, current)?;
+        if let Some(open) = current.filter(|_| !matches!(incident.plan, IncidentPlan::Move(_))) {
+            for original in &originals {
+                if let Some(step) = self.return_early(open, original) {
+                    return Ok(Some(step));
+                }
+            }
+
+            // Only another test backup can show that such a target has recovered.
+            let health = self.trusted_health(&storage.name);
+            if !self.is_settled() && !matches!(health, Health::Fails(_)) {
+                return Ok(None);
+            }
+        }
+        self.decision.backup = None;
+        Ok(Some(Step::OpenIncident(Box::new(incident))))
+    }
+
+    /// Returns the storages that the incident has left, unless they fail or a person has declined their
+    /// failback.
+    fn list_possible_originals(
+        &self,
+        open: &'a OpenIncident,
+    ) -> Result<Vec<Original<'a>>, Interrupt> {
+        let verification = self.verification(&open.incident.id)?;
+        let mut originals = Vec::new();
+        for undone in self.cluster.possible_failbacks() {
+            if undone.action.is_outage()
+                && !matches!(self.original_health(undone), Health::Fails(_))
+                && self.stage_rejection(&undone.id, Stage::Failback)?.is_none()
+            {
+                originals.push(self.original(open, undone, verification));
+            }
+        }
+        Ok(originals)
+    }
+
+    fn is_known_to_work(&self, original: &Original<'_>) -> bool {
+        let health = self.original_health(original.undone);
+        match original.outcomes(self.run.now).first() {
+            Some(newest) => newest.is_restorable(),
+            // Without the key, a probe cannot write.
+            None if needs_write_probe(original.undone) => health == Health::Works,
+            None => health.has_passed(),
+        }
+    }
+
+    /// Returns the next step of a failback without a stable period, or `None` if its test backups fail.
+    fn return_early(&mut self, open: &OpenIncident, original: &Original<'_>) -> Option<Step> {
+        let storage = original.storage();
+        let name = storage.name();
+        let summary = format!("the target has failed, so backups return to {name}");
+        let proposed = open.open_pull_request(Stage::Failback);
+        let outcomes = original.outcomes(self.run.now);
+
+        // A collector that cannot upload blocks every backup (docs/operator.md 9). The failback turns it
+        // off, which an earlier plan does not.
+        if self.live.state.state == "error" && self.cluster.declared.pitr.enabled {
+            return Some(Step::Propose(NextStage {
+                replaces_plan: proposed.is_some(),
+                ..original.propose(None, summary)
+            }));
+        }
+        if outcomes
+            .first()
+            .is_some_and(|newest| newest.is_restorable())
+        {
+            return Some(match proposed {
+                Some(pull) => Step::Report(await_approval(summary, pull)),
+                None => Step::Propose(original.propose(None, summary)),
+            });
+        }
+
+        let problem = format!("the target has failed, and {name} may work again");
+        if let Some(progress) = self.await_running_backup(&problem) {
+            return Some(Step::Report(progress));
+        }
+        let digest = self.digest(&["early return", &original.undone.id]);
+        let attempts = Attempts::find(self.live.backups, storage.storages, &digest);
+        attempts
+            .check(&problem, storage.test_backup, self.run.now)
+            .ok()?;
+        Some(Step::Report(
+            self.start_backup("return", &digest, name, &problem),
+        ))
+    }
+
+    /// `current` is the incident whose target has failed.
+    fn plan_move(
+        &self,
+        failed: &FailedStorage<'_>,
+        current: Option<&OpenIncident>,
+    ) -> Result<NewIncident, Interrupt> {
+        let storage = failed.storage.name.clone();
+        let endpoint = failed.storage.endpoint();
+        let since = self.last_success_on(&endpoint).max(failed.last_good_backup);
+        let (rejection, mut earlier_ids) = self.find_rejection(&storage, &endpoint, since)?;
+        // The incidents of a chain are ordered by the times at which they were opened.
+        earlier_ids.extend(current.map(|open| open.incident.id.clone()));
+
+        let plan = if let Some(rejection) = rejection {
+            IncidentPlan::Declined {
+                rejection,
+                needs_new_key: false,
+            }
+        } else {
+            // With `targetOrder`, the probes decide again for each cluster that fails later.
+            let chosen = self.fleet.chosen_target(&endpoint, failed.action);
+            let targets = self.targets(TargetQuery {
+                endpoint: endpoint.clone(),
+                chosen: chosen
+                    .filter(|_| !self.run.config.has_target_order())
+                    .cloned(),
+                prefers_buffer: failed.action == Action::Buffer,
+            })?;
+            self.choose(targets, None)
+                .map_or_else(IncidentPlan::Blocked, IncidentPlan::Move)
+        };
+
+        Ok(NewIncident {
+            action: failed.action,
+            storage,
+            endpoint,
+            diagnosis: failed.diagnosis.clone(),
+            earlier_ids,
+            replaces: None,
+            plan,
+        })
+    }
+
+    /// With `buffer`, only a target that is better than that one counts.
+    fn choose(
+        &self,
+        targets: &Targets,
+        buffer: Option<&str>,
+    ) -> Result<ChosenTarget, TargetObstacle> {
+        let config = self.run.config;
+        let Some(first) = targets.rehearsals.first() else {
+            let failure = refused("`leeward.yaml` has no target on another server");
+            return Err(TargetObstacle::PlanFailed(failure.hint(buffer_flags())));
+        };
+        if let Some(choice) = check_target_choice(config, &targets.rehearsals) {
+            let failure = refused(choice.message).hint(Hint::flag(Flag::TO, &first.target));
+            return Err(TargetObstacle::PlanFailed(failure));
+        }
+
+        let mut candidates = targets.candidates();
+        if let Some(buffer) = buffer {
+            keep_better_targets(&mut candidates, config, buffer);
+        }
+        let choice = choose_target(&candidates)?;
+        Ok(ChosenTarget {
+            name: choice.rehearsal.target.clone(),
+            storages: choice.recovery.storages.clone(),
+            findings: choice.findings,
+        })
+    }
+
+    /// Returns a person's decision against a change for this failure, and the ids of the proposals
+    /// that were closed before `since`.
+    pub(super) fn find_rejection(
+        &self,
+        storage: &str,
+        endpoint: &str,
+        since: Option<Timestamp>,
+    ) -> Result<(Option<Rejection>, BTreeSet<String>), Interrupt> {
+        let mut earlier_ids = BTreeSet::new();
+        for open in self.cluster.incidents {
+            let incident = &open.incident;
+            let is_rejected = open.is_declined() || open.rollout == Rollout::Reverted;
+            if !is_rejected || incident.affected.endpoint != endpoint {
+                continue;
+            }
+
+            let rejection = Rejection {
+                incident: incident.id.clone(),
+                proposed_at: incident.opened_at.parse().ok(),
+                pull_request: open.pull_request().filter(|_| open.is_declined()).cloned(),
+            };
+            if rejection.proposed_at > since {
+                return Ok((Some(rejection), earlier_ids));
+            }
+            if open.is_declined() {
+                earlier_ids.insert(rejection.incident);
+            }
+        }
+
+        for rejection in self.closed_rescues(storage, since)? {
+            if rejection.proposed_at.is_none() || rejection.proposed_at >= since {
+                return Ok((Some(rejection.clone()), earlier_ids));
+            }
+            earlier_ids.insert(rejection.incident.clone());
+        }
+        Ok((None, earlier_ids))
+    }
+
+    /// Proposes an S3 target for backups that go to a buffer, if one works by now.
+    pub(super) fn leave_buffer(&self) -> Result<Option<Step>, Interrupt> {
+        let main = &self.decision.entries[self.main_entry()];
+        // The buffer gets its first backup before anything else, and a failback that has begun continues.
+        let may_leave = self.decision.backup.is_none()
+            && matches!(
+                main.step.reason(),
+                Some(
+                    Reason::OriginalStorage
+                        | Reason::Retry
+                        | Reason::TooManyAttempts
+                        | Reason::Verification
+                        | Reason::Diagnosis
+                )
+            );
+        let buffer = self
+            .incident_of(main)
+            .filter(|open| open.is_on_target() && open.incident.action == Action::Buffer)
+            .filter(|_| may_leave && self.run.config.has_s3_target());
+        let Some(OpenIncident { incident, .. }) = buffer else {
+            return Ok(None);
+        };
+        let mut storages = self.cluster.used_storages();
+        let Some(storage) =
+            storages.find(|storage| incident.destination.storages.contains(&storage.name))
+        else {
+            return Ok(None);
+        };
+
+        // The buffer keeps receiving backups, so staying there needs no further decision.
+        let endpoint = storage.endpoint();
+        let opened_at = incident.opened_at.parse().ok();
+        let (None, mut earlier_ids) = self.find_rejection(&storage.name, &endpoint, opened_at)?
+        else {
+            return Ok(None);
+        };
+        earlier_ids.insert(incident.id.clone());
+
+        let targets = self.targets(TargetQuery {
+            endpoint: endpoint.clone(),
+            chosen: None,
+            prefers_buffer: false,
+        })?;
+        let target = self.choose(targets, Some(&incident.destination.target));
+        Ok(target.ok().map(|target| {
+            Step::OpenIncident(Box::new(NewIncident {
+                action: Action::Failover,
+                storage: storage.name.clone(),
+                endpoint,
+                diagnosis: None,
+                earlier_ids,
+                replaces: None,
+                plan: IncidentPlan::Move(target),
+            }))
+        }))
+    }
+
+    /// Probes the target of an unmerged failover or buffer. Returns whether its plan still passes, or as
+    /// the inner error the step that follows if the target has failed.
+    pub(super) fn review_target(
+        &self,
+        incident: &Incident,
+        pull: &PullRequestStatus,
+    ) -> Result<Result<bool, Step>, Interrupt> {
+        let name = &incident.destination.target;
+        let endpoint = &incident.affected.endpoint;
+        let query = |chosen| TargetQuery {
+            endpoint: endpoint.clone(),
+            chosen,
+            prefers_buffer: incident.action == Action::Buffer,
+        };
+
+        let own = self.targets(query(Some(name.clone())))?;
+        let probe = own.probes.get(name);
+        let Some(refusal) = probe.filter(|probe| probe.level == Level::Refuse) else {
+            let mut rehearsals = own.rehearsals.iter();
+            let is_planned = rehearsals.any(|plan| plan.target == *name && plan.outcome.is_ok());
+            return Ok(Ok(is_planned));
+        };
+
+        // Without a diagnosis, a person has chosen the target, and may know better than the probe.
+        let storage = incident.original_storages().into_iter().next();
+        if let Some(storage) = storage.filter(|_| !incident.cause.name.is_empty())
+            && let Ok(target) = self.choose(self.targets(query(None))?, None)
+        {
+            // The new description needs the evidence again.
+            let subject = Some(storage.clone());
+            self.diagnosis(subject.clone())?;
+            return Ok(Err(Step::OpenIncident(Box::new(NewIncident {
+                action: incident.action,
+                storage,
+                endpoint: endpoint.clone(),
+                diagnosis: Some(DiagnosisRef {
+                    cluster: self.index,
+                    storage: subject,
+                }),
+                earlier_ids: BTreeSet::new(),
+                replaces: Some(incident.id.clone()),
+                plan: IncidentPlan::Move(target),
+            }))));
+        }
+
+        let problem = format!("target `{name}` fails its probe");
+        let progress = hold_merge(&problem, pull).hints(refusal.hint.clone());
+        Ok(Err(Step::Report(progress)))
+    }
+}

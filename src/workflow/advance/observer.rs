@@ -1,0 +1,200 @@
+//! Reads the facts that the controller asks for, until it can decide for every cluster.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use super::declined::RejectionReader;
+use super::snapshot::Snapshot;
+use super::subject::Subject;
+use super::task::report_error;
+use super::{probes, stored_data, targets, verification};
+use crate::advance::MAX_ROLLOUT_TIME;
+use crate::advance::controller::{
+    Commands as _, Decision, Diagnosed, DiagnosisRef, Fact, ObservedCluster, Request, Run, decide,
+};
+use crate::model::backup::{BackupSpec, Storage};
+use crate::model::cluster::ClusterId;
+use crate::report::DiagnosisReport;
+use crate::suggestion::Subcommand;
+use crate::workflow::diagnose::{ClusterDiagnosis, SharedReads};
+use crate::workflow::shared::probes::{ProbeCache, RunClock, map_by_server, partition_by_server};
+
+/// The clusters of a run, with everything that was read for them.
+pub(super) struct Observer<'a> {
+    pub(super) snapshot: &'a Snapshot<'a>,
+    /// In the same order as `clusters`.
+    pub(super) subjects: Vec<&'a Subject<'a>>,
+    pub(super) clusters: Vec<ObservedCluster<'a>>,
+    /// The full reports, which pull requests quote.
+    pub(super) diagnoses: BTreeMap<DiagnosisRef, DiagnosisReport>,
+    pub(super) probes: Arc<ProbeCache>,
+    pub(super) clock: RunClock,
+    shared: SharedReads<'a>,
+    rejections: RejectionReader<'a>,
+    /// The endpoints of the clusters that were diagnosed.
+    diagnosed_servers: BTreeSet<String>,
+}
+
+impl<'a> Observer<'a> {
+    pub(super) fn new(snapshot: &'a Snapshot<'a>) -> Self {
+        let probes = Arc::default();
+        Self {
+            snapshot,
+            subjects: Vec::new(),
+            clusters: Vec::new(),
+            diagnoses: BTreeMap::new(),
+            shared: SharedReads::for_several(snapshot.workspace, Arc::clone(&probes)),
+            probes,
+            clock: RunClock::start(snapshot.now),
+            rejections: RejectionReader::new(snapshot),
+            diagnosed_servers: BTreeSet::new(),
+        }
+    }
+
+    /// Adds `subjects` to the run, and returns their decisions.
+    pub(super) fn decide(&mut self, subjects: &'a [Subject<'a>]) -> Vec<Decision> {
+        let first = self.clusters.len();
+        self.subjects.extend(subjects);
+        self.clusters
+            .extend(subjects.iter().map(Subject::to_observed));
+        probes::probe_storages(self, first);
+
+        let run = Run {
+            now: self.snapshot.now,
+            config: self.snapshot.config(),
+            reads_secrets: self.snapshot.reads_secrets(),
+        };
+        loop {
+            match decide(&run, &Vec::from_iter(&self.clusters)) {
+                Ok(mut decisions) => return decisions.split_off(first),
+                Err(requests) => self.read(requests),
+            }
+        }
+    }
+
+    fn read(&mut self, requests: Vec<Request>) {
+        let mut stages = Vec::new();
+        let mut diagnoses = Vec::new();
+        let mut buckets = Vec::new();
+        let mut settings = Vec::new();
+        let mut queries = Vec::new();
+
+        for Request { cluster, fact } in requests {
+            let facts = &mut self.clusters[cluster].facts;
+            let subject = self.subjects[cluster];
+            match fact {
+                Fact::Verification(incident) => stages.push((cluster, incident)),
+                Fact::Diagnosis(storage) => diagnoses.push(DiagnosisRef { cluster, storage }),
+                Fact::StoredData(backup) => buckets.push((cluster, backup)),
+                Fact::SettledSpec => settings.push(cluster),
+                Fact::Targets(query) => queries.push((cluster, query)),
+                Fact::ClosedRescues { storage, since } => {
+                    let found = self.rejections.list_closed_rescues(&storage, since);
+                    let found =
+                        found.map_err(|error| report_error(&error, &subject.fail_over(&storage)));
+                    facts.closed_rescues.insert((storage, since), found);
+                }
+                Fact::StageRejection { incident, stage } => {
+                    let found = self
+                        .rejections
+                        .find_stage(subject.cluster, &incident, stage);
+                    let found = found
+                        .map_err(|error| report_error(&error, &subject.propose(&incident, stage)));
+                    facts
+                        .stage_rejections
+                        .insert((incident, stage.as_str()), found);
+                }
+            }
+        }
+
+        verification::verify_stages(self, stages);
+        self.diagnose(diagnoses);
+        stored_data::read_buckets(self, &buckets);
+        self.read_settled_specs(&settings);
+        targets::rehearse_and_probe(self, queries);
+    }
+
+    /// Diagnoses one cluster of each new server, if there is any, because that may cover the others.
+    fn diagnose(&mut self, jobs: Vec<DiagnosisRef>) {
+        let subjects = &self.subjects;
+        let storages = |job: &DiagnosisRef| subjects[job.cluster].cluster.backup.storages.values();
+        let (mut first, rest) = partition_by_server(jobs, storages);
+        let is_new = |job: &DiagnosisRef| {
+            storages(job).any(|storage| !self.diagnosed_servers.contains(&storage.endpoint()))
+        };
+        if !first.iter().any(is_new) {
+            first.extend(rest);
+        }
+
+        let snapshot = self.snapshot;
+        let diagnoses: Vec<ClusterDiagnosis<'_>> = first
+            .iter()
+            .map(|job| ClusterDiagnosis {
+                cluster: subjects[job.cluster].cluster,
+                access: subjects[job.cluster].access.clone(),
+                storage: job.storage.clone(),
+                reads_secrets: snapshot.reads_secrets(),
+                timeout: snapshot.request.build.timeout,
+                repository: &snapshot.fetched,
+            })
+            .collect();
+        let (shared, now) = (&self.shared, snapshot.now);
+        let reports = map_by_server(
+            &diagnoses,
+            |diagnosis| diagnosis.cluster.backup.storages.values(),
+            |diagnosis| diagnosis.run(shared, now),
+        );
+
+        for (job, report) in first.into_iter().zip(reports) {
+            let subject = subjects[job.cluster];
+            let endpoints = storages(&job).map(Storage::endpoint);
+            self.diagnosed_servers.extend(endpoints);
+
+            let diagnosed = match &report {
+                Ok(report) => Ok(Diagnosed::from_report(report, &subject.cluster.backup)),
+                Err(error) => Err(report_error(error, &subject.diagnose())),
+            };
+            let facts = &mut self.clusters[job.cluster].facts;
+            facts.diagnoses.insert(job.storage.clone(), diagnosed);
+            self.diagnoses.extend(report.map(|report| (job, report)));
+        }
+    }
+
+    fn read_settled_specs(&mut self, clusters: &[usize]) {
+        if clusters.is_empty() {
+            return;
+        }
+        let specs = read_settled_specs(self.snapshot);
+        let status = self.snapshot.command(Subcommand::Status);
+
+        for &index in clusters {
+            let cluster = &mut self.clusters[index];
+            cluster.facts.settled_spec = Some(match &specs {
+                Ok(specs) => Ok(specs.get(cluster.id).cloned()),
+                Err(error) => Err(report_error(error, &status)),
+            });
+        }
+    }
+}
+
+/// Builds the newest commit of the base that every controller should have applied by now.
+fn read_settled_specs(snapshot: &Snapshot<'_>) -> anyhow::Result<BTreeMap<ClusterId, BackupSpec>> {
+    let repository = snapshot.repository;
+    let mut commit = snapshot.base.commit.clone();
+    while snapshot
+        .now
+        .duration_since(repository.commit_time(&commit)?)
+        <= MAX_ROLLOUT_TIME
+    {
+        match repository.previous_commit(&commit)? {
+            Some(previous) => commit = previous,
+            None => return Ok(BTreeMap::new()),
+        }
+    }
+
+    let earlier = snapshot.workspace.with_base(&commit.id);
+    let clusters = earlier.base()?.clusters()?.clusters.iter();
+    Ok(clusters
+        .map(|cluster| (cluster.id.clone(), cluster.backup.clone()))
+        .collect())
+}

@@ -1,0 +1,159 @@
+//! One cluster of a run, with the values and commands that its decision borrows.
+
+use std::collections::BTreeMap;
+
+use super::snapshot::Snapshot;
+use crate::advance::SiteLocation;
+use crate::advance::controller::{Commands, Facts, LiveCluster, ObservedCluster};
+use crate::kubernetes::KubeOptions;
+use crate::model::backup::BackupSpec;
+use crate::model::cluster::Cluster;
+use crate::model::incident::Stage;
+use crate::model::observed::{BackupObject, ClusterState};
+use crate::suggestion::{Arguments, Flag, Subcommand, SuggestedCommand};
+use crate::workflow::recovery::WatchedCluster;
+
+pub(super) struct Subject<'a> {
+    snapshot: &'a Snapshot<'a>,
+    pub(super) cluster: &'a Cluster,
+    pub(super) name: String,
+    pub(super) access: KubeOptions,
+    /// `None` if its site was not read.
+    pub(super) site: Option<OnSite<'a>>,
+    /// Set if another tool deploys the cluster.
+    watched: Option<&'a WatchedCluster>,
+}
+
+/// A cluster as its API server shows it.
+pub(super) struct OnSite<'a> {
+    pub(super) state: &'a ClusterState,
+    pub(super) backups: &'a [BackupObject],
+    pub(super) spec: BackupSpec,
+    /// The settings in Git, completed from the live ones.
+    pub(super) intended: BackupSpec,
+}
+
+impl<'a> OnSite<'a> {
+    fn new(cluster: &Cluster, state: &'a ClusterState, backups: &'a [BackupObject]) -> Self {
+        // If the live settings are invalid, Git still says which backups are due.
+        let spec = state.backup().unwrap_or_else(|_| cluster.backup.clone());
+        Self {
+            state,
+            backups,
+            intended: cluster.backup_on_site(&spec),
+            spec,
+        }
+    }
+}
+
+impl<'a> Subject<'a> {
+    pub(super) fn from_git(snapshot: &'a Snapshot<'a>, cluster: &'a Cluster) -> Self {
+        let live = snapshot.live(cluster).ok();
+        Self {
+            snapshot,
+            cluster,
+            name: snapshot.display_name(cluster),
+            access: snapshot.access(cluster),
+            site: live.map(|live| OnSite::new(cluster, live.state, live.backups)),
+            watched: None,
+        }
+    }
+
+    /// `cluster` has the live settings of `watched`.
+    pub(super) fn from_site(
+        snapshot: &'a Snapshot<'a>,
+        watched: &'a WatchedCluster,
+        cluster: &'a Cluster,
+        backups: &'a [BackupObject],
+    ) -> Self {
+        Self {
+            snapshot,
+            cluster,
+            name: watched.display_name(),
+            access: watched.live.access.clone(),
+            site: Some(OnSite::new(cluster, &watched.live.state, backups)),
+            watched: Some(watched),
+        }
+    }
+
+    /// Returns the cluster without any probe or costly fact.
+    pub(super) fn to_observed(&self) -> ObservedCluster<'_> {
+        let id = &self.cluster.id;
+        let is_managed = self.watched.is_none();
+        let incidents = self.snapshot.incidents.get(id).filter(|_| is_managed);
+        let is_complete = is_managed && self.cluster.unread_values().is_empty();
+
+        ObservedCluster {
+            id,
+            name: &self.name,
+            location: SiteLocation {
+                context: self.access.context.as_deref(),
+                namespace: id.namespace.as_deref(),
+            },
+            is_managed,
+            declared: &self.cluster.backup,
+            incidents: incidents.map_or(&[], Vec::as_slice),
+            live: self.site.as_ref().map(|site| LiveCluster {
+                state: site.state,
+                backups: site.backups,
+                spec: &site.spec,
+                intended: is_complete.then_some(&site.intended),
+            }),
+            health: BTreeMap::new(),
+            facts: Facts::default(),
+            commands: self,
+        }
+    }
+
+    /// Returns a command that reads only this cluster.
+    fn select(&self, subcommand: Subcommand) -> SuggestedCommand {
+        let selection = match self.watched {
+            Some(watched) => watched.to_flags(),
+            None => Flag::CLUSTER
+                .with(&self.cluster.id)
+                .append(&self.site_flags()),
+        };
+        self.leeward(subcommand)
+            .append(&selection)
+            .switch_if(Flag::READ_SECRETS, self.snapshot.needs_secrets_flag())
+    }
+}
+
+impl Commands for Subject<'_> {
+    fn leeward(&self, subcommand: Subcommand) -> SuggestedCommand {
+        self.snapshot.command(subcommand)
+    }
+
+    fn diagnose(&self) -> SuggestedCommand {
+        match self.watched {
+            Some(_) => self.select(Subcommand::Diagnose),
+            None => self.snapshot.diagnose_command(self.cluster),
+        }
+    }
+
+    fn list_backups(&self) -> SuggestedCommand {
+        self.select(Subcommand::Backups)
+    }
+
+    fn verify(&self, incident: &str) -> SuggestedCommand {
+        self.snapshot.verify_command(self.cluster, incident)
+    }
+
+    fn propose(&self, incident: &str, stage: Stage) -> SuggestedCommand {
+        self.snapshot.propose_command(incident, stage)
+    }
+
+    fn fail_over(&self, storage: &str) -> SuggestedCommand {
+        self.select(Subcommand::Propose)
+            .flag(Flag::STORAGE, storage)
+            .switch(Flag::PR)
+    }
+
+    fn replace_key(&self, storage: &str) -> SuggestedCommand {
+        self.snapshot.new_key_command(self.cluster, storage)
+    }
+
+    fn site_flags(&self) -> Arguments {
+        self.access.to_flags()
+    }
+}

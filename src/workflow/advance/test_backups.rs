@@ -1,0 +1,177 @@
+//! Creates the test backups that are due, and records probes on Backups.
+
+use std::collections::BTreeMap;
+
+use super::RunLog;
+use super::snapshot::Snapshot;
+use super::subject::Subject;
+use super::task::{Task, complete_hint, report_error, report_failure, request_failure};
+use super::verification::run_verify;
+use crate::advance::controller::{Commands as _, NewBackup, OpenIncident, ProbeRecord, Step};
+use crate::advance::{Progress, Reason};
+use crate::failure::external;
+use crate::kubernetes::CreateOutcome;
+use crate::model::incident::Stage;
+use crate::model::object::{BACKUP_KIND, ObjectId, PXC_GROUP};
+use crate::report::{AdvanceStep, StepKind, VerdictReport, abbreviate_list};
+use crate::state::deployment::resolve_operator_rules;
+use crate::suggestion::{Flag, Subcommand, SuggestedCommand};
+use crate::verify::{Outcome, ProofCriteria, TestBackup};
+use crate::workflow::verify::BackupSelection;
+
+pub(super) fn start_all(snapshot: &Snapshot<'_>, tasks: &mut [Task<'_>], log: &mut RunLog) {
+    let mut started: Vec<&Subject<'_>> = Vec::new();
+    // The indices of the tasks, by incident id and storage.
+    let mut stages: BTreeMap<(&str, Option<String>), Vec<usize>> = BTreeMap::new();
+
+    for (index, task) in tasks.iter_mut().enumerate() {
+        let backup = task.backup.take();
+        if snapshot.request.is_dry_run {
+            let is_awaited = backup.is_some() && task.reason() == Some(Reason::Backup);
+            let is_stage_test = matches!(task.step, Step::TestStage(_));
+            started.extend((backup.is_some() || is_stage_test).then_some(task.subject));
+            if is_awaited || is_stage_test {
+                let progress = Progress::new(Reason::DryRun, "a test backup is due");
+                task.step = Step::Report(progress.waiting_for("a run without --dry-run"));
+            }
+        } else if let Err(error) = record_probes(snapshot, task) {
+            task.step = Step::Report(report_error(&error, &snapshot.command(Subcommand::Advance)));
+            task.review = None;
+        } else if let Some(backup) = backup {
+            match create(snapshot, task.subject, &backup) {
+                Ok(is_new) => started.extend(is_new.then_some(task.subject)),
+                Err(error) => {
+                    task.step = Step::Report(report_error(&error, &task.subject.diagnose()))
+                }
+            }
+        } else if let (Step::TestStage(storage), Some(open)) = (&task.step, task.incident) {
+            let key = (open.incident.id.as_str(), storage.clone());
+            stages.entry(key).or_default().push(index);
+        }
+    }
+
+    for ((incident, storage), indices) in stages {
+        let members: Vec<&OpenIncident> = indices
+            .iter()
+            .filter_map(|&index| tasks[index].incident)
+            .collect();
+        let storage = storage.as_deref();
+        let reports = run_verify(snapshot, incident, &members, BackupSelection::Test, storage);
+
+        for (index, report) in indices.into_iter().zip(reports) {
+            let subject = tasks[index].subject;
+            let command = subject
+                .verify(incident)
+                .switch(Flag::TEST_BACKUP)
+                .optional_flag(Flag::STORAGE, storage);
+            let result = report
+                .map_err(|failure| report_failure(&failure, &command))
+                .and_then(|report| find_started_backup(subject, &report, &command));
+
+            started.extend(result.is_ok().then_some(subject));
+            tasks[index].step = Step::Report(result.unwrap_or_else(|progress| progress));
+        }
+    }
+
+    if !started.is_empty() {
+        log.steps
+            .push(describe_step(&started, snapshot.request.is_dry_run));
+    }
+}
+
+fn describe_step(started: &[&Subject<'_>], is_dry_run: bool) -> AdvanceStep {
+    let verb = if is_dry_run { "Would start" } else { "Started" };
+    let names: Vec<&str> = started
+        .iter()
+        .map(|subject| subject.name.as_str())
+        .collect();
+    let ids = started.iter().map(|subject| subject.cluster.id.to_string());
+    AdvanceStep {
+        kind: StepKind::TestBackup,
+        message: format!("{verb} a test backup of {}.", abbreviate_list(&names)),
+        clusters: ids.collect(),
+    }
+}
+
+/// Returns false if another run has created the Backup.
+fn create(
+    snapshot: &Snapshot<'_>,
+    subject: &Subject<'_>,
+    backup: &NewBackup,
+) -> anyhow::Result<bool> {
+    let cluster = subject.cluster;
+    let test = TestBackup {
+        stage: Stage::Protect,
+        namespace: cluster.id.namespace.as_deref().unwrap_or_default(),
+        criteria: ProofCriteria {
+            incident: &backup.purpose,
+            cluster: &cluster.id.name,
+            storages: &[],
+            merged_at: None,
+            change_digest: &backup.digest,
+            spec: &cluster.backup,
+            settings: &[],
+        },
+        storage: &backup.storage,
+        rules: resolve_operator_rules(None, snapshot.config(), cluster)?,
+    };
+
+    let (id, manifest) = test.manifest(&backup.name);
+    let client = snapshot.workspace.sites().connect(&subject.access)?;
+    let outcome = client.create(&id, &manifest).map_err(request_failure)?;
+    Ok(matches!(outcome, CreateOutcome::Created(_)))
+}
+
+fn record_probes(snapshot: &Snapshot<'_>, task: &Task<'_>) -> anyhow::Result<()> {
+    let namespace = task.cluster.id.namespace.as_deref().unwrap_or_default();
+    for ProbeRecord {
+        backup,
+        annotation,
+        times,
+    } in &task.records
+    {
+        let id = ObjectId::namespaced(PXC_GROUP, "v1", BACKUP_KIND, namespace, backup);
+        let times: Vec<String> = times
+            .iter()
+            .map(|time| time.strftime("%Y-%m-%dT%H:%M:%SZ").to_string())
+            .collect();
+
+        let client = snapshot.workspace.sites().connect(&task.subject.access)?;
+        if let Err(error) = client.annotate(&id, annotation, &times.join(",")) {
+            let message = format!(
+                "the result of a probe could not be recorded on Backup `{backup}`: {}",
+                error.message
+            );
+            return Err(external(message).optional_hint(error.hint).into());
+        }
+    }
+    Ok(())
+}
+
+/// Reads from a verdict whether `command` has started a backup. The error says why it has not.
+fn find_started_backup(
+    subject: &Subject<'_>,
+    report: &VerdictReport,
+    command: &SuggestedCommand,
+) -> Result<Progress, Progress> {
+    let existed = |name: &str| {
+        let mut backups = subject.site.iter().flat_map(|site| site.backups);
+        backups.any(|backup| backup.meta.name == name)
+    };
+    if let Some(backup) = (report.backup.as_ref()).filter(|backup| !existed(&backup.name)) {
+        let message = format!("`{}` is starting on {}", backup.name, backup.storage);
+        return Ok(Progress::new(Reason::Backup, message).waiting_for("a backup"));
+    }
+
+    let worst = report.checks.iter().max_by_key(|check| check.outcome);
+    let message = worst.map_or("", |check| &check.message);
+    let hint = complete_hint(worst.and_then(|check| check.hint.as_ref()), command);
+    Err(match report.verdict {
+        Outcome::Waiting => Progress::new(Reason::Backup, message).waiting_for("a backup"),
+        Outcome::CannotTell => Progress::new(Reason::RequestFailed, message).hint(hint),
+        Outcome::Failed | Outcome::Passed => {
+            let message = format!("no test backup was started: {message}");
+            Progress::new(Reason::Verification, message).hint(hint)
+        }
+    })
+}
