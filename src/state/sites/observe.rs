@@ -12,6 +12,7 @@ use crate::model::config::Config;
 use crate::model::live::{ErrorReason, ReadResult, RequestError};
 use crate::model::object::{BACKUP_KIND, PXC_GROUP};
 use crate::model::observed::{BackupObject, ClusterState, NamespaceBackups};
+use crate::parallel;
 use crate::state::Sites;
 use crate::suggestion::{Flag, Hint, placeholder};
 
@@ -82,7 +83,7 @@ impl Observation {
 }
 
 impl Sites {
-    /// Reads the given clusters, with one connection for each context.
+    /// Reads the given clusters. The contexts are read in parallel, each with one connection.
     ///
     /// # Errors
     /// Refuses a kubeconfig or context that the flags name and that cannot be used.
@@ -106,46 +107,64 @@ impl Sites {
             by_context.entry(flags.context.clone()).or_default();
         }
 
-        let mut observations = Observations::default();
-        for (context, ids) in by_context {
-            // `is_explicit` means that `--context` or `--kubeconfig` is set.
-            let is_selected_by_flags = flags.is_explicit() && flags.context == context;
-            // A `--kubeconfig` without `--context` has to define every context in `leeward.yaml`.
-            let has_only_kubeconfig = flags.kubeconfig.is_some() && flags.context.is_none();
-            let must_be_valid = is_selected_by_flags || has_only_kubeconfig;
-            match self.connect(&KubeOptions {
-                context,
-                ..flags.clone()
-            }) {
-                Ok(client) => {
-                    if !ids.is_empty() || is_selected_by_flags {
-                        observations.servers.push(client.describe());
-                    }
+        let sites = Vec::from_iter(by_context);
+        let results = parallel::map(&sites, |(context, ids)| {
+            self.observe_site(fleet, context.as_deref(), ids, flags)
+        });
 
-                    observations.clusters.extend(
-                        SiteReader {
-                            fleet,
-                            client,
-                            is_selected_by_flags,
-                        }
-                        .read(&ids),
-                    );
+        let mut observations = Observations::default();
+        for result in results {
+            let site = result?;
+            observations.servers.extend(site.servers);
+            observations.clusters.extend(site.clusters);
+        }
+        Ok(observations)
+    }
+
+    fn observe_site(
+        &self,
+        fleet: &Fleet,
+        context: Option<&str>,
+        ids: &[&ClusterId],
+        flags: &KubeOptions,
+    ) -> anyhow::Result<Observations> {
+        // `is_explicit` means that `--context` or `--kubeconfig` is set.
+        let is_selected_by_flags = flags.is_explicit() && flags.context.as_deref() == context;
+        // A `--kubeconfig` without `--context` has to define every context in `leeward.yaml`.
+        let has_only_kubeconfig = flags.kubeconfig.is_some() && flags.context.is_none();
+        let must_be_valid = is_selected_by_flags || has_only_kubeconfig;
+
+        let mut observations = Observations::default();
+        match self.connect(&KubeOptions {
+            context: context.map(str::to_owned),
+            ..flags.clone()
+        }) {
+            Ok(client) => {
+                if !ids.is_empty() || is_selected_by_flags {
+                    observations.servers.push(client.describe());
                 }
-                Err(error) if must_be_valid => return Err(error),
-                Err(error) => {
-                    // The kubeconfig has contexts, but neither the configured nor a current one.
-                    let needs_context = matches!(hint_of(&error), Some(Hint::Flags(flags)) if flags.has_flag(Flag::CONTEXT));
-                    let unknown = ids.into_iter().map(|id| {
-                        let hint = if needs_context {
-                            context_hint(id).into()
-                        } else {
-                            Hint::flag(Flag::KUBECONFIG, placeholder("FILE"))
-                        };
-                        let failure = refused(format!("{error:#}")).hint(hint);
-                        (id.clone(), Observation::unknown(failure))
-                    });
-                    observations.clusters.extend(unknown);
-                }
+
+                let reader = SiteReader {
+                    fleet,
+                    client,
+                    is_selected_by_flags,
+                };
+                observations.clusters.extend(reader.read(ids));
+            }
+            Err(error) if must_be_valid => return Err(error),
+            Err(error) => {
+                // The kubeconfig has contexts, but neither the configured nor a current one.
+                let needs_context = matches!(hint_of(&error), Some(Hint::Flags(flags)) if flags.has_flag(Flag::CONTEXT));
+                let unknown = ids.iter().map(|&id| {
+                    let hint = if needs_context {
+                        context_hint(id).into()
+                    } else {
+                        Hint::flag(Flag::KUBECONFIG, placeholder("FILE"))
+                    };
+                    let failure = refused(format!("{error:#}")).hint(hint);
+                    (id.clone(), Observation::unknown(failure))
+                });
+                observations.clusters.extend(unknown);
             }
         }
 

@@ -15,6 +15,7 @@ mod input;
 mod leftovers;
 mod monitoring;
 mod open_pulls;
+mod parallel_sites;
 pub(crate) mod pipelines;
 mod readiness;
 pub(crate) mod refused_key;
