@@ -3,6 +3,8 @@
 //! The default methods implement GitHub's API, which Gitea mostly copies. Each forge overrides
 //! those that differ. The decisions about what to create or update are made by the callers.
 
+use std::collections::BTreeSet;
+
 use reqwest::Method;
 use serde_json::{Map, Value, json};
 
@@ -177,6 +179,28 @@ pub(super) trait Api: Sync {
         )
     }
 
+    /// Requests another review from each user who has approved or asked for changes. Requests that
+    /// are still unanswered stay as they are.
+    fn request_reviews_again(&self, client: &ProjectClient, number: u64) -> Result<(), ApiError> {
+        let reviews = client.list(&format!("pulls/{number}/reviews"), &[])?;
+        let users: BTreeSet<String> = reviews
+            .iter()
+            .filter(|review| REVIEW_VERDICTS.contains(&string_field(review, "state").as_str()))
+            .map(|review| parse_author(&review["user"]))
+            .filter(|user| !user.is_bot && !user.name.is_empty())
+            .map(|user| user.name)
+            .collect();
+        if users.is_empty() {
+            return Ok(());
+        }
+
+        client.send(
+            Method::POST,
+            &format!("pulls/{number}/requested_reviewers"),
+            &json!({"reviewers": users, "team_reviewers": []}),
+        )
+    }
+
     /// Returns the path for listing and creating the comments of a pull request.
     fn comments_path(&self, pull: u64) -> String {
         format!("issues/{pull}/comments")
@@ -187,6 +211,15 @@ pub(super) trait Api: Sync {
         (Method::PATCH, format!("issues/comments/{comment}"))
     }
 }
+
+/// The states of a review that judges the change, on GitHub and on Gitea. A mere comment can be from
+/// the author of the pull request, who cannot be asked for a review.
+const REVIEW_VERDICTS: [&str; 4] = [
+    "APPROVED",
+    "DISMISSED",
+    "CHANGES_REQUESTED",
+    "REQUEST_CHANGES",
+];
 
 pub(super) const LABEL_COLOR: &str = "0e8a8a";
 pub(super) const LABEL_DESCRIPTION: &str = "set by leeward";

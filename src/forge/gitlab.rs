@@ -3,6 +3,8 @@
 //! GitLab creates labels on first use. It also runs lines such as `/merge` as quick actions, so
 //! those are escaped.
 
+use std::collections::BTreeSet;
+
 use reqwest::Method;
 use serde_json::{Value, json};
 
@@ -124,6 +126,26 @@ impl Api for GitLab {
             .collect::<Result<_, ApiError>>()?;
 
         update_merge_request(client, pull.number, &json!({"reviewer_ids": ids}))
+    }
+
+    /// The REST API cannot repeat a request, so this sends a quick action. A user can approve without
+    /// being a reviewer.
+    fn request_reviews_again(&self, client: &ProjectClient, number: u64) -> Result<(), ApiError> {
+        let reviewers = client.list(&format!("merge_requests/{number}/reviewers"), &[])?;
+        let approvals = client.get(&format!("merge_requests/{number}/approvals"))?;
+        let approvers = approvals["approved_by"].as_array().into_iter().flatten();
+        let mentions: BTreeSet<String> = approvers
+            .chain(&reviewers)
+            .map(|entry| format!("@{}", parse_author(&entry["user"]).name))
+            .collect();
+        if mentions.is_empty() {
+            return Ok(());
+        }
+
+        let action = format!("/request_review {}", Vec::from_iter(mentions).join(" "));
+        client
+            .create(&self.comments_path(number), &json!({"body": action}))
+            .map(drop)
     }
 
     fn comments_path(&self, pull: u64) -> String {

@@ -20,6 +20,7 @@ mod kind;
 mod open_or_update;
 mod permission;
 mod retry;
+mod reviews;
 mod token;
 mod transport;
 mod types;

@@ -23,6 +23,7 @@ use crate::report::{AdvanceStep, FindingReport, PullRequestStatus, StepKind};
 use crate::state::incidents::{branch_name, parse_branch_name};
 use crate::suggestion::Hint;
 use crate::workflow::propose::{OpenProposal, Replanned};
+use crate::workflow::shared::new_plan::announce_new_plan;
 
 /// The state of a pull request after its refresh.
 enum PullState {
@@ -221,6 +222,9 @@ impl PullRefresh<'_> {
             };
             log.steps
                 .push(to_step(format!("Planned {url} again, because {cause}.")));
+            if let Err(error) = announce_new_plan(self.forge, self.pull.number, &commit, cause) {
+                holds::warn(&error, log);
+            }
         }
         match proposal.update_description(plan, &commit, self.forge, snapshot.forge_kind) {
             Ok(true) if !needs_commit => log

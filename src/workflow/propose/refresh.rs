@@ -1,8 +1,10 @@
 //! Plans an open pull request again, and updates its branch and its description.
 //!
-//! A push dismisses approvals, so the branch moves only if its merge would conflict or no longer give
-//! the plan. Before that, the same options have to give the branch on the commit where it left the
-//! base. That shows that they are the options of whoever proposed it.
+//! A push calls for a new review, so the branch moves only if its merge would conflict or no longer
+//! give the plan. Before that, the same options have to give the branch on the commit where it left
+//! the base. That shows that they are the options of whoever proposed it.
+//!
+//! A forge may keep approvals after a push, so the caller has to announce the new plan.
 
 use std::collections::BTreeMap;
 

@@ -14,6 +14,7 @@ mod incident;
 mod input;
 mod leftovers;
 mod monitoring;
+mod new_plan;
 mod open_pulls;
 mod parallel_sites;
 pub(crate) mod pipelines;

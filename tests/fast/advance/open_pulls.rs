@@ -16,8 +16,10 @@ fn tip(world: &World) -> String {
     world.hosted.origin.rev_parse(&world.only_open_pull().head)
 }
 
+/// Returns the comments that hold the merge back.
 fn comments(world: &World) -> Vec<String> {
-    let comments = world.hosted.forge.state().comments;
+    let mut comments = world.hosted.forge.state().comments;
+    comments.retain(|comment| !comment.body.contains("leeward:new-plan"));
     comments.into_iter().map(|comment| comment.body).collect()
 }
 

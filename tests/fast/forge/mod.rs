@@ -20,6 +20,7 @@ mod propose;
 mod pull_requests;
 mod races;
 mod rate_limits;
+mod reviews;
 mod settings;
 mod token_in_processes;
 mod token_in_requests;

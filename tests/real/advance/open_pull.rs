@@ -7,9 +7,23 @@ use serde_json::{Value, json};
 use super::environment::TwoSiteEnv;
 use super::sites::fail_backup;
 use crate::testbed::Testbed;
-use crate::testbed::gitea::FileTree;
+use crate::testbed::gitea::{FileTree, GiteaServer};
 use crate::testbed::wait::wait_until;
 use crate::verify_failures::recovery::GitOpsController;
+
+/// Lets a collaborator approve a pull request.
+fn approve(gitea: &GiteaServer, project: &str, number: &Value) {
+    let token = gitea.create_token("alice", "approves", &["all"]).unwrap();
+    let path = format!("{project}/collaborators/alice");
+    gitea
+        .api("PUT", &path, Some(&json!({"permission": "write"})))
+        .unwrap();
+
+    let path = format!("{project}/pulls/{number}/reviews");
+    gitea
+        .api_as(&token, "POST", &path, Some(&json!({"event": "APPROVED"})))
+        .unwrap();
+}
 
 pub(crate) fn keeps_a_pull_request_mergeable_and_deletes_its_branch(testbed: &Testbed) {
     let storages = ["advance-pull-a", "advance-pull-b"];
@@ -56,12 +70,25 @@ pub(crate) fn keeps_a_pull_request_mergeable_and_deletes_its_branch(testbed: &Te
         wait_until(Duration::from_mins(1), check).unwrap();
     };
     wait_for_mergeable(false);
+    approve(gitea, &project, &number);
+    let count_review_requests = || {
+        let reviews = get(&format!("pulls/{number}/reviews")).to_string();
+        reviews.matches("REQUEST_REVIEW").count()
+    };
+    assert_eq!(count_review_requests(), 0);
     let report = env.advance();
     assert_eq!(report["steps"][0]["kind"], "pull-request", "{report:#}");
     wait_for_mergeable(true);
 
     let comments_path = format!("issues/{number}/comments");
-    assert_eq!(get(&comments_path), json!([]));
+    let comments = get(&comments_path).to_string();
+    assert_eq!(
+        comments.matches("Review this pull request again").count(),
+        1,
+        "{report:#}"
+    );
+    assert_eq!(count_review_requests(), 1, "{report:#}");
+
     env.storage_a.restart().unwrap();
     let report = env.advance();
     let comments = get(&comments_path).to_string();

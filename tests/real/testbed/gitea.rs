@@ -184,11 +184,22 @@ impl GiteaServer {
         path: &str,
         body: Option<&Value>,
     ) -> Result<Value, String> {
+        self.api_as(&self.token, method, path, body)
+    }
+
+    /// Like [`Self::api`], but as the user of `token`.
+    pub(crate) fn api_as(
+        &self,
+        token: &str,
+        method: &str,
+        path: &str,
+        body: Option<&Value>,
+    ) -> Result<Value, String> {
         let response = request(
             self.port,
             method,
             &format!("/api/v1{path}"),
-            Some(&format!("token {}", self.token)),
+            Some(&format!("token {token}")),
             body,
         )?;
 

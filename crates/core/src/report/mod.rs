@@ -67,6 +67,8 @@ pub use plan::{
     RefusalReport, changed_lines, unified_diff,
 };
 pub use preview::{PreviewReport, PreviewSummary};
+#[doc(hidden)]
+pub use pull::new_plan_comment;
 pub use pull::{FollowUp, PullRequestBody, hold_comment};
 #[doc(hidden)]
 pub use pull::{SavedEvidence, failed_destination_comment, obstacle_comment, recovery_comment};

@@ -12,11 +12,13 @@ mod findings;
 mod follow_up;
 mod hold;
 mod inline;
+mod new_plan;
 mod reason;
 
 pub use evidence::SavedEvidence;
 pub use follow_up::FollowUp;
 pub use hold::{failed_destination_comment, hold_comment, obstacle_comment, recovery_comment};
+pub use new_plan::new_plan_comment;
 
 use std::collections::BTreeMap;
 

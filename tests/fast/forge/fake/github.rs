@@ -27,6 +27,9 @@ pub(super) fn respond(state: &mut ForgeState, request: &Request) -> Response {
         ("GET", ["repos", "o", "r", "pulls"]) => list_pulls(state, request),
         ("POST", ["repos", "o", "r", "pulls"]) => create_pull(state, request),
         ("PATCH", ["repos", "o", "r", "pulls", number]) => update_pull(state, request, number),
+        ("GET", ["repos", "o", "r", "pulls", number, "reviews"]) => {
+            page_with_links(request, &state.pull_mut(number).reviews_json())
+        }
         ("POST", ["repos", "o", "r", "pulls", number, "requested_reviewers"]) => {
             request_reviewers(state, request, number)
         }

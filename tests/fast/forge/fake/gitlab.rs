@@ -43,6 +43,33 @@ pub(super) fn respond(state: &mut ForgeState, request: &Request) -> Response {
         }
         ("GET", ["projects", "g%2Fs%2Fr", "merge_requests"]) => list_pulls(state, request),
         ("POST", ["projects", "g%2Fs%2Fr", "merge_requests"]) => create_pull(state, request),
+        (
+            "GET",
+            [
+                "projects",
+                "g%2Fs%2Fr",
+                "merge_requests",
+                number,
+                "reviewers",
+            ],
+        ) => {
+            let to_json = |name: &String| json!({"user": user_json(name), "state": "unreviewed"});
+            let reviewers = state.pull_mut(number).reviewers.iter().map(to_json);
+            page_with_links(request, &Vec::from_iter(reviewers))
+        }
+        (
+            "GET",
+            [
+                "projects",
+                "g%2Fs%2Fr",
+                "merge_requests",
+                number,
+                "approvals",
+            ],
+        ) => json_response(
+            200,
+            &json!({"approved_by": state.pull_mut(number).approvals_json()}),
+        ),
         ("PUT", ["projects", "g%2Fs%2Fr", "merge_requests", number]) => {
             update_pull(state, request, number)
         }

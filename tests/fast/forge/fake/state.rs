@@ -1,7 +1,9 @@
 //! The pull requests, comments and labels that a fake forge stores. The token belongs to the user
 //! `bot`.
 
-use crate::forge::fake::responses::error_response;
+use serde_json::{Value, json};
+
+use crate::forge::fake::responses::{error_response, user_json};
 use crate::support::http::{Request, Response};
 
 /// A pull request, or a merge request on GitLab.
@@ -17,6 +19,8 @@ pub(crate) struct StoredPull {
     pub(crate) base: String,
     pub(crate) labels: Vec<String>,
     pub(crate) reviewers: Vec<String>,
+    /// The users who have approved.
+    pub(crate) approvers: Vec<String>,
     pub(crate) merge_commit: Option<String>,
     /// The fake has no clock, so only a test sets this.
     pub(crate) created_at: Option<String>,
@@ -39,6 +43,18 @@ impl StoredPull {
             is_open: true,
             ..Self::default()
         }
+    }
+
+    /// Returns the approvals, and a comment of the author that GitHub and Gitea list as a review.
+    pub(super) fn reviews_json(&self) -> Vec<Value> {
+        let mut reviews = self.approvals_json();
+        reviews.push(json!({"user": user_json(&self.author), "state": "COMMENTED"}));
+        reviews
+    }
+
+    pub(super) fn approvals_json(&self) -> Vec<Value> {
+        let to_json = |name: &String| json!({"user": user_json(name), "state": "APPROVED"});
+        self.approvers.iter().map(to_json).collect()
     }
 }
 
