@@ -4,7 +4,7 @@
 //!
 //! The search follows the content of one file along the first-parent history, so it works the same
 //! for merge commits, squashes and rebases. The boundary of a shallow clone is never reported as
-//! the origin of a change.
+//! the origin of a change. If the file's folder was moved, the search continues at the old path.
 
 use std::cell::RefMut;
 use std::collections::HashMap;
@@ -58,10 +58,20 @@ pub(super) struct FirstParentHistory {
     commits: Vec<Oid>,
     /// For each file, the indexes in `commits` of the commits that edited it.
     edits_by_file: HashMap<diff::TreePath, Vec<usize>>,
+    /// The files that a commit moved, by its index in `commits`.
+    moves: HashMap<usize, diff::Moves>,
     /// Earlier results of `describe_transition`.
     statuses: HashMap<Transition, ChangeStatus>,
     /// Earlier results of `latest_incident_commit`, by incident.
     latest_commits: HashMap<String, Option<Commit>>,
+}
+
+impl FirstParentHistory {
+    /// Returns the path from which the commit at `position` moved `file`.
+    fn moved_from(&self, position: usize, file: &str) -> Option<String> {
+        let old_path = self.moves.get(&position)?.get(file.as_bytes())?;
+        Some(path_text(old_path))
+    }
 }
 
 /// A commit that added or removed the change of an incident.
@@ -88,27 +98,18 @@ impl Repository {
         let is_present = self.commit_has_change(history.commits[0], file, contains_change)?;
 
         // Visit the commits that edited `file`, newest first, until one of them added or removed
-        // the change. Older history is loaded only when the cached commits run out.
-        let mut edit_index = 0;
-        loop {
-            let next_edit = history
-                .edits_by_file
-                .get(file.as_bytes())
-                .and_then(|positions| positions.get(edit_index));
-            let Some(&position) = next_edit else {
-                let found_older_commit = self.extend_history(history)?;
-                if found_older_commit {
-                    continue;
-                }
-                return self.describe_unchanged(is_present, &history.commits);
-            };
+        // the change.
+        let mut file = file.to_owned();
+        let mut start = 0;
+        while let Some(position) = self.find_edit(history, &file, start)? {
+            start = position + 1;
+            file = history.moved_from(position, &file).unwrap_or(file);
 
             let commit = history.commits[position];
             let parent = history.commits[position + 1];
-            let was_present_before = self.commit_has_change(parent, file, contains_change)?;
+            let was_present_before = self.commit_has_change(parent, &file, contains_change)?;
             let is_unrelated_edit = was_present_before == is_present;
             if is_unrelated_edit {
-                edit_index += 1;
                 continue;
             }
 
@@ -125,6 +126,57 @@ impl Repository {
             let status = self.describe_transition(&transition, parent)?;
             history.statuses.insert(transition, status.clone());
             return Ok(status);
+        }
+
+        self.describe_unchanged(is_present, &history.commits)
+    }
+
+    /// Returns `file`, followed by the paths that it had before its folder was moved.
+    pub(crate) fn paths_of(&self, base: &Commit, file: &str) -> anyhow::Result<Vec<String>> {
+        let history = &mut *self.cached_history(base)?;
+        let mut paths = vec![file.to_owned()];
+        let mut file = file.to_owned();
+        let mut start = 0;
+        while let Some(position) = self.find_edit(history, &file, start)? {
+            start = position + 1;
+            if let Some(old_path) = history.moved_from(position, &file) {
+                paths.push(old_path.clone());
+                file = old_path;
+            } else if self
+                .tree_of(history.commits[start])?
+                .find_item(&file)?
+                .is_none()
+            {
+                break;
+            }
+        }
+        Ok(paths)
+    }
+
+    /// Returns whether the last edit of `file` moved it to another path.
+    pub(crate) fn was_moved_away(&self, base: &Commit, file: &str) -> anyhow::Result<bool> {
+        let history = &mut *self.cached_history(base)?;
+        let last_edit = self.find_edit(history, file, 0)?;
+        let moves = last_edit.and_then(|position| history.moves.get(&position));
+        Ok(moves.is_some_and(|moves| moves.values().any(|old_path| old_path == file.as_bytes())))
+    }
+
+    /// Returns the index of the newest commit from `start` on that edited `file`. Older history is
+    /// loaded only when the cached commits run out.
+    fn find_edit(
+        &self,
+        history: &mut FirstParentHistory,
+        file: &str,
+        start: usize,
+    ) -> anyhow::Result<Option<usize>> {
+        loop {
+            let edits = history.edits_by_file.get(file.as_bytes());
+            let edit = edits
+                .and_then(|edits| edits.get(edits.partition_point(|position| *position < start)))
+                .copied();
+            if edit.is_some() || !self.extend_history(history)? {
+                return Ok(edit);
+            }
         }
     }
 
@@ -155,7 +207,9 @@ impl Repository {
 
         let before = self.commit_info(parent)?.tree_id;
         let after = self.commit_info(oldest)?.tree_id;
-        for path in diff_trees(&self.raw, Some(before), Some(after))?.into_keys() {
+        let changes = diff_trees(&self.raw, Some(before), Some(after))?;
+        history.moves.insert(position, diff::find_moves(&changes));
+        for path in changes.into_keys() {
             history
                 .edits_by_file
                 .entry(path)

@@ -25,6 +25,9 @@ pub(super) struct EntryChange {
 /// The files that differ between two trees. Folders are not listed themselves.
 pub(super) type TreeDiff = BTreeMap<TreePath, EntryChange>;
 
+/// The old paths of moved files, by their new paths.
+pub(super) type Moves = BTreeMap<TreePath, TreePath>;
+
 impl Repository {
     /// Returns the paths that differ between the files of two commits, sorted.
     pub fn changed_paths(&self, before: &Commit, after: &Commit) -> anyhow::Result<Vec<String>> {
@@ -46,6 +49,31 @@ pub(super) fn diff_trees(
         .map_err(git_error)
         .context("failed to compare two trees")?;
     Ok(diff)
+}
+
+/// Finds the files that were moved as part of a folder: their content, their name and the name of
+/// their folder are unchanged.
+pub(super) fn find_moves(diff: &TreeDiff) -> Moves {
+    fn identity(path: &[u8], content: Oid) -> (Oid, Vec<&[u8]>) {
+        (content, path.rsplit(|byte| *byte == b'/').take(2).collect())
+    }
+
+    let mut deleted = BTreeMap::new();
+    for (path, change) in diff {
+        if let (Some(before), None) = (&change.before, &change.after) {
+            deleted.insert(identity(path, before.id), path);
+        }
+    }
+
+    let mut moves = Moves::new();
+    for (path, change) in diff {
+        if let (None, Some(after)) = (&change.before, &change.after)
+            && let Some(&old_path) = deleted.get(&identity(path, after.id))
+        {
+            moves.insert(path.clone(), old_path.clone());
+        }
+    }
+    moves
 }
 
 /// Adds the differences between two versions of the folder `prefix` to `diff`.

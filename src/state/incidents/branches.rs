@@ -14,7 +14,7 @@ use jiff::Timestamp;
 use super::files::{is_in_overlay_of, read_stage};
 use super::is_overlay_folder;
 use super::search::read_removed_ids;
-use crate::git::{Base, Commit, Repository, Tree};
+use crate::git::{Base, ChangeStatus, Commit, Repository, Tree};
 use crate::kustomize::files::{Entry, Files as _};
 use crate::model::finding::{Finding, ids};
 use crate::model::incident::{Incident, Stage};
@@ -164,12 +164,32 @@ fn read_branch(
         let text =
             std::str::from_utf8(&bytes).with_context(|| format!("failed to read `{path}`"))?;
         let incident = Incident::parse(text).with_context(|| format!("failed to read `{path}`"))?;
-        if is_overlay_folder(&RepoPath::parse(&path)?.parent(), &incident) {
+        // Stage protect starts an incident, so the history need not be searched for it.
+        let has_ended =
+            incident.stage != Stage::Protect && has_ended_since(repository, base, tip, &path, id)?;
+        if !has_ended && is_overlay_folder(&RepoPath::parse(&path)?.parent(), &incident) {
             incidents.push(incident);
         }
     }
 
     Ok(BranchContent::Open(incidents))
+}
+
+/// Returns whether a cleanup or a failback has deleted an incident file since the branch at `tip` left
+/// the base. The branch then has nothing left to propose for that cluster.
+fn has_ended_since(
+    repository: &Repository,
+    base: &Base,
+    tip: &Commit,
+    path: &str,
+    id: &str,
+) -> anyhow::Result<bool> {
+    match repository.change_status(&base.commit, path, id, &|_content| true)? {
+        ChangeStatus::Reverted(removal) if !repository.is_ancestor(&removal, tip)? => {
+            repository.is_deleted_by_final_stage(&removal, path)
+        }
+        _ => Ok(false),
+    }
 }
 
 /// Returns whether the base ever received the stages of a branch without its commits, as in a

@@ -4,6 +4,8 @@
 //! The overlay consists of a patch for the cluster and of `incident.yaml`, which records the stage
 //! that the recovery has reached.
 
+use std::sync::Arc;
+
 use super::files::{INCIDENT_FILE, parse_stage};
 use crate::git::{Base, ChangeStatus, Commit, Repository};
 use crate::kustomize::files::Files as _;
@@ -64,7 +66,7 @@ impl OverlayHistory<'_> {
             return Ok(None);
         };
         let file = self.folder.join(INCIDENT_FILE)?;
-        let Ok(previous_file) = self.repository.tree(&parent)?.read(file.as_str()) else {
+        let Some(previous_file) = self.read_at(&parent, &file)? else {
             return Ok(None);
         };
 
@@ -113,7 +115,7 @@ impl OverlayHistory<'_> {
         }
 
         for file in self.overlay_files()? {
-            if !self.repository.is_changed_by(commit, file.as_str())? {
+            if !self.is_changed_by(commit, &file)? {
                 return Ok(false);
             }
         }
@@ -131,14 +133,31 @@ impl OverlayHistory<'_> {
 
         // leeward's last version of the file is in one of these two commits.
         for commit in newest_with_trailer.into_iter().chain(stage_merge) {
-            let earlier = self.repository.tree(&commit)?.read(file.as_str());
-            if earlier.is_ok_and(|earlier| has_same_values(&earlier, content))
+            let earlier = self.read_at(&commit, file)?;
+            if earlier.is_some_and(|earlier| has_same_values(&earlier, content))
                 && self.is_generated_commit(&commit)?
             {
                 return Ok(true);
             }
         }
 
+        Ok(false)
+    }
+
+    /// Returns the content of a file in an earlier commit, in which it may have another path.
+    fn read_at(&self, commit: &Commit, file: &RepoPath) -> anyhow::Result<Option<Arc<[u8]>>> {
+        let tree = self.repository.tree(commit)?;
+        let paths = self.repository.paths_of(&self.base.commit, file.as_str())?;
+        Ok(paths.iter().find_map(|path| tree.read(path).ok()))
+    }
+
+    /// Returns whether a commit changed a file, which may have had another path then.
+    fn is_changed_by(&self, commit: &Commit, file: &RepoPath) -> anyhow::Result<bool> {
+        for path in self.repository.paths_of(&self.base.commit, file.as_str())? {
+            if self.repository.is_changed_by(commit, &path)? {
+                return Ok(true);
+            }
+        }
         Ok(false)
     }
 

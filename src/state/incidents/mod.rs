@@ -41,7 +41,7 @@ pub(crate) use overlays::read_unmerged_records;
 pub(crate) use proposal::{ClusterScope, Proposal, Proposals};
 pub(crate) use query::ProposalQuery;
 pub(crate) use record::{IncidentRecord, ProposedBranch};
-pub(crate) use search::read_removed_ids;
+pub(crate) use search::{REMOVAL_SEARCH_PERIOD, read_removed_ids};
 pub(crate) use stages::IncidentStages;
 
 /// The incidents that one commit has merged, and those that leeward's branches propose for it.

@@ -9,6 +9,7 @@ use crate::git::Commit;
 use crate::model::incident::{Incident, Stage};
 use crate::model::path::RepoPath;
 use crate::report::IncidentGitState;
+use crate::verify::RemovedIncident;
 
 pub(crate) struct IncidentRecord {
     pub(crate) id: String,
@@ -26,6 +27,8 @@ pub(crate) struct IncidentRecord {
     pub(crate) before_revert: Option<Incident>,
     /// When the incident was added to the base, if the history goes back that far.
     pub(crate) merged_at: Option<Timestamp>,
+    /// When the incident was removed from the base, if the history goes back that far.
+    pub(super) removed_at: Option<Timestamp>,
 }
 
 impl IncidentRecord {
@@ -33,6 +36,13 @@ impl IncidentRecord {
     /// `before_revert` for the harmless ones, every revert counts.
     pub(crate) fn is_harmful_revert(&self) -> bool {
         self.before_revert.is_some()
+    }
+
+    pub(crate) fn removal(&self) -> Option<RemovedIncident<'_>> {
+        Some(RemovedIncident {
+            incident: self.incident.as_ref()?,
+            removed_at: self.removed_at?,
+        })
     }
 
     pub(super) fn new(
@@ -52,6 +62,7 @@ impl IncidentRecord {
             proposed: None,
             superseded_by: None,
             merged_at: None,
+            removed_at: None,
         }
     }
 
@@ -71,6 +82,7 @@ impl IncidentRecord {
             superseded_by: None,
             before_revert: None,
             merged_at: None,
+            removed_at: None,
         }
     }
 

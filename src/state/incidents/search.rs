@@ -26,7 +26,7 @@ use crate::report::{IncidentGitState, format_duration};
 const ABANDONED_AFTER: SignedDuration = SignedDuration::from_hours(7 * 24);
 
 /// How far back the history is searched for removed incidents.
-const REMOVAL_SEARCH_PERIOD: SignedDuration = SignedDuration::from_hours(30 * 24);
+pub(crate) const REMOVAL_SEARCH_PERIOD: SignedDuration = SignedDuration::from_hours(30 * 24);
 
 pub(super) struct IncidentSearch<'a> {
     repository: &'a Repository,
@@ -272,6 +272,8 @@ impl<'a> IncidentSearch<'a> {
     ) -> anyhow::Result<Vec<IncidentRecord>> {
         let mut records = self.find_on_merged_branches(known)?;
 
+        let tree = self.repository.tree(&self.base.commit)?;
+
         // Forges often delete merged branches, so the recent history is searched too.
         for file in list_removed_files(self.repository, self.base, self.now)? {
             let Some(incident) = Incident::from_bytes(&file.bytes) else {
@@ -281,6 +283,13 @@ impl<'a> IncidentSearch<'a> {
                 continue;
             };
 
+            // This file was a copy, or the incident has been merged or proposed again.
+            if known.contains(&RecordKey::new(&incident)) {
+                continue;
+            }
+
+            let incident =
+                discovery::follow_moved_root(&tree, &path, &incident).unwrap_or(incident);
             let folder = path.parent();
             let key = RecordKey::new(&incident);
             if known.contains(&key)
@@ -307,27 +316,35 @@ impl<'a> IncidentSearch<'a> {
             );
         }
 
-        for record in records.values_mut() {
-            if self.was_removed_by_leeward(record)? {
-                record.before_revert = None;
+        let mut removed = Vec::new();
+        for mut record in records.into_values() {
+            let file = record.incident_file();
+            if !self.repository.was_moved_away(&self.base.commit, &file)? {
+                self.read_removal(&mut record)?;
+                removed.push(record);
             }
         }
 
-        Ok(records.into_values().collect())
+        clear_settled_reverts(&mut removed);
+        Ok(removed)
     }
 
-    /// Returns whether a cleanup or a failback ended the incident, as opposed to a revert.
-    fn was_removed_by_leeward(&self, record: &IncidentRecord) -> anyhow::Result<bool> {
+    /// Records when the incident was removed, and whether a revert did that, as opposed to a cleanup
+    /// or a failback.
+    fn read_removal(&self, record: &mut IncidentRecord) -> anyhow::Result<()> {
         let Some(incident) = &record.incident else {
-            return Ok(false);
+            return Ok(());
+        };
+        let Some(commit) = self.history(&record.folder, incident).find_removal()? else {
+            return Ok(());
         };
 
-        match self.history(&record.folder, incident).find_removal()? {
-            Some(commit) => self
-                .repository
-                .is_deleted_by_final_stage(&commit, &record.incident_file()),
-            None => Ok(false),
+        record.removed_at = Some(self.repository.commit_time(&commit)?);
+        let file = record.incident_file();
+        if self.repository.is_deleted_by_final_stage(&commit, &file)? {
+            record.before_revert = None;
         }
+        Ok(())
     }
 
     /// Returns the incidents whose branch was merged, except the `known` ones. The base must have
@@ -377,6 +394,31 @@ impl<'a> IncidentSearch<'a> {
             base: self.base,
             folder,
             incident,
+        }
+    }
+}
+
+/// Marks the reverts as harmless after which another incident of the storage has run to its end.
+fn clear_settled_reverts(removed: &mut [IncidentRecord]) {
+    let mut reverted = Vec::new();
+    let mut finished: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for record in removed {
+        if record.is_harmful_revert() {
+            reverted.push(record);
+        } else if let Some(removal) = record.removal() {
+            let cluster = removal.incident.cluster.group_key();
+            finished.entry(cluster).or_default().push(removal);
+        }
+    }
+
+    for record in reverted {
+        if let Some(revert) = record.removal()
+            && let Some(others) = finished.get(&revert.incident.cluster.group_key())
+            && others
+                .iter()
+                .any(|other| revert.is_settled_by_incident(other))
+        {
+            record.before_revert = None;
         }
     }
 }

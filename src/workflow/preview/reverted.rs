@@ -5,11 +5,13 @@
 //! commits are skipped, because they describe their effects themselves.
 
 use super::revisions::Revisions;
+use crate::discovery::follow_moved_root;
 use crate::git::{Base, Repository};
 use crate::kustomize::files::Files as _;
 use crate::model::cluster::Cluster;
 use crate::model::finding::Finding;
 use crate::model::incident::Incident;
+use crate::model::path::RepoPath;
 use crate::preview::changed_roots::ChangedRoot;
 use crate::verify::{HarmfulRevert, describe_revert_effects, revert_warnings};
 
@@ -90,11 +92,12 @@ fn read_incident(
     revision: &Base,
     path: &str,
 ) -> anyhow::Result<Option<Incident>> {
-    let bytes = repository
-        .tree(&revision.commit)?
-        .read(path)
-        .unwrap_or_default();
-    Ok(Incident::from_bytes(&bytes))
+    let tree = repository.tree(&revision.commit)?;
+    let bytes = tree.read(path).unwrap_or_default();
+    let (Some(incident), Ok(path)) = (Incident::from_bytes(&bytes), RepoPath::parse(path)) else {
+        return Ok(None);
+    };
+    Ok(follow_moved_root(&tree, &path, &incident).or(Some(incident)))
 }
 
 fn find_cluster_in_head(incident: &Incident, changed: &[ChangedRoot]) -> Option<Cluster> {

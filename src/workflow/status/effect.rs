@@ -9,7 +9,7 @@ use crate::model::cluster::ClusterId;
 use crate::model::finding::Finding;
 use crate::model::incident::{IncidentCluster, Stage};
 use crate::report::IncidentGitState;
-use crate::state::incidents::IncidentRecord;
+use crate::state::incidents::{IncidentRecord, IncidentsByCluster};
 use crate::verify::{self, HarmfulRevert};
 
 /// Marks the merged incidents whose overlay has no effect, whose cluster is gone, or whose root
@@ -41,6 +41,24 @@ pub(super) fn mark_ineffective(records: &mut [IncidentRecord], roots: &IncidentC
         record.state = state;
         record.append_to_message(&detail);
     }
+}
+
+/// Warns about each overlay whose cluster is gone, but whose change another cluster of the root has.
+/// The cluster was then renamed or got another namespace. [`mark_ineffective`] has to run first.
+pub(super) fn warn_renamed_clusters(
+    records: &[IncidentRecord],
+    merged: &IncidentsByCluster,
+    roots: &IncidentClusters,
+) -> Vec<Finding> {
+    let merged = Vec::from_iter(merged.iter());
+    let warn = |record: &IncidentRecord| {
+        let incident = record.incident.as_ref()?;
+        let clusters = roots.clusters.get(&incident.cluster.root)?;
+        verify::check_renamed_cluster(incident, &record.incident_file(), clusters, &merged)
+    };
+
+    let is_gone = |record: &&IncidentRecord| record.state == IncidentGitState::ClusterGone;
+    records.iter().filter(is_gone).filter_map(warn).collect()
 }
 
 /// Drops the removed incidents of clusters that have failed back to their original storage. A
@@ -113,13 +131,10 @@ pub(super) fn warn_and_mark_harmful_reverts(
         .collect()
 }
 
-/// Returns whether an incident was removed without breaking its cluster.
+/// Returns whether an incident was removed without breaking its cluster, or the cluster is gone too.
 /// [`warn_and_mark_harmful_reverts`] has to run first.
 pub(super) fn was_removed_safely(record: &IncidentRecord, roots: &IncidentClusters) -> bool {
     record.state == IncidentGitState::Removed
         && !record.is_harmful_revert()
-        && record
-            .incident
-            .as_ref()
-            .is_some_and(|incident| roots.cluster(incident).is_some())
+        && roots.clusters.contains_key(record.root())
 }

@@ -125,6 +125,11 @@ impl LiveClusters {
         RestoreVersions::parse(operator, &state.cr_version)
     }
 
+    /// Returns the Backups of a cluster, if they were read.
+    pub(super) fn backups(&self, id: &ClusterId) -> Option<&[BackupObject]> {
+        self.clusters.get(id)?.backups.as_deref().ok()
+    }
+
     pub(super) fn checked_backups(&self, id: &ClusterId) -> CheckedBackups {
         self.checked_backups.get(id).cloned().unwrap_or_default()
     }

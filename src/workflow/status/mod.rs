@@ -30,6 +30,7 @@ use crate::kubernetes::KubeOptions;
 use crate::kustomize::restrict::Restrictor;
 use crate::model::binlog::BinlogExpiry;
 use crate::report::{FindingReport, StatusReport};
+use crate::state::incidents::REMOVAL_SEARCH_PERIOD;
 use crate::state::{RepositoryOptions, Workspace};
 use incident_status::StatusSources;
 use live::LiveClusters;
@@ -78,6 +79,24 @@ pub(crate) fn read_status(
         clusters: &request.clusters,
         restrictor: request.restrictor,
     };
+    let mut review = IncidentReview::read(
+        workspace,
+        &request.repository,
+        filter,
+        &request.pull_requests,
+        now,
+    )?;
+
+    // The API servers are contacted only if the request selects one.
+    let mut live = LiveClusters::read(workspace, &review.records, &review.roots, request)?;
+    review.end_reverts(|cluster, revert| match live.backups(cluster) {
+        Some(backups) => backups
+            .iter()
+            .any(|backup| revert.is_settled_by_backup(backup)),
+        // A merged branch that nobody deletes would show the revert for ever.
+        None => now.duration_since(revert.removed_at) > REMOVAL_SEARCH_PERIOD,
+    });
+
     let IncidentReview {
         records,
         hidden_incident_count,
@@ -87,16 +106,8 @@ pub(crate) fn read_status(
         pull_requests,
         mut findings,
         failure,
-    } = IncidentReview::read(
-        workspace,
-        &request.repository,
-        filter,
-        &request.pull_requests,
-        now,
-    )?;
-
-    // The API servers are contacted only if the request selects one.
-    let mut live = LiveClusters::read(workspace, &records, &roots, request)?;
+        ..
+    } = review;
     if request.access.is_some() && request.keys.has_keys() {
         live.check_backups(workspace.sites(), &records, &roots, &request.keys, now)?;
     }

@@ -10,11 +10,13 @@ use super::incident_clusters::IncidentClusters;
 use super::pull_requests::{PullRequestLookup, PullRequests};
 use super::{drift, effect, key_expiry, kustomizations};
 use crate::failure::{Failure, refused};
+use crate::model::cluster::ClusterId;
 use crate::model::finding::{Finding, ids};
 use crate::report::IncidentGitState;
 use crate::state::incidents::{IncidentList, IncidentRecord, Incidents, IncidentsByCluster};
 use crate::state::{RepositoryOptions, Workspace};
 use crate::suggestion::SuggestedCommand;
+use crate::verify::RemovedIncident;
 
 pub(crate) struct IncidentReview {
     /// One for each selected cluster of each selected incident, oldest first.
@@ -29,6 +31,8 @@ pub(crate) struct IncidentReview {
     pub(crate) findings: Vec<Finding>,
     /// The most severe reason why the review is incomplete.
     pub(crate) failure: Option<Failure>,
+    /// Whether the user asked for one incident, which is then listed even if it is over.
+    lists_ended_incidents: bool,
 }
 
 impl IncidentReview {
@@ -88,7 +92,34 @@ impl IncidentReview {
             pull_requests,
             findings,
             failure,
+            lists_ended_incidents: filter.incident.is_some(),
         })
+    }
+
+    /// Drops the reverted incidents for which `is_over` holds, together with their warnings. Git alone
+    /// cannot tell that a storage works again.
+    pub(crate) fn end_reverts(
+        &mut self,
+        is_over: impl Fn(&ClusterId, RemovedIncident<'_>) -> bool,
+    ) {
+        for record in &mut self.records {
+            if let Some(removal) = record.removal()
+                && is_over(&self.roots.cluster_id(removal.incident), removal)
+            {
+                record.before_revert = None;
+            }
+        }
+
+        // One warning covers several clusters, so they are all written again.
+        let warnings = effect::warn_and_mark_harmful_reverts(&mut self.records, &self.roots);
+        self.findings
+            .retain(|finding| finding.id != ids::STAGE_REVERTED);
+        self.findings.extend(warnings);
+
+        if !self.lists_ended_incidents {
+            self.records
+                .retain(|record| !effect::was_removed_safely(record, &self.roots));
+        }
     }
 }
 
@@ -107,6 +138,11 @@ fn update_records_from_builds(
 
     // Warn about schedules and clusters that were added to the base branch during an incident.
     let mut warnings = drift::check_additions(records, merged_incidents, roots, repository);
+    warnings.extend(effect::warn_renamed_clusters(
+        records,
+        merged_incidents,
+        roots,
+    ));
 
     // An incident's files can be gone from the base branch because of a failback (the return to the
     // original storage) or a revert. A failback removes them on purpose, so drop those records.
@@ -114,7 +150,7 @@ fn update_records_from_builds(
     effect::drop_ended_by_failback(records);
     warnings.extend(effect::warn_and_mark_harmful_reverts(records, roots));
 
-    // A removed incident that was not marked as harmful above is over, provided that its cluster
+    // A removed incident that was not marked as harmful above is over, provided that its root
     // still builds. Show it only if the user asked for it by id.
     if filter.incident.is_none() {
         records.retain(|record| !effect::was_removed_safely(record, roots));

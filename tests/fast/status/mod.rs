@@ -1,6 +1,7 @@
 //! Tests of `leeward status`.
 
 mod cleanup;
+mod ended;
 mod fixture;
 mod from_git;
 mod live;

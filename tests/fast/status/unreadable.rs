@@ -5,8 +5,7 @@
 //! with a patch and an `incident.yaml`.
 
 use crate::status::fixture::{
-    OVERLAY, PROTECT_BRANCH, StatusRow, assert_status, first_row, repo_with_merged_proposal,
-    status_rows,
+    OVERLAY, PROTECT_BRANCH, StatusRow, assert_status, repo_with_merged_proposal, status_rows,
 };
 use crate::support::exit_code::REFUSED;
 use crate::support::repo::TestRepo;
@@ -115,7 +114,7 @@ fn an_overlay_with_a_missing_empty_or_foreign_incident_file_is_unreadable() {
 }
 
 #[test]
-fn the_incident_of_a_removed_cluster_is_still_listed() {
+fn the_incident_of_a_removed_cluster_is_listed_while_its_overlay_exists() {
     let repo = repo_with_merged_proposal();
     repo.write(
         "clusters/prod-a/pxc/kustomization.yaml",
@@ -127,7 +126,8 @@ fn the_incident_of_a_removed_cluster_is_still_listed() {
 
     repo.git(&["rm", "-q", "-r", "clusters/prod-a"]);
     repo.commit("root removed");
-    assert_eq!(first_row(&repo).state, "taken-out");
+    let status = repo.leeward(&["status", "--format", "json"]).json();
+    assert_eq!(status["incidents"], serde_json::json!([]));
 }
 
 #[test]

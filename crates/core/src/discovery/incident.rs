@@ -3,6 +3,10 @@
 //!
 //! Each record is next to the overlay (Kustomize component) that leeward generated for the
 //! incident. An overlay whose record is missing is reported too, because it may still be in effect.
+//!
+//! A record names the root that it was written for. If that root has been moved, the overlay belongs
+//! to the root that contains it now. A copy is not adopted, because it would send the backups of a
+//! second cluster to the same folders.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -10,6 +14,7 @@ use std::sync::Arc;
 use anyhow::Context as _;
 use memchr::memmem;
 
+use super::kustomization;
 use crate::failure::{Failure, refused};
 use crate::kustomize::encoding;
 use crate::kustomize::files::{Entry, Files};
@@ -31,7 +36,7 @@ pub struct IncidentFile {
     pub path: RepoPath,
     /// The folder of the root it belongs to.
     pub root: RepoPath,
-    /// The content. Empty if only the overlay exists.
+    /// The content. Empty if only the overlay exists. After a move of the root, it names the new one.
     pub bytes: Arc<[u8]>,
 }
 
@@ -94,7 +99,58 @@ pub fn find_incident_files(
         }
     }
 
+    adopt_moved_overlays(files, &mut incidents)?;
     Ok(incidents)
+}
+
+/// Updates the root in each record that was moved, and of which there is no copy.
+fn adopt_moved_overlays(files: &dyn Files, records: &mut [IncidentFile]) -> anyhow::Result<()> {
+    let mut by_origin: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for record in records {
+        // The workflows report a record that does not parse.
+        if let Ok(incident) = record.parse() {
+            let origin = (incident.id.clone(), incident.cluster.id());
+            by_origin
+                .entry(origin)
+                .or_default()
+                .push((record, incident));
+        }
+    }
+
+    for copies in by_origin.values_mut() {
+        if let [(record, incident)] = copies.as_mut_slice()
+            && let Some(moved) = follow_moved_root(files, &record.path, incident)
+        {
+            record.bytes = serde_json::to_vec(&moved)?.into();
+        }
+    }
+    Ok(())
+}
+
+/// Returns `incident` with the root that contains its record at `path`, if that is another root than
+/// the recorded one, and the recorded one no longer has a kustomization.
+pub fn follow_moved_root(
+    files: &dyn Files,
+    path: &RepoPath,
+    incident: &Incident,
+) -> Option<Incident> {
+    let folder = path.parent();
+    let root = root_folder(folder.as_str())?;
+    let recorded_root = incident.cluster.id().root;
+    // A root that cannot be read may still be there.
+    let is_vacated = || {
+        matches!(
+            kustomization::find_in_folder(files, &recorded_root),
+            Ok(None)
+        )
+    };
+    if root == recorded_root.as_str() || !is_vacated() {
+        return None;
+    }
+
+    let mut moved = incident.clone();
+    root.clone_into(&mut moved.cluster.root);
+    Some(moved)
 }
 
 /// Returns the folder of `path` if the file may be the record or the kustomization of an overlay.

@@ -66,6 +66,8 @@ pub use created::CreatedKustomization;
 pub use documents::argo_sources;
 #[doc(hidden)]
 pub use gaps::Gaps;
+#[doc(hidden)]
+pub use incident::follow_moved_root;
 pub use incident::{IncidentFile, find_incident_files};
 pub use inventory::{Installation, Inventory};
 #[doc(hidden)]

@@ -99,7 +99,9 @@ impl ValuesFile<'_> {
     pub fn revert(&self, patch: &[u8], record: &[u8]) -> Result<Vec<u8>, Failure> {
         let path = &self.document.path;
         let record: EditRecord = yaml::parse(&encoding::likely_text(record))?;
-        if record.version != 1 || record.file != path.as_str() {
+        // The file may have been moved together with the overlay.
+        let has_same_name = record.file.rsplit('/').next() == Some(path.name());
+        if record.version != 1 || !has_same_name {
             return Err(refused(format!(
                 "`{EDIT_FILE}` is not the record of an edit of `{path}`"
             )));

@@ -33,9 +33,11 @@ mod patch_reach;
 mod pod_health;
 mod proof;
 mod remote_controller;
+mod renamed_cluster;
 mod requirement;
 mod restore_selection;
 mod revert_effects;
+mod revert_end;
 mod revert_warnings;
 mod revision;
 mod secret;
@@ -74,9 +76,13 @@ pub use pod_health::{PodHealth, explain_crash};
 pub use proof::ProofCriteria;
 pub use remote_controller::RemoteRollout;
 #[doc(hidden)]
+pub use renamed_cluster::check_renamed_cluster;
+#[doc(hidden)]
 pub use requirement::{BackupRequirement, check_without_api_server};
 pub use restore_selection::{RestoreCandidate, select_restores};
 pub use revert_effects::describe_revert_effects;
+#[doc(hidden)]
+pub use revert_end::RemovedIncident;
 #[doc(hidden)]
 pub use revert_warnings::{HarmfulRevert, revert_warnings};
 pub use revision::{ContainsChange, commit_id};
