@@ -511,6 +511,10 @@ const RESTORES_TESTS: &[RealTest] = &[
         [OPERATOR, FLUX, MINIO, MYSQL]
     ),
     test!(
+        restore::long::restore_points::a_time_of_the_outage_restores_after_all_advice,
+        [OPERATOR, FLUX, MINIO, MYSQL]
+    ),
+    test!(
         restore::long::planned_move::restores_every_row_from_the_new_storage_and_from_copies,
         [OPERATOR, FLUX, MINIO, MYSQL, RCLONE]
     ),

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
+use jiff::{SignedDuration, Timestamp};
 use md5::{Digest as _, Md5};
 
 /// The contents of objects by their keys.
@@ -172,13 +173,29 @@ pub(crate) fn binlog(folder: &str, start: &str, numbers: &str) -> Objects {
     binlog_with_set(folder, start, &format!("{CLUSTER_UUID}:{numbers}"))
 }
 
+/// Like [`binlog`], but its last event is at `end`.
+pub(crate) fn binlog_until(folder: &str, start: &str, end: Timestamp, numbers: &str) -> Objects {
+    let gtid_set = format!("{CLUSTER_UUID}:{numbers}");
+    binlog_between(folder, start.parse().unwrap(), end, &gtid_set)
+}
+
 pub(crate) fn binlog_with_set(folder: &str, start: &str, gtid_set: &str) -> Objects {
+    let start: Timestamp = start.parse().unwrap();
+    binlog_between(
+        folder,
+        start,
+        start + SignedDuration::from_mins(1),
+        gtid_set,
+    )
+}
+
+fn binlog_between(folder: &str, start: Timestamp, end: Timestamp, gtid_set: &str) -> Objects {
     const ROTATE_EVENT: u8 = 4;
     const EVENT_SIZE: u32 = 44;
 
-    let second = start.parse::<jiff::Timestamp>().unwrap().as_second();
+    let second = start.as_second();
     let mut content = b"\xfebin".to_vec();
-    content.extend(u32::try_from(second + 60).unwrap().to_le_bytes());
+    content.extend(u32::try_from(end.as_second()).unwrap().to_le_bytes());
     content.extend([ROTATE_EVENT, 1, 0, 0, 0]);
     content.extend(EVENT_SIZE.to_le_bytes());
     content.extend((4 + EVENT_SIZE).to_le_bytes());

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use jiff::Timestamp;
 
 use super::BackupsRequest;
-use crate::backups::{DeletionRequest, RetainedBackup};
-use crate::integrity::CheckedBackup;
+use crate::backups::{DeletionDecision, DeletionRequest, RetainedBackup};
+use crate::integrity::RestoreVersions;
 use crate::kubernetes::KubeOptions;
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::observed::BackupObject;
@@ -17,15 +17,18 @@ use crate::workflow::shared::integrity::{
     BackupChecker, CheckOptions, ClusterStorages, StorageKeys,
 };
 
+const RESTORE_POINTS_KEPT: &str = "only these Backups restore certain times, which your retention \
+    would still keep. To give those up, name the storage with `--storage`";
+
 /// `retained` has to include the backups on all storages, not only on the selected ones.
 ///
-/// Also returns a note for each backup that could replace those on volumes, but did not pass its
-/// check.
+/// Also returns a note on the restore points that retention would keep, or on a failed check.
 pub(super) fn suggest_deletions(
     request: &BackupsRequest,
     live: &ConnectedCluster,
     retained: &[RetainedBackup],
     spec: &BackupSpec,
+    versions: RestoreVersions,
     now: Timestamp,
 ) -> (DeletionsReport, Vec<String>) {
     let backups: Vec<BackupObject> = retained.iter().map(|entry| entry.backup.clone()).collect();
@@ -59,55 +62,39 @@ pub(super) fn suggest_deletions(
         checked: &[],
         owns_folders: false,
         access_flags: &access.to_flags(),
+        now,
     };
 
-    let checked = match deletion.volume_replacements() {
-        Some(newer) if request.reads_secrets && request.copy_to.is_none() => {
-            check_until_complete(live, spec, &newer, now)
-        }
-        _ => Vec::new(),
-    };
-    deletion.checked = &checked;
-    let notes = checked.iter().filter_map(describe_problem).collect();
-    (DeletionsReport::new(deletion.plan()), notes)
-}
-
-fn check_until_complete(
-    live: &ConnectedCluster,
-    spec: &BackupSpec,
-    backups: &[&BackupObject],
-    now: Timestamp,
-) -> Vec<CheckedBackup> {
-    let cluster = ClusterStorages {
-        client: &live.client,
-        namespace: &live.namespace,
-        spec,
-    };
-    let keys = StorageKeys::from_secrets(true, Hint::switch(Flag::READ_SECRETS));
-    let mut checker = BackupChecker::new(keys, CheckOptions::quick(now));
-
-    let mut results = Vec::new();
-    for backup in backups {
-        let restorability = checker.check_data(cluster, backup);
-        let is_complete = restorability.is_complete();
-        results.push(CheckedBackup {
-            name: backup.meta.name.clone(),
-            restorability,
-        });
-        if is_complete {
-            break;
-        }
+    let mut checked = Vec::new();
+    if deletion.needs_checks() && request.reads_secrets && request.copy_to.is_none() {
+        let cluster = ClusterStorages {
+            client: &live.client,
+            namespace: &live.namespace,
+            spec,
+        };
+        let keys = StorageKeys::from_secrets(true, Hint::switch(Flag::READ_SECRETS));
+        checked = BackupChecker::new(keys, CheckOptions::quick(now))
+            .with_versions(versions)
+            .check_all(cluster, &backups);
     }
-    results
-}
+    deletion.checked = &checked;
 
-fn describe_problem(backup: &CheckedBackup) -> Option<String> {
-    let result = &backup.restorability;
-    let problem = result
-        .damage()
-        .or_else(|| Some(result.unchecked()?.message.clone()))?;
-    Some(format!(
-        "Backup `{}` does not replace those on volumes: {problem}",
-        backup.name
-    ))
+    let mut notes = Vec::from_iter(deletion.describe_failed_check());
+    let report = match deletion.decide() {
+        DeletionDecision::Delete(deletions) => DeletionsReport::new(Ok(deletions)),
+        DeletionDecision::Blocked(blocker) => DeletionsReport::new(Err(blocker)),
+        DeletionDecision::Keep(kept) => {
+            notes.push(kept.to_string());
+            // A person who names the storage has chosen to see how to end it earlier.
+            if request.storages.is_empty() {
+                DeletionsReport {
+                    deletions: Vec::new(),
+                    deletion_blocked: Some(RESTORE_POINTS_KEPT),
+                }
+            } else {
+                DeletionsReport::new(Ok(kept.early_deletions))
+            }
+        }
+    };
+    (report, notes)
 }

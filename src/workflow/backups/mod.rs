@@ -21,9 +21,10 @@ use crate::backups::{RetainedBackup, list_retained};
 use crate::failure::{Failure, external, refused};
 use crate::integrity::{RestoreVersions, StoredBackup};
 use crate::kubernetes::KubeOptions;
-use crate::model::backup::BackupSpec;
+use crate::model::backup::{BackupSpec, Storage};
 use crate::model::live::RequestError;
 use crate::model::name::closest_name;
+use crate::model::observed::BackupObject;
 use crate::model::version::Version;
 use crate::report::{BackupsReport, RetainedBackupReport, StorageSummary};
 use crate::state::sites::{ConnectedCluster, cluster_lookup};
@@ -110,7 +111,8 @@ fn report_cluster(
         now,
     )?;
 
-    let (deletions, mut notes) = suggest_deletions(request, live, &retained, &spec, now);
+    let versions = RestoreVersions::parse(operator_version, &state.cr_version);
+    let (deletions, mut notes) = suggest_deletions(request, live, &retained, &spec, versions, now);
     let of_backups = retained.iter().map(|entry| &entry.backup.storage);
     let storage_names: BTreeSet<String> = spec.storages.keys().chain(of_backups).cloned().collect();
     if !request.storages.is_empty() {
@@ -132,7 +134,6 @@ fn report_cluster(
             LocalEndpoints::parse(&request.endpoints, target, &copies, &spec, &retained)?;
         if request.reads_secrets {
             let (spec, retained) = endpoints.apply_to_objects(&spec, &retained);
-            let versions = RestoreVersions::parse(operator_version, &state.cr_version);
             notes.extend(copy_check::check_sources(
                 &mut copies,
                 live,
@@ -171,7 +172,7 @@ fn report_cluster(
                     .with_volume(&entry.backup, &spec)
             })
             .collect::<anyhow::Result<_>>()?,
-        next: suggest_copy(request, live, &retained, &spec).map(Into::into),
+        next: suggest_copy(request, live, &retained, &backups, &spec).map(Into::into),
         read_errors: sizes
             .errors
             .values()
@@ -265,14 +266,16 @@ fn measure_sizes(
     sizes
 }
 
-/// Suggests copying the restorable backups from the storages that the cluster no longer writes to.
+/// Suggests copying the restorable backups from the storages that the cluster no longer writes to,
+/// with their binlogs. `retained` has only the selected storages, and `all_backups` has all.
 fn suggest_copy(
     request: &BackupsRequest,
     live: &ConnectedCluster,
     retained: &[RetainedBackup],
+    all_backups: &[BackupObject],
     spec: &BackupSpec,
 ) -> Option<SuggestedCommand> {
-    let unused_storages: BTreeSet<&str> = retained
+    let mut unused_storages: BTreeSet<&str> = retained
         .iter()
         .filter(|entry| entry.is_restorable() && !spec.uses(&entry.backup.storage))
         // The script cannot read volumes.
@@ -281,6 +284,18 @@ fn suggest_copy(
         .collect();
     if unused_storages.is_empty() || request.copy_to.is_some() {
         return None;
+    }
+
+    // An unused storage without Backups on the same server may have their binlogs.
+    let sources = unused_storages
+        .iter()
+        .filter_map(|name| spec.storages.get(*name));
+    let endpoints: BTreeSet<String> = sources.map(Storage::endpoint).collect();
+    for (name, storage) in &spec.storages {
+        let has_backups = all_backups.iter().any(|backup| backup.storage == *name);
+        if !spec.uses(name) && !has_backups && endpoints.contains(&storage.endpoint()) {
+            unused_storages.insert(name);
+        }
     }
 
     let name = live

@@ -327,7 +327,8 @@ impl World {
         self.run(&args)
     }
 
-    /// Runs the printed `kubectl delete` commands. Returns whether there were any.
+    /// Runs the printed `kubectl delete` commands, and gives up the Backups for which leeward prints a
+    /// check instead. Returns whether there were any.
     pub(crate) fn run_deletions(&self, report: &Advance) -> bool {
         let hints = report.hints();
         let commands = hints.iter().flat_map(|hint| hint.split(['\n', ';', '&']));
@@ -342,12 +343,13 @@ impl World {
                 site.delete_backup(word);
             }
         }
-        !deletions.is_empty()
+        self.give_up_volumes(report) || !deletions.is_empty()
     }
 
     /// These storages hold no objects, so no backup is complete, and the person has to decide that the
-    /// volumes can go.
-    pub(crate) fn give_up_volumes(&self, report: &Advance) {
+    /// listed Backups can go. Returns whether there were any.
+    pub(crate) fn give_up_volumes(&self, report: &Advance) -> bool {
+        let mut has_deleted = false;
         for site in &self.sites {
             let flags = format!("--context {} --read-secrets", site.name);
             let is_listing =
@@ -357,10 +359,12 @@ impl World {
                     let storage = backup["spec"]["storageName"].as_str().unwrap();
                     if hint.contains(&format!("--storage {storage} ")) {
                         site.delete_backup(backup["metadata"]["name"].as_str().unwrap());
+                        has_deleted = true;
                     }
                 }
             }
         }
+        has_deleted
     }
 
     pub(crate) fn pulls(&self) -> Vec<StoredPull> {

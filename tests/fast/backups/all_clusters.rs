@@ -4,7 +4,9 @@ use serde_json::json;
 
 use crate::support::exit_code::{EXTERNAL, REFUSED, USAGE};
 use crate::support::live_sites::LiveSites;
+use crate::support::object_store::ObjectStore;
 use crate::support::s3::{FakeS3, dead_endpoint};
+use crate::support::stored_backup::BackupFiles;
 use crate::support::text::one_line;
 use crate::support::two_sites::MANIFEST;
 
@@ -37,8 +39,19 @@ fn after_move() -> (LiveSites, String) {
     (live, old_endpoint)
 }
 
+/// Adds a Backup of `us` on `new` that is complete in the returned store.
+fn add_complete_backup(live: &LiveSites, name: &str) -> ObjectStore {
+    let store = ObjectStore::start();
+    store.put("dr", BackupFiles::new(100).objects("db-full"));
+    let mut backup = live.backup(name, "new", 22);
+    backup["status"]["destination"] = "s3://dr/db-full".into();
+    backup["status"]["s3"]["endpointUrl"] = store.endpoint().into();
+    live.apis[1].put(backup);
+    store
+}
+
 #[test]
-fn each_cluster_gets_a_row_and_the_next_command_prints_the_deletions() {
+fn each_cluster_gets_a_row_and_the_deletions_need_a_check() {
     let (live, _) = after_move();
     let list = live.run("backups").success().stdout;
     let next = list.split("Next: leeward ").nth(1).unwrap();
@@ -48,7 +61,16 @@ fn each_cluster_gets_a_row_and_the_next_command_prints_the_deletions() {
     let report = live.run("backups --format json").json();
     assert_eq!(report["kind"], "BackupsList");
     assert_eq!(report["clusters"][0]["report"]["deletions"], json!([]));
-    let deletions = &report["clusters"][1]["report"]["deletions"];
+    assert_eq!(report["clusters"][1]["report"]["deletions"], json!([]));
+
+    let _store = add_complete_backup(&live, "d22");
+    let check = "backups --cluster us:shop/db --read-secrets --format json";
+    let report = live.run(check).json();
+    assert_eq!(report["deletions"], json!([]));
+    let reason = report["deletion_blocked"].as_str().unwrap();
+    assert!(reason.contains("`--storage`"), "{reason}");
+
+    let deletions = &live.run(&format!("{check} --storage old")).json()["deletions"];
     assert_eq!(
         deletions[0]["command"],
         format!("{DELETE} test -n shop --context us")
@@ -69,11 +91,13 @@ fn a_refused_cleanup_prints_the_commands_that_unblock_it() {
     repo.write(MANIFEST, &serde_yaml::to_string(&manifest).unwrap());
     repo.commit("Move the backups");
 
-    let run = live.run("plan --stage cleanup --storage old --cluster us:shop/db");
+    let _stores = ["d22", "d22-2", "d22-3"].map(|name| add_complete_backup(&live, name));
+    let run = live.run("plan --stage cleanup --storage old --cluster us:shop/db --read-secrets");
     let delete = |name| format!("{DELETE} {name} -n shop --context us");
     let hint = format!("hint: {} && {}\n", delete("test"), delete("d20"));
     assert!(run.code == REFUSED && run.stderr.contains(&hint), "{run:?}");
-    let loss = "1 test backup of leeward (the data is deleted and cannot be restored)";
+    let loss = "1 test backup of leeward (the data is deleted and cannot be restored; \
+        restore points lost: 2026-11-21 03:07 UTC to 2026-11-22 03:07 UTC)";
     assert!(one_line(&run.stderr).contains(loss), "{run:?}");
 }
 

@@ -369,7 +369,11 @@ fn backup_settings(site: &str, server: &S3Server) -> Value {
         json!({"type": "s3", "s3": s3})
     };
     // The schedule must not fire during the test.
-    let schedule = json!({"name": "daily", "schedule": "0 3 29 2 *", "storageName": "minio-a"});
+    let mut schedule = json!({"name": "daily", "schedule": "0 3 29 2 *", "storageName": "minio-a"});
+    if site == "us" {
+        // Without binlogs, the backups of an outage stay until retention would have deleted them.
+        schedule["keep"] = 1.into();
+    }
 
     json!({
         "storages": {"minio-a": storage("full"), "minio-a-binlogs": storage("binlogs")},

@@ -110,11 +110,13 @@ impl PlainSite<'_> {
         list.unwrap()["items"].as_array().unwrap().clone()
     }
 
+    /// Creates a Backup of the schedule `daily`.
     pub(crate) fn create_backup(&self, name: &str) {
+        let labels = json!({"percona.com/backup-ancestor": "1a2b3-daily", "percona.com/backup-type": "cron"});
         let backup = json!({
             "apiVersion": "pxc.percona.com/v1",
             "kind": "PerconaXtraDBClusterBackup",
-            "metadata": {"name": name, "namespace": self.namespace},
+            "metadata": {"name": name, "namespace": self.namespace, "labels": labels},
             "spec": {"pxcCluster": CLUSTER, "storageName": "minio-a"},
         });
         self.kubernetes.apply(&backup.to_string()).unwrap();

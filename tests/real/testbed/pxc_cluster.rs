@@ -214,14 +214,14 @@ impl<'a> PxcCluster<'a> {
     }
 
     /// Uploads a binlog with the transactions `numbers`, such as `1-150`, to the storage that the
-    /// live cluster has as `storage_name`.
+    /// live cluster has as `storage_name`. It spans the life of the cluster.
     pub(crate) fn upload_binlog(&self, server: &S3Server, storage_name: &str, numbers: &str) {
         let cluster = self.wait_until_reconciled();
         let s3 = &cluster["spec"]["backup"]["storages"][storage_name]["s3"];
         let (bucket, folder) = s3["bucket"].as_str().unwrap().split_once('/').unwrap();
         let start = cluster["metadata"]["creationTimestamp"].as_str().unwrap();
 
-        let objects = stored_backup::binlog(folder, start, numbers);
+        let objects = stored_backup::binlog_until(folder, start, jiff::Timestamp::now(), numbers);
         server.put_all(bucket, &objects).unwrap();
     }
 

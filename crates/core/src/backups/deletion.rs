@@ -2,7 +2,6 @@
 //! leeward.
 
 use super::rclone::is_rclone_command;
-use crate::model::duration::format_time;
 use crate::model::name::parse_object_name;
 use crate::model::observed::BackupObject;
 use crate::suggestion::{Arguments, Hint, SuggestedCommand};
@@ -16,7 +15,7 @@ pub enum DeletionBlocker {
     OnlyBackups,
     /// A Backup is running or being deleted, and there is no other to delete.
     InProgress,
-    /// Volumes have backups, and no newer backup on S3 is known to be complete.
+    /// No newer backup is known to be complete in its bucket.
     #[doc(hidden)]
     NoCompleteBackup,
 }
@@ -29,7 +28,7 @@ impl DeletionBlocker {
             }
             Self::InProgress => "wait for the Backups that are running or being deleted",
             Self::NoCompleteBackup => {
-                "volumes stay until a check with `--read-secrets` finds a newer complete backup on S3"
+                "the Backups stay until a check with `--read-secrets` finds a newer complete backup on S3. If leeward cannot read that backup, test it with a restore before you delete them yourself"
             }
         }
     }
@@ -50,7 +49,7 @@ pub struct BackupDeletion {
     /// whose claim is gone can never be deleted (docs/operator.md 12.16).
     #[doc(hidden)]
     pub data_commands: Vec<SuggestedCommand>,
-    /// Describes each successful backup on a volume, oldest first.
+    /// Describes the times that no remaining backup restores, oldest first.
     #[doc(hidden)]
     pub lost_restore_points: Vec<String>,
 }
@@ -79,14 +78,15 @@ impl BackupDeletion {
             return format!("{subject} ({loss})");
         }
         let points = self.lost_restore_points.join(", ");
-        format!("{subject} ({loss}; restore points lost with the volumes: {points})")
+        format!("{subject} ({loss}; restore points lost: {points})")
     }
 }
 
 /// Returns the commands that delete the finished Backups on `storages`: first leeward's test
 /// backups, then the others.
 ///
-/// `backups` are all Backups of one cluster. `access_flags` select its API server.
+/// `backups` are all Backups of one cluster. `access_flags` select its API server. Only their
+/// status counts: the caller has to check that a newer backup is complete in its bucket.
 ///
 /// # Errors
 /// Never suggests deleting the newest successful backup of a cluster, or a Backup that is running.
@@ -161,16 +161,6 @@ fn build_deletion(backups: &[&BackupObject], access_flags: &Arguments) -> Option
     let lost_count = successful()
         .filter(|backup| backup.data_finalizer(None).is_some() || backup.is_on_volume())
         .count();
-    let mut lost_restore_points: Vec<String> = successful()
-        .filter(|backup| backup.is_on_volume())
-        .map(|backup| {
-            let time = backup
-                .completed_at
-                .map_or("the end".to_owned(), format_time);
-            format!("{time} of `{}`", backup.meta.name)
-        })
-        .collect();
-    lost_restore_points.sort();
 
     Some(BackupDeletion {
         is_of_test_backups: first.tested_change.is_some(),
@@ -179,7 +169,7 @@ fn build_deletion(backups: &[&BackupObject], access_flags: &Arguments) -> Option
         orphaned_count: successful().count() - lost_count,
         command,
         data_commands: Vec::new(),
-        lost_restore_points,
+        lost_restore_points: Vec::new(),
     })
 }
 

@@ -6,6 +6,7 @@
 mod data_deletion;
 mod deletion;
 mod rclone;
+mod restore_points;
 mod volume;
 
 use jiff::Timestamp;
@@ -16,7 +17,7 @@ use crate::model::cron::Cron;
 use crate::model::observed::{BackupObject, BackupState, ClusterState};
 use crate::model::version::{Quirk, Version, VersionRules};
 #[doc(hidden)]
-pub use data_deletion::DeletionRequest;
+pub use data_deletion::{DeletionDecision, DeletionRequest, KeptRestorePoints};
 pub use deletion::{BackupDeletion, DeletionBlocker, deletion_hint, plan_deletions};
 pub(crate) use rclone::{delete_binlogs_command, rclone_command};
 #[doc(hidden)]

@@ -3,9 +3,9 @@
 //! A backup from before the outage needs them if the original folder has a gap, as it does after
 //! the nodes have purged binlogs.
 
-use super::stage::cleanup::plan_deletions;
+use super::stage::cleanup::deletion_request;
 use super::{ClusterPlan, PlanSubject};
-use crate::backups::delete_binlogs_command;
+use crate::backups::{DeletionDecision, delete_binlogs_command};
 use crate::integrity::{CheckedBackup, Continuity};
 use crate::model::backup::Storage;
 use crate::model::cluster::Cluster;
@@ -51,13 +51,13 @@ impl ClusterPlan {
             .iter()
             .filter(|backup| storages.contains(&backup.storage))
             .count();
-        let deletes_all = plan_deletions(subject, backups, &storages).is_ok_and(|deletions| {
-            deletions
-                .iter()
-                .flat_map(|deletion| &deletion.names)
-                .count()
-                == held_count
-        });
+        let deletes_all = match deletion_request(subject, backups, &storages).decide() {
+            DeletionDecision::Delete(deletions) => {
+                let names = deletions.iter().flat_map(|deletion| &deletion.names);
+                names.count() == held_count
+            }
+            DeletionDecision::Keep(_) | DeletionDecision::Blocked(_) => false,
+        };
         if deletes_all && self.findings.iter().any(is_about_held_backups) {
             storages
         } else {
@@ -76,7 +76,8 @@ impl LeftoverBinlogs<'_> {
         let location = self.storage.binlog_location().unwrap_or_default();
         let reason = self
             .find_other_user(plan, &location)
-            .or_else(|| self.find_needing_backup());
+            .or_else(|| self.find_needing_backup())
+            .or_else(|| self.find_missing_replacement());
         if let Some(reason) = reason {
             let message = format!("keep the binlogs in `{location}`: {reason}");
             plan.findings
@@ -132,15 +133,22 @@ impl LeftoverBinlogs<'_> {
     }
 
     fn find_needing_backup(&self) -> Option<String> {
-        let mut undamaged = self
-            .backups
+        self.backups
             .iter()
             .filter(|backup| backup.restorability.damage().is_none())
-            .peekable();
-        if undamaged.peek().is_none() {
-            return Some("the cluster has no complete backup on S3".to_owned());
-        }
-        undamaged.find_map(|backup| self.explain_need(backup))
+            .find_map(|backup| self.explain_need(backup))
+    }
+
+    fn find_missing_replacement(&self) -> Option<String> {
+        let results = || self.backups.iter().map(|backup| &backup.restorability);
+        let last_event = results()
+            .flat_map(|result| &result.binlogs)
+            .filter(|check| check.storage == self.storage.name)
+            .filter_map(|check| check.continuity.replay()?.until)
+            .max();
+        let is_replaced =
+            results().any(|result| result.is_complete() && result.finished_at >= last_event);
+        (!is_replaced).then(|| "no complete backup on S3 is newer than they are".to_owned())
     }
 
     /// Returns `None` if the folder is known to take a backup no further than the one in use does.

@@ -91,6 +91,7 @@ pub struct PlanSubject {
     pub binlogs: BinlogEvidence,
     /// The backups whose objects were checked, newest first: the proof of stage `resume` or
     /// `failback`, or for stage `cleanup` the successful ones up to the first that is not defective.
+    /// A cleanup that waits for the deletion of successful Backups needs all of them, in any order.
     pub inspected_backups: Vec<CheckedBackup>,
     /// The storages that failed in other open incidents.
     pub failed_storages: Vec<PriorStorageFailure>,

@@ -136,7 +136,7 @@ pub(super) fn check_pruning_resumes(
         .collect();
 
     let message = format!(
-        "retention of `{}` counts the backups from before the incident again: each new one deletes the oldest",
+        "retention of `{}` resumes: each new backup deletes the oldest one. Whether the backups from before the incident still have their data was not checked",
         names.join("`, `")
     );
     (!names.is_empty()).then(|| Finding::warn(ids::RETENTION_CONTINUES, message))

@@ -148,7 +148,13 @@ impl StorageReader<'_> {
                 Some(checker.check(cluster?, backup))
             });
         } else if let Some(cluster) = cluster {
-            subject.inspected_backups = inspect_newest(subject, backups, &mut checker, cluster);
+            subject.binlogs.now = Some(self.now);
+            let scope = self.state.request.selection.scope;
+            subject.inspected_backups = if subject.awaits_deletion(scope) {
+                checker.check_all(cluster, backups)
+            } else {
+                inspect_newest(backups, &mut checker, cluster)
+            };
         }
     }
 
@@ -225,7 +231,6 @@ fn storages_after(stage: Stage, subject: &PlanSubject) -> Vec<&Storage> {
 
 /// Checks the successful Backups, newest first, until one is not known to be defective.
 fn inspect_newest(
-    subject: &PlanSubject,
     backups: &[BackupObject],
     checker: &mut BackupChecker,
     cluster: ClusterStorages<'_>,
@@ -240,13 +245,7 @@ fn inspect_newest(
 
     // Only a storage that nothing writes to can be removed. Its binlogs matter only while they are
     // ahead of those in use, and it may be on a server that no longer answers.
-    let spec = &subject.current.backup;
-    let unused: Vec<&str> = spec
-        .storages
-        .keys()
-        .map(String::as_str)
-        .filter(|name| !spec.uses(name))
-        .collect();
+    let unused = cluster.unused_storages();
 
     let mut inspected = Vec::new();
     for backup in successful.into_iter().rev() {

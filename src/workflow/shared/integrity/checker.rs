@@ -25,6 +25,14 @@ pub(crate) struct ClusterStorages<'a> {
     pub(crate) spec: &'a BackupSpec,
 }
 
+impl<'a> ClusterStorages<'a> {
+    /// Returns the names of the storages that nothing writes to.
+    pub(crate) fn unused_storages(self) -> Vec<&'a str> {
+        let names = self.spec.storages.keys().map(String::as_str);
+        names.filter(|name| !self.spec.uses(name)).collect()
+    }
+}
+
 /// Use one checker for each cluster. Its caches know Secrets and storages by name only, and
 /// another site can have the same names.
 pub(crate) struct BackupChecker {

@@ -1,4 +1,5 @@
-//! Checks as few of a cluster's Backups as it takes to know the best restore.
+//! Chooses which of a cluster's Backups to check: as few as it takes to know the best restore, or
+//! all of them before a deletion.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -8,6 +9,26 @@ use crate::integrity::{CheckedBackup, CheckedBackups};
 use crate::model::observed::{BackupObject, BackupState};
 
 impl BackupChecker {
+    /// Checks every successful Backup. One on an unused storage is also compared with the binlogs on
+    /// all unused storages.
+    pub(crate) fn check_all(
+        &mut self,
+        cluster: ClusterStorages<'_>,
+        backups: &[BackupObject],
+    ) -> Vec<CheckedBackup> {
+        let unused = cluster.unused_storages();
+        let check = |backup: &BackupObject| CheckedBackup {
+            name: backup.meta.name.clone(),
+            restorability: if cluster.spec.uses(&backup.storage) {
+                self.check(cluster, backup)
+            } else {
+                self.check_with_former_binlogs(cluster, backup, &unused)
+            },
+        };
+        let successful = backups.iter().filter(|backup| backup.is_restorable());
+        successful.map(check).collect()
+    }
+
     /// Checks the successful Backups on each server from the newest one backwards, until an older
     /// one cannot be better or two were unreadable. `backups` must belong to the cluster.
     ///

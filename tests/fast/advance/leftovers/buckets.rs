@@ -83,10 +83,11 @@ fn binlogs_stay_if_a_backup_or_another_cluster_may_need_them() {
         objects.retain(|key, _| !key.starts_with("eu/binlogs/"));
         objects.extend(binlog("eu/binlogs", NOW, "130-150"));
     });
-    for refusal in stored.cleanup_findings("backups-held") {
-        assert_mentions(&refusal["hint"], "kubectl delete ");
-        assert!(!refusal["hint"].to_string().contains("binlog"), "{refusal}");
-    }
+    let [eu, us] = stored.cleanup_findings("backups-held");
+    assert_mentions(&eu["fact"], "no other backup is known to restore");
+    assert_mentions(&eu["hint"], "leeward backups ");
+    assert_mentions(&us["hint"], "kubectl delete ");
+    assert!(!us["hint"].to_string().contains("binlog"), "{us}");
 
     stored.world.sites[1].delete_backup("running");
     assert!(stored.world.run_deletions(&report));

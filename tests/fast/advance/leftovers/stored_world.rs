@@ -13,7 +13,7 @@ use crate::support::http::Response;
 use crate::support::object_store::ObjectStore;
 use crate::support::repo::{NOW, TestRepo};
 use crate::support::s3::{FakeS3, reads_marker};
-use crate::support::stored_backup::{BackupFiles, Objects, binlog};
+use crate::support::stored_backup::{BackupFiles, Objects, binlog_until};
 use crate::support::two_sites::{CLUSTER, CONFIG, CONTEXTS, MANIFEST, SITES};
 
 const MAX_ROUNDS: usize = 20;
@@ -186,7 +186,7 @@ impl StoredWorld {
                 && self.find_error(site, &storage["s3"]).is_none()
                 && let Some((store, bucket, folder)) = self.find_folder(&storage["s3"])
             {
-                store.put(bucket, binlog(folder, NOW, "1-150"));
+                store.put(bucket, binlog_until(folder, NOW, now, "1-150"));
             }
         }
         self.world.pass_minutes(1);

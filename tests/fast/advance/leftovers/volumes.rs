@@ -14,6 +14,7 @@ fn each_volume_is_named_with_its_restore_and_its_deletion() {
     let report = stored.play_outage();
     let us = &report.clusters()[1];
     assert_mentions(&us["message"], "20.0 GiB in total");
+    assert_mentions(&us["message"], "Other backups restore the same times");
 
     let listing = stored.report(LIST_BACKUPS);
     let text = stored.world.follow(LIST_BACKUPS).success().stdout;
@@ -32,9 +33,7 @@ fn each_volume_is_named_with_its_restore_and_its_deletion() {
             json!({"pxcCluster": "db", "backupName": name})
         );
 
-        let time = backup["completed"].as_str().unwrap()[..16].replace('T', " ");
         assert_mentions(&us["message"], &format!("`xb-{name}` (10.0 GiB)"));
-        assert_mentions(&us["message"], &format!("{time} UTC of `{name}`"));
         let command = format!(
             "kubectl delete persistentvolumeclaims xb-{name} --ignore-not-found -n shop --context us"
         );
@@ -81,7 +80,7 @@ fn volumes_stay_without_a_newer_complete_backup() {
     person.commit("Forbid reading Secrets");
     stored.world.push();
     let [eu, _] = stored.cleanup_findings("backups-held");
-    assert_mentions(&eu["fact"], "volumes stay until");
+    assert_mentions(&eu["fact"], "the Backups stay until");
     let listing = stored.report(eu["hint"].as_str().unwrap());
     assert_mentions(&listing["deletions"][0]["data_commands"][0], "--context eu");
 }

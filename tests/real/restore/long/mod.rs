@@ -5,5 +5,6 @@ pub(crate) mod damage;
 pub(crate) mod expired_binlogs;
 pub(crate) mod planned_move;
 pub(crate) mod recoverers;
+pub(crate) mod restore_points;
 pub(crate) mod stale_cache;
 mod two_sites;

@@ -109,7 +109,9 @@ impl<'a> TwoSites<'a> {
             } else if clusters.iter().any(awaits_schedule) {
                 let name = format!("scheduled-{round}");
                 self.env.back_up(&name, "minio-a");
+                // `us` has no binlogs, so its backups of the outage stay until two newer ones exist.
                 self.us.create_backup(&name);
+                self.us.create_backup(&format!("{name}-2"));
             }
             self.run_second_operator();
         }

@@ -8,7 +8,8 @@ use std::collections::BTreeSet;
 
 use super::protect::new_incident;
 use crate::backups::{
-    BackupDeletion, BackupVolume, DeletionBlocker, DeletionRequest, deletion_hint, describe_volumes,
+    BackupDeletion, BackupVolume, DeletionBlocker, DeletionDecision, DeletionRequest,
+    deletion_hint, describe_volumes,
 };
 use crate::lifecycle::{CleanupFacts, IncidentState, StepBeforeCleanup, step_before_cleanup};
 use crate::model::backup::{BackupSpec, Storage};
@@ -33,7 +34,7 @@ pub(super) fn desired_state(
     }
 
     // Of the storages that backups moved away from, find those that nothing writes to.
-    let vacated = find_vacated_storages(request, subject)?;
+    let vacated = find_vacated_storages(request.scope, subject)?;
     let unused: Vec<String> = vacated
         .iter()
         .filter(|name| !current.uses(name))
@@ -47,12 +48,7 @@ pub(super) fn desired_state(
     };
     let removed: &[String] = if may_have_backups { &[] } else { &unused };
 
-    // After a failback, or without an incident, removing storages is all that this stage does.
-    let must_remove_all = subject
-        .incident_in_base
-        .as_ref()
-        .is_none_or(|merged| merged.stage == Stage::Failback);
-    if must_remove_all && removed.len() < unused.len() {
+    if must_remove_all(subject) && removed.len() < unused.len() {
         return Err(kept_storages_refusal(subject, &unused, &vacated));
     }
 
@@ -115,6 +111,25 @@ pub(super) fn desired_state(
         incident,
         changes,
     })
+}
+
+/// After a failback, or without an incident, removing storages is all that this stage does.
+fn must_remove_all(subject: &PlanSubject) -> bool {
+    let merged = subject.incident_in_base.as_ref();
+    merged.is_none_or(|merged| merged.stage == Stage::Failback)
+}
+
+impl PlanSubject {
+    /// Returns whether a cleanup is refused until successful Backups are deleted. Its
+    /// `inspected_backups` then have to be all successful Backups.
+    #[doc(hidden)]
+    pub fn awaits_deletion(&self, scope: StorageScope) -> bool {
+        let vacated = find_vacated_storages(scope, self).unwrap_or_default();
+        let backups = self.live_backups.as_deref().unwrap_or_default();
+        must_remove_all(self)
+            && vacated.iter().any(|name| !self.current.backup.uses(name))
+            && deletion_request(self, backups, &vacated).needs_checks()
+    }
 }
 
 /// Changes a cleanup plan so that it removes no storage. `current` is the backup spec with the
@@ -209,7 +224,7 @@ fn refuse_unfinished(merged: &Incident, subject: &PlanSubject) -> Result<(), Fin
 /// Returns the storages that backups moved away from: the original ones or, after a failback, those
 /// of the target. Without an incident, these are the storages that the user selected.
 fn find_vacated_storages(
-    request: &StageRequest,
+    scope: StorageScope,
     subject: &PlanSubject,
 ) -> Result<Vec<String>, Finding> {
     let current = &subject.current.backup;
@@ -228,7 +243,7 @@ fn find_vacated_storages(
                     && (incident.affected.storages.contains(name)
                         || incident.pitr.original_storage == *name)
             }),
-        None if request.scope == StorageScope::OnlyStorage => *name == subject.storage,
+        None if scope == StorageScope::OnlyStorage => *name == subject.storage,
         None => {
             let selected = current.storages.get(&subject.storage);
             selected
@@ -283,7 +298,7 @@ pub(in crate::plan) fn check(
 
     let mut findings = Vec::new();
     if !remaining.is_empty() {
-        let vacated = find_vacated_storages(request, subject).unwrap_or_default();
+        let vacated = find_vacated_storages(request.scope, subject).unwrap_or_default();
         findings.push(kept_storages_finding(subject, &remaining, &vacated));
     }
 
@@ -381,43 +396,73 @@ fn kept_storages_refusal(
         return refusal;
     };
 
-    let advice = match plan_deletions(subject, backups, vacated) {
-        Ok(deletions) => {
-            refusal.hint = deletion_hint(&deletions).or(refusal.hint);
-            let losses: Vec<String> = deletions.iter().map(BackupDeletion::description).collect();
-            let mut losses = losses.join(" and ");
-            if deletions.iter().any(BackupDeletion::needs_rclone) {
-                losses.push_str(". rclone needs the target's key in the `AWS_*` variables");
-            }
-
-            let is_in_bucket = |name: &String| !subject.current.backup.storages[name].is_volume();
-            if vacated.iter().any(is_in_bucket) {
-                format!(
-                    ". Copy those on S3 that you want to keep (`backups --copy-to`). Then, while the storage answers, delete {losses}"
-                )
-            } else {
-                format!(". Delete {losses}")
-            }
+    let check_backups = match &refusal.hint {
+        Some(Hint::Command(list_backups)) => {
+            Some(list_backups.clone().switch(Flag::READ_SECRETS).into())
         }
-        Err(blocker) => {
-            if blocker == DeletionBlocker::NoCompleteBackup
-                && let Some(Hint::Command(list_backups)) = refusal.hint
-            {
-                refusal.hint = Some(list_backups.switch(Flag::READ_SECRETS).into());
+        _ => None,
+    };
+    let request = deletion_request(subject, backups, vacated);
+    let advice = match request.decide() {
+        DeletionDecision::Delete(deletions) => {
+            refusal.hint = deletion_hint(&deletions).or(refusal.hint);
+            advise_deletion(&request, &deletions)
+        }
+        DeletionDecision::Keep(kept) => {
+            refusal.hint = check_backups;
+            if kept.until.is_some() {
+                refusal.id = ids::RESTORE_POINTS_KEPT;
             }
-            format!(": {}", blocker.description())
+            format!(": {kept}. To give that up, the command prints what you can copy and delete")
+        }
+        DeletionDecision::Blocked(blocker) => {
+            if blocker == DeletionBlocker::NoCompleteBackup {
+                refusal.hint = check_backups;
+            }
+            match request.describe_failed_check() {
+                Some(problem) => format!(": {}. {problem}", blocker.description()),
+                None => format!(": {}", blocker.description()),
+            }
         }
     };
     refusal.message.push_str(&advice);
     refusal
 }
 
-pub(in crate::plan) fn plan_deletions(
-    subject: &PlanSubject,
-    backups: &[BackupObject],
-    vacated: &[String],
-) -> Result<Vec<BackupDeletion>, DeletionBlocker> {
-    let request = DeletionRequest {
+/// Returns the sentences that follow the list of held storages.
+fn advise_deletion(request: &DeletionRequest, deletions: &[BackupDeletion]) -> String {
+    let losses: Vec<String> = deletions.iter().map(BackupDeletion::description).collect();
+    let mut losses = losses.join(" and ");
+    let loses_no_time = |deletion: &BackupDeletion| deletion.lost_restore_points.is_empty();
+    if request.needs_checks() && deletions.iter().all(loses_no_time) {
+        losses.push_str(". Other backups restore the same times");
+    }
+    if deletions.iter().any(BackupDeletion::needs_rclone) {
+        losses.push_str(". rclone needs the target's key in the `AWS_*` variables");
+    }
+
+    let is_in_bucket = |name: &String| !request.spec.storages[name].is_volume();
+    if request.storages.iter().any(is_in_bucket) {
+        format!(
+            ". Copy those on S3 that you want to keep (`backups --copy-to`). Then, while the storage answers, delete {losses}"
+        )
+    } else {
+        format!(". Delete {losses}")
+    }
+}
+
+pub(in crate::plan) fn deletion_request<'a>(
+    subject: &'a PlanSubject,
+    backups: &'a [BackupObject],
+    vacated: &'a [String],
+) -> DeletionRequest<'a> {
+    let newest_backup = || {
+        backups
+            .iter()
+            .filter_map(|backup| backup.meta.created_at)
+            .max()
+    };
+    DeletionRequest {
         backups,
         spec: &subject.current.backup,
         storages: vacated,
@@ -425,6 +470,10 @@ pub(in crate::plan) fn plan_deletions(
         // With an incident, only a failback leads here, and its overlay has added the storages.
         owns_folders: subject.incident_in_base.is_some(),
         access_flags: &subject.access_flags,
-    };
-    request.plan()
+        now: subject
+            .binlogs
+            .now
+            .or_else(newest_backup)
+            .unwrap_or_default(),
+    }
 }

@@ -6,6 +6,7 @@
 
 use super::cleanup::with_backup_counts;
 use super::fixture::PlanCase;
+use super::integrity::{complete, damaged};
 use crate::model::incident::{Action, Incident, Stage};
 use crate::plan::BackupProof;
 
@@ -209,11 +210,29 @@ fn cleanup_after_failback_waits_until_the_target_has_no_backups() {
     };
 
     let target_has_backups = clean_up(PlanCase::resume(), &[("minio-b", 2), ("minio-a", 1)]);
-    target_has_backups.assert_findings(
+    let target_has_backups = target_has_backups.with_subject(|subject| {
+        let newest = subject.live_backups.as_mut().unwrap().last_mut().unwrap();
+        newest.completed_at = "2026-11-23T03:00:00Z".parse().ok();
+    });
+    let unchecked = target_has_backups.findings("backups-held");
+    assert!(
+        unchecked.ends_with(" --storage minio-b --context prod --read-secrets"),
+        "the check comes first: {unchecked}"
+    );
+
+    let replaced = target_has_backups.with_subject(|subject| {
+        subject.inspected_backups = vec![
+            complete("minio-a-0", &[]),
+            damaged("minio-b-0"),
+            damaged("minio-b-1"),
+        ];
+    });
+    replaced.assert_findings(
         "backups-held",
         "refuse: 2 Backups still need the storages `minio-b`, `minio-b-binlogs`. Copy those on S3 that \
          you want to keep (`backups --copy-to`). Then, while the storage answers, delete 2 \
-         scheduled or on-demand backups (the data is deleted and cannot be restored)\n  \
+         scheduled or on-demand backups (the data is deleted and cannot be restored). Other \
+         backups restore the same times\n  \
          hint: kubectl delete perconaxtradbclusterbackups.pxc.percona.com minio-b-0 minio-b-1 \
          -n pxc-a --context prod --ignore-not-found",
     );
@@ -232,6 +251,33 @@ fn cleanup_after_failback_waits_until_the_target_has_no_backups() {
     // After a buffer, the second failback has to come first.
     let expected = "refuse: point-in-time recovery is still off: stage failback turns it on after a backup at home\n  hint: --stage failback";
     clean_up(PlanCase::buffer(), &[]).assert_findings("cleanup-early", expected);
+}
+
+#[test]
+fn cleanup_after_failback_waits_for_the_retention_of_restore_points() {
+    let case = failback(PlanCase::resume().patch_manifest(
+        "schedule: [{name: daily, schedule: 0 0 * * *, storageName: minio-a, keep: 3}]",
+    ))
+    .merged()
+    .with_request(|request| request.stage = Stage::Cleanup);
+    let case =
+        with_backup_counts(case, &[("minio-b", 1), ("minio-a", 1)]).with_subject(|subject| {
+            for (backup, day) in subject.live_backups.iter_mut().flatten().zip(22..) {
+                backup.schedule = Some("daily".to_owned());
+                backup.meta.created_at = format!("2026-11-{day}T00:00:00Z").parse().ok();
+            }
+            subject.inspected_backups = vec![complete("minio-a-0", &[])];
+        });
+
+    case.assert_findings(
+        "restore-points-kept",
+        "refuse: 1 Backup still needs the storages `minio-b`, `minio-b-binlogs`: no other backup is \
+         known to restore 2026-11-22 00:00 UTC, and your retention would keep that until \
+         2026-11-25 00:00 UTC. To give that up, the command prints what you can copy and delete\n  \
+         hint: leeward backups --cluster prod:pxc-a/cluster1 --storage minio-b --context prod \
+         --read-secrets",
+    );
+    assert!(case.plan().abandoned_storages(&case.subject).is_empty());
 }
 
 #[test]

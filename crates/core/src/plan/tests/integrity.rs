@@ -16,7 +16,7 @@ fn backup(name: &str, data: &Value, binlogs: &Value) -> CheckedBackup {
     }
 }
 
-fn damaged(name: &str) -> CheckedBackup {
+pub(super) fn damaged(name: &str) -> CheckedBackup {
     let damage = json!({"kind": "no-data", "count": 1, "example": "its folder is empty"});
     let data = json!({"state": "damaged", "damage": [damage]});
     backup(name, &data, &json!([]))
@@ -29,7 +29,7 @@ fn unchecked(name: &str) -> CheckedBackup {
 
 /// Returns a complete backup, with the state of the binlogs on each storage. The first storage is
 /// the one in use.
-fn complete(name: &str, binlogs: &[(&str, &str)]) -> CheckedBackup {
+pub(super) fn complete(name: &str, binlogs: &[(&str, &str)]) -> CheckedBackup {
     let data = json!({"state": "complete", "chunks": 9, "bytes": 99, "checksums_verified": 9, "deep": false});
     let gap = json!({"gtids": "u:7", "transactions": 1, "to": "2026-11-22T11:00:00Z"});
     let checks = binlogs.iter().enumerate().map(|(index, (storage, state))| {

@@ -223,8 +223,8 @@ fn warns_that_old_backups_are_pruned_again_after_failback() {
     };
     failback(PlanCase::failover()).assert_findings(
         "retention-continues",
-        "warn: retention of `daily` counts the backups from before the incident again: \
-         each new one deletes the oldest",
+        "warn: retention of `daily` resumes: each new backup deletes the oldest one. Whether the \
+         backups from before the incident still have their data was not checked",
     );
 
     failback(with_retention("keep: 0")).assert_findings("retention-continues", "");

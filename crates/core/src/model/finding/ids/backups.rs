@@ -52,7 +52,7 @@ findings! {
     BACKUPS_HELD = "backups-held" {
         meaning: "Backup objects still need an old storage, or its binlogs.",
         action: "[Copy or delete them](leaving-minio.md#delete-the-backups); a refusal prints the \
-            `kubectl delete` commands.",
+            `kubectl delete` commands, or [what has to come first](steps.md#data-on-the-target).",
     }
 
     BACKUPS_KEEP_SETTINGS = "backups-keep-settings" {
@@ -82,6 +82,13 @@ findings! {
         meaning: "leeward could not check that the backup that a stage relies on can be \
             restored, or that binlogs arrive.",
         action: "Add `--context NAME --read-secrets`, or `--credentials FILE`.",
+    }
+
+    #[doc(hidden)]
+    RESTORE_POINTS_KEPT = "restore-points-kept" {
+        meaning: "Only the Backups on an unused storage restore certain times, so the cleanup \
+            waits until your retention would have deleted them.",
+        action: "Wait, or [end it earlier](steps.md#data-on-the-target) with the printed command.",
     }
 
     RETENTION_CONTINUES = "retention-continues" {

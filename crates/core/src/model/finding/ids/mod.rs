@@ -7,9 +7,9 @@
 macro_rules! findings {
     (
         section $section:ident = $title:literal;
-        $($name:ident = $id:literal { meaning: $meaning:literal, action: $action:literal, })*
+        $($(#[$attribute:meta])* $name:ident = $id:literal { meaning: $meaning:literal, action: $action:literal, })*
     ) => {
-        $(pub const $name: &str = $id;)*
+        $($(#[$attribute])* pub const $name: &str = $id;)*
 
         pub(super) const $section: super::Section = super::Section {
             title: $title,
