@@ -65,9 +65,13 @@ impl<'a> RejectionReader<'a> {
             if open.incident.id == id
                 && open.incident.stage != stage
                 && repository.is_ancestor(&merge, &base.commit)?
-                && repository.is_changed_by(&merge, &open.incident_file)?
             {
-                return Ok(Some(to_rejection(id, pull)));
+                // The cluster's folder may have moved since.
+                for path in repository.paths_of(&base.commit, &open.incident_file)? {
+                    if repository.is_changed_by(&merge, &path)? {
+                        return Ok(Some(to_rejection(id, pull)));
+                    }
+                }
             }
         }
         Ok(None)

@@ -5,18 +5,19 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::RunLog;
 use super::declined::report_rejection;
-use super::holds::find_open_pull;
+use super::holds::{self, find_open_pull};
 use super::proposal_spec::ProposalSpec;
 use super::snapshot::Snapshot;
 use super::task::{Task, complete_hint, report_error, report_failure};
 use crate::advance::controller::{Rejection, Step, await_approval};
 use crate::advance::{Progress, Reason};
 use crate::model::cluster::Cluster;
-use crate::model::finding::{Finding, Level};
+use crate::model::finding::{Finding, Level, ids};
 use crate::model::incident::Stage;
-use crate::report::{AdvanceStep, ClusterReport, PullRequestStatus, StepKind};
+use crate::report::{AdvanceStep, ClusterReport, PlanReport, PullRequestStatus, StepKind};
 use crate::suggestion::SuggestedCommand;
 use crate::workflow::recovery::RecoveryOutcome;
+use crate::workflow::shared::new_plan::announce_new_plan;
 
 /// Takes the step of each task whose next stage is due, with one pull request for each incident and
 /// stage.
@@ -195,8 +196,30 @@ pub(super) fn report_refusal(findings: &[Finding], command: &SuggestedCommand) -
             .filter(|finding| finding.level == Level::Refuse)
     };
     let messages: Vec<&str> = refusals().map(|finding| finding.message.as_str()).collect();
-    Progress::new(Reason::Refused, messages.join("; "))
-        .hints(refusals().map(|finding| complete_hint(finding.hint.as_ref(), command)))
+    let hints = refusals().map(|finding| complete_hint(finding.hint.as_ref(), command));
+
+    // Only time has to pass, and the backups work meanwhile.
+    if !messages.is_empty() && refusals().all(|finding| finding.id == ids::RESTORE_POINTS_KEPT) {
+        return Progress::new(Reason::Backup, messages.join("; "))
+            .waiting_for("the end of the retention for the backups from the outage")
+            .hints(hints);
+    }
+    Progress::new(Reason::Refused, messages.join("; ")).hints(hints)
+}
+
+/// Asks for a new review if the proposal has added a commit to a pull request that was open already.
+fn announce_if_changed(snapshot: &Snapshot<'_>, report: &PlanReport, log: &mut RunLog) {
+    if let (Some(forge), Some(proposal)) = (&snapshot.forge, &report.proposal)
+        && let Some(pull) = &proposal.pull_request
+        && pull.operation != "created"
+        && proposal.outcome == "committed"
+        && let Some(commit) = snapshot.repository.commit_by_id(&proposal.commit)
+    {
+        let reason = "another storage has failed, or another cluster needs the change";
+        if let Err(error) = announce_new_plan(forge, pull.number, &commit, reason) {
+            holds::warn(&error, log);
+        }
+    }
 }
 
 pub(super) fn record_outcome(
@@ -244,6 +267,7 @@ pub(super) fn record_outcome(
         (None, _) => Some(format!("Would open a pull request: {title}")),
     };
 
+    announce_if_changed(snapshot, report, log);
     if message.is_some() {
         log.findings.extend(report.warnings_for_approver());
     }

@@ -169,13 +169,21 @@ impl<'a> Snapshot<'a> {
             forge: self.forge_kind,
             timeout: self.request.build.timeout,
         };
-        let review = IncidentReview::read(
+        let mut review = IncidentReview::read(
             self.workspace,
             &self.fetched,
             IncidentFilter::default(),
             &lookup,
             self.now,
         )?;
+        review.end_reverts(|id, revert| {
+            let backups = self
+                .observations
+                .get(id)
+                .map(|observation| &observation.backups);
+            let mut backups = backups.into_iter().flatten().flatten();
+            backups.any(|backup| revert.is_settled_by_backup(backup))
+        });
         let open_incidents = review.open_incidents(self.repository)?;
         let has_unreadable_roots = self.is_incomplete;
 

@@ -119,6 +119,39 @@ impl Site {
             .set_pod_log("db-pitr-1", "initializing collector\n");
     }
 
+    /// Puts `db` into state `error`, in which its test backups miss their deadline to start.
+    pub(crate) fn crash_collector(&self, url: &str, now: Timestamp) {
+        let mut pod = collector_pod(
+            "db-pitr-1",
+            5,
+            &json!({"waiting": {"reason": "CrashLoopBackOff"}}),
+        );
+        pod["metadata"]["namespace"] = "shop".into();
+        pod["metadata"]["labels"]["app.kubernetes.io/instance"] = "db".into();
+        self.api.put(pod);
+        let log = format!(
+            "{} ERROR: new collector: new storage manager: failed to check if bucket exists: Head \"{url}/pxc/\": dial tcp {}: connect: connection refused\n",
+            now.strftime("%Y/%m/%d %T"),
+            url.trim_start_matches("http://")
+        );
+        self.api.set_pod_log("db-pitr-1", &log);
+
+        let mut cluster = self.cluster();
+        cluster["status"]["state"] = "error".into();
+        self.api.put(cluster);
+        for mut backup in self.backups() {
+            if backup["metadata"]["creationTimestamp"].is_null() {
+                backup["metadata"]["creationTimestamp"] = now.to_string().into();
+            } else if backup["status"].is_null()
+                && backup["spec"]["startingDeadlineSeconds"].is_number()
+            {
+                backup["status"] =
+                    json!({"state": "Failed", "error": "starting deadline seconds exceeded"});
+            }
+            self.api.put(backup);
+        }
+    }
+
     /// Creates the Backup of each cluster's schedule, without running it.
     pub(crate) fn schedule_backup(&self, now: Timestamp) {
         for cluster in self.api.objects(CLUSTERS) {

@@ -239,6 +239,43 @@ impl World {
         self.pass_minutes(1);
     }
 
+    /// Like [`Self::run_backups`], but a collector whose storage is down crashes and blocks them.
+    pub(crate) fn run_pods(&mut self) {
+        let mut ready = Vec::new();
+        for site in &self.sites {
+            let spec = site.backup_spec();
+            let storage = &spec["storages"][spec["pitr"]["storageName"].as_str().unwrap()];
+            let is_down = |server: &&&Storage| {
+                storage["s3"]["endpointUrl"] == server.url()
+                    && server.is_down.load(Ordering::SeqCst)
+            };
+            match [&self.old, &self.new, &self.spare].iter().find(is_down) {
+                Some(server) if spec["pitr"]["enabled"] == true => {
+                    site.crash_collector(&server.url(), self.now)
+                }
+                _ => ready.push(site.name),
+            }
+        }
+        self.run_backups_of(&ready);
+    }
+
+    /// Returns the open pull requests for which every cluster that names them awaits approval.
+    pub(crate) fn list_requested_merges(&self, report: &Advance) -> Vec<StoredPull> {
+        let mut pulls = self.open_pulls();
+        pulls.retain(|pull| {
+            let clusters = report.clusters().iter();
+            let mut own = clusters
+                .filter(|cluster| cluster["pull_request"]["number"] == pull.number)
+                .peekable();
+            own.peek().is_some()
+                && own.all(|cluster| {
+                    let url = cluster["pull_request"]["url"].as_str().unwrap();
+                    cluster["waiting_for"] == format!("approval of {url}")
+                })
+        });
+        pulls
+    }
+
     /// Returns a command that runs leeward in a new clone, as a CI job does.
     pub(crate) fn command(&mut self, args: &[&str]) -> Command {
         self.clone_count += 1;

@@ -10,7 +10,7 @@ use crate::support::repo::{Run, files_below};
 const CHECKOUT: &str = env!("CARGO_MANIFEST_DIR");
 
 /// The groups for which `.ci/run` runs ignored tests.
-const IGNORED_TEST_GROUPS: [&str; 3] = ["ci", "variants", "versions"];
+const IGNORED_TEST_GROUPS: [&str; 4] = ["ci", "generated", "variants", "versions"];
 
 fn read(path: &str) -> String {
     std::fs::read_to_string(Path::new(CHECKOUT).join(path)).unwrap()

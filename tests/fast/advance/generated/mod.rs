@@ -44,8 +44,8 @@ enum Ending {
     Decision,
 }
 
-#[test_with::executable(kustomize || kubectl)]
 #[test]
+#[ignore = "group generated"]
 fn repeated_runs_end_the_incident_or_name_a_decision() {
     let number = |name| env_var(name).map(|value| value.to_str().unwrap().parse::<u64>().unwrap());
     let first = number("LEEWARD_LAWS_SEED").unwrap_or(0);

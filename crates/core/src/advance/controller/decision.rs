@@ -65,7 +65,14 @@ impl Step {
     }
 
     pub(super) fn opens_pull_request(&self) -> bool {
-        matches!(self, Self::Propose(_) | Self::OpenIncident(_))
+        match self {
+            Self::Propose(_) => true,
+            Self::OpenIncident(new) => !matches!(
+                new.plan,
+                IncidentPlan::Declined { .. } | IncidentPlan::Blocked(_)
+            ),
+            Self::Report(_) | Self::TestStage(_) | Self::Declined(..) => false,
+        }
     }
 }
 

@@ -3,8 +3,11 @@
 
 use std::collections::BTreeSet;
 
+use jiff::Timestamp;
+
+use super::facts::is_bucket_fault;
 use super::fleet::{KnownOutage, OutageEvidence, find_blamed_storage};
-use super::observed::needs_write_probe;
+use super::observed::{WRITE_FAULTS, needs_write_probe};
 use super::way_out::FailedStorage;
 use super::{Diagnosed, DiagnosisRef, IncidentPlan, Interrupt, NewIncident, Reconciler, Step};
 use crate::advance::refused_key::{KeyState, needs_collector_restart};
@@ -90,8 +93,10 @@ impl<'a> Reconciler<'a> {
         };
 
         // Without a good backup of its own, a cluster cannot tell an outage from a wrong address.
-        let is_unreachable = diagnosed.cause.remedy() == Remedy::Failover;
-        let in_outage = storage.filter(|_| is_certain || is_unreachable);
+        let is_unusable =
+            diagnosed.cause.remedy() == Remedy::Failover || is_bucket_fault(diagnosed.cause);
+        let in_outage =
+            storage.filter(|_| is_certain || (is_unusable && !diagnosed.is_refuted_by_probe));
         if !self.cluster.is_managed {
             let blamed = find_blamed_storage(self.cluster, diagnosed);
             let change = match (diagnosed.rescue(), blamed, in_outage) {
@@ -209,17 +214,27 @@ impl<'a> Reconciler<'a> {
     /// Returns `None` if the outage of another cluster does not affect `storage`.
     fn find_reach(&self, outage: &KnownOutage<'_>, storage: &Storage) -> Option<Reach> {
         let health = self.trusted_health(&storage.name);
-        let (started_at, is_confirmed_by_probe) = match outage.evidence {
-            OutageEvidence::Diagnosis(_, diagnosed) => {
-                (diagnosed.started_at, diagnosed.is_confirmed_by_probe)
-            }
-            OutageEvidence::Incident(incident) => (
-                incident.opened_at.parse().ok(),
-                health.fault().is_some_and(|cause| {
-                    cause != Cause::DnsFailure && cause.name() == incident.cause.name
-                }),
+        let (started_at, is_confirmed_by_probe, is_write_fault) = match outage.evidence {
+            OutageEvidence::Diagnosis(_, diagnosed) => (
+                diagnosed.started_at,
+                diagnosed.is_confirmed_by_probe,
+                WRITE_FAULTS.contains(&diagnosed.cause),
             ),
+            OutageEvidence::Incident(incident) => {
+                let diagnoses = self.cluster.facts.diagnoses.values().flatten();
+                let mut causes = diagnoses.map(|own| own.cause).chain(health.fault());
+                (
+                    incident.opened_at.parse().ok(),
+                    causes.any(|cause| {
+                        cause != Cause::DnsFailure && cause.name() == incident.cause.name
+                    }),
+                    needs_write_probe(incident),
+                )
+            }
         };
+        // A full storage passes a probe that only reads.
+        let may_fail = is_write_fault || !health.has_passed();
+
         let endpoint = storage.endpoint();
         let server = Outage {
             endpoint: &endpoint,
@@ -239,23 +254,17 @@ impl<'a> Reconciler<'a> {
         // A backup that has succeeded since shows that the server works for this cluster.
         let is_affected = match self.last_success_on(&endpoint) {
             Some(success) => started_at.is_some_and(|start| success <= start),
-            None => !health.has_passed(),
+            None => may_fail,
         };
         match (&outage.evidence, health) {
             _ if !is_affected => None,
             (OutageEvidence::Diagnosis(..), _) | (_, Health::Fails(_)) => Some(Reach::Certain),
-            // A full storage passes a probe that only reads.
-            (OutageEvidence::Incident(incident), _)
-                if needs_write_probe(incident) || !health.has_passed() =>
-            {
-                Some(Reach::Possible)
-            }
-            _ => None,
+            (OutageEvidence::Incident(_), _) => may_fail.then_some(Reach::Possible),
         }
     }
 
     /// Returns when the newest successful Backup on a server was created.
-    pub(super) fn last_success_on(&self, endpoint: &str) -> Option<jiff::Timestamp> {
+    pub(super) fn last_success_on(&self, endpoint: &str) -> Option<Timestamp> {
         let storages = self.cluster.declared.storages.values();
         let names: BTreeSet<&String> = storages
             .filter(|storage| storage.endpoint() == endpoint)

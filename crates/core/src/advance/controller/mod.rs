@@ -133,9 +133,9 @@ impl Reconciler<'_> {
         let drift = self.check_drift()?;
         let response = self.respond_to_failure(drift.is_some())?;
         match (response, drift) {
-            (None | Some(Step::Report(_)), Some(drift)) => Ok(Some(Step::Report(drift))),
             (Some(step), _) if step.opens_pull_request() => Ok(Some(step)),
-            (Some(step), _) => Ok(self.leave_buffer()?.or(Some(step))),
+            (_, Some(drift)) => Ok(Some(Step::Report(drift))),
+            (Some(step), None) => Ok(self.leave_buffer()?.or(Some(step))),
             (None, None) => match self.check_protection()? {
                 Some(progress) => Ok(Some(Step::Report(progress))),
                 None => self.leave_buffer(),

@@ -9,6 +9,8 @@ mod cluster;
 mod namespace_backups;
 mod workload;
 
+#[doc(hidden)]
+pub use backup::TestedChange;
 pub(crate) use backup::backup_job_name;
 pub use backup::{
     BackupObject, BackupState, CHANGE_LABEL, INCIDENT_LABEL, STORAGE_FAILED_ANNOTATION,

@@ -1,0 +1,17 @@
+//! A model of everything around the controller of `advance`: Git and a forge, Flux, the operator, three
+//! storage servers, a buffer, the clusters of two sites, and the people who merge.
+//!
+//! `observe` answers the requests of the real decision function from the model's state, and `act` applies
+//! its decisions. `rules` judges the results by what really exists, without leeward's code.
+
+mod act;
+mod cluster;
+mod deletion;
+mod events;
+mod observe;
+mod people;
+mod rules;
+mod world;
+
+pub(crate) use events::Event;
+pub(crate) use world::{Condition, Place, Setup, World};

@@ -1,0 +1,334 @@
+//! The state of the model, and the work of Flux and of the operator.
+
+use std::collections::BTreeMap;
+use std::sync::LazyLock;
+
+use jiff::{SignedDuration, Timestamp};
+use leeward_core::model::backup::BackupSpec;
+use leeward_core::model::config::Config;
+use leeward_core::model::incident::Stage;
+use leeward_core::model::observed::{BackupObject, BackupState};
+use serde_json::{Value, json};
+
+use super::cluster::{Cluster, Fate, Overlay, Settings};
+
+/// The time between two runs of `advance`.
+pub(crate) const INTERVAL: SignedDuration = SignedDuration::from_mins(30);
+/// The time between two scheduled backups.
+pub(crate) const PERIOD: SignedDuration = SignedDuration::from_hours(6);
+/// The number of backups that each schedule keeps.
+pub(crate) const RETENTION: usize = 2;
+/// The first run, five minutes after a scheduled backup.
+const START: &str = "2026-11-22T12:05:00Z";
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Place {
+    Old,
+    New,
+    Spare,
+    Buffer,
+}
+
+impl Place {
+    pub(crate) const SERVERS: [Self; 3] = [Self::Old, Self::New, Self::Spare];
+    pub(crate) const ALL: [Self; 4] = [Self::Old, Self::New, Self::Spare, Self::Buffer];
+
+    pub(crate) fn name(self) -> &'static str {
+        ["old", "new", "spare", "buffer"][self as usize]
+    }
+
+    pub(crate) fn binlog_name(self) -> String {
+        format!("{}-binlogs", self.name())
+    }
+
+    /// Accepts the name of a storage for backups or for binlogs.
+    pub(crate) fn from_name(name: &str) -> Self {
+        let mut places = Self::ALL.into_iter();
+        places.find(|place| name.starts_with(place.name())).unwrap()
+    }
+
+    pub(crate) fn endpoint(self) -> String {
+        match self {
+            Self::Buffer => "filesystem:buffer".to_owned(),
+            server => format!("{}.example:9000", server.name()),
+        }
+    }
+
+    fn storage(self, folder: &str) -> Value {
+        let url = format!("http://{}", self.endpoint());
+        match self {
+            Self::Buffer => json!({"type": "filesystem"}),
+            _ => {
+                json!({"type": "s3", "s3": {"endpointUrl": url, "bucket": format!("pxc/{folder}"), "credentialsSecret": "keys"}})
+            }
+        }
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Condition {
+    Up,
+    Down,
+    Full,
+    RefusesKey,
+}
+
+impl Condition {
+    pub(crate) fn is_readable(self) -> bool {
+        matches!(self, Self::Up | Self::Full)
+    }
+}
+
+/// What a team has configured. It does not change during a history.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Setup {
+    pub(crate) targets: &'static [Place],
+    pub(crate) has_pitr: bool,
+    pub(crate) reads_secrets: bool,
+    /// Whether only the pods can resolve the name of the original server.
+    pub(crate) is_original_hidden: bool,
+}
+
+impl Setup {
+    pub(crate) fn all() -> Vec<Self> {
+        let target_lists: [&[Place]; 3] = [
+            &[Place::New],
+            &[Place::New, Place::Spare, Place::Buffer],
+            &[Place::Buffer],
+        ];
+        let mut setups = Vec::new();
+        for targets in target_lists {
+            setups.extend((0..8).map(|bits| Self {
+                targets,
+                has_pitr: bits & 1 == 0,
+                reads_secrets: bits & 2 == 0,
+                is_original_hidden: bits & 4 != 0,
+            }));
+        }
+        setups
+    }
+
+    pub(crate) fn original_settings(self) -> Settings {
+        Settings {
+            backups: Place::Old,
+            binlogs: self.has_pitr.then_some(Place::Old),
+        }
+    }
+
+    fn to_config(self) -> Config {
+        let target = |place: &Place| match place {
+            Place::Buffer => json!({"type": "filesystem", "size": "10Gi"}),
+            server => json!({
+                "type": "s3",
+                "endpoint": format!("http://{}", server.endpoint()),
+                "bucket": "pxc",
+                "region": "us-east-1",
+                "credentialsSecret": "keys",
+            }),
+        };
+        let targets: BTreeMap<_, _> = self
+            .targets
+            .iter()
+            .map(|place| (place.name(), target(place)))
+            .collect();
+        let order: Vec<&str> = self.targets.iter().map(|place| place.name()).collect();
+        Config::parse(&json!({"version": 1, "targets": targets, "targetOrder": order}).to_string())
+            .unwrap()
+    }
+}
+
+impl Settings {
+    /// Every spec defines all storages, which changes no decision.
+    pub(crate) fn spec(self) -> &'static BackupSpec {
+        static SPECS: LazyLock<BTreeMap<Settings, BackupSpec>> = LazyLock::new(|| {
+            let mut specs = BTreeMap::new();
+            for backups in Place::ALL {
+                for binlogs in Place::SERVERS.map(Some).into_iter().chain([None]) {
+                    let settings = Settings { backups, binlogs };
+                    specs.insert(settings, settings.build_spec());
+                }
+            }
+            specs
+        });
+        &SPECS[&self]
+    }
+
+    fn build_spec(self) -> BackupSpec {
+        let mut storages = BTreeMap::new();
+        for place in Place::ALL {
+            storages.insert(place.name().to_owned(), place.storage("full"));
+        }
+        for place in Place::SERVERS {
+            storages.insert(place.binlog_name(), place.storage("binlogs"));
+        }
+
+        let spec = json!({
+            "storages": storages,
+            "pitr": {"enabled": self.binlogs.is_some(), "storageName": self.binlogs.map(Place::binlog_name)},
+            "schedule": [{
+                "name": self.schedule(),
+                "schedule": "0 */6 * * *",
+                "keep": RETENTION,
+                "storageName": self.backups.name(),
+            }],
+        });
+        BackupSpec::from_value(&spec).unwrap()
+    }
+
+    /// An incident renames the schedule, so that its retention spares the earlier backups.
+    pub(crate) fn schedule(self) -> String {
+        format!("to-{}", self.backups.name())
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum PullState {
+    Open,
+    Merged,
+    Closed(Timestamp),
+    Reverted(Timestamp),
+}
+
+pub(crate) struct Pull {
+    pub(crate) incident: String,
+    pub(crate) stage: Stage,
+    pub(crate) state: PullState,
+    /// The new overlay of each cluster, by its position. A cleanup removes that overlay instead.
+    pub(crate) changes: BTreeMap<usize, Overlay>,
+}
+
+pub(crate) struct World {
+    pub(crate) setup: Setup,
+    pub(crate) config: Config,
+    pub(crate) now: Timestamp,
+    pub(crate) conditions: [Condition; 4],
+    pub(crate) clusters: Vec<Cluster>,
+    /// A pull request's position is its number.
+    pub(crate) pulls: Vec<Pull>,
+    /// When a probe of each server has last found it down.
+    pub(crate) last_seen_down: [Option<Timestamp>; 4],
+    pub(crate) run_count: usize,
+    /// The events and results so far, for the message of a failed check.
+    pub(crate) log: Vec<String>,
+}
+
+impl World {
+    /// Starts with two clusters of the same name, which have just backed up.
+    pub(crate) fn new(setup: Setup) -> Self {
+        let start: Timestamp = START.parse().unwrap();
+        let created_at = start - INTERVAL * 6;
+        let new_cluster = |site| Cluster::new(site, "db", setup.original_settings(), created_at);
+        let mut world = Self {
+            setup,
+            config: setup.to_config(),
+            now: start - INTERVAL,
+            conditions: [Condition::Up; 4],
+            clusters: ["eu", "us"].map(new_cluster).into(),
+            pulls: Vec::new(),
+            last_seen_down: [None; 4],
+            run_count: 0,
+            log: vec![format!("{setup:?}")],
+        };
+        world.pass_time();
+        world
+    }
+
+    pub(crate) fn condition(&self, place: Place) -> Condition {
+        self.conditions[place as usize]
+    }
+
+    pub(crate) fn is_hidden(&self, place: Place) -> bool {
+        place == Place::Old && self.setup.is_original_hidden
+    }
+
+    /// Returns whether a schedule is due before the next run.
+    pub(crate) fn is_schedule_due(&self) -> bool {
+        let period = |time: Timestamp| time.as_second() / PERIOD.as_secs();
+        period(self.now) != period(self.now + INTERVAL)
+    }
+
+    /// Lets Flux and the operator work until the next run.
+    pub(crate) fn pass_time(&mut self) {
+        let is_due = self.is_schedule_due();
+        self.now += INTERVAL;
+        let time = self.now - SignedDuration::from_mins(5);
+
+        for cluster in &mut self.clusters {
+            let is_broken = |binlogs: Option<Place>| {
+                binlogs.is_some_and(|place| self.conditions[place as usize] != Condition::Up)
+            };
+            // The operator removes a failing collector, but does not update it.
+            let is_stuck = is_broken(cluster.live.binlogs) && cluster.git().binlogs.is_some();
+            if !cluster.is_suspended {
+                let collector = cluster
+                    .live
+                    .binlogs
+                    .filter(|_| is_stuck && cluster.is_in_error);
+                cluster.live = cluster.git();
+                cluster.live.binlogs = collector.or(cluster.live.binlogs);
+            }
+            let mut backups = cluster.backups.iter();
+            cluster.is_in_error = is_broken(cluster.live.binlogs)
+                && backups.any(|backup| backup.state == BackupState::Succeeded);
+
+            if is_due {
+                let (name, live) = (format!("cron-{}", time.as_second()), cluster.live);
+                let backup = cluster.create_backup(name, live.backups.name(), None, time);
+                backup.schedule = Some(live.schedule());
+                backup.meta.finalizers = vec!["percona.com/delete-backup".to_owned()];
+            }
+            if cluster.is_in_error {
+                // Only leeward's Backups have a deadline for their start.
+                for backup in &mut cluster.backups {
+                    if backup.tested_change.is_some() && !backup.state.is_finished() {
+                        backup.state = BackupState::Failed;
+                    }
+                }
+            } else {
+                run_backups(cluster, self.conditions, time);
+            }
+        }
+    }
+}
+
+fn run_backups(cluster: &mut Cluster, conditions: [Condition; 4], now: Timestamp) {
+    for backup in &mut cluster.backups {
+        if backup.state.is_finished() {
+            continue;
+        }
+        let place = Place::from_name(&backup.storage);
+        let name = backup.meta.name.clone();
+        let fate = match conditions[place as usize] {
+            Condition::Up => {
+                backup.state = BackupState::Succeeded;
+                backup.completed_at = Some(now);
+                Fate::Stored
+            }
+            fault => {
+                backup.state = BackupState::Failed;
+                Fate::Failed(fault)
+            }
+        };
+        backup.destination = match place {
+            Place::Buffer => format!("pvc/xb-{name}"),
+            _ => format!("s3://pxc/full/{name}-full"),
+        };
+        cluster.fates.insert(name, fate);
+    }
+
+    let schedule = Some(cluster.live.schedule());
+    let is_counted = |backup: &BackupObject| {
+        backup.schedule == schedule && backup.state == BackupState::Succeeded
+    };
+    let count = cluster
+        .backups
+        .iter()
+        .filter(|backup| is_counted(backup))
+        .count();
+    let mut surplus = count.saturating_sub(RETENTION);
+    cluster.backups.retain(|backup| {
+        let is_deleted = surplus > 0 && is_counted(backup);
+        surplus -= usize::from(is_deleted);
+        !is_deleted
+    });
+}
