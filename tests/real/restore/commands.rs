@@ -232,7 +232,8 @@ impl RestoreEnv<'_> {
         test_backup
     }
 
-    fn protect(&mut self, extra_args: &[&str]) -> String {
+    /// Merges stage `protect`, and returns the test backup on B.
+    pub(super) fn protect(&mut self, extra_args: &[&str]) -> String {
         let args = [&["--storage", "minio-a", "--to", "minio-b"], extra_args].concat();
         self.merge(self.incident.open_pull_request(&args));
         let (test_backup, _) = self.take_test_backup(&[]);

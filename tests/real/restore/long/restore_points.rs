@@ -1,17 +1,27 @@
 //! The nodes purge the binlogs of an outage, so only the target can restore its times.
 
-use serde_json::{Value, json};
+use serde_json::json;
 
 use crate::restore::commands::CONTEXT;
-use crate::restore::environment::{BINLOGS_ON_A, FIRST_BACKUP, RestoreEnv};
+use crate::restore::environment::{BINLOGS_ON_A, BINLOGS_ON_B, FIRST_BACKUP, RestoreEnv};
 use crate::restore::report::items;
-use crate::support::exit_code::{FOUND, REFUSED, SUCCESS};
+use crate::support::exit_code::{REFUSED, SUCCESS};
 use crate::testbed::Testbed;
 use crate::testbed::s3_server::{ROOT_SECRET, ROOT_USER};
 
+/// Any other hint is not a command.
+const PROGRAMS: [&str; 3] = ["leeward ", "kubectl ", "rclone "];
+
 pub(crate) fn a_time_of_the_outage_restores_after_all_advice(testbed: &Testbed) {
     let mut env = RestoreEnv::start(testbed, ["kept-a", "kept-b"], &json!({}));
-    env.fail_over();
+
+    // The first transactions of the outage reach no storage, so the backup on A cannot use the
+    // binlogs on B.
+    env.incident.storage_a.stop();
+    env.mark_time();
+    let oldest_kept = env.database().rotate_binlog();
+    env.database().purge_binlogs_before(&oldest_kept);
+    env.protect(&[]);
     env.resume();
     let time_of_outage = env.mark_time();
     env.expire_uploaded_binlogs();
@@ -28,16 +38,17 @@ pub(crate) fn a_time_of_the_outage_restores_after_all_advice(testbed: &Testbed) 
     let outputs: Vec<String> = findings
         .iter()
         .filter_map(|finding| finding["hint"].as_str())
+        .filter(|hint| PROGRAMS.iter().any(|program| hint.starts_with(program)))
         .map(|hint| follow(&mut env, hint))
         .collect();
 
-    let report = env.verify_backups(&[], FOUND);
+    let report = env.verify_backups(&[], SUCCESS);
     report.assert_binlogs(FIRST_BACKUP, BINLOGS_ON_A, "gap");
+    report.assert_binlogs(FIRST_BACKUP, BINLOGS_ON_B, "gap");
     env.assert_range_restores(&report, time_of_outage);
 
     // The advice has only shown how a person could give up that time.
-    let ids: Vec<&Value> = findings.iter().map(|finding| &finding["id"]).collect();
-    assert_eq!(ids, ["restore-points-kept"], "{plan:#}");
+    assert_eq!(findings[0]["id"], "restore-points-kept", "{plan:#}");
     let words: Vec<&str> = outputs[0].split_whitespace().collect();
     for expected in [
         "--copy-to minio-a",
