@@ -52,7 +52,7 @@ fn list_backup(request: &Request) -> Option<Response> {
         "</ListBucketResult>",
         &format!("{object}</ListBucketResult>"),
     );
-    let mut parameters = request.path.split(['?', '&']);
+    let mut parameters = request.query.split('&');
     parameters
         .any(|parameter| parameter.starts_with("prefix=") && parameter.ends_with("-full"))
         .then(|| Response::new(200, listing))

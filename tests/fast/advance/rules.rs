@@ -75,7 +75,6 @@ fn backups_return_at_once_if_the_only_target_dies() {
     let mut world = World::failed_over();
     world.new.set_down(true);
     world.old.set_down(false);
-    world.pass_minutes(30);
     world.run_pods();
 
     world.advance().assert_reasons(["approval"; 2]);

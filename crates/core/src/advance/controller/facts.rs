@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use jiff::Timestamp;
 
+use super::observed::WRITE_FAULTS;
 use super::{Interrupt, Reconciler};
 use crate::advance::refused_key::KeyState;
 use crate::advance::{Progress, Rescue, RescueEvidence};
@@ -173,7 +174,8 @@ impl Diagnosed {
             confidence: self.confidence,
             repair: self.repair.as_ref(),
             track_record: self.track_record,
-            has_good_backup: self.last_good_backup.is_some(),
+            // A server that is full has the right address, even if it has no backup of this cluster.
+            has_good_backup: self.last_good_backup.is_some() || WRITE_FAULTS.contains(&self.cause),
         };
 
         match evidence.decide() {

@@ -9,7 +9,9 @@ use super::facts::is_bucket_fault;
 use super::fleet::{KnownOutage, OutageEvidence, find_blamed_storage};
 use super::observed::{WRITE_FAULTS, needs_write_probe};
 use super::way_out::FailedStorage;
-use super::{Diagnosed, DiagnosisRef, IncidentPlan, Interrupt, NewIncident, Reconciler, Step};
+use super::{
+    Diagnosed, DiagnosisRef, IncidentPlan, Interrupt, NewIncident, OpenIncident, Reconciler, Step,
+};
 use crate::advance::refused_key::{KeyState, needs_collector_restart};
 use crate::advance::{
     AdvanceState, Outage, Progress, Reason, Rescue, has_failed_last_backup, has_symptoms,
@@ -220,7 +222,7 @@ impl<'a> Reconciler<'a> {
                 diagnosed.is_confirmed_by_probe,
                 WRITE_FAULTS.contains(&diagnosed.cause),
             ),
-            OutageEvidence::Incident(incident) => {
+            OutageEvidence::Incident(OpenIncident { incident, .. }) => {
                 let diagnoses = self.cluster.facts.diagnoses.values().flatten();
                 let mut causes = diagnoses.map(|own| own.cause).chain(health.fault());
                 (
@@ -334,10 +336,18 @@ impl<'a> Reconciler<'a> {
             return Ok(Some(step));
         }
 
-        // The fault may be over, which only a backup can show.
+        // The fault may be over, which only a backup can show. A test backup has no log if the fault kept
+        // it from starting.
         let is_over = diagnosed.is_refuted_by_probe
-            || (diagnosed.rescue() == Rescue::NotNeeded
-                && !matches!(symptom, Symptom::Silence(..)));
+            || match symptom {
+                Symptom::FailedTest(_) => {
+                    matches!(diagnosed.cause, Cause::Healthy | Cause::CannotTell)
+                }
+                Symptom::Failure | Symptom::SharedFault(_) => {
+                    diagnosed.rescue() == Rescue::NotNeeded
+                }
+                Symptom::Silence(..) => false,
+            };
         if is_over
             && !has_drift
             && let Some(storage) = self.find_storage_to_retry()

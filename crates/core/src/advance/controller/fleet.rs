@@ -10,9 +10,9 @@ use super::probe_backups::{can_take_backup, is_probe_backup};
 use super::{Diagnosed, DiagnosisRef, ObservedCluster, OpenIncident};
 use crate::advance::has_failed_last_backup;
 use crate::diagnose::{Cause, Confidence, Remedy};
-use crate::lifecycle::NextStep;
+use crate::lifecycle::{NextStep, Rollout};
 use crate::model::backup::Storage;
-use crate::model::incident::{Action, Incident, Stage};
+use crate::model::incident::{Action, Stage};
 use crate::model::observed::BackupObject;
 
 /// A storage server as the pods of one site reach it.
@@ -58,7 +58,7 @@ pub(super) struct KnownOutage<'a> {
 
 pub(super) enum OutageEvidence<'a> {
     Diagnosis(DiagnosisRef, &'a Diagnosed),
-    Incident(&'a Incident),
+    Incident(&'a OpenIncident),
 }
 
 pub(super) struct Fleet<'a> {
@@ -116,9 +116,10 @@ impl<'a> Fleet<'a> {
             .outages(endpoint)
             .iter()
             .filter_map(|outage| match outage.evidence {
-                OutageEvidence::Incident(incident) if incident.action == action => Some(incident),
+                OutageEvidence::Incident(open) if open.is_active() => Some(&open.incident),
                 _ => None,
             });
+        let incidents = incidents.filter(|incident| incident.action == action);
         let newest = incidents.max_by_key(|incident| &incident.opened_at)?;
         Some(&newest.destination.target)
     }
@@ -201,16 +202,19 @@ impl<'a> Fleet<'a> {
             *time = newest.max(*time);
         }
 
+        let awaits_return = |current: &OpenIncident| {
+            current.is_on_target()
+                && current.first_in_chain.id == incident.id
+                && current.step_after_backup() == NextStep::AwaitOriginalStorage
+        };
         let is_ready = cluster.live.is_some_and(|live| live.state.is_ready());
-        if is_ready
-            && open.is_on_target()
-            && open.step_after_backup() == NextStep::AwaitOriginalStorage
-        {
+        if is_ready && cluster.incidents.iter().any(awaits_return) {
             let server = Server::new(cluster, storage);
             self.return_testers.entry(server).or_insert(index);
         }
 
-        if open.is_active() && !incident.stage.has_reached(Stage::Failback) {
+        let is_in_effect = open.is_active() || open.rollout == Rollout::Superseded;
+        if is_in_effect && !incident.stage.has_reached(Stage::Failback) {
             let cause = Cause::ALL
                 .iter()
                 .find(|cause| cause.name() == incident.cause.name);
@@ -220,7 +224,7 @@ impl<'a> Fleet<'a> {
                 action: Action::Failover,
                 storage,
                 is_limited_to_bucket: cause.is_some_and(|cause| is_bucket_fault(*cause)),
-                evidence: OutageEvidence::Incident(incident),
+                evidence: OutageEvidence::Incident(open),
             });
         }
     }

@@ -7,6 +7,7 @@ use super::{
     Entry, Fact, Interrupt, NextStage, OpenIncident, Reconciler, Review, Step, Verification,
 };
 use crate::advance::{MergedStage, Progress, Reason, StageStep};
+use crate::diagnose::Remedy;
 use crate::lifecycle::{NextStep, Rollout};
 use crate::model::backup::Storage;
 use crate::model::incident::{Action, Incident, Stage};
@@ -244,14 +245,17 @@ impl<'a> Reconciler<'a> {
         self.incident_of(entry)?.pull_request().cloned()
     }
 
-    /// The failure that a merged change fixes is still visible while it is being applied.
+    /// The failure that a merged change fixes is still visible while it is being applied. A server that
+    /// has gone down since is another matter.
     pub(super) fn is_rolling_out(&self) -> bool {
-        let mut reasons = self
-            .decision
-            .entries
-            .iter()
-            .map(|entry| entry.step.reason());
-        reasons.any(|reason| reason == Some(Reason::Rollout))
+        let is_down = |storage: &Storage| {
+            let health = self.trusted_health(&storage.name);
+            matches!(health, Health::Fails(cause) if cause.remedy() == Remedy::Failover)
+                && self.live.spec.uses(&storage.name)
+        };
+        let mut entries = self.decision.entries.iter();
+        entries.any(|entry| entry.step.reason() == Some(Reason::Rollout))
+            && !self.cluster.used_storages().any(is_down)
     }
 
     /// Stops the steps that would use the storage which `rescue` leaves.

@@ -70,7 +70,6 @@ impl<'a> Reconciler<'a> {
                 return Ok(None);
             }
         }
-        self.decision.backup = None;
         Ok(Some(Step::OpenIncident(Box::new(incident))))
     }
 

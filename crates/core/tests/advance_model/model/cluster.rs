@@ -35,6 +35,7 @@ pub(crate) struct Overlay {
 pub(crate) enum Fate {
     Stored,
     Lost,
+    NeverStarted,
     /// Its log shows this fault.
     Failed(Condition),
 }

@@ -346,7 +346,7 @@ impl World {
             ));
         } else if cluster.is_in_error {
             checks.push(Check::passed(CheckName::Intended, ""));
-            checks.push(Check::failed(
+            checks.push(Check::waiting(
                 CheckName::Observed,
                 "the cluster is in state `error`",
             ));
@@ -400,6 +400,7 @@ impl World {
         {
             _ if collector == Some(place) => Some(self.condition(place).cause()),
             Some(Fate::Failed(fault)) => Some(fault.cause()),
+            Some(Fate::NeverStarted) => Some(Cause::CannotTell),
             _ => None,
         };
 

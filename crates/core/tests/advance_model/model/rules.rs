@@ -265,7 +265,19 @@ impl World {
                 other.has_left(Place::Old)
                     && (other.site == cluster.site || !self.is_hidden(Place::Old))
             });
+            // The test backups on a storage that leeward cannot judge have long pauses by then.
+            let tests = cluster
+                .backups_on(Place::Old)
+                .filter(|backup| backup.tested_change.is_some());
+            let is_return_unnoticed = self.is_hidden(Place::Old)
+                && tests.filter(|backup| !backup.is_restorable()).count() >= 3
+                && self
+                    .setup
+                    .targets
+                    .iter()
+                    .all(|place| self.condition(*place) != Condition::Up);
             let needs_decision = !has_working_storage
+                || is_return_unnoticed
                 || has_declined
                 || cluster.is_suspended
                 || condition == Condition::RefusesKey

@@ -282,6 +282,9 @@ impl World {
                 for backup in &mut cluster.backups {
                     if backup.tested_change.is_some() && !backup.state.is_finished() {
                         backup.state = BackupState::Failed;
+                        cluster
+                            .fates
+                            .insert(backup.meta.name.clone(), Fate::NeverStarted);
                     }
                 }
             } else {

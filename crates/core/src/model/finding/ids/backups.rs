@@ -30,8 +30,9 @@ findings! {
     }
 
     BACKUP_NOT_CHECKED = "backup-not-checked" {
-        meaning: "leeward assumes that the Backup you named succeeded on the new storage.",
-        action: "Add `--context` to check it.",
+        meaning: "leeward assumes that the Backup you named succeeded, or a failing collector has \
+            kept any backup from testing the original storage.",
+        action: "Add `--context` to check the Backup, or test the storage before the merge.",
     }
 
     BACKUP_RUNNING = "backup-running" {
@@ -80,7 +81,7 @@ findings! {
 
     INTEGRITY_NOT_CHECKED = "integrity-not-checked" {
         meaning: "leeward could not check that the backup that a stage relies on can be \
-            restored, or that binlogs arrive.",
+            restored. `advance` also names the parts of a cluster's protection that it could not check.",
         action: "Add `--context NAME --read-secrets`, or `--credentials FILE`.",
     }
 

@@ -19,7 +19,7 @@ findings! {
     }
 
     COMMENT_FAILED = "comment-failed" {
-        meaning: "`advance` could not post or delete a comment on a pull request.",
+        meaning: "`advance` could not post or delete a comment, or request a review.",
         action: "Let the token write comments; until then, tell the approver yourself.",
     }
 
@@ -71,8 +71,8 @@ findings! {
     }
 
     INCIDENT_STRANGE = "incident-strange" {
-        meaning: "An `incident.yaml` does not match its folder, so leeward ignores it. If the \
-            overlay was copied, two clusters write to the same folders.",
+        meaning: "An `incident.yaml` does not match its folder, or its cluster was renamed, so \
+            leeward ignores it. If the overlay was copied, two clusters write to the same folders.",
         action: "Delete the copy and its entry in the kustomization, or correct the file.",
     }
 
