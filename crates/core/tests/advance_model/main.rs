@@ -16,7 +16,7 @@ use proptest_state_machine::{ReferenceStateMachine, StateMachineTest};
 
 use model::{Condition, Event, Place, Setup, World};
 
-const DEFAULT_CASES: u32 = 150;
+const DEFAULT_CASES: u32 = 300;
 
 #[expect(clippy::disallowed_methods, reason = "the variables select the cases")]
 fn read_number<T: FromStr<Err: Debug>>(variable: &str) -> Option<T> {
@@ -38,10 +38,12 @@ impl ReferenceStateMachine for Histories {
 
     fn transitions(_: &Setup) -> BoxedStrategy<Event> {
         prop_oneof![
-            12 => Just(Event::Run),
+            14 => Just(Event::Run),
             2 => Just(Event::UnattendedRun),
             1 => Just(Event::Storage(Place::Old, Condition::Down)),
             1 => Just(Event::Storage(Place::Old, Condition::Up)),
+            1 => Just(Event::Storage(Place::New, Condition::Down)),
+            1 => Just(Event::Storage(Place::New, Condition::Up)),
             5 => prop::sample::select(Event::disturbances()),
         ]
         .boxed()

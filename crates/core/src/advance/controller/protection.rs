@@ -25,15 +25,20 @@ impl<'a> Reconciler<'a> {
 
     /// Reports a live cluster that sends backups or binlogs elsewhere than Git says.
     pub(super) fn check_drift(&self) -> Result<Option<Progress>, Interrupt> {
-        // `verify` compares the cluster with a merged stage.
-        let mut incidents = self.cluster.incidents.iter();
-        let has_stage = incidents.any(OpenIncident::is_merged);
-        let Some(intended) = self.live.intended.filter(|_| !has_stage) else {
+        let Some(intended) = self.live.intended else {
             return Ok(None);
         };
         let Some(difference) = describe_difference(self.live.spec, intended) else {
             return Ok(None);
         };
+
+        // `verify` has compared the cluster with a merged stage.
+        let main = &self.decision.entries[self.main_entry()];
+        if self.incident_of(main).is_some_and(OpenIncident::is_merged)
+            && let Step::Report(progress) = &main.step
+        {
+            return Ok(Some(progress.clone()));
+        }
 
         let declared = self.cluster.declared;
         let settled = self.settled_spec()?;
