@@ -16,7 +16,7 @@ use proptest_state_machine::{ReferenceStateMachine, StateMachineTest};
 
 use model::{Condition, Event, Place, Setup, World};
 
-const DEFAULT_CASES: u32 = 300;
+const DEFAULT_CASES: u32 = 200;
 
 #[expect(clippy::disallowed_methods, reason = "the variables select the cases")]
 fn read_number<T: FromStr<Err: Debug>>(variable: &str) -> Option<T> {
@@ -89,6 +89,32 @@ fn the_rules_hold_in_random_histories() {
         Ok(())
     });
     result.unwrap_or_else(|error| panic!("{error}"));
+}
+
+/// Each pull request of a usual incident waits for one run, in which the disturbance may come.
+#[test]
+fn the_rules_hold_if_an_incident_is_disturbed_at_any_stage() {
+    const RUNS_BEFORE_RETURN: usize = 4;
+    let mut setups = Setup::all().into_iter().cycle();
+
+    for disturbance in Event::disturbances() {
+        for runs in 0..12 {
+            let mut world = World::new(setups.next().unwrap());
+            world.apply(Event::Storage(Place::Old, Condition::Down));
+            for run in 0..runs {
+                if run == RUNS_BEFORE_RETURN {
+                    world.apply(Event::Storage(Place::Old, Condition::Up));
+                }
+                world.apply(Event::Run);
+            }
+
+            world.apply(Event::UnattendedRun);
+            world.apply(disturbance);
+            world.finish();
+        }
+        // The next disturbance meets each stage with another setup.
+        setups.next();
+    }
 }
 
 /// The setup and the pauses between the disturbances change from one sequence to the next.

@@ -225,11 +225,11 @@ impl<'a> Reconciler<'a> {
             OutageEvidence::Incident(OpenIncident { incident, .. }) => {
                 let diagnoses = self.cluster.facts.diagnoses.values().flatten();
                 let mut causes = diagnoses.map(|own| own.cause).chain(health.fault());
+                let has_same_fault = causes
+                    .any(|cause| cause != Cause::DnsFailure && cause.name() == incident.cause.name);
                 (
                     incident.opened_at.parse().ok(),
-                    causes.any(|cause| {
-                        cause != Cause::DnsFailure && cause.name() == incident.cause.name
-                    }),
+                    has_same_fault || health == Health::Fails(Cause::EndpointUnreachable),
                     needs_write_probe(incident),
                 )
             }

@@ -21,11 +21,7 @@ pub(crate) fn check_backup(
     backup: &BackupObject,
 ) -> Restorability {
     let place = Place::from_name(&backup.storage);
-    let is_readable = world.setup.reads_secrets
-        && place != Place::Buffer
-        && !world.is_hidden(place)
-        && world.condition(place).is_readable();
-    let data = if !is_readable {
+    let data = if !world.can_read(place) {
         json!({"state": "not-checked", "reason": "unreachable", "fact": "no response"})
     } else if cluster.is_stored(backup) {
         json!({"state": "complete", "chunks": 1, "bytes": 1, "checksums_verified": 1, "deep": false})

@@ -72,15 +72,12 @@ impl World {
         });
         let is_lost =
             newest.is_some_and(|backup| backup.is_restorable() && !cluster.is_stored(backup));
-        let can_read = self.setup.reads_secrets
-            && !self.is_hidden(place)
-            && self.condition(place).is_readable();
 
         if self.is_visibly_broken(place) {
             Some("its storage is broken")
         } else if has_failed || cluster.is_in_error {
             Some("its backups fail")
-        } else if is_lost && can_read {
+        } else if is_lost && self.can_read(place) {
             Some("its newest backup is gone")
         } else if cluster.live != cluster.git() {
             Some("it differs from Git")
@@ -196,14 +193,11 @@ impl World {
                 .filter(|backup| backup.meta.created_at > deleted.meta.created_at)
                 .collect();
             let has_replacement = newer.iter().any(|backup| {
-                cluster.is_stored(backup)
-                    && self
-                        .condition(Place::from_name(&backup.storage))
-                        .is_readable()
+                cluster.is_stored(backup) && self.can_read(Place::from_name(&backup.storage))
             });
             self.check(
                 has_replacement,
-                "harmful deletion: no newer backup can be read",
+                "harmful deletion: no newer backup was found",
             );
 
             let scheduled = cluster

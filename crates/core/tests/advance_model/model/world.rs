@@ -241,6 +241,14 @@ impl World {
         place == Place::Old && self.setup.is_original_hidden
     }
 
+    /// Returns whether leeward can look into the buckets of a server.
+    pub(crate) fn can_read(&self, place: Place) -> bool {
+        self.setup.reads_secrets
+            && place != Place::Buffer
+            && !self.is_hidden(place)
+            && self.condition(place).is_readable()
+    }
+
     /// Returns whether a schedule is due before the next run.
     pub(crate) fn is_schedule_due(&self) -> bool {
         let period = |time: Timestamp| time.as_second() / PERIOD.as_secs();
