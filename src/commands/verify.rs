@@ -23,7 +23,8 @@ use crate::suggestion::Subcommand::Verify;
 use crate::verify::Outcome;
 use crate::workflow::shared::comments::{PullSearch, ScopedReport};
 use crate::workflow::verify::{
-    BackupSelection, STEP_TIMEOUT, Verification, VerifyOutcome, VerifyRequest, verify_incident,
+    BackupSelection, BuildOverrides, PollOptions, STEP_TIMEOUT, Verification, VerifyOutcome,
+    VerifyRequest, verify_incident,
 };
 
 /// The names of the values that later steps of a pipeline can read.
@@ -96,22 +97,8 @@ fn to_request(args: &VerifyArgs) -> VerifyRequest {
         fetch: proposal.fetch,
         remote: args.comment.remote.clone(),
 
-        restrictor: proposal.load_restrictor.map(Into::into),
-        operator_version: live.operator_version.clone(),
-        access: live.api_server.to_kube_options(STEP_TIMEOUT),
-        secrets: match live.secrets {
-            VerifySecretsArg::None => None,
-            VerifySecretsArg::Metadata => Some(ReadDetail::MetadataOnly),
-            VerifySecretsArg::Values => Some(ReadDetail::Whole),
-        },
-        reconcile: wait.reconcile,
+        poll: to_poll_options(args),
         timeout: Duration::from_secs(wait.timeout),
-        backup: match &backup.backup {
-            Some(name) => BackupSelection::Named(name.clone()),
-            None if backup.test_backup => BackupSelection::Test,
-            None => BackupSelection::Existing,
-        },
-        storage: backup.storage.clone(),
         depth: if backup.deep {
             Depth::Deep
         } else {
@@ -124,6 +111,29 @@ fn to_request(args: &VerifyArgs) -> VerifyRequest {
         restore_file: backup.restore_manifest.clone(),
         access_flags: live.api_server.to_flags(),
         rerun_flags: rerun_flags(args),
+    }
+}
+
+fn to_poll_options(args: &VerifyArgs) -> PollOptions {
+    let VerifyArgs { live, backup, .. } = args;
+    PollOptions {
+        overrides: BuildOverrides {
+            restrictor: args.proposal.load_restrictor.map(Into::into),
+            operator_version: live.operator_version.clone(),
+        },
+        access: live.api_server.to_kube_options(STEP_TIMEOUT),
+        secrets: match live.secrets {
+            VerifySecretsArg::None => None,
+            VerifySecretsArg::Metadata => Some(ReadDetail::MetadataOnly),
+            VerifySecretsArg::Values => Some(ReadDetail::Whole),
+        },
+        reconcile: args.wait.reconcile,
+        backup: match &backup.backup {
+            Some(name) => BackupSelection::Named(name.clone()),
+            None if backup.test_backup => BackupSelection::Test,
+            None => BackupSelection::Existing,
+        },
+        storage: backup.storage.clone(),
     }
 }
 

@@ -2,7 +2,7 @@
 
 use anyhow::Context as _;
 
-use super::VerifyRequest;
+use super::BuildOverrides;
 use crate::builder::Builder;
 use crate::discovery::Root;
 use crate::failure::{Failure, refused};
@@ -21,12 +21,12 @@ use crate::verify::DesiredCluster;
 pub(super) fn build_desired_cluster(
     deployment: &Deployment,
     recorded: &IncidentCluster,
-    request: &VerifyRequest,
+    overrides: &BuildOverrides,
     builder: &Builder,
 ) -> anyhow::Result<DesiredCluster> {
     let config = deployment.config()?;
     let mut root = deployment.root_at(&RepoPath::parse(&recorded.root)?)?;
-    root.restrictor = request.restrictor.unwrap_or(root.restrictor);
+    root.restrictor = overrides.restrictor.unwrap_or(root.restrictor);
 
     let built = deployment.build_cluster_manifests(&root, builder)?;
     let objects = built.objects.iter().map(|built| built.object.clone());
@@ -47,7 +47,7 @@ pub(super) fn build_desired_cluster(
         refused(format!("the namespace of `{}` is not known", recorded.name)).hint(NAMESPACE_HINT)
     })?;
 
-    let operator_version = request
+    let operator_version = overrides
         .operator_version
         .as_deref()
         .map(Version::parse)

@@ -4,7 +4,7 @@
 
 use anyhow::Context as _;
 
-use super::VerifyRequest;
+use super::PollOptions;
 use super::desired::build_desired_cluster;
 use crate::fleet::Fleet;
 use crate::git::Base;
@@ -14,7 +14,7 @@ use crate::state::{Deployment, Workspace};
 use crate::verify::{self, Check, DesiredCluster, ExpectedChange, MergedState};
 
 pub(super) struct GitSnapshot<'a> {
-    pub(super) request: &'a VerifyRequest,
+    pub(super) options: &'a PollOptions,
     pub(super) workspace: &'a Workspace,
     pub(super) proposal: &'a Proposal,
     pub(super) desired: &'a DesiredCluster,
@@ -26,7 +26,7 @@ pub(super) struct GitSnapshot<'a> {
 
 impl GitSnapshot<'_> {
     pub(super) fn expected_change(&self) -> ExpectedChange<'_> {
-        let storages = match &self.request.storage {
+        let storages = match &self.options.storage {
             Some(requested) => std::slice::from_ref(requested),
             None => &self.proposal.target_storages,
         };
@@ -84,7 +84,7 @@ impl GitSnapshot<'_> {
         build_desired_cluster(
             &deployment,
             &self.proposal.incident().cluster,
-            self.request,
+            &self.options.overrides,
             &self.workspace.builder(),
         )
     }

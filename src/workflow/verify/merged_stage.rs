@@ -1,19 +1,23 @@
 //! Verifies the merged stage of known clusters once, without fetching or waiting.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::Timestamp;
 
-use super::{BackupSelection, VerifyRequest, report, run};
+use super::proposals::ProposalState;
+use super::verifier::Verifier;
+use super::wait::PollTimer;
+use super::{BackupSelection, BuildOverrides, PollOptions, report, stored_backup};
 use crate::errors::to_failure;
 use crate::failure::Failure;
-use crate::integrity::Depth;
 use crate::kubernetes::{KubeOptions, ReadDetail};
 use crate::model::incident::IncidentCluster;
 use crate::report::VerdictReport;
-use crate::state::incidents::{ClusterScope, ProposalQuery};
+use crate::state::incidents::{ClusterScope, ProposalQuery, Proposals};
 use crate::state::{RepositoryOptions, Workspace};
 use crate::suggestion::Arguments;
+use crate::workflow::shared::integrity::CheckOptions;
 
 pub(crate) struct MergedStageCheck<'a> {
     pub(crate) incident: &'a str,
@@ -34,50 +38,54 @@ impl MergedStageCheck<'_> {
         workspace: &Workspace,
         now: Timestamp,
     ) -> Vec<Result<VerdictReport, Failure>> {
-        let clusters = self.clusters;
-        let request = self.into_request();
-        let scope = ClusterScope::Exactly(clusters);
-        let finished = match run::run(workspace, &request, scope, now, |_| Ok(()), &|_| {}) {
-            Ok(finished) => finished,
-            Err(error) => return vec![Err(to_failure(&error)); clusters.len()],
-        };
-        finished
-            .clusters
-            .iter()
-            .map(|cluster| match &cluster.result {
-                Ok(polled) => Ok(report::cluster_report(&request, polled)),
-                Err(error) => Err(to_failure(error)),
-            })
-            .collect()
+        let count = self.clusters.len();
+        self.try_run(workspace, now)
+            .unwrap_or_else(|error| vec![Err(to_failure(&error)); count])
     }
 
-    fn into_request(self) -> VerifyRequest {
-        VerifyRequest {
-            proposal: ProposalQuery {
-                repository: self.repository.clone(),
-                incident: Some(self.incident.to_owned()),
-                stage: None,
-                cluster: None,
-                build_flags: Arguments::new(),
-            },
-            fetch: false,
-            remote: None,
-            restrictor: None,
-            operator_version: None,
-            access_flags: self.access.to_flags(),
+    fn try_run(
+        self,
+        workspace: &Workspace,
+        now: Timestamp,
+    ) -> anyhow::Result<Vec<Result<VerdictReport, Failure>>> {
+        let options = PollOptions {
+            overrides: BuildOverrides::default(),
             access: self.access.clone(),
             secrets: self.reads_secrets.then_some(ReadDetail::Whole),
             reconcile: false,
-            timeout: Duration::ZERO,
             backup: self.backup,
             storage: self.storage.map(str::to_owned),
-            depth: Depth::Quick,
-            on_download: |_, _, _| {},
-            credentials_file: None,
-            ca_file: None,
-            verdict_file: None,
-            restore_file: None,
-            rerun_flags: Arguments::new(),
-        }
+        };
+        let verifier = Verifier {
+            workspace,
+            options: &options,
+            keys: stored_backup::keys_from_secrets(&options).with_files(None, None)?,
+            check: CheckOptions::quick(now),
+            timer: PollTimer::start(now, Duration::ZERO),
+        };
+
+        let query = ProposalQuery {
+            repository: self.repository.clone(),
+            incident: Some(self.incident.to_owned()),
+            stage: None,
+            cluster: None,
+            build_flags: Arguments::new(),
+        };
+        let base = workspace.base()?;
+        let proposals = Proposals::find(base, &query, ClusterScope::Exactly(self.clusters))?;
+        let state = ProposalState::build(
+            base,
+            &workspace.builder(),
+            &options.overrides,
+            proposals,
+            None,
+        )?;
+
+        let results = verifier.poll_once(&Arc::new(state)).into_iter();
+        let reports = results.map(|result| match result {
+            Ok(polled) => Ok(report::cluster_report(&polled, &options, self.repository)),
+            Err(error) => Err(to_failure(&error)),
+        });
+        Ok(reports.collect())
     }
 }

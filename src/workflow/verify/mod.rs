@@ -5,6 +5,9 @@
 //! to the checks in `leeward_core::verify`. Polling ends when every verdict is final or the time is
 //! up.
 //!
+//! `verifier` polls without knowing the request. The command adds the selection, the fetches, the
+//! wait and the files (`run`, `site_watch`), and `advance` polls once (`merged_stage`).
+//!
 //! Nothing is written unless the request asks for it: a test Backup, an annotation that triggers a
 //! sync, output files.
 
@@ -16,6 +19,7 @@ mod git_snapshot;
 mod lock;
 mod merged_stage;
 mod operator;
+mod options;
 mod poll;
 mod proposals;
 mod reader;
@@ -24,8 +28,10 @@ mod request;
 mod restores;
 mod run;
 mod site;
+mod site_watch;
 mod stored_backup;
 mod summary;
+mod verifier;
 mod wait;
 
 use jiff::Timestamp;
@@ -34,13 +40,13 @@ use crate::failure::{Failure, refused};
 use crate::model::incident::IncidentCluster;
 use crate::report::{Report, VerdictListReport, VerdictReport, abbreviate_list};
 use crate::state::Workspace;
-use crate::state::incidents::ClusterScope;
 use crate::suggestion::{Flag, Hint};
 use crate::workflow::shared::output_files::{self, OutputKind};
 use run::FinishedRun;
 
 pub(crate) use merged_stage::MergedStageCheck;
-pub(crate) use request::{BackupSelection, VerifyRequest};
+pub(crate) use options::{BackupSelection, BuildOverrides, PollOptions};
+pub(crate) use request::VerifyRequest;
 pub(crate) use wait::STEP_TIMEOUT;
 
 pub(crate) struct VerifyOutcome<R = VerdictReport> {
@@ -68,7 +74,7 @@ pub(crate) fn verify_incident(
     on_progress: &dyn Fn(&str),
 ) -> anyhow::Result<Verification> {
     let check_selection = |clusters: &[IncidentCluster]| {
-        if request.backup.name().is_some() {
+        if request.poll.backup.name().is_some() {
             ensure_one_cluster(clusters, "`--backup` applies to only one")
         } else if request.restore_file.is_some() {
             ensure_one_cluster(clusters, "`--restore-manifest` applies to only one")
@@ -77,9 +83,7 @@ pub(crate) fn verify_incident(
         }
     };
 
-    let context = request.access.context.as_deref();
-    let scope = ClusterScope::Matching { context };
-    let run = run::run(workspace, request, scope, now, check_selection, on_progress)?;
+    let run = run::run(workspace, request, now, check_selection, on_progress)?;
     if run.clusters.len() == 1 {
         return Ok(Verification::OneCluster(Box::new(single_outcome(
             request, run,

@@ -15,7 +15,7 @@ use super::collector::{self, ObservedRun};
 use super::git_snapshot::GitSnapshot;
 use super::reader::PollReader;
 use super::stored_backup::StoredBackupCheck;
-use super::{BackupSelection, VerifyRequest, controller, lock, operator};
+use super::{BackupSelection, PollOptions, controller, lock, operator};
 use crate::integrity::Restorability;
 use crate::kubernetes::{KubeClient, WatchedObject};
 use crate::model::live::{ReadResult, RequestError};
@@ -69,7 +69,7 @@ pub(super) struct PollResult {
 }
 
 pub(super) struct Poll<'a> {
-    pub(super) request: &'a VerifyRequest,
+    pub(super) options: &'a PollOptions,
     pub(super) git: &'a GitSnapshot<'a>,
     /// The start of the whole run.
     pub(super) started_at: Timestamp,
@@ -105,7 +105,7 @@ impl Poll<'_> {
 
         let is_rolled_out = result.verdict.outcome() == Outcome::Passed;
         let has_requested_sync = !history.sync_notes.is_empty();
-        if self.request.reconcile && !is_rolled_out && !has_requested_sync {
+        if self.options.reconcile && !is_rolled_out && !has_requested_sync {
             history.sync_notes = controller::request_sync(&reader, desired, self.now);
         }
 
@@ -267,7 +267,7 @@ impl Poll<'_> {
         // The lock is read before the Backups, so that the list includes its holder.
         let backup_lock = lock::read_lock(reader, change.desired, live_cluster);
         let backup_objects = reader.list_custom_resources(BACKUP_KIND);
-        let secrets = operator::read_secrets(reader, &change, self.request.secrets);
+        let secrets = operator::read_secrets(reader, &change, self.options.secrets);
 
         let parsed_backups = backup_objects
             .as_ref()
@@ -280,7 +280,7 @@ impl Poll<'_> {
 
         let criteria = change.proof_criteria();
         let newest_proof = (criteria.proofs(backups.unwrap_or_default()))
-            .filter(|_| self.request.backup == BackupSelection::NewestProof)
+            .filter(|_| self.options.backup == BackupSelection::NewestProof)
             .max_by_key(|backup| backup.meta.created_at)
             .map(|backup| backup.meta.name.as_str());
         let tracker = backup_objects.as_deref().map(|objects| {
@@ -288,7 +288,7 @@ impl Poll<'_> {
                 &change,
                 live_cluster,
                 objects,
-                &self.request.backup,
+                &self.options.backup,
                 newest_proof.or(history.followed_backup.as_deref()),
             )
         });
@@ -347,7 +347,7 @@ impl Poll<'_> {
         history: &PollHistory,
         checker: &mut BackupChecker,
     ) -> FollowedBackup {
-        let creation = match self.request.backup {
+        let creation = match self.options.backup {
             BackupSelection::Named(_) | BackupSelection::NewestProof => return followed,
             BackupSelection::Test if !history.has_awaited_backup => BackupCreation::Allowed,
             BackupSelection::Test | BackupSelection::Existing => BackupCreation::NotAllowed,
@@ -384,7 +384,7 @@ impl Poll<'_> {
 
     fn stored_backup_check<'a>(&'a self, client: &'a KubeClient) -> StoredBackupCheck<'a> {
         StoredBackupCheck {
-            request: self.request,
+            options: self.options,
             git: self.git,
             client,
         }

@@ -6,8 +6,8 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use super::VerifyRequest;
 use super::desired::build_desired_cluster;
+use super::{BuildOverrides, VerifyRequest};
 use crate::builder::Builder;
 use crate::errors::to_failure;
 use crate::failure::Failure;
@@ -62,7 +62,6 @@ impl<'a> ProposalWatcher<'a> {
     pub(super) fn read(
         workspace: &'a Workspace,
         request: &'a VerifyRequest,
-        scope: ClusterScope<'_>,
         fetch_timeout: Duration,
         check_selection: impl FnOnce(&[IncidentCluster]) -> Result<(), Failure>,
     ) -> anyhow::Result<Self> {
@@ -74,7 +73,8 @@ impl<'a> ProposalWatcher<'a> {
         } else {
             Arc::clone(workspace.base()?)
         };
-        let proposals = Proposals::find(&base, &query, scope)?;
+        let context = request.poll.access.context.as_deref();
+        let proposals = Proposals::find(&base, &query, ClusterScope::Matching { context })?;
         let selected = proposals.selected.iter();
         let clusters: Vec<IncidentCluster> = selected.map(|(cluster, _)| cluster.clone()).collect();
         check_selection(&clusters)?;
@@ -82,7 +82,8 @@ impl<'a> ProposalWatcher<'a> {
         query.incident = Some(incident_id.clone());
 
         let builder = workspace.builder();
-        let state = ProposalState::build(&base, &builder, request, proposals, None)?;
+        let state =
+            ProposalState::build(&base, &builder, &request.poll.overrides, proposals, None)?;
         Ok(Self {
             request,
             query,
@@ -108,8 +109,9 @@ impl<'a> ProposalWatcher<'a> {
             let scope = ClusterScope::Exactly(&self.clusters);
             let base = current_base(self.workspace, &self.query)?;
             let proposals = Proposals::find(&base, &self.query, scope)?;
+            let overrides = &self.request.poll.overrides;
             let state =
-                ProposalState::build(&base, &self.builder, self.request, proposals, Some(seen))?;
+                ProposalState::build(&base, &self.builder, overrides, proposals, Some(seen))?;
             self.state = Arc::new(state);
         }
 
@@ -141,10 +143,10 @@ impl ProposalState {
     ///
     /// # Errors
     /// The error of a cluster fails the whole call only if no other cluster is selected.
-    fn build(
+    pub(super) fn build(
         deployment: &Arc<Deployment>,
         builder: &Builder,
-        request: &VerifyRequest,
+        overrides: &BuildOverrides,
         proposals: Proposals,
         previous: Option<&Self>,
     ) -> anyhow::Result<Self> {
@@ -168,7 +170,7 @@ impl ProposalState {
             None => recorded
                 .iter()
                 .map(|cluster| {
-                    build_desired_cluster(deployment, cluster, request, builder).map(Arc::new)
+                    build_desired_cluster(deployment, cluster, overrides, builder).map(Arc::new)
                 })
                 .collect(),
         };

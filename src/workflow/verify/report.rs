@@ -1,13 +1,14 @@
 //! Turns the last polls of a run into its report.
 
-use super::VerifyRequest;
 use super::run::{FinishedCluster, FinishedRun};
 use super::site::PolledCluster;
 use super::summary::summarize;
+use super::{PollOptions, VerifyRequest};
 use crate::errors::to_failure;
 use crate::report::{
     ClusterVerdict, VerdictListReport, VerdictReport, VerifiedCluster, suggest_after_verify,
 };
+use crate::state::RepositoryOptions;
 use crate::state::sites::access_for;
 use crate::suggestion::{Flag, Hint};
 use crate::verify::Outcome;
@@ -22,7 +23,7 @@ pub(super) fn single_report(
     VerdictReport {
         next,
         next_advice,
-        ..cluster_report(request, polled)
+        ..cluster_report(polled, &request.poll, &request.proposal.repository)
     }
 }
 
@@ -40,14 +41,18 @@ pub(super) fn list_report(
     let polled: Vec<&PolledCluster> = results.filter_map(Result::ok).collect();
     let summary = summarize(request, &run, &polled);
 
+    let (options, repository) = (&request.poll, &request.proposal.repository);
     let to_row = |FinishedCluster { recorded, result }: &FinishedCluster| match result {
-        Ok(polled) => {
-            ClusterVerdict::verified(polled.context.clone(), cluster_report(request, polled))
-        }
+        Ok(polled) => ClusterVerdict::verified(
+            polled.context.clone(),
+            cluster_report(polled, options, repository),
+        ),
         Err(error) => {
-            let access = access_for(run.git.fleet.config(), &recorded.id(), &request.access);
+            let access = access_for(run.git.fleet.config(), &recorded.id(), &options.access);
             let mut failure = to_failure(error);
-            failure.hint = failure.hint.and_then(|hint| adapt_hint(hint, request));
+            failure.hint = failure
+                .hint
+                .and_then(|hint| adapt_hint(hint, options, repository));
             ClusterVerdict::not_verified(recorded.to_selector(), access.context, failure)
         }
     };
@@ -59,7 +64,11 @@ pub(super) fn list_report(
 }
 
 /// Returns the report of one cluster, without a next command.
-pub(super) fn cluster_report(request: &VerifyRequest, polled: &PolledCluster) -> VerdictReport {
+pub(super) fn cluster_report(
+    polled: &PolledCluster,
+    options: &PollOptions,
+    repository: &RepositoryOptions,
+) -> VerdictReport {
     let PolledCluster { git, result, .. } = polled;
     let (proposal, desired) = (&git.proposal, &git.desired);
     let incident = proposal.incident();
@@ -90,7 +99,10 @@ pub(super) fn cluster_report(request: &VerifyRequest, polled: &PolledCluster) ->
 
     let mut report = without_checks.with_checks(&result.verdict);
     for check in &mut report.checks {
-        let hint = check.hint.take().and_then(|hint| adapt_hint(hint, request));
+        let hint = check
+            .hint
+            .take()
+            .and_then(|hint| adapt_hint(hint, options, repository));
         check.hint = hint.map(|hint| hint.on_site(&polled.access_flags));
     }
 
@@ -98,17 +110,17 @@ pub(super) fn cluster_report(request: &VerifyRequest, polled: &PolledCluster) ->
 }
 
 /// Adapts the hint of a check to this run. Returns `None` if it would not help.
-fn adapt_hint(hint: Hint, request: &VerifyRequest) -> Option<Hint> {
+fn adapt_hint(hint: Hint, options: &PollOptions, repository: &RepositoryOptions) -> Option<Hint> {
     if let Hint::Flags(flags) = &hint {
         // In `verify`, `--timeout` limits the whole wait, so it does not help with one slow
         // request.
-        if flags.has_flag(Flag::TIMEOUT) || (flags.has_flag(Flag::RECONCILE) && request.reconcile) {
+        if flags.has_flag(Flag::TIMEOUT) || (flags.has_flag(Flag::RECONCILE) && options.reconcile) {
             return None;
         }
-        if flags.has_flag(Flag::TEST_BACKUP) && request.backup.name().is_some() {
+        if flags.has_flag(Flag::TEST_BACKUP) && options.backup.name().is_some() {
             return Some("leave out --backup".into());
         }
     }
 
-    Some(request.proposal.repository.apply_to_hint(hint))
+    Some(repository.apply_to_hint(hint))
 }

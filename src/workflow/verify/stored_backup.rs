@@ -3,7 +3,7 @@
 
 use jiff::Timestamp;
 
-use super::VerifyRequest;
+use super::PollOptions;
 use super::git_snapshot::GitSnapshot;
 use super::poll::PollResult;
 use crate::integrity::Restorability;
@@ -13,13 +13,10 @@ use crate::suggestion::{Flag, Hint};
 use crate::verify::{self, Check, CheckName};
 use crate::workflow::shared::integrity::{BackupChecker, ClusterStorages, StorageKeys};
 
-/// Reads the files with keys and CAs that the user named.
-pub(super) fn load_keys(request: &VerifyRequest) -> anyhow::Result<StorageKeys> {
-    let reads_secrets = request.secrets == Some(ReadDetail::Whole);
-    StorageKeys::from_secrets(reads_secrets, Hint::flag(Flag::SECRETS, "values")).with_files(
-        request.credentials_file.as_deref(),
-        request.ca_file.as_deref(),
-    )
+/// Returns the keys that a poll may take from the Secrets of a cluster.
+pub(super) fn keys_from_secrets(options: &PollOptions) -> StorageKeys {
+    let reads_secrets = options.secrets == Some(ReadDetail::Whole);
+    StorageKeys::from_secrets(reads_secrets, Hint::flag(Flag::SECRETS, "values"))
 }
 
 /// Assigns the keys from the file or the environment to the storages that are being verified.
@@ -31,7 +28,7 @@ pub(super) fn keys_for_change(keys: &StorageKeys, git: &GitSnapshot<'_>) -> Stor
 }
 
 pub(super) struct StoredBackupCheck<'a> {
-    pub(super) request: &'a VerifyRequest,
+    pub(super) options: &'a PollOptions,
     pub(super) git: &'a GitSnapshot<'a>,
     pub(super) client: &'a KubeClient,
 }
@@ -86,7 +83,7 @@ impl StoredBackupCheck<'_> {
 
         // Before a failback, no binlogs go to the original storage, so only the data is checked.
         let original_storages = &self.git.proposal.original_storages;
-        let is_on_original = (self.request.storage.as_ref())
+        let is_on_original = (self.options.storage.as_ref())
             .is_some_and(|storage| original_storages.contains_key(storage));
         if is_on_original {
             checker.check_data(cluster, backup)

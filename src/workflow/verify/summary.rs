@@ -17,7 +17,7 @@ pub(super) fn summarize<'a>(
     polled: &[&'a PolledCluster],
 ) -> VerifyRun<'a> {
     let query = &request.proposal;
-    let storage = request.storage.as_deref();
+    let storage = request.poll.storage.as_deref();
     let results = polled.iter().map(|polled| cluster_result(polled, storage));
 
     VerifyRun {
@@ -25,7 +25,8 @@ pub(super) fn summarize<'a>(
             build: query.build_flags.clone(),
             access: request.access_flags.clone(),
             verify_flags: request.rerun_flags.clone(),
-            propose_flags: Flag::OPERATOR_VERSION.with_each(&request.operator_version),
+            propose_flags: Flag::OPERATOR_VERSION
+                .with_each(&request.poll.overrides.operator_version),
             opens_pull_request: run.is_on_forge || request.rerun_flags.has_flag(Flag::FORGE),
             forge: request.rerun_flags.clone().only(&[Flag::FORGE]),
             ..query.repository.invocation(FlagOrder::Standard)
@@ -33,14 +34,14 @@ pub(super) fn summarize<'a>(
         incident: &run.incident_id,
         stage: query.stage,
         cluster: query.cluster.as_deref(),
-        backup: match &request.backup {
+        backup: match &request.poll.backup {
             BackupSelection::Existing | BackupSelection::NewestProof => BackupChoice::Existing,
             BackupSelection::Test => BackupChoice::Test,
             BackupSelection::Named(name) => BackupChoice::Named(name),
         },
         storage,
         keys: Keys {
-            reads_secrets: request.secrets == Some(ReadDetail::Whole),
+            reads_secrets: request.poll.secrets == Some(ReadDetail::Whole),
             credentials: request.credentials_file.as_deref(),
             ca_file: request.ca_file.as_deref(),
         },
