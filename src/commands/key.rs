@@ -12,7 +12,9 @@ use crate::git::Signing;
 use crate::model::target::DEFAULT_REGION;
 use crate::state::{BuildOptions, RepositoryOptions, Workspace};
 use crate::suggestion::{Flag, Hint, Subcommand, placeholder};
-use crate::workflow::keys::{self, KeyAction, KeyOutcome, KeyRequest, KeyStorage, RotationOptions};
+use crate::workflow::keys::{
+    self, KeyAction, KeyOutcome, KeyRequest, KeySettings, KeyStorage, RotationOptions,
+};
 
 /// The exit code if the storage denied a request with the key.
 const KEY_DOES_NOT_WORK: u8 = 1;
@@ -20,7 +22,7 @@ const KEY_DOES_NOT_WORK: u8 = 1;
 pub(super) fn run(args: &KeyArgs, format: Format, now: Timestamp) -> anyhow::Result<CommandOutput> {
     check_key_file(args)?;
     let request = to_request(args);
-    let workspace = Workspace::new(&request.repository, BuildOptions::default());
+    let workspace = Workspace::new(&request.settings.repository, BuildOptions::default());
 
     // `--revoke` and `--read-secrets` must not rely on the current kubeconfig context.
     require_configured_context(args.flag_without_context.as_deref(), &workspace)?;
@@ -83,10 +85,21 @@ fn to_request(args: &KeyArgs) -> KeyRequest {
     }
 
     KeyRequest {
-        action: if args.revoke {
-            KeyAction::Revoke
-        } else {
-            KeyAction::Provide
+        settings: KeySettings {
+            action: if args.revoke {
+                KeyAction::Revoke
+            } else {
+                KeyAction::Provide
+            },
+            is_unattended: false,
+            timeout: Duration::from_secs(args.timeout),
+            contexts: args.context.clone(),
+            kubeconfig: args.kubeconfig.clone(),
+            reads_current_keys: args.read_secrets,
+            repository: RepositoryOptions {
+                path: args.repo.clone(),
+                base: args.base.clone(),
+            },
         },
         storage: select_storage(args),
         clusters: args.cluster.clone(),
@@ -104,14 +117,6 @@ fn to_request(args: &KeyArgs) -> KeyRequest {
         lifetime_days: args.expires,
         endpoint: args.endpoint.clone(),
         ca_file: args.ca_file.clone(),
-        timeout: Duration::from_secs(args.timeout),
-        contexts: args.context.clone(),
-        kubeconfig: args.kubeconfig.clone(),
-        reads_current_keys: args.read_secrets,
-        repository: RepositoryOptions {
-            path: args.repo.clone(),
-            base: args.base.clone(),
-        },
         provide_flags,
         propose_flags,
     }

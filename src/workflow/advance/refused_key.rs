@@ -1,7 +1,5 @@
 //! Replaces a refused key as `leeward key --pr` does.
 
-use std::path::PathBuf;
-
 use super::RunLog;
 use super::declined::report_rejection;
 use super::incident_ids::IncidentIds;
@@ -21,9 +19,9 @@ use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::incident::Stage;
 use crate::model::live::ReadResult;
 use crate::model::object::ObjectId;
-use crate::suggestion::{Arguments, Flag, Subcommand};
+use crate::suggestion::{Flag, Subcommand};
 use crate::workflow::keys::{
-    self, KeyAction, KeyRequest, KeyStorage, RecentChange, RotationOptions,
+    KeyAction, KeyReplacement, KeySettings, RecentChange, RotationOptions,
 };
 
 impl Group<'_> {
@@ -103,8 +101,8 @@ impl Group<'_> {
 
         let needs_id = !self.incident.earlier_ids.is_empty();
         let id = needs_id.then(|| ids.reserve(&self.incident)).transpose()?;
-        let request = self.to_key_request(id, &users);
-        let outcome = keys::run(snapshot.workspace, &request, snapshot.now)?;
+        let replacement = self.to_key_replacement(id, &users);
+        let outcome = replacement.run(snapshot.workspace, snapshot.now)?;
         let Some(rotation) = &outcome.rotation else {
             let message = [vec![outcome.report.describe_verdict()], outcome.notes]
                 .concat()
@@ -214,16 +212,13 @@ impl Group<'_> {
         })
     }
 
-    fn to_key_request(&self, incident: Option<String>, users: &[ClusterId]) -> KeyRequest {
+    fn to_key_replacement(&self, incident: Option<String>, users: &[ClusterId]) -> KeyReplacement {
         let snapshot = self.snapshot;
         let request = snapshot.request;
-        KeyRequest {
-            action: KeyAction::Provide,
-            storage: KeyStorage::Existing(Some(self.incident.storage.clone())),
+        KeyReplacement {
+            storage: self.incident.storage.clone(),
             clusters: users.iter().map(ClusterId::to_string).collect(),
-            key_file: PathBuf::new(),
-            admin_key_file: None,
-            rotation: Some(RotationOptions {
+            rotation: RotationOptions {
                 remote: request.remote.clone(),
                 forge: snapshot.forge_kind,
                 reviewers: request.reviewers.clone(),
@@ -231,17 +226,16 @@ impl Group<'_> {
                 build: request.build,
                 incident,
                 diagnosis: self.diagnosis.cloned(),
-            }),
-            lifetime_days: None,
-            endpoint: None,
-            ca_file: None,
-            timeout: request.build.timeout,
-            contexts: Vec::from_iter(request.access.context.clone()),
-            kubeconfig: request.access.kubeconfig.clone(),
-            reads_current_keys: true,
-            repository: request.repository.clone(),
-            provide_flags: Arguments::new(),
-            propose_flags: Arguments::new(),
+            },
+            settings: KeySettings {
+                action: KeyAction::Provide,
+                is_unattended: true,
+                timeout: request.build.timeout,
+                contexts: Vec::from_iter(request.access.context.clone()),
+                kubeconfig: request.access.kubeconfig.clone(),
+                reads_current_keys: true,
+                repository: request.repository.clone(),
+            },
         }
     }
 }

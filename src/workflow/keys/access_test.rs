@@ -206,7 +206,7 @@ impl KeyContext<'_> {
             let is_needed = match self.folder_contents(&test.folder) {
                 FolderContents::HasObjects => true,
                 FolderContents::Empty => false,
-                FolderContents::Unknown => self.request.action == KeyAction::Revoke,
+                FolderContents::Unknown => self.settings.action == KeyAction::Revoke,
             };
             if !is_needed {
                 warnings.push(format!(
@@ -225,7 +225,7 @@ impl KeyContext<'_> {
         let Some(admin) = self.admin_keys.as_ref() else {
             return FolderContents::Unknown;
         };
-        let listing = Bucket::open(&folder.location, admin, self.request.timeout, self.now)
+        let listing = Bucket::open(&folder.location, admin, self.settings.timeout, self.now)
             .and_then(|bucket| bucket.has_objects(&format!("{}/", folder.location.prefix)));
         if let Ok(has_objects) = listing {
             return if has_objects {
@@ -253,7 +253,7 @@ impl KeyContext<'_> {
             &list_locations(&folders),
             keys,
             &format!("leeward-probe-{random:016x}"),
-            self.request.timeout,
+            self.settings.timeout,
             self.now,
         )?;
 

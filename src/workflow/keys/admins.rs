@@ -3,7 +3,8 @@
 //! An unattended run takes the server's address from Git. So it uses only credentials that name
 //! their server, and no commit can direct them to another one.
 
-use super::KeyRequest;
+use std::path::Path;
+
 use super::scope::KeyScope;
 use crate::failure::{Failure, refused};
 use crate::files;
@@ -13,38 +14,39 @@ use crate::s3::{S3Credentials, TlsTrust};
 /// Holds `SCHEME://USER:PASSWORD@HOST[:PORT]` for each server, separated by whitespace.
 const VARIABLE: &str = "LEEWARD_MINIO_ADMINS";
 
-/// # Errors
-/// Refuses an unattended run that has no credentials for the server, or cannot authenticate it.
-pub(super) fn find(
-    request: &KeyRequest,
-    scope: &KeyScope,
-) -> anyhow::Result<Option<S3Credentials>> {
-    if let Some(file) = &request.admin_key_file {
+/// Returns the credentials from `file`, or else from the environment.
+pub(super) fn find(file: Option<&Path>, scope: &KeyScope) -> anyhow::Result<Option<S3Credentials>> {
+    if let Some(file) = file {
         return files::read_keys(file).map(Some);
     }
+    let listed = find_in_environment(&scope.server().endpoint)?;
+    Ok(listed.or_else(files::minio_root_keys_from_environment))
+}
 
+/// Returns the credentials for an unattended run.
+///
+/// # Errors
+/// Refuses a server that has no credentials, or cannot be authenticated.
+pub(super) fn find_listed(scope: &KeyScope) -> Result<S3Credentials, Failure> {
+    let server = scope.server();
+    let url = server.endpoint.url();
+    let listed = find_in_environment(&server.endpoint)?
+        .ok_or_else(|| refused(format!("`{VARIABLE}` has no entry for `{url}`")))?;
+    if server.uses_tls() && server.trust == TlsTrust::Any {
+        return Err(refused(format!(
+            "with `verifyTLS: false`, any server could answer for `{url}`"
+        )));
+    }
+    Ok(listed)
+}
+
+fn find_in_environment(server: &Endpoint) -> Result<Option<S3Credentials>, Failure> {
     #[expect(
         clippy::disallowed_methods,
         reason = "credentials have no flag, which would show them"
     )]
     let list = std::env::var_os(VARIABLE).unwrap_or_default();
-    let server = scope.server();
-    let listed = find_in_list(&list.to_string_lossy(), &server.endpoint)?;
-    if !request.is_unattended() {
-        return Ok(listed.or_else(files::minio_root_keys_from_environment));
-    }
-
-    let url = server.endpoint.url();
-    if listed.is_none() {
-        return Err(refused(format!("`{VARIABLE}` has no entry for `{url}`")).into());
-    }
-    if server.uses_tls() && server.trust == TlsTrust::Any {
-        return Err(refused(format!(
-            "with `verifyTLS: false`, any server could answer for `{url}`"
-        ))
-        .into());
-    }
-    Ok(listed)
+    find_in_list(&list.to_string_lossy(), server)
 }
 
 /// Returns the credentials whose scheme, host and port are those of `server`.

@@ -14,12 +14,11 @@ impl KeyContext<'_> {
     ) -> anyhow::Result<Vec<Delivery>> {
         // The commands run in the top folder of the repository.
         let key_file = self
-            .request
             .key_file
-            .canonicalize()
-            .unwrap_or_else(|_| self.request.key_file.clone());
+            .map(|file| file.canonicalize().unwrap_or_else(|_| file.to_owned()))
+            .unwrap_or_default();
         let kubeconfig = self
-            .request
+            .settings
             .kubeconfig
             .as_ref()
             .map(std::path::absolute)
@@ -39,7 +38,7 @@ impl KeyContext<'_> {
             paths: &git.paths,
             found_in: found.collect(),
             mismatched: &self.live.mismatched,
-            contexts: &self.request.contexts,
+            contexts: &self.settings.contexts,
             kubeconfig: kubeconfig.as_deref(),
             key_file: &key_file.to_string_lossy(),
             has_token,

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use super::KeyRequest;
+use super::KeySettings;
 use super::scope::KeyScope;
 use super::users::KeyUsers;
 use crate::failure::{Failure, refused};
@@ -53,19 +53,19 @@ pub(super) struct DeployedClusters {
 }
 
 impl DeployedClusters {
-    /// Reads the clusters in scope, from the contexts of the request or of `leeward.yaml`.
+    /// Reads the clusters in scope, from the contexts of `settings` or of `leeward.yaml`.
     ///
     /// # Errors
     /// Fails if Secrets are requested and an API server does not answer.
     pub(super) fn read(
         sites: &Sites,
-        request: &KeyRequest,
+        settings: &KeySettings,
         git: &KeyUsers,
         scope: &KeyScope,
     ) -> anyhow::Result<Self> {
         let mut reader = ClusterReader {
             sites,
-            request,
+            settings,
             git,
             endpoint: &scope.endpoint,
             clients: BTreeMap::new(),
@@ -84,7 +84,7 @@ impl DeployedClusters {
                 .collect();
             match reader.read_cluster(&cluster.id, &rotated_secrets) {
                 Ok(()) => {}
-                Err(error) if request.reads_secrets() => {
+                Err(error) if settings.reads_secrets() => {
                     return Err(error.context(format!(
                         "failed to find out which key `{}` uses",
                         cluster.id
@@ -109,7 +109,7 @@ impl DeployedClusters {
 
 struct ClusterReader<'a> {
     sites: &'a Sites,
-    request: &'a KeyRequest,
+    settings: &'a KeySettings,
     git: &'a KeyUsers<'a>,
     /// The host and port of the S3 server that the key is for.
     endpoint: &'a str,
@@ -199,7 +199,7 @@ impl ClusterReader<'_> {
             deployments.append(&mut unidentified);
         }
 
-        if self.request.reads_secrets() {
+        if self.settings.reads_secrets() {
             deployments
                 .iter_mut()
                 .for_each(DeployedCluster::read_secrets);
@@ -234,20 +234,20 @@ impl ClusterReader<'_> {
     /// Returns the API servers that may run a cluster. The current context counts only with
     /// `--kubeconfig`, or if `advance` has found the cluster there.
     fn candidate_servers(&self, id: &ClusterId) -> Vec<KubeOptions> {
-        let contexts = if self.request.contexts.is_empty() {
+        let contexts = if self.settings.contexts.is_empty() {
             vec![None]
         } else {
-            self.request.contexts.iter().map(Some).collect()
+            self.settings.contexts.iter().map(Some).collect()
         };
 
         let mut servers: Vec<KubeOptions> = Vec::new();
         for context in contexts {
-            let flags = KubeOptions::new(context, self.request.kubeconfig.as_ref(), DEADLINE);
+            let flags = KubeOptions::new(context, self.settings.kubeconfig.as_ref(), DEADLINE);
             let server = access_for(self.git.fleet.config(), id, &flags);
             let is_listed = servers
                 .iter()
                 .any(|listed| listed.context == server.context);
-            if (server.is_explicit() || self.request.is_unattended()) && !is_listed {
+            if (server.is_explicit() || self.settings.is_unattended) && !is_listed {
                 servers.push(server);
             }
         }

@@ -7,7 +7,8 @@
 //! With `--pr`, the first run also encrypts the Secrets and opens a pull request (`rotation`).
 //!
 //! The key file connects the two runs: it holds the new key and names the old ones. Without a file,
-//! the Secrets hold the key and the storage names the old ones (`without_file`).
+//! the Secrets hold the key and the storage names the old ones (`without_file`). `advance` enters
+//! there, through [`KeyReplacement`].
 
 mod access_test;
 mod admins;
@@ -20,6 +21,7 @@ mod live;
 mod old_key_checks;
 mod other_clusters;
 mod provide;
+mod replacement;
 mod report;
 mod request;
 mod revoke;
@@ -27,26 +29,33 @@ mod rotation;
 mod scope;
 mod secrets;
 mod selection;
+mod settings;
 mod users;
 mod warnings;
 mod without_file;
 
+use std::path::Path;
+
 use jiff::Timestamp;
+use jiff::civil::Date;
 
 use crate::failure::{Failure, external, refused};
 use crate::model::live::{ErrorReason, RequestError};
 use crate::report::KeyReport;
 use crate::s3::{MinioAdmin, S3Credentials};
 use crate::state::Workspace;
-use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
+use crate::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
 use crate::workflow::recovery::RecoveryOutcome;
 use extra_folders::ExtraFolders;
 use live::DeployedClusters;
 use rotation::Rotation;
 use scope::KeyScope;
 use secrets::OldKeys;
+use users::KeyUsers;
 
-pub(crate) use request::{KeyAction, KeyRequest, KeyStorage, RotationOptions};
+pub(crate) use replacement::KeyReplacement;
+pub(crate) use request::{KeyRequest, KeyStorage};
+pub(crate) use settings::{KeyAction, KeySettings, RotationOptions};
 pub(crate) use without_file::RecentChange;
 
 pub(crate) struct KeyOutcome {
@@ -57,15 +66,17 @@ pub(crate) struct KeyOutcome {
     pub(crate) rotation: Option<RecoveryOutcome>,
 }
 
-/// The request, and everything that both actions read before they contact the storage.
+/// The settings, and everything that both actions read before they contact the storage.
 struct KeyContext<'a> {
-    request: &'a KeyRequest,
+    settings: &'a KeySettings,
+    /// The file that holds the new key, or receives it.
+    key_file: Option<&'a Path>,
     /// The clusters that get the key, and the S3 folders of their storages.
     scope: &'a KeyScope,
     live: DeployedClusters,
     /// The S3 folders of earlier Backups and of copies, which the key needs too.
     extra_folders: ExtraFolders,
-    /// Empty unless the request asks for the current keys.
+    /// Empty unless the settings ask for the current keys.
     current_keys: OldKeys,
     admin_keys: Option<S3Credentials>,
     now: Timestamp,
@@ -79,31 +90,16 @@ pub(crate) fn run(
     let fetched = rotation::fetch_base(workspace, request)?;
     let workspace = fetched.as_ref().unwrap_or(workspace);
     let (scope, git) = selection::resolve_scope(workspace, request)?;
-    let admin_keys = admins::find(request, &scope)?;
+    let admin_keys = admins::find(request.admin_key_file.as_deref(), &scope)?;
     let mut new_key = key_file::read(&request.key_file)?;
 
-    let live = match &git {
-        Some(git) => DeployedClusters::read(workspace.sites(), request, git, &scope)?,
-        None => DeployedClusters::default(),
-    };
-    let current_keys = if request.reads_current_keys {
-        OldKeys::collect(&live)
-    } else {
-        OldKeys::default()
-    };
+    let mut context = KeyContext::read(workspace, &request.settings, &scope, git.as_ref(), now)?;
+    context.key_file = request.has_key_file().then_some(&request.key_file);
+    context.admin_keys = admin_keys;
 
-    let mut context = KeyContext {
-        request,
-        scope: &scope,
-        live,
-        extra_folders: ExtraFolders::default(),
-        current_keys,
-        admin_keys,
-        now,
-    };
-
+    let action = request.settings.action;
     let mut old_keys = key_file::recorded_old_keys(&request.key_file);
-    if request.action == KeyAction::Revoke && !request.has_key_file() {
+    if action == KeyAction::Revoke && !request.has_key_file() {
         let key = context.find_key_in_use()?;
         old_keys = context.find_replaced_keys(&key)?;
         new_key = Some(key);
@@ -117,27 +113,68 @@ pub(crate) fn run(
         context.extra_folders = ExtraFolders::find(git, &scope, &context.live, &access_keys);
     }
 
-    match (request.action, request.rotation.as_ref().zip(git.as_ref())) {
-        (KeyAction::Provide, Some((options, git))) => Rotation {
-            context: &context,
-            workspace,
-            git,
-            options,
+    match (action, request.rotation.as_ref().zip(git.as_ref())) {
+        (KeyAction::Provide, Some((options, git))) => {
+            let rotation = Rotation {
+                context: &context,
+                workspace,
+                git,
+                options,
+            };
+            if request.has_key_file() {
+                rotation.run_with_file(request, new_key)
+            } else {
+                rotation.run_without_file()
+            }
         }
-        .run(new_key),
         (KeyAction::Provide, None) => {
-            let (_, outcome) = context.provide_key(new_key, git.as_ref())?;
+            let (_, outcome) = context.provide_key(request, new_key, git.as_ref())?;
             Ok(outcome)
         }
         (KeyAction::Revoke, _) => Ok(KeyOutcome {
-            report: context.revoke(new_key, old_keys, git.as_ref())?,
+            report: context.revoke(request, new_key, old_keys, git.as_ref())?,
             notes: Vec::new(),
             rotation: None,
         }),
     }
 }
 
-impl KeyContext<'_> {
+impl<'a> KeyContext<'a> {
+    /// Reads the live clusters in `scope`. The caller adds the key file, the admin's keys and the
+    /// extra folders.
+    fn read(
+        workspace: &Workspace,
+        settings: &'a KeySettings,
+        scope: &'a KeyScope,
+        git: Option<&KeyUsers>,
+        now: Timestamp,
+    ) -> anyhow::Result<Self> {
+        let live = match git {
+            Some(git) => DeployedClusters::read(workspace.sites(), settings, git, scope)?,
+            None => DeployedClusters::default(),
+        };
+        let current_keys = if settings.reads_current_keys {
+            OldKeys::collect(&live)
+        } else {
+            OldKeys::default()
+        };
+
+        Ok(Self {
+            settings,
+            key_file: None,
+            scope,
+            live,
+            extra_folders: ExtraFolders::default(),
+            current_keys,
+            admin_keys: None,
+            now,
+        })
+    }
+
+    fn key_expiry(&self) -> Option<Date> {
+        self.key_file.and_then(key_file::read_expiry)
+    }
+
     /// Connects to MinIO's admin API. Fails for other S3 servers.
     fn connect_admin(&self) -> Result<MinioAdmin<'_>, RequestError> {
         let Some(keys) = &self.admin_keys else {
@@ -148,14 +185,14 @@ impl KeyContext<'_> {
             .hint(Hint::flag(Flag::ADMIN_CREDENTIALS, placeholder("FILE"))));
         };
 
-        MinioAdmin::connect(self.scope.server(), keys, self.request.timeout, self.now)
+        MinioAdmin::connect(self.scope.server(), keys, self.settings.timeout, self.now)
     }
 
     /// Converts an error of the storage server into a failure with advice.
     fn storage_failure(&self, error: RequestError) -> Failure {
-        let file = self.request.key_file.display();
+        let file = self.key_file.unwrap_or(Path::new("")).display();
         match error.reason {
-            ErrorReason::NotModelled if !self.request.has_key_file() => {
+            ErrorReason::NotModelled if self.key_file.is_none() => {
                 without_file::needs_key_file(format!("`{}`: {}", self.scope.name, error.message))
             }
             // The server has no admin API that leeward supports.
@@ -173,10 +210,5 @@ impl KeyContext<'_> {
                 ..external(error.message)
             },
         }
-    }
-
-    /// Returns the command that creates or tests the key again.
-    fn provide_command(&self) -> SuggestedCommand {
-        SuggestedCommand::leeward(Subcommand::Key).append(&self.request.provide_flags)
     }
 }

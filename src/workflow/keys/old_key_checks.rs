@@ -7,10 +7,10 @@ use std::path::Path;
 
 use secrecy::SecretString;
 
-use super::KeyContext;
 use super::live::DeployedCluster;
 use super::secrets::{contains_key, is_inexact_copy};
 use super::users::KeyUsers;
+use super::{KeyContext, KeyRequest};
 use crate::discovery::SecretLookup;
 use crate::failure::{Failure, external, refused};
 use crate::keys::{ScopedCluster, check_backups, check_collector};
@@ -28,6 +28,7 @@ impl KeyContext<'_> {
     /// have it.
     pub(super) fn check_clusters(
         &self,
+        request: &KeyRequest,
         old_keys: &[SecretString],
         new_key: &S3Credentials,
     ) -> Result<Vec<String>, Failure> {
@@ -57,7 +58,7 @@ impl KeyContext<'_> {
             }
 
             for live in self.live.found.get(&cluster.id).into_iter().flatten() {
-                self.check_secrets(live, old_keys, new_key)?;
+                self.check_secrets(request, live, old_keys, new_key)?;
                 check_backups(&live.state, &live.backups, &self.access_flags(live))?;
                 self.check_collector(live)?;
                 checked_secrets.extend(
@@ -99,6 +100,7 @@ impl KeyContext<'_> {
     /// one.
     fn check_secrets(
         &self,
+        request: &KeyRequest,
         cluster: &DeployedCluster,
         old_keys: &[SecretString],
         new_key: &S3Credentials,
@@ -129,7 +131,7 @@ impl KeyContext<'_> {
                 cluster.client.describe()
             ));
             return Err(if cluster.rotated_secrets.contains(name) {
-                failure.hint(self.provide_command())
+                failure.hint(request.provide_command())
             } else {
                 failure.hint("put a new key into that Secret too")
             });
@@ -173,7 +175,7 @@ impl KeyContext<'_> {
             .optional_flag(Flag::CONTEXT, cluster.client.context())
             .optional_flag(
                 Flag::KUBECONFIG,
-                self.request.kubeconfig.as_deref().map(Path::display),
+                self.settings.kubeconfig.as_deref().map(Path::display),
             )
     }
 }

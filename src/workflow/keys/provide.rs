@@ -3,12 +3,14 @@
 //! A new key is written to the file before the server gets it, so running the same command again
 //! completes an interrupted run.
 
+use std::path::Path;
+
 use jiff::SignedDuration;
 use jiff::tz::TimeZone;
 
 use super::access_test::{MISSING_BUCKET, PolicyKind, list_locations};
 use super::users::KeyUsers;
-use super::{KeyContext, KeyOutcome, key_file, key_file_format, secrets};
+use super::{KeyContext, KeyOutcome, KeyRequest, key_file, key_file_format, secrets};
 use crate::failure::{Failure, external, refused};
 use crate::git::Repository;
 use crate::model::live::{ErrorReason, RequestError};
@@ -23,17 +25,18 @@ impl KeyContext<'_> {
     /// Returns the key of the key file, and the result of its test.
     pub(super) fn provide_key(
         &self,
+        request: &KeyRequest,
         existing_key: Option<S3Credentials>,
         git: Option<&KeyUsers>,
     ) -> anyhow::Result<(S3Credentials, KeyOutcome)> {
-        let path = &self.request.key_file;
+        let path = &request.key_file;
         let (keys, mut operation) = match existing_key {
             Some(keys) => (keys, KeyOperation::Tested),
-            None => (self.create_key()?, KeyOperation::Created),
+            None => (self.create_key(request)?, KeyOperation::Created),
         };
 
         let mut notes = self.current_keys.notes.clone();
-        if let Err(note) = self.record_old_keys(&keys) {
+        if let Err(note) = self.record_old_keys(path, &keys) {
             notes.push(note);
         }
         notes.extend(self.describe_missed_folders());
@@ -58,9 +61,7 @@ impl KeyContext<'_> {
             }
 
             // Backups have yet to move to a target, so its bucket may not exist.
-            if self.request.is_for_target()
-                && tests.iter().any(|test| test.has_code(MISSING_BUCKET))
-            {
+            if self.scope.is_target && tests.iter().any(|test| test.has_code(MISSING_BUCKET)) {
                 self.create_buckets(admin_keys)?;
                 tests = self.test_key(&keys)?;
             }
@@ -72,6 +73,9 @@ impl KeyContext<'_> {
 
         let folder_warnings = self.downgrade_optional_failures(&mut tests);
         let mut report = self.build_report(operation, &tests);
+        if report.works == Some(true) {
+            report.next = self.propose_command(request).map(Into::into);
+        }
         if report.works == Some(true)
             && let Some(git) = git
         {
@@ -106,8 +110,7 @@ impl KeyContext<'_> {
 
     /// Adds the access keys that `--read-secrets` found to the key file. The error is a note for
     /// the user.
-    fn record_old_keys(&self, new_key: &S3Credentials) -> Result<(), String> {
-        let path = &self.request.key_file;
+    fn record_old_keys(&self, path: &Path, new_key: &S3Credentials) -> Result<(), String> {
         let recorded = key_file::recorded_old_keys(path);
         let is_known = |key| {
             recorded
@@ -146,8 +149,8 @@ impl KeyContext<'_> {
     /// Generates a key, writes it to the key file and registers it on the server.
     ///
     /// The file is removed again only if it is certain that the server has not accepted the key.
-    fn create_key(&self) -> anyhow::Result<S3Credentials> {
-        let path = &self.request.key_file;
+    fn create_key(&self, request: &KeyRequest) -> anyhow::Result<S3Credentials> {
+        let path = &request.key_file;
         if self.admin_keys.is_none() {
             let message = format!(
                 "`{}` does not exist: write a key to it as AWS_ACCESS_KEY_ID and \
@@ -164,8 +167,7 @@ impl KeyContext<'_> {
         self.connect_admin()
             .map_err(|error| self.storage_failure(error))?;
 
-        let lifetime = self
-            .request
+        let lifetime = request
             .lifetime_days
             .map(|days| SignedDuration::from_hours(i64::from(days) * 24));
         let expiry = lifetime.map(|lifetime| (self.now + lifetime).to_zoned(TimeZone::UTC).date());
@@ -185,7 +187,7 @@ impl KeyContext<'_> {
                 error.message,
                 path.display()
             );
-            external(message).hint(self.provide_command())
+            external(message).hint(request.provide_command())
         })?;
 
         Ok(keys)
@@ -194,8 +196,7 @@ impl KeyContext<'_> {
     /// Registers a key on the server, with a policy for the folders that it needs.
     fn register_key(&self, keys: &S3Credentials) -> Result<(), RequestError> {
         // The key works until the end of its expiry date.
-        let next_day =
-            key_file::read_expiry(&self.request.key_file).and_then(|day| day.tomorrow().ok());
+        let next_day = self.key_expiry().and_then(|day| day.tomorrow().ok());
         let expires_at = next_day
             .and_then(|day| day.to_zoned(TimeZone::UTC).ok())
             .map(|start| start.timestamp());
@@ -208,7 +209,7 @@ impl KeyContext<'_> {
 
     fn create_buckets(&self, admin_keys: &S3Credentials) -> Result<(), Failure> {
         for location in &self.scope.locations {
-            MinioAdmin::connect(location, admin_keys, self.request.timeout, self.now)
+            MinioAdmin::connect(location, admin_keys, self.settings.timeout, self.now)
                 .and_then(|admin| admin.make_bucket())
                 .map_err(|error| self.storage_failure(error))?;
         }

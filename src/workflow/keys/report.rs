@@ -1,7 +1,7 @@
-//! Turns the test results of a key into a report with the next command.
+//! Turns the test results of a key into a report, and suggests the next command.
 
 use super::access_test::FolderTest;
-use super::{KeyContext, KeyStorage, key_file};
+use super::{KeyContext, KeyRequest, KeyStorage, key_file};
 use crate::next::key::{KeyPurpose, WorkingKey};
 use crate::report::{KeyCall, KeyFolder, KeyOperation, KeyReport};
 use crate::suggestion::SuggestedCommand;
@@ -14,9 +14,12 @@ impl KeyContext<'_> {
         KeyReport {
             operation,
             storage: self.scope.name.clone(),
-            is_target: !matches!(self.request.storage, KeyStorage::Existing(_)),
+            is_target: self.scope.is_target,
             endpoint: self.scope.server().endpoint.url().to_owned(),
-            file: self.request.key_file.display().to_string(),
+            file: self
+                .key_file
+                .map(|file| file.display().to_string())
+                .unwrap_or_default(),
             clusters: self
                 .scope
                 .clusters
@@ -29,16 +32,12 @@ impl KeyContext<'_> {
             deliveries: Vec::new(),
             warnings: Vec::new(),
             proposal: None,
-            next: if works == Some(true) {
-                self.propose_command().map(Into::into)
-            } else {
-                None
-            },
+            next: None,
         }
     }
 
-    fn propose_command(&self) -> Option<SuggestedCommand> {
-        let request = self.request;
+    /// Returns the command that proposes a working key.
+    pub(super) fn propose_command(&self, request: &KeyRequest) -> Option<SuggestedCommand> {
         let key = WorkingKey {
             purpose: match request.storage {
                 KeyStorage::Existing(_) => KeyPurpose::Rotation(&self.scope.name),

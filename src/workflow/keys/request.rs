@@ -1,16 +1,12 @@
-//! The input of the key workflow.
+//! The input of the `key` command.
 
 use std::path::PathBuf;
-use std::time::Duration;
 
-use crate::forge::ForgeKind;
-use crate::git::Signing;
-use crate::report::DiagnosisReport;
-use crate::state::{BuildOptions, RepositoryOptions};
-use crate::suggestion::Arguments;
+use super::{KeySettings, RotationOptions};
+use crate::suggestion::{Arguments, Subcommand, SuggestedCommand};
 
 pub(crate) struct KeyRequest {
-    pub(crate) action: KeyAction,
+    pub(crate) settings: KeySettings,
     pub(crate) storage: KeyStorage,
     /// The selected clusters. An empty list selects all.
     pub(crate) clusters: Vec<String>,
@@ -26,34 +22,10 @@ pub(crate) struct KeyRequest {
     /// The address of the storage from this machine, if it differs from that in Git.
     pub(crate) endpoint: Option<String>,
     pub(crate) ca_file: Option<PathBuf>,
-    /// The time limit for the test of the key, and for each change on the server.
-    pub(crate) timeout: Duration,
-    /// The kubeconfig contexts in which to look for clusters that have none in `leeward.yaml`.
-    pub(crate) contexts: Vec<String>,
-    pub(crate) kubeconfig: Option<PathBuf>,
-    /// Whether to read the current access keys from the live Secrets, so that they can be revoked
-    /// later.
-    pub(crate) reads_current_keys: bool,
-    pub(crate) repository: RepositoryOptions,
-    /// The flags of a suggested `leeward key` that repeats this request with
-    /// [`KeyAction::Provide`].
+    /// The flags of a suggested `leeward key` that repeats this request without `--revoke`.
     pub(crate) provide_flags: Arguments,
     /// The flags that pass the repository and the target on to a suggested `leeward propose`.
     pub(crate) propose_flags: Arguments,
-}
-
-/// The settings of the pull request that delivers a key.
-pub(crate) struct RotationOptions {
-    pub(crate) remote: Option<String>,
-    /// `None` and an empty list of reviewers select those of `leeward.yaml`.
-    pub(crate) forge: Option<ForgeKind>,
-    pub(crate) reviewers: Vec<String>,
-    pub(crate) signing: Signing,
-    pub(crate) build: BuildOptions,
-    /// `None` finds or names the incident.
-    pub(crate) incident: Option<String>,
-    /// The diagnosis on which `advance` acts. `None` if a person has asked for the key.
-    pub(crate) diagnosis: Option<DiagnosisReport>,
 }
 
 impl KeyRequest {
@@ -61,28 +33,10 @@ impl KeyRequest {
         !self.key_file.as_os_str().is_empty()
     }
 
-    pub(super) fn is_unattended(&self) -> bool {
-        self.rotation
-            .as_ref()
-            .is_some_and(|rotation| rotation.diagnosis.is_some())
+    /// Returns the command that creates or tests the key again.
+    pub(super) fn provide_command(&self) -> SuggestedCommand {
+        SuggestedCommand::leeward(Subcommand::Key).append(&self.provide_flags)
     }
-
-    pub(super) fn reads_secrets(&self) -> bool {
-        self.action == KeyAction::Revoke || self.reads_current_keys
-    }
-
-    /// Returns whether the key is for a storage to which backups have yet to move.
-    pub(super) fn is_for_target(&self) -> bool {
-        !matches!(self.storage, KeyStorage::Existing(_))
-    }
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum KeyAction {
-    /// Tests the key in the key file, after creating it if necessary.
-    Provide,
-    /// Disables the old keys that the key file or the storage names.
-    Revoke,
 }
 
 /// The storage that needs the key.

@@ -7,7 +7,7 @@ use anyhow::Context as _;
 use secrecy::SecretString;
 
 use super::users::KeyUsers;
-use super::{KeyContext, key_file, secrets};
+use super::{KeyContext, KeyRequest, key_file, secrets};
 use crate::failure::{Failure, external, refused};
 use crate::report::{KeyOperation, KeyReport};
 use crate::s3::{Account, S3Credentials, is_access_key_rejected};
@@ -23,12 +23,13 @@ impl KeyContext<'_> {
     /// Refuses while something may still use one of them.
     pub(super) fn revoke(
         &self,
+        request: &KeyRequest,
         new_key: Option<S3Credentials>,
         recorded: Vec<SecretString>,
         git: Option<&KeyUsers>,
     ) -> anyhow::Result<KeyReport> {
-        let path = &self.request.key_file;
-        let old_keys = if self.request.has_key_file() {
+        let path = &request.key_file;
+        let old_keys = if request.has_key_file() {
             key_file::read_old_keys(path)?
         } else {
             recorded
@@ -47,8 +48,8 @@ impl KeyContext<'_> {
 
         // Check the clusters first, because testing the key could use up the time limit of the
         // Kubernetes clients. Report their error second, because a broken new key matters more.
-        let checked_secrets = self.check_clusters(&old_keys, &new_key);
-        let mut report = self.require_working_key(&new_key)?;
+        let checked_secrets = self.check_clusters(request, &old_keys, &new_key);
+        let mut report = self.require_working_key(request, &new_key)?;
         report.secrets = checked_secrets?;
         if let Some(git) = git {
             self.check_git_secrets(git, &old_keys)?;
@@ -62,7 +63,6 @@ impl KeyContext<'_> {
         } else {
             KeyOperation::Revoked
         };
-        report.next = None;
         if accounts.iter().any(|(_, account)| is_user(account)) {
             report.warnings.push(USER_DISABLED_WARNING.to_owned());
         }
@@ -98,7 +98,11 @@ impl KeyContext<'_> {
     }
 
     /// Tests the new key, and refuses unless it works wherever the old one is needed.
-    fn require_working_key(&self, new_key: &S3Credentials) -> anyhow::Result<KeyReport> {
+    fn require_working_key(
+        &self,
+        request: &KeyRequest,
+        new_key: &S3Credentials,
+    ) -> anyhow::Result<KeyReport> {
         if let Some(reason) = self.extra_folders.untestable.first() {
             return Err(refused(format!(
                 "the new key cannot be tested in every folder of the old one: {reason}"
@@ -110,8 +114,8 @@ impl KeyContext<'_> {
         let warnings = self.downgrade_optional_failures(&mut tests);
 
         if let Some(failed_test) = tests.iter().find(|test| !test.has_passed()) {
-            let source = if self.request.has_key_file() {
-                format!("`{}`", self.request.key_file.display())
+            let source = if request.has_key_file() {
+                format!("`{}`", request.key_file.display())
             } else {
                 "the Secrets".to_owned()
             };
@@ -121,8 +125,7 @@ impl KeyContext<'_> {
             );
             // With `--read-secrets`, `leeward key` finds every folder of the old key, and can grant
             // them to the new one. The user's flags may have that switch already.
-            let flags = self
-                .request
+            let flags = request
                 .provide_flags
                 .clone()
                 .without(&[Flag::READ_SECRETS])
@@ -179,7 +182,7 @@ impl KeyContext<'_> {
     }
 
     fn is_disabled(&self, key: &SecretString) -> Result<bool, Failure> {
-        is_access_key_rejected(self.scope.server(), key, self.request.timeout, self.now)
+        is_access_key_rejected(self.scope.server(), key, self.settings.timeout, self.now)
             .map_err(|error| self.storage_failure(error))
     }
 }

@@ -7,7 +7,7 @@ use secrecy::ExposeSecret as _;
 
 use super::encrypt::Encryptor;
 use super::users::KeyUsers;
-use super::{KeyContext, KeyOutcome, KeyRequest, RotationOptions, key_file};
+use super::{KeyContext, KeyOutcome, KeyRequest, RotationOptions};
 use crate::errors::to_failure;
 use crate::failure::{Failure, refused};
 use crate::keys::warn_approver;
@@ -34,25 +34,22 @@ use crate::workflow::recovery::{
 use crate::workflow::shared::forges;
 
 /// Fetches the base of a pull request, and checks that the forge is known and has a token. Returns
-/// `None` if there is no pull request, or if `advance` has done both.
+/// `None` if there is no pull request.
 pub(super) fn fetch_base(
     workspace: &Workspace,
     request: &KeyRequest,
 ) -> anyhow::Result<Option<Workspace>> {
-    let Some(options) = request
-        .rotation
-        .as_ref()
-        .filter(|_| !request.is_unattended())
-    else {
+    let Some(options) = &request.rotation else {
         return Ok(None);
     };
+    let timeout = request.settings.timeout;
     let repository = workspace.repository()?;
-    let remote = repository.open_remote(options.remote.as_deref(), request.timeout)?;
-    let base = remote.fetch_current_base(request.repository.base.as_deref())?;
+    let remote = repository.open_remote(options.remote.as_deref(), timeout)?;
+    let base = remote.fetch_current_base(request.settings.repository.base.as_deref())?;
 
     let settings = Settings::read(repository, Some(&base), options.remote.as_deref());
     let project = forges::detect_project(&remote, options.forge.or(settings.forge))?;
-    forges::connect(project, request.timeout)?;
+    forges::connect(project, timeout)?;
     Ok(Some(workspace.with_base(&base)))
 }
 
@@ -65,26 +62,34 @@ pub(super) struct Rotation<'a> {
 }
 
 impl Rotation<'_> {
-    /// `existing_key` is the content of the key file.
-    pub(super) fn run(&self, existing_key: Option<S3Credentials>) -> anyhow::Result<KeyOutcome> {
+    /// Refuses a key that no pull request can deliver.
+    pub(super) fn check_scope(&self) -> Result<(), Failure> {
         let context = self.context;
         if let Some(conflict) = context.scope.conflicts.values().next() {
-            return Err(refused(conflict.clone()).into());
+            return Err(refused(conflict.clone()));
         }
         if self.clusters().is_empty() {
             let message = format!(
                 "no schedule or binlog collector uses `{}`",
                 context.scope.name
             );
-            return Err(refused(message).hint("leave out --pr").into());
+            return Err(refused(message).hint("leave out --pr"));
         }
+        Ok(())
+    }
+
+    /// `existing_key` is the content of the key file.
+    pub(super) fn run_with_file(
+        &self,
+        request: &KeyRequest,
+        existing_key: Option<S3Credentials>,
+    ) -> anyhow::Result<KeyOutcome> {
+        let context = self.context;
+        self.check_scope()?;
         let has_token = existing_key.as_ref().is_some_and(|key| key.token.is_some());
         let deliveries = context.plan_deliveries(self.git, has_token)?;
-        if !context.request.has_key_file() {
-            return self.run_without_file(&deliveries);
-        }
 
-        let (key, mut outcome) = context.provide_key(existing_key, Some(self.git))?;
+        let (key, mut outcome) = context.provide_key(request, existing_key, Some(self.git))?;
         if outcome.report.works != Some(true) {
             return Ok(outcome);
         }
@@ -111,7 +116,7 @@ impl Rotation<'_> {
         let encryptor = Encryptor {
             files: &self.workspace.base()?.tree()?,
             key,
-            timeout: context.request.timeout,
+            timeout: context.settings.timeout,
         };
         let mut files = BTreeMap::new();
         for (path, encryption) in list_encrypted_files(deliveries)? {
@@ -121,7 +126,7 @@ impl Rotation<'_> {
             files.insert(path, file);
         }
 
-        let is_from_file = context.request.has_key_file();
+        let is_from_file = context.key_file.is_some();
         let proposed = ProposedKey {
             record: NewKey {
                 fingerprint: fingerprint(key.access_key.expose_secret().as_bytes()),
@@ -164,7 +169,7 @@ impl Rotation<'_> {
         let push = PushOptions {
             remote: options.remote.clone(),
             direct_branch: None,
-            timeout: context.request.timeout,
+            timeout: context.settings.timeout,
             pull_request: Some(PullRequestOptions {
                 forge: options.forge.or(settings.forge),
                 labels: Vec::new(),
@@ -174,7 +179,7 @@ impl Rotation<'_> {
                     options.reviewers.clone()
                 },
                 is_draft: false,
-                reopen: !context.request.is_unattended(),
+                reopen: !context.settings.is_unattended,
             }),
             live_files: Vec::new(),
         };
@@ -192,7 +197,7 @@ impl Rotation<'_> {
         )?;
 
         let advance = context
-            .request
+            .settings
             .repository
             .apply_to(SuggestedCommand::leeward(Subcommand::Advance))
             .append(&self.access().to_flags());
@@ -215,7 +220,7 @@ impl Rotation<'_> {
     fn list_findings(&self, outcome: &KeyOutcome) -> ClusterFindings {
         let mut caveats: Vec<String> = self.context.describe_missed_folders().collect();
         // Nobody sees the report of an unattended run.
-        if self.context.request.is_unattended() {
+        if self.context.settings.is_unattended {
             caveats.extend_from_slice(&outcome.report.warnings);
         }
         let manual = &outcome.report.deliveries;
@@ -247,12 +252,12 @@ impl Rotation<'_> {
     }
 
     fn access(&self) -> KubeOptions {
-        let request = self.context.request;
-        let only_context = request
+        let settings = self.context.settings;
+        let only_context = settings
             .contexts
             .first()
-            .filter(|_| request.contexts.len() == 1);
-        KubeOptions::new(only_context, request.kubeconfig.as_ref(), request.timeout)
+            .filter(|_| settings.contexts.len() == 1);
+        KubeOptions::new(only_context, settings.kubeconfig.as_ref(), settings.timeout)
     }
 
     fn select_clusters(&self) -> SelectionOptions {
@@ -289,7 +294,6 @@ impl Rotation<'_> {
     }
 
     fn to_request(&self, key: &ProposedKey) -> anyhow::Result<RecoveryRequest> {
-        let request = self.context.request;
         let selection = self.select_clusters();
         let reason = match key.record.files.as_slice() {
             [] => "A new key has passed its test".to_owned(),
@@ -305,7 +309,7 @@ impl Rotation<'_> {
             .map(|report| SavedDiagnosis::from_reports([report], DiagnosisFilter::default()));
 
         Ok(RecoveryRequest {
-            repository: request.repository.clone(),
+            repository: self.context.settings.repository.clone(),
             flags: RecoveryFlags {
                 settings: Flag::STORAGE
                     .with(&self.context.scope.name)
@@ -317,7 +321,7 @@ impl Rotation<'_> {
             },
             selection,
             target: TargetOptions {
-                key_expires: key_file::read_expiry(&request.key_file),
+                key_expires: self.context.key_expiry(),
                 ..TargetOptions::default()
             },
             repair: RepairOptions::default(),

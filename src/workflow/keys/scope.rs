@@ -18,6 +18,8 @@ use crate::s3::{S3Location, UnsupportedStorage};
 pub(super) struct KeyScope {
     /// The name of the storage or the target.
     pub(super) name: String,
+    /// Whether backups have yet to move to the storage.
+    pub(super) is_target: bool,
     /// The folders of the storages. There is at least one, and all are on the same server.
     pub(super) locations: Vec<S3Location>,
     pub(super) clusters: Vec<ScopedCluster>,

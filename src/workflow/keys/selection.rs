@@ -36,19 +36,23 @@ pub(super) fn resolve_scope<'a>(
         KeyStorage::Existing(name) => {
             let git = KeyUsers::read(workspace)?;
             (
-                scope_of_storage(request, git.declared, name.as_ref())?,
+                scope_of_storage(&request.clusters, git.declared, name.as_ref())?,
                 Some(git),
             )
         }
         KeyStorage::ConfiguredTarget(name) => {
             let git = KeyUsers::read(workspace)?;
-            (scope_of_target(request, git.declared, name)?, Some(git))
+            (
+                scope_of_target(&request.clusters, git.declared, name)?,
+                Some(git),
+            )
         }
         KeyStorage::NewTarget { name, url, region } => {
             let locations = vec![S3Location::parse(url, region, TlsTrust::System)?];
             (
                 KeyScope {
                     name: name.clone(),
+                    is_target: true,
                     locations,
                     ..KeyScope::default()
                 },
@@ -58,17 +62,24 @@ pub(super) fn resolve_scope<'a>(
     };
 
     if let Some(git) = &git {
-        scope.add_sharing_storages(git)?;
-        check_no_inline_keys(&scope)?;
-        scope
-            .unchecked_messages
-            .clone_from(&git.unread_folder_messages);
-        for other in &git.other_clusters {
-            scope.add_other_cluster(other);
-        }
+        add_key_users(&mut scope, git)?;
     }
     apply_connection_settings(request, &mut scope.locations)?;
+    check_trust(&scope)?;
     Ok((scope, git))
+}
+
+/// Adds the other storages and clusters in Git that depend on the key.
+pub(super) fn add_key_users(scope: &mut KeyScope, git: &KeyUsers) -> anyhow::Result<()> {
+    scope.add_sharing_storages(git)?;
+    check_no_inline_keys(scope)?;
+    scope
+        .unchecked_messages
+        .clone_from(&git.unread_folder_messages);
+    for other in &git.other_clusters {
+        scope.add_other_cluster(other);
+    }
+    Ok(())
 }
 
 /// Refuses a storage whose key is in Helm values, because the next upgrade would overwrite its
@@ -116,44 +127,48 @@ fn apply_connection_settings(
         if let Some(pem) = &ca_pem {
             location.trust = TlsTrust::Bundle(pem.clone());
         }
+    }
 
+    Ok(())
+}
+
+/// Refuses a server whose certificates are in a Secret.
+pub(super) fn check_trust(scope: &KeyScope) -> Result<(), Failure> {
+    for location in &scope.locations {
         if location.uses_tls()
             && let TlsTrust::UnreadBundle { secret, key: entry } = &location.trust
         {
             let message = format!(
                 "the storage's certificates are in key `{entry}` of Secret `{secret}`, which was not read"
             );
-            return Err(refused(message)
-                .hint(Hint::flag(Flag::CA_FILE, placeholder("FILE")))
-                .into());
+            return Err(refused(message).hint(Hint::flag(Flag::CA_FILE, placeholder("FILE"))));
         }
     }
 
     Ok(())
 }
 
-/// Returns the clusters that the request names, or all clusters if it names none.
+/// Returns the clusters that `names` selects, or all clusters if it is empty.
 fn select_clusters<'a>(
-    request: &KeyRequest,
+    names: &[String],
     declared: &'a ClusterSet,
 ) -> Result<Vec<&'a Cluster>, Failure> {
-    if request.clusters.is_empty() {
+    if names.is_empty() {
         return Ok(declared.clusters.iter().collect());
     }
-    request
-        .clusters
+    names
         .iter()
         .map(|name| select_one_cluster(&declared.clusters, Some(name)))
         .collect()
 }
 
 /// Returns the scope for a storage that the clusters already have.
-fn scope_of_storage(
-    request: &KeyRequest,
+pub(super) fn scope_of_storage(
+    names: &[String],
     declared: &ClusterSet,
     name: Option<&String>,
 ) -> Result<KeyScope, Failure> {
-    let clusters = select_clusters(request, declared)?;
+    let clusters = select_clusters(names, declared)?;
     let name = match (name, storages_in_use(&clusters).as_slice()) {
         (Some(name), _) => name.clone(),
         (None, [only]) => only.clone(),
@@ -232,16 +247,17 @@ fn storages_sharing_key(spec: &BackupSpec, name: &str, endpoint: &str) -> Vec<St
 
 /// Returns the scope for a target: a storage in `leeward.yaml` to which backups have yet to move.
 fn scope_of_target(
-    request: &KeyRequest,
+    names: &[String],
     declared: &ClusterSet,
     target_name: &str,
 ) -> Result<KeyScope, Failure> {
     let mut scope = KeyScope {
         name: target_name.to_owned(),
+        is_target: true,
         ..KeyScope::default()
     };
     let mut known_targets = Vec::new();
-    for cluster in select_clusters(request, declared)? {
+    for cluster in select_clusters(names, declared)? {
         let targets = declared.targets(cluster);
         known_targets.extend(targets.iter().map(|(name, _)| (*name).to_owned()));
         let Some((_, entry)) = targets.iter().find(|(name, _)| *name == target_name) else {

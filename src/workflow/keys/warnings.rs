@@ -21,27 +21,26 @@ impl KeyContext<'_> {
         }
 
         // A new target has neither Backups nor an old key.
-        if self.request.is_for_target() {
+        if self.scope.is_target {
             return warnings;
         }
 
         warnings.extend(self.warn_about_unread_backups());
 
-        if !self.request.has_key_file() {
-            if self.current_keys.keys.is_empty() {
-                warnings
-                    .push("the old key was not read, so leeward cannot revoke it later".to_owned());
+        if let Some(file) = self.key_file {
+            if key_file::recorded_old_keys(file).is_empty() {
+                let alternative = if self.settings.reads_current_keys {
+                    ""
+                } else {
+                    ", or add --context NAME --read-secrets"
+                };
+                warnings.push(format!(
+                    "--revoke needs the old access key. Before you overwrite it, write {OLD_KEY_VARIABLE}=… into {}{alternative}",
+                    file.display()
+                ));
             }
-        } else if key_file::recorded_old_keys(&self.request.key_file).is_empty() {
-            let alternative = if self.request.reads_current_keys {
-                ""
-            } else {
-                ", or add --context NAME --read-secrets"
-            };
-            warnings.push(format!(
-                "--revoke needs the old access key. Before you overwrite it, write {OLD_KEY_VARIABLE}=… into {}{alternative}",
-                self.request.key_file.display()
-            ));
+        } else if self.current_keys.keys.is_empty() {
+            warnings.push("the old key was not read, so leeward cannot revoke it later".to_owned());
         }
 
         warnings

@@ -13,7 +13,6 @@ use super::{KeyContext, KeyOutcome, key_file};
 use crate::failure::{Failure, external, refused};
 use crate::kustomize::files::Files as _;
 use crate::model::path::RepoPath;
-use crate::publish::Delivery;
 use crate::report::KeyOperation;
 use crate::s3::S3Credentials;
 use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
@@ -31,8 +30,10 @@ pub(super) fn needs_key_file(reason: impl Into<String>) -> Failure {
 }
 
 impl Rotation<'_> {
-    pub(super) fn run_without_file(&self, deliveries: &[Delivery]) -> anyhow::Result<KeyOutcome> {
+    pub(super) fn run_without_file(&self) -> anyhow::Result<KeyOutcome> {
         let context = self.context;
+        self.check_scope()?;
+        let deliveries = context.plan_deliveries(self.git, false)?;
         if let Some(manual) = deliveries
             .iter()
             .find(|delivery| delivery.encryption.is_none())
@@ -43,8 +44,8 @@ impl Rotation<'_> {
 
         let base = self.workspace.base()?.tree()?;
         let mut seed = context.scope.endpoint.clone().into_bytes();
-        for path in list_encrypted_files(deliveries)?.into_keys() {
-            if context.request.is_unattended() && self.was_recently_edited(&path)? {
+        for path in list_encrypted_files(&deliveries)?.into_keys() {
+            if context.settings.is_unattended && self.was_recently_edited(&path)? {
                 return Err(RecentChange(path).into());
             }
             seed.extend_from_slice(&base.read(path.as_str())?);
@@ -56,7 +57,7 @@ impl Rotation<'_> {
         let key = admin.derive_key(&seed);
 
         // A missing program or a refused plan must not leave a key behind.
-        let proposed = self.prepare(&key, deliveries)?;
+        let proposed = self.prepare(&key, &deliveries)?;
         let outcome = context.register_and_test(&key)?;
         if outcome.report.works == Some(true) {
             self.publish(&proposed, outcome)

@@ -1,0 +1,42 @@
+//! Replaces the key of a storage in a pull request, for a caller that has fetched the base and
+//! selected the clusters.
+
+use jiff::Timestamp;
+
+use super::extra_folders::ExtraFolders;
+use super::rotation::Rotation;
+use super::users::KeyUsers;
+use super::{KeyContext, KeyOutcome, KeySettings, RotationOptions, admins, selection};
+use crate::state::Workspace;
+
+pub(crate) struct KeyReplacement {
+    pub(crate) storage: String,
+    /// The clusters that have the old key.
+    pub(crate) clusters: Vec<String>,
+    pub(crate) settings: KeySettings,
+    pub(crate) rotation: RotationOptions,
+}
+
+impl KeyReplacement {
+    pub(crate) fn run(&self, workspace: &Workspace, now: Timestamp) -> anyhow::Result<KeyOutcome> {
+        let git = KeyUsers::read(workspace)?;
+        let mut scope =
+            selection::scope_of_storage(&self.clusters, git.declared, Some(&self.storage))?;
+        selection::add_key_users(&mut scope, &git)?;
+        selection::check_trust(&scope)?;
+        let admin_keys = admins::find_listed(&scope)?;
+
+        let mut context = KeyContext::read(workspace, &self.settings, &scope, Some(&git), now)?;
+        context.admin_keys = Some(admin_keys);
+        context.extra_folders =
+            ExtraFolders::find(&git, &scope, &context.live, &context.current_keys.keys);
+
+        let rotation = Rotation {
+            context: &context,
+            workspace,
+            git: &git,
+            options: &self.rotation,
+        };
+        rotation.run_without_file()
+    }
+}
