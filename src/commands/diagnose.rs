@@ -13,7 +13,7 @@ use crate::state::credentials_file::CredentialsFile;
 use crate::state::{BuildOptions, RepositoryOptions, Workspace};
 use crate::suggestion::Subcommand;
 use crate::workflow::diagnose::{
-    self, AllOutcome, DiagnoseRequest, DiagnosisSubject, ProbeOptions, ProbeScope,
+    self, AllOutcome, DiagnoseRequest, DiagnosisOptions, DiagnosisSubject, ProbeOptions, ProbeScope,
 };
 
 pub(super) fn run(
@@ -31,11 +31,11 @@ pub(super) fn run(
             request.logs = vec!["-".into()];
             request.is_stdin_implied = true;
         } else if has_contexts {
-            request.live = Some(to_kube_options(args));
+            request.options.live = Some(to_kube_options(args));
         }
     }
 
-    let outcome = match &request.live {
+    let outcome = match &request.options.live {
         Some(access) if request.selects_all_clusters() => {
             diagnose::run_all(&workspace, &request, access, now)?
         }
@@ -56,21 +56,27 @@ pub(super) fn run(
 /// A long `--timeout` extends the time for a build. A short one limits only the requests.
 fn create_workspace(request: &DiagnoseRequest) -> Workspace {
     let mut build = BuildOptions::default();
-    build.timeout = build.timeout.max(request.probe.timeout);
-    Workspace::new(&request.repository, build)
+    build.timeout = build.timeout.max(request.options.probe.timeout);
+    Workspace::new(&request.options.repository, build)
 }
 
 fn to_request(args: &DiagnoseArgs) -> DiagnoseRequest {
     DiagnoseRequest {
+        options: to_options(args),
+        logs: args.evidence.log.clone(),
+        is_stdin_implied: false,
+        bundles: args.evidence.evidence.clone(),
+        save_to: args.evidence.save.clone(),
+    }
+}
+
+fn to_options(args: &DiagnoseArgs) -> DiagnosisOptions {
+    DiagnosisOptions {
         subject: DiagnosisSubject {
             clusters: args.subject.cluster.clone(),
             storage: args.subject.storage.clone(),
             target: args.subject.to.clone(),
         },
-        logs: args.evidence.log.clone(),
-        is_stdin_implied: false,
-        bundles: args.evidence.evidence.clone(),
-        save_to: args.evidence.save.clone(),
         live: select_api_server(args),
         reads_secrets: args.live.read_secrets,
         probe: to_probe_options(&args.probe),

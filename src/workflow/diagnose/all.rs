@@ -42,23 +42,21 @@ pub(crate) fn run_all(
         let outcome = run_for_one(workspace, request, Some(&mut only), now)?;
         return Ok(AllOutcome::One(Box::new(outcome)));
     }
-    if !request.probe.credentials.is_empty() {
+    if !request.options.probe.credentials.is_empty() {
         let message = "`--credentials` has the keys of one cluster, and there are several: name it, or use `--read-secrets`";
         let hint = Hint::flag(Flag::CLUSTER, placeholder("NAMESPACE/NAME"));
         return Err(refused(message).hint(hint).into());
     }
-    if let Some(storage) = &request.subject.storage {
+    if let Some(storage) = &request.options.subject.storage {
         keep_clusters_with(&mut clusters, storage)?;
     }
 
     let shared = SharedReads::for_several(workspace, Arc::default());
     let results = clusters.visit(|live, selector, access| {
-        let mut request = DiagnoseRequest {
-            access_flags: access.to_flags(),
-            live: Some(access.clone()),
-            ..request.clone()
-        };
-        request.subject.clusters = vec![selector.to_owned()];
+        let mut request = request.clone();
+        request.options.access_flags = access.to_flags();
+        request.options.live = Some(access.clone());
+        request.options.subject.clusters = vec![selector.to_owned()];
         diagnose_subject(&request, &shared, Some(live), now)
     });
 
@@ -135,7 +133,7 @@ fn suggest_recoveries(
         }));
     }
 
-    let invocation = invocation(request, shared.is_on_forge);
+    let invocation = invocation(&request.options, shared.is_on_forge);
     let endpoints = declared.map(list_endpoints).unwrap_or_default();
     let groups = group_recoveries(&needs, &endpoints).into_iter();
     groups

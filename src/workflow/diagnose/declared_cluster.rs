@@ -1,13 +1,14 @@
 //! Diagnoses a cluster that the caller has already found in Git and on its site.
 
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
 
-use super::{
-    DiagnoseRequest, DiagnosisSubject, ProbeOptions, ProbeScope, SharedReads, diagnose_subject,
-};
+use super::adviser::{Adviser, GitUse};
+use super::evidence::{self, FileEvidence};
+use super::{DiagnosisOptions, DiagnosisSubject, ProbeOptions, ProbeScope, SharedReads};
+use crate::diagnose::diagnose;
 use crate::kubernetes::KubeOptions;
 use crate::model::cluster::Cluster;
 use crate::report::DiagnosisReport;
@@ -46,7 +47,7 @@ impl ClusterDiagnosis<'_> {
         };
 
         let needs_secrets_flag = self.reads_secrets && !fleet.config().read_secrets;
-        let request = DiagnoseRequest {
+        let options = DiagnosisOptions {
             subject: DiagnosisSubject {
                 clusters: vec![id.to_string()],
                 storage: self.storage.clone(),
@@ -62,8 +63,26 @@ impl ClusterDiagnosis<'_> {
             repository: self.repository.clone(),
             access_flags: self.access.to_flags(),
             probe_flags: Arguments::new().switch_if(Flag::READ_SECRETS, needs_secrets_flag),
-            ..DiagnoseRequest::default()
         };
-        Ok(diagnose_subject(&request, shared, Some(&mut connected), now)?.report)
+        let mut subject = options.subject.clone();
+        let mut collected = evidence::collect(
+            &options,
+            shared,
+            Some(&mut connected),
+            FileEvidence::default(),
+            &mut subject,
+            Instant::now(),
+            now,
+        )?;
+
+        let diagnosis = diagnose(&collected.evidence);
+        let adviser = Adviser {
+            options: &options,
+            shared,
+            git_use: GitUse::Everything,
+            now,
+        };
+        let (report, _) = adviser.advise(&diagnosis, &mut collected, &mut subject);
+        Ok(report)
     }
 }

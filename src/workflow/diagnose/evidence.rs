@@ -1,25 +1,38 @@
-//! Collects the evidence for a diagnosis: bundles (folders that earlier runs saved), log files, the
-//! live cluster and S3 probes, in that order. The newest backups are checked while the probes run.
+//! Collects the evidence for a diagnosis from the live cluster and S3 probes, in that order. The
+//! newest backups are checked while the probes run.
 
 use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
 
-use super::bundle::{self, BundleWriter};
+use super::bundle::BundleWriter;
 use super::input::LogInput;
 use super::probe::{self, StorageSecrets};
 use super::shared_reads::SharedReads;
 use super::stored_backups::StoredBackupCheck;
-use super::{DiagnoseRequest, DiagnosisSubject, ProbeOptions, ProbeScope, live};
+use super::{DiagnosisOptions, DiagnosisSubject, ProbeOptions, ProbeScope, live};
 use crate::diagnose::{
     ClusterSnapshot, Evidence, Log, Observed, SettingsEvidence, failing_storage,
 };
-use crate::failure::{Failure, refused, usage};
+use crate::failure::{Failure, refused};
 use crate::model::name::closest_name;
-use crate::next::diagnose::{URL_PLACEHOLDER, diagnose_log_file};
 use crate::parallel;
 use crate::state::sites::ConnectedCluster;
-use crate::suggestion::{ArgumentValue, Flag, Hint, placeholder};
+use crate::suggestion::{ArgumentValue, Flag, Hint};
+
+/// What log files and bundles contribute to a diagnosis.
+#[derive(Default)]
+pub(super) struct FileEvidence {
+    pub(super) logs: Vec<Log>,
+    pub(super) settings: SettingsEvidence,
+    pub(super) snapshot: Option<ClusterSnapshot>,
+    /// The content of `snapshot`.
+    pub(super) observed: Option<Observed>,
+    /// The bundle that receives the logs of this run.
+    pub(super) bundle: Option<BundleWriter>,
+    /// Whether any file was read.
+    pub(super) has_files: bool,
+}
 
 pub(super) struct CollectedEvidence {
     pub(super) evidence: Evidence,
@@ -35,35 +48,34 @@ pub(super) struct CollectedEvidence {
     pub(super) identity_note: Option<String>,
     /// The kubeconfig context from which the live cluster was read.
     pub(super) context: Option<String>,
+    pub(super) has_files: bool,
 }
 
-/// Reads all sources of the request. Adds the names of the cluster and the failing storage to
-/// `subject`, if the sources reveal them. `cluster` is the live cluster, if it is already connected.
+/// Adds the live cluster and the probes to `files`. Adds the names of the cluster and the failing
+/// storage to `subject`, if the sources reveal them. `cluster` is the live cluster, if it is already
+/// connected, and `started` is the start of the time limit.
 pub(super) fn collect(
-    request: &DiagnoseRequest,
+    options: &DiagnosisOptions,
     shared: &SharedReads<'_>,
     cluster: Option<&mut ConnectedCluster>,
+    files: FileEvidence,
     subject: &mut DiagnosisSubject,
+    started: Instant,
     now: Timestamp,
 ) -> anyhow::Result<CollectedEvidence> {
-    let started = Instant::now();
-    check_request(request)?;
-
-    let mut settings = SettingsEvidence::default();
-    let (mut inputs, mut snapshot) = open_bundles(request, subject, &mut settings)?;
-    inputs.extend(LogInput::from_user_paths(&request.logs)?);
-    let mut bundle = request
-        .save_to
-        .as_deref()
-        .map(BundleWriter::create)
-        .transpose()?;
-    let mut observed = snapshot.as_ref().map(Observed::from_snapshot);
-    let mut logs = scan_logs(&inputs, observed.as_ref(), bundle.as_mut())?;
+    let FileEvidence {
+        mut logs,
+        mut settings,
+        mut snapshot,
+        mut observed,
+        mut bundle,
+        has_files,
+    } = files;
 
     let mut secrets = StorageSecrets::new();
     let mut identity_note = None;
     let mut cluster_access = None;
-    let mut connected = match (&cluster, &request.live) {
+    let mut connected = match (&cluster, &options.live) {
         (None, Some(access)) => Some(
             shared
                 .workspace
@@ -74,7 +86,7 @@ pub(super) fn collect(
     if let Some(cluster) = cluster.or(connected.as_mut()) {
         let id = cluster.id.clone();
         let operator_version = cluster.operator_version().map(str::to_owned);
-        let mut live = live::collect(request, cluster, subject, now, bundle.as_mut())?;
+        let mut live = live::collect(options, cluster, subject, now, bundle.as_mut())?;
         live.access.operator_version = operator_version;
         if let Some(id) = id {
             live.access.add_paused_binlog_storage(shared.workspace, &id);
@@ -97,7 +109,7 @@ pub(super) fn collect(
         context = access.client.context().map(str::to_owned);
         let failing = (subject.storage.clone()).or_else(|| failing_storage(&access.unmasked));
         check = StoredBackupCheck::prepare(
-            request,
+            options,
             shared,
             access,
             &secrets,
@@ -114,9 +126,10 @@ pub(super) fn collect(
                 observed: observed.as_ref(),
                 secrets: &secrets,
                 logs: &logs,
+                has_files,
                 started,
             };
-            run_probes(request, shared, &inputs, subject, now)
+            run_probes(options, shared, &inputs, subject, now)
         },
     );
     let probes = probes?;
@@ -128,17 +141,13 @@ pub(super) fn collect(
 
     let mut regions =
         (probes.iter()).filter_map(|probe| Some((probe.name.clone(), probe.expected_region()?)));
-    let target_region = if request.probe.as_target {
+    let target_region = if options.probe.as_target {
         regions.next().map(|(_, region)| region)
     } else {
         settings.expected_regions.extend(regions);
         None
     };
     logs.extend(scan_logs(&probes, None, bundle.as_mut())?);
-
-    if request.is_stdin_implied && logs.iter().all(|log| log.byte_count == 0) {
-        return Err(usage("stdin is empty").hint(diagnose_log_file()).into());
-    }
 
     let evidence = Evidence {
         logs,
@@ -155,6 +164,7 @@ pub(super) fn collect(
         target_region,
         identity_note,
         context,
+        has_files,
     })
 }
 
@@ -163,32 +173,33 @@ struct ProbeInputs<'a> {
     observed: Option<&'a Observed>,
     secrets: &'a StorageSecrets,
     logs: &'a [Log],
+    has_files: bool,
     /// The start of the time limit.
     started: Instant,
 }
 
 fn run_probes(
-    request: &DiagnoseRequest,
+    options: &DiagnosisOptions,
     shared: &SharedReads<'_>,
     inputs: &ProbeInputs<'_>,
     subject: &mut DiagnosisSubject,
     now: Timestamp,
 ) -> anyhow::Result<Vec<LogInput>> {
-    Ok(match (&request.probe.scope, inputs.observed) {
+    Ok(match (&options.probe.scope, inputs.observed) {
         (ProbeScope::Off, _) => Vec::new(),
-        (ProbeScope::Url(url), _) => vec![probe::probe_url(url, &request.probe, now)?],
+        (ProbeScope::Url(url), _) => vec![probe::probe_url(url, &options.probe, now)?],
         // `observed` can also come from a bundle, whose storages are not probed.
-        (_, Some(observed)) if request.live.is_some() => {
+        (_, Some(observed)) if options.live.is_some() => {
             // Reading the cluster and probing share one time limit.
-            let seconds_left = request
+            let seconds_left = options
                 .probe
                 .timeout
                 .saturating_sub(inputs.started.elapsed())
                 .as_secs()
                 .max(1);
-            let options = ProbeOptions {
+            let remaining = ProbeOptions {
                 timeout: Duration::from_secs(seconds_left),
-                ..request.probe.clone()
+                ..options.probe.clone()
             };
 
             probe::probe_live_cluster(
@@ -196,67 +207,21 @@ fn run_probes(
                 shared,
                 inputs.secrets,
                 inputs.logs,
-                &options,
+                &remaining,
                 subject,
                 now,
             )?
         }
         // Logs and bundles are evidence enough, unless the user asks for a probe.
-        (ProbeScope::Auto, _) if request.has_files() => Vec::new(),
+        (ProbeScope::Auto, _) if inputs.has_files => Vec::new(),
         (ProbeScope::Auto | ProbeScope::Storages, _) => {
-            probe::probe_declared_cluster(shared, inputs.logs, &request.probe, subject, now)?
+            probe::probe_declared_cluster(shared, inputs.logs, &options.probe, subject, now)?
         }
     })
 }
 
-fn check_request(request: &DiagnoseRequest) -> Result<(), Failure> {
-    if request.probe.as_target && request.probe.url().is_none() {
-        let hint = Hint::flag(Flag::PROBE, placeholder(URL_PLACEHOLDER));
-        return Err(usage("`--as-target` needs the URL of a storage").hint(hint));
-    }
-    if !request.has_evidence() {
-        return Err(usage("there is no evidence").hint(diagnose_log_file()));
-    }
-    Ok(())
-}
-
-/// Returns the logs and Kubernetes objects of the saved bundles.
-///
-/// # Errors
-/// Refuses two sources of objects, because they could contradict each other.
-fn open_bundles(
-    request: &DiagnoseRequest,
-    subject: &mut DiagnosisSubject,
-    settings: &mut SettingsEvidence,
-) -> anyhow::Result<(Vec<LogInput>, Option<ClusterSnapshot>)> {
-    let mut inputs = Vec::new();
-    let mut snapshots = Vec::new();
-    for folder in &request.bundles {
-        let (logs, snapshot) = bundle::open(folder, subject, settings)?;
-        inputs.extend(logs);
-        snapshots.extend(snapshot);
-    }
-
-    let is_live = request.live.is_some();
-    let object_source_count = snapshots.len() + usize::from(is_live);
-    if object_source_count > 1 {
-        let hint = if is_live {
-            "leave out --evidence".into()
-        } else {
-            bundle::evidence_hint()
-        };
-        return Err(
-            refused("two parts of the evidence have the objects of a cluster")
-                .hint(hint)
-                .into(),
-        );
-    }
-
-    Ok((inputs, snapshots.pop()))
-}
-
 /// Scans each log for errors, and copies it into the bundle if there is one.
-fn scan_logs(
+pub(super) fn scan_logs(
     inputs: &[LogInput],
     observed: Option<&Observed>,
     mut bundle: Option<&mut BundleWriter>,

@@ -45,7 +45,7 @@ pub(super) fn diagnose_with_git(
         ..evidence.clone()
     });
     let user_referred_to_git =
-        !request.subject.clusters.is_empty() || request.has_explicit_repository();
+        !request.options.subject.clusters.is_empty() || request.has_explicit_repository();
     if user_referred_to_git {
         return with_endpoints;
     }

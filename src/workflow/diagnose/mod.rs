@@ -8,19 +8,25 @@
 //!
 //! The *subject* is what the diagnosis is about: the names of the clusters, of the failing storage
 //! and of the recovery target. It starts with the user's flags, and each step fills in more.
+//!
+//! The command opens the files and checks the names that the user gave. `evidence` and `adviser` do
+//! the rest without knowing the request, also for `advance` (`declared_cluster`).
 
+mod adviser;
 mod all;
 mod bundle;
 mod declared_cluster;
 mod declared_storages;
 mod defaults;
 mod evidence;
+mod files;
 mod git_history;
 mod input;
 mod known_hosts;
 mod live;
 mod log_sink;
 mod new_backup;
+mod options;
 mod probe;
 mod request;
 mod shared_reads;
@@ -28,27 +34,23 @@ mod stored_backups;
 mod subject_checks;
 mod summary;
 
+use std::time::Instant;
+
 use jiff::Timestamp;
 
-use crate::diagnose::clock::{self, ClockFacts};
-use crate::diagnose::{
-    Cause, Decision, Diagnosis, Evidence, Intent, NextStep, Observed, SettingsEvidence,
-    decide_with_versions,
-};
-use crate::failure::{Failure, external};
-use crate::integrity::RestoreVersions;
-use crate::model::cluster::Cluster;
-use crate::next::diagnose::CLUSTER_PLACEHOLDER;
-use crate::report::{ClockReport, DiagnosisReport};
+use crate::diagnose::Cause;
+use crate::failure::{Failure, external, usage};
+use crate::next::diagnose::{URL_PLACEHOLDER, diagnose_log_file};
+use crate::report::DiagnosisReport;
 use crate::state::Workspace;
 use crate::state::sites::ConnectedCluster;
-use crate::suggestion::{Arguments, Flag, Subcommand, SuggestedCommand};
-use defaults::TargetAdvice;
-use evidence::CollectedEvidence;
+use crate::suggestion::{Arguments, Flag, Hint, placeholder};
+use adviser::{Adviser, GitUse};
 
 pub(crate) use all::{AllOutcome, run_all};
 pub(crate) use declared_cluster::ClusterDiagnosis;
-pub(crate) use request::{DiagnoseRequest, DiagnosisSubject, ProbeOptions, ProbeScope};
+pub(crate) use options::{DiagnosisOptions, DiagnosisSubject, ProbeOptions, ProbeScope};
+pub(crate) use request::DiagnoseRequest;
 pub(crate) use shared_reads::SharedReads;
 
 pub(crate) struct DiagnoseOutcome {
@@ -93,9 +95,9 @@ fn run_for_one(
     cluster: Option<&mut ConnectedCluster>,
     now: Timestamp,
 ) -> anyhow::Result<DiagnoseOutcome> {
-    let shared = SharedReads::for_one(workspace, request.live.is_some());
+    let shared = SharedReads::for_one(workspace, request.options.live.is_some());
     let mut outcome = diagnose_subject(request, &shared, cluster, now)?;
-    if request.live.is_some() && outcome.action_flags.is_some() {
+    if request.options.live.is_some() && outcome.action_flags.is_some() {
         let note = subject_checks::describe_left_out(shared.workspace, &outcome.report);
         outcome.notes.extend(note);
     }
@@ -108,29 +110,29 @@ fn diagnose_subject(
     cluster: Option<&mut ConnectedCluster>,
     now: Timestamp,
 ) -> anyhow::Result<DiagnoseOutcome> {
-    let workspace = shared.workspace;
-    let mut subject = request.subject.clone();
-    let CollectedEvidence {
-        evidence,
-        mut settings,
-        snapshot,
-        bundle,
-        target_region,
-        identity_note,
-        context,
-    } = evidence::collect(request, shared, cluster, &mut subject, now)?;
+    let started = Instant::now();
+    check_request(request)?;
 
-    let mut notes = if request.live.is_some() {
+    let (workspace, options) = (shared.workspace, &request.options);
+    let mut subject = options.subject.clone();
+    let files = files::open(request, &mut subject)?;
+    let mut collected =
+        evidence::collect(options, shared, cluster, files, &mut subject, started, now)?;
+    let evidence = &collected.evidence;
+    if request.is_stdin_implied && evidence.logs.iter().all(|log| log.byte_count == 0) {
+        return Err(usage("stdin is empty").hint(diagnose_log_file()).into());
+    }
+
+    let mut notes = if request.options.live.is_some() {
         Vec::from_iter(subject_checks::describe_probe_fallback(
-            request, workspace, &evidence, &subject,
+            request, workspace, evidence, &subject,
         ))
     } else {
         subject_checks::check_names_against_git(request, workspace, &mut subject)
     };
-    let may_be_namesake = identity_note.is_some();
-    notes.extend(identity_note);
+    notes.extend(collected.identity_note.clone());
 
-    let diagnosis = known_hosts::diagnose_with_git(request, workspace, &subject, &evidence);
+    let diagnosis = known_hosts::diagnose_with_git(request, workspace, &subject, evidence);
     notes.extend(subject_checks::drop_mismatched_storage(
         request,
         workspace,
@@ -141,266 +143,43 @@ fn diagnose_subject(
     // A known storage is an input of the diagnosis. The next steps may derive one from the result,
     // so remember the actual input: the bundle has to reproduce this diagnosis.
     let diagnosed_storage = subject.storage.clone();
-    fill_from_live_cluster(&mut subject, &diagnosis);
-    if request.bundles.is_empty() && !request.probe.as_target && !may_be_namesake {
-        declared_storages::read(shared, &subject, &diagnosis, &evidence, now, &mut settings);
-    }
-    let intent = Intent {
-        has_target: subject.target.is_some(),
-        is_target_test: request.probe.as_target,
+    let adviser = Adviser {
+        options,
+        shared,
+        git_use: select_git_use(request),
+        now,
     };
-    // A bundle does not record Git, so a run that saves one does not fall back to it.
-    let may_use_git = request.save_to.is_none() && !may_be_namesake;
-    let versions = if may_use_git && !diagnosis.leading_suspect.matching_bugs().is_empty() {
-        declared_versions(request, workspace, &subject).unwrap_or_default()
-    } else {
-        RestoreVersions::default()
-    };
-    let mut decision = decide_with_versions(&diagnosis, &evidence, &settings, intent, versions);
+    let (report, action_flags) = adviser.advise(&diagnosis, &mut collected, &mut subject);
 
-    let observed = evidence.observed.as_ref();
-    let advice = fill_from_git(
-        request,
-        workspace,
-        &mut subject,
-        &diagnosis,
-        &decision,
-        observed,
-    );
-    if advice.needs_buffer {
-        decision.fall_back_to_buffer();
-    } else if advice.has_no_target {
-        decision.offer_new_buffer();
-    }
-    fit_subject_to_decision(&mut subject, &decision, &settings, intent);
-
-    if let Some(bundle) = bundle {
+    if let Some(bundle) = collected.bundle {
         let mut diagnosed = subject.clone();
         diagnosed.storage = diagnosed_storage;
-        bundle.finish(diagnosed, snapshot.as_ref(), &settings)?;
+        bundle.finish(diagnosed, collected.snapshot.as_ref(), &collected.settings)?;
     }
 
     notes.extend(subject_checks::describe_refused_key_file(
         request, &diagnosis, &subject,
     ));
-
-    let cluster = find_declared_cluster(request, workspace, &subject);
-    let mut report = DiagnosisReport::new(&diagnosis, &decision, &evidence, None);
-    report.set_subject(&known_clusters(&subject), subject.storage.as_ref());
-    let context = context.as_deref();
-    let invocation = summary::invocation(request, shared.is_on_forge);
-    let run = summary::summarize(request, invocation, cluster, observed, context, &subject);
-    let cause = diagnosis.leading_suspect.cause;
-    let next = match (&decision.next_step, observed) {
-        (NextStep::TakeBackup, Some(observed)) => {
-            new_backup::suggest(request, workspace, &subject.clusters, observed, context)
-        }
-        _ => run.command(&decision, cause),
-    };
-    report.next = next.map(Into::into);
-    // The risk clock is the time left until backups or binlogs are lost.
-    let declared = cluster.filter(|_| may_use_git);
-    report.clock = live_risk_clock(&evidence, &diagnosis, declared, workspace);
-    if report.clock.is_empty() && request.save_to.is_none() {
-        report.clock = declared_risk_clock(request, workspace, cluster, &subject, now);
-    }
-
-    report.notes.extend(advice.notes);
-    if let Some(region) = target_region {
-        report.set_target_result(region);
-    }
-
-    if let Some(observed) = observed.filter(|_| request.access_flags.has_flag(Flag::CONTEXT)) {
-        report.set_access_flags(&observed.namespace, &request.access_flags);
-    }
-
-    let mut action_flags = run.action_flags(&decision);
-    if let Some(message) = advice.already_recovered {
-        action_flags.take_if(|_| report.remedy.action().is_some());
-        let status = SuggestedCommand::leeward(Subcommand::Status);
-        report.mark_already_recovered(message, request.repository.apply_to(status));
-    }
-
     Ok(DiagnoseOutcome::new(report, notes, action_flags))
 }
 
-fn known_clusters(subject: &DiagnosisSubject) -> Vec<String> {
-    let mut names = subject.clusters.clone();
-    names.retain(|name| name != CLUSTER_PLACEHOLDER);
-    names
+fn check_request(request: &DiagnoseRequest) -> Result<(), Failure> {
+    if request.options.probe.as_target && request.options.probe.url().is_none() {
+        let hint = Hint::flag(Flag::PROBE, placeholder(URL_PLACEHOLDER));
+        return Err(usage("`--as-target` needs the URL of a storage").hint(hint));
+    }
+    if !request.has_evidence() {
+        return Err(usage("there is no evidence").hint(diagnose_log_file()));
+    }
+    Ok(())
 }
 
-fn fill_from_live_cluster(subject: &mut DiagnosisSubject, diagnosis: &Diagnosis) {
-    let Some(live) = &diagnosis.context else {
-        return;
-    };
-    if subject.clusters.is_empty() {
-        subject.clusters.push(live.cluster.clone());
-    }
-    if subject.storage.is_none() {
-        subject.storage = live.storages.first().cloned();
-    }
-}
-
-/// Narrows the subject to the storage and cluster of a repair. Drops a target from Git if the next
-/// step is no recovery, because a bundle would pass it on as the user's choice.
-fn fit_subject_to_decision(
-    subject: &mut DiagnosisSubject,
-    decision: &Decision,
-    settings: &SettingsEvidence,
-    intent: Intent,
-) {
-    if !intent.has_target && !matches!(decision.next_step, NextStep::Recover(_)) {
-        subject.target = None;
-    }
-    if decision.repair.is_none() {
-        return;
-    }
-    subject.storage = decision.storage.clone().or(subject.storage.take());
-    if subject.clusters.is_empty() {
-        subject.clusters = match settings.declared.as_slice() {
-            // The evidence fits storages on several servers, and only one of them has failed.
-            [first, others @ ..]
-                if others
-                    .iter()
-                    .any(|other| !other.settings.has_same_address(&first.settings)) =>
-            {
-                vec![CLUSTER_PLACEHOLDER.to_owned()]
-            }
-            storages => storages
-                .iter()
-                .map(|storage| storage.cluster.clone())
-                .collect(),
-        };
-    }
-}
-
-/// Completes the subject from Git, if the cause calls for a recovery.
-fn fill_from_git(
-    request: &DiagnoseRequest,
-    workspace: &Workspace,
-    subject: &mut DiagnosisSubject,
-    diagnosis: &Diagnosis,
-    decision: &Decision,
-    observed: Option<&Observed>,
-) -> TargetAdvice {
-    let needs_recovery = diagnosis.leading_suspect.advice.remedy.action().is_some();
-    if !needs_recovery || !request.bundles.is_empty() {
-        return TargetAdvice::default();
-    }
-    let Ok(declared) = workspace.complete_clusters() else {
-        return TargetAdvice::default();
-    };
-
-    let mut completed = subject.clone();
-    let advice = defaults::complete_subject(
-        &mut completed,
-        diagnosis,
-        decision.remedy,
-        observed,
-        declared,
-    );
-    if request.save_to.is_none() {
-        *subject = completed;
-        return advice;
-    }
-
-    // This run saves a bundle, and has to give the same report as a later run that reads it. A
-    // bundle records no advice and no derived storage. So drop the advice, and take the completed
-    // names only if they do not depend on a derived storage.
-    if completed.storage == subject.storage {
-        *subject = completed;
-    }
-    TargetAdvice::default()
-}
-
-/// Returns the cluster in Git, if the subject names exactly one.
-fn find_declared_cluster<'a>(
-    request: &DiagnoseRequest,
-    workspace: &'a Workspace,
-    subject: &DiagnosisSubject,
-) -> Option<&'a Cluster> {
-    if subject.clusters.is_empty() || !request.bundles.is_empty() {
-        return None;
-    }
-    workspace
-        .complete_clusters()
-        .ok()?
-        .select_one(&subject.clusters)
-        .ok()
-}
-
-/// Returns the versions in Git. Without them, known bugs are named with a caveat.
-fn declared_versions(
-    request: &DiagnoseRequest,
-    workspace: &Workspace,
-    subject: &DiagnosisSubject,
-) -> Option<RestoreVersions> {
-    let cluster = find_declared_cluster(request, workspace, subject)?;
-    let base = workspace.base().ok()?;
-    Some(RestoreVersions {
-        operator: base.operator_version(&cluster.id),
-        ..RestoreVersions::parse(None, cluster.cr_version.as_deref().unwrap_or_default())
-    })
-}
-
-/// Computes the time until backups or binlogs are lost, from the live cluster.
-fn live_risk_clock(
-    evidence: &Evidence,
-    diagnosis: &Diagnosis,
-    declared: Option<&Cluster>,
-    workspace: &Workspace,
-) -> Vec<ClockReport> {
-    let (Some(observed), Some(live)) = (&evidence.observed, &diagnosis.context) else {
-        return Vec::new();
-    };
-
-    let are_backups_failing = live.failure_period.is_some();
-    let failed_storages = if are_backups_failing {
-        live.storages.as_slice()
+fn select_git_use(request: &DiagnoseRequest) -> GitUse {
+    if !request.bundles.is_empty() {
+        GitUse::Nothing
+    } else if request.save_to.is_some() {
+        GitUse::Recordable
     } else {
-        &[]
-    };
-    let spec = observed.backup_spec.clone().map(|spec| match declared {
-        Some(cluster) => spec.with_paused_binlog_storage(&cluster.backup),
-        None => spec,
-    });
-    let operator = declared.and_then(|cluster| {
-        workspace
-            .complete_clusters()
-            .ok()?
-            .operator_version(cluster)
-    });
-    spec.and_then(|spec| observed.risk_clock_with_operator(&spec, failed_storages, operator))
-        .iter()
-        .map(|clock| ClockReport::new(clock, &live.cluster))
-        .collect()
-}
-
-/// Estimates the time until backups or binlogs are lost, from the settings in Git.
-fn declared_risk_clock(
-    request: &DiagnoseRequest,
-    workspace: &Workspace,
-    cluster: Option<&Cluster>,
-    subject: &DiagnosisSubject,
-    now: Timestamp,
-) -> Vec<ClockReport> {
-    let Some(cluster) = cluster else {
-        return Vec::new();
-    };
-    let Ok(declared) = workspace.complete_clusters() else {
-        return Vec::new();
-    };
-
-    let facts = ClockFacts {
-        failed_storages: subject.storage.as_slice(),
-        is_paused: cluster.is_paused,
-        // A live run gets here only if it could not read enough from the cluster.
-        read_failed: request.live.is_some(),
-        ..ClockFacts::from_git(now, &cluster.backup, cluster.binlog_expiry)
-    };
-    vec![ClockReport::new(
-        &clock::compute(&facts),
-        &declared.display_name(&cluster.id),
-    )]
+        GitUse::Everything
+    }
 }

@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use super::DiagnoseRequest;
+use super::DiagnosisOptions;
 use crate::diagnose::Observed;
 use crate::model::incident::{Incident, Stage};
 use crate::model::object::{BACKUP_KIND, PXC_GROUP};
@@ -14,31 +14,31 @@ use crate::suggestion::{Arguments, Flag, SuggestedCommand, placeholder};
 /// Suggests `verify --test-backup` during an incident, and `kubectl create` otherwise.
 /// `context` is the kubeconfig context from which this run read the cluster.
 pub(super) fn suggest(
-    request: &DiagnoseRequest,
+    options: &DiagnosisOptions,
     workspace: &Workspace,
     clusters: &[String],
     observed: &Observed,
     context: Option<&str>,
 ) -> Option<SuggestedCommand> {
     // Another site can have a cluster with the same name, so never rely on the current context.
-    let access_flags = match &request.live {
-        Some(_) => (request.access_flags.clone().without(&[Flag::CONTEXT]))
+    let access_flags = match &options.live {
+        Some(_) => (options.access_flags.clone().without(&[Flag::CONTEXT]))
             .optional_flag(Flag::CONTEXT, context),
         None => Arguments::new().flag(Flag::CONTEXT, placeholder("NAME")),
     };
 
     let command =
-        take_test_backup(request, workspace, clusters).or_else(|| create_backup(observed))?;
+        take_test_backup(options, workspace, clusters).or_else(|| create_backup(observed))?;
     Some(command.append(&access_flags))
 }
 
 fn take_test_backup(
-    request: &DiagnoseRequest,
+    options: &DiagnosisOptions,
     workspace: &Workspace,
     clusters: &[String],
 ) -> Option<SuggestedCommand> {
     // A bundle can be read on a machine with an unrelated repository.
-    request.live.as_ref()?;
+    options.live.as_ref()?;
     let declared = workspace.complete_clusters().ok()?;
     let cluster = declared.select_one(clusters).ok()?;
     let is_open = |incident: &&Incident| {
@@ -52,16 +52,16 @@ fn take_test_backup(
         cluster: Some(declared.display_name(&cluster.id)),
         backup: BackupChoice::Test,
         keys: Keys {
-            reads_secrets: request.reads_secrets,
+            reads_secrets: options.reads_secrets,
             credentials: find_key_file(
-                &request.probe.credentials,
+                &options.probe.credentials,
                 &incident.destination_storages(),
             ),
-            ca_file: request.probe.ca_file.as_deref(),
+            ca_file: options.probe.ca_file.as_deref(),
         },
         ..Verification::default()
     });
-    let invocation = request.repository.invocation(FlagOrder::Diagnosis);
+    let invocation = options.repository.invocation(FlagOrder::Diagnosis);
     Some(invocation.command(&step))
 }
 

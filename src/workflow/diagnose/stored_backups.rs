@@ -6,7 +6,7 @@ use std::time::Instant;
 use jiff::Timestamp;
 
 use super::probe::{self, StorageSecrets};
-use super::{DiagnoseRequest, ProbeScope, SharedReads};
+use super::{DiagnosisOptions, ProbeScope, SharedReads};
 use crate::diagnose::Observed;
 use crate::integrity::{CheckedBackups, RestoreVersions};
 use crate::kubernetes::KubeClient;
@@ -51,39 +51,39 @@ pub(super) struct StoredBackupCheck<'a> {
 }
 
 impl<'a> StoredBackupCheck<'a> {
-    /// Returns `None` if there are no keys, or if the request does not allow requests to the
+    /// Returns `None` if there are no keys, or if the options do not allow requests to the
     /// cluster's storages. `started` is the start of the time limit.
     pub(super) fn prepare(
-        request: &DiagnoseRequest,
+        options: &DiagnosisOptions,
         shared: &SharedReads<'_>,
         access: ClusterAccess<'a>,
         secrets: &StorageSecrets,
         failing_storage: Option<&str>,
         started: Instant,
     ) -> anyhow::Result<Option<Self>> {
-        let options = &request.probe;
+        let probe = &options.probe;
         let (ProbeScope::Auto | ProbeScope::Storages, Some(spec)) =
-            (&options.scope, &access.unmasked.backup_spec)
+            (&probe.scope, &access.unmasked.backup_spec)
         else {
             return Ok(None);
         };
 
-        let storage_keys = probe::keys_by_storage(spec, secrets, options, failing_storage)?;
-        if storage_keys.is_empty() && !request.reads_secrets {
+        let storage_keys = probe::keys_by_storage(spec, secrets, probe, failing_storage)?;
+        if storage_keys.is_empty() && !options.reads_secrets {
             return Ok(None);
         }
 
         let mut keys =
-            StorageKeys::from_secrets(request.reads_secrets, Hint::switch(Flag::READ_SECRETS))
-                .with_files(None, options.ca_file.as_deref())?
+            StorageKeys::from_secrets(options.reads_secrets, Hint::switch(Flag::READ_SECRETS))
+                .with_files(None, probe.ca_file.as_deref())?
                 .with_storage_keys(storage_keys);
         if let Some(probes) = &shared.probes {
             keys = keys.with_stalled_servers(probes.stalled.clone());
         }
         let limits = TimeLimits {
             // A storage that hangs has to leave time for the others.
-            response: options.timeout * 2 / 5,
-            deadline: started + options.timeout,
+            response: probe.timeout * 2 / 5,
+            deadline: started + probe.timeout,
         };
         Ok(Some(Self {
             access,

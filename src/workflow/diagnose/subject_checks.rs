@@ -1,7 +1,7 @@
 //! Checks the cluster and storage names that the user gave against Git and the evidence.
 //!
 //! A wrong name does not prevent the diagnosis of a log. It produces a note and is left out of the
-//! suggested command. `request.subject` holds the names as the user gave them, and `subject` is the
+//! suggested command. `request.options.subject` holds the names as the user gave them, and `subject` is the
 //! copy that these checks correct.
 
 use std::collections::BTreeSet;
@@ -21,7 +21,8 @@ pub(super) fn check_names_against_git(
     workspace: &Workspace,
     subject: &mut DiagnosisSubject,
 ) -> Vec<String> {
-    let has_names = !request.subject.clusters.is_empty() || request.subject.storage.is_some();
+    let has_names =
+        !request.options.subject.clusters.is_empty() || request.options.subject.storage.is_some();
     let needs_git = has_names || request.has_explicit_repository();
     if !needs_git {
         return Vec::new();
@@ -35,7 +36,7 @@ pub(super) fn check_names_against_git(
         Ok(declared) if declared.clusters.is_empty() => Vec::new(),
         Ok(declared) => drop_unknown_names(declared, subject),
         Err(error) if request.has_explicit_repository() => {
-            let repo = request.repository.path.display().to_string();
+            let repo = request.options.repository.path.display().to_string();
             vec![format!(
                 "repository `{}` was not read: {}",
                 repo.escape_debug(),
@@ -105,9 +106,9 @@ pub(super) fn drop_mismatched_storage(
 ) -> Option<String> {
     let leading = &diagnosis.leading_suspect;
     let endpoint = leading.endpoint.as_ref()?;
-    let is_named_by_user = request.subject.storage.is_some();
+    let is_named_by_user = request.options.subject.storage.is_some();
     // A live cluster and saved evidence have their own storages, which may differ from Git's.
-    let has_own_storages = request.live.is_some() || !request.bundles.is_empty();
+    let has_own_storages = request.options.live.is_some() || !request.bundles.is_empty();
     if !is_named_by_user || has_own_storages {
         return None;
     }
@@ -164,7 +165,12 @@ pub(super) fn describe_probe_fallback(
         .observed
         .as_ref()
         .is_some_and(|observed| observed.cluster.is_none());
-    if !is_unread || matches!(request.probe.scope, ProbeScope::Off | ProbeScope::Url(_)) {
+    if !is_unread
+        || matches!(
+            request.options.probe.scope,
+            ProbeScope::Off | ProbeScope::Url(_)
+        )
+    {
         return None;
     }
 
@@ -176,7 +182,7 @@ pub(super) fn describe_probe_fallback(
             "leeward probed the storages as Git has them, because the cluster could not be read"
                 .to_owned(),
         ),
-        Err(error) if request.probe.scope == ProbeScope::Storages => Some(format!(
+        Err(error) if request.options.probe.scope == ProbeScope::Storages => Some(format!(
             "leeward probed no storage: the cluster could not be read, and neither could Git: {}",
             error.root_cause()
         )),
@@ -197,10 +203,10 @@ pub(super) fn describe_refused_key_file(
     }
 
     let storage = subject.storage.as_deref()?;
-    let files = &request.probe.credentials;
+    let files = &request.options.probe.credentials;
     let find = |name: Option<&str>| files.iter().find(|file| file.storage.as_deref() == name);
     // Otherwise the probe may have used the Secret in place of a file that names no storage.
-    let uses_default = !request.reads_secrets || request.subject.storage.is_some();
+    let uses_default = !request.options.reads_secrets || request.options.subject.storage.is_some();
     let file = find(Some(storage)).or_else(|| find(None).filter(|_| uses_default))?;
     Some(format!(
         "the refused key is from the file `{}`, not from the Secret of storage `{storage}`: check the file before you rotate keys",

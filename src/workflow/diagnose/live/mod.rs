@@ -13,7 +13,7 @@ use jiff::Timestamp;
 use super::bundle::BundleWriter;
 use super::probe::StorageSecrets;
 use super::stored_backups::ClusterAccess;
-use super::{DiagnoseRequest, DiagnosisSubject};
+use super::{DiagnosisOptions, DiagnosisSubject};
 use crate::diagnose::{ClusterSnapshot, Log, Observed};
 use crate::state::sites::ConnectedCluster;
 
@@ -22,7 +22,7 @@ pub(super) struct LiveEvidence<'a> {
     pub(super) access: ClusterAccess<'a>,
     /// The logs, oldest first.
     pub(super) logs: Vec<Log>,
-    /// Empty unless the request allows reading Secrets.
+    /// Empty unless the options allow reading Secrets.
     pub(super) secrets: StorageSecrets,
     /// A note for the user, if the live cluster may be a namesake of the one in Git.
     pub(super) identity_note: Option<String>,
@@ -30,7 +30,7 @@ pub(super) struct LiveEvidence<'a> {
 
 /// Reads a cluster, and copies its logs into the bundle if there is one.
 pub(super) fn collect<'a>(
-    request: &DiagnoseRequest,
+    options: &DiagnosisOptions,
     live: &'a mut ConnectedCluster,
     subject: &mut DiagnosisSubject,
     now: Timestamp,
@@ -63,7 +63,7 @@ pub(super) fn collect<'a>(
     let observed = Observed::from_snapshot(&snapshot);
     let (logs, gaps) = logs::read(client, &observed, bundle)?;
     snapshot.failed_reads.extend(gaps);
-    let secrets = if request.reads_secrets {
+    let secrets = if options.reads_secrets {
         let (secrets, gaps) = secrets::read(client, &observed);
         snapshot.failed_reads.extend(gaps);
         secrets
