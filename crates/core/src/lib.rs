@@ -42,6 +42,8 @@ pub mod advance;
 pub mod backups;
 #[doc(hidden)]
 pub mod compatibility;
+#[doc(hidden)]
+pub mod controller;
 pub mod diagnose;
 #[doc(hidden)]
 pub mod direct;

@@ -5,7 +5,7 @@
 //! 1. **Observe.** It fetches, and reads Git, the forge and the sites (`snapshot`, `subject`). `observer`
 //!    adds the probes, and each costly fact that the decision asks for (`verification`, `stored_data`,
 //!    `targets`, `declined`).
-//! 2. **Decide.** [`crate::advance::controller::decide`] returns the actions and the result of each cluster.
+//! 2. **Decide.** [`crate::controller::decide`] returns the actions and the result of each cluster.
 //! 3. **Act.** It starts test backups (`test_backups`), opens pull requests (`new_incidents`,
 //!    `proposals`), keeps the open ones up to date (`holds`, `open_pulls`), and deletes merged branches
 //!    (`merged_branches`).
@@ -43,10 +43,9 @@ use std::time::{Duration, Instant};
 use jiff::Timestamp;
 
 use crate::advance::AdvanceState;
-use crate::advance::controller::Unchecked;
+use crate::controller::Unchecked;
 use crate::failure::refused;
-use crate::model::finding::{Finding, ids};
-use crate::report::{AdvanceReport, AdvanceStep, FindingReport, StepKind, abbreviate_list};
+use crate::report::{AdvanceReport, AdvanceStep, FindingReport, StepKind};
 use crate::state::Workspace;
 use observer::Observer;
 use snapshot::Snapshot;
@@ -79,13 +78,8 @@ impl RunLog {
 
     fn into_findings(mut self) -> Vec<FindingReport> {
         for (part, names) in self.unchecked {
-            let names = abbreviate_list(&names);
-            let message = format!(
-                "not checked for {names}: {} ({})",
-                part.subject, part.reason
-            );
-            let finding = Finding::new(ids::INTEGRITY_NOT_CHECKED, part.level, message);
-            self.findings.push(FindingReport::new(&finding));
+            self.findings
+                .push(FindingReport::new(&part.to_finding(&names)));
         }
         self.findings
     }

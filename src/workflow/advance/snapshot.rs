@@ -9,7 +9,7 @@ use jiff::Timestamp;
 use super::settings::{check_config, connect_forge, warn_unread};
 use super::{AdvanceRequest, RunLog};
 use crate::advance::SiteLocation;
-use crate::advance::controller::OpenIncident;
+use crate::controller::OpenIncident;
 use crate::failure::{Failure, FailureKind, refused};
 use crate::fleet::Fleet;
 use crate::forge::{Forge, ForgeKind};

@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use super::observer::Observer;
 use super::subject::OnSite;
-use crate::advance::controller::StoredData;
+use crate::controller::StoredData;
 use crate::errors::to_failure;
 use crate::integrity::{RestoreVersions, Unchecked};
 use crate::kubernetes::KubeOptions;

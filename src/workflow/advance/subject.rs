@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::snapshot::Snapshot;
 use crate::advance::SiteLocation;
-use crate::advance::controller::{Commands, Facts, LiveCluster, ObservedCluster};
+use crate::controller::{Commands, Facts, LiveCluster, ObservedCluster};
 use crate::kubernetes::KubeOptions;
 use crate::model::backup::BackupSpec;
 use crate::model::cluster::Cluster;

@@ -7,8 +7,8 @@ use super::snapshot::Snapshot;
 use super::subject::Subject;
 use super::task::{Task, complete_hint, report_error, report_failure, request_failure};
 use super::verification::run_verify;
-use crate::advance::controller::{Commands as _, NewBackup, OpenIncident, ProbeRecord, Step};
 use crate::advance::{Progress, Reason};
+use crate::controller::{Commands as _, NewBackup, OpenIncident, ProbeRecord, Step};
 use crate::failure::external;
 use crate::kubernetes::CreateOutcome;
 use crate::model::incident::Stage;
@@ -41,7 +41,7 @@ pub(super) fn start_all(snapshot: &Snapshot<'_>, tasks: &mut [Task<'_>], log: &m
             match create(snapshot, task.subject, &backup) {
                 Ok(is_new) => started.extend(is_new.then_some(task.subject)),
                 Err(error) => {
-                    task.step = Step::Report(report_error(&error, &task.subject.diagnose()))
+                    task.step = Step::Report(report_error(&error, &task.subject.diagnose()));
                 }
             }
         } else if let (Step::TestStage(storage), Some(open)) = (&task.step, task.incident) {

@@ -58,7 +58,7 @@ impl KeyContext<'_> {
             }
 
             for live in self.live.found.get(&cluster.id).into_iter().flatten() {
-                self.check_secrets(request, live, old_keys, new_key)?;
+                Self::check_secrets(request, live, old_keys, new_key)?;
                 check_backups(&live.state, &live.backups, &self.access_flags(live))?;
                 self.check_collector(live)?;
                 checked_secrets.extend(
@@ -99,7 +99,6 @@ impl KeyContext<'_> {
     /// Refuses a live Secret that is unreadable, has an old key, or has a damaged copy of the new
     /// one.
     fn check_secrets(
-        &self,
         request: &KeyRequest,
         cluster: &DeployedCluster,
         old_keys: &[SecretString],

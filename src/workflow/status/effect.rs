@@ -50,7 +50,7 @@ pub(super) fn warn_renamed_clusters(
     merged: &IncidentsByCluster,
     roots: &IncidentClusters,
 ) -> Vec<Finding> {
-    let merged = Vec::from_iter(merged.iter());
+    let merged: Vec<_> = merged.iter().collect();
     let warn = |record: &IncidentRecord| {
         let incident = record.incident.as_ref()?;
         let clusters = roots.clusters.get(&incident.cluster.root)?;

@@ -2,7 +2,7 @@
 
 use super::review::IncidentReview;
 use super::rollout::rollout_in_base;
-use crate::advance::controller::OpenIncident;
+use crate::controller::OpenIncident;
 use crate::git::Repository;
 use crate::lifecycle::{BackupEvidence, first_in_chain};
 use crate::redact;

@@ -14,32 +14,6 @@ fn after_test_at_home() -> World {
 
 #[test_with::executable(kustomize || kubectl)]
 #[test]
-fn a_flapping_storage_causes_no_failback() {
-    let mut world = after_test_at_home();
-
-    for _ in 0..2 {
-        world.pass_minutes(50);
-        world.old.set_down(true);
-        world.advance().assert_reasons(["original-storage"; 2]);
-        world.pass_minutes(20);
-        world.old.set_down(false);
-        world.advance().assert_reasons(["stabilizing"; 2]);
-    }
-    assert!(world.open_pulls().is_empty());
-
-    world.pass_minutes(20);
-    world.advance().assert_reasons(["stabilizing"; 2]);
-    world.pass_minutes(20);
-    world.advance().assert_reasons(["approval"; 2]);
-    assert_eq!(
-        world.sites[0].test_backups().len(),
-        2,
-        "one on each storage"
-    );
-}
-
-#[test_with::executable(kustomize || kubectl)]
-#[test]
 fn rare_runs_need_three_probes_in_a_row() {
     let mut world = after_test_at_home();
 

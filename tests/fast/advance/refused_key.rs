@@ -13,13 +13,11 @@ use serde_json::Value;
 
 use super::rescue::refuse_key;
 use super::site::FIRST_KEY;
-use super::world::World;
+use super::world::{World, list_backup};
 use crate::support::exit_code::REFUSED;
 use crate::support::http::{Request, Response};
 use crate::support::repo::{TestRepo, search_path};
-use crate::support::s3::{
-    EMPTY_LIST, FakeS3, minio_header_error, s3_error, starts_with, url_contains,
-};
+use crate::support::s3::{FakeS3, minio_header_error, s3_error, starts_with, url_contains};
 use crate::support::two_sites::{CLUSTER, MANIFEST, SITES};
 
 const ADMINS: &str = "LEEWARD_MINIO_ADMINS";
@@ -43,19 +41,6 @@ pub(super) fn refuse_first_key(request: &Request) -> Option<Response> {
         s3_error
     };
     is_first_key.then(|| error(403, "InvalidAccessKeyId"))
-}
-
-/// Answers the listing that looks for any object of the newest backup.
-fn list_backup(request: &Request) -> Option<Response> {
-    let object = "<Contents><Key>full/db-1-full.md5</Key><Size>1</Size></Contents>";
-    let listing = EMPTY_LIST.replace(
-        "</ListBucketResult>",
-        &format!("{object}</ListBucketResult>"),
-    );
-    let mut parameters = request.query.split('&');
-    parameters
-        .any(|parameter| parameter.starts_with("prefix=") && parameter.ends_with("-full"))
-        .then(|| Response::new(200, listing))
 }
 
 /// Sets `createKeys`, and gives each site a SOPS Secret.

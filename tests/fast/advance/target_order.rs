@@ -130,32 +130,6 @@ fn a_target_that_cannot_be_judged_comes_after_one_that_passes() {
 
 #[test_with::executable(kustomize || kubectl)]
 #[test]
-fn a_target_that_fails_its_first_backup_is_replaced() {
-    let mut world = outage_with_order(&["new", "spare"]);
-    assert_moves_to(&mut world, "new");
-    world.new.set_down(true);
-    take_test_backups(&mut world);
-
-    assert_moves_to(&mut world, "spare");
-
-    continue_until(&mut world, collects_binlogs);
-    assert_returns_home(&mut world);
-}
-
-#[test_with::executable(kustomize || kubectl)]
-#[test]
-fn a_target_that_has_recovered_since_the_failed_backup_is_kept() {
-    let mut world = outage_with_order(&["new", "spare"]);
-    assert_moves_to(&mut world, "new");
-    world.new.set_down(true);
-    take_test_backups(&mut world);
-    world.new.set_down(false);
-
-    world.advance().assert_reasons(["retry"; 2]);
-}
-
-#[test_with::executable(kustomize || kubectl)]
-#[test]
 fn backups_go_to_the_buffer_then_to_the_target_then_home() {
     let mut world = on_buffer();
     world.advance().assert_reasons(["original-storage"; 2]);

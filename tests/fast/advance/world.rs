@@ -13,7 +13,7 @@ use super::site::Site;
 use crate::forge::fake::state::StoredPull;
 use crate::forge::hosted_repo::{HostedRepo, run_without_leak};
 use crate::support::helm_chart;
-use crate::support::http::{Response, Server};
+use crate::support::http::{Request, Response, Server};
 use crate::support::repo::{LONG_AGO, NOW, Run, TestRepo, kustomize_build};
 use crate::support::s3::{EMPTY_LIST, is_signed, minio_header_error};
 use crate::support::suggestions::parse_leeward_args;
@@ -24,6 +24,22 @@ pub(crate) const SECRET_VALUES: &str = "secret-values.yaml";
 
 /// A bucket that a probe with keys does not find.
 pub(crate) const LOST_BUCKET: &str = "lost";
+
+/// Answers the listing that looks for any object of the newest backup.
+pub(super) fn list_backup(request: &Request) -> Option<Response> {
+    let object = "<Contents><Key>full/db-1-full.md5</Key><Size>1</Size></Contents>";
+    let listing = EMPTY_LIST.replace(
+        "</ListBucketResult>",
+        &format!("{object}</ListBucketResult>"),
+    );
+    if !request.path.starts_with("/pxc") {
+        return None;
+    }
+    let mut parameters = request.query.split('&');
+    parameters
+        .any(|parameter| parameter.starts_with("prefix=") && parameter.ends_with("-full"))
+        .then(|| Response::new(200, listing))
+}
 
 /// An S3 server that denies anonymous requests, as MinIO does, unless it is down. A probe with keys
 /// passes only for the bucket `pxc`.
@@ -43,6 +59,8 @@ impl Storage {
                 Response::new(200, "")
             } else if request.path.starts_with(&format!("/{LOST_BUCKET}")) && is_signed(request) {
                 minio_header_error(404, "NoSuchBucket")
+            } else if let Some(listing) = list_backup(request) {
+                listing
             } else if request.path.starts_with("/pxc") && is_signed(request) {
                 Response::new(
                     200,
@@ -251,7 +269,7 @@ impl World {
             };
             match [&self.old, &self.new, &self.spare].iter().find(is_down) {
                 Some(server) if spec["pitr"]["enabled"] == true => {
-                    site.crash_collector(&server.url(), self.now)
+                    site.crash_collector(&server.url(), self.now);
                 }
                 _ => ready.push(site.name),
             }

@@ -15,7 +15,6 @@ const ABOUT_READING: &[&str] = &[
     "state/incidents/misplaced_overlay.rs",
     "state/unread.rs",
     "workflow/advance/settings.rs",
-    "workflow/advance/silence.rs",
     "workflow/advance/snapshot.rs",
     "workflow/advance/unmanaged/listing.rs",
     "workflow/advance/unmanaged/mod.rs",

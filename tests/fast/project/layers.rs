@@ -9,6 +9,7 @@ use super::sources::{SourceFile, searchable_lines, source_files};
 const FOUNDATION: [&str; 5] = ["suggestion", "failure", "model", "redact", "lifecycle"];
 
 /// Returns whether the top-level module `importer` may import `imported`.
+#[expect(clippy::too_many_lines, reason = "it is one table")]
 fn may_import(importer: &str, imported: &str) -> bool {
     if let Some(position) = FOUNDATION.iter().position(|module| *module == importer) {
         return FOUNDATION[..position].contains(&imported);
@@ -44,6 +45,15 @@ fn may_import(importer: &str, imported: &str) -> bool {
         "atomic_file" | "backoff" | "errors" | "memo" | "parallel" | "process" | "http_client"
         | "stand_ins" | "verbose" | "integrity" => &[],
         "advance" => &["diagnose", "integrity", "verify"],
+        "controller" => &[
+            "advance",
+            "diagnose",
+            "integrity",
+            "plan",
+            "readiness",
+            "report",
+            "verify",
+        ],
         "readiness" => &[
             "advance",
             "compatibility",

@@ -68,7 +68,8 @@ fn a_declined_failback_ends_with_the_cleanup() {
     let sites = resumed();
     let repo = &sites.repo;
     let propose = "propose --cluster eu:db --stage failback --confirmed-backup full-2";
-    repo.leeward(&Vec::from_iter(propose.split(' '))).success();
+    repo.leeward(&propose.split(' ').collect::<Vec<_>>())
+        .success();
     let branch = "leeward/old-1122/failback";
     repo.git(&["branch", "-m", branch, "declined"]);
     sites.propose_and_merge("--stage cleanup");

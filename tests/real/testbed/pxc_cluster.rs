@@ -221,7 +221,9 @@ impl<'a> PxcCluster<'a> {
         let (bucket, folder) = s3["bucket"].as_str().unwrap().split_once('/').unwrap();
         let start = cluster["metadata"]["creationTimestamp"].as_str().unwrap();
 
-        let objects = stored_backup::binlog_until(folder, start, jiff::Timestamp::now(), numbers);
+        #[expect(clippy::disallowed_methods, reason = "the servers use the real clock")]
+        let now = jiff::Timestamp::now();
+        let objects = stored_backup::binlog_until(folder, start, now, numbers);
         server.put_all(bucket, &objects).unwrap();
     }
 

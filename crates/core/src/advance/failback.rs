@@ -187,7 +187,7 @@ impl<'a> OriginalStorage<'a> {
         }
     }
 
-    pub(super) fn new_backups(&self) -> impl Iterator<Item = &'a BackupObject> + use<'a> {
+    pub(crate) fn new_backups(&self) -> impl Iterator<Item = &'a BackupObject> + use<'a> {
         let original = *self;
         self.backups.iter().filter(move |backup| {
             original.storages.contains(&backup.storage) && original.is_new(backup)

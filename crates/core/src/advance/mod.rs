@@ -1,6 +1,6 @@
 //! The decisions of `leeward advance`, which takes the next safe step for every cluster.
 //!
-//! [`crate::lifecycle`] defines the order of the stages. `controller` decides for all clusters of a
+//! [`crate::lifecycle`] defines the order of the stages. The controller decides for all clusters of a
 //! run, with these rules:
 //!
 //! - `symptoms` selects the clusters that need a diagnosis.
@@ -14,8 +14,6 @@
 //! No decision depends on an earlier run, except through Git, the forge and the cluster.
 
 mod batch;
-#[doc(hidden)]
-pub mod controller;
 mod failback;
 mod progress;
 mod refused_key;
@@ -31,12 +29,13 @@ pub use failback::{DEFAULT_STABLE_PERIOD, FailbackStep, OriginalStorage};
 pub use progress::{AdvanceState, Progress, Reason};
 #[doc(hidden)]
 pub use refused_key::KeyState;
+pub(crate) use refused_key::needs_collector_restart;
 #[doc(hidden)]
 pub use rescue::buffer_flags;
 pub use rescue::{Outage, Rescue, RescueEvidence, SiteLocation};
 #[doc(hidden)]
 pub use stage::MAX_ROLLOUT_TIME;
 pub use stage::{MergedStage, StageStep};
-use symptoms::has_failed_last_backup;
 pub use symptoms::has_symptoms;
-pub(crate) use symptoms::is_stuck;
+pub(crate) use symptoms::{has_failed_last_backup, is_stuck};
+pub(crate) use test_backups::Attempts;

@@ -35,7 +35,7 @@ impl KeyState {
 }
 
 /// Returns whether the binlog collector may still hold the key that `storage` had before.
-pub(super) fn needs_collector_restart(
+pub(crate) fn needs_collector_restart(
     spec: &BackupSpec,
     storage: &str,
     backups: &[BackupObject],

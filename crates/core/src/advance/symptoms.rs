@@ -41,7 +41,7 @@ pub fn has_symptoms(
 }
 
 /// Returns whether the newest of `backups` that has an outcome has failed or is stuck.
-pub(super) fn has_failed_last_backup<'a>(
+pub(crate) fn has_failed_last_backup<'a>(
     backups: impl Iterator<Item = &'a BackupObject>,
     now: Timestamp,
 ) -> bool {

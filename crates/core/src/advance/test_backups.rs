@@ -12,10 +12,10 @@ const MAX_ATTEMPTS: usize = 3;
 const FIRST_PAUSE: SignedDuration = SignedDuration::from_mins(30);
 
 /// The test backups that have tried one version of a change on some storages, without success.
-pub(super) struct Attempts<'a>(Vec<&'a BackupObject>);
+pub(crate) struct Attempts<'a>(Vec<&'a BackupObject>);
 
 impl<'a> Attempts<'a> {
-    pub(super) fn find(backups: &'a [BackupObject], storages: &[String], digest: &str) -> Self {
+    pub(crate) fn find(backups: &'a [BackupObject], storages: &[String], digest: &str) -> Self {
         let is_attempt = |backup: &&BackupObject| {
             let tested = backup.tested_change.as_ref();
             storages.contains(&backup.storage) && tested.is_some_and(|test| test.digest == digest)
@@ -25,7 +25,7 @@ impl<'a> Attempts<'a> {
 
     /// Allows another test backup, or explains why not. `problem` describes the last attempt, and
     /// `test_backup` is the command with which a person takes one regardless.
-    pub(super) fn check(
+    pub(crate) fn check(
         &self,
         problem: &str,
         test_backup: &SuggestedCommand,

@@ -120,7 +120,6 @@ fn the_rules_hold_if_an_incident_is_disturbed_at_any_stage() {
 /// The setup and the pauses between the disturbances change from one sequence to the next.
 #[test]
 #[ignore = "group generated"]
-#[expect(clippy::print_stdout, reason = "the measurement is its result")]
 fn the_rules_hold_after_every_three_disturbances() {
     let started = Instant::now();
     let (events, setups) = (Event::disturbances(), Setup::all());

@@ -55,7 +55,7 @@ pub(super) fn respond(state: &mut ForgeState, request: &Request) -> Response {
         ) => {
             let to_json = |name: &String| json!({"user": user_json(name), "state": "unreviewed"});
             let reviewers = state.pull_mut(number).reviewers.iter().map(to_json);
-            page_with_links(request, &Vec::from_iter(reviewers))
+            page_with_links(request, &reviewers.collect::<Vec<_>>())
         }
         (
             "GET",

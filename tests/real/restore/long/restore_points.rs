@@ -62,7 +62,7 @@ pub(crate) fn a_time_of_the_outage_restores_after_all_advice(testbed: &Testbed) 
 /// Runs a hint, which has to succeed, and returns its output.
 fn follow(env: &mut RestoreEnv<'_>, hint: &str) -> String {
     let command = if let Some(args) = hint.strip_prefix("leeward ") {
-        env.incident.leeward(&Vec::from_iter(args.split(' ')))
+        env.incident.leeward(&args.split(' ').collect::<Vec<_>>())
     } else {
         let mut shell = env.shell(hint);
         shell

@@ -105,7 +105,7 @@ impl Case {
             panic!("{decision:?}");
         };
         let periods = periods.iter().map(|(from, until)| day(*from)..=day(*until));
-        assert_eq!(kept.periods, Vec::from_iter(periods));
+        assert_eq!(kept.periods, periods.collect::<Vec<_>>());
         assert_eq!(kept.until, until.map(day));
     }
 

@@ -1,10 +1,11 @@
 //! A model of everything around the controller of `advance`: Git and a forge, Flux, the operator, three
 //! storage servers, a buffer, the clusters of two sites, and the people who merge.
 //!
-//! `observe` answers the requests of the real decision function from the model's state, and `act` applies
-//! its decisions. `rules` judges the results by what really exists, without leeward's code.
+//! `observe` and `answers` show the model's state to the real decision function, and `act` applies its
+//! decisions. `rules` judges the results by what really exists, without leeward's code.
 
 mod act;
+mod answers;
 mod cluster;
 mod deletion;
 mod events;

@@ -86,7 +86,7 @@ impl World {
                     let pull = &mut self.pulls[number];
                     match pull.state {
                         PullState::Closed(_) | PullState::Reverted(_) => {
-                            pull.state = PullState::Open
+                            pull.state = PullState::Open;
                         }
                         PullState::Open | PullState::Merged => {}
                     }

@@ -7,8 +7,7 @@ use jiff::{SignedDuration, Timestamp};
 
 use super::fleet::{Doubt, Server};
 use super::{NewBackup, ObservedCluster, ProbeRecord, Reconciler};
-use crate::advance::test_backups::Attempts;
-use crate::advance::{Progress, Reason, is_stuck};
+use crate::advance::{Attempts, Progress, Reason, is_stuck};
 use crate::diagnose::Cause;
 use crate::model::backup::Storage;
 use crate::model::finding::Level;

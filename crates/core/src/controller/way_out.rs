@@ -14,8 +14,7 @@ use super::{
     ChosenTarget, DiagnosisRef, IncidentPlan, Interrupt, NewIncident, NextStage, OpenIncident,
     Reconciler, Rejection, Step, TargetQuery, Targets,
 };
-use crate::advance::test_backups::Attempts;
-use crate::advance::{Reason, buffer_flags};
+use crate::advance::{Attempts, Reason, buffer_flags};
 use crate::failure::refused;
 use crate::lifecycle::Rollout;
 use crate::model::backup::Storage;

@@ -12,9 +12,9 @@ use super::way_out::FailedStorage;
 use super::{
     Diagnosed, DiagnosisRef, IncidentPlan, Interrupt, NewIncident, OpenIncident, Reconciler, Step,
 };
-use crate::advance::refused_key::{KeyState, needs_collector_restart};
 use crate::advance::{
-    AdvanceState, Outage, Progress, Reason, Rescue, has_failed_last_backup, has_symptoms,
+    AdvanceState, KeyState, Outage, Progress, Reason, Rescue, has_failed_last_backup, has_symptoms,
+    needs_collector_restart,
 };
 use crate::diagnose::{Cause, Remedy};
 use crate::integrity::OPERATOR_SELECTOR;

@@ -6,8 +6,7 @@ use jiff::Timestamp;
 
 use super::observed::WRITE_FAULTS;
 use super::{Interrupt, Reconciler};
-use crate::advance::refused_key::KeyState;
-use crate::advance::{Progress, Rescue, RescueEvidence};
+use crate::advance::{KeyState, Progress, Rescue, RescueEvidence};
 use crate::diagnose::{Cause, Confidence, Mismatch, ProbeSummary, Remedy, TrackRecord};
 use crate::integrity::Restorability;
 use crate::model::backup::BackupSpec;

@@ -7,8 +7,9 @@ use jiff::Timestamp;
 use super::Rejection;
 use crate::advance::{Progress, Reason};
 use crate::model::backup::Storage;
-use crate::model::finding::{Finding, Level};
+use crate::model::finding::{Finding, Level, ids};
 use crate::model::incident::{Action, Stage};
+use crate::model::name::abbreviate_list;
 use crate::readiness::TargetObstacle;
 
 #[derive(Default)]
@@ -170,4 +171,15 @@ pub struct Unchecked {
     /// A noun phrase, such as "the binlogs".
     pub subject: String,
     pub reason: String,
+}
+
+impl Unchecked {
+    pub fn to_finding(&self, clusters: &[String]) -> Finding {
+        let names = abbreviate_list(clusters);
+        let message = format!(
+            "not checked for {names}: {} ({})",
+            self.subject, self.reason
+        );
+        Finding::new(ids::INTEGRITY_NOT_CHECKED, self.level, message)
+    }
 }

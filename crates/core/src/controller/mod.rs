@@ -21,7 +21,7 @@ mod probe_backups;
 mod protection;
 mod way_out;
 
-use super::{Progress, Reason};
+use crate::advance::{Progress, Reason};
 use fleet::Fleet;
 
 pub use decision::{
