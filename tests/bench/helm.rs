@@ -9,6 +9,9 @@ use super::fleet::OUTAGE;
 use super::merged_incident::SIZES;
 use super::{RUNS, commit_all, measure, print_row, write, write_flux_kustomization};
 
+/// The storage server of all releases.
+pub(super) const ENDPOINT: &str = "https://minio-a.example";
+
 /// Writes the files that install one release.
 type Install = fn(repo: &Path, name: &str);
 
@@ -49,7 +52,7 @@ pub(super) fn bench_plan_all(program: &str) {
 pub(super) fn values(name: &str) -> Value {
     let storage = |folder: &str| {
         let s3 = json!({
-            "endpointUrl": "https://minio-a.example",
+            "endpointUrl": ENDPOINT,
             "bucket": format!("backups/{name}/{folder}"),
             "region": "us-east-1",
             "credentialsSecret": "keys",

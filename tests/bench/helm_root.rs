@@ -6,8 +6,11 @@ use std::path::{Path, PathBuf};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use super::helm::{helm_release, values, write_yaml};
-use super::{advance, commit_all, measure, print_row, write, write_flux_kustomization};
+use super::helm::{ENDPOINT, helm_release, values, write_yaml};
+use super::live_site::{CLOCK, LiveSite, start_storage};
+use super::{
+    commit_all, edit, git, limit_clusters, measure, print_row, write, write_flux_kustomization,
+};
 
 /// Returns the object that installs one release, and writes the files that it refers to.
 type Declare = fn(repo: &Path, name: &str) -> Value;
@@ -28,15 +31,18 @@ const GIT_COMMANDS: [&str; 4] = [
 
 pub(super) fn bench_growth(program: &str) {
     println!("Helm releases in one kustomization; the baseline is the smaller size");
-    let api_server = advance::start_api_server();
+    let sizes = SIZES.map(limit_clusters);
+    let storage = start_storage();
+    let site = start_site(sizes[1], &storage.url());
 
     for (form, declare) in FORMS {
-        let repos = SIZES.map(|releases| generate_repo(releases, declare));
+        let repos = sizes.map(|releases| generate_repo(releases, declare));
         let compare_sizes = |command: &str| {
             let args: Vec<&str> = command.split(' ').collect();
             let mut baseline = None;
-            for (releases, (_, repo)) in SIZES.iter().zip(&repos) {
-                let measurement = measure(repo, program, &args, RUNS);
+            for (releases, (_, repo)) in sizes.iter().zip(&repos) {
+                let measurement =
+                    measure(repo, "env", &[&[CLOCK, program], &args[..]].concat(), RUNS);
                 let name = format!("leeward {}, {releases} {form}", args[0]);
                 print_row(&name, measurement, *baseline.get_or_insert(measurement));
             }
@@ -48,10 +54,35 @@ pub(super) fn bench_growth(program: &str) {
 
         // The remote comes last, because `check` fails for one that is not on a forge.
         for (_, repo) in &repos {
-            advance::connect(repo, &api_server);
+            replace_endpoint(repo, &storage.url());
+            site.connect(repo);
         }
         compare_sizes("advance --dry-run --kubeconfig ../kubeconfig");
     }
+}
+
+/// Starts a site with the cluster of each release, which backs up to `endpoint`.
+fn start_site(releases: usize, endpoint: &str) -> LiveSite {
+    let site = LiveSite::start();
+    for number in 0..releases {
+        let namespace = format!("shop{number}");
+        let spec = values(&namespace).to_string().replace(ENDPOINT, endpoint);
+        site.apply(
+            &namespace,
+            "db-pxc-db",
+            &serde_json::from_str(&spec).unwrap(),
+        );
+    }
+    site
+}
+
+/// Moves the storages of all releases to a server that `advance` can probe.
+fn replace_endpoint(repo: &Path, endpoint: &str) {
+    for file in git::run(repo, &["grep", "-l", "-F", ENDPOINT]).lines() {
+        edit(&repo.join(file), |text| text.replace(ENDPOINT, endpoint));
+    }
+    git::run(repo, &["commit", "-q", "-a", "--amend", "--no-edit"]);
+    git::run(repo, &["repack", "-q", "-a", "-d"]);
 }
 
 pub(super) fn generate_repo(releases: usize, declare: Declare) -> (TempDir, PathBuf) {

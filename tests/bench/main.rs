@@ -15,6 +15,7 @@
 //!
 //! `LEEWARD_BENCH=PROGRAM cargo test --bench main_job -- NAME` measures another build of leeward.
 //! With `LEEWARD_BENCH_INPUTS=FOLDER`, the run only saves repositories, see [`inputs`].
+//! `LEEWARD_BENCH_CLUSTERS=N` limits the size of `advance` and `helm-root`, for a quick check.
 
 #![expect(
     clippy::print_stdout,
@@ -45,6 +46,7 @@ mod http;
 mod inputs;
 #[path = "../support/listener.rs"]
 mod listener;
+mod live_site;
 mod merged_incident;
 mod outage;
 #[path = "../support/programs.rs"]
@@ -130,6 +132,16 @@ fn main() {
 )]
 fn path_from_env(name: &str) -> Option<PathBuf> {
     std::env::var_os(name).map(|path| std::path::absolute(path).unwrap())
+}
+
+/// Returns `count`, or `LEEWARD_BENCH_CLUSTERS` if that is smaller.
+#[expect(
+    clippy::disallowed_methods,
+    reason = "the benchmark is configured through the environment"
+)]
+fn limit_clusters(count: usize) -> usize {
+    let limit = std::env::var("LEEWARD_BENCH_CLUSTERS");
+    limit.map_or(count, |limit| count.min(limit.parse().unwrap()))
 }
 
 fn bench_one_cluster(program: &str) {
@@ -298,6 +310,10 @@ fn write_flux_kustomization(repo: &Path, name: &str, path: &str) {
          spec:\n  interval: 10m\n  path: ./{path}\n  prune: true\n  sourceRef:\n    kind: GitRepository\n    name: gitops\n"
     );
     write(&repo.join(format!("flux/{name}.yaml")), &flux);
+}
+
+fn edit(path: &Path, change: impl Fn(&str) -> String) {
+    write(path, &change(&std::fs::read_to_string(path).unwrap()));
 }
 
 fn write(path: &Path, text: &str) {
