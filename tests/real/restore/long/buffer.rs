@@ -23,7 +23,10 @@ pub(crate) fn advance_goes_to_the_buffer_then_to_the_target_then_home(testbed: &
     let mut sites = TwoSites::start(env, &settings);
     let report = sites.advance();
     assert_eq!(report["state"], "idle", "{report:#}");
-    assert_eq!(report["findings"], json!([]));
+    // A probe cannot measure the free space, and the report says so.
+    let findings = items(&report["findings"]).iter();
+    let ids: Vec<&Value> = findings.map(|finding| &finding["id"]).collect();
+    assert_eq!(ids, ["integrity-not-checked"], "{report:#}");
     let time_before = sites.env.mark_time();
 
     let incident = &mut sites.env.incident;
