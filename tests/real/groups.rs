@@ -203,6 +203,18 @@ const AUTOMATION_TESTS: &[RealTest] = &[
         [OPERATOR, FLUX, MINIO]
     ),
     test!(
+        advance::rules::keeps_the_history_if_the_original_returns_empty_and_fails_again,
+        [OPERATOR, FLUX, MINIO]
+    ),
+    test!(
+        advance::rules::returns_to_the_original_if_the_target_blocks_all_backups,
+        [OPERATOR, FLUX, MINIO]
+    ),
+    test!(
+        advance::rules::test_backups_judge_a_storage_that_only_pods_resolve,
+        [OPERATOR, FLUX, MINIO]
+    ),
+    test!(
         advance::open_pull::keeps_a_pull_request_mergeable_and_deletes_its_branch,
         [OPERATOR, FLUX, MINIO]
     ),

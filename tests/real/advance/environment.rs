@@ -5,9 +5,10 @@ use std::path::PathBuf;
 use std::process::Command;
 use std::time::Duration;
 
+use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
 
-use super::sites::{BUCKET, OperatorSite, PlainSite};
+use super::sites::{BUCKET, OperatorSite, PlainSite, scheduled_backup};
 use crate::support::two_sites::{SITES, merge_kubeconfigs};
 use crate::testbed::argocd::{ArgoApplyMode, ArgoSyncPolicy, application};
 use crate::testbed::gitea::{FileTree, GiteaRepo};
@@ -22,6 +23,17 @@ use crate::verify_failures::recovery::GitOpsController;
 
 const SECRET: &str = "minio-keys";
 
+/// How an environment differs from the usual one.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Variation {
+    /// A host name of A that only the pods resolve.
+    pub(super) pod_host: Option<&'static str>,
+    /// The number of backups that the schedule of each site keeps.
+    pub(super) keep: Option<u8>,
+    /// Turns `readSecrets` off.
+    pub(super) hides_secrets: bool,
+}
+
 pub(super) struct TwoSiteEnv<'a> {
     pub(super) testbed: &'a Testbed,
     controller: GitOpsController,
@@ -30,6 +42,8 @@ pub(super) struct TwoSiteEnv<'a> {
     /// The administrator's access to both sites.
     kubeconfig: PathBuf,
     clone_count: Cell<usize>,
+    /// How far the clock of `advance` is ahead. S3 refuses signatures beyond 15 minutes.
+    pub(super) clock_lead: SignedDuration,
     pub(super) storage_a: S3Server,
     pub(super) storage_b: S3Server,
     pub(super) eu: OperatorSite<'a>,
@@ -43,11 +57,23 @@ impl<'a> TwoSiteEnv<'a> {
         controller: GitOpsController,
         storage_names: [&'static str; 2],
     ) -> Self {
-        let [storage_a, storage_b] = storage_names.map(|name| {
+        Self::start_with(testbed, controller, storage_names, Variation::default())
+    }
+
+    pub(super) fn start_with(
+        testbed: &'a Testbed,
+        controller: GitOpsController,
+        storage_names: [&'static str; 2],
+        variation: Variation,
+    ) -> Self {
+        let [mut storage_a, storage_b] = storage_names.map(|name| {
             let server = testbed.start_s3(name, S3Options::default());
             server.create_bucket(BUCKET).unwrap();
             server
         });
+        if let Some(host) = variation.pod_host {
+            storage_a.set_pod_host(host);
+        }
 
         let single_node = json!({"size": 1});
         let flags = json!({"pxcSize": true, "proxySize": true});
@@ -69,7 +95,7 @@ impl<'a> TwoSiteEnv<'a> {
         }
 
         let repository = testbed.gitea().create_repository(storage_names[0]).unwrap();
-        let mut files = repository_files(&pxc, &storage_a, &storage_b);
+        let mut files = repository_files(&pxc, &storage_a, &storage_b, variation);
         if matches!(controller, GitOpsController::Argo) {
             for (site, object) in SITES.iter().zip(applications(&repository)) {
                 files.insert(
@@ -85,6 +111,7 @@ impl<'a> TwoSiteEnv<'a> {
             repository,
             kubeconfig,
             clone_count: Cell::new(0),
+            clock_lead: SignedDuration::ZERO,
             storage_a,
             storage_b,
             eu: OperatorSite { pxc },
@@ -154,6 +181,25 @@ impl<'a> TwoSiteEnv<'a> {
         self.run_pods();
     }
 
+    /// Runs the schedule of each live cluster once, on whichever storage it has now.
+    pub(super) fn run_live_schedules(&self, name: &str) {
+        // A Backup counts only if it is newer than the merge, and both times are in whole seconds.
+        std::thread::sleep(Duration::from_secs(1));
+        let api_servers: [&ControlPlane; 2] =
+            [&self.eu.pxc.operator.kubernetes, self.us.kubernetes];
+        for (server, cluster) in api_servers.iter().zip(self.live_clusters()) {
+            let schedule = &cluster["spec"]["backup"]["schedule"][0];
+            let backup = scheduled_backup(&self.us.namespace, name, schedule);
+            server.apply(&backup.to_string()).unwrap();
+        }
+        self.run_pods();
+    }
+
+    /// Returns the cluster of each site, once it is ready.
+    pub(super) fn live_clusters(&self) -> [Value; 2] {
+        [self.eu.pxc.wait_until_reconciled(), self.us.cluster()]
+    }
+
     /// Applies the roles of `leeward rbac`, and writes a kubeconfig with the tokens of its account.
     pub(super) fn grant_rights(&self) {
         let text = std::fs::read_to_string(&self.kubeconfig).unwrap();
@@ -219,6 +265,10 @@ impl<'a> TwoSiteEnv<'a> {
             leeward.env(format!("GIT_{role}_NAME"), "bot");
             leeward.env(format!("GIT_{role}_EMAIL"), "bot@example.test");
         }
+        if !self.clock_lead.is_zero() {
+            let now = Timestamp::now() + self.clock_lead;
+            leeward.env("LEEWARD_NOW", now.to_string());
+        }
         let output = (leeward.arg("advance").current_dir(clone))
             .env("GITEA_TOKEN", self.testbed.gitea().token())
             .env("KUBECONFIG", self.account_kubeconfig())
@@ -276,8 +326,7 @@ impl<'a> TwoSiteEnv<'a> {
         let diff = ["diff", &self.first_commit, &self.fetch_main()];
         assert_eq!(self.repository.git(&diff).unwrap(), "");
 
-        let clusters = [self.eu.pxc.wait_until_reconciled(), self.us.cluster()];
-        for (cluster, site) in clusters.iter().zip(SITES) {
+        for (cluster, site) in self.live_clusters().iter().zip(SITES) {
             let expected = backup_settings(site, &self.storage_a);
             for part in ["storages", "schedule", "pitr"] {
                 assert_eq!(cluster["spec"]["backup"][part], expected[part], "{site}");
@@ -321,7 +370,12 @@ fn create_secret(kubernetes: &ControlPlane, namespace: &str) {
     kubernetes.apply(&secret.to_string()).unwrap();
 }
 
-fn repository_files(pxc: &PxcCluster<'_>, storage_a: &S3Server, storage_b: &S3Server) -> FileTree {
+fn repository_files(
+    pxc: &PxcCluster<'_>,
+    storage_a: &S3Server,
+    storage_b: &S3Server,
+    variation: Variation,
+) -> FileTree {
     let target = json!({
         "type": "s3",
         "endpoint": storage_b.endpoint(),
@@ -332,7 +386,7 @@ fn repository_files(pxc: &PxcCluster<'_>, storage_a: &S3Server, storage_b: &S3Se
     let mut config = json!({
         "version": 1,
         "forge": "gitea",
-        "readSecrets": true,
+        "readSecrets": !variation.hides_secrets,
         "failbackAfterMinutes": 0,
         // Other tests have failing clusters on the same API servers.
         "notWatched": ["*"],
@@ -344,6 +398,9 @@ fn repository_files(pxc: &PxcCluster<'_>, storage_a: &S3Server, storage_b: &S3Se
         let mut manifest = pxc.manifest.clone();
         for (part, value) in backup_settings(site, storage_a).as_object().unwrap() {
             manifest["spec"]["backup"][part] = value.clone();
+        }
+        if let Some(keep) = variation.keep {
+            manifest["spec"]["backup"]["schedule"][0]["keep"] = keep.into();
         }
         let yaml = serde_yaml::to_string(&manifest).unwrap();
         files.insert(format!("{site}/cluster.yaml"), yaml);
@@ -362,7 +419,7 @@ fn backup_settings(site: &str, server: &S3Server) -> Value {
     let storage = |folder: &str| {
         let s3 = json!({
             "bucket": format!("{BUCKET}/{site}/{folder}"),
-            "endpointUrl": server.endpoint(),
+            "endpointUrl": server.pod_endpoint(),
             "credentialsSecret": SECRET,
             "region": "us-east-1",
         });

@@ -21,7 +21,7 @@ pub(super) struct OperatorSite<'a> {
 
 impl OperatorSite<'_> {
     /// Lets each unfinished Backup and the binlog collector upload to the server that the operator
-    /// has configured for them.
+    /// has configured for them. A Backup fails if its server is stopped.
     pub(super) fn run_pods(&self, servers: [&S3Server; 2]) {
         let PxcCluster {
             operator,
@@ -43,8 +43,14 @@ impl OperatorSite<'_> {
                     .is_string()
                     .then(|| started["status"].clone())
             });
-            upload_backup(&status, servers);
-            self.pxc.complete_backup(name);
+
+            let server = find_server(&status["s3"], servers);
+            if server.is_running() {
+                upload_backup(&status, server);
+                self.pxc.complete_backup(name);
+            } else {
+                fail_pods(&self.pxc, name, &connection_error(server));
+            }
         }
 
         let cluster = self.pxc.wait_until_reconciled();
@@ -56,27 +62,36 @@ impl OperatorSite<'_> {
             operator
                 .set_pod_log(&pod, "initializing collector")
                 .unwrap();
-            self.pxc.upload_binlog(server, storage, "1-150");
+            if server.is_running() {
+                self.pxc.upload_binlog(server, storage, "1-150");
+            }
         }
     }
 }
 
 /// Runs a backup whose pods cannot connect to `server`.
 pub(crate) fn fail_backup(pxc: &PxcCluster<'_>, name: &str, server: &S3Server) {
-    let log = format!(
+    fail_backup_with_log(pxc, name, &connection_error(server));
+}
+
+fn connection_error(server: &S3Server) -> String {
+    format!(
         "Could not connect to the endpoint URL: \"{}/{BUCKET}?list-type=2\"",
-        server.endpoint()
-    );
-    fail_backup_with_log(pxc, name, &log);
+        server.pod_endpoint()
+    )
 }
 
 pub(super) fn fail_backup_with_log(pxc: &PxcCluster<'_>, name: &str, log: &str) {
+    pxc.create_backup(name, "minio-a");
+    fail_pods(pxc, name, log);
+}
+
+fn fail_pods(pxc: &PxcCluster<'_>, name: &str, log: &str) {
     let PxcCluster {
         operator,
         namespace,
         ..
     } = pxc;
-    pxc.create_backup(name, "minio-a");
 
     // The Job retries once.
     for _ in 0..2 {
@@ -112,17 +127,13 @@ impl PlainSite<'_> {
 
     /// Creates a Backup of the schedule `daily`.
     pub(crate) fn create_backup(&self, name: &str) {
-        let labels = json!({"percona.com/backup-ancestor": "1a2b3-daily", "percona.com/backup-type": "cron"});
-        let backup = json!({
-            "apiVersion": "pxc.percona.com/v1",
-            "kind": "PerconaXtraDBClusterBackup",
-            "metadata": {"name": name, "namespace": self.namespace, "labels": labels},
-            "spec": {"pxcCluster": CLUSTER, "storageName": "minio-a"},
-        });
+        let schedule = json!({"name": "daily", "storageName": "minio-a"});
+        let backup = scheduled_backup(&self.namespace, name, &schedule);
         self.kubernetes.apply(&backup.to_string()).unwrap();
     }
 
-    /// Marks the cluster as reconciled, and completes each unfinished Backup.
+    /// Marks the cluster as reconciled, and ends each unfinished Backup. A Backup fails if its
+    /// server is stopped.
     pub(crate) fn run_operator(&self, servers: [&S3Server; 2]) {
         let cluster = self.cluster();
         let generation = &cluster["metadata"]["generation"];
@@ -145,6 +156,15 @@ impl PlainSite<'_> {
                 continue;
             }
 
+            let server = find_server(s3, servers);
+            if !server.is_running() {
+                // This site has no pods, so the status has the error in place of their logs.
+                let status =
+                    json!({"state": "Failed", "error": connection_error(server), "s3": s3});
+                self.set_status("pxc-backup", name, &status);
+                continue;
+            }
+
             let status = json!({
                 "state": "Succeeded",
                 "completed": backup["metadata"]["creationTimestamp"],
@@ -152,7 +172,7 @@ impl PlainSite<'_> {
                 "s3": s3,
             });
 
-            upload_backup(&status, servers);
+            upload_backup(&status, server);
             self.set_status("pxc-backup", name, &status);
         }
     }
@@ -165,6 +185,20 @@ impl PlainSite<'_> {
     }
 }
 
+/// Returns a Backup with the labels that the operator sets for an entry of `spec.backup.schedule`.
+pub(super) fn scheduled_backup(namespace: &str, name: &str, schedule: &Value) -> Value {
+    let labels = json!({
+        "percona.com/backup-ancestor": format!("1a2b3-{}", schedule["name"].as_str().unwrap()),
+        "percona.com/backup-type": "cron",
+    });
+    json!({
+        "apiVersion": "pxc.percona.com/v1",
+        "kind": "PerconaXtraDBClusterBackup",
+        "metadata": {"name": name, "namespace": namespace, "labels": labels},
+        "spec": {"pxcCluster": CLUSTER, "storageName": schedule["storageName"]},
+    })
+}
+
 fn is_finished(backup: &Value) -> bool {
     matches!(
         backup["status"]["state"].as_str(),
@@ -173,18 +207,16 @@ fn is_finished(backup: &Value) -> bool {
 }
 
 fn find_server<'a>(s3: &Value, servers: [&'a S3Server; 2]) -> &'a S3Server {
-    let is_configured = |server: &&S3Server| s3["endpointUrl"] == server.endpoint();
+    let is_configured = |server: &&S3Server| s3["endpointUrl"] == server.pod_endpoint();
     servers.into_iter().find(is_configured).unwrap()
 }
 
 /// Uploads a backup to the location in a Backup's `status`.
-fn upload_backup(status: &Value, servers: [&S3Server; 2]) {
+fn upload_backup(status: &Value, server: &S3Server) {
     let destination = status["destination"].as_str().unwrap();
     let path = destination
         .strip_prefix(&format!("s3://{BUCKET}/"))
         .unwrap();
     let objects = BackupFiles::new(LAST_TRANSACTION).objects(path);
-    find_server(&status["s3"], servers)
-        .put_all(BUCKET, &objects)
-        .unwrap();
+    server.put_all(BUCKET, &objects).unwrap();
 }

@@ -30,6 +30,7 @@ pub(crate) struct S3Server {
     process: Option<ServerProcess>,
     name: &'static str,
     port: u16,
+    pod_host: Option<&'static str>,
     options: S3Options,
     sandbox: Arc<Sandbox>,
 }
@@ -74,6 +75,7 @@ impl S3Server {
             process: None,
             name,
             port: free_port(),
+            pod_host: None,
             options,
             sandbox: Arc::clone(sandbox),
         };
@@ -118,6 +120,10 @@ impl S3Server {
         self.process = None;
     }
 
+    pub(crate) fn is_running(&self) -> bool {
+        self.process.is_some()
+    }
+
     /// Freezes the server, so that connections are accepted but get no response.
     pub(crate) fn pause(&self) -> Result<(), String> {
         self.process
@@ -142,6 +148,19 @@ impl S3Server {
             "http"
         };
         format!("{scheme}://127.0.0.1:{}", self.port)
+    }
+
+    /// Gives the server a host name that only the simulated pods resolve.
+    pub(crate) fn set_pod_host(&mut self, host: &'static str) {
+        self.pod_host = Some(host);
+    }
+
+    /// Returns the URL under which the simulated pods reach the server.
+    pub(crate) fn pod_endpoint(&self) -> String {
+        match self.pod_host {
+            Some(host) => self.endpoint().replace("127.0.0.1", host),
+            None => self.endpoint(),
+        }
     }
 
     pub(crate) fn port(&self) -> u16 {
