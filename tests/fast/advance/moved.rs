@@ -60,7 +60,7 @@ fn finish_after_move(world: World, site: &str) {
         let report = world.advance();
         assert!(round < 30, "{:#}", report.0);
         if report.state() == "idle" {
-            assert_eq!(report.0["findings"], json!([]), "{:#}", report.0);
+            assert!(report.warnings().is_empty(), "{:#}", report.0);
             break;
         } else if !world.open_pulls().is_empty() {
             world.merge(&world.only_open_pull());

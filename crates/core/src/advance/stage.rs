@@ -64,7 +64,9 @@ impl MergedStage<'_> {
         // A new backup cannot help until the change has reached the cluster.
         let (rollout_checks, backup_checks): (Vec<&Check>, Vec<&Check>) =
             (self.verdict.checks.iter()).partition(|check| check.name < CheckName::Backup);
-        if let Some(check) = worst(&rollout_checks).filter(|check| blocks_backup(check)) {
+        let mut blocking = rollout_checks.clone();
+        blocking.retain(|check| blocks_backup(check));
+        if let Some(check) = worst(&blocking) {
             return StageStep::Stay(self.explain(check, now));
         }
 

@@ -3,46 +3,19 @@
 
 use std::collections::BTreeSet;
 
-use jiff::Timestamp;
-
+use super::exposure::{Exposure, Reach};
 use super::facts::is_bucket_fault;
-use super::fleet::{KnownOutage, OutageEvidence, find_blamed_storage};
-use super::observed::{WRITE_FAULTS, needs_write_probe};
+use super::fleet::{OutageEvidence, find_blamed_storage};
+use super::symptoms::Symptom;
 use super::way_out::FailedStorage;
-use super::{
-    Diagnosed, DiagnosisRef, IncidentPlan, Interrupt, NewIncident, OpenIncident, Reconciler, Step,
-};
+use super::{Diagnosed, DiagnosisRef, IncidentPlan, Interrupt, NewIncident, Reconciler, Step};
 use crate::advance::{
-    AdvanceState, KeyState, Outage, Progress, Reason, Rescue, has_failed_last_backup, has_symptoms,
+    AdvanceState, KeyState, Progress, Reason, Rescue, has_failed_last_backup,
     needs_collector_restart,
 };
 use crate::diagnose::{Cause, Remedy};
-use crate::integrity::OPERATOR_SELECTOR;
 use crate::model::backup::Storage;
 use crate::model::incident::Action;
-use crate::model::observed::BackupState;
-use crate::readiness::{ExpectedActivity, Health};
-use crate::suggestion::SuggestedCommand;
-
-/// The reason to diagnose a cluster.
-enum Symptom<'a> {
-    /// The cluster is in state `error`, or a Backup has failed.
-    Failure,
-    /// A test backup has failed on this storage.
-    FailedTest(&'a Storage),
-    /// Backups or binlogs have stopped without an error. The command shows what should produce them.
-    Silence(String, SuggestedCommand),
-    /// The probe of this storage fails, and so does the backup of another cluster.
-    SharedFault(&'a Storage),
-}
-
-/// How far another cluster's outage is known to reach this one.
-#[derive(PartialEq, Eq)]
-enum Reach {
-    Certain,
-    /// Only a backup can tell, because this machine cannot judge the server.
-    Possible,
-}
 
 impl<'a> Reconciler<'a> {
     /// `has_drift` rules out a test backup, which would not try the settings in Git.
@@ -50,14 +23,12 @@ impl<'a> Reconciler<'a> {
         &mut self,
         has_drift: bool,
     ) -> Result<Option<Step>, Interrupt> {
-        let (storage, outage, reach) = match self.find_outage() {
-            Some((storage, outage, reach)) => (Some(storage), Some(outage), Some(reach)),
-            None => (None, None, None),
-        };
-        let is_certain = reach == Some(Reach::Certain);
-
-        if let (Some(storage), Some(outage), true) = (storage, outage, self.cluster.is_managed)
+        let exposure = self.find_exposure();
+        if let Some(Exposure {
+            storage, outage, ..
+        }) = exposure
             && let OutageEvidence::Diagnosis(reference, diagnosed) = &outage.evidence
+            && self.cluster.is_managed
         {
             return self.find_way_out(&FailedStorage {
                 storage,
@@ -67,219 +38,76 @@ impl<'a> Reconciler<'a> {
             });
         }
 
-        let symptom = match (self.find_symptom()?, storage) {
+        let symptom = match (self.find_symptom()?, exposure) {
             (Some(symptom), _) => symptom,
-            (None, Some(storage)) if is_certain => Symptom::SharedFault(storage),
-            (None, Some(storage)) if self.may_retry(storage) && !has_drift => {
-                let problem = format!(
-                    "the server of {} has failed for another cluster",
-                    storage.name
-                );
-                return Ok(Some(Step::Report(
-                    self.retry_backup(&storage.name, &problem),
-                )));
+            (
+                None,
+                Some(Exposure {
+                    storage,
+                    reach: Reach::Certain,
+                    ..
+                }),
+            ) => Symptom::SharedFault(storage),
+            (None, Some(Exposure { storage, .. })) if self.may_retry(storage) && !has_drift => {
+                let name = &storage.name;
+                let problem = format!("the server of {name} has failed for another cluster");
+                return Ok(Some(Step::Report(self.retry_backup(name, &problem))));
             }
             (None, _) => return Ok(None),
         };
-
-        let subject = match symptom {
-            Symptom::FailedTest(storage) | Symptom::SharedFault(storage) => {
-                Some(storage.name.clone())
-            }
-            Symptom::Failure | Symptom::Silence(..) => None,
-        };
-        let diagnosed = self.diagnosis(subject.clone())?;
         let reference = DiagnosisRef {
             cluster: self.index,
-            storage: subject,
+            storage: symptom.storage().map(|storage| storage.name.clone()),
         };
+        let diagnosed = self.diagnosis(reference.storage.clone())?;
 
         // Without a good backup of its own, a cluster cannot tell an outage from a wrong address.
-        let is_unusable =
-            diagnosed.cause.remedy() == Remedy::Failover || is_bucket_fault(diagnosed.cause);
-        let in_outage =
-            storage.filter(|_| is_certain || (is_unusable && !diagnosed.is_refuted_by_probe));
+        let cause = diagnosed.cause;
+        let fits_outage = !diagnosed.is_refuted_by_probe
+            && (cause.remedy() == Remedy::Failover || is_bucket_fault(cause));
+        let failed_storage = exposure
+            .filter(|exposure| exposure.reach == Reach::Certain || fits_outage)
+            .map(|exposure| exposure.storage);
+
         if !self.cluster.is_managed {
-            let blamed = find_blamed_storage(self.cluster, diagnosed);
-            let change = match (diagnosed.rescue(), blamed, in_outage) {
-                (Rescue::Propose(action), Some(storage), _) => Some((action, storage)),
-                (_, _, storage) => storage.map(|storage| (Action::Failover, storage)),
-            };
-            let step = change.map_or_else(
-                || Step::Report(self.explain(&symptom, diagnosed)),
-                |(action, storage)| new_incident(action, storage, reference, IncidentPlan::Manual),
-            );
-            return Ok(Some(step));
+            return Ok(Some(self.advise_by_hand(
+                &symptom,
+                diagnosed,
+                reference,
+                failed_storage,
+            )));
         }
-        if let Some(storage) = in_outage {
-            return self.find_way_out(&FailedStorage {
+        match failed_storage {
+            Some(storage) => self.find_way_out(&FailedStorage {
                 storage,
                 action: Action::Failover,
                 diagnosis: None,
                 last_good_backup: None,
-            });
+            }),
+            None => self.respond_in_place(&symptom, diagnosed, reference, has_drift),
         }
-
-        self.respond_in_place(&symptom, diagnosed, reference, has_drift)
     }
 
-    /// Returns whether the cluster is in state `error`, or its newest Backup has failed.
-    pub(super) fn has_failed_backup(&self) -> bool {
-        self.find_failure().is_some()
-    }
-
-    fn find_failure(&self) -> Option<Symptom<'a>> {
-        let (live, now, since) = (self.live, self.run.now, self.cluster.facts.merged_at());
-        if has_symptoms(live.state, live.backups, self.cluster.declared, since, now) {
-            return Some(Symptom::Failure);
-        }
-
-        let has_failed_test = |storage: &&Storage| {
-            let backups = live.backups.iter();
-            let there = backups
-                .filter(|backup| backup.storage == storage.name && backup.meta.created_at >= since);
-            !live.state.is_paused && has_failed_last_backup(there, now)
+    /// Returns the step for a cluster of another tool. `failed_storage` shares another cluster's outage.
+    fn advise_by_hand(
+        &self,
+        symptom: &Symptom<'_>,
+        diagnosed: &Diagnosed,
+        reference: DiagnosisRef,
+        failed_storage: Option<&Storage>,
+    ) -> Step {
+        let blamed = find_blamed_storage(self.cluster, diagnosed);
+        let (action, storage) = match (diagnosed.rescue(), blamed, failed_storage) {
+            (Rescue::Propose(action), Some(storage), _) => (action, storage),
+            (_, _, Some(storage)) => (Action::Failover, storage),
+            (_, _, None) => return Step::Report(self.explain(symptom, diagnosed)),
         };
-        let mut storages = self.cluster.used_storages();
-        storages.find(has_failed_test).map(Symptom::FailedTest)
-    }
-
-    fn find_symptom(&self) -> Result<Option<Symptom<'a>>, Interrupt> {
-        let failure = self.find_failure();
-        if failure.is_some() || !self.is_settled() || self.live.state.is_paused {
-            return Ok(failure);
-        }
-        if let Some(storage) = self.find_shared_fault() {
-            return Ok(Some(Symptom::SharedFault(storage)));
-        }
-
-        let site = self.cluster.commands.site_flags();
-        let activity = ExpectedActivity {
-            cluster: self.live.state,
-            spec: self.live.spec,
-            backups: self.live.backups,
-            merged_at: self.cluster.facts.merged_at(),
-            now: self.run.now,
-        };
-        if let Some(problem) = activity.find_missed_run() {
-            // The operator may run in another namespace than the cluster.
-            let pods = SuggestedCommand::kubectl("get")
-                .operand("pods")
-                .switch("--all-namespaces")
-                .flag("--selector", OPERATOR_SELECTOR);
-            return Ok(Some(Symptom::Silence(problem, pods.append(&site))));
-        }
-
-        // Binlogs cannot continue a backup that is gone.
-        let stored = self.stored_data()?;
-        let stored = stored.filter(|stored| stored.is_backup_gone != Ok(true));
-        let problem = stored.and_then(|stored| stored.binlog_problem.clone().ok()?);
-        Ok(problem.map(|problem| {
-            let meta = &self.live.state.meta;
-            let logs = SuggestedCommand::kubectl("logs")
-                .operand(format!("deployment/{}-pitr", meta.name))
-                .flag("--namespace", &meta.namespace);
-            Symptom::Silence(problem, logs.append(&site))
-        }))
-    }
-
-    /// Returns an outage of a storage in use. The cluster's own diagnosis comes first, then that of
-    /// another cluster, and then an incident.
-    fn find_outage(&self) -> Option<(&'a Storage, &'a KnownOutage<'a>, Reach)> {
-        let mut best = None;
-        let storages = self.cluster.scheduled_storages();
-        for storage in storages.chain(self.cluster.used_storages()) {
-            for outage in self.fleet.outages(&storage.endpoint()) {
-                let is_diagnosis = matches!(outage.evidence, OutageEvidence::Diagnosis(..));
-                let is_own = outage.cluster == self.index;
-                if is_own && is_diagnosis {
-                    return Some((outage.storage, outage, Reach::Certain));
-                }
-
-                let is_better =
-                    best.as_ref()
-                        .is_none_or(|(_, known, reach): &(_, &KnownOutage<'_>, _)| {
-                            matches!(known.evidence, OutageEvidence::Incident(_))
-                                && (is_diagnosis || *reach == Reach::Possible)
-                        });
-                if !is_own
-                    && is_better
-                    && let Some(reach) = self.find_reach(outage, storage)
-                {
-                    best = Some((storage, outage, reach));
-                }
-            }
-        }
-        best
-    }
-
-    /// Returns `None` if the outage of another cluster does not affect `storage`.
-    fn find_reach(&self, outage: &KnownOutage<'_>, storage: &Storage) -> Option<Reach> {
-        let health = self.trusted_health(&storage.name);
-        let (started_at, is_confirmed_by_probe, is_write_fault) = match outage.evidence {
-            OutageEvidence::Diagnosis(_, diagnosed) => (
-                diagnosed.started_at,
-                diagnosed.is_confirmed_by_probe,
-                WRITE_FAULTS.contains(&diagnosed.cause),
-            ),
-            OutageEvidence::Incident(OpenIncident { incident, .. }) => {
-                let diagnoses = self.cluster.facts.diagnoses.values().flatten();
-                let mut causes = diagnoses.map(|own| own.cause).chain(health.fault());
-                let has_same_fault = causes
-                    .any(|cause| cause != Cause::DnsFailure && cause.name() == incident.cause.name);
-                (
-                    incident.opened_at.parse().ok(),
-                    has_same_fault || health == Health::Fails(Cause::EndpointUnreachable),
-                    needs_write_probe(incident),
-                )
-            }
-        };
-        // A full storage passes a probe that only reads.
-        let may_fail = is_write_fault || !health.has_passed();
-
-        let endpoint = storage.endpoint();
-        let server = Outage {
-            endpoint: &endpoint,
-            seen_from: self.fleet.clusters[outage.cluster].location,
-            started_at,
-            is_confirmed_by_probe,
-        };
-
-        let is_other_bucket = outage.storage.bucket_and_prefix().0 != storage.bucket_and_prefix().0;
-        if !server.is_same_server_from(self.cluster.location)
-            || (outage.is_limited_to_bucket && is_other_bucket)
-            || storage.is_volume()
-        {
-            return None;
-        }
-
-        // A backup that has succeeded since shows that the server works for this cluster.
-        let is_affected = match self.last_success_on(&endpoint) {
-            Some(success) => started_at.is_some_and(|start| success <= start),
-            None => may_fail,
-        };
-        match (&outage.evidence, health) {
-            _ if !is_affected => None,
-            (OutageEvidence::Diagnosis(..), _) | (_, Health::Fails(_)) => Some(Reach::Certain),
-            (OutageEvidence::Incident(_), _) => may_fail.then_some(Reach::Possible),
-        }
-    }
-
-    /// Returns when the newest successful Backup on a server was created.
-    pub(super) fn last_success_on(&self, endpoint: &str) -> Option<Timestamp> {
-        let storages = self.cluster.declared.storages.values();
-        let names: BTreeSet<&String> = storages
-            .filter(|storage| storage.endpoint() == endpoint)
-            .map(|storage| &storage.name)
-            .collect();
-
-        let backups = self.live.backups.iter();
-        backups
-            .filter(|backup| {
-                backup.state == BackupState::Succeeded && names.contains(&backup.storage)
-            })
-            .filter_map(|backup| backup.meta.created_at)
-            .max()
+        Step::OpenIncident(new_incident(
+            action,
+            storage,
+            reference,
+            IncidentPlan::Manual,
+        ))
     }
 
     /// Returns whether a test backup on `storage` can run, and no stage is taking its own.
@@ -329,11 +157,9 @@ impl<'a> Reconciler<'a> {
                 None => plan,
             };
 
-            let mut step = new_incident(action, storage, reference, plan);
-            if let Step::OpenIncident(incident) = &mut step {
-                incident.earlier_ids = earlier_ids;
-            }
-            return Ok(Some(step));
+            let mut incident = new_incident(action, storage, reference, plan);
+            incident.earlier_ids = earlier_ids;
+            return Ok(Some(Step::OpenIncident(incident)));
         }
 
         // The fault may be over, which only a backup can show. A test backup has no log if the fault kept
@@ -448,8 +274,8 @@ fn new_incident(
     storage: &Storage,
     diagnosis: DiagnosisRef,
     plan: IncidentPlan,
-) -> Step {
-    Step::OpenIncident(Box::new(NewIncident {
+) -> Box<NewIncident> {
+    Box::new(NewIncident {
         action,
         storage: storage.name.clone(),
         endpoint: storage.endpoint(),
@@ -457,5 +283,5 @@ fn new_incident(
         earlier_ids: BTreeSet::new(),
         replaces: None,
         plan,
-    }))
+    })
 }

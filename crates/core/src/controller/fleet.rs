@@ -56,6 +56,12 @@ pub(super) struct KnownOutage<'a> {
     pub(super) evidence: OutageEvidence<'a>,
 }
 
+impl KnownOutage<'_> {
+    pub(super) fn is_diagnosed(&self) -> bool {
+        matches!(self.evidence, OutageEvidence::Diagnosis(..))
+    }
+}
+
 pub(super) enum OutageEvidence<'a> {
     Diagnosis(DiagnosisRef, &'a Diagnosed),
     Incident(&'a OpenIncident),

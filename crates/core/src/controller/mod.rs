@@ -5,12 +5,14 @@
 //!
 //! For each cluster, `incidents` and `original` find the next step of each open incident. Then
 //! `failure` and `protection` may replace that step, because working backups come first. `way_out`
-//! chooses where the backups of a failed storage go. `fleet` and `batches` compare clusters.
+//! chooses where the backups of a failed storage go. `fleet`, `exposure` and `batches` compare
+//! clusters.
 //!
 //! `docs/outage.md` states the five rules that hold in every state. `tests/advance_model` checks them.
 
 mod batches;
 mod decision;
+mod exposure;
 mod facts;
 mod failure;
 mod fleet;
@@ -19,6 +21,7 @@ mod observed;
 mod original;
 mod probe_backups;
 mod protection;
+mod symptoms;
 mod way_out;
 
 use crate::advance::{Progress, Reason};

@@ -92,7 +92,9 @@ impl<'a> Reconciler<'a> {
 
     /// Returns the worst result among the storages that an incident leaves.
     pub(super) fn original_health(&self, incident: &Incident) -> Health {
-        let results = incident.affected.storages.iter();
+        // One that nothing uses is not probed before the merge.
+        let names = incident.affected.storages.iter();
+        let results = names.filter(|name| self.cluster.health.contains_key(*name));
         let worst =
             results
                 .map(|name| self.trusted_health(name))

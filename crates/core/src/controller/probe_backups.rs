@@ -6,7 +6,7 @@
 use jiff::{SignedDuration, Timestamp};
 
 use super::fleet::{Doubt, Server};
-use super::{NewBackup, ObservedCluster, ProbeRecord, Reconciler};
+use super::{NewBackup, ObservedCluster, ProbeRecord, Reconciler, Step};
 use crate::advance::{Attempts, Progress, Reason, is_stuck};
 use crate::diagnose::Cause;
 use crate::model::backup::Storage;
@@ -142,10 +142,15 @@ impl<'a> Reconciler<'a> {
             let is_running = doubt.tests.iter().any(|test| is_in_progress(test, now));
             let tester = doubt.tester.filter(|_| !is_paused && !is_running);
 
-            if tester == Some(self.index) {
+            // The test backup of an incident comes first, unless the probe is conclusive.
+            let main = &self.decision.entries[self.main_entry()].step;
+            let is_busy = self.decision.backup.is_some() || matches!(main, Step::TestStage(_));
+            let is_conclusive = matches!(self.cluster.health(name), Health::Fails(_));
+
+            if tester == Some(self.index) && (is_conclusive || !is_busy) {
                 return Some(self.start_backup(PROBE_PURPOSE, cause.name(), name, &problem));
             }
-            if is_running || tester.is_some() {
+            if is_running || tester.is_some_and(|tester| tester != self.index) {
                 let progress = Progress::new(Reason::Backup, problem);
                 return Some(progress.waiting_for("a test backup on that server"));
             }

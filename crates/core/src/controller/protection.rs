@@ -95,10 +95,6 @@ impl<'a> Reconciler<'a> {
             let progress = Progress::new(Reason::TemporaryFault, problem);
             return Ok(pending.or(Some(progress.waiting_for("a backup"))));
         }
-        let has_own_backup = matches!(main, Step::TestStage(_));
-        if has_own_backup {
-            self.decision.backup = None;
-        }
         if state == Some(AdvanceState::Idle) && pending.is_none() {
             self.name_unprobed_parts();
         }

@@ -1,0 +1,135 @@
+//! Decides whether an outage that a diagnosis or an incident has shown affects a cluster.
+
+use std::collections::BTreeSet;
+
+use jiff::Timestamp;
+
+use super::fleet::{KnownOutage, OutageEvidence};
+use super::observed::{WRITE_FAULTS, needs_write_probe};
+use super::{OpenIncident, Reconciler};
+use crate::advance::Outage;
+use crate::diagnose::Cause;
+use crate::model::backup::Storage;
+use crate::model::observed::BackupState;
+use crate::readiness::Health;
+
+/// A storage in use whose server has an outage.
+#[derive(Clone, Copy)]
+pub(super) struct Exposure<'a> {
+    pub(super) storage: &'a Storage,
+    pub(super) outage: &'a KnownOutage<'a>,
+    pub(super) reach: Reach,
+}
+
+/// How far an outage is known to affect a cluster.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Reach {
+    /// Only a backup can tell, because no probe shows the fault.
+    Possible,
+    Certain,
+}
+
+impl Exposure<'_> {
+    /// Orders exposures by the strength of their evidence.
+    fn rank(&self) -> (bool, Reach) {
+        (self.outage.is_diagnosed(), self.reach)
+    }
+}
+
+impl<'a> Reconciler<'a> {
+    /// The cluster's own diagnosis comes first, then that of another cluster, and then an incident.
+    pub(super) fn find_exposure(&self) -> Option<Exposure<'a>> {
+        let mut best: Option<Exposure<'a>> = None;
+        let storages = self.cluster.scheduled_storages();
+        for storage in storages.chain(self.cluster.used_storages()) {
+            for outage in self.fleet.outages(&storage.endpoint()) {
+                // Only the reach of an outage with stronger evidence has to be computed.
+                let mut exposure = Exposure {
+                    storage,
+                    outage,
+                    reach: Reach::Certain,
+                };
+                if outage.cluster == self.index {
+                    if outage.is_diagnosed() {
+                        exposure.storage = outage.storage;
+                        return Some(exposure);
+                    }
+                } else if best.is_none_or(|best| best.rank() < exposure.rank())
+                    && let Some(reach) = self.find_reach(outage, storage)
+                {
+                    best = Some(Exposure { reach, ..exposure });
+                }
+            }
+        }
+        best
+    }
+
+    /// Returns `None` if the outage of another cluster does not affect `storage`.
+    fn find_reach(&self, outage: &KnownOutage<'_>, storage: &Storage) -> Option<Reach> {
+        let health = self.trusted_health(&storage.name);
+        let (started_at, is_confirmed_by_probe, is_write_fault) = match outage.evidence {
+            OutageEvidence::Diagnosis(_, diagnosed) => (
+                diagnosed.started_at,
+                diagnosed.is_confirmed_by_probe,
+                WRITE_FAULTS.contains(&diagnosed.cause),
+            ),
+            OutageEvidence::Incident(OpenIncident { incident, .. }) => {
+                let diagnoses = self.cluster.facts.diagnoses.values().flatten();
+                let mut causes = diagnoses.map(|own| own.cause).chain(health.fault());
+                let has_same_fault = causes
+                    .any(|cause| cause != Cause::DnsFailure && cause.name() == incident.cause.name);
+                (
+                    incident.opened_at.parse().ok(),
+                    has_same_fault || health == Health::Fails(Cause::EndpointUnreachable),
+                    needs_write_probe(incident),
+                )
+            }
+        };
+        // A full storage passes a probe that only reads.
+        let may_fail = is_write_fault || !health.has_passed();
+
+        let endpoint = storage.endpoint();
+        let server = Outage {
+            endpoint: &endpoint,
+            seen_from: self.fleet.clusters[outage.cluster].location,
+            started_at,
+            is_confirmed_by_probe,
+        };
+
+        let is_other_bucket = outage.storage.bucket_and_prefix().0 != storage.bucket_and_prefix().0;
+        if !server.is_same_server_from(self.cluster.location)
+            || (outage.is_limited_to_bucket && is_other_bucket)
+            || storage.is_volume()
+        {
+            return None;
+        }
+
+        // A backup that has succeeded since shows that the server works for this cluster.
+        let is_affected = match self.last_success_on(&endpoint) {
+            Some(success) => started_at.is_some_and(|start| success <= start),
+            None => may_fail,
+        };
+        match (&outage.evidence, health) {
+            _ if !is_affected => None,
+            (OutageEvidence::Diagnosis(..), _) | (_, Health::Fails(_)) => Some(Reach::Certain),
+            (OutageEvidence::Incident(_), _) => may_fail.then_some(Reach::Possible),
+        }
+    }
+
+    /// Returns when the newest successful Backup on a server was created.
+    pub(super) fn last_success_on(&self, endpoint: &str) -> Option<Timestamp> {
+        let storages = self.cluster.declared.storages.values();
+        let names: BTreeSet<&String> = storages
+            .filter(|storage| storage.endpoint() == endpoint)
+            .map(|storage| &storage.name)
+            .collect();
+
+        let backups = self.live.backups.iter();
+        backups
+            .filter(|backup| {
+                backup.state == BackupState::Succeeded && names.contains(&backup.storage)
+            })
+            .filter_map(|backup| backup.meta.created_at)
+            .max()
+    }
+}
