@@ -14,7 +14,7 @@ use crate::model::name::IncidentId;
 use crate::plan::generate_incident_id;
 use crate::report::PullRequestStatus;
 use crate::state::incidents::branch_name;
-use crate::suggestion::{Flag, Subcommand, SuggestedCommand};
+use crate::suggestion::{Flag, SuggestedCommand};
 use crate::workflow::shared::forges::state_name;
 
 /// How many days of an outage are searched for a closed pull request whose branch is gone.
@@ -134,7 +134,6 @@ fn to_rejection(incident: &str, pull: &PullRequest) -> Rejection {
 
 /// `propose` is the command that proposes the stage.
 pub(super) fn report_rejection(
-    snapshot: &Snapshot<'_>,
     rejection: &Rejection,
     stage: Stage,
     propose: &SuggestedCommand,
@@ -155,9 +154,7 @@ pub(super) fn report_rejection(
         Some(pull) => (format!("{due}, but {} was closed", pull.url), reopen),
         None => (
             format!("backups fail, and incident `{id}` was reverted"),
-            snapshot
-                .command(Subcommand::Status)
-                .flag(Flag::INCIDENT, id),
+            propose.clone(),
         ),
     };
     Progress::new(Reason::Declined, message).hint(hint)

@@ -12,7 +12,9 @@ use super::proposals::{self, finish_all, report_refusal};
 use super::snapshot::Snapshot;
 use super::task::{Task, report_error, report_failure};
 use crate::advance::{KeyState, Progress, Reason, buffer_flags};
-use crate::controller::{ChosenTarget, DiagnosisRef, IncidentPlan, NewIncident, Review, Step};
+use crate::controller::{
+    ChosenTarget, DiagnosisRef, IncidentPlan, NewIncident, Review, Step, recommend_move,
+};
 use crate::lifecycle::Rollout;
 use crate::model::backup::Storage;
 use crate::model::duration::format_time;
@@ -75,11 +77,15 @@ pub(super) fn open_all(observer: &Observer<'_>, tasks: &mut [Task<'_>], log: &mu
                 Ok(())
             }
             IncidentPlan::Declined { rejection, .. } => {
+                // The branches of a reverted incident may still exist, so its id cannot be used again.
+                let id = match rejection.pull_request {
+                    Some(_) => Some(rejection.incident.clone()),
+                    None => ids.reserve(&group.incident).ok(),
+                };
                 let command = group
                     .command(tasks)
-                    .flag(Flag::INCIDENT, &rejection.incident);
-                let progress =
-                    report_rejection(group.snapshot, rejection, Stage::Protect, &command);
+                    .flag(Flag::INCIDENT, ArgumentValue::known_or(id, "ID"));
+                let progress = report_rejection(rejection, Stage::Protect, &command);
                 finish_all(
                     tasks,
                     &group.members,
@@ -358,6 +364,7 @@ impl Group<'_> {
     /// If the diagnosed cluster is no member, only what its diagnosis says about the server applies.
     fn diagnosis_for(&self, tasks: &[Task<'_>], members: &[usize]) -> Option<DiagnosisReport> {
         let mut report = self.diagnosis?.clone();
+        recommend_move(&mut report);
         let is_diagnosed = |&index: &usize| {
             let mut names = report.subject.clusters.iter();
             names.any(|name| tasks[index].cluster.id.matches_selector(name))

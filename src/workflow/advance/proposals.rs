@@ -47,7 +47,7 @@ pub(super) fn propose_all(snapshot: &Snapshot<'_>, tasks: &mut [Task<'_>], log: 
             (Step::Declined(_, rejection), _) => {
                 let command =
                     spec.command(snapshot, members.iter().map(|&index| tasks[index].cluster));
-                let progress = report_rejection(snapshot, rejection, stage, &command);
+                let progress = report_rejection(rejection, stage, &command);
                 let closed = rejection
                     .pull_request
                     .clone()
@@ -250,7 +250,7 @@ pub(super) fn record_outcome(
                 proposed_at: None,
                 pull_request: Some(pull.clone()),
             };
-            let progress = report_rejection(snapshot, &rejection, spec.stage, &command);
+            let progress = report_rejection(&rejection, spec.stage, &command);
             return finish_all(tasks, members, &progress, Some(pull));
         }
         // Another run has proposed the stage, and a person has merged it meanwhile.

@@ -82,7 +82,7 @@ impl Group<'_> {
                 .append(&Flag::CLUSTER.with_each(&users))
                 .append(&snapshot.access_flags())
                 .switch(Flag::PR);
-            let mut progress = report_rejection(snapshot, rejection, Stage::Protect, &reopen);
+            let mut progress = report_rejection(rejection, Stage::Protect, &reopen);
             progress.hints = vec![reopen.into()];
             finish_all(
                 tasks,

@@ -4,7 +4,8 @@ use super::review::IncidentReview;
 use super::rollout::rollout_in_base;
 use crate::controller::OpenIncident;
 use crate::git::Repository;
-use crate::lifecycle::{BackupEvidence, first_in_chain};
+use crate::lifecycle::{BackupEvidence, Rollout, first_in_chain};
+use crate::model::incident::Stage;
 use crate::redact;
 use crate::report::ProposalStatus;
 use crate::state::incidents::IncidentRecord;
@@ -35,6 +36,12 @@ impl IncidentReview {
         let incident = record.incident.as_ref()?;
         let merged = self.merged_incidents.of(&incident.cluster);
 
+        let rollout = match rollout_in_base(record, BackupEvidence::Unknown)? {
+            // The branch continues an incident that the base no longer has.
+            Rollout::Proposed if incident.stage == Stage::Resume => Rollout::Reverted,
+            rollout => rollout,
+        };
+
         Some(OpenIncident {
             cluster: self.roots.cluster_id(incident),
             incident: incident.clone(),
@@ -42,7 +49,7 @@ impl IncidentReview {
             folder: record.folder.clone(),
             incident_file: record.incident_file(),
             state: self.roots.lifecycle_state(incident),
-            rollout: rollout_in_base(record, BackupEvidence::Unknown)?,
+            rollout,
             description: redact::redact_url_credentials(&record.message),
             is_stage_reverted: record.is_active() && record.before_revert.is_some(),
             proposal,

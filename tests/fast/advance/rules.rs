@@ -230,6 +230,8 @@ fn a_full_quota_gets_a_failover() {
         "An error occurred (XMinioAdminBucketQuotaExceeded) when calling the PutObject operation: Bucket quota exceeded\n",
     );
     world.advance().assert_reasons(["approval"; 2]);
+    let body = world.only_open_pull().body;
+    assert!(!body.contains("not for a failover"), "{body}");
     world.merge_and_apply();
     assert_eq!(world.scheduled_storages(), ["new"; 2]);
 }
@@ -301,4 +303,75 @@ fn a_storage_that_returns_without_its_user_needs_a_person() {
         "{:#}",
         report.0
     );
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn losing_the_backups_on_the_target_needs_a_person() {
+    let mut stored = StoredWorld::start(CONFIG, |_| {});
+    stored.old_faults.set_down(true);
+    stored.run_schedules();
+    stored.world.advance();
+    stored.world.merge_and_apply();
+    stored.run_schedules();
+
+    stored.new.change("dr", Objects::clear);
+    stored.world.advance().assert_reasons(["diagnosis"; 2]);
+    stored.run_pods(&["eu", "us"]);
+    stored.world.advance().assert_reasons(["approval"; 2]);
+}
+
+/// Returns a world in which the pull request of stage resume is open.
+fn before_resume() -> World {
+    let mut world = World::healthy();
+    world.order_targets(&["new", "spare"]);
+    world.start_outage();
+    world.advance();
+    world.merge_and_apply();
+    world.run_schedules();
+    world.advance().assert_reasons(["approval"; 2]);
+    world
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_resume_for_a_target_that_was_left_has_to_be_closed() {
+    let mut world = before_resume();
+    world.new.set_down(true);
+    world.run_schedules();
+    world.advance();
+    let report = world.advance();
+    let [failover] = &world.list_requested_merges(&report)[..] else {
+        panic!("{:#}", report.0);
+    };
+    world.merge(failover);
+    world.apply();
+
+    let report = world.advance();
+    assert_eq!(report.reasons(), ["overlay", "backup"].repeat(2));
+    world.follow(&report.hints()[0]).success();
+    assert!(world.open_pulls().is_empty());
+    world.advance().assert_reasons(["backup"; 2]);
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn an_open_resume_does_not_hide_that_its_failover_was_reverted() {
+    let mut world = before_resume();
+    world
+        .person
+        .git(&["revert", "--no-edit", "-m", "1", "HEAD"]);
+    world.push();
+    world.apply();
+
+    let report = world.advance();
+    report.assert_reasons(["declined"; 2]);
+    world.follow(&report.hints()[0]).success();
+    let report = world.advance();
+    let [failover] = &world.list_requested_merges(&report)[..] else {
+        panic!("{:#}", report.0);
+    };
+    world.merge(failover);
+    world.apply();
+    assert_eq!(world.scheduled_storages(), ["new"; 2]);
 }

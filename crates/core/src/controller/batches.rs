@@ -6,6 +6,7 @@ use super::incidents::await_approval;
 use super::{Decision, NextStage, ObservedCluster, OpenIncident, Run, Step};
 use crate::advance::{Progress, Reason, should_wait_for_others};
 use crate::model::incident::{Action, Incident, Stage};
+use crate::readiness::Health;
 use crate::suggestion::Flag;
 
 /// The positions of a cluster and of one of its entries, with that entry's incident.
@@ -88,7 +89,13 @@ pub(super) fn suggest_staying(clusters: &[&ObservedCluster<'_>], decisions: &mut
     let mut waiting: BTreeMap<&str, Vec<(usize, usize)>> = BTreeMap::new();
     for (cluster, entry, open) in list_members(clusters, decisions) {
         let reason = decisions[cluster].entries[entry].step.reason();
-        if open.incident.action == Action::Failover && reason == Some(Reason::OriginalStorage) {
+        let mut health = clusters[cluster]
+            .scheduled_storages()
+            .map(|storage| clusters[cluster].health(&storage.name));
+        if open.incident.action == Action::Failover
+            && reason == Some(Reason::OriginalStorage)
+            && !health.any(|health| matches!(health, Health::Fails(_)))
+        {
             let members = waiting.entry(&open.incident.id).or_default();
             members.push((cluster, entry));
         }

@@ -196,6 +196,16 @@ impl Diagnosed {
     }
 }
 
+/// Makes a diagnosis recommend the move that was decided on. The controller knows of targets and of other
+/// clusters, and the diagnosis does not.
+pub fn recommend_move(report: &mut DiagnosisReport) {
+    if !matches!(report.remedy, Remedy::Failover | Remedy::Buffer) {
+        report.remedy = Remedy::Failover;
+        report.repair = None;
+        "move the backups to a storage that works".clone_into(&mut report.advice);
+    }
+}
+
 /// Returns whether a fault spares the other buckets of its server.
 pub(super) fn is_bucket_fault(cause: Cause) -> bool {
     matches!(cause, Cause::QuotaExceeded | Cause::BucketMissing)

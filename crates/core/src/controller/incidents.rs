@@ -23,8 +23,9 @@ pub fn await_approval(summary: impl Into<String>, pull: &PullRequestStatus) -> P
 /// Returns the result of a cluster whose pull request would fail because of `problem`.
 pub(super) fn hold_merge(problem: &str, pull: &PullRequestStatus) -> Progress {
     let message = format!("{problem}: do not merge {} now", pull.url);
-    Progress::new(Reason::StorageFailedAgain, message)
-        .hint("leave the pull request open: a later run withdraws this warning")
+    Progress::new(Reason::StorageFailedAgain, message).hint(
+        "leave the pull request open: a later run withdraws this warning, or says to close it",
+    )
 }
 
 impl<'a> Reconciler<'a> {
@@ -41,6 +42,11 @@ impl<'a> Reconciler<'a> {
                 (Rollout::Drifted | Rollout::Unbuildable, _) => {
                     let progress = self.report_overlay(open, pull);
                     Ok(Entry::new(None, Step::Report(progress)))
+                }
+                (Rollout::Superseded | Rollout::Reverted, Some(pull))
+                    if open.open_pull_request(Stage::Resume).is_some() =>
+                {
+                    Ok(self.report_outdated_pull(open, pull))
                 }
                 // A closed or reverted change matters only if backups fail.
                 (Rollout::Proposed, None)
@@ -69,6 +75,19 @@ impl<'a> Reconciler<'a> {
         let status = self.cluster.commands.leeward(Subcommand::Status);
         Progress::new(Reason::Overlay, &open.description)
             .hint(status.flag(Flag::INCIDENT, &open.incident.id))
+    }
+
+    /// Reports a pull request that would turn on binlogs for a storage which the backups have left.
+    fn report_outdated_pull(&self, open: &OpenIncident, pull: &PullRequestStatus) -> Entry {
+        let id = &open.incident.id;
+        let event = match open.rollout {
+            Rollout::Reverted => "was reverted",
+            _ => "was followed by another one",
+        };
+        let message = format!("incident `{id}` {event}: do not merge {}", pull.url);
+        let withdraw = self.cluster.commands.leeward(Subcommand::Withdraw);
+        let progress = Progress::new(Reason::Overlay, message).hint(withdraw.operand(id));
+        Entry::new(None, Step::Report(progress))
     }
 
     fn review_first_stage(

@@ -33,7 +33,7 @@ pub use decision::{
 };
 pub use facts::{
     Diagnosed, Fact, Facts, Read, Rejection, Request, StoredData, TargetQuery, Targets,
-    Verification,
+    Verification, recommend_move,
 };
 pub use incidents::await_approval;
 pub use observed::{Commands, LiveCluster, ObservedCluster, OpenIncident, Run};

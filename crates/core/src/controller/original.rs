@@ -199,7 +199,9 @@ impl<'a> Reconciler<'a> {
 
         // The server is back, and this fault does not pass by itself.
         let message = format!("{summary}; {name} responds again, but {fault}");
-        let stay = may_stay.then(|| commands.propose(&incident.id, Stage::Cleanup));
+        let is_target_sound = self.find_failing_storage().is_none();
+        let stay =
+            (may_stay && is_target_sound).then(|| commands.propose(&incident.id, Stage::Cleanup));
         Step::Report(
             Progress::new(Reason::Diagnosis, message)
                 .hint(fix)

@@ -74,11 +74,12 @@ impl<'a> Reconciler<'a> {
             return Ok(None);
         }
         // An incident is responding to these.
-        if !self.is_settled() || self.has_failed_backup() || self.find_shared_fault().is_some() {
+        if self.has_failed_backup() || self.find_shared_fault().is_some() {
             return Ok(None);
         }
-        if let Some(progress) = self.check_stored_data()? {
-            return Ok(Some(progress));
+        let lost = self.check_stored_data()?;
+        if lost.is_some() || !self.is_settled() {
+            return Ok(lost);
         }
 
         let pending = self.check_probes();
@@ -155,19 +156,25 @@ impl<'a> Reconciler<'a> {
     /// Replaces a backup that its bucket has lost. A person has to learn of that too, because the
     /// older backups are usually gone as well.
     fn check_stored_data(&mut self) -> Result<Option<Progress>, Interrupt> {
+        let backup = self.newest_readable_backup();
+        if backup.is_none() && !self.is_settled() {
+            return Ok(None);
+        }
         let Some(stored) = self.stored_data()? else {
             return Ok(None);
         };
-        if let Err(reason) = &stored.binlog_problem {
-            self.name_unchecked(Level::Warn, "the binlogs", reason);
-        }
-        let backup = match (&stored.is_backup_gone, self.newest_readable_backup()) {
-            (Ok(true), Some(backup)) => backup,
-            (Err(reason), _) => {
-                self.name_unchecked(Level::Warn, "the newest backup", reason);
-                return Ok(None);
+
+        // Until a stage has its backup, the earlier data may need a key that no longer works.
+        if self.is_settled() && stored.is_backup_gone != Ok(true) {
+            if let Err(reason) = &stored.binlog_problem {
+                self.name_unchecked(Level::Warn, "the binlogs", reason);
             }
-            _ => return Ok(None),
+            if let Err(reason) = &stored.is_backup_gone {
+                self.name_unchecked(Level::Warn, "the newest backup", reason);
+            }
+        }
+        let Some(backup) = backup.filter(|_| stored.is_backup_gone == Ok(true)) else {
+            return Ok(None);
         };
 
         let storage = &backup.storage;

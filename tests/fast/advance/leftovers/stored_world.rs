@@ -67,7 +67,7 @@ fn start_store(bucket: &str) -> (ObjectStore, Arc<Faults>) {
 pub(crate) struct StoredWorld {
     pub(crate) world: World,
     pub(crate) old: ObjectStore,
-    pub(super) new: ObjectStore,
+    pub(crate) new: ObjectStore,
     pub(crate) old_faults: Arc<Faults>,
     pub(crate) new_faults: Arc<Faults>,
     /// The last transaction of the next backups. The binlogs have the transactions 1 to 150.

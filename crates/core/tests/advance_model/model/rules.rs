@@ -146,6 +146,10 @@ impl World {
                     .filter(|outcome| outcome.progress.reason.state() == state);
                 alerts.all(|outcome| !outcome.progress.hints.is_empty())
             }
+            // A new backup does not bring back the lost ones.
+            AdvanceState::Waiting if danger == Some("its newest backup is gone") => {
+                has_reason(Reason::Approval) || has_reason(Reason::Rollout)
+            }
             AdvanceState::Waiting => danger.is_none() || is_under_way || is_named,
             AdvanceState::Idle => {
                 let has_binlogs = cluster.live.binlogs.is_some() == self.setup.has_pitr;
