@@ -298,11 +298,14 @@ fn a_storage_that_returns_without_its_user_needs_a_person() {
     stored.old_faults.disable_first_key();
     let report = stored.world.advance();
     report.assert_reasons(["diagnosis"; 2]);
-    assert!(
-        report.hints()[0].starts_with("leeward key --storage old "),
-        "{:#}",
-        report.0
-    );
+
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("key.env");
+    let key = "AWS_ACCESS_KEY_ID=second-user\nAWS_SECRET_ACCESS_KEY=second-secret-key\n";
+    std::fs::write(&file, key).unwrap();
+    let command = report.hints()[0].replace("FILE", file.to_str().unwrap());
+    assert!(command.starts_with("leeward key "), "{command}");
+    stored.world.follow(&command).success();
 }
 
 #[test_with::executable(kustomize || kubectl)]
@@ -374,4 +377,46 @@ fn an_open_resume_does_not_hide_that_its_failover_was_reverted() {
     world.merge(failover);
     world.apply();
     assert_eq!(world.scheduled_storages(), ["new"; 2]);
+}
+
+/// Crashes the collectors before the operator has noticed, so that backups still start.
+fn crash_collectors_of_ready_clusters(world: &World, url: &str) {
+    for site in &world.sites {
+        let ready = site.cluster();
+        site.crash_collector(url, world.now);
+        site.api.put(ready);
+    }
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_stage_that_waits_for_its_collector_does_not_hide_a_lost_backup() {
+    let mut stored = StoredWorld::start(CONFIG, |_| {});
+    stored.old_faults.set_down(true);
+    for _stage in ["protect", "resume"] {
+        stored.run_schedules();
+        stored.world.advance();
+        stored.world.merge_and_apply();
+    }
+    crash_collectors_of_ready_clusters(&stored.world, &stored.new.endpoint());
+    stored.world.advance().assert_reasons(["rollout"; 2]);
+
+    stored.new.change("dr", Objects::clear);
+    stored.world.advance().assert_reasons(["diagnosis"; 2]);
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_stage_whose_collector_is_overdue_still_leaves_a_dead_target() {
+    let mut world = before_resume();
+    world.merge_and_apply();
+    world.new.set_down(true);
+    crash_collectors_of_ready_clusters(&world, &world.new.url());
+    world.pass_minutes(3 * 60);
+
+    world.advance().assert_reasons(["verification"; 2]);
+    world.run_backups();
+    world.advance().assert_reasons(["approval"; 2]);
+    world.merge_and_apply();
+    assert_eq!(world.scheduled_storages(), ["spare"; 2]);
 }

@@ -206,6 +206,11 @@ pub fn recommend_move(report: &mut DiagnosisReport) {
     }
 }
 
+/// Returns whether another storage helps against a fault.
+pub(super) fn is_outage(cause: Cause) -> bool {
+    cause.remedy() == Remedy::Failover || is_bucket_fault(cause)
+}
+
 /// Returns whether a fault spares the other buckets of its server.
 pub(super) fn is_bucket_fault(cause: Cause) -> bool {
     matches!(cause, Cause::QuotaExceeded | Cause::BucketMissing)

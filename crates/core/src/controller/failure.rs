@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use super::exposure::{Exposure, Reach};
-use super::facts::is_bucket_fault;
+use super::facts::is_outage;
 use super::fleet::{OutageEvidence, find_blamed_storage};
 use super::symptoms::Symptom;
 use super::way_out::FailedStorage;
@@ -62,9 +62,7 @@ impl<'a> Reconciler<'a> {
         let diagnosed = self.diagnosis(reference.storage.clone())?;
 
         // Without a good backup of its own, a cluster cannot tell an outage from a wrong address.
-        let cause = diagnosed.cause;
-        let fits_outage = !diagnosed.is_refuted_by_probe
-            && (cause.remedy() == Remedy::Failover || is_bucket_fault(cause));
+        let fits_outage = !diagnosed.is_refuted_by_probe && is_outage(diagnosed.cause);
         let failed_storage = exposure
             .filter(|exposure| exposure.reach == Reach::Certain || fits_outage)
             .map(|exposure| exposure.storage);

@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 
 use jiff::Timestamp;
 
-use super::facts::is_bucket_fault;
+use super::facts::{is_bucket_fault, is_outage};
 use super::observed::WRITE_FAULTS;
 use super::probe_backups::{can_take_backup, is_probe_backup};
 use super::{Diagnosed, DiagnosisRef, ObservedCluster, OpenIncident};
 use crate::advance::has_failed_last_backup;
-use crate::diagnose::{Cause, Confidence, Remedy};
+use crate::diagnose::{Cause, Confidence};
 use crate::lifecycle::{NextStep, Rollout};
 use crate::model::backup::Storage;
 use crate::model::incident::{Action, Stage};
@@ -255,8 +255,7 @@ fn find_outage_action(
     // For a storage that has never worked, the diagnosis suspects a wrong setting. That makes no
     // difference for a target, because another storage helps in both cases.
     let cause = diagnosed.cause;
-    let is_down = (cause.remedy() == Remedy::Failover || is_bucket_fault(cause))
-        && !cluster.health(&storage.name).has_passed();
+    let is_down = is_outage(cause) && !cluster.health(&storage.name).has_passed();
     let is_volume_fault =
         storage.is_volume() && matches!(cause, Cause::BufferFull | Cause::VolumeUnschedulable);
     let is_target_unusable = cluster.incident_with_target(&storage.name).is_some()

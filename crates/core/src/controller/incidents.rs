@@ -2,12 +2,12 @@
 
 use jiff::Timestamp;
 
+use super::facts::is_outage;
 use super::observed::needs_write_probe;
 use super::{
     Entry, Fact, Interrupt, NextStage, OpenIncident, Reconciler, Review, Step, Verification,
 };
 use crate::advance::{MergedStage, Progress, Reason, StageStep};
-use crate::diagnose::Remedy;
 use crate::lifecycle::{NextStep, Rollout};
 use crate::model::backup::Storage;
 use crate::model::incident::{Action, Incident, Stage};
@@ -264,12 +264,12 @@ impl<'a> Reconciler<'a> {
         self.incident_of(entry)?.pull_request().cloned()
     }
 
-    /// The failure that a merged change fixes is still visible while it is being applied. A server that
+    /// The failure that a merged change fixes is still visible while it is being applied. A storage that
     /// has gone down since is another matter.
     pub(super) fn is_rolling_out(&self) -> bool {
         let is_down = |storage: &Storage| {
             let health = self.trusted_health(&storage.name);
-            matches!(health, Health::Fails(cause) if cause.remedy() == Remedy::Failover)
+            matches!(health, Health::Fails(cause) if is_outage(cause))
                 && self.live.spec.uses(&storage.name)
         };
         let mut entries = self.decision.entries.iter();
@@ -329,10 +329,23 @@ impl<'a> Reconciler<'a> {
 
         for entry in &mut self.decision.entries {
             if matches!(entry.step, Step::TestStage(_) | Step::Propose(_)) {
-                let progress = Progress::new(Reason::Backup, "").waiting_for("a backup");
-                entry.step = Step::Report(progress);
+                entry.step = await_backup();
             }
         }
         self.decision.entries[main].step = step;
     }
+
+    /// Lets a run start one test backup at most, however many incidents ask for one.
+    pub(super) fn limit_test_backups(&mut self) {
+        let allowed = usize::from(self.decision.backup.is_none());
+        let entries = self.decision.entries.iter_mut();
+        let tests = entries.filter(|entry| matches!(entry.step, Step::TestStage(_)));
+        for entry in tests.skip(allowed) {
+            entry.step = await_backup();
+        }
+    }
+}
+
+fn await_backup() -> Step {
+    Step::Report(Progress::new(Reason::Backup, "").waiting_for("a backup"))
 }

@@ -120,7 +120,7 @@ impl Reconciler<'_> {
 
         if let Some(rescue) = self.find_rescue_under_review() {
             self.pause_earlier_incidents(&rescue);
-        } else if !self.is_rolling_out() {
+        } else {
             match self.protect() {
                 Ok(Some(step)) => self.replace_step(step),
                 Ok(None) => {}
@@ -128,11 +128,16 @@ impl Reconciler<'_> {
             }
         }
 
+        self.limit_test_backups();
         Ok(self.decision)
     }
 
     /// Returns the step that has to come before those of the incidents.
     fn protect(&mut self) -> Result<Option<Step>, Interrupt> {
+        if self.is_rolling_out() {
+            return Ok(self.check_during_rollout()?.map(Step::Report));
+        }
+
         let drift = self.check_drift()?;
         let response = self.respond_to_failure(drift.is_some())?;
         match (response, drift) {

@@ -182,7 +182,8 @@ impl<'a> Reconciler<'a> {
         let commands = self.cluster.commands;
 
         let fix = match cause.remedy() {
-            Remedy::Rotate => commands.replace_key(name),
+            // No pod uses that storage now, so there is nothing for a pull request to restart.
+            Remedy::Rotate => commands.replace_key(name).without(&[Flag::PR]),
             Remedy::FixWiring | Remedy::FixPolicy => commands.diagnose().flag(Flag::STORAGE, name),
             _ => {
                 let mut event = format!("{name} to work again ({fault})");
@@ -198,10 +199,11 @@ impl<'a> Reconciler<'a> {
         };
 
         // The server is back, and this fault does not pass by itself.
-        let message = format!("{summary}; {name} responds again, but {fault}");
-        let is_target_sound = self.find_failing_storage().is_none();
-        let stay =
-            (may_stay && is_target_sound).then(|| commands.propose(&incident.id, Stage::Cleanup));
+        let target_fault = self.find_failing_storage();
+        let target_state = target_fault.as_deref().unwrap_or(summary);
+        let message = format!("{target_state}; {name} responds again, but {fault}");
+        let stay = (may_stay && target_fault.is_none())
+            .then(|| commands.propose(&incident.id, Stage::Cleanup));
         Step::Report(
             Progress::new(Reason::Diagnosis, message)
                 .hint(fix)
@@ -311,6 +313,7 @@ impl<'a> Reconciler<'a> {
         let name = storage.name();
         let now = self.run.now;
 
+        let problem = format!("{name} has failed again recently");
         let has_failed_recently = match self.record_health(&original) {
             Health::Fails(cause) => {
                 return Some(format!(
@@ -325,13 +328,21 @@ impl<'a> Reconciler<'a> {
             }
             Health::CannotJudge(_) | Health::NotProbed => {
                 let outcomes = original.outcomes(now);
-                outcomes
+                let has_failed = outcomes
                     .first()
-                    .is_some_and(|newest| !newest.is_restorable())
+                    .is_some_and(|newest| !newest.is_restorable());
+                // Only another test backup can end the warning.
+                if has_failed
+                    && !self.has_failed_backup()
+                    && let Step::Report(progress) = self.test_return(&original, &problem)
+                    && progress.reason == Reason::TooManyAttempts
+                {
+                    return Some(progress.message);
+                }
+                has_failed
             }
         };
         // Without a working target, the failback is the better choice.
-        (has_failed_recently && !self.has_failed_backup())
-            .then(|| format!("{name} has failed again recently"))
+        (has_failed_recently && !self.has_failed_backup()).then_some(problem)
     }
 }

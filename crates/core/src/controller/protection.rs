@@ -14,11 +14,18 @@ use crate::suggestion::Flag;
 impl<'a> Reconciler<'a> {
     /// Returns whether no stage is still waiting for the backup that proves it.
     pub(super) fn is_settled(&self) -> bool {
-        !self.decision.entries.iter().any(|entry| {
+        let mut entries = self.decision.entries.iter();
+        !self.is_testing_stage()
+            && entries.all(|entry| entry.step.reason() != Some(Reason::Verification))
+    }
+
+    /// Returns whether the test backups of a stage are trying the storages in use.
+    fn is_testing_stage(&self) -> bool {
+        self.decision.entries.iter().any(|entry| {
             matches!(entry.step, Step::TestStage(None))
                 || matches!(
                     entry.step.reason(),
-                    Some(Reason::Retry | Reason::TooManyAttempts | Reason::Verification)
+                    Some(Reason::Retry | Reason::TooManyAttempts)
                 )
         })
     }
@@ -78,7 +85,7 @@ impl<'a> Reconciler<'a> {
             return Ok(None);
         }
         let lost = self.check_stored_data()?;
-        if lost.is_some() || !self.is_settled() {
+        if lost.is_some() || self.is_testing_stage() {
             return Ok(lost);
         }
 
@@ -100,6 +107,16 @@ impl<'a> Reconciler<'a> {
             self.name_unprobed_parts();
         }
         Ok(pending.filter(|_| state == Some(AdvanceState::Idle)))
+    }
+
+    /// Looks for the newest backup once the cluster has the merged settings, because the rest of the
+    /// rollout cannot bring it back.
+    pub(super) fn check_during_rollout(&mut self) -> Result<Option<Progress>, Interrupt> {
+        let is_applied = describe_difference(self.live.spec, self.cluster.declared).is_none();
+        if !is_applied || self.newest_readable_backup().is_none() {
+            return Ok(None);
+        }
+        self.check_stored_data()
     }
 
     /// Returns what the cluster waits for because a storage in use has not passed its probe.

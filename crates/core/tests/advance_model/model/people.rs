@@ -5,6 +5,7 @@ use leeward_core::model::incident::Stage;
 use leeward_core::suggestion::Hint;
 
 use super::act::Outcome;
+use super::cluster::Overlay;
 use super::deletion::CHECK_HINT;
 use super::world::{Place, PullState, World};
 
@@ -56,14 +57,21 @@ impl World {
         self.close_outdated_pulls();
     }
 
-    /// A pull request conflicts once the overlay that it edits is gone or has passed its stage.
+    /// A pull request conflicts once the overlay that it edits or builds on is gone, or has passed its
+    /// stage.
     pub(crate) fn close_outdated_pulls(&mut self) {
         for pull in &mut self.pulls {
-            if pull.stage == Stage::Protect || pull.state != PullState::Open {
+            if pull.state != PullState::Open {
                 continue;
             }
-            pull.changes.retain(|&index, _| {
-                let overlay = self.clusters[index].overlay(&pull.incident);
+            pull.changes.retain(|&index, change| {
+                let cluster = &self.clusters[index];
+                if pull.stage == Stage::Protect {
+                    let is_reverted = |overlay: &Overlay| overlay.to == change.from;
+                    return cluster.git().backups == change.from
+                        || !cluster.reverted.iter().any(is_reverted);
+                }
+                let overlay = cluster.overlay(&pull.incident);
                 overlay.is_some_and(|overlay| pull.stage.has_reached(overlay.incident.stage))
             });
             if pull.changes.is_empty() {

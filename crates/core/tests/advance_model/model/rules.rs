@@ -211,8 +211,11 @@ impl World {
             let successors = scheduled.filter(|backup| {
                 backup.is_restorable() && backup.meta.created_at > deleted.meta.created_at
             });
+            // Two backups that end in the same step of the model restore the same time.
+            let has_twin = stored()
+                .any(|other| !is_deleted(&other) && other.completed_at == deleted.completed_at);
             self.check(
-                successors.count() >= RETENTION,
+                has_twin || successors.count() >= RETENTION,
                 "harmful deletion: retention would keep it",
             );
         }
@@ -306,9 +309,11 @@ impl World {
             };
             let is_repeated = if stage == Stage::Protect {
                 let opened_at = declined.incident.opened_at.parse().ok();
-                let mut fates = cluster.backups_on(change.from);
+                // A backup of any cluster shows that the server has worked in between.
+                let clusters = self.clusters.iter();
+                let mut backups = clusters.flat_map(|cluster| cluster.backups_on(change.from));
                 let is_new_outage = change.from != Place::Buffer
-                    && fates.any(|backup| {
+                    && backups.any(|backup| {
                         backup.is_restorable() && backup.meta.created_at >= opened_at
                     });
                 let is_new_buffer = change.from == Place::Buffer
