@@ -76,15 +76,21 @@ pub(super) fn open_all(observer: &Observer<'_>, tasks: &mut [Task<'_>], log: &mu
                 key_users.extend(group.members.iter().copied());
                 Ok(())
             }
-            IncidentPlan::Declined { rejection, .. } => {
+            IncidentPlan::Declined {
+                rejection, target, ..
+            } => {
                 // The branches of a reverted incident may still exist, so its id cannot be used again.
                 let id = match rejection.pull_request {
                     Some(_) => Some(rejection.incident.clone()),
                     None => ids.reserve(&group.incident).ok(),
                 };
-                let command = group
+                let mut command = group
                     .command(tasks)
                     .flag(Flag::INCIDENT, ArgumentValue::known_or(id, "ID"));
+                if let Some(target) = target {
+                    // The action follows from the target.
+                    command = command.without(&[Flag::ACTION]).flag(Flag::TO, target);
+                }
                 let progress = report_rejection(rejection, Stage::Protect, &command);
                 finish_all(
                     tasks,
@@ -206,9 +212,17 @@ impl Group<'_> {
                 first.action == second.action && a == b
             }
             (
-                IncidentPlan::Declined { rejection: a, .. },
-                IncidentPlan::Declined { rejection: b, .. },
-            ) => a == b,
+                IncidentPlan::Declined {
+                    rejection: a,
+                    target: target_a,
+                    ..
+                },
+                IncidentPlan::Declined {
+                    rejection: b,
+                    target: target_b,
+                    ..
+                },
+            ) => a == b && target_a == target_b,
             (IncidentPlan::Blocked(a), IncidentPlan::Blocked(b)) => a == b,
             // A new key finds its clusters by their Secrets.
             _ => false,

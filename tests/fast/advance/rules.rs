@@ -420,3 +420,29 @@ fn a_stage_whose_collector_is_overdue_still_leaves_a_dead_target() {
     world.merge_and_apply();
     assert_eq!(world.scheduled_storages(), ["spare"; 2]);
 }
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_second_failover_is_not_merged_after_the_first_was_reverted() {
+    let mut world = World::healthy();
+    world.order_targets(&["new", "spare"]);
+    world.start_outage();
+    world.advance();
+    world.merge_and_apply();
+    world.new.set_down(true);
+    world.run_schedules();
+    world.advance().assert_reasons(["approval"; 2]);
+
+    let revert = ["revert", "--no-edit", "-m", "1", "HEAD"];
+    world.person.git(&revert);
+    world.push();
+    world.apply();
+    for reason in ["overlay", "declined"] {
+        let report = world.advance();
+        report.assert_reasons([reason; 2]);
+        world.follow(&report.hints()[0]).success();
+    }
+
+    world.merge_and_apply();
+    assert_eq!(world.scheduled_storages(), ["spare"; 2]);
+}

@@ -266,6 +266,7 @@ impl<'a> TwoSiteEnv<'a> {
             leeward.env(format!("GIT_{role}_EMAIL"), "bot@example.test");
         }
         if !self.clock_lead.is_zero() {
+            #[expect(clippy::disallowed_methods, reason = "the servers use the real clock")]
             let now = Timestamp::now() + self.clock_lead;
             leeward.env("LEEWARD_NOW", now.to_string());
         }

@@ -121,6 +121,8 @@ pub enum IncidentPlan {
     Declined {
         rejection: Rejection,
         needs_new_key: bool,
+        /// The target that works now, if a person has to propose the move again.
+        target: Option<String>,
     },
     Blocked(TargetObstacle),
 }

@@ -151,6 +151,7 @@ impl<'a> Reconciler<'a> {
                 Some(rejection) => IncidentPlan::Declined {
                     rejection,
                     needs_new_key: matches!(plan, IncidentPlan::NewKey),
+                    target: None,
                 },
                 None => plan,
             };

@@ -34,6 +34,9 @@ impl<'a> Reconciler<'a> {
         for (index, open) in self.cluster.incidents.iter().enumerate() {
             let pull = open.pull_request().filter(|pull| pull.is_open());
             let result = match (open.rollout, pull) {
+                (Rollout::Proposed, Some(pull)) if self.has_lost_its_base(&open.incident) => {
+                    Ok(self.report_outdated_pull(open, pull))
+                }
                 (Rollout::Proposed, Some(pull)) => self.review_first_stage(open, pull),
                 (Rollout::Merged(_), Some(pull)) => self.review_later_stage(open, pull),
                 (Rollout::Merged(_), None) => self
@@ -77,10 +80,19 @@ impl<'a> Reconciler<'a> {
             .hint(status.flag(Flag::INCIDENT, &open.incident.id))
     }
 
-    /// Reports a pull request that would turn on binlogs for a storage which the backups have left.
+    /// Returns whether Git no longer has the storages that an unmerged incident leaves, as after the
+    /// revert of an earlier incident.
+    fn has_lost_its_base(&self, incident: &Incident) -> bool {
+        let mut storages = incident.affected.storages.iter();
+        incident.action.is_outage()
+            && storages.all(|name| !self.cluster.declared.storages.contains_key(name))
+    }
+
+    /// Reports a pull request that builds on settings which Git no longer has.
     fn report_outdated_pull(&self, open: &OpenIncident, pull: &PullRequestStatus) -> Entry {
         let id = &open.incident.id;
         let event = match open.rollout {
+            Rollout::Proposed => "leaves a storage that Git no longer has",
             Rollout::Reverted => "was reverted",
             _ => "was followed by another one",
         };

@@ -11,7 +11,8 @@ use crate::suggestion::SuggestedCommand;
 pub(super) enum Symptom<'a> {
     /// The cluster is in state `error`, or a Backup has failed.
     Failure,
-    /// A test backup has failed on this storage.
+    /// A backup has failed on this storage, which the diagnosis would not choose by itself. It is
+    /// usually a test backup.
     FailedTest(&'a Storage),
     /// Backups or binlogs have stopped without an error. The command shows what should produce them.
     Silence(String, SuggestedCommand),
@@ -37,8 +38,19 @@ impl<'a> Reconciler<'a> {
 
     fn find_failure(&self) -> Option<Symptom<'a>> {
         let (live, now, since) = (self.live, self.run.now, self.cluster.facts.merged_at());
-        if has_symptoms(live.state, live.backups, self.cluster.declared, since, now) {
-            return Some(Symptom::Failure);
+        let declared = self.cluster.declared;
+        let failure = has_symptoms(live.state, live.backups, declared, since, now)
+            .then_some(Symptom::Failure);
+
+        // A diagnosis starts from the newest Backup, whose storage a revert may have removed.
+        let newest = live
+            .backups
+            .iter()
+            .max_by_key(|backup| backup.meta.created_at);
+        let is_removed =
+            newest.is_some_and(|backup| !declared.storages.contains_key(&backup.storage));
+        if failure.is_some() && !is_removed {
+            return failure;
         }
 
         let has_failed_test = |storage: &&Storage| {
@@ -48,7 +60,10 @@ impl<'a> Reconciler<'a> {
             !live.state.is_paused && has_failed_last_backup(there, now)
         };
         let mut storages = self.cluster.used_storages();
-        storages.find(has_failed_test).map(Symptom::FailedTest)
+        storages
+            .find(has_failed_test)
+            .map(Symptom::FailedTest)
+            .or(failure)
     }
 
     pub(super) fn find_symptom(&self) -> Result<Option<Symptom<'a>>, Interrupt> {

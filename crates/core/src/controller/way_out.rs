@@ -154,12 +154,7 @@ impl<'a> Reconciler<'a> {
         // The incidents of a chain are ordered by the times at which they were opened.
         earlier_ids.extend(current.map(|open| open.incident.id.clone()));
 
-        let plan = if let Some(rejection) = rejection {
-            IncidentPlan::Declined {
-                rejection,
-                needs_new_key: false,
-            }
-        } else {
+        let find_target = || {
             // With `targetOrder`, the probes decide again for each cluster that fails later.
             let chosen = self.fleet.chosen_target(&endpoint, failed.action);
             let targets = self.targets(TargetQuery {
@@ -169,8 +164,19 @@ impl<'a> Reconciler<'a> {
                     .cloned(),
                 prefers_buffer: failed.action == Action::Buffer,
             })?;
-            self.choose(targets, None)
-                .map_or_else(IncidentPlan::Blocked, IncidentPlan::Move)
+            Ok::<_, Interrupt>(self.choose(targets, None))
+        };
+        let plan = match rejection {
+            None => find_target()?.map_or_else(IncidentPlan::Blocked, IncidentPlan::Move),
+            Some(rejection) => IncidentPlan::Declined {
+                // A closed pull request is reopened with its own target.
+                target: match rejection.pull_request {
+                    Some(_) => None,
+                    None => find_target()?.ok().map(|target| target.name),
+                },
+                rejection,
+                needs_new_key: false,
+            },
         };
 
         Ok(NewIncident {
