@@ -101,7 +101,7 @@ impl World {
                     self.close_outdated_pulls();
                 }
                 (Reason::Overlay, Some(number)) => {
-                    self.pulls[number].state = PullState::Closed(self.now)
+                    self.pulls[number].state = PullState::Closed(self.now);
                 }
                 (Reason::Diagnosis | Reason::Verification, _) if cluster.is_suspended => {
                     cluster.is_suspended = false;
