@@ -26,8 +26,8 @@ pub struct Entry {
     /// The position among the cluster's incidents.
     pub incident: Option<usize>,
     pub step: Step,
-    /// What the approver of the incident's pull request should know. `None` if it has no open one, or
-    /// if an earlier comment has to stay.
+    /// The state that selects the comment on the incident's pull request. `None` if no pull request is
+    /// open, or if an earlier comment has to stay.
     pub review: Option<Review>,
     /// Whether the incident's first stage can be proposed again with more clusters.
     pub is_extendable: bool,
@@ -135,7 +135,7 @@ pub struct ChosenTarget {
     pub findings: Vec<Finding>,
 }
 
-/// What has happened to the storages of an open pull request.
+/// The state of the storages that an open pull request affects.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Review {
     Unchanged,

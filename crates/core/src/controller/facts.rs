@@ -216,7 +216,7 @@ pub(super) fn is_bucket_fault(cause: Cause) -> bool {
     matches!(cause, Cause::QuotaExceeded | Cause::BucketMissing)
 }
 
-/// What the buckets of a cluster hold. Each error says why that is not known.
+/// The result of listing a cluster's buckets. An `Err` explains why a listing was not possible.
 pub struct StoredData {
     /// Whether the bucket has no object of the requested Backup.
     pub is_backup_gone: Result<bool, String>,

@@ -114,7 +114,7 @@ impl<'a> Reconciler<'a> {
         }
     }
 
-    /// Returns what the cluster waits for if a probe backup can settle the failed probe of `storage`.
+    /// Starts or awaits a probe backup on `storage`. Returns `None` if none is needed or possible.
     pub(super) fn settle_doubt(&mut self, storage: &Storage, cause: Cause) -> Option<Progress> {
         let now = self.run.now;
         let name = &storage.name;

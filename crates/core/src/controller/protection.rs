@@ -119,7 +119,7 @@ impl<'a> Reconciler<'a> {
         self.check_stored_data()
     }
 
-    /// Returns what the cluster waits for because a storage in use has not passed its probe.
+    /// Starts or awaits a probe backup if a storage in use has not passed its probe.
     fn check_probes(&mut self) -> Option<Progress> {
         let mut pending = None;
         for storage in self.cluster.scheduled_storages() {

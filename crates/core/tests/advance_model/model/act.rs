@@ -16,7 +16,7 @@ use super::cluster::{Overlay, Settings};
 use super::observe::Decided;
 use super::world::{Place, Pull, PullState, World};
 
-/// What a run reports for one cluster and incident.
+/// The result of a run for one cluster and incident.
 pub(crate) struct Outcome {
     pub(crate) cluster: usize,
     pub(crate) progress: Progress,

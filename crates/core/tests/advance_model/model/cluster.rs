@@ -30,7 +30,7 @@ pub(crate) struct Overlay {
     pub(crate) left_at: Timestamp,
 }
 
-/// What has really happened to a Backup.
+/// The true state of a Backup, which leeward cannot see.
 #[derive(Clone, Copy)]
 pub(crate) enum Fate {
     Stored,

@@ -14,7 +14,7 @@ use super::world::{Place, World};
 /// The hint of a cleanup that leeward cannot judge. The person then decides alone.
 pub(crate) const CHECK_HINT: &str = "leeward backups --read-secrets";
 
-/// Returns what a check in the bucket would find.
+/// Simulates the check of a backup in its bucket.
 pub(crate) fn check_backup(
     world: &World,
     cluster: &Cluster,
