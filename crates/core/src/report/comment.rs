@@ -1,6 +1,7 @@
 //! Formats a report as pull request comments.
 
 use super::escape::escaped;
+use super::pull::inline::prose;
 use super::{Report, markdown};
 use crate::redact;
 
@@ -30,9 +31,10 @@ impl Comment {
     /// Returns comments of at most `max_bytes`. Each starts with a hidden marker that contains
     /// `name`, so that a later run can update it.
     pub(super) fn to_parts(&self, name: &str, max_bytes: usize) -> Vec<String> {
+        let title = prose(&self.heading);
         let heading = match &self.subject {
-            Some(subject) => format!("{} · `{}`", self.heading, format_subject(subject)),
-            None => self.heading.clone(),
+            Some(subject) => format!("{title} · `{}`", format_subject(subject)),
+            None => title,
         };
         let limit = max_bytes.max(MIN_COMMENT_BYTES) - heading.len();
         let parts = markdown::paginate(self.language, &self.short, &self.details, limit);

@@ -7,6 +7,8 @@ use std::sync::LazyLock;
 
 use regex::Regex;
 
+use super::pull::inline::prose;
+
 /// Matches a run of backticks that would need a longer fence than `MARKUP_BYTES` allows for.
 static LONG_BACKTICK_RUN: LazyLock<Regex> =
     LazyLock::new(|| Regex::new("`{65,}").expect("the pattern is constant"));
@@ -35,7 +37,7 @@ pub(super) fn page(heading: &str, short: &str, details: &str, limit: usize) -> S
     } else {
         ""
     };
-    format!("## {heading}\n\n{}{notice}", parts.swap_remove(0))
+    format!("## {}\n\n{}{notice}", prose(heading), parts.swap_remove(0))
 }
 
 /// Returns Markdown parts of at most `limit` bytes. The short text takes up to half of the first

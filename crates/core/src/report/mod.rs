@@ -95,7 +95,7 @@ pub trait Report: Serialize + Sized {
     /// The value of `kind` in the JSON form.
     const KIND: &'static str;
 
-    /// Returns the heading of the Markdown form.
+    /// Returns the heading of the Markdown form, as plain text.
     fn heading(&self) -> String;
 
     /// Names the clusters and sites in the heading of a comment. It can be any text.

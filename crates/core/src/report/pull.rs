@@ -11,7 +11,7 @@ mod evidence;
 mod findings;
 mod follow_up;
 mod hold;
-mod inline;
+pub(super) mod inline;
 mod new_plan;
 mod reason;
 

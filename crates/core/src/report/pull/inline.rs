@@ -41,7 +41,7 @@ pub(super) fn literal(text: &str) -> String {
 }
 
 /// Converts one of leeward's messages, which have names in backticks.
-pub(super) fn prose(message: &str) -> String {
+pub(in crate::report) fn prose(message: &str) -> String {
     let line = single_line(message, MAX_TEXT_BYTES);
     let mut output = String::new();
     for (index, part) in line.split('`').enumerate() {
