@@ -24,7 +24,6 @@ use crate::kustomize::files::{Entry, Files};
 use crate::model::path::RepoPath;
 use crate::model::yaml;
 use crate::process::ExitReason;
-use crate::redact::redact_url_credentials;
 
 /// The fields whose entries can be folders with further kustomizations.
 const FOLDER_FIELDS: [&str; 5] = [
@@ -151,7 +150,7 @@ impl ChartRenderer {
         if result.exit == ExitReason::Success {
             return Ok(());
         }
-        let message = redact_url_credentials(&error_message::extract(&result.stderr));
+        let message = error_message::extract(&result.stderr);
         Err(external(message).hint(hint)).context(context)
     }
 }

@@ -4,10 +4,13 @@ use std::sync::LazyLock;
 
 use regex::Regex;
 
+use crate::redact::redact_lines;
+
 /// klog, the logging library of `kubectl`, writes this between its header and an error.
 const KLOG_ERROR_PREFIX: &str = "\"command failed\" err=";
 
-/// Returns the message without warnings, prefixes and timestamps.
+/// Returns the message without warnings, prefixes and timestamps. It can quote the input, so it is
+/// masked like a log.
 pub(super) fn extract(stderr: &str) -> String {
     /// A whole line of a warning, or klog's header: `E1123 01:22:52.903680    9005 run.go:72] `.
     static NOISE: LazyLock<Regex> = LazyLock::new(|| {
@@ -28,7 +31,7 @@ pub(super) fn extract(stderr: &str) -> String {
     if text.is_empty() {
         "it failed without a message".to_owned()
     } else {
-        text
+        redact_lines(&text)
     }
 }
 

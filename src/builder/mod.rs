@@ -297,7 +297,13 @@ impl Builder {
                     return Err(reason.hint(INSTALL_HINT).into());
                 }
                 self.build_with_program(task, Some(&reason))?
-                    .map_err(Into::into)
+                    .map_err(|mut failure| {
+                        // kustomize does not name the line of every syntax error.
+                        if let Some(location) = error.syntax_error() {
+                            failure.message = format!("{location}: {}", failure.message);
+                        }
+                        failure.into()
+                    })
             }
             // A newer kustomize may know a field that the built-in builder rejects. If the program
             // fails too, the first error is reported.

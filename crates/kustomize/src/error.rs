@@ -7,6 +7,8 @@ use super::files::ReadError;
 
 /// The start of `field` in the `Unsupported` error for a remote base.
 const REMOTE_PREFIX: &str = "the remote `";
+/// The start of `field` in the `Unsupported` error for a syntax error.
+const SYNTAX_PREFIX: &str = "YAML that does not parse: ";
 
 /// Why a build gave no result.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -69,6 +71,16 @@ impl BuildError {
         field.strip_prefix(REMOTE_PREFIX)?.strip_suffix('`')
     }
 
+    /// Describes the file and line at which the YAML does not parse, if that is why the build stopped.
+    #[doc(hidden)]
+    pub fn syntax_error(&self) -> Option<String> {
+        let Self::Unsupported { file, field } = self else {
+            return None;
+        };
+        let reason = field.strip_prefix(SYNTAX_PREFIX)?;
+        Some(format!("`{file}` does not parse ({reason})"))
+    }
+
     /// Sets the file unless the error already has one. An empty path is shown as `.`.
     #[must_use]
     pub(super) fn in_file(mut self, path: &str) -> Self {
@@ -90,6 +102,11 @@ pub(super) fn unsupported(field: impl Into<String>) -> BuildError {
         file: String::new(),
         field: field.into(),
     }
+}
+
+/// Returns the error for YAML that this builder cannot parse. go-yaml accepts some of it.
+pub(super) fn syntax(error: impl std::fmt::Display) -> BuildError {
+    unsupported(format!("{SYNTAX_PREFIX}{error}"))
 }
 
 /// Returns the error for a base that kustomize would fetch.

@@ -78,8 +78,7 @@ pub(super) fn document(
         } else {
             None
         };
-        let reindented =
-            reindented.ok_or_else(|| unsupported(format!("YAML that does not parse: {error}")))?;
+        let reindented = reindented.ok_or_else(|| super::error::syntax(error))?;
         text = Cow::Owned(reindented);
         last_fixed = Some(index);
     }

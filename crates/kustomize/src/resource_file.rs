@@ -43,7 +43,14 @@ pub(super) fn parse_resource_text(text: &str, budget: &NodeBudget<'_>) -> Result
     let mut nodes = Vec::new();
     for document in &documents {
         // kustomize reads resources with go-yaml v3, in which `yes` and `on` are strings.
-        match parse::document(document, Dialect::V3, DuplicateKeys::Reject, budget)? {
+        let parse = |text: &str| parse::document(text, Dialect::V3, DuplicateKeys::Reject, budget);
+        let parsed = parse(document).map_err(|error| {
+            // Empty lines in place of the earlier documents make the error name the line in the file.
+            let offset = document.as_ptr().addr() - text.as_ptr().addr();
+            let padding = "\n".repeat(text[..offset].matches('\n').count());
+            parse(&(padding + document)).err().unwrap_or(error)
+        });
+        match parsed? {
             Some(node) if documents.len() == 1 => add_only_document(node, &mut nodes)?,
             Some(node) if !node.is_empty() => nodes.push(node),
             _ => {}
