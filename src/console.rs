@@ -9,6 +9,7 @@ use anstream::{AutoStream, ColorChoice};
 use owo_colors::OwoColorize as _;
 
 use crate::cli::Color;
+use crate::output_filter;
 use crate::report::{Style, StyledText};
 
 /// An answer that the user can pick at a prompt.
@@ -37,6 +38,7 @@ impl Console {
     /// Fails if stdout cannot be written. A closed pipe is not a failure.
     pub fn print(&self, text: &str) -> std::io::Result<()> {
         progress::finish();
+        let text = output_filter::apply(text);
         let mut stream = AutoStream::new(std::io::stdout(), self.color_choice).lock();
         match stream
             .write_all(text.as_bytes())
@@ -69,6 +71,7 @@ impl Console {
 
     /// Writes to stderr. Errors are ignored, because there is nowhere left to report them.
     fn write(&self, text: &str) {
+        let text = output_filter::apply(text);
         let mut stream = AutoStream::new(std::io::stderr(), self.color_choice).lock();
         drop(
             stream

@@ -28,6 +28,7 @@ pub mod git;
 mod http_client;
 pub mod kubernetes;
 mod memo;
+mod output_filter;
 mod parallel;
 mod process;
 mod pushgateway;

@@ -14,6 +14,7 @@ use crate::cli::PipelineArgs;
 use crate::errors::error_messages;
 use crate::failure::{hint_of, kind_of};
 use crate::model::finding::{Finding, Level};
+use crate::output_filter;
 use crate::{atomic_file, report};
 
 /// The results that a command passes to the pipeline.
@@ -191,7 +192,7 @@ fn random_delimiter() -> anyhow::Result<String> {
 }
 
 fn append(path: &Path, text: &str) -> anyhow::Result<()> {
-    atomic_file::append(path, text)
+    atomic_file::append(path, &output_filter::apply(text))
         .with_context(|| format!("failed to write to `{}`", path.display()))
 }
 

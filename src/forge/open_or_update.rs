@@ -15,6 +15,7 @@ use super::types::{
     ReopenPolicy,
 };
 use crate::failure::{Failure, refused};
+use crate::output_filter;
 use crate::suggestion::{Flag, Hint, placeholder};
 
 /// A title length that every forge accepts, even with a draft prefix added.
@@ -48,10 +49,9 @@ impl Forge {
         marker: &Marker,
         policy: ReopenPolicy,
     ) -> Result<PullRequestOutcome, ApiError> {
-        let api = self.api();
         let spec = &PullRequestSpec {
             title: normalize_title(&spec.title),
-            body: api.sanitize(&spec.body),
+            body: self.sanitize(&spec.body),
             ..spec.clone()
         };
         self.check_length(&body::new_description(spec, marker), &spec.head)?;
@@ -242,7 +242,7 @@ impl Forge {
     ) -> anyhow::Result<bool> {
         let content = body::Content {
             title: &normalize_title(title),
-            text: &self.api().sanitize(text),
+            text: &self.sanitize(text),
             reviewers: None,
         };
         let edit = body::plan_content_edit(&pull.title, &pull.body, &content, marker);
@@ -358,6 +358,7 @@ fn check_same_base(pull: &PullRequest, base: &str) -> Result<(), Failure> {
 
 /// Collapses a title into one line, and truncates it if it is too long.
 fn normalize_title(title: &str) -> String {
+    let title = output_filter::apply(title);
     let line = title
         .split(|c: char| c.is_whitespace() || c.is_control())
         .filter(|word| !word.is_empty());

@@ -10,6 +10,7 @@ use serde_json::Value;
 use super::forbidden;
 use super::transport::RawResponse;
 use crate::model::live::{ErrorReason, RequestError};
+use crate::output_filter;
 use crate::redact::Redactor;
 
 const MAX_MESSAGE_CHARS: usize = 600;
@@ -94,7 +95,10 @@ pub(super) fn classify(response: &RawResponse, label: &RequestLabel) -> ApiRespo
     let status = value.as_ref().and_then(parse_status);
 
     match (response.code, value, status) {
-        (200 | 201, Some(value), None) => ApiResponse::Value(value),
+        (200 | 201, Some(value), None) => {
+            output_filter::observe(&value);
+            ApiResponse::Value(value)
+        }
         (404, _, Some(status)) if status.reason == "NotFound" => match status.details {
             Some(details) => ApiResponse::NotFound(Box::new(details)),
             None => ApiResponse::Bare404,

@@ -29,6 +29,7 @@ mod provenance;
 mod reads;
 mod recorded;
 mod released;
+mod secrets;
 mod setup;
 mod status;
 #[path = "../support/mod.rs"]

@@ -9,6 +9,7 @@ use crate::model::cluster::Cluster;
 use crate::model::helm::Release;
 use crate::model::object::Object;
 use crate::model::substitution::find_variable;
+use crate::output_filter;
 
 /// Reads the clusters of a build, as the controller applies it.
 pub fn read_clusters(root: &Root, built: &BuildOutput) -> anyhow::Result<Vec<Cluster>> {
@@ -30,6 +31,15 @@ pub fn read_clusters(root: &Root, built: &BuildOutput) -> anyhow::Result<Vec<Clu
         let is_new = |new: &Cluster| clusters.iter().all(|known: &Cluster| known.id != new.id);
         let cluster = cluster.filter(is_new);
         clusters.extend(cluster);
+    }
+
+    for cluster in &clusters {
+        if root.owner.is_none() {
+            output_filter::declare(cluster, None);
+        }
+        for owner in root.owners() {
+            output_filter::declare(cluster, owner.substitution.as_ref());
+        }
     }
     Ok(clusters)
 }

@@ -26,6 +26,7 @@ use crate::model::live::RequestError;
 use crate::model::name::closest_name;
 use crate::model::observed::BackupObject;
 use crate::model::version::Version;
+use crate::output_filter;
 use crate::report::{BackupsReport, RetainedBackupReport, StorageSummary};
 use crate::state::sites::{ConnectedCluster, cluster_lookup};
 use crate::state::{RepositoryOptions, Workspace};
@@ -148,7 +149,14 @@ fn report_cluster(
         for reason in &copies.skip_messages {
             notes.push(format!("not copied: {reason}"));
         }
-        script = Some(crate::render::copy::render_copy_script(&copies)?);
+        let text = crate::render::copy::render_copy_script(&copies)?;
+        if output_filter::has_secret(&text) {
+            let message = "the script would show a location that the cluster gets from a Secret";
+            let hint =
+                "to see it anyway, pass --repo with a repository that has only your leeward.yaml";
+            return Err(refused(message).hint(hint).into());
+        }
+        script = Some(text);
     } else if request.reads_secrets {
         sizes = measure_sizes(live, &retained, &spec, now);
     }

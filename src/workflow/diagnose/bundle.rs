@@ -17,6 +17,7 @@ use crate::diagnose::{ClusterSnapshot, ContainerLogId, SettingsEvidence};
 use crate::failure::{Failure, refused};
 use crate::files::{check_empty_folder, read};
 use crate::model::path::RepoPath;
+use crate::output_filter;
 use crate::suggestion::{Flag, Hint, placeholder};
 
 const INDEX_FILE: &str = "evidence.json";
@@ -122,7 +123,8 @@ impl BundleWriter {
 
         let mut write = |file: &str, text: String| {
             self.created_paths.push(folder.join(file));
-            atomic_file::write(&folder.join(file), text + "\n", WriteMode::Create)
+            let text = output_filter::apply(&text) + "\n";
+            atomic_file::write(&folder.join(file), text, WriteMode::Create)
                 .with_context(|| save_error_context(&folder))
         };
         if let Some(snapshot) = snapshot {

@@ -124,7 +124,7 @@ fn single_outcome(request: &VerifyRequest, mut run: FinishedRun) -> anyhow::Resu
 
 /// Writes the verdict file, if it is requested.
 fn save<R: Report>(request: &VerifyRequest, report: R, notes: Vec<String>) -> VerifyOutcome<R> {
-    let write = |file| output_files::write(file, OutputKind::Verdict, report.json()).err();
+    let write = |file| output_files::write(file, OutputKind::Verdict, &report.json()).err();
     VerifyOutcome {
         write_errors: Vec::from_iter(request.verdict_file.as_deref().and_then(write)),
         report,

@@ -48,7 +48,11 @@ pub(super) fn write(
     }
 
     let manifests = render_restores(change.desired.name(), &change.desired.namespace, &restores)?;
-    output_files::write(file, OutputKind::Restores, manifests)?;
+    output_files::write(
+        file,
+        OutputKind::Restores,
+        &String::from_utf8_lossy(&manifests),
+    )?;
 
     let names: Vec<String> = restores
         .iter()

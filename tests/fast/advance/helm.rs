@@ -8,7 +8,7 @@ use crate::support::repo::TestRepo;
 use crate::support::two_sites::MANIFEST;
 
 /// Returns a `HelmRelease` with the backup settings of the shared manifest.
-fn helm_release(repo: &TestRepo) -> Value {
+pub(crate) fn helm_release(repo: &TestRepo) -> Value {
     let mut cluster: Value = serde_yaml::from_str(&repo.read(MANIFEST)).unwrap();
     let mut backup = cluster["spec"]["backup"].take();
     backup.as_object_mut().unwrap().remove("image");

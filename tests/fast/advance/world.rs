@@ -1,6 +1,7 @@
 //! Everything around `advance`: a repository on a forge, two sites, three storages, a clock, and the
 //! person who merges.
 
+use std::collections::BTreeMap;
 use std::process::Command;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -21,6 +22,10 @@ use crate::support::two_sites::{CONTEXTS, SITES, files, merge_kubeconfigs};
 
 /// An optional file beside the repository, with Helm values that are not in Git.
 pub(crate) const SECRET_VALUES: &str = "secret-values.yaml";
+
+/// An optional file beside the repository, with a JSON object. It maps each text that Flux replaces,
+/// such as a variable or ciphertext, to its value.
+pub(crate) const FILLED_IN: &str = "filled-in.json";
 
 /// A bucket that a probe with keys does not find.
 pub(crate) const LOST_BUCKET: &str = "lost";
@@ -244,7 +249,8 @@ impl World {
         let find_error = |s3: &Value| {
             let url = s3["endpointUrl"].as_str()?;
             let works = |storage: &&Storage| {
-                storage.url() == url && !storage.is_down.load(Ordering::SeqCst)
+                storage.url() == url.replace("localhost", "127.0.0.1")
+                    && !storage.is_down.load(Ordering::SeqCst)
             };
             let is_down = ![&self.old, &self.new, &self.spare].iter().any(works);
             is_down.then(|| {
@@ -497,7 +503,7 @@ impl World {
                 continue;
             }
 
-            for document in kustomize_build(&folder).split("\n---\n") {
+            for document in self.fill_in(kustomize_build(&folder)).split("\n---\n") {
                 let object: Value = serde_yaml::from_str(document).unwrap();
                 if object["kind"] == "HelmRelease" {
                     site.apply(self.render_chart(&object["spec"]["values"].to_string()));
@@ -507,6 +513,14 @@ impl World {
                 }
             }
         }
+    }
+
+    fn fill_in(&self, manifests: String) -> String {
+        let Ok(text) = std::fs::read_to_string(self.person.temp_dir().join(FILLED_IN)) else {
+            return manifests;
+        };
+        let values: BTreeMap<String, String> = serde_json::from_str(&text).unwrap();
+        (values.iter()).fold(manifests, |text, (from, to)| text.replace(from, to))
     }
 
     /// Returns the cluster that Helm renders from `values`.

@@ -43,7 +43,7 @@ fn may_import(importer: &str, imported: &str) -> bool {
         }
         "files" => &["kustomize", "s3"],
         "atomic_file" | "backoff" | "errors" | "memo" | "parallel" | "process" | "http_client"
-        | "stand_ins" | "verbose" | "integrity" => &[],
+        | "output_filter" | "stand_ins" | "verbose" | "integrity" => &[],
         "advance" => &["diagnose", "integrity", "verify"],
         "controller" => &[
             "advance",
@@ -100,8 +100,10 @@ fn may_import(importer: &str, imported: &str) -> bool {
             "verify",
         ],
         "git" => &["atomic_file", "backoff", "kustomize", "process"],
-        "kubernetes" | "forge" | "small_request" => &["backoff", "http_client"],
-        "download" | "pushgateway" => &["backoff", "http_client", "small_request"],
+        "kubernetes" | "forge" => &["backoff", "http_client", "output_filter"],
+        "small_request" => &["backoff", "http_client"],
+        "download" => &["backoff", "http_client", "small_request"],
+        "pushgateway" => &["backoff", "http_client", "output_filter", "small_request"],
         "s3" => &["backoff", "http_client", "parallel", "small_request"],
         "builder" => &["atomic_file", "discovery", "kustomize", "process"],
         "cli" => &[
@@ -113,7 +115,7 @@ fn may_import(importer: &str, imported: &str) -> bool {
             "setup",
             "state",
         ],
-        "console" => &["cli", "report"],
+        "console" => &["cli", "output_filter", "report"],
         other => panic!("add the module `{other}` to `may_import`"),
     };
 

@@ -1,13 +1,15 @@
 //! The commands that suspend the controllers of one cluster and patch it.
 
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::{Kubectl, ScriptBlock, Suspender, patch_without_ownership, release};
 use crate::discovery::Root;
 use crate::failure::refused;
 use crate::model::cluster::Cluster;
+use crate::model::object::child_pointer;
+use crate::model::substitution::find_variable;
 use crate::model::yaml;
-use crate::plan::ClusterPlan;
+use crate::plan::{ClusterPlan, POD_FIELDS};
 use crate::redact::{Redactor, secret_values};
 use crate::render::patch::render_backup_patch;
 
@@ -79,6 +81,7 @@ fn json_patch(plan: &ClusterPlan, current: &Cluster, deployed: &Cluster) -> anyh
         .unwrap_or_else(|| json!([]));
     if let Some(operations) = steps.as_array_mut() {
         release::adjust_pitr(operations, plan, current);
+        copy_unprintable_fields(operations, current);
     }
     let text = steps.to_string();
 
@@ -96,4 +99,30 @@ fn json_patch(plan: &ClusterPlan, current: &Cluster, deployed: &Cluster) -> anyh
     }
 
     Ok(text)
+}
+
+/// Lets the API server copy the pod settings of a new storage from the old one, if they have a
+/// secret, or a variable that only Flux would fill in.
+fn copy_unprintable_fields(operations: &mut Vec<Value>, current: &Cluster) {
+    let mut copies = Vec::new();
+    for operation in operations.iter_mut().filter(|step| step["op"] == "add") {
+        let path = operation["path"].as_str().unwrap_or_default().to_owned();
+        let storages = path.rsplit_once('/').map_or("", |(parent, _)| parent);
+        let Some(fields) = operation["value"].as_object_mut() else {
+            continue;
+        };
+
+        fields.retain(|field, value| {
+            let is_unprintable = POD_FIELDS.contains(&field.as_str())
+                && (find_variable(value).is_some() || !secret_values(value).is_empty());
+            let mut sources = current.backup.storages.values();
+            let source = sources.find(|storage| is_unprintable && storage.value[field] == *value);
+            if let Some(source) = source {
+                let from = format!("{}/{field}", child_pointer(storages, &source.name));
+                copies.push(json!({"op": "copy", "from": from, "path": format!("{path}/{field}")}));
+            }
+            source.is_none()
+        });
+    }
+    operations.extend(copies);
 }

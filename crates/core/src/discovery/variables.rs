@@ -57,7 +57,7 @@ pub(super) fn resolve_variables(
             for (name, _) in entries {
                 substitution.variables.remove(name);
             }
-            substitution.sources.push(source);
+            substitution.add_source(&source, kind == "ConfigMap" && object.is_some());
         }
     }
 

@@ -6,6 +6,8 @@
 
 use serde_json::Value;
 
+use super::substitution::has_ciphertext;
+
 /// A program that takes options from `containerOptions`.
 pub(crate) struct Program {
     /// Its key in `args`.
@@ -35,6 +37,34 @@ pub(crate) const XBCLOUD: Program = Program {
     variable: "XBCLOUD_EXTRA_ARGS",
     short_options: &[],
 };
+
+/// The values of `--encrypt`.
+const ALGORITHMS: [&str; 3] = ["AES128", "AES192", "AES256"];
+
+/// The encryption that the options of a backup ask for.
+#[derive(PartialEq, Eq)]
+pub(crate) enum Encryption {
+    Off,
+    Algorithm(&'static str),
+    /// The options come from a Secret, a `ConfigMap` or a variable, or SOPS has encrypted them.
+    Unknown,
+}
+
+impl Encryption {
+    pub(crate) fn from_options(options: &Value) -> Self {
+        let arguments = XTRABACKUP.effective_arguments(options);
+        let value = arguments.value("--encrypt").unwrap_or_default();
+        match ALGORITHMS
+            .into_iter()
+            .find(|name| name.eq_ignore_ascii_case(value))
+        {
+            Some(algorithm) => Self::Algorithm(algorithm),
+            None if arguments.is_incomplete || value.contains('$') => Self::Unknown,
+            None if has_ciphertext(options) => Self::Unknown,
+            None => Self::Off,
+        }
+    }
+}
 
 /// The parsed arguments of a program.
 #[derive(Default)]

@@ -5,7 +5,9 @@
 //! Secret.
 
 use std::collections::BTreeMap;
+use std::sync::LazyLock;
 
+use regex::Regex;
 use serde_json::Value;
 
 use super::object::child_pointer;
@@ -13,6 +15,10 @@ use super::object::child_pointer;
 /// The label or annotation that turns off substitution with the value `disabled`, escaped for a
 /// JSON pointer.
 const OPT_OUT_KEY: &str = "kustomize.toolkit.fluxcd.io~1substitute";
+/// The start of a value that SOPS has encrypted.
+const CIPHERTEXT_PREFIX: &str = "ENC[";
+/// Follows an entry of [`Substitution::sources`] that Git has only encrypted.
+const ENCRYPTED_SUFFIX: &str = " (encrypted)";
 
 /// The variables of a Flux Kustomization's `spec.postBuild`.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -92,6 +98,21 @@ impl Substitution {
             post_build.get("substituteStrategy").and_then(Value::as_str) == Some("Always");
         let has_variables = !substitution.variables.is_empty() || !substitution.sources.is_empty();
         (is_always || has_variables).then_some(substitution)
+    }
+
+    /// Adds an object whose variables are unknown.
+    pub(crate) fn add_source(&mut self, source: &str, is_encrypted: bool) {
+        let suffix = if is_encrypted { ENCRYPTED_SUFFIX } else { "" };
+        self.sources.push(format!("{source}{suffix}"));
+    }
+
+    /// Returns whether a variable may come from a Secret or from an encrypted file.
+    pub(crate) fn may_have_secrets(&self) -> bool {
+        let is_secret =
+            |source: &String| source.starts_with("Secret/") || source.ends_with(ENCRYPTED_SUFFIX);
+        // The Kustomization that applies this one fills in such a value.
+        let is_inherited = |value: &String| may_have_reference(value);
+        self.sources.iter().any(is_secret) || self.variables.values().any(is_inherited)
     }
 
     /// Substitutes the variables in an object, and returns the fields that remain unresolved.
@@ -206,6 +227,9 @@ impl Substitution {
         }
 
         match (self.variables.get(name), default) {
+            (Some(value), _) if may_have_reference(value) => Err(ExpansionError::Unknown(format!(
+                "Flux replaces `${{{name}}}` after the build, with a value that Git does not show"
+            ))),
             (Some(value), _) if !value.is_empty() => Ok(value.clone()),
             // A Secret or ConfigMap may define the variable, so even its default is uncertain.
             (None, _) if !self.sources.is_empty() => {
@@ -221,6 +245,51 @@ impl Substitution {
             ))),
         }
     }
+}
+
+/// Returns whether SOPS has encrypted a part of a value.
+pub(crate) fn has_ciphertext(value: &Value) -> bool {
+    value
+        .to_string()
+        .contains(&format!("\"{CIPHERTEXT_PREFIX}"))
+}
+
+/// Returns whether a text has a variable or ciphertext.
+pub(crate) fn may_have_reference(text: &str) -> bool {
+    text.contains("${") || text.contains(CIPHERTEXT_PREFIX)
+}
+
+/// Splits a text where the controller fills in a value that Git lacks: at ciphertext, and at unknown
+/// variables. Substitutes the known variables. Without `variables`, `${NAME}` is ordinary text.
+pub(crate) fn split_at_references(text: &str, variables: Option<&Substitution>) -> Vec<String> {
+    static REFERENCE: LazyLock<Regex> = LazyLock::new(|| {
+        Regex::new(r"\$\$|\$\{(?:\$\{[^}]*\}|[^}])*\}|ENC\[AES256_GCM,[^\]]*\]")
+            .expect("the pattern is valid")
+    });
+    if !may_have_reference(text) {
+        return vec![text.to_owned()];
+    }
+
+    let mut parts = Vec::new();
+    let mut part = String::new();
+    let mut copied_to = 0;
+    for found in REFERENCE.find_iter(text) {
+        part.push_str(&text[copied_to..found.start()]);
+        copied_to = found.end();
+
+        let reference = found.as_str();
+        let value = match variables {
+            _ if reference.starts_with(CIPHERTEXT_PREFIX) => None,
+            Some(known) => known.expand(reference).ok(),
+            None => Some(reference.to_owned()),
+        };
+        match value {
+            Some(value) => part.push_str(&value),
+            None => parts.push(std::mem::take(&mut part)),
+        }
+    }
+    parts.push(part + &text[copied_to..]);
+    parts
 }
 
 /// Returns the first `${...}` in the keys and strings of a value, cut to 40 characters.

@@ -151,6 +151,12 @@ impl LiveRecords {
 
     /// Returns the backup settings after `plan`, with the records.
     pub fn settings_after(&self, plan: &ClusterPlan) -> Value {
+        self.filtered_settings_after(plan, str::to_owned)
+    }
+
+    /// Like [`Self::settings_after`], but passes the text of a new record through `filter`.
+    #[doc(hidden)]
+    pub fn filtered_settings_after(&self, plan: &ClusterPlan, filter: fn(&str) -> String) -> Value {
         let mut annotations = self.annotations.clone();
 
         if let Some(incident) = &plan.incident {
@@ -164,7 +170,10 @@ impl LiveRecords {
             if has_later_stage(plan, incident)
                 && let Some(storage) = recorded_on.or(incident.affected.storages.first()).cloned()
             {
-                annotations.insert(incident.id.clone(), (storage, format_record(incident)));
+                annotations.insert(
+                    incident.id.clone(),
+                    (storage, filter(&format_record(incident))),
+                );
             }
         }
 

@@ -14,10 +14,13 @@ use crate::suggestion::{Flag, Subcommand, SuggestedCommand, placeholder};
 
 impl ClusterPlan {
     /// Refuses the plan if `live` differs from `current`, the cluster in the base, for no known
-    /// reason. Does nothing unless Helm creates the cluster.
+    /// reason. Unless Helm creates the cluster, only the encryption of its backups is compared.
     pub fn check_prediction(&mut self, current: &Cluster, live: &ClusterState) {
-        let (Some(release), Ok(live_spec)) = (current.backup_source.release(), live.backup())
-        else {
+        let Ok(live_spec) = live.backup() else {
+            return;
+        };
+        self.check_live_encryption(&live_spec);
+        let Some(release) = current.backup_source.release() else {
             return;
         };
 

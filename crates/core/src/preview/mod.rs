@@ -24,6 +24,7 @@ mod git_only;
 mod identity;
 mod input;
 mod object;
+mod origins;
 mod outcome;
 mod phrases;
 mod redaction;

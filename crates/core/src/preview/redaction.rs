@@ -1,13 +1,14 @@
 //! Removes secrets from a preview, as its last step.
 //!
-//! The values of Secrets are replaced entirely. All other values and messages are searched for the
-//! secrets that any object in the run contains.
+//! The values of Secrets are replaced entirely. In other objects, [`Origins`] decides what is shown.
+//! What remains, and all messages, are searched for the secrets that any object in the run contains.
 
 use hmac::{Hmac, KeyInit as _, Mac as _};
 use serde_json::Value;
 use sha2::Sha256;
 
 use super::diff::field_path::is_within;
+use super::origins::Origins;
 use super::phrases;
 use super::{FieldChange, ObjectPreview, SecretReading};
 use crate::model::finding::Finding;
@@ -46,17 +47,17 @@ impl PreviewRedactor {
         self.redact_messages(findings.iter_mut().flat_map(Finding::texts_mut));
     }
 
-    pub(crate) fn redact_object(&self, object: &mut ObjectPreview) {
+    pub(crate) fn redact_object(&self, object: &mut ObjectPreview, origins: &Origins) {
         let id = object.id.clone();
         object
             .changes_mut()
-            .for_each(|change| self.redact_change(&id, change));
+            .for_each(|change| self.redact_change(&id, change, origins));
         self.redact_messages(object.texts_mut());
     }
 
     /// Redacts a change. If both sides then look the same, they are labelled `(before)` and
     /// `(after)`.
-    pub(crate) fn redact_change(&self, id: &ObjectId, change: &mut FieldChange) {
+    pub(crate) fn redact_change(&self, id: &ObjectId, change: &mut FieldChange, origins: &Origins) {
         let is_secret = is_secret_field(id, &change.pointer);
         let is_changed = change.before != change.after;
         for value in [&mut change.before, &mut change.after]
@@ -66,6 +67,7 @@ impl PreviewRedactor {
             *value = if is_secret {
                 self.redact_entirely(value)
             } else {
+                origins.hide(value, &change.pointer);
                 self.redactor.redact_json(value)
             };
         }
@@ -209,7 +211,9 @@ mod tests {
                 changed_by: None,
             };
 
-            redactor.redact_change(&object.id, &mut change);
+            let mut origins = Origins::default();
+            origins.add_prediction(&json!("42"), crate::model::helm::UnreadValues::default());
+            redactor.redact_change(&object.id, &mut change, &origins);
 
             assert_eq!(change.after, Some(json!(expected)), "{kind} {pointer}");
         }

@@ -12,11 +12,12 @@ use super::diff::field_path::{FieldPath, is_within};
 use super::diff::normalize::annotation;
 use super::diff::{change_at, differences, identity_only};
 use super::identity::{find_read_result, is_same};
+use super::origins::Origins;
 use super::schema::KindSchema;
 use super::{Basis, FieldChange, ObjectAction, ObjectPreview, RootPreview, SharedPreviewData};
 use crate::model::cluster::Cluster;
 use crate::model::finding::{Finding, ids};
-use crate::model::helm::{Installer, Release};
+use crate::model::helm::{Installer, Release, UnreadValues};
 use crate::model::live::{ErrorReason, LiveData, ReadResult, RequestError};
 use crate::model::name::abbreviate_list;
 use crate::model::object::{Object, ObjectId};
@@ -31,6 +32,7 @@ pub struct PredictedCluster {
     release: Release,
     /// The values of all readable layers. They may contain secrets.
     values: Value,
+    unread_values: UnreadValues,
     /// The document with the values, with the chart's own values set to null.
     surroundings: Value,
 }
@@ -50,6 +52,7 @@ impl PredictedCluster {
         Some(Self {
             object: source.predicted_object()?.clone(),
             values: release.merged_values(document).ok()?,
+            unread_values: UnreadValues::from_release(release, document),
             release: release.clone(),
             surroundings,
         })
@@ -91,6 +94,14 @@ impl ReleaseChange {
 
     fn sides(&self) -> impl Iterator<Item = &PredictedCluster> {
         self.after.iter().chain(&self.before)
+    }
+
+    fn origins(&self) -> Origins {
+        let mut origins = Origins::default();
+        for side in self.before.iter().chain(&self.after) {
+            origins.add_prediction(&side.object.value, side.unread_values.clone());
+        }
+        origins
     }
 
     /// Returns the values of both revisions, whose secrets have to be redacted.
@@ -172,15 +183,22 @@ pub fn add_release_previews(
     }
 
     let previews: Vec<ObjectPreview> = (releases.iter())
-        .map(|change| preview_release(change, root, live))
+        .map(|change| {
+            let mut origins = change.origins();
+            let mut preview = preview_release(change, root, live, &mut origins);
+            shared.redactor.redact_object(&mut preview, &origins);
+            preview
+        })
         .collect();
-    for mut preview in previews {
-        shared.redactor.redact_object(&mut preview);
-        root.objects.push(preview);
-    }
+    root.objects.extend(previews);
 }
 
-fn preview_release(change: &ReleaseChange, root: &RootPreview, live: &LiveData) -> ObjectPreview {
+fn preview_release(
+    change: &ReleaseChange,
+    root: &RootPreview,
+    live: &LiveData,
+    origins: &mut Origins,
+) -> ObjectPreview {
     let mut preview = ObjectPreview {
         id: change.id.clone(),
         action: ObjectAction::CannotTell,
@@ -197,7 +215,8 @@ fn preview_release(change: &ReleaseChange, root: &RootPreview, live: &LiveData) 
     match (read_result, &change.before, &change.after) {
         (Some(ReadResult::Unread(error)), ..) => preview.error = Some(error.clone()),
         (Some(ReadResult::Found(object)), before, Some(after)) => {
-            preview_upgrade(before.as_ref(), after, object, &mut preview);
+            let object = origins.restore_references(object);
+            preview_upgrade(before.as_ref(), after, &object, &mut preview);
         }
         (Some(ReadResult::Absent(_)), None, Some(_)) => {
             preview.action = ObjectAction::Create;
@@ -251,6 +270,8 @@ fn preview_upgrade(
             &top,
             &mut preview.drift,
         );
+        // A value that Helm may have taken from a Secret is no manual change.
+        (preview.drift).retain(|change| !before.unread_values.may_set(&change.pointer));
     }
 
     // `compare_known` goes from Git to the live object, and the upgrade goes the other way.
@@ -295,7 +316,14 @@ fn preview_upgrade(
     }
 
     preview.unsure_fields = (manual.into_iter())
-        .map(|change| change.into_unsure("it differs from Git, and the upgrade may reset it"))
+        .map(|change| {
+            let reason = if after.unread_values.may_set(&change.pointer) {
+                "it may come from values that leeward cannot read"
+            } else {
+                "it differs from Git, and the upgrade may reset it"
+            };
+            change.into_unsure(reason)
+        })
         .collect();
     preview.action = if effective.is_empty() {
         ObjectAction::Unchanged

@@ -73,6 +73,19 @@ impl From<ClusterPlan> for ProvenRecovery {
 }
 
 impl ProvenRecovery {
+    /// Accepts a plan, unless it has a warning that only a person may accept.
+    #[doc(hidden)]
+    pub fn from_plan(plan: ClusterPlan) -> Result<Self, RehearsalError> {
+        let mut findings = plan.findings.iter();
+        match findings.find(|finding| finding.id == ids::ENCRYPTION_DROPPED) {
+            Some(warning) => Err(RehearsalError::Refused(vec![Finding {
+                level: Level::Refuse,
+                ..warning.clone()
+            }])),
+            None => Ok(plan.into()),
+        }
+    }
+
     /// Returns a recovery whose plan has no findings and needs no Secret.
     #[doc(hidden)]
     pub fn from_storages(storages: Vec<Storage>) -> Self {

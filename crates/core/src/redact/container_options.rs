@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-use super::secrets::{is_sensitive_variable, may_be_secret};
+use super::names::{is_sensitive_variable, may_be_secret};
 use crate::model::container_options::{
     XBCLOUD, XBSTREAM, XTRABACKUP, referenced_variable, variables,
 };

@@ -6,7 +6,8 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 use super::REDACTED;
-use super::secrets::{collect_from_value, field_secret, may_be_secret};
+use super::names::may_be_secret;
+use super::secrets::{collect_from_text, collect_from_value, field_secret};
 use crate::model::yaml;
 
 /// The secret fields of the `pxc-db` chart. A text that has one holds Helm values, whatever its key.
@@ -49,12 +50,16 @@ pub(super) fn collect_passwords(value: &Value, secrets: &mut Vec<String>) {
 
 /// Collects the secrets in Helm values that are written as YAML text.
 pub(super) fn collect_from_values_text(text: &str, secrets: &mut Vec<String>) {
-    let Ok(documents) = yaml::parse_documents(text) else {
-        return collect_from_lines(text, secrets);
-    };
-    // A document that is a plain string would be parsed again without end.
-    for document in documents.iter().filter(|document| document.is_object()) {
-        collect_from_value(document, secrets);
+    match yaml::parse_documents(text) {
+        Ok(documents) if documents.iter().all(Value::is_object) => {
+            for document in &documents {
+                collect_from_value(document, secrets);
+            }
+        }
+        _ => {
+            collect_from_lines(text, secrets);
+            collect_from_text(text, secrets);
+        }
     }
 }
 

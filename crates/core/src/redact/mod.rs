@@ -1,15 +1,21 @@
 //! Removes secrets from everything that leeward outputs: reports, errors, saved evidence and pull
 //! requests.
 //!
-//! A [`Redactor`] holds the known secret values and finds them in various encodings. The
-//! [`mod@line`] module finds unknown secrets by pattern, for the output of other programs. When in
-//! doubt, text is redacted.
+//! Where a value comes from decides first: `declaration` finds the values that a controller fills in
+//! from Secrets, and `known_fields` lists what is shown of other text that only the cluster has.
+//!
+//! The rest is best effort. The [`mod@line`] module finds secrets by pattern, in logs and in the
+//! strings of objects. A [`Redactor`] holds known secret values and finds them in various encodings.
 
 mod container_options;
+mod declaration;
 mod encoding;
+mod filter;
 mod find;
 mod helm_values;
+pub(crate) mod known_fields;
 pub mod line;
+mod names;
 #[cfg(test)]
 mod properties;
 mod sanitize;
@@ -22,12 +28,16 @@ use std::sync::Arc;
 use saphyr_parser::{Event, Parser, ScalarStyle};
 use serde_json::Value;
 
+pub(crate) use declaration::Declaration;
 use encoding::{decodings, encodings};
+#[doc(hidden)]
+pub use filter::SecretFilter;
 use find::SecretFinder;
 pub use line::redact_lines;
+pub use names::is_sensitive_key;
 #[doc(hidden)]
 pub use sanitize::sanitize_line;
-pub use secrets::{FORGE_TOKENS, is_secret, is_sensitive_key, secret_values};
+pub use secrets::{FORGE_TOKENS, is_secret, secret_values};
 
 /// The placeholder for a secret.
 pub const REDACTED: &str = "***";

@@ -18,6 +18,8 @@ use sha2::{Digest as _, Sha256};
 use super::template;
 use crate::model::target::SecretKeyRef;
 
+#[doc(hidden)]
+pub use options::fill_in_secrets;
 pub use options::{RestoreOptions, fill_in};
 pub use restore::{
     CopyRestore, RestoreSource, render_copy_restore, render_gap_condition, render_pitr_section,

@@ -4,8 +4,11 @@
 use serde_json::{Map, Value, json};
 
 use super::yaml_edit::write_document;
+use crate::model::finding::ids;
 use crate::model::object::child_pointer;
+use crate::plan::{BackupChange, ClusterPlan};
 use crate::redact::Redactor;
+use crate::redact::known_fields::{has_only_known_text, hide_unknown_text};
 
 const BACKUP_POINTER: &str = "/spec/backup";
 
@@ -69,7 +72,7 @@ impl BlockForm {
         let keys = pointer.rsplit('/').filter(|key| !key.is_empty());
         let value = keys.fold(
             Value::Object(fields),
-            |child, key| json!({key.replace("~1", "/").replace("~0", "~"): child}),
+            |child, key| json!({unescape(key): child}),
         );
         PastedBlock {
             yaml: write_document(&value),
@@ -77,6 +80,62 @@ impl BlockForm {
             omitted,
         }
     }
+}
+
+/// Removes each scalar or list from `settings` that has free text, which only the live cluster may
+/// know, or text for which `is_secret` holds. Returns the paths of those that `live` lacks: the user
+/// has to fill them in.
+#[doc(hidden)]
+pub fn omit_free_text(
+    settings: &mut Value,
+    live: &Value,
+    is_secret: &dyn Fn(&str) -> bool,
+) -> Vec<String> {
+    let mut missing = Vec::new();
+    retain_fields(settings, BACKUP_POINTER, &mut |pointer, value| {
+        let is_shown = has_only_known_text(value, pointer) && !is_secret(&value.to_string());
+        if !is_shown && live.pointer(pointer) != Some(value) {
+            let keys = pointer[BACKUP_POINTER.len() + 1..].split('/');
+            missing.push(Vec::from_iter(keys.map(unescape)).join("."));
+        }
+        is_shown
+    });
+    missing
+}
+
+impl ClusterPlan {
+    /// Hides the free text that a plan for a live cluster has copied to its new storages.
+    #[doc(hidden)]
+    pub fn hide_live_text(&mut self) {
+        for change in &mut self.changes_on_merge {
+            if let BackupChange::AddStorage { name, value, .. } = change {
+                let storages = format!("{BACKUP_POINTER}/storages");
+                hide_unknown_text(value, &child_pointer(&storages, name));
+            }
+        }
+        // The block has no secret, and names what it leaves out.
+        self.findings
+            .retain(|finding| finding.id != ids::SECRET_IN_GIT);
+    }
+}
+
+/// Keeps the scalars and lists that `keep` accepts. Removes a mapping that loses all its fields.
+fn retain_fields(
+    value: &mut Value,
+    pointer: &str,
+    keep: &mut dyn FnMut(&str, &Value) -> bool,
+) -> bool {
+    match value {
+        Value::Object(fields) if !fields.is_empty() => {
+            fields.retain(|key, field| retain_fields(field, &child_pointer(pointer, key), keep));
+            !fields.is_empty()
+        }
+        _ => keep(pointer, value),
+    }
+}
+
+fn unescape(key: &str) -> String {
+    key.replace("~1", "/").replace("~0", "~")
 }
 
 /// Removes each scalar or list in which `redactor` finds a secret. `parent` ends in a dot unless it
@@ -108,6 +167,8 @@ fn remove_secrets(
 
 /// Returns the JSON patch that gives the `live` cluster these backup settings. It removes no field,
 /// and tests the object's UID and each value that it replaces. It is empty if nothing changes.
+///
+/// The API server copies the free text of a new storage from the old one, so the patch lacks it.
 pub fn render_live_patch(live: &Value, settings: &Value) -> Vec<Value> {
     let mut operations = Vec::new();
     push_operations(
@@ -117,12 +178,49 @@ pub fn render_live_patch(live: &Value, settings: &Value) -> Vec<Value> {
         &mut operations,
     );
 
+    let mut copies = Vec::new();
+    for operation in &mut operations {
+        if operation["op"] == "add" {
+            let path = operation["path"].as_str().unwrap_or_default().to_owned();
+            replace_with_copies(&mut operation["value"], &path, live, &mut copies);
+        }
+    }
+    operations.extend(copies);
+
     let uid = &live["metadata"]["uid"];
     if !operations.is_empty() && uid.is_string() {
         let test = json!({"op": "test", "path": "/metadata/uid", "value": uid});
         operations.insert(0, test);
     }
     operations
+}
+
+/// Removes the fields with free text from `value` if a live storage has them too, and adds a `copy`
+/// operation for each.
+fn replace_with_copies(value: &mut Value, path: &str, live: &Value, copies: &mut Vec<Value>) {
+    let Some(fields) = value.as_object_mut() else {
+        return;
+    };
+    let storages_pointer = format!("{BACKUP_POINTER}/storages");
+    let storages = live.pointer(&storages_pointer).and_then(Value::as_object);
+
+    fields.retain(|key, field| {
+        let path = child_pointer(path, key);
+        if has_only_known_text(field, &path) {
+            return true;
+        }
+
+        let in_storage = (path.strip_prefix(&format!("{storages_pointer}/")))
+            .and_then(|rest| Some(&rest[rest.find('/')?..]));
+        let source = (storages.into_iter().flatten())
+            .filter_map(|(name, _)| Some(child_pointer(&storages_pointer, name) + in_storage?))
+            .find(|source| live.pointer(source) == Some(field));
+        match &source {
+            Some(source) => copies.push(json!({"op": "copy", "from": source, "path": path})),
+            None => replace_with_copies(field, &path, live, copies),
+        }
+        source.is_none()
+    });
 }
 
 fn push_operations(before: Option<&Value>, after: &Value, path: &str, operations: &mut Vec<Value>) {

@@ -29,7 +29,7 @@ pub fn warn_about_omitted(paths: &[String]) -> Option<Finding> {
         "the block leaves out `{}`, which may hold secrets",
         paths.join("`, `")
     );
-    let hint = "keep these fields where they are; if the list names a new storage, give it values for its own server";
+    let hint = "keep these fields where they are; give a new storage those of the old one, such as its encryption, unless they select the server";
     (!paths.is_empty()).then(|| Finding::warn(ids::BLOCK_INCOMPLETE, message).hint(hint))
 }
 

@@ -98,10 +98,19 @@ pub(super) fn replace_operations(
     };
 
     let old = document.pointer(&location.pointer).unwrap_or(&Value::Null);
-    if !secret_values(old).is_empty() {
-        return Err(cannot_edit(
-            "has a password or key, which a patch would have to repeat",
-        ));
+    let secrets = secret_values(old);
+    if !secrets.is_empty() {
+        let has_secret = |line: &str| secrets.iter().any(|secret| line.contains(secret));
+        let position = (old
+            .as_str()
+            .unwrap_or_default()
+            .lines()
+            .position(has_secret))
+        .map(|index| format!(" in its line {}", index + 1))
+        .unwrap_or_default();
+        return Err(cannot_edit(&format!(
+            "has a password or key{position}, which a patch would have to repeat"
+        )));
     }
 
     let mut expanded = location.expand(document)?;

@@ -17,6 +17,7 @@ use crate::model::cluster::Cluster;
 use crate::model::live::{LiveData, ReadResult};
 use crate::model::location_template::matches_template;
 use crate::model::object::{Object, ObjectId, PXC_GROUP, PXC_KIND};
+use crate::model::substitution::find_variable;
 use crate::model::version::VersionRules;
 use crate::preview::schema::KindSchema;
 use crate::preview::{self, MergeTarget, ObjectPreview, PreviewOptions, RootChange, SecretReading};
@@ -127,12 +128,7 @@ impl DesiredCluster {
         let diff = compare_prediction(&self.cluster.backup_source, live, &schema)
             .with_context(|| format!("failed to read the Helm values of `{id}`"))?;
 
-        let mut summary = self.summarize_backup_spec();
-        if !diff.with_variables.is_empty() {
-            let fields = diff.with_variables.join("`, `");
-            summary = format!("{summary}; not compared because of Flux variables: `{fields}`");
-        }
-
+        let summary = self.summarize_backup_spec(&diff.with_variables);
         let drifted = diff.drifted.into_iter().map(|path| DriftedField {
             path,
             changed_by: None,
@@ -179,6 +175,19 @@ impl DesiredCluster {
             is_backup_field(&field.pointer) || BACKUP_POINTER.starts_with(&field.pointer)
         });
 
+        // The text around a variable is compared above, and its value is not in Git.
+        let manifest = &self.empty_change.after[0].value;
+        let (with_variables, unpredictable): (Vec<_>, Vec<_>) = unpredictable.partition(|field| {
+            let value = manifest
+                .pointer(&field.pointer)
+                .filter(|value| value.is_string());
+            value.and_then(find_variable).is_some()
+        });
+        let with_variables: Vec<String> = with_variables
+            .iter()
+            .map(|field| field.path.clone())
+            .collect();
+
         SpecComparison::Compared {
             drifted: drifted
                 .map(|change| DriftedField {
@@ -187,16 +196,18 @@ impl DesiredCluster {
                 })
                 .collect(),
             unsure: unpredictable
+                .into_iter()
                 .map(|field| UnpredictableField {
                     path: field.path.clone(),
                     reason: field.reason.clone(),
                 })
                 .collect(),
-            summary: self.summarize_backup_spec(),
+            summary: self.summarize_backup_spec(&with_variables),
         }
     }
 
-    fn summarize_backup_spec(&self) -> String {
+    /// `with_variables` has the paths of the fields whose value only Flux knows.
+    fn summarize_backup_spec(&self, with_variables: &[String]) -> String {
         let spec = &self.cluster.backup;
         let count = |number: usize, noun: &str| {
             format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
@@ -205,7 +216,12 @@ impl DesiredCluster {
         let storages = count(spec.storages.len(), "storage");
         let schedules = count(spec.schedules.len(), "schedule");
         let pitr = if spec.pitr.enabled { "on" } else { "off" };
-        format!("{storages}, {schedules}, point-in-time recovery {pitr}")
+        let summary = format!("{storages}, {schedules}, point-in-time recovery {pitr}");
+        if with_variables.is_empty() {
+            return summary;
+        }
+        let fields = with_variables.join("`, `");
+        format!("{summary}; not compared because of Flux variables: `{fields}`")
     }
 }
 

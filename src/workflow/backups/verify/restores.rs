@@ -90,7 +90,7 @@ impl RestoreWriter<'_> {
         output_files::write(
             file,
             OutputKind::Restores,
-            comment_out_later_documents(&text),
+            &comment_out_later_documents(&text),
         )?;
 
         let file = file.display();

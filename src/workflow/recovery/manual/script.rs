@@ -3,11 +3,12 @@
 
 use serde_json::Value;
 
-use super::{ManualClusters, create_redactor};
+use super::{ManualClusters, create_redactor, planned_settings};
 use crate::direct::{EXIT_STATUS, ScriptBlock, patch_without_ownership, render_blocks};
 use crate::failure::{Failure, refused};
 use crate::kubernetes::KubeOptions;
 use crate::model::object::{ObjectId, PXC_GROUP, PXC_KIND};
+use crate::output_filter;
 use crate::plan::Plan;
 use crate::render::manual::render_live_patch;
 use crate::report::ManualChange;
@@ -30,13 +31,15 @@ pub(super) fn render(
         let id = &plan.cluster.id;
         let name = id.namespaced_name();
         let live = &clusters[id];
-        let operations = render_live_patch(&live.object, &live.records.settings_after(plan));
+        let operations = render_live_patch(&live.object, &planned_settings(plan, live));
         if operations.is_empty() {
             continue;
         }
 
         let patch = Value::from(operations);
-        if create_redactor(plan).redact_json(&patch) != patch {
+        if create_redactor(plan).redact_json(&patch) != patch
+            || output_filter::has_secret(&patch.to_string())
+        {
             let message = format!(
                 "a value of the change of `{name}` may be a secret, which leeward does not print"
             );

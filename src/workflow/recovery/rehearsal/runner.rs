@@ -127,7 +127,10 @@ impl OutageRunner<'_> {
             planned
                 .findings
                 .extend(proof.neighbours.findings.iter().cloned());
-            outcomes.insert(planned.cluster.id.clone(), Ok(planned.into()));
+            outcomes.insert(
+                planned.cluster.id.clone(),
+                ProvenRecovery::from_plan(planned),
+            );
         }
         Ok(())
     }

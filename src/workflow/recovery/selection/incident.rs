@@ -19,6 +19,7 @@ use crate::model::name::IncidentId;
 use crate::model::repair::RepairSettings;
 use crate::model::target::Target;
 use crate::model::target_entry::TargetType;
+use crate::output_filter;
 use crate::plan::selection::describe_open_incidents;
 use crate::plan::{find_open_incident, generate_incident_id, storage_endpoint};
 use crate::redact::sanitize_line;
@@ -231,7 +232,7 @@ fn resolve_cause(
     let diagnosed = request
         .diagnosis
         .as_ref()
-        .map(|diagnosis| sanitize_line(&diagnosis.summarize()));
+        .map(|diagnosis| sanitize_line(&output_filter::apply(&diagnosis.summarize())));
     let given = request.incident.reason.as_deref().map(sanitize_line);
     // Another diagnosis of the same cause quotes a newer line, which is no reason for a commit.
     let is_same_cause =

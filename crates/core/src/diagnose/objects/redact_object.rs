@@ -1,15 +1,29 @@
 //! Strips secrets from a Kubernetes object so that it can be saved and shared.
 //!
-//! Only an allowlist of fields is kept, and secrets are redacted in every remaining string.
+//! Only an allowlist of fields is kept. In `spec`, only the text of the known fields remains. Messages
+//! in `status` and events are masked like a log.
 
 use serde_json::{Map, Value};
 
+use crate::model::object::{BACKUP_KIND, PXC_KIND};
+use crate::redact::known_fields::hide_unknown_text;
 use crate::redact::{REDACTED, Redactor};
 
 const MYSQL_CONFIG_PATH: &str = "spec/pxc/configuration";
 /// The space-separated field paths to keep in every object.
 const COMMON_PATHS: &str = "apiVersion kind metadata/name metadata/namespace metadata/uid metadata/creationTimestamp \
     metadata/deletionTimestamp metadata/finalizers metadata/generation metadata/labels metadata/ownerReferences";
+/// The labels that a diagnosis reads, and the prefixes of those that the operator and leeward set.
+const LABELS: [&str; 8] = [
+    "ancestor",
+    "backup-name",
+    "job-name",
+    "type",
+    "app.kubernetes.io/",
+    "batch.kubernetes.io/",
+    "leeward/",
+    "percona.com/",
+];
 /// The further paths to keep for each kind.
 const PATHS_BY_KIND: [(&str, &str); 8] = [
     (
@@ -42,6 +56,7 @@ const PATHS_BY_KIND: [(&str, &str); 8] = [
 pub(crate) fn redact_object(object: &mut Value) {
     let redactor = Redactor::from_objects([&*object]);
     let mut kept = Value::Object(Map::new());
+    let has_free_text = object["kind"] == PXC_KIND || object["kind"] == BACKUP_KIND;
     let paths_of_kind = PATHS_BY_KIND
         .iter()
         .filter(|(kind, _)| object["kind"] == *kind)
@@ -61,10 +76,25 @@ pub(crate) fn redact_object(object: &mut Value) {
             Value::String(text) if path == MYSQL_CONFIG_PATH => binlog_expiry_settings(text).into(),
             _ => value.clone(),
         };
+        if has_free_text && path.starts_with("spec") && path != MYSQL_CONFIG_PATH {
+            hide_unknown_text(target, &format!("/{path}"));
+        }
     }
 
+    remove_other_labels(&mut kept);
     redact_strings(&mut kept, &redactor);
     *object = kept;
+}
+
+/// Removes the labels that are not among [`LABELS`].
+fn remove_other_labels(object: &mut Value) {
+    if let Some(Value::Object(labels)) = object.pointer_mut("/metadata/labels") {
+        labels.retain(|key, _| {
+            let matches =
+                |label: &&str| key == label || (label.ends_with('/') && key.starts_with(label));
+            LABELS.iter().any(matches)
+        });
+    }
 }
 
 /// Keeps the section headers and binlog expiry settings of a MySQL configuration. Other lines may

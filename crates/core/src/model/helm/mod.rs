@@ -7,9 +7,11 @@ pub mod chart;
 mod layers;
 mod location;
 mod release;
+mod unread;
 pub mod values;
 pub mod version;
 
 pub use layers::OtherLayers;
 pub use location::{FileDocument, ValuesLocation};
 pub use release::{Installer, Release};
+pub(crate) use unread::UnreadValues;

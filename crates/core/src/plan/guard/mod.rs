@@ -4,6 +4,7 @@
 //! A condition that only the API server could confirm is reported as not checked.
 
 mod cluster;
+mod encryption;
 pub(super) mod installations;
 pub(super) mod integrity;
 mod merged_incident;
@@ -89,6 +90,7 @@ pub(super) fn check_conflicts(
 pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
     let guards = [
         storage::check,
+        encryption::check,
         volume::check,
         schedule::check,
         pitr::check,

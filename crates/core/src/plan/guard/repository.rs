@@ -11,6 +11,7 @@ use crate::discovery::{Owner, Transform, TransformEffect};
 use crate::model::finding::{Finding, ids};
 use crate::model::substitution::find_variable;
 use crate::model::target::Target;
+use crate::plan::POD_FIELDS;
 use crate::plan::changes::BackupChange;
 
 pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
@@ -194,7 +195,7 @@ fn check_variables(context: &GuardContext) -> Option<Finding> {
     );
     Some(
         Finding::refuse(ids::SUBSTITUTION, message)
-            .hint("kustomize.toolkit.fluxcd.io/substitute: disabled"),
+            .hint(format!("replace `{variable}` with its value")),
     )
 }
 
@@ -207,6 +208,10 @@ fn written_values(change: &BackupChange) -> Vec<Value> {
             let mut value = value.clone();
             if let Some(bucket) = value.pointer_mut("/s3/bucket") {
                 *bucket = Value::Null;
+            }
+            // So is one in the pod settings, which are copied from another storage.
+            if let Some(fields) = value.as_object_mut() {
+                fields.retain(|field, _| !POD_FIELDS.contains(&field.as_str()));
             }
             vec![Value::from(name.as_str()), value]
         }

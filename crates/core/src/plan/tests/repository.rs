@@ -123,16 +123,11 @@ fn warns_about_a_suspended_controller() {
 fn refuses_a_flux_variable_only_in_newly_written_values() {
     let substitutes = |owner: &mut Owner| owner.substitution = Some(Substitution::default());
 
-    // The node selector is copied to the new storage.
+    // The node selector is copied to the new storage, where Flux fills in the same value.
     let copied = "storages: {minio-a: {nodeSelector: {zone: '${ZONE}'}}}";
     deployed_by_flux(substitutes)
         .patch_manifest(copied)
-        .assert_findings(
-            "substitution",
-            "refuse: a new value contains `${ZONE}`, which Flux `Kustomization \
-             flux-system/pxc` replaces\n  \
-             hint: kustomize.toolkit.fluxcd.io/substitute: disabled",
-        );
+        .assert_findings("substitution", "");
 
     // The cron expression is not rewritten.
     let kept = "schedule: [{name: daily, schedule: '${CRON}', storageName: minio-a}]";
@@ -148,7 +143,7 @@ fn refuses_a_flux_variable_only_in_newly_written_values() {
             "substitution",
             "refuse: a new value contains `${NAME}`, which Flux `Kustomization \
              flux-system/pxc` replaces\n  \
-             hint: kustomize.toolkit.fluxcd.io/substitute: disabled",
+             hint: replace `${NAME}` with its value",
         );
 
     // Without Flux, nothing replaces the variable.

@@ -236,6 +236,45 @@ fn reports_copied_container_options_and_secrets_in_them() {
 }
 
 #[test]
+fn settings_and_references_are_no_secrets_in_git() {
+    let options = "storages: {minio-a: {containerOptions: {args: {xtrabackup: \
+        ['--encrypt-key=${KEY}', --ssl-key=/etc/tls.key, --key-buffer-size=256M]}}}}";
+    PlanCase::failover()
+        .patch_manifest(options)
+        .assert_findings("secret-in-git", "");
+}
+
+#[test]
+fn names_the_encryption_that_the_new_storage_would_lack() {
+    let with_option = |option: &str| {
+        format!(
+            "storages: {{minio-a: {{containerOptions: {{args: {{xtrabackup: ['{option}']}}}}}}}}"
+        )
+    };
+
+    PlanCase::failover()
+        .patch_manifest(&with_option("--encrypt=AES256"))
+        .assert_findings("encryption-dropped", "");
+    PlanCase::listed()
+        .patch_manifest(&with_option("--encrypt=AES256"))
+        .assert_findings(
+            "encryption-dropped",
+            "warn: backups on `archive` would not be encrypted: `storages.minio-a.containerOptions` \
+             has `--encrypt`, and leeward cannot carry that over\n  \
+             hint: write these options into `storages.archive.containerOptions` in Git, with the \
+             key in a `secretKeyRef`",
+        );
+    PlanCase::failover()
+        .patch_manifest(&with_option("ENC[AES256_GCM,data:AA==,type:str]"))
+        .assert_findings(
+            "encryption-dropped",
+            "refuse: storage `minio-b` needs the `containerOptions` of the old one, which SOPS has \
+             encrypted and leeward cannot copy\n  \
+             hint: add the storage with `sops edit`, including `containerOptions`, and name it with --to",
+        );
+}
+
+#[test]
 fn refuses_a_reference_to_a_missing_storage() {
     let lost = "{name: lost, schedule: 1 1 * * *, storageName: gone}";
     let base =

@@ -42,6 +42,16 @@ pub(crate) fn desired_object(
         metadata.remove("creationTimestamp");
     }
 
+    // Decryption removes the metadata of SOPS.
+    let is_decrypted =
+        controller.flux.decryption.is_some() || live.is_some_and(|live| live.get("sops").is_none());
+    if is_decrypted
+        && value["sops"].get("mac").is_some()
+        && let Some(fields) = value.as_object_mut()
+    {
+        fields.remove("sops");
+    }
+
     let unsure_fields = match controller.method {
         ApplyMethod::Flux => prepare_for_flux(&mut value, id, controller, live),
         ApplyMethod::ArgoCd | ApplyMethod::ArgoCdSsa => {

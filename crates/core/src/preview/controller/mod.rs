@@ -183,6 +183,8 @@ pub fn find_controller(
 
     let detection_reason = format!("`{id}`, found by {evidence}; settings {}", resolved.source);
     let mut controller = controller_from_owner(resolved, &id, detection_reason, root_change, live);
+    let declared = in_git.as_ref().map_or(&Value::Null, |owner| &owner.value);
+    controller.flux.compare_with_git(declared);
     if let Some(method) = forced.filter(|method| *method != controller.method) {
         controller.method = method;
         controller.detection_reason = format!("asked for; {}", controller.detection_reason);

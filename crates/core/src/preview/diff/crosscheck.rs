@@ -11,6 +11,7 @@ use crate::model::finding::{Finding, ids};
 use crate::preview::api_server::builtin;
 use crate::preview::api_server::managed_fields::item_key;
 use crate::preview::object::prediction::ApplyInput;
+use crate::preview::origins::Origins;
 use crate::preview::redaction::PreviewRedactor;
 use crate::preview::schema::{ListMerge, SchemaNode};
 use crate::preview::{FieldChange, ObjectPreview};
@@ -28,6 +29,7 @@ pub(crate) struct Crosscheck<'a> {
     /// Why the controller skips the object or some of its fields.
     pub(crate) skip_reason: Option<&'a str>,
     pub(crate) redactor: &'a PreviewRedactor,
+    pub(crate) origins: &'a Origins,
     /// JSON pointers of the labels and annotations with which the controller tracks its objects.
     pub(crate) tracking_pointers: Vec<String>,
 }
@@ -122,7 +124,8 @@ impl Crosscheck<'_> {
                 .iter()
                 .any(|intended| pointers_overlap(&intended.pointer, &change.pointer));
             let mut redacted = change.clone();
-            self.redactor.redact_change(self.input.id, &mut redacted);
+            self.redactor
+                .redact_change(self.input.id, &mut redacted, self.origins);
             let description = format!(
                 "{} {} → {}",
                 change.path,

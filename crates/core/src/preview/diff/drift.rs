@@ -92,6 +92,19 @@ pub(crate) fn detect_drift(
     drift
 }
 
+/// Returns whether a person has written the field at `path`, or a part of it.
+pub(crate) fn has_manual_edit(
+    managers: &[FieldManager],
+    method: ApplyMethod,
+    path: &FieldPath,
+) -> bool {
+    let attribution = Attribution {
+        managers,
+        controller_name: method.field_manager(),
+    };
+    attribution.has_manual_edit(path)
+}
+
 /// Returns whether the live value contains everything that Git specifies.
 fn is_live_superset(before: &Value, difference: &FieldChange, schema: &KindSchema) -> bool {
     let path = FieldPath::parse(&difference.pointer);

@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use crate::model::object::ObjectId;
 use crate::model::path::RepoPath;
-use crate::model::substitution::Substitution;
+use crate::model::substitution::{Substitution, may_have_reference};
 use crate::preview::controller::ignore_rules::{IgnoreRule, flux_ignore_rules};
 use crate::preview::controller::selector::TargetSelector;
 use crate::preview::controller::settings::{
@@ -67,6 +67,8 @@ pub(crate) struct FluxSettings {
     pub(crate) ignore_rules: Vec<IgnoreRule>,
     /// `spec.postBuild`, where set.
     pub(crate) substitution: Option<Substitution>,
+    /// The values of variables, labels and annotations that only the live `Kustomization` has.
+    pub(crate) live_text: Vec<String>,
     /// The annotations that Flux adds during its build because of `spec.buildMetadata`.
     pub(crate) build_metadata: Vec<&'static str>,
     pub(crate) unmodelled_settings: Vec<UnmodelledSetting>,
@@ -87,6 +89,33 @@ impl FluxSettings {
         self.source
             .as_ref()
             .filter(|source| source.kind == "GitRepository")
+    }
+
+    /// Separates the text of a live `Kustomization` from what it has `in_git`. If Git has a
+    /// reference in the place of a value, that value may come from a Secret, and is dropped.
+    pub(crate) fn compare_with_git(&mut self, in_git: &Value) {
+        let variables = self.substitution.as_mut().map(|known| &mut known.variables);
+        let sections = [
+            ("/spec/postBuild/substitute", variables),
+            ("/spec/commonMetadata/labels", Some(&mut self.labels)),
+            (
+                "/spec/commonMetadata/annotations",
+                Some(&mut self.annotations),
+            ),
+        ];
+
+        for (pointer, values) in sections {
+            let declared = string_map(in_git.pointer(pointer));
+            for (name, value) in values.into_iter().flatten() {
+                match declared.get(name) {
+                    Some(text) if text == value => {}
+                    Some(text) if may_have_reference(text) && pointer.ends_with("substitute") => {
+                        value.clone_from(text);
+                    }
+                    _ => self.live_text.push(value.clone()),
+                }
+            }
+        }
     }
 
     pub(crate) fn from_kustomization(owner: &Value) -> Self {
@@ -121,6 +150,7 @@ impl FluxSettings {
             substitution: spec
                 .get("postBuild")
                 .and_then(Substitution::from_post_build),
+            live_text: Vec::new(),
             build_metadata: string_list(spec.get("buildMetadata"))
                 .iter()
                 .filter_map(|option| build_annotation(option))

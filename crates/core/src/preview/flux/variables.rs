@@ -6,8 +6,11 @@
 //! A variable is *unset* if it is known to have no value. It is *unknown* if leeward cannot
 //! evaluate it.
 
+use serde_json::Value;
+
 use crate::model::finding::{Finding, ids};
 use crate::model::live::{ErrorReason, RequestError};
+use crate::model::location_template::variables;
 use crate::model::substitution::{Substitution, UnresolvedField};
 use crate::preview::diff::field_path::FieldPath;
 use crate::preview::identity::ManifestPair;
@@ -100,9 +103,14 @@ fn check_object(substitution: &Substitution, pair: ManifestPair<'_>) -> Option<F
     let mut before = pair.before.cloned().unwrap_or_default();
     substitution.apply(&mut before);
 
-    let field = unresolved
-        .iter()
-        .find(|field| before.pointer(&field.pointer) != after.pointer(&field.pointer))?;
+    // Flux has a value for a variable that the object already uses.
+    let old_text = before.to_string();
+    let field = unresolved.iter().find(|field| {
+        let text = after.pointer(&field.pointer).and_then(Value::as_str);
+        let mut names = variables(text.unwrap_or_default()).peekable();
+        let are_in_use = names.peek().is_some() && names.all(|name| old_text.contains(name));
+        before.pointer(&field.pointer) != after.pointer(&field.pointer) && !are_in_use
+    })?;
     let message = format!(
         "{} changes to a variable that leeward cannot evaluate: if it is unset or malformed, Flux refuses the build",
         locate(field)

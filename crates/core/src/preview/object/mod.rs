@@ -23,12 +23,13 @@ use crate::preview::api_server::{builtin, undeclared};
 use crate::preview::context::RootContext;
 use crate::preview::controller::desired::desired_object;
 use crate::preview::controller::prune::{PruneOutcome, data_loss_warning, predict_pruning};
-use crate::preview::controller::unmodelled;
+use crate::preview::controller::{RootController, unmodelled};
 use crate::preview::diff::drift::detect_drift;
 use crate::preview::diff::field_path::is_within;
 use crate::preview::diff::normalize::normalized;
 use crate::preview::diff::{differences, identity_only, stored_differences};
 use crate::preview::identity::{ManifestPair, find_read_result};
+use crate::preview::origins::{Origins, restore_string_data};
 use crate::preview::schema::KindSchema;
 use crate::preview::shared::ControlledRoot;
 use crate::preview::{Basis, FieldChange, ObjectAction, ObjectPreview, SecretReading, UnsureField};
@@ -58,6 +59,8 @@ pub(crate) fn preview_object(pair: ManifestPair<'_>, context: &RootContext<'_>) 
         context,
     };
 
+    let live = previewer.read_result().ok().and_then(ReadResult::found);
+    let mut origins = previewer.origins(live);
     let mut preview = previewer.unknown_preview();
     preview.intended_changes = previewer.intended_changes();
     match previewer.read_result() {
@@ -66,7 +69,7 @@ pub(crate) fn preview_object(pair: ManifestPair<'_>, context: &RootContext<'_>) 
         Ok(ReadResult::Absent(absence)) => {
             create::preview_creation(pair, *absence, &previewer.schema, context, &mut preview);
         }
-        Ok(ReadResult::Found(live)) => previewer.preview_existing(live, &mut preview),
+        Ok(ReadResult::Found(live)) => previewer.preview_existing(live, &mut origins, &mut preview),
     }
 
     // Settings that leeward does not evaluate can change a manifest. A deletion sends none.
@@ -82,7 +85,6 @@ pub(crate) fn preview_object(pair: ManifestPair<'_>, context: &RootContext<'_>) 
     }
 
     if let Some(after) = pair.after {
-        let live = previewer.read_result().ok().and_then(ReadResult::found);
         undeclared::mark_unknown_outcome(
             after,
             live,
@@ -92,7 +94,10 @@ pub(crate) fn preview_object(pair: ManifestPair<'_>, context: &RootContext<'_>) 
         );
     }
 
-    context.shared.redactor.redact_object(&mut preview);
+    context
+        .shared
+        .redactor
+        .redact_object(&mut preview, &origins);
     preview
 }
 
@@ -162,21 +167,43 @@ impl ObjectPreviewer<'_> {
         }
     }
 
-    fn preview_existing(&self, live: &Value, preview: &mut ObjectPreview) {
+    /// Returns the controller that has applied the base commit's manifest.
+    fn old_controller(&self) -> &RootController {
+        self.old_root
+            .map_or(self.context.controller, |old_root| old_root.controller)
+    }
+
+    fn origins(&self, live: Option<&Value>) -> Origins {
+        let controller = self.context.controller;
+        let mut origins = Origins::new(controller, live);
+        for (manifest, controller) in [
+            (self.pair.before, self.old_controller()),
+            (self.pair.after, controller),
+        ] {
+            if let Some(manifest) = manifest {
+                origins.add_manifest(self.pair.id, manifest, &self.schema, controller);
+            }
+        }
+        origins
+    }
+
+    fn preview_existing(&self, live: &Value, origins: &mut Origins, preview: &mut ObjectPreview) {
         let controller = self.context.controller;
         let id = self.pair.id;
+        let old_controller = self.old_controller();
+
+        let mut comparable = origins.restore_references(live);
+        if let Some(manifest) = self.pair.before {
+            restore_string_data(&mut comparable, manifest, old_controller);
+        }
         // The API server applies defaults on every read, but an object loaded from a file may lack
         // them.
-        let mut defaulted = live.clone();
-        builtin::apply_defaults(id, &self.schema, &mut defaulted);
-        let live = &defaulted;
+        builtin::apply_defaults(id, &self.schema, &mut comparable);
+        let live = &comparable;
 
         let desired = |value: Option<&Value>, controller| {
             value.map(|value| desired_object(value, id, controller, Some(live)))
         };
-        let old_controller = self
-            .old_root
-            .map_or(controller, |old_root| old_root.controller);
         let before = desired(self.pair.before, old_controller);
         let after = desired(self.pair.after, controller);
 
@@ -217,6 +244,7 @@ impl ObjectPreviewer<'_> {
                         controller,
                     },
                     self.context,
+                    origins,
                     preview,
                 );
             }

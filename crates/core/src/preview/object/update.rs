@@ -18,6 +18,7 @@ use crate::preview::diff::field_path::{FieldPath, is_within};
 use crate::preview::diff::normalize::normalized;
 use crate::preview::diff::stored_differences;
 use crate::preview::identity::is_built_in;
+use crate::preview::origins::Origins;
 use crate::preview::schema::KindSchema;
 use crate::preview::{ApplyMethod, Basis, FieldChange, ObjectAction, ObjectPreview};
 use crate::suggestion::{Flag, Hint};
@@ -26,6 +27,7 @@ use crate::suggestion::{Flag, Hint};
 pub(crate) fn preview_update(
     input: &ApplyInput<'_>,
     context: &RootContext<'_>,
+    origins: &Origins,
     preview: &mut ObjectPreview,
 ) {
     let mut prediction = predict(input);
@@ -40,7 +42,7 @@ pub(crate) fn preview_update(
             format!("`{}` already exists: Git takes it over", input.id),
         ));
     }
-    record_changes(input, prediction, context, preview);
+    record_changes(input, prediction, context, origins, preview);
     preview.unsure_fields.dedup();
 }
 
@@ -50,6 +52,7 @@ fn record_changes(
     input: &ApplyInput<'_>,
     prediction: Prediction,
     context: &RootContext<'_>,
+    origins: &Origins,
     preview: &mut ObjectPreview,
 ) {
     let refusal = find_refusal(input, &prediction, context, preview);
@@ -85,7 +88,7 @@ fn record_changes(
         ObjectAction::Unchanged
     };
 
-    compare_with_intended(input, &prediction, predicted, context, preview);
+    compare_with_intended(input, &prediction, predicted, context, origins, preview);
 }
 
 /// Warns where the effective changes differ from the intended ones. `predicted` is the normalized
@@ -95,6 +98,7 @@ fn compare_with_intended(
     prediction: &Prediction,
     predicted: Value,
     context: &RootContext<'_>,
+    origins: &Origins,
     preview: &mut ObjectPreview,
 ) {
     let redactor = &context.shared.redactor;
@@ -105,6 +109,7 @@ fn compare_with_intended(
         predicted,
         skip_reason,
         redactor,
+        origins,
         tracking_pointers: input.controller.tracking_pointers(),
     }
     .findings();

@@ -5,34 +5,11 @@ use serde_json::Value;
 use super::Review;
 use super::pending::read_result;
 use crate::model::backup::{BackupSpec, Storage};
-use crate::model::container_options::{XBSTREAM, XTRABACKUP, referenced_variable, variables};
+use crate::model::container_options::{
+    Encryption, XBSTREAM, XTRABACKUP, referenced_variable, variables,
+};
 
 const CONDITION: &str = "whether the Restore decrypts the backup";
-const ALGORITHMS: [&str; 3] = ["AES128", "AES192", "AES256"];
-
-/// The encryption that the options of a backup ask for.
-#[derive(PartialEq, Eq)]
-enum Encryption {
-    Off,
-    Algorithm(&'static str),
-    /// The options come from a Secret, a `ConfigMap` or a variable.
-    Unknown,
-}
-
-impl Encryption {
-    fn from_options(options: &Value) -> Self {
-        let arguments = XTRABACKUP.effective_arguments(options);
-        let value = arguments.value("--encrypt").unwrap_or_default();
-        match ALGORITHMS
-            .into_iter()
-            .find(|name| name.eq_ignore_ascii_case(value))
-        {
-            Some(algorithm) => Self::Algorithm(algorithm),
-            None if arguments.is_incomplete || value.contains('$') => Self::Unknown,
-            None => Self::Off,
-        }
-    }
-}
 
 impl Review<'_> {
     /// Without `containerOptions` of its own, a Backup or a Restore gets those of the storage that

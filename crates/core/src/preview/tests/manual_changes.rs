@@ -158,7 +158,7 @@ fn only_flux_removes_an_annotation_added_with_kubectl() {
 
     assert_eq!(
         reapply_after(ApplyMethod::Flux, add),
-        ["metadata.annotations {\"note\":\"x\"} → none"]
+        ["metadata.annotations {\"note\":\"***\"} → none"]
     );
     assert_eq!(reapply_after(ApplyMethod::ArgoCd, add), NO_CHANGES);
     assert_eq!(reapply_after(ApplyMethod::ArgoCdSsa, add), NO_CHANGES);

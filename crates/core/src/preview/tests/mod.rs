@@ -2,6 +2,7 @@
 
 mod existence;
 mod manual_changes;
+mod origins;
 mod updates;
 
 use serde_json::Value;

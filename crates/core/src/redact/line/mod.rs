@@ -21,7 +21,8 @@ use regex::Regex;
 use regex::bytes;
 
 use super::REDACTED;
-use rule::{DATABASE_CLIENTS, RULES, SecretExtent};
+use super::names::{self, is_sensitive_variable, may_be_secret};
+use rule::{PASSWORD_CLIENTS, RULES, SecretExtent};
 use value::value_end;
 
 /// The most bytes between the name of a database client and its `-p` option.
@@ -30,6 +31,8 @@ const MAX_CLIENT_DISTANCE: usize = 300;
 const MIN_UNQUOTED_CHARS: usize = 4;
 /// Shorter values of `-p` are not taken for a password.
 const MIN_CLIENT_PASSWORD_BYTES: usize = 3;
+/// A number of this length after a name such as `max_seeks_for_key` is taken for a setting.
+const MAX_AMOUNT_BYTES: usize = 5;
 /// A word with fewer bytes for each slash is taken for a path. Random base64 averages 64.
 const MIN_KEY_BYTES_PER_SLASH: usize = 12;
 
@@ -52,8 +55,7 @@ static RULE_SET: LazyLock<bytes::RegexSet> = LazyLock::new(|| {
         .build();
     set.expect("the rules are constants that the tests compile")
 });
-/// The individual rules, compiled on first use. They only need ASCII mode, which is many times
-/// faster than Unicode.
+/// The individual rules, compiled on first use.
 static COMPILED_RULES: LazyLock<Vec<OnceLock<bytes::Regex>>> =
     LazyLock::new(|| RULES.iter().map(|_| OnceLock::new()).collect());
 /// Error messages that follow the name of an unset variable.
@@ -68,11 +70,6 @@ static ANSI_ESCAPES: LazyLock<Regex> = LazyLock::new(|| {
 });
 /// The possible lengths of a line that consists of a base64-encoded key.
 const ENCODED_KEY_LENGTHS: RangeInclusive<usize> = 40..=4096;
-
-fn compile_rule(pattern: &str) -> bytes::Regex {
-    let regex = bytes::RegexBuilder::new(pattern).unicode(false).build();
-    regex.expect("the rules are constants that the tests compile")
-}
 
 fn compile(pattern: &str) -> Regex {
     Regex::new(pattern).expect("the pattern is a constant that the tests compile")
@@ -90,6 +87,23 @@ pub fn redact_lines(text: &str) -> String {
         .map(|line| redactor.redact_next(line))
         .collect::<Vec<_>>()
         .join("\n")
+}
+
+/// Returns the parts of a text that [`redact_lines`] would redact.
+pub(super) fn find_secrets(text: &str) -> Vec<&str> {
+    let mut redactor = MultilineRedactor::default();
+    let mut secrets = Vec::new();
+    for line in text.lines() {
+        let ranges = find_secret_ranges(line);
+        let is_inside_construct = !redactor.is_idle();
+        let is_redacted = redactor.redact_next(line) != line;
+        if is_inside_construct && is_redacted && ranges.is_empty() {
+            let value = line.split_once(": ").map_or(line, |(_, value)| value);
+            secrets.push(value.trim());
+        }
+        secrets.extend(ranges.into_iter().map(|range| &line[range]));
+    }
+    secrets
 }
 
 /// Decodes a log line, and strips ANSI escapes and trailing whitespace.
@@ -120,7 +134,7 @@ fn find_secret_ranges(line: &str) -> Vec<Range<usize>> {
     for index in RULE_SET.matches(line.as_bytes()) {
         let (pattern, extent) = &RULES[index];
         for captures in COMPILED_RULES[index]
-            .get_or_init(|| compile_rule(pattern))
+            .get_or_init(|| names::compile(pattern))
             .captures_iter(line.as_bytes())
         {
             add_secret_range(line, &captures, *extent, &mut ranges);
@@ -175,6 +189,16 @@ fn add_secret_range(
         | SecretExtent::ClientPassword
         | SecretExtent::Generated
         | SecretExtent::UserAndPassword => matched.end..value_end(line, matched.end),
+        SecretExtent::Variable => {
+            let range = matched.end..value_end(line, matched.end);
+            let name = captures.get(1).map_or("", |name| &line[name.range()]);
+            let value = &line[range.clone()];
+            let is_amount = value.len() <= MAX_AMOUNT_BYTES && value.parse::<u32>().is_ok();
+            if !is_sensitive_variable(name) || !may_be_secret(value) || is_amount {
+                return;
+            }
+            range
+        }
         SecretExtent::Parameter => {
             let is_delimiter = |c: char| c.is_whitespace() || ",;&\"'<>".contains(c);
             let rest = &line[matched.end..];
@@ -261,7 +285,7 @@ fn is_false_positive(
             let search_start =
                 line.floor_char_boundary(matched.start.saturating_sub(MAX_CLIENT_DISTANCE));
             let preceding = line[search_start..matched.start].to_ascii_lowercase();
-            let follows_client = DATABASE_CLIENTS
+            let follows_client = PASSWORD_CLIENTS
                 .iter()
                 .any(|client| preceding.contains(client));
             value.len() < MIN_CLIENT_PASSWORD_BYTES || value.starts_with('-') || !follows_client

@@ -10,8 +10,8 @@ use aho_corasick::AhoCorasick;
 use memchr::{memchr, memrchr};
 use regex::Regex;
 
-use super::rule::VARIABLE_KEYWORDS;
 use super::{REDACTED, compile, decode_log_line, find_secret_ranges, redact_line};
+use crate::redact::names::VARIABLE_KEYWORDS;
 
 /// A private key without an end marker is assumed to end after this many lines.
 const MAX_PRIVATE_KEY_LINES: usize = 400;

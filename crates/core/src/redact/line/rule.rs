@@ -1,13 +1,15 @@
 //! The patterns that indicate a secret in a log line.
 //!
 //! Each rule is a regular expression, and a [`SecretExtent`] that says which text to redact when it
-//! matches. To cover a new format, add a rule or extend `SENSITIVE_NAMES`.
+//! matches. To cover a new format, add a rule or extend the lists in `names`.
 //!
 //! Logs often quote JSON or URLs, so several fragments recur: `\\*["']` is a quote behind any
 //! number of backslashes, `%(?:25)*3d` is `=` URL-encoded once or more, and `\\+u003d` is its JSON
 //! escape.
 
 use std::sync::LazyLock;
+
+use crate::redact::names::{SENSITIVE_NAMES, VARIABLE_KEYWORDS};
 
 /// The text that a rule redacts. Except for `Group`, it starts at the end of the match.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -16,9 +18,12 @@ pub(super) enum SecretExtent {
     Value,
     /// A value, unless it is a short word or part of a message such as "not set".
     ValueUnlessProse,
+    /// The value of the variable or option in the first capture group, unless its name or the value
+    /// shows that it is a setting.
+    Variable,
     /// A value, if it looks machine-generated.
     Generated,
-    /// The value of `-p`, if it follows a database client. Other programs use that option for a
+    /// The value of `-p`, if it follows one of the [`PASSWORD_CLIENTS`]. Other programs use that option for a
     /// port or a prefix.
     ClientPassword,
     /// A value of the form `user:password`.
@@ -35,8 +40,9 @@ pub(super) enum SecretExtent {
     Group,
 }
 
-/// Database clients that take a password with `-p`.
-pub(super) const DATABASE_CLIENTS: [&str; 7] = [
+/// Programs that take a password with `-p`.
+pub(super) const PASSWORD_CLIENTS: [&str; 8] = [
+    "sshpass",
     "mysql",
     "mariadb",
     "xtrabackup",
@@ -45,13 +51,8 @@ pub(super) const DATABASE_CLIENTS: [&str; 7] = [
     "proxysql",
     "pt-",
 ];
-/// Names whose value is a secret. They may have any prefix.
-const SENSITIVE_NAMES: &str = "(?:secret[_-]?(?:access[_-]?)?key|access[_-]?key(?:[_-]?id)?\
-    |(?:account|api|private|(?:en|de)crypt(?:ion)?|transition|signing|master|shared|customer)[_-]?key\
-    |(?:\\b|_|-)secret|clientSecret|password|passwd|passphrase|passcode|pwd|(?:\\b|_|-)pass|(?-i:[a-z]Pass)|token|credential)\
-    (?:[_-]?(?:hash|base64|b64|value|md5))?";
 /// Sensitive names that do not occur in ordinary sentences.
-const UNAMBIGUOUS_NAMES: &str = "(?:secret(?:_|-)?(?:access[_-]?)?key|access[_-]?key[_-]?id|(?:session|security|auth)[_-]?token|_token|_pass(?:word)?|_pwd)";
+const UNAMBIGUOUS_NAMES: &str = "(?:secret(?:_|-)?(?:access[_-]?)?key|access[_-]?key[_-]?id|(?:session|security|auth)[_-]?token|_token|_pass(?:word|wd)?|_pwd)";
 /// The optional closing quote of a name, escaped any number of times.
 const END_QUOTE: &str = "(?:\\\\*[\"'`]|%(?:25)*2[27]|&quot;|&#34;)?\\]?";
 /// The separator between the arguments of a command, in a shell or in a JSON list.
@@ -74,7 +75,23 @@ fn name_rules() -> Vec<(String, SecretExtent)> {
         ),
         (r"(?i)(?:\b|_|-)auth=".to_owned(), SecretExtent::Value),
         // A shell variable. In lower case, `key` usually names an object.
-        (r"\bKEY=".to_owned(), SecretExtent::Value),
+        (
+            format!(
+                r"\b([A-Z0-9_]*{}[A-Z0-9_]*)=",
+                VARIABLE_KEYWORDS.to_uppercase()
+            ),
+            SecretExtent::Variable,
+        ),
+        // An option, or a setting in a configuration file.
+        (
+            format!(r"(?i)(--[\w-]*{VARIABLE_KEYWORDS}|^\s*[\w.-]+{VARIABLE_KEYWORDS})\s*=\s*"),
+            SecretExtent::Variable,
+        ),
+        // A line such as `HTTP_Passwd value`, as in Fluent Bit.
+        (
+            r"(?i)^\s*\w+_(?:passwd|password|token)\s+(\S+)\s*$".to_owned(),
+            SecretExtent::Group,
+        ),
         // NAME: value, "NAME": "value".
         (
             format!(r"(?i){SENSITIVE_NAMES}{END_QUOTE}\s*(?::|%(?:25)*3a|\\+u003a)\s*"),
@@ -127,9 +144,6 @@ fn name_rules() -> Vec<(String, SecretExtent)> {
     ]
 }
 
-/// Words in the name of a variable whose value is a secret.
-pub(super) const VARIABLE_KEYWORDS: &str = "(?:key|secret|token|pass|pwd|credential|auth|private)";
-
 /// Returns the rules for programs that take credentials as arguments.
 fn program_rules() -> Vec<(String, SecretExtent)> {
     vec![
@@ -140,7 +154,7 @@ fn program_rules() -> Vec<(String, SecretExtent)> {
         // mc alias set NAME URL KEY SECRET, mc config host add NAME URL KEY SECRET, mc admin user
         // add NAME KEY SECRET.
         (
-            format!(r#"(?i)\b(?:alias{ARGUMENT_SEPARATOR}set|hosts?{ARGUMENT_SEPARATOR}add){ARGUMENT_SEPARATOR}[^\s"',]+{ARGUMENT_SEPARATOR}[^\s"',]+://[^\s"',]+{ARGUMENT_SEPARATOR}"#),
+            format!(r#"(?i)\b(?:alias{ARGUMENT_SEPARATOR}set|hosts?{ARGUMENT_SEPARATOR}add){ARGUMENT_SEPARATOR}(?:[^\s"',]+{ARGUMENT_SEPARATOR}){{1,5}}?[^\s"',]+://[^\s"',]+{ARGUMENT_SEPARATOR}"#),
             SecretExtent::TwoArguments,
         ),
         (format!(r#"(?i)\badmin{ARGUMENT_SEPARATOR}user{ARGUMENT_SEPARATOR}add{ARGUMENT_SEPARATOR}[^\s"',]+{ARGUMENT_SEPARATOR}"#), SecretExtent::TwoArguments),
@@ -151,21 +165,30 @@ fn program_rules() -> Vec<(String, SecretExtent)> {
         ),
         // mysql -pSECRET.
         (r#"[\s"']-p(?:\s+|\\*["']\s*,\s*)?"#.to_owned(), SecretExtent::ClientPassword),
-        // xbstream -k KEY, also in XBSTREAM_EXTRA_ARGS and in the trace of a test of that variable.
-        (r#"(?i:xbstream|xbcrypt|AES(?:128|192|256))[^|;\n]*?[\s"'=]-k(?:\s+|\\*["']\s*,\s*)?"#.to_owned(), SecretExtent::Value),
+        // openssl -k KEY and xbstream -k KEY, also in XBSTREAM_EXTRA_ARGS and in the trace of a test of that variable.
+        (r#"(?i:openssl|xbstream|xbcrypt|AES(?:128|192|256))[^|;\n]*?[\s"'=]-k(?:\s+|\\*["']\s*,\s*)?"#.to_owned(), SecretExtent::Value),
         // The trace of a shell test shows a key without its name: [[ -n KEY ]], '[' KEY != null ']'.
         (r"\+ (?:\[\[|'\['|test) (?:-[nz] )?'?([A-Za-z0-9+/=]{16,})'?(?:\s|$)".to_owned(), SecretExtent::Group),
         // curl -u user:password.
         (r#"[\s"'](?:-[uU]|--(?:proxy-)?user)(?:[\s=]+|\\*["']\s*,\s*)?"#.to_owned(), SecretExtent::UserAndPassword),
         // AUTH SECRET and AUTH PLAIN SECRET, as in Redis and SMTP.
         (r"(?i)\bAUTH\s+(?:PLAIN\s+|LOGIN\s+)?".to_owned(), SecretExtent::Generated),
-        // MySQL's data source names.
-        (r"\b[\w-]+:(\S+)@tcp\(".to_owned(), SecretExtent::Group),
+        // HAProxy's `stats auth USER:PASSWORD`.
+        (r"\bstats\s+auth\s+[^\s:]+:".to_owned(), SecretExtent::Value),
+        // The data source names of Go's MySQL driver and of Percona Toolkit.
+        (r"\b[\w-]+:(\S+)@(?:tcp|unix)?\(".to_owned(), SecretExtent::Group),
+        (r"\b[hu]=[^\s,]+,(?:\w=[^\s,]*,)*p=".to_owned(), SecretExtent::Parameter),
+        // USER:PASSWORD@HOST without a scheme. The digest of an image is not a host.
+        (r#"\b[\w.-]+:([^\s"'/]+)@[\w-]*(?:\.\w|:\d{2,5}\b|/|\s|$)"#.to_owned(), SecretExtent::Group),
+        // curl -H 'NAME: VALUE'. Any header can carry a key.
+        (r#"(?:\s-H|--header)[\s="']+[\w-]+:\s*(?:(?i:bearer|basic)\s+)?"#.to_owned(), SecretExtent::Parameter),
+        // A YAML parser takes an unquoted password that starts with `*` for an alias.
+        (r"unknown anchor '(.*)' referenced".to_owned(), SecretExtent::Group),
     ]
 }
 
 /// Returns the rules for HTTP requests, and for secrets with a recognizable format.
-fn request_rules() -> [(&'static str, SecretExtent); 13] {
+fn request_rules() -> [(&'static str, SecretExtent); 14] {
     [
         // A private key with escaped line breaks. The `multiline` module handles real line breaks.
         (
@@ -197,7 +220,7 @@ fn request_rules() -> [(&'static str, SecretExtent); 13] {
             SecretExtent::Generated,
         ),
         (
-            r"(?i)\bbearer\s+([A-Za-z0-9._~+/=-]{16,})",
+            r"(?i)\bbearer\s+([A-Za-z0-9._~+/=-]{16,}|[\w-]*[\d-][\w-]*)",
             SecretExtent::Group,
         ),
         (
@@ -209,13 +232,18 @@ fn request_rules() -> [(&'static str, SecretExtent); 13] {
             r"(?i)%(?:25)*3A%(?:25)*2F%(?:25)*2F(\S+)%(?:25)*40",
             SecretExtent::Group,
         ),
+        // The path of a webhook is its only credential.
+        (
+            r"(?://hooks\.[\w.-]+/services|/api/webhooks|/webhookb2)/([\w@/-]{8,})",
+            SecretExtent::Group,
+        ),
         // JSON Web Tokens, and tokens with a well-known prefix.
         (
             r"\b(eyJ[A-Za-z0-9_-]{8,}\.[A-Za-z0-9_.-]*)",
             SecretExtent::Group,
         ),
         (
-            r"\b((?:gh[pousr]_|github_pat_|glpat-|hv[sb]\.|xox[abpr]-|AGE-SECRET-KEY-)[A-Za-z0-9_.-]{8,})",
+            r"\b((?:gh[pousr]_|github_pat_|glpat-|glsa_|hv[sb]\.|xox[abpr]-|AGE-SECRET-KEY-)[A-Za-z0-9_.-]{8,})",
             SecretExtent::Group,
         ),
         // An AWS access key ID, and a secret key that follows one.

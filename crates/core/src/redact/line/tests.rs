@@ -6,7 +6,21 @@ use proptest::prelude::*;
 use super::*;
 
 /// Lines, each with the secret `sesame…` in it.
-const LINES_WITH_SECRETS: [&str; 29] = [
+const LINES_WITH_SECRETS: [&str; 43] = [
+    "mc alias set --insecure dest https://minio.example backup sesame",
+    "curl -X POST https://hooks.slack.example/services/T0/B0/sesame",
+    "curl -H 'X-Client: sesame' https://pmm.example",
+    "DATA_SOURCE_NAME=monitor:sesame@(localhost:3306)/",
+    "https_proxy=u:sesame@proxy.example:3128",
+    "pmmserverkey: sesame",
+    "pt-table-checksum h=db,u=root,p=sesame",
+    "openssl enc -aes-256-cbc -k sesame",
+    "sshpass -p sesame scp x y:",
+    "BACKUP_KEY=sesame",
+    "DB_PW=sesame",
+    "aws s3 cp --sse-c-key sesame a b",
+    "  stats auth admin:sesame",
+    "    HTTP_Passwd sesame",
     "export AWS_SECRET_ACCESS_KEY=sesame/street+1",
     "+ SECRET_ACCESS_KEY='sesame street1'",
     "xbcloud put --s3-secret-key=sesame12 --s3-access-key=sesame34",
@@ -69,6 +83,12 @@ fn leaves_sentences_about_keys_as_they_are() {
         "SecretAccessKey SignatureDoesNotMatch",
         "GET https://git.example:8443/org/repo@v1: 404",
         "list: https://minio:9000: no answer",
+        "percona/percona-xtrabackup:8.0@sha256:0123456789abcdef",
+        "ssl-key=/etc/mysql/ssl/tls.key",
+        "key_buffer_size=256M",
+        "max_seeks_for_key=1000",
+        "default_authentication_plugin=mysql_native_password",
+        "KEY_FILE=key.pem",
         "date -u +%H:%M; nc -p 9000 -u minio",
     ] {
         assert_eq!(redact_line(line), line);

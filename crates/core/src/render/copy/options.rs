@@ -11,7 +11,8 @@ use serde_json::{Value, json};
 
 use crate::model::backup::Storage;
 use crate::model::container_options::{XBSTREAM, XTRABACKUP};
-use crate::redact::Redactor;
+use crate::redact::known_fields::has_only_plain_options;
+use crate::redact::{REDACTED, Redactor};
 
 /// The key of the mapping that replaces a secret or unknown string. The API server refuses a mapping
 /// there, so an incomplete manifest cannot start a restore, which would erase the database first.
@@ -137,12 +138,39 @@ impl RestoreOptions {
             .filter_map(|variable| variable.get_mut("value"));
 
         for value in values.chain(self.args.values_mut().flatten()) {
-            let redacted = redactor.redact_json(value);
-            if redacted != *value {
-                *value = fill_in(redacted.as_str().unwrap_or_default());
+            let text = value.as_str().unwrap_or_default();
+            if redactor.redact(text) != text || !has_only_plain_options(text) {
+                *value = fill_in(&hide_option_values(&redactor.redact(text)));
             }
         }
     }
+}
+
+/// Keeps the plain options and the names of the others, so that the user can find the values.
+fn hide_option_values(arguments: &str) -> String {
+    let words = arguments
+        .split_whitespace()
+        .map(|word| match word.split_once('=') {
+            _ if has_only_plain_options(word) => word.to_owned(),
+            Some((name, _)) if has_only_plain_options(name) => format!("{name}={REDACTED}"),
+            _ => REDACTED.to_owned(),
+        });
+    words.collect::<Vec<_>>().join(" ")
+}
+
+/// Replaces each value in the text of manifests that `redact` changes with a stand-in.
+#[doc(hidden)]
+pub fn fill_in_secrets(manifests: &str, redact: impl Fn(&str) -> String) -> String {
+    let replace = |line: &str| {
+        let redacted = redact(line);
+        match redacted.split_once(": ") {
+            Some((field, value)) if redacted != line => {
+                format!("{field}: {}\n", fill_in(value.trim().trim_matches('"')))
+            }
+            _ => redacted,
+        }
+    };
+    manifests.split_inclusive('\n').map(replace).collect()
 }
 
 /// Returns the stand-in for a string that the user has to fill in.

@@ -4,7 +4,7 @@ findings! {
     section REPOSITORY = "The repository and its controllers";
 
     BLOCK_INCOMPLETE = "block-incomplete" {
-        meaning: "The printed YAML for a manual change leaves out fields that may hold a secret.",
+        meaning: "The printed YAML for a manual change leaves out fields with free text, which may hold a secret.",
         action: "Keep them as they are, and copy them into new storages.",
     }
 
@@ -136,7 +136,7 @@ findings! {
 
     SUBSTITUTION = "substitution" {
         meaning: "A new value contains text that Flux would replace as a variable.",
-        action: "Turn the substitution off for this object.",
+        action: "Write the value in place of the variable.",
     }
 
     VARIABLE_REPLACED = "variable-replaced" {

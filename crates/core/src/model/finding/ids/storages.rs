@@ -45,6 +45,11 @@ findings! {
         action: "Check that they suit the new storage.",
     }
 
+    ENCRYPTION_DROPPED = "encryption-dropped" {
+        meaning: "leeward cannot give the new storage the encryption options of the old one. `check` and `advance` do not use such a target.",
+        action: "Write the options into Git, as the hint says. To accept unencrypted backups, run `propose` yourself.",
+    }
+
     ENDPOINT_UNUSABLE = "endpoint-unusable" {
         meaning: "The operator cannot use the endpoint as it is written.",
         action: "Write it as `https://HOST[:PORT]`.",

@@ -1,0 +1,173 @@
+//! Decides from where a value comes whether the preview of an object shows it.
+//!
+//! | Origin | Shown |
+//! |---|---|
+//! | Git, or a default of the API server | yes |
+//! | a Flux variable that Git does not define, or SOPS | as Git has it |
+//! | Helm values that leeward cannot read | no |
+//! | only the live object | numbers, booleans and the known fields |
+
+use std::collections::HashSet;
+
+use serde_json::Value;
+
+use super::api_server::builtin;
+use super::api_server::managed_fields::{FieldManager, field_managers};
+use super::controller::desired::desired_object;
+use super::diff::differences;
+use super::diff::drift::has_manual_edit;
+use super::diff::field_path::FieldPath;
+use super::diff::normalize::encode_base64;
+use super::schema::KindSchema;
+use super::{ApplyMethod, RootController};
+use crate::model::helm::UnreadValues;
+use crate::model::object::ObjectId;
+use crate::model::substitution::{Substitution, split_at_references};
+use crate::redact::known_fields::{is_known_text, scalar_text, visit_scalars};
+use crate::redact::{Declaration, REDACTED, Redactor, is_secret};
+
+/// What Git says about the values of one object.
+#[derive(Default)]
+pub(crate) struct Origins {
+    /// The object in the base and head commits.
+    declarations: Vec<Declaration>,
+    /// Each line of their strings and numbers.
+    git_lines: HashSet<String>,
+    /// The live values of their references.
+    filled_values: Redactor,
+    /// Whether the controller fills in values from Secrets. A value that it has written, and that Git
+    /// lacks, may then come from a reference in an earlier commit.
+    has_secret_source: bool,
+    managers: Option<Vec<FieldManager>>,
+    method: ApplyMethod,
+}
+
+impl Origins {
+    /// Starts with an object that is in neither commit.
+    pub(crate) fn new(controller: &RootController, live: Option<&Value>) -> Self {
+        let substitution = controller.flux.substitution.as_ref();
+        Self {
+            has_secret_source: substitution.is_some_and(Substitution::may_have_secrets),
+            managers: live.and_then(field_managers),
+            method: controller.method,
+            ..Self::default()
+        }
+    }
+
+    /// Adds the object's manifest in one commit.
+    pub(crate) fn add_manifest(
+        &mut self,
+        id: &ObjectId,
+        manifest: &Value,
+        schema: &KindSchema,
+        controller: &RootController,
+    ) {
+        let mut sent = desired_object(manifest, id, controller, None).value;
+        builtin::apply_defaults(id, schema, &mut sent);
+        let has_live_text = |line: &String| {
+            let mut live_text = controller.flux.live_text.iter();
+            live_text.any(|text| line.contains(text))
+        };
+        let sent_lines = lines(sent).into_iter().filter(|line| !has_live_text(line));
+        self.git_lines.extend(sent_lines);
+
+        self.has_secret_source |= manifest.get("sops").is_some();
+        let substitution = controller.flux.substitution.clone();
+        self.add(manifest, substitution, UnreadValues::default());
+    }
+
+    /// Adds the object as the model of the Helm chart predicts it for one commit.
+    pub(crate) fn add_prediction(&mut self, predicted: &Value, unread_values: UnreadValues) {
+        // The variables that Git defines are already substituted.
+        self.add(predicted, Some(Substitution::default()), unread_values);
+    }
+
+    fn add(&mut self, manifest: &Value, variables: Option<Substitution>, unread: UnreadValues) {
+        self.git_lines.extend(lines(manifest.clone()));
+        (self.declarations).push(Declaration::new(manifest.clone(), variables, unread));
+    }
+
+    /// Returns `live` with the references of the first declaration in place of their values. Such a
+    /// value is then no difference, unless a person has overwritten it.
+    pub(crate) fn restore_references(&mut self, live: &Value) -> Value {
+        let mut restored = live.clone();
+        let Some(declaration) = self.declarations.first() else {
+            return restored;
+        };
+        self.filled_values = Redactor::new(declaration.restore_references(&mut restored));
+
+        for change in differences(&restored, live, &KindSchema::unknown().root) {
+            let path = FieldPath::parse(&change.pointer);
+            // A list has one manager, who need not have touched the item with the reference.
+            if let Some(value) = change.after.filter(|value| !value.is_array())
+                && change.before.is_some()
+                && self.has_manual_edit(&path)
+            {
+                path.set(&mut restored, value);
+            }
+        }
+        restored
+    }
+
+    /// Returns whether the live value at `pointer` may come from a Secret.
+    pub(crate) fn is_secret_field(&self, pointer: &str) -> bool {
+        (self.declarations.iter()).any(|declaration| declaration.is_secret_field(pointer))
+    }
+
+    /// Hides the parts of the `value` at `pointer` that must not be shown.
+    pub(crate) fn hide(&self, value: &mut Value, pointer: &str) {
+        let may_be_outdated = self.managers.is_some() || self.declarations.is_empty();
+        let may_be_filled_in = self.has_secret_source
+            && may_be_outdated
+            && !self.has_manual_edit(&FieldPath::parse(pointer));
+
+        visit_scalars(value, pointer, &mut |pointer, scalar| {
+            let text = scalar_text(scalar);
+            if text.lines().all(|line| self.git_lines.contains(line)) {
+                return;
+            }
+
+            let is_known = scalar.is_number() || is_known_text(pointer, &text);
+            if is_known && !may_be_filled_in && !self.is_secret_field(pointer) {
+                *scalar = self.filled_values.redact_json(scalar);
+            } else {
+                *scalar = self.keep_git_lines(&text).into();
+            }
+        });
+    }
+
+    fn keep_git_lines(&self, text: &str) -> String {
+        let shown = text.split('\n').map(|line| {
+            let is_in_git = line.is_empty() || self.git_lines.contains(line);
+            if is_in_git { line } else { REDACTED }
+        });
+        shown.collect::<Vec<_>>().join("\n")
+    }
+
+    fn has_manual_edit(&self, path: &FieldPath) -> bool {
+        (self.managers.as_ref())
+            .is_some_and(|managers| has_manual_edit(managers, self.method, path))
+    }
+}
+
+/// Like [`Origins::restore_references`], for the `stringData` of a Secret, which the API server
+/// stores in `data`.
+pub(crate) fn restore_string_data(live: &mut Value, manifest: &Value, controller: &RootController) {
+    let entries = manifest["stringData"].as_object().into_iter().flatten();
+    for (key, text) in entries.filter(|_| is_secret(manifest)) {
+        let text = text.as_str().unwrap_or_default();
+        if split_at_references(text, controller.flux.substitution.as_ref()).len() > 1
+            && let Some(value) = live.get_mut("data").and_then(|data| data.get_mut(key))
+        {
+            *value = encode_base64(text.as_bytes()).into();
+        }
+    }
+}
+
+fn lines(mut value: Value) -> Vec<String> {
+    let mut lines = Vec::new();
+    visit_scalars(&mut value, "", &mut |_, scalar| {
+        lines.extend(scalar_text(scalar).lines().map(str::to_owned));
+    });
+    lines
+}
