@@ -219,6 +219,10 @@ const AUTOMATION_TESTS: &[RealTest] = &[
         [OPERATOR, FLUX, MINIO]
     ),
     test!(
+        advance::secrets::shows_no_value_that_flux_substitutes_or_decrypts,
+        [OPERATOR, FLUX, MINIO, SOPS]
+    ),
+    test!(
         advance::refused_key::replaces_a_disabled_key_through_sops_and_flux,
         [OPERATOR, FLUX, MINIO, SOPS]
     ),

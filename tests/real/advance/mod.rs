@@ -14,6 +14,7 @@ pub(crate) mod open_pull;
 pub(crate) mod pipeline;
 pub(crate) mod refused_key;
 pub(crate) mod rules;
+pub(crate) mod secrets;
 pub(crate) mod sites;
 
 use serde_json::Value;
