@@ -1,4 +1,5 @@
-//! The changes to the cluster objects, as `diff` code blocks that show only the changed fields.
+//! The changes to the cluster objects and their Secrets, as `diff` code blocks that show only the
+//! changed fields.
 //!
 //! The definition of a new storage has a different folder for each cluster. It is shown in a
 //! collapsed section, so that the clusters can share the rest of their diff.
@@ -11,7 +12,9 @@ use similar::TextDiff;
 use super::document::Document;
 use super::inline::single_line;
 use super::{ClusterView, group, name_clusters};
+use crate::model::incident::Stage;
 use crate::preview::FieldChange;
+use crate::report::abbreviate_list;
 use crate::report::markdown::fenced;
 
 const MAX_FIRST_SCREEN_LINES: usize = 50;
@@ -56,7 +59,7 @@ impl Diffs {
         }
 
         let diffs = backup_diffs.into_iter().chain(other_diffs);
-        let hunks: Vec<Vec<String>> = group(diffs.filter(|((_, lines), _)| !lines.is_empty()))
+        let mut hunks: Vec<Vec<String>> = group(diffs.filter(|((_, lines), _)| !lines.is_empty()))
             .into_iter()
             .map(|((is_live, lines), labels)| {
                 let before = if is_live { "live" } else { "Git" };
@@ -65,6 +68,7 @@ impl Diffs {
                 [vec![header(&title)], lines].concat()
             })
             .collect();
+        hunks.splice(0..0, describe_new_key(clusters));
 
         let mut line_count = 0;
         let fits = |hunk: &&Vec<String>| {
@@ -112,6 +116,27 @@ impl Diffs {
         };
         document.fold(&summary, "", &blocks(&self.definitions[..shown]));
     }
+}
+
+/// Returns the hunk for the encrypted Secrets that get a new key. It shows no value.
+fn describe_new_key(clusters: &[ClusterView]) -> Option<Vec<String>> {
+    let incident =
+        (clusters.iter()).find_map(|cluster| cluster.report.outcome.incident.as_ref())?;
+    let files = &incident.cause.new_key.as_ref()?.files;
+    if incident.stage != Stage::Protect || files.is_empty() {
+        return None;
+    }
+
+    let title = format!(
+        "Secret in {}: Git → after the merge",
+        abbreviate_list(files)
+    );
+    let mut lines = vec![header(&title)];
+    for field in ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"] {
+        lines.push(format!("-{field}: (old key, encrypted)"));
+        lines.push(format!("+{field}: (new key, encrypted)"));
+    }
+    Some(lines)
 }
 
 fn header(title: &str) -> String {
