@@ -3,6 +3,7 @@
 //! An unattended run takes the server's address from Git. So it uses only credentials that name
 //! their server, and no commit can direct them to another one.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use super::scope::KeyScope;
@@ -11,7 +12,8 @@ use crate::files;
 use crate::model::location::Endpoint;
 use crate::s3::{S3Credentials, TlsTrust};
 
-/// Holds `SCHEME://USER:PASSWORD@HOST[:PORT]` for each server, separated by whitespace.
+/// Holds `SCHEME://USER:PASSWORD@HOST[:PORT]` for each server, separated by whitespace. So does each
+/// variable that adds `_` and a suffix to this name, because GitLab cannot mask whitespace.
 const VARIABLE: &str = "LEEWARD_MINIO_ADMINS";
 
 /// Returns the credentials from `file`, or else from the environment.
@@ -41,20 +43,38 @@ pub(super) fn find_listed(scope: &KeyScope) -> Result<S3Credentials, Failure> {
 }
 
 fn find_in_environment(server: &Endpoint) -> Result<Option<S3Credentials>, Failure> {
-    #[expect(
-        clippy::disallowed_methods,
-        reason = "credentials have no flag, which would show them"
-    )]
-    let list = std::env::var_os(VARIABLE).unwrap_or_default();
-    find_in_list(&list.to_string_lossy(), server)
+    let variables = std::env::vars_os();
+    let variables = variables
+        .map(|(name, value)| [name, value].map(|text| text.to_string_lossy().into_owned()));
+    find_in_variables(variables.collect(), server)
+}
+
+/// Searches the variables, each a name and a value, in the order of their names.
+fn find_in_variables(
+    variables: BTreeSet<[String; 2]>,
+    server: &Endpoint,
+) -> Result<Option<S3Credentials>, Failure> {
+    for [name, list] in variables {
+        let suffix = name.strip_prefix(VARIABLE);
+        if suffix.is_some_and(|suffix| suffix.is_empty() || suffix.starts_with('_'))
+            && let Some(credentials) = find_in_list(&name, &list, server)?
+        {
+            return Ok(Some(credentials));
+        }
+    }
+    Ok(None)
 }
 
 /// Returns the credentials whose scheme, host and port are those of `server`.
-fn find_in_list(list: &str, server: &Endpoint) -> Result<Option<S3Credentials>, Failure> {
+fn find_in_list(
+    variable: &str,
+    list: &str,
+    server: &Endpoint,
+) -> Result<Option<S3Credentials>, Failure> {
     let uses_tls = |endpoint: &Endpoint| endpoint.url().starts_with("https:");
     for (index, entry) in list.split_whitespace().enumerate() {
-        let (endpoint, credentials) = parse_entry(entry).ok_or_else(|| {
-            refused(format!("entry {} of `{VARIABLE}` is malformed", index + 1)).hint(
+        let (endpoint, credentials) = parse_entry(variable, entry).ok_or_else(|| {
+            refused(format!("entry {} of `{variable}` is malformed", index + 1)).hint(
                 "write the server's URL, with USER:PASSWORD@ before the host and without a path",
             )
         })?;
@@ -65,7 +85,7 @@ fn find_in_list(list: &str, server: &Endpoint) -> Result<Option<S3Credentials>, 
     Ok(None)
 }
 
-fn parse_entry(entry: &str) -> Option<(Endpoint, S3Credentials)> {
+fn parse_entry(variable: &str, entry: &str) -> Option<(Endpoint, S3Credentials)> {
     let (scheme, rest) = entry.split_once("://")?;
     // Two entries without whitespace between them would send the first user to the second host.
     if rest.contains("://") {
@@ -78,9 +98,48 @@ fn parse_entry(entry: &str) -> Option<(Endpoint, S3Credentials)> {
         "AWS_SECRET_ACCESS_KEY" => Some(password.to_owned()),
         _ => None,
     };
-    let credentials = S3Credentials::from_variables(lookup, format!("of `{VARIABLE}`"))?;
+    let credentials = S3Credentials::from_variables(lookup, format!("of `{variable}`"))?;
     Some((
         Endpoint::parse(&format!("{scheme}://{host}")).ok()?,
         credentials,
     ))
+}
+
+#[cfg(test)]
+mod tests {
+    use secrecy::ExposeSecret as _;
+
+    use super::*;
+
+    fn find_user(variables: &[[&str; 2]], url: &str) -> Result<Option<String>, Failure> {
+        let variables = variables.iter().map(|pair| pair.map(str::to_owned));
+        let found = find_in_variables(variables.collect(), &Endpoint::parse(url).unwrap())?;
+        Ok(found.map(|keys| keys.access_key.expose_secret().to_owned()))
+    }
+
+    #[test]
+    fn each_server_can_have_a_variable_of_its_own() {
+        let variables = [
+            ["LEEWARD_MINIO_ADMINS_A", "https://later:pw@a"],
+            ["LEEWARD_MINIO_ADMINS", "https://one:pw@a https://two:pw@b"],
+            ["LEEWARD_MINIO_ADMINS_EU", "https://three:pw@c"],
+            ["LEEWARD_MINIO_ADMINSX", "https://other:pw@d"],
+        ];
+        let users = ["a", "b", "c", "d"]
+            .map(|host| find_user(&variables, &format!("https://{host}")).unwrap());
+
+        let expected = [Some("one"), Some("two"), Some("three"), None];
+        assert_eq!(users.each_ref().map(Option::as_deref), expected);
+    }
+
+    #[test]
+    fn an_error_names_the_variable_without_its_value() {
+        let variables = [["LEEWARD_MINIO_ADMINS_EU", "user:sesame"]];
+        let failure = find_user(&variables, "https://a").unwrap_err();
+
+        assert_eq!(
+            failure.message,
+            "entry 1 of `LEEWARD_MINIO_ADMINS_EU` is malformed"
+        );
+    }
 }
