@@ -27,7 +27,8 @@ pub struct KeyArgs {
     pub credentials: PathBuf,
 
     /// File with an admin key that can create other keys [default: the server's entry in
-    /// `LEEWARD_MINIO_ADMINS`, else `MINIO_ROOT_USER` and `MINIO_ROOT_PASSWORD`]
+    /// `LEEWARD_MINIO_ADMINS` or `LEEWARD_MINIO_ADMINS_*`, else `MINIO_ROOT_USER` and
+    /// `MINIO_ROOT_PASSWORD`]
     #[arg(
         long,
         env = "LEEWARD_ADMIN_CREDENTIALS",

@@ -4,6 +4,7 @@
 //! The remote is listed first, so a branch that was never fetched is not mistaken for one that does
 //! not exist. Only the tracking references of the requested branches change.
 
+use std::collections::BTreeSet;
 use std::thread::sleep;
 
 use anyhow::Context as _;
@@ -219,6 +220,31 @@ impl Remote<'_> {
         // branch to push is fetched again before the push.
         drop(self.program.run_remote(&args)?);
         Ok(base.or(default_branch))
+    }
+
+    /// Fetches every branch without changing a reference, and returns the tips of one moment.
+    ///
+    /// # Errors
+    /// Fails unless this repository then has all of them.
+    pub(crate) fn fetch_all_tips(&self) -> anyhow::Result<Vec<Commit>> {
+        let mut tips = Vec::new();
+        for remote in BTreeSet::from([&self.name, &self.push_remote_name]) {
+            let listing = self.query(&["ls-remote", "--heads", "--", remote])?;
+            let heads = listing.lines().filter_map(|line| line.split_once('\t'));
+            let missing = (heads.clone())
+                .filter(|(id, _)| self.repository.commit_by_id(id).is_none())
+                .filter(|(_, name)| {
+                    name.starts_with("refs/heads/") && Reference::is_valid_name(name)
+                });
+            self.fetch_refspecs(remote, missing.map(|(_, name)| name.to_owned()).collect())?;
+            for (id, name) in heads {
+                let tip = self.repository.commit_by_id(id);
+                tips.push(
+                    tip.with_context(|| format!("failed to fetch `{}`", name.escape_debug()))?,
+                );
+            }
+        }
+        Ok(tips)
     }
 
     /// Returns whether the remote's branch still points to `commit`. Returns `false` if the remote

@@ -35,6 +35,7 @@ mod program;
 mod publish;
 mod published_branch;
 mod push;
+mod record_search;
 mod rejection;
 mod remote;
 mod remote_urls;

@@ -17,6 +17,7 @@ use crate::failure::{external, refused};
 
 /// The trailer that lists the clusters of a proposal, separated by spaces.
 const CLUSTERS_TRAILER: &str = "Leeward-Clusters";
+const KEY_CREATOR_TRAILER: &str = "Leeward-Key-Creator";
 
 /// The result of merging a branch into the base.
 pub(crate) enum BranchMerge<'repo> {
@@ -100,13 +101,35 @@ impl Repository {
         base: &Commit,
         incident: &str,
     ) -> anyhow::Result<Option<String>> {
+        self.find_trailer(tip, base, incident, CLUSTERS_TRAILER)
+    }
+
+    /// Returns the digest of the MinIO user that has created the key of a branch, if it has one.
+    pub(crate) fn key_creator(
+        &self,
+        tip: &Commit,
+        base: &Commit,
+        incident: &str,
+    ) -> anyhow::Result<Option<String>> {
+        self.find_trailer(tip, base, incident, KEY_CREATOR_TRAILER)
+    }
+
+    /// Returns the newest value of a trailer in the incident's commits in `base..tip`.
+    fn find_trailer(
+        &self,
+        tip: &Commit,
+        base: &Commit,
+        incident: &str,
+        name: &str,
+    ) -> anyhow::Result<Option<String>> {
         for commit in self.walk_commits(tip.oid()?, &[base.oid()?])? {
             let commit = commit?;
             if belongs_to_incident(&commit, incident) {
                 let message = String::from_utf8_lossy(commit.message_bytes());
                 let trailers = git2::message_trailers_strs(&message).map_err(git_error)?;
-                let clusters = trailers.iter().find(|(key, _)| *key == CLUSTERS_TRAILER);
-                return Ok(clusters.map(|(_, value)| value.trim().to_owned()));
+                if let Some((_, value)) = trailers.iter().find(|(key, _)| *key == name) {
+                    return Ok(Some(value.trim().to_owned()));
+                }
             }
         }
         Ok(None)

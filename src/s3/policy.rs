@@ -84,7 +84,19 @@ pub fn backup_policy(locations: &[S3Location], is_old_minio: bool) -> Value {
         statements.push(list_statement);
     }
 
+    statements.push(deny_key_creation());
     json!({"Version": "2012-10-17", "Statement": statements})
+}
+
+/// Without this statement, MinIO releases before 2025-10-15 let a key create another one that has all
+/// rights of its owner (CVE-2025-62506).
+pub(super) fn deny_key_creation() -> Value {
+    json!({"Effect": "Deny", "Action": ["admin:CreateServiceAccount"]})
+}
+
+pub(super) fn denies_key_creation(policy: &Value) -> bool {
+    let mut statements = policy["Statement"].as_array().into_iter().flatten();
+    statements.any(|statement| *statement == deny_key_creation())
 }
 
 /// Returns whether `prefix` is a subfolder of `parent`. An empty prefix is the whole bucket.
@@ -114,13 +126,13 @@ mod tests {
         });
         let arn = |path: &str| format!("arn:aws:s3:::{path}");
 
-        // An old MinIO gets the four statements below, and one to list `a` without a prefix.
+        // An old MinIO gets the five statements below, and one to list `a` without a prefix.
         assert_eq!(
             backup_policy(&locations, true)["Statement"]
                 .as_array()
                 .unwrap()
                 .len(),
-            5
+            6
         );
 
         let policy = backup_policy(&locations, false);
@@ -132,7 +144,12 @@ mod tests {
                 {"Effect": "Allow", "Action": ["s3:ListBucket"], "Resource": [arn("a")],
                     "Condition": {"StringLike": {"s3:prefix": ["c1/*", "c10/*"]}}},
                 {"Effect": "Allow", "Action": ["s3:ListBucket"], "Resource": [arn("b")]},
+                {"Effect": "Deny", "Action": ["admin:CreateServiceAccount"]},
             ])
         );
+        assert!(denies_key_creation(&policy));
+        assert!(!denies_key_creation(
+            &json!({"Statement": [allow(&["admin:CreateServiceAccount"], vec![])]})
+        ));
     }
 }

@@ -599,6 +599,10 @@ const STORAGES_TESTS: &[RealTest] = &[
         [KUBERNETES, MINIO, VERSITYGW, RCLONE, OPERATOR_CRDS]
     ),
     test!(
+        keys::a_key_creates_no_key_and_stays_deleted,
+        [KUBERNETES, MINIO]
+    ),
+    test!(
         keys::a_rerun_after_a_server_crash_creates_no_second_key,
         [KUBERNETES, MINIO]
     ),

@@ -23,6 +23,7 @@ pub(crate) mod live_cluster;
 pub(crate) mod live_sites;
 pub(crate) mod markdown;
 pub(crate) mod merged_incident;
+pub(crate) mod minio_keys;
 pub(crate) mod object_store;
 pub(crate) mod programs;
 pub(crate) mod proxy;

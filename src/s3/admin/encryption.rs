@@ -107,7 +107,7 @@ impl BodyCipher {
 }
 
 /// Derives a key from a password with Argon2id. Returns `None` if an input has an invalid length.
-pub(super) fn argon2(password: &str, salt: &[u8]) -> Option<[u8; 32]> {
+fn argon2(password: &str, salt: &[u8]) -> Option<[u8; 32]> {
     let mut key = [0; 32];
     let params = Params::new(
         ARGON2_MEMORY_KIB,

@@ -9,7 +9,7 @@
 mod api;
 mod encryption;
 mod key_status;
-mod replacement;
+mod own_keys;
 
 use std::time::{Duration, Instant};
 
@@ -18,6 +18,7 @@ use reqwest::Method;
 use secrecy::{ExposeSecret as _, SecretString};
 use serde_json::{Value, json};
 
+use super::policy::{denies_key_creation, deny_key_creation};
 use super::request::{RequestSigner, S3Request};
 use super::request_kind::RequestKind;
 use super::{S3Credentials, S3Location};
@@ -28,8 +29,11 @@ pub use key_status::is_access_key_rejected;
 
 /// The display name of every access key that leeward creates.
 const KEY_NAME: &str = "leeward";
+// MinIO's error codes for a missing user and a missing service account.
+const NO_SUCH_USER: &str = "XMinioAdminNoSuchUser";
+const NO_SUCH_KEY: &str = "XMinioInvalidIAMCredentials";
 /// MinIO's error codes for an account that is missing or is not a regular user.
-const NOT_A_USER_CODES: [&str; 2] = ["XMinioIAMActionNotAllowed", "XMinioAdminNoSuchUser"];
+const NOT_A_USER_CODES: [&str; 2] = ["XMinioIAMActionNotAllowed", NO_SUCH_USER];
 
 /// A MinIO server together with credentials that may manage its keys.
 pub struct MinioAdmin<'a> {
@@ -96,12 +100,13 @@ impl<'a> MinioAdmin<'a> {
         self.add_service_account(credentials, policy, expires, None)
     }
 
-    fn add_service_account(
+    /// Like [`Self::create_key`], with a description.
+    pub(crate) fn add_service_account(
         &self,
         credentials: &S3Credentials,
         policy: &Value,
         expires: Option<Timestamp>,
-        description: Option<String>,
+        description: Option<&str>,
     ) -> Result<(), RequestError> {
         let mut account = json!({
             "accessKey": credentials.access_key.expose_secret(),
@@ -171,6 +176,17 @@ impl<'a> MinioAdmin<'a> {
                 .cloned(),
         );
         self.set_policy(credentials, &policy)
+    }
+
+    /// Forbids a key to create other keys. Returns `false` if its policy does that already.
+    pub(crate) fn confine_key(&self, credentials: &S3Credentials) -> Result<bool, RequestError> {
+        let account = self.service_account(credentials.access_key.expose_secret())?;
+        let policy = account.as_ref().and_then(inline_policy);
+        if policy.as_ref().is_some_and(denies_key_creation) {
+            return Ok(false);
+        }
+        self.extend_policy(credentials, &json!({"Statement": [deny_key_creation()]}))?;
+        Ok(true)
     }
 
     /// Returns the account of an old key that is to be disabled.
@@ -311,7 +327,7 @@ impl<'a> MinioAdmin<'a> {
             &[("accessKey", access_key)],
             None,
         )?;
-        if response.code == "XMinioInvalidIAMCredentials" {
+        if response.code == NO_SUCH_KEY {
             return Ok(None);
         }
         self.api.decrypt(response).map(Some)
@@ -332,32 +348,36 @@ fn read_expiry(account: &Value) -> Option<Timestamp> {
     (Timestamp::UNIX_EPOCH < time).then_some(time)
 }
 
-/// Returns the keys of a listing that are neither disabled nor expired. Older servers list only
-/// names. Returns `None` if the listing is malformed.
-fn read_active_keys(listing: &Value, now: Timestamp) -> Option<Vec<SecretString>> {
+/// One entry of a listing of service accounts.
+struct ListedAccount<'a> {
+    access_key: &'a str,
+    /// Whether it is neither disabled nor expired.
+    is_active: bool,
+    account: &'a Value,
+}
+
+/// Returns `None` if the listing is malformed. Older servers list only names.
+fn read_listing(listing: &Value, now: Timestamp) -> Option<Vec<ListedAccount<'_>>> {
     let accounts = listing.get("accounts")?;
     if accounts.is_null() {
         return Some(Vec::new());
     }
 
-    let is_active = |account: &&Value| {
+    let entries = accounts.as_array()?.iter().map(|account| {
         let is_expired = read_expiry(account).is_some_and(|time| time <= now);
-        account["accountStatus"] != "off" && !is_expired
-    };
+        Some(ListedAccount {
+            access_key: account.as_str().or(account["accessKey"].as_str())?,
+            is_active: account["accountStatus"] != "off" && !is_expired,
+            account,
+        })
+    });
+    entries.collect()
+}
 
-    let access_key_of = |account: &Value| {
-        account
-            .as_str()
-            .or(account["accessKey"].as_str())
-            .map(SecretString::from)
-    };
-
-    accounts
-        .as_array()?
-        .iter()
-        .filter(is_active)
-        .map(access_key_of)
-        .collect()
+fn read_active_keys(listing: &Value, now: Timestamp) -> Option<Vec<SecretString>> {
+    let accounts = read_listing(listing, now)?.into_iter();
+    let active = accounts.filter(|listed| listed.is_active);
+    Some(active.map(|listed| listed.access_key.into()).collect())
 }
 
 #[cfg(test)]

@@ -8,7 +8,7 @@
 //! 2. **Decide.** [`crate::controller::decide`] returns the actions and the result of each cluster.
 //! 3. **Act.** It starts test backups (`test_backups`), opens pull requests (`new_incidents`,
 //!    `proposals`), keeps the open ones up to date (`holds`, `open_pulls`), and deletes merged branches
-//!    (`merged_branches`).
+//!    (`merged_branches`) and unused keys (`server_keys`).
 //!
 //! Afterwards, `unmanaged` observes and decides for the live clusters that leeward cannot change. An
 //! error that concerns one cluster becomes its entry in the report, and does not stop the others.
@@ -25,6 +25,7 @@ mod proposal_spec;
 mod proposals;
 mod refused_key;
 mod request;
+mod server_keys;
 mod settings;
 mod snapshot;
 mod stored_data;
@@ -174,6 +175,7 @@ fn run_once(
     new_incidents::open_all(&observer, &mut tasks, &mut log);
     test_backups::start_all(&snapshot, &mut tasks, &mut log);
     proposals::propose_all(&snapshot, &mut tasks, &mut log);
+    server_keys::check_proposed(&snapshot, &mut tasks, &mut log);
     holds::update_comments(&snapshot, &tasks, &mut log);
     open_pulls::refresh_all(&snapshot, &remote, &mut tasks, &mut log);
     merged_branches::delete_all(&snapshot, &remote, &mut log);
@@ -192,13 +194,15 @@ fn run_once(
         findings: Vec::new(),
     };
 
-    // Only the last round watches the other clusters, so that they cannot end or slow the wait.
+    // Only the last round deletes keys and watches the other clusters, so that neither can end or
+    // slow the wait.
     let awaited = awaited_event(&report)
         .filter(|_| started.elapsed() < request.wait)
         .map(str::to_owned);
     let probes = Arc::clone(&observer.probes);
     let mut is_incomplete = snapshot.is_incomplete;
     if awaited.is_none() {
+        server_keys::delete_unused(&observer, &remote, &mut log);
         let listed = listed.unwrap_or_else(|| UnmanagedClusters::list(&snapshot, &mut log));
         is_incomplete |= listed.is_incomplete;
         let watched = unmanaged::watch(observer, &listed.clusters, &mut log);

@@ -5,7 +5,7 @@ use super::declined::report_rejection;
 use super::incident_ids::IncidentIds;
 use super::new_incidents::Group;
 use super::proposals::{finish_all, record_outcome};
-use super::snapshot::{LiveObjects, NotRead};
+use super::snapshot::{LiveObjects, NotRead, Snapshot};
 use super::suggestions::has_same_key_source;
 use super::task::{Task, report_error, request_failure};
 use crate::advance::{Outage, Progress, Reason};
@@ -227,15 +227,22 @@ impl Group<'_> {
                 incident,
                 diagnosis: self.diagnosis.cloned(),
             },
-            settings: KeySettings {
-                action: KeyAction::Provide,
-                is_unattended: true,
-                timeout: request.build.timeout,
-                contexts: Vec::from_iter(request.access.context.clone()),
-                kubeconfig: request.access.kubeconfig.clone(),
-                reads_current_keys: true,
-                repository: request.repository.clone(),
-            },
+            settings: snapshot.key_settings(),
+        }
+    }
+}
+
+impl Snapshot<'_> {
+    pub(super) fn key_settings(&self) -> KeySettings {
+        let request = self.request;
+        KeySettings {
+            action: KeyAction::Provide,
+            is_unattended: true,
+            timeout: request.build.timeout,
+            contexts: Vec::from_iter(request.access.context.clone()),
+            kubeconfig: request.access.kubeconfig.clone(),
+            reads_current_keys: self.reads_secrets(),
+            repository: request.repository.clone(),
         }
     }
 }

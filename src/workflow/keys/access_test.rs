@@ -68,7 +68,7 @@ impl FolderTest {
 
     /// Returns whether nothing but `HeadBucket` is refused. An older MinIO needs a wider policy for
     /// that call.
-    fn lacks_only_head(&self) -> bool {
+    pub(super) fn lacks_only_head(&self) -> bool {
         self.is_refused()
             && self
                 .result
@@ -110,8 +110,10 @@ impl KeyContext<'_> {
         Ok(tests)
     }
 
-    /// Grants a generated key the permissions that it lacks, and updates `tests`. Returns notes for
-    /// the user.
+    /// Grants the generated key of an earlier run the permissions that it lacks, and updates `tests`.
+    /// Returns notes for the user.
+    ///
+    /// The key may be in use, so it is changed in place and never deleted.
     pub(super) fn repair_policy(
         &self,
         keys: &S3Credentials,
@@ -144,7 +146,21 @@ impl KeyContext<'_> {
             return Ok(Vec::new());
         }
 
-        self.grant_refused_folders(keys, tests)
+        let mut notes = self.grant_refused_folders(keys, tests)?;
+        match self
+            .connect_admin()
+            .and_then(|admin| admin.confine_key(keys))
+        {
+            Ok(true) => {
+                notes.push("the policy of the key now forbids it to create keys".to_owned());
+            }
+            Ok(false) => {}
+            Err(error) => notes.push(format!(
+                "the key may be able to create other keys: {}",
+                error.message
+            )),
+        }
+        Ok(notes)
     }
 
     /// Adds the refused folders to the key's policy, and updates `tests`. Returns notes for the

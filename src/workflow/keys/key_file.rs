@@ -6,24 +6,21 @@
 use std::path::Path;
 
 use anyhow::Context as _;
-use base64::Engine as _;
-use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use jiff::civil::Date;
 use secrecy::{ExposeSecret as _, SecretString};
 
+use super::new_key;
 use crate::atomic_file::{self, WriteMode};
-use crate::failure::{external, refused};
+use crate::failure::refused;
 use crate::files;
 use crate::git::Repository;
-use crate::s3::{MinioAdmin, S3Credentials};
+use crate::s3::S3Credentials;
 use crate::suggestion::{Flag, Hint, placeholder, quoted};
 
 pub(super) const OLD_KEY_VARIABLE: &str = "OLD_ACCESS_KEY_ID";
 const EXPIRY_VARIABLE: &str = "KEY_EXPIRES";
-const GENERATED_KEY_PREFIX: &str = "leeward";
+const REGISTERED_LINE: &str = "KEY_REGISTERED=true";
 const MAX_FILE_BYTES: u64 = 4 * 1024 * 1024;
-
-const ACCESS_KEY_RANDOM_BYTES: usize = 8;
 
 /// Reads the new key. Returns `None` if the file is missing or empty.
 ///
@@ -42,17 +39,20 @@ pub(super) fn read(path: &Path) -> anyhow::Result<Option<S3Credentials>> {
 /// # Errors
 /// Fails if the file cannot be written.
 pub(super) fn append_old_keys(path: &Path, old_keys: &[&SecretString]) -> std::io::Result<()> {
+    let lines: Vec<String> = old_keys
+        .iter()
+        .map(|key| format!("{OLD_KEY_VARIABLE}={}\n", key.expose_secret()))
+        .collect();
+    append_lines(path, &lines.concat())
+}
+
+fn append_lines(path: &Path, lines: &str) -> std::io::Result<()> {
     let separator = if std::fs::read(path)?.ends_with(b"\n") {
         ""
     } else {
         "\n"
     };
-    let lines: Vec<String> = old_keys
-        .iter()
-        .map(|key| format!("{OLD_KEY_VARIABLE}={}\n", key.expose_secret()))
-        .collect();
-
-    atomic_file::append(path, &format!("{separator}{}", lines.concat()))
+    atomic_file::append(path, &format!("{separator}{lines}"))
 }
 
 /// Like [`read_old_keys`], but returns an empty list instead of an error. Skips a pipe, which
@@ -65,11 +65,16 @@ pub(super) fn recorded_old_keys(path: &Path) -> Vec<SecretString> {
     }
 }
 
-/// Returns whether leeward generated the key.
-pub(super) fn is_generated(keys: &S3Credentials) -> bool {
-    keys.access_key
-        .expose_secret()
-        .starts_with(GENERATED_KEY_PREFIX)
+/// Records that the server has accepted the key, in a file of `NAME=VALUE` lines.
+pub(super) fn mark_registered(path: &Path) -> std::io::Result<()> {
+    append_lines(path, &format!("{REGISTERED_LINE}\n"))
+}
+
+/// Returns whether [`mark_registered`] was called for the file.
+pub(super) fn was_registered(path: &Path) -> bool {
+    path.is_file()
+        && std::fs::read_to_string(path)
+            .is_ok_and(|text| text.lines().any(|line| line == REGISTERED_LINE))
 }
 
 /// Returns the last day on which the key works, if the file records one.
@@ -146,22 +151,10 @@ pub(super) fn generate(
             .into());
     }
 
-    let mut random = [0; ACCESS_KEY_RANDOM_BYTES + MinioAdmin::SECRET_KEY_BYTES];
-    getrandom::fill(&mut random).map_err(|error| external(format!("no random bytes: {error}")))?;
-    let (access_bytes, secret_bytes) = random.split_at(ACCESS_KEY_RANDOM_BYTES);
-    let hex = access_bytes
-        .iter()
-        .map(|byte| format!("{byte:02x}"))
-        .collect::<Vec<_>>()
-        .concat();
-    let suffix = &hex[..MinioAdmin::ACCESS_KEY_CHARS - GENERATED_KEY_PREFIX.len()];
-
+    let key = new_key::generate()?;
     let mut lines = vec![
-        format!("AWS_ACCESS_KEY_ID={GENERATED_KEY_PREFIX}{suffix}\n"),
-        format!(
-            "AWS_SECRET_ACCESS_KEY={}\n",
-            URL_SAFE_NO_PAD.encode(secret_bytes)
-        ),
+        format!("AWS_ACCESS_KEY_ID={}\n", key.access_key.expose_secret()),
+        format!("AWS_SECRET_ACCESS_KEY={}\n", key.secret_key.expose_secret()),
     ];
     lines.extend(
         old_keys

@@ -8,7 +8,7 @@
 //!
 //! The key file connects the two runs: it holds the new key and names the old ones. Without a file,
 //! the Secrets hold the key and the storage names the old ones (`without_file`). `advance` enters
-//! there, through [`KeyReplacement`].
+//! there, through [`KeyReplacement`], and finds leftover keys through [`OwnedKeys`].
 
 mod access_test;
 mod admins;
@@ -18,8 +18,10 @@ mod extra_folders;
 mod key_file;
 mod key_file_format;
 mod live;
+mod new_key;
 mod old_key_checks;
 mod other_clusters;
+mod owned_keys;
 mod provide;
 mod replacement;
 mod report;
@@ -53,6 +55,7 @@ use scope::KeyScope;
 use secrets::OldKeys;
 use users::KeyUsers;
 
+pub(crate) use owned_keys::OwnedKeys;
 pub(crate) use replacement::KeyReplacement;
 pub(crate) use request::{KeyRequest, KeyStorage};
 pub(crate) use settings::{KeyAction, KeySettings, RotationOptions};

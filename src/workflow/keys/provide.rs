@@ -1,22 +1,23 @@
 //! Creates a key if the key file has none, tests it, and reports how to store it in the Secrets.
 //!
 //! A new key is written to the file before the server gets it, so running the same command again
-//! completes an interrupted run.
+//! completes an interrupted run. Once the key has worked, the file says so, and a deleted key stays
+//! deleted.
 
 use std::path::Path;
 
 use jiff::SignedDuration;
 use jiff::tz::TimeZone;
 
-use super::access_test::{MISSING_BUCKET, PolicyKind, list_locations};
+use super::access_test::{FolderTest, MISSING_BUCKET, PolicyKind};
 use super::users::KeyUsers;
-use super::{KeyContext, KeyOutcome, KeyRequest, key_file, key_file_format, secrets};
+use super::{KeyContext, KeyOutcome, KeyRequest, key_file, key_file_format, new_key, secrets};
 use crate::failure::{Failure, external, refused};
 use crate::git::Repository;
-use crate::model::live::{ErrorReason, RequestError};
+use crate::model::live::ErrorReason;
 use crate::report::KeyOperation;
 use crate::s3::{MinioAdmin, S3Credentials};
-use crate::suggestion::{Flag, Hint, placeholder};
+use crate::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
 
 /// The S3 error code for an unknown access key.
 const UNKNOWN_KEY: &str = "InvalidAccessKeyId";
@@ -54,7 +55,15 @@ impl KeyContext<'_> {
             if operation == KeyOperation::Tested
                 && tests.iter().any(|test| test.has_code(UNKNOWN_KEY))
             {
-                self.register_key(&keys)
+                if key_file::was_registered(path) {
+                    let message = format!(
+                        "the storage no longer accepts the key of `{}`, and leeward does not create a key twice",
+                        path.display()
+                    );
+                    let remove = SuggestedCommand::program("rm").operand(path.display());
+                    return Err(refused(message).hint(remove).into());
+                }
+                self.register_key(&keys, PolicyKind::Narrow, None)
                     .map_err(|error| self.storage_failure(error))?;
                 operation = KeyOperation::Created;
                 tests = self.test_key(&keys)?;
@@ -66,8 +75,13 @@ impl KeyContext<'_> {
                 tests = self.test_key(&keys)?;
             }
 
-            if key_file::is_generated(&keys) {
+            if operation == KeyOperation::Created {
+                self.widen_new_key(&keys, None, &mut tests)?;
+            } else if new_key::is_generated(&keys) {
                 notes.extend(self.repair_policy(&keys, &mut tests)?);
+            }
+            if new_key::is_generated(&keys) && tests.iter().any(FolderTest::has_passed) {
+                notes.extend(mark_registered(path, &keys));
             }
         }
 
@@ -75,11 +89,14 @@ impl KeyContext<'_> {
         let mut report = self.build_report(operation, &tests);
         if report.works == Some(true) {
             report.next = self.propose_command(request).map(Into::into);
+            report.warnings.extend(self.warn_about_root(&keys));
         }
         if report.works == Some(true)
             && let Some(git) = git
         {
-            report.warnings = [folder_warnings, self.list_warnings()].concat();
+            report
+                .warnings
+                .extend([folder_warnings, self.list_warnings()].concat());
             // A delivery is the set of shell commands that stores the key in one Secret.
             report.deliveries = self.plan_deliveries(git, keys.token.is_some())?;
 
@@ -172,39 +189,26 @@ impl KeyContext<'_> {
             .map(|days| SignedDuration::from_hours(i64::from(days) * 24));
         let expiry = lifetime.map(|lifetime| (self.now + lifetime).to_zoned(TimeZone::UTC).date());
         let keys = key_file::generate(path, &self.current_keys.keys, expiry)?;
-        self.register_key(&keys).map_err(|error| {
-            let is_surely_unregistered = matches!(
-                error.reason,
-                ErrorReason::Forbidden | ErrorReason::Rejected | ErrorReason::NotRequested
-            );
-            if is_surely_unregistered {
-                drop(std::fs::remove_file(path));
-                return self.storage_failure(error);
-            }
+        self.register_key(&keys, PolicyKind::Narrow, None)
+            .map_err(|error| {
+                let is_surely_unregistered = matches!(
+                    error.reason,
+                    ErrorReason::Forbidden | ErrorReason::Rejected | ErrorReason::NotRequested
+                );
+                if is_surely_unregistered {
+                    drop(std::fs::remove_file(path));
+                    return self.storage_failure(error);
+                }
 
-            let message = format!(
-                "{}; the storage may have the key of `{}`",
-                error.message,
-                path.display()
-            );
-            external(message).hint(request.provide_command())
-        })?;
+                let message = format!(
+                    "{}; the storage may have the key of `{}`",
+                    error.message,
+                    path.display()
+                );
+                external(message).hint(request.provide_command())
+            })?;
 
         Ok(keys)
-    }
-
-    /// Registers a key on the server, with a policy for the folders that it needs.
-    fn register_key(&self, keys: &S3Credentials) -> Result<(), RequestError> {
-        // The key works until the end of its expiry date.
-        let next_day = self.key_expiry().and_then(|day| day.tomorrow().ok());
-        let expires_at = next_day
-            .and_then(|day| day.to_zoned(TimeZone::UTC).ok())
-            .map(|start| start.timestamp());
-
-        // Start with the narrow policy. `repair_policy` widens it if the server turns out to be
-        // old.
-        let policy = PolicyKind::Narrow.policy_for(&list_locations(&self.list_folders()));
-        self.connect_admin()?.create_key(keys, &policy, expires_at)
     }
 
     fn create_buckets(&self, admin_keys: &S3Credentials) -> Result<(), Failure> {
@@ -215,4 +219,14 @@ impl KeyContext<'_> {
         }
         Ok(())
     }
+}
+
+/// Keeps later runs from creating the key of the file again. Returns a note if that fails.
+fn mark_registered(path: &Path, keys: &S3Credentials) -> Option<String> {
+    // Appending is safe only if the file consists of plain `NAME=VALUE` lines.
+    if key_file::was_registered(path) || key_file_format::check(path, keys).is_err() {
+        return None;
+    }
+    let error = key_file::mark_registered(path).err()?;
+    Some(format!("failed to write `{}`: {error}", path.display()))
 }

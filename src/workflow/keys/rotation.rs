@@ -6,6 +6,7 @@ use anyhow::Context as _;
 use secrecy::ExposeSecret as _;
 
 use super::encrypt::Encryptor;
+use super::owned_keys::creator_digest;
 use super::users::KeyUsers;
 use super::{KeyContext, KeyOutcome, KeyRequest, RotationOptions};
 use crate::errors::to_failure;
@@ -20,7 +21,7 @@ use crate::model::path::RepoPath;
 use crate::plan::StorageScope;
 use crate::publish::{Delivery, Encryption};
 use crate::render::overlay::ActivationMethod;
-use crate::report::{DiagnosisFilter, abbreviate_list};
+use crate::report::{DiagnosisFilter, KeyOperation, abbreviate_list};
 use crate::s3::S3Credentials;
 use crate::state::Workspace;
 use crate::state::settings::Settings;
@@ -102,15 +103,18 @@ impl Rotation<'_> {
             .report
             .deliveries
             .retain(|listed| !is_encrypted(listed));
-        let proposed = self.prepare(&key, &deliveries)?;
+        let is_new = outcome.report.operation == KeyOperation::Created;
+        let proposed = self.prepare(&key, &deliveries, is_new)?;
         self.publish(&proposed, outcome)
     }
 
-    /// Encrypts the key and plans its rotation. Changes nothing.
+    /// Encrypts the key and plans its rotation. Changes nothing. `is_new` says whether this run
+    /// creates the key.
     pub(super) fn prepare(
         &self,
         key: &S3Credentials,
         deliveries: &[Delivery],
+        is_new: bool,
     ) -> anyhow::Result<ProposedKey> {
         let context = self.context;
         let encryptor = Encryptor {
@@ -127,9 +131,12 @@ impl Rotation<'_> {
         }
 
         let is_from_file = context.key_file.is_some();
+        let fingerprint = fingerprint(key.access_key.expose_secret().as_bytes());
+        let admin = context.admin_keys.as_ref().filter(|_| is_new);
         let proposed = ProposedKey {
+            creator: admin.map(|admin| creator_digest(&fingerprint, admin)),
             record: NewKey {
-                fingerprint: fingerprint(key.access_key.expose_secret().as_bytes()),
+                fingerprint,
                 files: files.keys().map(RepoPath::to_string).collect(),
                 names_old_keys: !is_from_file && !context.current_keys.keys.is_empty(),
             },

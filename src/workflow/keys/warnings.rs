@@ -3,6 +3,7 @@
 use super::KeyContext;
 use super::key_file::{self, OLD_KEY_VARIABLE};
 use crate::report::abbreviate_list;
+use crate::s3::S3Credentials;
 
 impl KeyContext<'_> {
     pub(super) fn list_warnings(&self) -> Vec<String> {
@@ -44,6 +45,18 @@ impl KeyContext<'_> {
         }
 
         warnings
+    }
+
+    /// Returns no warning if the owner of the key cannot be read.
+    pub(super) fn warn_about_root(&self, key: &S3Credentials) -> Option<String> {
+        let owner = self
+            .connect_admin()
+            .and_then(|admin| admin.may_belong_to_root(key));
+        owner.is_ok_and(|is_root| is_root).then(|| {
+            "the key seems to belong to MinIO's root user, so only its own policy limits it. \
+             Create keys as a user that can access only the backups"
+                .to_owned()
+        })
     }
 
     pub(super) fn describe_missed_folders(&self) -> impl Iterator<Item = String> {

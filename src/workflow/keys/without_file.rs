@@ -1,21 +1,33 @@
 //! Creates and revokes keys without a key file, as a pipeline has to.
 //!
-//! The key is computed from the admin credentials and the encrypted files that it replaces. Until
-//! those change, every run arrives at the same key, so neither a kill nor a race leaves a second one.
+//! Each run that finds no proposed key creates a random one, and the push of the branch decides a
+//! race: the loser deletes its key and continues with the winner's. A killed run leaves its key to
+//! [`OwnedKeys::delete_unused`].
+
+use std::collections::BTreeMap;
 
 use jiff::SignedDuration;
-use secrecy::SecretString;
+use secrecy::{ExposeSecret as _, SecretString};
 
-use super::access_test::{PolicyKind, list_locations};
+use super::access_test::PolicyKind;
+use super::owned_keys::{OwnedKeys, digest_of};
 use super::rotation::{Rotation, list_encrypted_files};
 use super::secrets::is_same_key;
-use super::{KeyContext, KeyOutcome, key_file};
+use super::{KeyContext, KeyOutcome, new_key};
+use crate::errors::to_failure;
 use crate::failure::{Failure, external, refused};
-use crate::kustomize::files::Files as _;
+use crate::git::Remote;
+use crate::keys::{ProposedKeyState, ScopedCluster};
+use crate::model::incident::Stage;
+use crate::model::new_key::NewKey;
 use crate::model::path::RepoPath;
+use crate::model::server_key::KeyOrigin;
+use crate::publish::Delivery;
 use crate::report::KeyOperation;
-use crate::s3::S3Credentials;
+use crate::s3::{MinioAdmin, S3Credentials};
+use crate::state::incidents::Incidents;
 use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
+use crate::workflow::recovery::ProposedKey;
 
 /// The time that a merged Secret may take to reach its cluster.
 const DELIVERY_TIME: SignedDuration = SignedDuration::from_mins(30);
@@ -42,28 +54,122 @@ impl Rotation<'_> {
             return Err(needs_key_file(reason).into());
         }
 
-        let base = self.workspace.base()?.tree()?;
-        let mut seed = context.scope.endpoint.clone().into_bytes();
+        let mut files = Vec::new();
         for path in list_encrypted_files(&deliveries)?.into_keys() {
             if context.settings.is_unattended && self.was_recently_edited(&path)? {
                 return Err(RecentChange(path).into());
             }
-            seed.extend_from_slice(&base.read(path.as_str())?);
+            files.push(path.to_string());
         }
-        context.require_admin()?;
-        let admin = context
-            .connect_admin()
-            .map_err(|error| context.storage_failure(error))?;
-        let key = admin.derive_key(&seed);
+        let repository = self.workspace.repository()?;
+        let remote =
+            repository.open_remote(self.options.remote.as_deref(), context.settings.timeout)?;
+        let owned = context.list_owned_keys()?;
 
-        // A missing program or a refused plan must not leave a key behind.
-        let proposed = self.prepare(&key, &deliveries)?;
-        let outcome = context.register_and_test(&key)?;
-        if outcome.report.works == Some(true) {
-            self.publish(&proposed, outcome)
-        } else {
-            Ok(outcome)
+        let mut outcome = match self.continue_proposal(&owned, &files)? {
+            Some(outcome) => outcome,
+            None => self.propose_new_key(&remote, &deliveries)?,
+        };
+        // `advance` does this at the end of every run.
+        if !context.settings.is_unattended {
+            let note = owned
+                .delete_unused(self.workspace, &remote)
+                .unwrap_or_else(|error| {
+                    Some(format!(
+                        "unused keys may remain: {}",
+                        to_failure(&error).message
+                    ))
+                });
+            outcome.notes.extend(note);
         }
+        Ok(outcome)
+    }
+
+    fn propose_new_key(
+        &self,
+        remote: &Remote<'_>,
+        deliveries: &[Delivery],
+    ) -> anyhow::Result<KeyOutcome> {
+        let context = self.context;
+        let origin = KeyOrigin {
+            digest: digest_of(self.workspace, remote, &context.scope.endpoint)?,
+            created_at: context.now,
+        };
+        let key = new_key::generate()?;
+        // A missing program or a refused plan must not leave a key behind.
+        let proposed = self.prepare(&key, deliveries, true)?;
+        let outcome = context.register_and_test(&key, &origin)?;
+        if outcome.report.works != Some(true) {
+            return Ok(outcome);
+        }
+
+        let result = self.publish(&proposed, outcome);
+        if result.is_ok() {
+            return result;
+        }
+        // Unless another key has the branch, the push may have arrived, and this key has to stay.
+        let records = self.list_proposed_keys()?;
+        if records.is_empty() || records.contains(&proposed.record) {
+            return result;
+        }
+        let note = context.discard_key(&key);
+        let Some(mut outcome) =
+            self.continue_proposal(&context.list_owned_keys()?, &proposed.record.files)?
+        else {
+            return result;
+        };
+        outcome
+            .notes
+            .push(format!("another run has proposed its key first; {note}"));
+        Ok(outcome)
+    }
+
+    /// Publishes the key that a branch already has in `files`, if it is among the admin's active keys.
+    /// The planner refuses to compete with any other one.
+    fn continue_proposal(
+        &self,
+        owned: &OwnedKeys<'_>,
+        files: &[String],
+    ) -> anyhow::Result<Option<KeyOutcome>> {
+        let is_usable = |record: &NewKey| {
+            record.files == files
+                && owned.state(&record.fingerprint, false) == ProposedKeyState::Active
+        };
+        let Some(record) = self.list_proposed_keys()?.into_iter().find(is_usable) else {
+            return Ok(None);
+        };
+
+        let mut report = self.context.build_report(KeyOperation::Tested, &[]);
+        report.warnings = self.context.list_warnings();
+        let key = ProposedKey {
+            record,
+            files: BTreeMap::new(),
+            is_from_file: false,
+            creator: None,
+        };
+        let outcome = KeyOutcome {
+            report,
+            notes: Vec::new(),
+            rotation: None,
+        };
+        self.publish(&key, outcome).map(Some)
+    }
+
+    /// Returns the keys that unmerged branches now propose for the storages of this rotation.
+    fn list_proposed_keys(&self) -> anyhow::Result<Vec<NewKey>> {
+        let mut open = Incidents::read(self.workspace.base()?, None)?.branches.open;
+        open.retain(|(_, incident)| {
+            let is_affected = |scoped: &ScopedCluster| {
+                let mut storages = scoped.storages.iter();
+                incident.cluster.matches_id(&scoped.cluster.id)
+                    && storages.any(|storage| incident.affected.storages.contains(&storage.name))
+            };
+            incident.stage == Stage::Protect && self.context.scope.clusters.iter().any(is_affected)
+        });
+        let incidents = open.into_iter();
+        Ok(incidents
+            .filter_map(|(_, incident)| incident.cause.new_key)
+            .collect())
     }
 
     /// Returns whether the base had another version of a file within [`DELIVERY_TIME`].
@@ -91,51 +197,63 @@ impl Rotation<'_> {
 }
 
 impl KeyContext<'_> {
-    fn require_admin(&self) -> Result<(), Failure> {
-        if self.admin_keys.is_some() {
-            return Ok(());
-        }
-        Err(
+    fn require_admin(&self) -> Result<&S3Credentials, Failure> {
+        self.admin_keys.as_ref().ok_or_else(|| {
             refused("without a key file, leeward needs the credentials of a MinIO admin")
-                .hint(Hint::flag(Flag::ADMIN_CREDENTIALS, placeholder("FILE"))),
-        )
+                .hint(Hint::flag(Flag::ADMIN_CREDENTIALS, placeholder("FILE")))
+        })
     }
 
-    /// Creates the key unless another run has, and tests it. Deletes a key that it has created in vain.
-    fn register_and_test(&self, key: &S3Credentials) -> anyhow::Result<KeyOutcome> {
-        let policy = PolicyKind::Narrow.policy_for(&list_locations(&self.list_folders()));
-        let is_new = self
-            .connect_admin()
-            .and_then(|admin| admin.create_replacement(key, &policy, &self.current_keys.keys))
+    fn list_owned_keys(&self) -> Result<OwnedKeys<'_>, Failure> {
+        OwnedKeys::list(self.scope, self.require_admin()?, self.settings, self.now)
+            .map_err(|error| self.storage_failure(error))
+    }
+
+    /// Creates the key and tests it. Deletes it again unless it works.
+    fn register_and_test(
+        &self,
+        key: &S3Credentials,
+        origin: &KeyOrigin,
+    ) -> anyhow::Result<KeyOutcome> {
+        let old_keys = &self.current_keys.keys;
+        let names: Vec<&str> = old_keys.iter().map(SecretString::expose_secret).collect();
+        let description = origin.describe(&names);
+        if description.len() > MinioAdmin::MAX_DESCRIPTION_BYTES {
+            let reason = format!(
+                "MinIO cannot record {} old keys with the new one",
+                names.len()
+            );
+            return Err(needs_key_file(reason).into());
+        }
+        self.register_key(key, PolicyKind::Narrow, Some(&description))
             .map_err(|error| self.storage_failure(error))?;
 
         let mut tests = self.test_key(key)?;
+        self.widen_new_key(key, Some(&description), &mut tests)?;
         let mut notes = self.current_keys.notes.clone();
         notes.extend(self.describe_missed_folders());
-        notes.extend(self.repair_policy(key, &mut tests)?);
         let folder_warnings = self.downgrade_optional_failures(&mut tests);
-        let operation = if is_new {
-            KeyOperation::Created
-        } else {
-            KeyOperation::Tested
-        };
 
-        let mut report = self.build_report(operation, &tests);
-        match report.works {
-            Some(true) => report.warnings = [folder_warnings, self.list_warnings()].concat(),
-            Some(false) if is_new => notes.push(
-                match self.connect_admin().and_then(|admin| admin.delete_key(key)) {
-                    Ok(()) => "leeward has deleted the key again".to_owned(),
-                    Err(error) => format!("the key could not be deleted: {}", error.message),
-                },
-            ),
-            Some(false) | None => {}
+        let mut report = self.build_report(KeyOperation::Created, &tests);
+        if report.works == Some(true) {
+            report.warnings = [folder_warnings, self.list_warnings()].concat();
+            report.warnings.extend(self.warn_about_root(key));
+        } else {
+            notes.push(self.discard_key(key));
         }
         Ok(KeyOutcome {
             report,
             notes,
             rotation: None,
         })
+    }
+
+    /// Deletes a key that this run has created and not pushed. Returns a note for the user.
+    fn discard_key(&self, key: &S3Credentials) -> String {
+        match self.delete_key(key) {
+            Ok(()) => "leeward has deleted the key again".to_owned(),
+            Err(error) => format!("the key could not be deleted: {}", error.message),
+        }
     }
 
     /// Returns the key that all live Secrets of the storage hold.
@@ -187,7 +305,7 @@ impl KeyContext<'_> {
     ) -> Result<Vec<SecretString>, Failure> {
         self.require_admin()?;
         let mut replaced = Vec::new();
-        if key_file::is_generated(key) {
+        if new_key::is_generated(key) {
             replaced = self
                 .connect_admin()
                 .and_then(|admin| admin.replaced_keys(key))

@@ -12,6 +12,10 @@ pub(super) fn commit_message(recovery: &Recovery, request: &RecoveryRequest) -> 
         .map(|planned| planned.cluster.id.to_string())
         .collect();
 
+    let creator = (recovery.key_creator.as_ref())
+        .map(|digest| format!("Leeward-Key-Creator: {digest}\n"))
+        .unwrap_or_default();
+
     format!(
         "{subject}\n\n\
          {reason}\n\n\
@@ -21,7 +25,8 @@ pub(super) fn commit_message(recovery: &Recovery, request: &RecoveryRequest) -> 
          Leeward-Stage: {stage}\n\
          Leeward-Clusters: {ids}\n\
          Leeward-Base: {base}\n\
-         Leeward-Version: {version}\n",
+         Leeward-Version: {version}\n\
+         {creator}",
         subject = build_report(recovery, request).title(),
         reason = describe_reason(plan).replace(char::is_control, " "),
         names = recovery.cluster_names.join(", "),

@@ -118,6 +118,8 @@ pub struct Recovery {
     /// The name of the new destination of the backups. Empty if there is none.
     pub target: String,
     pub plan: Plan,
+    /// See [`ProposedKey::creator`].
+    pub(crate) key_creator: Option<String>,
     /// The deadlines from the diagnosis, if there is one.
     clock: Vec<ClockReport>,
     /// When the last backup on the affected storages succeeded, for each cluster that was read.
@@ -288,6 +290,7 @@ pub(crate) fn plan_with_key(
         // The selection is never empty. Other clusters may have other names for this storage.
         storage: selected[0].storage.clone(),
         target: target.unwrap_or_default(),
+        key_creator: key.and_then(|key| key.creator.clone()),
         clock: incident.clock,
         last_backups,
         is_on_forge: is_on_forge(repository),

@@ -28,6 +28,9 @@ pub(crate) struct ProposedKey {
     pub(crate) files: BTreeMap<RepoPath, EncryptedFile>,
     /// Whether a person has named the key, by its file.
     pub(crate) is_from_file: bool,
+    /// A digest of the MinIO user, if this run has created the key. Only that user can tell later
+    /// that the key was deleted.
+    pub(crate) creator: Option<String>,
 }
 
 pub(crate) struct EncryptedFile {

@@ -25,6 +25,7 @@ mod replay;
 mod rescue;
 mod reverts;
 mod rules;
+mod server_keys;
 mod silence;
 pub(crate) mod site;
 mod target_order;

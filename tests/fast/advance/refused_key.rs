@@ -4,6 +4,7 @@
 
 use std::collections::BTreeSet;
 use std::os::unix::fs::PermissionsExt as _;
+use std::path::Path;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -16,12 +17,13 @@ use super::site::FIRST_KEY;
 use super::world::{World, list_backup};
 use crate::support::exit_code::REFUSED;
 use crate::support::http::{Request, Response};
+use crate::support::minio_keys::{ADMIN_PASSWORD, MinioKeys};
 use crate::support::repo::{TestRepo, search_path};
 use crate::support::s3::{FakeS3, minio_header_error, s3_error, starts_with, url_contains};
 use crate::support::two_sites::{CLUSTER, MANIFEST, SITES};
 
-const ADMINS: &str = "LEEWARD_MINIO_ADMINS";
-const BRANCH: &str = "leeward/old-1122/protect";
+pub(super) const ADMINS: &str = "LEEWARD_MINIO_ADMINS";
+pub(super) const BRANCH: &str = "leeward/old-1122/protect";
 const ENCRYPTED_SECRET: &str = "\
 apiVersion: v1
 kind: Secret
@@ -57,7 +59,8 @@ pub(super) fn equip_job(world: &mut World, endpoint: &str) {
     let local = &mut world.hosted.local;
     let path = format!("{}:{}", local.temp_dir().display(), search_path().display());
     local.set_env("PATH", &path);
-    local.set_env(ADMINS, &endpoint.replace("//", "//maker:p@ss:word@"));
+    let account = format!("//maker:{ADMIN_PASSWORD}@");
+    local.set_env(ADMINS, &endpoint.replace("//", &account));
 
     // Like sops, the script gives another result each time.
     let output = ENCRYPTED_SECRET.replace("[old]", "[$$]");
@@ -65,41 +68,46 @@ pub(super) fn equip_job(world: &mut World, endpoint: &str) {
     set_sops(world, &script);
 }
 
-fn set_sops(world: &World, script: &str) {
+pub(super) fn set_sops(world: &World, script: &str) {
     let path = world.hosted.local.temp_dir().join("sops");
     std::fs::write(&path, format!("#!/bin/sh\n{script}\n")).unwrap();
     std::fs::set_permissions(path, std::fs::Permissions::from_mode(0o755)).unwrap();
 }
 
+/// Returns the two parts of each key that sops has encrypted.
+pub(super) fn encrypted_keys(world: &World) -> BTreeSet<[String; 2]> {
+    let entries = world.hosted.local.temp_dir().read_dir().unwrap();
+    let paths = entries.map(|entry| entry.unwrap().path());
+    let inputs = paths.filter(|path| path.to_str().unwrap().contains("sops.input"));
+    inputs.filter_map(|path| read_sops_input(&path)).collect()
+}
+
+/// Returns `None` if a killed run has left sops without input.
+fn read_sops_input(path: &Path) -> Option<[String; 2]> {
+    let secret: Value = serde_yaml::from_str(&std::fs::read_to_string(path).unwrap()).unwrap();
+    let data = secret.get("data")?;
+    Some(["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"].map(|field| {
+        String::from_utf8(STANDARD.decode(data[field].as_str().unwrap()).unwrap()).unwrap()
+    }))
+}
+
 /// Asserts that every run of sops got the same key, and returns its two parts.
 pub(crate) fn only_encrypted_key(world: &World) -> [String; 2] {
-    let mut inputs = BTreeSet::new();
-    for entry in world.hosted.local.temp_dir().read_dir().unwrap() {
-        let path = entry.unwrap().path();
-        if path.to_str().unwrap().contains("sops.input") {
-            inputs.insert(std::fs::read_to_string(path).unwrap());
-        }
-    }
-    // A run that is killed can leave sops without input.
-    inputs.remove("");
-    assert_eq!(inputs.len(), 1);
-    let secret: Value = serde_yaml::from_str(inputs.first().unwrap()).unwrap();
-    ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"].map(|field| {
-        String::from_utf8(
-            STANDARD
-                .decode(secret["data"][field].as_str().unwrap())
-                .unwrap(),
-        )
-        .unwrap()
-    })
+    let mut keys = encrypted_keys(world);
+    assert_eq!(keys.len(), 1);
+    keys.pop_first().unwrap()
 }
 
 /// Deploys the Secrets of `main` that the job has encrypted.
 pub(super) fn apply_secrets(world: &World) {
     for site in &world.sites {
-        let path = format!("{}/keys.yaml", site.name);
-        if world.person.read(&path) != ENCRYPTED_SECRET {
-            let [access_key, _] = only_encrypted_key(world);
+        let secret = world.person.read(&format!("{}/keys.yaml", site.name));
+        if secret != ENCRYPTED_SECRET {
+            // In place of the ciphertext, the script writes the number of its input file.
+            let number = secret.split(['[', ']']).nth(1).unwrap();
+            let folder = world.hosted.local.temp_dir();
+            let [access_key, _] =
+                read_sops_input(&folder.join(format!("sops.input-{number}"))).unwrap();
             site.store_key(&access_key);
         }
     }
@@ -108,12 +116,25 @@ pub(super) fn apply_secrets(world: &World) {
 pub(crate) struct RefusedKey {
     pub(crate) world: World,
     pub(crate) minio: FakeS3,
+    pub(crate) keys: MinioKeys,
 }
 
 impl RefusedKey {
     /// Starts two sites with SOPS Secrets, whose last backups have failed.
     pub(crate) fn start(edit: impl FnOnce(&TestRepo)) -> Self {
+        Self::start_with_rule(|_| None, edit)
+    }
+
+    /// Like [`Self::start`], with a rule that sees every request to the storage first.
+    pub(super) fn start_with_rule(
+        rule: impl FnMut(&Request) -> Option<Response> + Send + 'static,
+        edit: impl FnOnce(&TestRepo),
+    ) -> Self {
+        let keys = MinioKeys::default();
+        let server_keys = keys.clone();
         let minio = FakeS3::start()
+            .with_rule(rule)
+            .with_rule(move |request| server_keys.respond(request))
             .with_rule(|request| refuse_first_key(request).or_else(|| list_backup(request)));
         let mut world = World::without_backups(|repo| {
             repo.write(
@@ -126,7 +147,7 @@ impl RefusedKey {
         });
         equip_job(&mut world, &minio.endpoint());
 
-        let mut case = Self { world, minio };
+        let mut case = Self { world, minio, keys };
         for site in &case.world.sites {
             site.schedule_backup(case.world.now);
         }
@@ -160,7 +181,7 @@ impl RefusedKey {
 
     #[track_caller]
     fn assert_nothing_created(&self) {
-        assert_eq!(self.minio.count_requests(url_contains("/minio/admin/")), 0);
+        assert_eq!(self.minio.count_requests(url_contains("/add-service")), 0);
         assert!(self.world.pulls().is_empty());
     }
 }
@@ -203,6 +224,11 @@ fn the_collector_stays_off_until_its_secret_has_the_new_key() {
     for part in &key {
         assert!(!visible.contains(part) && !visible.contains(&STANDARD.encode(part)));
     }
+    let body = case.world.only_open_pull().body;
+    assert!(
+        body.contains("@@ Secret in eu/keys.yaml") && body.contains("+AWS_SECRET_ACCESS_KEY: (new"),
+        "{body}"
+    );
     case.world.advance().assert_reasons(["approval"; 2]);
     assert_eq!(case.world.contents(), contents);
 
@@ -252,18 +278,30 @@ fn the_secrets_survive_repeated_proposals() {
 
 #[test_with::executable(kustomize || kubectl)]
 #[test]
-fn a_closed_proposal_returns_only_on_request_and_with_the_same_key() {
+fn a_closed_proposal_returns_only_on_request_and_keeps_the_key_of_its_branch() {
     let mut case = RefusedKey::start(|_| {});
     case.world.advance();
-    let pull = case.world.only_open_pull();
-    case.world.close(&pull);
-    case.world.delete_branch(&pull);
 
-    let hints = case.world.advance().assert_reasons(["declined"; 2]).hints();
-    case.world.follow(&hints[0]).success();
+    for (deletes_branch, key_count) in [(false, 1), (true, 2)] {
+        let pull = case.world.only_open_pull();
+        case.world.close(&pull);
+        if deletes_branch {
+            case.world.delete_branch(&pull);
+        }
 
+        let hints = case.world.advance().assert_reasons(["declined"; 2]).hints();
+        case.world.follow(&hints[0]).success();
+
+        case.world.advance().assert_reasons(["approval"; 2]);
+        assert_eq!(encrypted_keys(&case.world).len(), key_count);
+    }
+
+    case.world.pass_minutes(61);
+    case.world
+        .follow("leeward key --storage old --pr")
+        .success();
+    assert_eq!(case.keys.access_keys().len(), 1);
     case.world.advance().assert_reasons(["approval"; 2]);
-    only_encrypted_key(&case.world);
 }
 
 #[test_with::executable(kustomize || kubectl)]
@@ -286,8 +324,20 @@ fn admin_credentials_go_only_to_their_server() {
         let report = case.world.advance();
         report.assert_reasons(["refused"; 2]);
         assert!(!report.0.to_string().contains("password"));
+        assert_eq!(case.minio.count_requests(url_contains("/minio/admin/")), 0);
         case.assert_nothing_created();
     }
+
+    let own_variable = case
+        .minio
+        .endpoint()
+        .replace("//", &format!("//maker:{ADMIN_PASSWORD}@"));
+    let local = &mut case.world.hosted.local;
+    local.set_env(ADMINS, &other_port);
+    local.set_env(&format!("{ADMINS}_OLD"), &own_variable);
+    let report = case.world.advance();
+    report.assert_reasons(["approval"; 2]);
+    assert!(!format!("{}{}", report.0, case.world.contents()).contains(ADMIN_PASSWORD));
 }
 
 #[test_with::executable(kustomize || kubectl)]

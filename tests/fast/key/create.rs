@@ -147,10 +147,10 @@ fn a_rerun_completes_an_interrupted_run() {
     );
     assert_eq!(
         (
-            std::fs::read_to_string(key_file(&repo)).unwrap().as_str(),
+            std::fs::read_to_string(key_file(&repo)).unwrap(),
             storage.count_requests(starts_with(CREATE_KEY))
         ),
-        (text, 1)
+        (format!("{text}KEY_REGISTERED=true\n"), 1)
     );
 
     // leeward was killed while the file was still empty.
@@ -173,6 +173,23 @@ fn a_rerun_completes_an_interrupted_run() {
         run.code == 0 && key_file_value(&repo, "AWS_ACCESS_KEY_ID") == key,
         "{run:?}"
     );
+}
+
+#[test]
+fn a_deleted_key_is_not_created_again() {
+    let (repo, _) = repo_with_minio(None);
+    run_key(&repo, &[]).success();
+
+    // This server does not know the key.
+    let (other, storage) = repo_with_minio(None);
+    std::fs::copy(key_file(&repo), key_file(&other)).unwrap();
+    let run = run_key(&other, &[]);
+
+    assert!(
+        run.code == REFUSED && run.stderr.ends_with("hint: rm ../new.env\n"),
+        "{run:?}"
+    );
+    assert_eq!(storage.count_requests(starts_with(CREATE_KEY)), 0);
 }
 
 /// A suggested command declares what it writes to, but a hint does not print that. So this test
@@ -316,7 +333,7 @@ fn the_report_names_failing_calls_and_excess_permissions() {
 fn an_older_minio_gets_the_policy_that_it_needs() {
     let mut has_wider_policy = false;
     let storage = FakeS3::start().with_rule(move |request| {
-        if starts_with("POST /minio/admin/v3/update-service-account?accessKey=leeward")(request) {
+        if starts_with("DELETE /minio/admin/v3/delete-service-account?accessKey=leeward")(request) {
             has_wider_policy = true;
             Some(Response::new(204, ""))
         } else if request.method == "HEAD" && !has_wider_policy {

@@ -42,6 +42,7 @@ const ABOUT_WRITING: &[&str] = &[
     "workflow/advance/holds.rs",
     "workflow/advance/merged_branches.rs",
     "workflow/advance/open_pulls.rs",
+    "workflow/advance/server_keys.rs",
     "workflow/recovery/cleanup/storage_references.rs",
     "workflow/recovery/cleanup/writer.rs",
     "workflow/recovery/plain_folder/cleanup.rs",

@@ -56,6 +56,35 @@ fn propose_rotation(program: &str) -> Rotation {
     }
 }
 
+/// Gives a pull request the files, the trailers and the key of 0.2.0, which must survive later runs.
+fn assert_open_pull_continues(released: &Rotation) {
+    let mut case = RefusedKey::start(|_| {});
+    let address = storage_address(&case);
+    let key = "leeward key --storage old --pr";
+    case.world.follow(key).success();
+    case.keys.delete_all();
+    case.keys
+        .add("maker", &released.access_key, "replaces first");
+
+    let branch = case.world.only_open_pull().head;
+    let person = &case.world.person;
+    let message = (case.world.hosted.origin).git(&["log", "-1", "--format=%B", &branch]);
+    let (message, _) = message.split_once("Leeward-Key-Creator").unwrap();
+    person.git(&["switch", "-q", "-c", "released"]);
+    for (path, text) in &released.files {
+        person.write(path, &text.replace(ADDRESS, &address));
+    }
+    person.commit(message);
+    person.git(&["push", "-q", "-f", "origin", &format!("HEAD:{branch}")]);
+
+    case.world.pass_minutes(120);
+    case.world.advance().assert_reasons(["approval"; 2]);
+    case.world.follow(key).success();
+    assert_eq!(case.keys.access_keys(), [released.access_key.as_str()]);
+    let secret = case.world.hosted.origin.show(&branch, "eu/keys.yaml");
+    assert_eq!(secret, released.files["eu/keys.yaml"]);
+}
+
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn key_keeps_its_json_and_advance_waits_for_the_released_key() {
@@ -70,6 +99,8 @@ fn key_keeps_its_json_and_advance_waits_for_the_released_key() {
         None,
         "{report}"
     );
+
+    assert_open_pull_continues(&released);
 
     let mut case = RefusedKey::start(|_| {});
     let address = storage_address(&case);

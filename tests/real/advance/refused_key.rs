@@ -32,6 +32,21 @@ printf '#!/bin/sh\ncase " $* " in *" push "*) kill -9 $PPID; exit 1;; esac\nexec
 chmod +x "$WORK/bin/git"
 PATH="$WORK/bin:$PATH"
 advance"#;
+/// Runs `advance` twice, with a `git` that pushes only when both runs have created their keys.
+const RACING_JOBS: &str = r#"mkdir "$WORK/race" "$WORK/ready"
+cat >"$WORK/race/git" <<END
+#!/bin/sh
+case " \$* " in *" push "*)
+    touch "$WORK/ready/\$PPID"
+    for _ in \$(seq 200); do [ "\$(ls "$WORK/ready" | wc -l)" = 2 ] && break; sleep 0.1; done;;
+esac
+exec $(command -v git) "\$@"
+END
+chmod +x "$WORK/race/git"
+PATH="$WORK/race:$PATH"
+advance >"$WORK/first" & advance >"$WORK/second"; wait
+cat "$WORK/first" "$WORK/second"
+[ "$(ls "$WORK/ready" | wc -l)" = 2 ]"#;
 
 pub(crate) fn replaces_a_disabled_key_through_sops_and_flux(testbed: &Testbed) {
     let env = TwoSiteEnv::start(testbed, GitOpsController::Flux, ["refused-a", "refused-b"]);
@@ -57,17 +72,29 @@ pub(crate) fn replaces_a_disabled_key_through_sops_and_flux(testbed: &Testbed) {
 
     let mut output = run(&env, "advance");
     assert!(output.contains("deleted the key again"), "{output}");
-    assert_eq!(count_created_keys(&env), 0);
+    assert!(list_created_keys(&env).is_empty());
 
     minio.set_policy("key-maker", &documented_policy()).unwrap();
     output += &run(&env, KILLED_JOB);
-    assert_eq!(count_created_keys(&env), 1, "{output}");
+    assert_eq!(list_created_keys(&env).len(), 1, "{output}");
     assert_eq!(run(&env, "git ls-remote origin 'refs/heads/leeward/*'"), "");
-    output += &run(&env, "advance & advance; wait");
+    let killed_key = list_created_keys(&env).remove(0);
+    let race = run(&env, RACING_JOBS);
+    assert_eq!(race.matches(r#""reason": "approval""#).count(), 4, "{race}");
+    output += &race;
     assert_eq!(list_pulls(&env).as_array().unwrap().len(), 1, "{output}");
+    assert_eq!(list_created_keys(&env).len(), 2, "{output}");
 
+    // Only the key of the killed run is unused.
+    age_keys(&env);
+    output += &run(&env, "advance");
+    let proposed = list_created_keys(&env);
+    assert!(proposed.len() == 1 && proposed[0] != killed_key, "{output}");
+
+    replace_deleted_key(&env, &proposed[0], &mut output);
+    age_keys(&env);
     let revocation = finish_incident(&env, &mut output);
-    assert_eq!(count_created_keys(&env), 1);
+    assert_eq!(list_created_keys(&env).len(), 1);
     let key = live_key(&env, "eu");
     assert_eq!(key, live_key(&env, "us"));
     assert_eq!(
@@ -90,6 +117,8 @@ pub(crate) fn replaces_a_disabled_key_through_sops_and_flux(testbed: &Testbed) {
     assert!(!can_write(&env, &OLD_KEY.map(str::to_owned), "eu/full"));
     assert!(can_write(&env, &key, "eu/full") && !can_write(&env, &key, "elsewhere"));
 
+    assert!(!output.contains("root user"), "{output}");
+
     output += &run(&env, "git log -p --all");
     output += &list_pulls(&env).to_string();
     for secret in [&key[0], &key[1], OLD_KEY[0], OLD_KEY[1], KEY_MAKER[1]] {
@@ -97,6 +126,55 @@ pub(crate) fn replaces_a_disabled_key_through_sops_and_flux(testbed: &Testbed) {
             !output.contains(secret) && !output.contains(&STANDARD.encode(secret)),
             "{secret}"
         );
+    }
+}
+
+/// Deletes the proposed key, and follows the hints until another key is proposed.
+fn replace_deleted_key(env: &TwoSiteEnv<'_>, deleted: &str, output: &mut String) {
+    let remove = ["admin", "user", "svcacct", "rm", "it", deleted];
+    env.storage_a.mc(&remove).unwrap();
+
+    for reason in ["refused", "declined"] {
+        let text = run(env, "advance");
+        let report: Value = serde_json::from_str(&text).expect(&text);
+        let cluster = &report["clusters"][0];
+        assert!(
+            report["state"] == "needs-person" && cluster["reason"] == reason,
+            "{text}"
+        );
+        output.push_str(&text);
+        output.push_str(&run(env, cluster["hints"][0].as_str().unwrap()));
+    }
+    let keys = list_created_keys(env);
+    assert!(keys.len() == 1 && keys[0] != deleted, "{output}");
+}
+
+/// Makes each key look two hours older. MinIO would refuse the requests of a run with a later clock.
+fn age_keys(env: &TwoSiteEnv<'_>) {
+    let svcacct = |args: &[&str]| {
+        let command = [&["admin", "user", "svcacct"], args].concat();
+        env.storage_a.mc(&command).unwrap()
+    };
+    for key in list_created_keys(env) {
+        let info: Value = serde_json::from_str(&svcacct(&["info", "--json", "it", &key])).unwrap();
+        let description = info["description"].as_str().unwrap();
+        let time = description.split(' ').nth(2).unwrap();
+        let earlier = time.parse::<i64>().unwrap() - 2 * 3600;
+        let description = description.replace(time, &earlier.to_string());
+
+        // An edit without a policy would remove it.
+        let policy = env.testbed.folder("refused-policy").join("policy.json");
+        std::fs::write(&policy, info["policy"].to_string()).unwrap();
+        let policy = policy.to_str().unwrap();
+        svcacct(&[
+            "edit",
+            "it",
+            &key,
+            "--description",
+            &description,
+            "--policy",
+            policy,
+        ]);
     }
 }
 
@@ -263,7 +341,7 @@ fn can_write(env: &TwoSiteEnv<'_>, key: &[String; 2], folder: &str) -> bool {
     is_written
 }
 
-fn count_created_keys(env: &TwoSiteEnv<'_>) -> usize {
+fn list_created_keys(env: &TwoSiteEnv<'_>) -> Vec<String> {
     let listing = env.storage_a.mc(&[
         "admin",
         "user",
@@ -273,7 +351,12 @@ fn count_created_keys(env: &TwoSiteEnv<'_>) -> usize {
         "it",
         KEY_MAKER[0],
     ]);
-    listing.unwrap().matches("\"accessKey\"").count()
+    let listing = listing.unwrap();
+    let keys = listing
+        .lines()
+        .map(|line| serde_json::from_str::<Value>(line).unwrap());
+    keys.map(|key| key["accessKey"].as_str().unwrap().to_owned())
+        .collect()
 }
 
 fn list_pulls(env: &TwoSiteEnv<'_>) -> Value {

@@ -472,6 +472,74 @@ pub(crate) fn revoking_spares_earlier_backups_copies_and_other_keys_of_the_user(
     );
 }
 
+pub(crate) fn a_key_creates_no_key_and_stays_deleted(testbed: &Testbed) {
+    let env = KeyEnv::new(testbed, "keys-confined");
+    let run_key = || {
+        env.run_key(
+            testbed.command(env!("CARGO_BIN_EXE_leeward")),
+            "../new.env",
+            &[],
+        )
+    };
+    let svcacct = |args: &[&str]| {
+        let command = [&["admin", "user", "svcacct"], args].concat();
+        env.minio.mc(&command).unwrap()
+    };
+
+    let (code, printed) = run_key();
+    assert!(
+        code == Some(SUCCESS) && printed.contains("root user"),
+        "{printed}"
+    );
+    let access_key = env.created_keys().pop_first().unwrap();
+    let secret_key = env.read_secret_key("../new.env").unwrap();
+    let run_as_key = |args: &[&str]| {
+        let mut client = env.minio.client(&access_key, &secret_key).unwrap();
+        client.args(args).output().unwrap()
+    };
+    let create_key = || run_as_key(&["admin", "user", "svcacct", "add", "it", ROOT_USER]);
+    let assert_confined = || {
+        let output = create_key();
+        assert!(
+            String::from_utf8_lossy(&output.stderr).contains("Access Denied"),
+            "{output:?}"
+        );
+    };
+    assert_confined();
+
+    // This MinIO is fixed, so an explicit right stands in for the flaw of older releases.
+    let info: Value =
+        serde_json::from_str(&svcacct(&["info", "--json", "it", &access_key])).unwrap();
+    let policy = info["policy"].to_string();
+    assert!(policy.contains("Deny"), "{policy}");
+    let file = env.sibling_path("policy.json");
+    std::fs::write(&file, policy.replace("Deny", "Allow")).unwrap();
+    svcacct(&[
+        "edit",
+        "it",
+        &access_key,
+        "--policy",
+        file.to_str().unwrap(),
+    ]);
+    assert!(create_key().status.success());
+
+    for is_changed in [true, false] {
+        let (code, printed) = run_key();
+        assert_eq!(
+            (code, printed.contains("now forbids")),
+            (Some(SUCCESS), is_changed),
+            "{printed}"
+        );
+        assert_confined();
+    }
+    assert_key_can_back_up(&env.minio, &access_key, &secret_key);
+
+    svcacct(&["rm", "it", &access_key]);
+    let (code, printed) = run_key();
+    assert_eq!(code, Some(REFUSED), "{printed}");
+    assert!(!run_as_key(&["ls", "it/pxc-a/c1/"]).status.success());
+}
+
 pub(crate) fn a_rerun_after_a_server_crash_creates_no_second_key(testbed: &Testbed) {
     let env = KeyEnv::new(testbed, "keys-dying");
     let proxy = CrashingProxy::start(env.minio.port());

@@ -52,6 +52,8 @@ pub mod selector;
 mod selector_index;
 #[doc(hidden)]
 pub mod server;
+#[doc(hidden)]
+pub mod server_key;
 pub mod setting;
 pub mod shell;
 pub mod stored_object;

@@ -172,6 +172,10 @@ impl KeyReport {
                 KeyOperation::Created if !file.is_empty() => format!(
                     "Made a key and wrote it to {file}. It works on {storage}, in {folder_count}"
                 ),
+                // Only the encrypted Secrets have the key, so it cannot be tested again.
+                KeyOperation::Tested if folders.is_empty() => format!(
+                    "The proposed key is still active on {storage}. It was tested when it was created"
+                ),
                 _ => format!("The {key} works on {storage}, in {folder_count}"),
             };
         };

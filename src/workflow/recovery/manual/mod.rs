@@ -297,6 +297,7 @@ fn plan_stage(
     let mut incidents = (plan.clusters.iter()).filter_map(|cluster| cluster.incident.as_ref());
     let target = (incidents.next()).map(|incident| incident.destination.target.clone());
     Ok(Recovery {
+        key_creator: None,
         base: state.base.clone(),
         deployment: Arc::clone(state.deployment),
         branch_heads: Vec::new(),

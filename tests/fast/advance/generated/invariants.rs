@@ -6,7 +6,7 @@ use base64::engine::general_purpose::STANDARD;
 use super::fixture::Fixture;
 use super::start::Start;
 use super::{Case, conflict};
-use crate::advance::refused_key::only_encrypted_key;
+use crate::advance::refused_key::encrypted_keys;
 use crate::advance::world::{Advance, World};
 use crate::support::s3::url_contains;
 
@@ -68,7 +68,7 @@ impl Case {
         }
         if self.start == Start::KeyThatAdvanceReplaces {
             assert!(self.has_seen_revocation);
-            assert_one_hidden_key(world);
+            assert_keys_are_hidden(world);
         } else if let Fixture::Stored(stored) = &self.fixture {
             assert_eq!(
                 stored.old.s3.count_requests(url_contains("/minio/admin/")),
@@ -78,10 +78,12 @@ impl Case {
     }
 }
 
-/// Asserts that all runs arrived at one key, which no commit and no pull request shows.
-fn assert_one_hidden_key(world: &World) {
+/// Asserts that no commit and no pull request shows the key of any run.
+fn assert_keys_are_hidden(world: &World) {
     let visible = world.hosted.origin.git(&["log", "-p", "--all"]) + &world.contents();
-    for part in only_encrypted_key(world) {
+    let keys = encrypted_keys(world);
+    assert!(!keys.is_empty());
+    for part in keys.into_iter().flatten() {
         assert!(!visible.contains(&part) && !visible.contains(&STANDARD.encode(&part)));
     }
 }

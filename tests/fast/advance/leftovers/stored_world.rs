@@ -10,6 +10,7 @@ use crate::advance::refused_key::refuse_first_key;
 use crate::advance::site::Site;
 use crate::advance::world::{Advance, World};
 use crate::support::http::Response;
+use crate::support::minio_keys::MinioKeys;
 use crate::support::object_store::ObjectStore;
 use crate::support::repo::{NOW, TestRepo};
 use crate::support::s3::{FakeS3, reads_marker};
@@ -42,6 +43,7 @@ fn start_store(bucket: &str) -> (ObjectStore, Arc<Faults>) {
     let faults = Arc::new(Faults::default());
     let shared = Arc::clone(&faults);
     let mut last_upload = Vec::new();
+    let keys = MinioKeys::default();
     let s3 = FakeS3::start().with_rule(move |request| {
         if shared.is_down.load(Ordering::SeqCst) {
             return Some(Response::Disconnect);
@@ -50,6 +52,10 @@ fn start_store(bucket: &str) -> (ObjectStore, Arc<Faults>) {
             && let Some(refusal) = refuse_first_key(request)
         {
             return Some(refusal);
+        }
+
+        if let Some(response) = keys.respond(request) {
+            return Some(response);
         }
 
         // An `ObjectStore` ignores uploads, but the test of a key reads its object back.

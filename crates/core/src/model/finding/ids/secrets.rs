@@ -8,6 +8,12 @@ findings! {
         action: "[Make a new key](keys.md), or [renew the token](setup.md#let-tokens-expire).",
     }
 
+    KEY_UNUSED = "key-unused" {
+        meaning: "`advance` could not show that its [leftover keys](keys.md#keys-without-a-file) \
+            are unused, and keeps them. This is a note if it has deleted some.",
+        action: "Let the job read what the message names, or delete the keys yourself.",
+    }
+
     OLD_SECRET = "old-secret" {
         meaning: "Existing backups still need the old Secret.",
         action: "Keep it, with working keys.",

@@ -1,0 +1,139 @@
+//! Checks that the keys of open pull requests still exist, and deletes the keys that nothing uses.
+
+use std::collections::BTreeMap;
+
+use super::RunLog;
+use super::holds::{self, Obstacle};
+use super::observer::Observer;
+use super::snapshot::Snapshot;
+use super::task::{Task, report_error};
+use crate::advance::{Progress, Reason};
+use crate::controller::{OpenIncident, Step};
+use crate::errors::to_failure;
+use crate::failure::{Failure, FailureKind, refused};
+use crate::git::Remote;
+use crate::keys::ProposedKeyState;
+use crate::lifecycle::Rollout;
+use crate::model::finding::{Finding, ids};
+use crate::readiness::Health;
+use crate::report::FindingReport;
+use crate::suggestion::Subcommand;
+use crate::workflow::keys::OwnedKeys;
+
+const KEY_GONE: &str = "the new key was deleted or disabled on the storage";
+
+/// Changes the result of each task whose pull request would deliver a key that no longer works.
+pub(super) fn check_proposed(snapshot: &Snapshot<'_>, tasks: &mut [Task<'_>], log: &mut RunLog) {
+    // By the number of the pull request.
+    let mut results: BTreeMap<u64, Option<Progress>> = BTreeMap::new();
+    for task in tasks {
+        let (Some(open), Some((_, pull))) = (task.incident, holds::find_open_pull(task)) else {
+            continue;
+        };
+        if open.rollout != Rollout::Proposed
+            || open.incident.cause.new_key.is_none()
+            || task.reason() != Some(Reason::Approval)
+        {
+            continue;
+        }
+
+        let result = results.entry(pull.number).or_insert_with(|| {
+            let reason = match read_state(snapshot, task, open) {
+                Ok(ProposedKeyState::Active) => return None,
+                Ok(ProposedKeyState::Gone) => {
+                    holds::update_obstacle(
+                        snapshot,
+                        pull.number,
+                        Obstacle::Plan,
+                        Some(KEY_GONE),
+                        log,
+                    );
+                    let message = format!("{KEY_GONE}: do not merge {}", pull.url);
+                    let withdraw = snapshot.command(Subcommand::Withdraw);
+                    let hint = withdraw.operand(&open.incident.id);
+                    return Some(Progress::new(Reason::Refused, message).hint(hint));
+                }
+                Ok(ProposedKeyState::Unknown) => "another user has created it".to_owned(),
+                Err(error) if to_failure(&error).kind == FailureKind::External => {
+                    let error = error.context(format!("failed to check the key of {}", pull.url));
+                    return Some(report_error(&error, &snapshot.command(Subcommand::Advance)));
+                }
+                Err(error) => to_failure(&error).message,
+            };
+            let message = format!("the key of {} was not checked again: {reason}", pull.url);
+            let finding = Finding::note(ids::SECRET_CONTENT, message);
+            log.findings.push(FindingReport::new(&finding));
+            None
+        });
+        if let Some(progress) = result {
+            task.step = Step::Report(progress.clone());
+        }
+    }
+}
+
+fn read_state(
+    snapshot: &Snapshot<'_>,
+    task: &Task<'_>,
+    open: &OpenIncident,
+) -> anyhow::Result<ProposedKeyState> {
+    let incident = &open.incident;
+    let mut names = incident.affected.storages.iter();
+    let storage = names.find_map(|name| task.cluster.backup.storages.get(name));
+    let proposal = open.proposal.as_ref();
+    let tip = proposal.and_then(|proposal| snapshot.repository.commit_by_id(&proposal.commit));
+    let (Some(key), Some(storage), Some(tip)) = (&incident.cause.new_key, storage, tip) else {
+        return Err(refused("Git no longer has its storage or its branch").into());
+    };
+
+    let settings = snapshot.key_settings();
+    let keys = OwnedKeys::of_storage(storage, &settings, snapshot.now)?;
+    let creator = (snapshot.repository).key_creator(&tip, &snapshot.base.commit, &incident.id)?;
+    // 0.2.0 recorded no creator. Only the keys of `advance` come with a diagnosis.
+    let is_creator = creator.map_or(!incident.cause.name.is_empty(), |creator| {
+        keys.is_creator(&key.fingerprint, &creator)
+    });
+    Ok(keys.state(&key.fingerprint, is_creator))
+}
+
+/// Deletes the unused keys on each server that has answered its probe. A failure is only a warning.
+pub(super) fn delete_unused(observer: &Observer<'_>, remote: &Remote<'_>, log: &mut RunLog) {
+    let snapshot = observer.snapshot;
+    if !snapshot.config().create_keys || !snapshot.reads_secrets() || snapshot.request.is_dry_run {
+        return;
+    }
+    let mut servers = BTreeMap::new();
+    for cluster in &observer.clusters {
+        for (name, health) in &cluster.health {
+            let responds = match health {
+                Health::Works | Health::Responds => true,
+                Health::Fails(cause) => cause.is_credential_failure(),
+                Health::CannotJudge(_) | Health::NotProbed => false,
+            };
+            let storage = cluster.declared.storages.get(name).filter(|_| responds);
+            servers.extend(storage.map(|storage| (storage.endpoint(), storage)));
+        }
+    }
+
+    let settings = snapshot.key_settings();
+    for (endpoint, storage) in servers {
+        let result = match OwnedKeys::of_storage(storage, &settings, snapshot.now) {
+            Ok(keys) => keys.delete_unused(snapshot.workspace, remote),
+            // Without credentials for a server, the job has created no key there.
+            Err(Failure {
+                kind: FailureKind::Refused,
+                ..
+            }) => continue,
+            Err(failure) => Err(failure.into()),
+        };
+        let finding = match result {
+            Ok(None) => continue,
+            Ok(Some(message)) => Finding::note(ids::KEY_UNUSED, message),
+            Err(error) => {
+                let reason = to_failure(&error).message;
+                let message = format!("unused keys may remain on {endpoint}: {reason}");
+                Finding::warn(ids::KEY_UNUSED, message)
+            }
+        };
+        log.findings.push(FindingReport::new(&finding));
+    }
+}

@@ -1,0 +1,224 @@
+//! Lists the keys of a MinIO admin, and deletes those that killed runs and abandoned pull requests
+//! have left.
+//!
+//! A key is deleted only after Git and every live Secret on its server were read without finding it.
+
+use std::collections::BTreeSet;
+
+use anyhow::{Context as _, bail};
+use jiff::Timestamp;
+use secrecy::{ExposeSecret as _, SecretString};
+
+use super::live::DeployedClusters;
+use super::scope::{KeyScope, backup_location};
+use super::users::KeyUsers;
+use super::{KeySettings, admins, secrets, selection};
+use crate::failure::{Failure, external};
+use crate::git::Remote;
+use crate::keys::{ProposedKeyState, ScopedCluster, list_removable, rotation_digest};
+use crate::model::backup::Storage;
+use crate::model::git_address::GitAddress;
+use crate::model::live::RequestError;
+use crate::model::new_key::fingerprint;
+use crate::model::server_key::ServerKey;
+use crate::s3::{MinioAdmin, S3Credentials, S3Location};
+use crate::state::Workspace;
+
+/// The keys that one admin user owns on one server.
+pub(crate) struct OwnedKeys<'a> {
+    settings: &'a KeySettings,
+    server: S3Location,
+    /// The host and port of the server according to Git.
+    endpoint: String,
+    admin: S3Credentials,
+    /// In the same order as `keys`.
+    access_keys: Vec<SecretString>,
+    keys: Vec<ServerKey>,
+    now: Timestamp,
+}
+
+impl<'a> OwnedKeys<'a> {
+    /// Lists the keys with the credentials of an unattended run.
+    ///
+    /// # Errors
+    /// Refuses a server for which the run has no usable credentials.
+    pub(crate) fn of_storage(
+        storage: &Storage,
+        settings: &'a KeySettings,
+        now: Timestamp,
+    ) -> Result<Self, Failure> {
+        let scope = KeyScope {
+            locations: vec![backup_location(storage)?],
+            endpoint: storage.endpoint(),
+            ..KeyScope::default()
+        };
+        selection::check_trust(&scope)?;
+        let admin = admins::find_listed(&scope)?;
+        Self::list(&scope, &admin, settings, now).map_err(to_failure)
+    }
+
+    pub(super) fn list(
+        scope: &KeyScope,
+        admin: &S3Credentials,
+        settings: &'a KeySettings,
+        now: Timestamp,
+    ) -> Result<Self, RequestError> {
+        let client = MinioAdmin::connect(scope.server(), admin, settings.timeout, now)?;
+        let (access_keys, keys) = client.list_own_keys()?.into_iter().unzip();
+        Ok(Self {
+            settings,
+            server: scope.server().clone(),
+            endpoint: scope.endpoint.clone(),
+            admin: admin.clone(),
+            access_keys,
+            keys,
+            now,
+        })
+    }
+
+    /// Returns whether `creator` is the [`creator_digest`] of this admin for a key.
+    pub(crate) fn is_creator(&self, fingerprint: &str, creator: &str) -> bool {
+        creator_digest(fingerprint, &self.admin) == creator
+    }
+
+    pub(crate) fn state(&self, fingerprint: &str, is_creator: bool) -> ProposedKeyState {
+        ProposedKeyState::new(&self.keys, fingerprint, is_creator)
+    }
+
+    /// Deletes the keys that nothing uses. Returns a sentence for the user if there were any.
+    ///
+    /// # Errors
+    /// Fails without deleting a key if something that could use it cannot be read.
+    pub(crate) fn delete_unused(
+        &self,
+        workspace: &Workspace,
+        remote: &Remote<'_>,
+    ) -> anyhow::Result<Option<String>> {
+        let digest = digest_of(workspace, remote, &self.endpoint)?;
+        let mut unused = list_removable(&self.keys, &digest, self.now);
+
+        // This finds the key in use and its predecessors, without a request.
+        let repository = workspace.repository()?;
+        let mut tips = vec![workspace.base()?.revision.commit.clone()];
+        tips.extend((repository.leeward_branches()?.into_iter()).map(|(_, tip)| tip));
+        repository.remove_recorded(&tips, &mut unused)?;
+        if !unused.is_empty() {
+            repository.remove_recorded(&remote.fetch_all_tips()?, &mut unused)?;
+        }
+        if !unused.is_empty() {
+            self.remove_live(workspace, &mut unused)?;
+        }
+        if unused.is_empty() {
+            return Ok(None);
+        }
+
+        for (access_key, _) in self.select(&unused) {
+            MinioAdmin::connect(&self.server, &self.admin, self.settings.timeout, self.now)
+                .and_then(|admin| admin.delete_key(access_key))
+                .map_err(to_failure)?;
+        }
+        let count = unused.len();
+        let noun = if count == 1 { "key" } else { "keys" };
+        Ok(Some(format!(
+            "deleted {count} unused {noun} on {}",
+            self.endpoint
+        )))
+    }
+
+    /// Removes from `fingerprints` those of the keys that a live Secret holds.
+    fn remove_live(
+        &self,
+        workspace: &Workspace,
+        fingerprints: &mut BTreeSet<String>,
+    ) -> anyhow::Result<()> {
+        let live = self.read_clusters(workspace)?;
+        let candidates = fingerprints.clone();
+        for secret in live.clusters().flat_map(|cluster| cluster.secrets.values()) {
+            let secret = secret.as_ref().map_err(|error| to_failure(error.clone()))?;
+            for (access_key, key) in self.select(&candidates) {
+                if secrets::contains_key(secret, std::slice::from_ref(access_key)) {
+                    fingerprints.remove(&key.fingerprint);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Reads every cluster that has a storage on the server, with its Secrets.
+    fn read_clusters(&self, workspace: &Workspace) -> anyhow::Result<DeployedClusters> {
+        if !self.settings.reads_secrets() {
+            bail!("the live Secrets were not read");
+        }
+        let git = KeyUsers::read(workspace)?;
+        let mut scope = KeyScope {
+            endpoint: self.endpoint.clone(),
+            unchecked_messages: git.unread_folder_messages.clone(),
+            ..KeyScope::default()
+        };
+        // The `--context` of `advance` limits it to one site.
+        let context = self.settings.contexts.first().map(String::as_str);
+        let only_site = context.filter(|_| self.settings.is_unattended);
+        for cluster in &git.declared.clusters {
+            let mut storages: Vec<Storage> = cluster.backup.storages.values().cloned().collect();
+            storages.retain(|storage| storage.endpoint() == self.endpoint);
+            if storages.is_empty() {
+                continue;
+            }
+            if let Some(context) = git
+                .fleet
+                .config()
+                .conflicting_context(&cluster.id, only_site)
+            {
+                bail!("this run does not cover context `{context}`");
+            }
+            scope.clusters.push(ScopedCluster {
+                cluster: cluster.clone(),
+                name: git.declared.display_name(&cluster.id),
+                storages,
+            });
+        }
+        for other in &git.other_clusters {
+            scope.add_other_cluster(other);
+        }
+        if let Some(reason) = scope.unchecked_messages.first() {
+            bail!("{reason}");
+        }
+
+        let live = DeployedClusters::read(workspace.sites(), self.settings, &git, &scope)?;
+        if let Some((id, reason)) = live.unread.first_key_value() {
+            bail!("`{id}` was not read: {}", reason.message);
+        }
+        Ok(live)
+    }
+
+    fn select(
+        &self,
+        fingerprints: &BTreeSet<String>,
+    ) -> impl Iterator<Item = (&SecretString, &ServerKey)> {
+        (self.access_keys.iter().zip(&self.keys))
+            .filter(|(_, key)| fingerprints.contains(&key.fingerprint))
+    }
+}
+
+/// Returns the [`rotation_digest`] for the base of `workspace`.
+pub(super) fn digest_of(
+    workspace: &Workspace,
+    remote: &Remote<'_>,
+    endpoint: &str,
+) -> anyhow::Result<String> {
+    // Unlike the URL, these parts have no password.
+    let address = GitAddress::parse(remote.url()).context("the remote has no network address")?;
+    let repository = format!("{}/{}", address.authority(), address.path);
+    let branch = remote.short_branch_name(&workspace.base()?.revision.name);
+    Ok(rotation_digest(&repository, branch, endpoint))
+}
+
+/// Identifies the admin that has created a key. The admin's password is no part of it.
+pub(super) fn creator_digest(key_fingerprint: &str, admin: &S3Credentials) -> String {
+    let user = admin.access_key.expose_secret();
+    fingerprint(format!("{key_fingerprint}\n{user}").as_bytes())
+}
+
+fn to_failure(error: RequestError) -> Failure {
+    external(error.message).optional_hint(error.hint)
+}
