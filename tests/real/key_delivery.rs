@@ -358,6 +358,7 @@ fn deliver_through_pull_request(testbed: &Testbed, repository: &GiteaRepo<'_>, k
     let text = std::fs::read_to_string(key_file).unwrap();
     let entries: Vec<_> = text
         .lines()
+        .filter(|line| line.starts_with("AWS_"))
         .filter_map(|line| line.split_once('='))
         .collect();
     wait_for_key(testbed.kubernetes(), entries[0].1);
