@@ -149,14 +149,9 @@ fn report_cluster(
         for reason in &copies.skip_messages {
             notes.push(format!("not copied: {reason}"));
         }
-        let text = crate::render::copy::render_copy_script(&copies)?;
-        if output_filter::has_secret(&text) {
-            let message = "the script would show a location that the cluster gets from a Secret";
-            let hint =
-                "to see it anyway, pass --repo with a repository that has only your leeward.yaml";
-            return Err(refused(message).hint(hint).into());
-        }
-        script = Some(text);
+        script = Some(refuse_secrets(crate::render::copy::render_copy_script(
+            &copies,
+        )?)?);
     } else if request.reads_secrets {
         sizes = measure_sizes(live, &retained, &spec, now);
     }
@@ -344,4 +339,15 @@ fn suggest_copy(
                 access.kubeconfig.as_deref().map(Path::display),
             ),
     )
+}
+
+/// Refuses a script that the output filter would change, since it could not run.
+fn refuse_secrets(script: String) -> Result<String, Failure> {
+    if output_filter::has_secret(&script) {
+        let message = "the script would show a location that the cluster gets from a Secret";
+        let hint =
+            "to see it anyway, pass --repo with a repository that has only your leeward.yaml";
+        return Err(refused(message).hint(hint));
+    }
+    Ok(script)
 }

@@ -226,7 +226,8 @@ fn the_collector_stays_off_until_its_secret_has_the_new_key() {
     }
     let body = case.world.only_open_pull().body;
     assert!(
-        body.contains("@@ Secret in eu/keys.yaml") && body.contains("+AWS_SECRET_ACCESS_KEY: (new"),
+        body.contains("@@ Secret keys in eu/keys.yaml")
+            && body.contains("+AWS_SECRET_ACCESS_KEY: (new"),
         "{body}"
     );
     case.world.advance().assert_reasons(["approval"; 2]);

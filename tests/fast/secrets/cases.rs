@@ -148,7 +148,7 @@ fn a_failover_names_the_encryption_that_it_cannot_carry_over() {
     let run = repo.leeward(&[&PROPOSE[..], &["--kubeconfig", "../kubeconfig"]].concat());
 
     assert_no_canary(&run);
-    let words = Vec::from_iter(run.stdout.split_whitespace()).join(" ");
+    let words = run.stdout.split_whitespace().collect::<Vec<_>>().join(" ");
     assert!(
         words.contains("`storages.main.containerOptions` has `--encrypt`"),
         "{run:?}"

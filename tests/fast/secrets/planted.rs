@@ -87,7 +87,7 @@ impl Planter {
         assert!(
             leaks.peek().is_none(),
             "`{source}` shows:\n{}",
-            Vec::from_iter(leaks).join("\n")
+            leaks.collect::<Vec<_>>().join("\n")
         );
     }
 
@@ -117,7 +117,7 @@ impl Planter {
         }
 
         for line in lines {
-            let mut command = world.command(&Vec::from_iter(line.split(' ')));
+            let mut command = world.command(&line.split(' ').collect::<Vec<_>>());
             command.env("LEEWARD_PUSHGATEWAY", gateway.url());
             let run = Run::from_output(command.output().unwrap());
             assert!(!run.stderr.contains("Usage:"), "{run:?}");

@@ -126,7 +126,7 @@ fn preview_after_manual_change(env: &TwoSiteEnv<'_>) -> String {
         git fetch -q && branch=$(git for-each-ref --format='%(refname:short)' refs/remotes/origin/leeward) &&
         {{ leeward preview --head "$branch" --details 2>&1 || true; }}"#
     ));
-    Vec::from_iter(preview.split_whitespace()).join(" ")
+    preview.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
 /// Returns the pull requests and their comments.

@@ -228,9 +228,9 @@ pub(crate) fn shows_server_defaults_as_differences_from_the_prediction(testbed: 
 
         let live = env.kubernetes.get(&[kind, name, "-n", NAMESPACE]).unwrap();
         for change in object["effective"].as_array().unwrap() {
-            assert_eq!(
-                live.pointer(change["pointer"].as_str().unwrap()),
-                change.get("after"),
+            let actual = live.pointer(change["pointer"].as_str().unwrap());
+            assert!(
+                is_shown_as(actual.unwrap_or(&Value::Null), &change["after"]),
                 "{kind}: {change}"
             );
         }
@@ -248,3 +248,18 @@ apiVersion: v1
 kind: ServiceAccount
 metadata: {name: default, namespace: filled}
 ";
+
+/// Compares a value with its form in a preview, which hides text that only the API server has.
+fn is_shown_as(actual: &Value, shown: &Value) -> bool {
+    match (actual, shown) {
+        (Value::Object(fields), Value::Object(others)) => {
+            fields.len() == others.len()
+                && (fields.iter()).all(|(key, field)| is_shown_as(field, &shown[key]))
+        }
+        (Value::Array(items), Value::Array(others)) => {
+            items.len() == others.len()
+                && (items.iter().zip(others)).all(|(item, other)| is_shown_as(item, other))
+        }
+        _ => actual == shown || (actual.is_string() && shown == "***"),
+    }
+}

@@ -2,10 +2,10 @@
 //!
 //! | Origin | Shown |
 //! |---|---|
-//! | Git, or a default of the API server | yes |
+//! | Git, or a default in the schema | yes |
 //! | a Flux variable that Git does not define, or SOPS | as Git has it |
 //! | Helm values that leeward cannot read | no |
-//! | only the live object | numbers, booleans and the known fields |
+//! | only the live object or a dry run | numbers, booleans and the known fields |
 
 use std::collections::HashSet;
 

@@ -192,7 +192,12 @@ pub(super) fn collect_from_text(text: &str, secrets: &mut Vec<String>) {
         return;
     }
 
-    collect_from_embedded_json(text, secrets);
+    if text.starts_with(['{', '['])
+        && let Ok(value) = serde_json::from_str::<Value>(text)
+    {
+        return collect_from_value(&value, secrets);
+    }
+
     let is_secret = |found: &&str| {
         // The rules find the user and the password of a URL as one piece.
         let password = found.rsplit(':').next().unwrap_or_default();
@@ -200,15 +205,6 @@ pub(super) fn collect_from_text(text: &str, secrets: &mut Vec<String>) {
     };
     let candidates = line::find_secrets(text).into_iter().map(trim_punctuation);
     secrets.extend(candidates.filter(is_secret).map(str::to_owned));
-}
-
-/// Collects secrets from `text` if it is a JSON object or array.
-fn collect_from_embedded_json(text: &str, secrets: &mut Vec<String>) {
-    if text.starts_with(['{', '['])
-        && let Ok(value) = serde_json::from_str::<Value>(text)
-    {
-        collect_from_value(&value, secrets);
-    }
 }
 
 /// Removes quotes, commas and semicolons from both ends of `text`.

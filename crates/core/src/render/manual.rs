@@ -96,7 +96,7 @@ pub fn omit_free_text(
         let is_shown = has_only_known_text(value, pointer) && !is_secret(&value.to_string());
         if !is_shown && live.pointer(pointer) != Some(value) {
             let keys = pointer[BACKUP_POINTER.len() + 1..].split('/');
-            missing.push(Vec::from_iter(keys.map(unescape)).join("."));
+            missing.push(keys.map(unescape).collect::<Vec<_>>().join("."));
         }
         is_shown
     });

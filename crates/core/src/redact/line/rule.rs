@@ -103,7 +103,7 @@ fn name_rules() -> Vec<(String, SecretExtent)> {
         ),
         // --option value, "--option", "value", `aws configure set name value`.
         (
-            format!(r#"(?i)--?[\w-]*{SENSITIVE_NAMES}[\w-]*(?:\s+|\\*["']\s*,\s*)"#),
+            format!(r#"(?i)(?:^|[^\w-])--?[\w-]*{SENSITIVE_NAMES}[\w-]*(?:\s+|\\*["']\s*,\s*)"#),
             SecretExtent::ValueUnlessProse,
         ),
         (

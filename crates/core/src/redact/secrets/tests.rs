@@ -59,6 +59,13 @@ fn finds_keys_pairs_headers_and_scripts_but_no_references() {
 }
 
 #[test]
+fn the_name_of_a_secret_does_not_make_the_next_word_a_secret() {
+    let applied = json!({"secretsName": "db-secrets", "updateStrategy": "SmartUpdate"});
+    let object = json!({"last": applied.to_string(), "names": ["db-secret", "other-name"]});
+    assert_eq!(secret_values(&object), [""; 0]);
+}
+
+#[test]
 fn the_incident_id_of_a_rotation_is_no_secret() {
     let object = json!({"annotations": {
         "leeward/credentials-revision": "minio-a-1122",

@@ -118,6 +118,19 @@ impl Diffs {
     }
 }
 
+/// Returns the names of the Secrets of the storages that an incident is about.
+fn list_rotated_secrets(cluster: &ClusterView) -> Vec<String> {
+    let outcome = &cluster.report.outcome;
+    let (Some(incident), Some((_, manifest))) = (&outcome.incident, &outcome.manifests) else {
+        return Vec::new();
+    };
+    let storages = &manifest["spec"]["backup"]["storages"];
+    (incident.affected.storages.iter())
+        .filter_map(|name| storages[name]["s3"]["credentialsSecret"].as_str())
+        .map(str::to_owned)
+        .collect()
+}
+
 /// Returns the hunk for the encrypted Secrets that get a new key. It shows no value.
 fn describe_new_key(clusters: &[ClusterView]) -> Option<Vec<String>> {
     let incident =
@@ -127,8 +140,11 @@ fn describe_new_key(clusters: &[ClusterView]) -> Option<Vec<String>> {
         return None;
     }
 
+    let names: BTreeSet<String> = clusters.iter().flat_map(list_rotated_secrets).collect();
+    let subject = ["Secret".to_owned()].into_iter().chain(names);
     let title = format!(
-        "Secret in {}: Git → after the merge",
+        "{} in {}: Git → after the merge",
+        subject.collect::<Vec<_>>().join(" "),
         abbreviate_list(files)
     );
     let mut lines = vec![header(&title)];
