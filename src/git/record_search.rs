@@ -1,55 +1,89 @@
-//! Searches every version of the incident records for a text, such as the fingerprint of a key.
+//! Searches the history for the keys that Git may hold. The files are encrypted, so only an incident
+//! record shows which key they have.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
 use anyhow::{Context as _, ensure};
 use git2::Oid;
+use jiff::{SignedDuration, Timestamp};
 
 use super::diff::diff_trees;
 use super::error::git_error;
 use super::open::Repository;
 use super::revision::Commit;
 
+/// SOPS and Sealed Secrets leave the names of a Secret's entries readable.
+const ACCESS_KEY_ENTRY: &str = "AWS_ACCESS_KEY_ID";
+/// The tolerated difference between the clocks of a committer and of the run that created a key.
+const MAX_CLOCK_SKEW: SignedDuration = SignedDuration::from_mins(15);
+
 impl Repository {
-    /// Removes from `texts` those that an `incident.yaml` contains anywhere in the history of `tips`.
+    /// Removes from `keys` those that the history of `tips` may hold. `keys` has the creation time by
+    /// fingerprint.
+    ///
+    /// Git may hold a key if an `incident.yaml` names it, or if a later commit changes the file of a
+    /// storage's Secret without an incident. That commit may be a copy from the key's branch.
     ///
     /// # Errors
     /// Fails if a part of that history is missing, as in a shallow clone.
-    pub(crate) fn remove_recorded(
+    pub(crate) fn remove_committed(
         &self,
         tips: &[Commit],
-        texts: &mut BTreeSet<String>,
+        keys: &mut BTreeMap<String, Timestamp>,
     ) -> anyhow::Result<()> {
         let mut searched: Vec<Oid> = Vec::new();
         for tip in tips {
             for commit in self.walk_commits(tip.oid()?, &searched)? {
-                if texts.is_empty() {
+                if keys.is_empty() {
                     return Ok(());
                 }
-                self.remove_recorded_by(&commit?, texts)?;
+                self.remove_committed_by(&commit?, keys)?;
             }
             searched.push(tip.oid()?);
         }
         ensure!(
-            texts.is_empty() || !self.is_shallow(),
+            keys.is_empty() || !self.is_shallow(),
             "the clone is shallow"
         );
         Ok(())
     }
 
-    fn remove_recorded_by(
+    fn remove_committed_by(
         &self,
         commit: &git2::Commit<'_>,
-        texts: &mut BTreeSet<String>,
+        keys: &mut BTreeMap<String, Timestamp>,
     ) -> anyhow::Result<()> {
         let parent = commit.parent_ids().next().map(|id| self.read_commit(id));
         let before = parent.transpose()?.map(|parent| parent.tree_id());
-        for (path, change) in diff_trees(&self.raw, before, Some(commit.tree_id()))? {
-            if let Some(file) = change.after.filter(|_| path.ends_with(b"/incident.yaml")) {
-                let blob = (self.raw.find_blob(file.id).map_err(git_error))
-                    .with_context(|| format!("failed to read a file of `{}`", commit.id()))?;
-                let content = String::from_utf8_lossy(blob.content());
-                texts.retain(|text| !content.contains(text.as_str()));
+        let changes = diff_trees(&self.raw, before, Some(commit.tree_id()))?;
+        let is_record = |path: &[u8]| path.ends_with(b"/incident.yaml");
+
+        let latest_creation = Timestamp::from_second(commit.time().seconds())? + MAX_CLOCK_SKEW;
+        let may_be_copy = !changes.iter().any(|(path, _)| is_record(path))
+            && keys
+                .values()
+                .any(|created_at| *created_at <= latest_creation);
+
+        for (path, change) in &changes {
+            let Some(file) = change
+                .after
+                .as_ref()
+                .filter(|_| may_be_copy || is_record(path))
+            else {
+                continue;
+            };
+            // A submodule has no blob.
+            if file.mode == i32::from(git2::FileMode::Commit) {
+                continue;
+            }
+
+            let blob = (self.raw.find_blob(file.id).map_err(git_error))
+                .with_context(|| format!("failed to read a file of `{}`", commit.id()))?;
+            let content = String::from_utf8_lossy(blob.content());
+            if is_record(path) {
+                keys.retain(|fingerprint, _| !content.contains(fingerprint.as_str()));
+            } else if content.contains(ACCESS_KEY_ENTRY) {
+                keys.retain(|_, created_at| *created_at > latest_creation);
             }
         }
         Ok(())

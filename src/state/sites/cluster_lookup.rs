@@ -109,13 +109,17 @@ fn cluster_hint() -> Hint {
     Hint::flag(Flag::CLUSTER, placeholder("NAMESPACE/NAME"))
 }
 
-pub(crate) fn list_clusters(client: &KubeClient) -> Result<Vec<NamespacedName>, RequestError> {
-    let list_request = ListRequest {
+/// Returns the cluster objects of all namespaces.
+pub(crate) fn list_objects(client: &KubeClient) -> Result<Vec<Value>, RequestError> {
+    client.list(&ListRequest {
         group: PXC_GROUP.to_owned(),
         version: "v1".to_owned(),
         kind: PXC_KIND.to_owned(),
         ..ListRequest::default()
-    };
+    })
+}
+
+pub(crate) fn list_clusters(client: &KubeClient) -> Result<Vec<NamespacedName>, RequestError> {
     let metadata_field = |object: &Value, field: &str| {
         object["metadata"][field]
             .as_str()
@@ -123,7 +127,7 @@ pub(crate) fn list_clusters(client: &KubeClient) -> Result<Vec<NamespacedName>, 
             .to_owned()
     };
 
-    let objects = client.list(&list_request)?;
+    let objects = list_objects(client)?;
     Ok(objects
         .iter()
         .map(|object| NamespacedName {

@@ -9,7 +9,7 @@ use super::snapshot::{LiveObjects, NotRead, Snapshot};
 use super::suggestions::has_same_key_source;
 use super::task::{Task, report_error, request_failure};
 use crate::advance::{Outage, Progress, Reason};
-use crate::controller::IncidentPlan;
+use crate::controller::{IncidentPlan, OpenIncident};
 use crate::failure::{Failure, external, refused};
 use crate::files::decode_secret_entry;
 use crate::kubernetes::{ReadDetail, ReadRequest};
@@ -63,7 +63,17 @@ impl Group<'_> {
         log: &mut RunLog,
     ) -> anyhow::Result<()> {
         let snapshot = self.snapshot;
-        let users = self.find_key_users(failing)?;
+        let mut users = self.find_key_users(failing)?;
+        // A person may have proposed a key for some of them only.
+        let is_served = |user: &ClusterId| {
+            let mut own = tasks.iter().filter(|task| task.cluster.id == *user);
+            own.any(has_proposed_key)
+        };
+        let has_other_rotation = !is_served(&failing.id) && users.iter().any(is_served);
+        if has_other_rotation {
+            users.retain(|user| !is_served(user));
+        }
+
         for user in &users {
             let position = tasks
                 .iter()
@@ -99,7 +109,7 @@ impl Group<'_> {
             return Ok(());
         }
 
-        let needs_id = !self.incident.earlier_ids.is_empty();
+        let needs_id = has_other_rotation || !self.incident.earlier_ids.is_empty();
         let id = needs_id.then(|| ids.reserve(&self.incident)).transpose()?;
         let replacement = self.to_key_replacement(id, &users);
         let outcome = replacement.run(snapshot.workspace, snapshot.now)?;
@@ -245,6 +255,14 @@ impl Snapshot<'_> {
             repository: request.repository.clone(),
         }
     }
+}
+
+/// Returns whether a pull request with a new key for the cluster awaits its merge.
+fn has_proposed_key(task: &Task<'_>) -> bool {
+    let has_key = |open: &OpenIncident| {
+        open.rollout == Rollout::Proposed && open.incident.cause.new_key.is_some()
+    };
+    task.incident.is_some_and(has_key) && task.reason() == Some(Reason::Approval)
 }
 
 /// Returns whether the cluster's rescue from an outage awaits its merge, or a change is being applied.

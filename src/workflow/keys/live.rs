@@ -13,7 +13,7 @@ use serde_json::Value;
 use super::KeySettings;
 use super::scope::KeyScope;
 use super::users::KeyUsers;
-use crate::failure::{Failure, refused};
+use crate::failure::{Failure, external, refused};
 use crate::keys::ScopedCluster;
 use crate::kubernetes::{KubeOptions, ReadDetail, ReadRequest};
 use crate::model::backup::{BackupSpec, Storage};
@@ -104,6 +104,53 @@ impl DeployedClusters {
 
     pub(super) fn clusters(&self) -> impl Iterator<Item = &DeployedCluster> {
         self.found.values().flatten()
+    }
+
+    /// Reads the storage Secrets of all clusters on the API servers that were read, even of those
+    /// outside Git. Another host name can lead to the same server, so every endpoint counts. A failed
+    /// read is returned only for a storage on `endpoint`.
+    ///
+    /// # Errors
+    /// Fails if the clusters cannot be listed.
+    pub(super) fn read_neighbour_secrets(
+        &self,
+        endpoint: &str,
+    ) -> anyhow::Result<Vec<Result<Value, RequestError>>> {
+        let clients: BTreeMap<_, _> = (self.clusters())
+            .map(|cluster| (cluster.client.context(), &cluster.client))
+            .collect();
+
+        let mut secrets = Vec::new();
+        for client in clients.into_values() {
+            let objects = cluster_lookup::list_objects(client)
+                .map_err(|error| external(error.message).optional_hint(error.hint))?;
+
+            // Whether a storage on `endpoint` names the Secret.
+            let mut is_required: BTreeMap<ObjectId, bool> = BTreeMap::new();
+            for cluster in objects.iter().map(ClusterState::from_value) {
+                for storage in cluster.backup()?.storages.values() {
+                    if let Some(name) = storage.credentials_secret() {
+                        let id =
+                            ObjectId::namespaced("", "v1", "Secret", &cluster.meta.namespace, name);
+                        *is_required.entry(id).or_default() |= storage.endpoint() == endpoint;
+                    }
+                }
+            }
+
+            let to_request = |id: &ObjectId| ReadRequest {
+                id: id.clone(),
+                detail: ReadDetail::Whole,
+            };
+            let requests: Vec<ReadRequest> = is_required.keys().map(to_request).collect();
+            for (id, reading) in client.read(&requests) {
+                match reading {
+                    ReadResult::Found(secret) => secrets.push(Ok(secret)),
+                    ReadResult::Unread(error) if is_required[&id] => secrets.push(Err(error)),
+                    ReadResult::Unread(_) | ReadResult::Absent(_) => {}
+                }
+            }
+        }
+        Ok(secrets)
     }
 }
 

@@ -3,7 +3,7 @@
 //!
 //! A key is deleted only after Git and every live Secret on its server were read without finding it.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
 use anyhow::{Context as _, bail};
 use jiff::Timestamp;
@@ -101,9 +101,9 @@ impl<'a> OwnedKeys<'a> {
         let repository = workspace.repository()?;
         let mut tips = vec![workspace.base()?.revision.commit.clone()];
         tips.extend((repository.leeward_branches()?.into_iter()).map(|(_, tip)| tip));
-        repository.remove_recorded(&tips, &mut unused)?;
+        repository.remove_committed(&tips, &mut unused)?;
         if !unused.is_empty() {
-            repository.remove_recorded(&remote.fetch_all_tips()?, &mut unused)?;
+            repository.remove_committed(&remote.fetch_all_tips()?, &mut unused)?;
         }
         if !unused.is_empty() {
             self.remove_live(workspace, &mut unused)?;
@@ -117,11 +117,12 @@ impl<'a> OwnedKeys<'a> {
                 .and_then(|admin| admin.delete_key(access_key))
                 .map_err(to_failure)?;
         }
-        let count = unused.len();
-        let noun = if count == 1 { "key" } else { "keys" };
+        let noun = if unused.len() == 1 { "key" } else { "keys" };
+        let times: Vec<String> = unused.values().map(Timestamp::to_string).collect();
         Ok(Some(format!(
-            "deleted {count} unused {noun} on {}",
-            self.endpoint
+            "deleted the unused {noun} that leeward created on {} at {}",
+            self.endpoint,
+            times.join(", ")
         )))
     }
 
@@ -129,11 +130,13 @@ impl<'a> OwnedKeys<'a> {
     fn remove_live(
         &self,
         workspace: &Workspace,
-        fingerprints: &mut BTreeSet<String>,
+        fingerprints: &mut BTreeMap<String, Timestamp>,
     ) -> anyhow::Result<()> {
         let live = self.read_clusters(workspace)?;
         let candidates = fingerprints.clone();
-        for secret in live.clusters().flat_map(|cluster| cluster.secrets.values()) {
+        let neighbours = live.read_neighbour_secrets(&self.endpoint)?;
+        let own = live.clusters().flat_map(|cluster| cluster.secrets.values());
+        for secret in own.chain(&neighbours) {
             let secret = secret.as_ref().map_err(|error| to_failure(error.clone()))?;
             for (access_key, key) in self.select(&candidates) {
                 if secrets::contains_key(secret, std::slice::from_ref(access_key)) {
@@ -193,10 +196,10 @@ impl<'a> OwnedKeys<'a> {
 
     fn select(
         &self,
-        fingerprints: &BTreeSet<String>,
+        fingerprints: &BTreeMap<String, Timestamp>,
     ) -> impl Iterator<Item = (&SecretString, &ServerKey)> {
         (self.access_keys.iter().zip(&self.keys))
-            .filter(|(_, key)| fingerprints.contains(&key.fingerprint))
+            .filter(|(_, key)| fingerprints.contains_key(&key.fingerprint))
     }
 }
 

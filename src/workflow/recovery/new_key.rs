@@ -77,8 +77,10 @@ pub(super) fn select_incident(
             // A person may replace a key that has not helped.
             (true, false) if key.is_from_file => {}
             (true, _) => {
-                let message =
-                    format!("incident `{id}` has already replaced the key, and is still open");
+                let message = format!(
+                    "incident `{id}` has already replaced the key, and is still open: if that key \
+                     does not work, create another with `--credentials FILE --admin-credentials FILE`"
+                );
                 return Err(refused(message)
                     .hint(SuggestedCommand::leeward(Subcommand::Advance))
                     .into());

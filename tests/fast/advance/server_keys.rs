@@ -1,5 +1,9 @@
 //! `advance` notices that a proposed key is gone, and deletes a key only if nothing uses it.
 
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use serde_json::json;
+
 use super::refused_key::{ADMINS, BRANCH, RefusedKey, set_sops};
 use crate::support::exit_code::REFUSED;
 use crate::support::http::Response;
@@ -87,8 +91,11 @@ fn the_key_of_a_closed_pull_request_stays_as_long_as_any_branch_has_it() {
     let commit = origin.rev_parse("saved");
     origin.git(&["branch", "-D", "saved"]);
     assert_eq!(count_keys_after_run(&mut case, &["--dry-run"]), 1);
-    let report = case.world.advance();
-    assert!(report.0.to_string().contains("key-unused") && report.warnings().is_empty());
+    let run = case.world.run(&["advance"]);
+    assert!(
+        run.stdout.contains("Note: deleted the unused key"),
+        "{run:?}"
+    );
     assert!(case.keys.access_keys().is_empty());
 
     // A person restores the branch and reopens the pull request.
@@ -117,6 +124,52 @@ fn a_key_stays_while_it_is_young_in_a_live_secret_or_possibly_in_one() {
 
     case.world.sites[1].store_key("by-hand");
     assert_eq!(count_keys_after_run(&mut case, &[]), 0);
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_key_stays_if_its_secret_may_have_been_copied_from_the_branch() {
+    let mut case = with_closed_pull();
+    let secret = case.world.hosted.origin.show(BRANCH, "eu/keys.yaml");
+    case.world.delete_branch(&case.world.pulls()[0]);
+    case.world.person.write("eu/keys.yaml", &secret);
+    case.world.person.commit("Take the Secret from the branch");
+    case.world.push();
+    case.world.pass_minutes(61);
+
+    assert_eq!(count_keys_after_run(&mut case, &[]), 1);
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_key_stays_if_a_cluster_outside_git_uses_it_under_another_host_name() {
+    let mut case = with_closed_pull();
+    case.world.delete_branch(&case.world.pulls()[0]);
+    case.world.pass_minutes(61);
+
+    let site = &case.world.sites[1];
+    let s3 =
+        json!({"endpointUrl": "http://127.0.0.1:1", "bucket": "b", "credentialsSecret": "copy"});
+    let mut clone = site.cluster();
+    clone["metadata"] = json!({"name": "clone", "namespace": "shop"});
+    clone["spec"]["backup"] = json!({"storages": {"alias": {"type": "s3", "s3": s3}}});
+    site.api.put(clone);
+    let key = STANDARD.encode(&case.keys.access_keys()[0]);
+    site.api.put(json!({"apiVersion": "v1", "kind": "Secret",
+        "metadata": {"name": "copy", "namespace": "shop"}, "data": {"AWS_ACCESS_KEY_ID": key}}));
+
+    assert_eq!(count_keys_after_run(&mut case, &[]), 1);
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_cluster_that_a_proposed_key_leaves_out_gets_its_own() {
+    let mut case = RefusedKey::start(|_| {});
+    (case.world.follow(&format!("{KEY_COMMAND} --cluster eu:db"))).success();
+
+    case.world.advance().assert_reasons(["approval"; 2]);
+
+    assert_eq!(case.world.open_pulls().len(), 2);
 }
 
 #[test_with::executable(kustomize || kubectl)]

@@ -206,9 +206,9 @@ fn an_unused_key_is_disabled_and_a_rerun_changes_nothing() {
     let run = rotation.revoke();
     assert!(
         run.code == 0
-            && run
-                .stdout
-                .starts_with("The old key was disabled already: minio-a."),
+            && run.stdout.starts_with(
+                "The key that the current one replaced was disabled already: minio-a."
+            ),
         "{run:?}"
     );
 

@@ -211,7 +211,8 @@ fn revoke_old_key_twice(testbed: &Testbed, env: &KeyEnv) {
 
     let (code, printed) = revoke();
     assert!(
-        code == Some(0) && printed.contains("The old key was disabled already"),
+        code == Some(0)
+            && printed.contains("The key that the current one replaced was disabled already"),
         "{printed}"
     );
 }

@@ -2,7 +2,7 @@
 //!
 //! Keys are identified by their [`fingerprint`], so no access key is needed to decide.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
 use jiff::{SignedDuration, Timestamp};
 
@@ -19,16 +19,24 @@ pub fn rotation_digest(repository: &str, base_branch: &str, endpoint: &str) -> S
     fingerprint([repository, base_branch, endpoint].join("\n").as_bytes())
 }
 
-/// Returns the fingerprints of the keys that may be deleted once nothing is shown to use them.
+/// Returns the creation time, by fingerprint, of the keys that may be deleted once nothing is shown
+/// to use them.
 ///
 /// A disabled key stays, so that its revocation can be undone.
-pub fn list_removable(keys: &[ServerKey], digest: &str, now: Timestamp) -> BTreeSet<String> {
-    let is_own_and_old = |origin: &KeyOrigin| {
+pub fn list_removable(
+    keys: &[ServerKey],
+    digest: &str,
+    now: Timestamp,
+) -> BTreeMap<String, Timestamp> {
+    let is_own_and_old = |origin: &&KeyOrigin| {
         origin.digest == digest && now.duration_since(origin.created_at) >= MIN_UNUSED_AGE
     };
     keys.iter()
-        .filter(|key| key.is_active && key.origin.as_ref().is_some_and(is_own_and_old))
-        .map(|key| key.fingerprint.clone())
+        .filter(|key| key.is_active)
+        .filter_map(|key| {
+            let origin = key.origin.as_ref().filter(is_own_and_old)?;
+            Some((key.fingerprint.clone(), origin.created_at))
+        })
         .collect()
 }
 
@@ -54,6 +62,8 @@ impl ProposedKeyState {
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeSet;
+
     use super::*;
 
     fn origin(digest: &str, time: &str) -> KeyOrigin {
@@ -94,7 +104,8 @@ mod tests {
         ];
         let now = origin("", "10:00").created_at;
 
-        assert_eq!(Vec::from_iter(list_removable(&keys, "ours", now)), ["old"]);
+        let removable = list_removable(&keys, "ours", now);
+        assert_eq!(removable.keys().collect::<Vec<_>>(), ["old"]);
     }
 
     #[test]

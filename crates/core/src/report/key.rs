@@ -205,7 +205,7 @@ impl KeyReport {
         let outcome = if self.operation == KeyOperation::Revoked {
             "Disabled the old key"
         } else {
-            "The old key was disabled already"
+            "The key that the current one replaced was disabled already"
         };
         let clusters = pluralize(self.clusters.len(), "cluster", "clusters");
         writer.sentence(&format!(

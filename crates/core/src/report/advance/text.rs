@@ -18,6 +18,8 @@ const MAX_SINGLE_ROWS: usize = 10;
 const MAX_COMMANDS: usize = 10;
 /// The most optional commands that are printed for one awaited event, without details.
 const MAX_OPTIONAL_HINTS: usize = 2;
+/// The notes about keys that are shown without details.
+const KEY_NOTES: [&str; 2] = [ids::KEY_UNUSED, ids::SECRET_CONTENT];
 
 pub(super) fn render(report: &AdvanceReport, with_details: bool) -> StyledText {
     let mut writer = TextWriter::default();
@@ -33,12 +35,14 @@ pub(super) fn render(report: &AdvanceReport, with_details: bool) -> StyledText {
     let idle = in_state(AdvanceState::Idle);
     if report.state == AdvanceState::Idle {
         writer.sentence(&describe_idle(&idle));
-        // Other notes are details, but "nothing to do" must not claim more than was checked.
-        for finding in &report.findings {
-            let is_note = finding.severity() == Some(Level::Note);
-            if is_note && finding.id == ids::INTEGRITY_NOT_CHECKED && !with_details {
-                writer.sentence(&format!("Note: {}.", finding.message));
-            }
+    }
+    // Other notes are details. But "nothing to do" must not claim more than was checked, and neither
+    // must a request for approval. A deleted key is a change.
+    for finding in &report.findings {
+        let is_shown = KEY_NOTES.contains(&finding.id.as_str())
+            || (finding.id == ids::INTEGRITY_NOT_CHECKED && report.state == AdvanceState::Idle);
+        if finding.severity() == Some(Level::Note) && is_shown && !with_details {
+            writer.sentence(&format!("Note: {}.", finding.message));
         }
     }
     if with_details {
