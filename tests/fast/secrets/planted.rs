@@ -231,6 +231,8 @@ fn no_command_shows_a_substituted_decrypted_or_live_value() {
             spec["backup"]["storages"]["old"]["containerOptions"] = encryption_options("${KEY}");
         });
     });
+    let idle = world.advance_text();
+    assert!(!idle.contains("its settings could not be read"), "{idle}");
     planter.search_outage(&mut world);
 
     for site in &world.sites {

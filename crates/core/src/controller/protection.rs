@@ -263,7 +263,7 @@ fn describe_difference(live: &BackupSpec, git: &BackupSpec) -> Option<String> {
 
     let in_git = list_used(git)?;
     Some(match list_used(live) {
-        Some(used) if used == in_git => format!("{used} has another location than in Git"),
+        Some(used) if used == in_git => format!("the location of {used} differs from Git"),
         Some(used) => format!("Git sends backups to {in_git}, but the live cluster to {used}"),
         None => format!("Git sends backups to {in_git}, but the live cluster has no schedule"),
     })

@@ -12,6 +12,7 @@ use serde_json::Value;
 
 use super::incident::EXPIRY_ANNOTATION;
 use super::location::{canonical_endpoint, canonical_endpoint_in_region};
+use super::substitution::has_ciphertext;
 use crate::failure::{Failure, refused};
 
 /// How long a binlog collector may take to start.
@@ -309,18 +310,22 @@ impl Storage {
         }
     }
 
-    /// Returns [`Self::location`], unless it has a Flux variable whose value is not in Git.
+    /// Returns [`Self::location`], unless it has ciphertext, or a Flux variable whose value is not in
+    /// Git.
     pub fn resolved_location(&self) -> Option<String> {
-        self.location().filter(|location| !location.contains("${"))
+        let settings = &self.value[self.kind()];
+        let mut fields = ["endpointUrl", "bucket", "container", "prefix"].into_iter();
+        let is_encrypted = fields.any(|field| has_ciphertext(&settings[field]));
+        self.location()
+            .filter(|location| !is_encrypted && !location.contains("${"))
     }
 
-    /// Returns whether `endpointUrl` has a variable or a template expression, so that it could be
-    /// any endpoint.
+    /// Returns whether `endpointUrl` has a variable, a template expression or ciphertext, so that it
+    /// could be any endpoint.
     pub fn has_unresolved_endpoint(&self) -> bool {
         // Search the JSON text, because YAML reads an unquoted `{name}` as a mapping.
-        self.value[self.kind()]["endpointUrl"]
-            .to_string()
-            .contains(['$', '{'])
+        let url = &self.value[self.kind()]["endpointUrl"];
+        url.to_string().contains(['$', '{']) || has_ciphertext(url)
     }
 
     /// Returns the date that `propose --key-expires` has recorded.

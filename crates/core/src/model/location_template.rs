@@ -7,7 +7,7 @@ use regex::Regex;
 
 use super::backup::{BackupSpec, Storage};
 use super::incident::Incident;
-use super::substitution::Substitution;
+use super::substitution::{Substitution, has_ciphertext};
 
 /// `${NAME}` of Flux, `$NAME` of `envsubst`, and `{{ name }}` of a template.
 const VARIABLE_PATTERN: &str = r"\$\{(?:\$\{[^}]*\}|[^}])*\}|\$\w+|\{\{.*?\}\}";
@@ -71,19 +71,27 @@ fn matches_with(template: &str, text: &str, value_pattern: &str) -> bool {
         .is_ok_and(|pattern| pattern.is_match(text))
 }
 
-/// Returns `spec` with the live value of each location that has a variable and otherwise agrees.
+/// Returns `spec` with the live value of each part of a location that is encrypted, or that has a
+/// variable and otherwise agrees.
 pub fn fill_from_live(spec: &BackupSpec, live: &BackupSpec) -> BackupSpec {
     let mut filled = spec.clone();
     for (name, storage) in &mut filled.storages {
         let kind = storage.kind().to_owned();
-        for field in ["bucket", "container", "prefix"] {
+        for field in [
+            "endpointUrl",
+            "region",
+            "bucket",
+            "container",
+            "prefix",
+            "credentialsSecret",
+        ] {
             let live_value = live
                 .storages
                 .get(name)
                 .and_then(|live| live.string_field(field));
             if let Some(template) = storage.string_field(field)
                 && let Some(value) = live_value
-                && matches_with(template, value, "[^${]*")
+                && (has_ciphertext(&template.into()) || matches_with(template, value, "[^${]*"))
             {
                 storage.value[&kind][field] = value.into();
                 filled.value["storages"][name][&kind][field] = value.into();
@@ -130,6 +138,19 @@ mod tests {
         let git = spec("b/${SITE}");
         assert_eq!(fill_from_live(&git, &spec("b/eu")), spec("b/eu"));
         assert_eq!(fill_from_live(&git, &spec("other/eu")), git);
+    }
+
+    #[test]
+    fn the_live_cluster_fills_an_endpoint_and_ciphertext() {
+        let with_endpoint = |url: &str| {
+            let storage = json!({"type": "s3", "s3": {"bucket": "b", "endpointUrl": url}});
+            BackupSpec::from_value(&json!({"storages": {"a": storage}})).unwrap()
+        };
+        let live = with_endpoint("https://minio:9000");
+
+        for url in ["https://${HOST}:9000", "ENC[AES256_GCM,data:AA==,type:str]"] {
+            assert_eq!(fill_from_live(&with_endpoint(url), &live), live);
+        }
     }
 
     #[test]

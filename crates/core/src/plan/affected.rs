@@ -4,8 +4,9 @@
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::cluster::Cluster;
 use crate::model::finding::{Finding, ids};
-use crate::model::incident::{Action, Incident};
+use crate::model::incident::{Action, Incident, Stage};
 use crate::model::name::closest_name;
+use crate::model::substitution::has_ciphertext;
 use crate::suggestion::{ArgumentValue, Flag, Hint};
 
 use super::binlogs::BinlogDestination;
@@ -44,6 +45,9 @@ pub(super) fn find_affected(
         .get(storage)
         .ok_or_else(|| missing_storage_finding(&subject.without_overlay, storage))?;
     let endpoint = failed_storage.endpoint();
+    if request.stage == Stage::Protect {
+        refuse_encrypted_endpoint(backup)?;
+    }
 
     // A key rotation only affects the storages that use the same Secret.
     let shares_failure = |storage: &&Storage| {
@@ -87,6 +91,23 @@ pub(super) fn find_affected(
     }
 
     Ok(affected)
+}
+
+/// Refuses to guess which storages share a server. SOPS encrypts equal values differently.
+fn refuse_encrypted_endpoint(backup: &BackupSpec) -> Result<(), Finding> {
+    let is_encrypted = |storage: &&Storage| {
+        backup.uses(&storage.name) && has_ciphertext(&storage.value[storage.kind()]["endpointUrl"])
+    };
+    let Some(storage) = backup.storages.values().find(is_encrypted) else {
+        return Ok(());
+    };
+
+    let message = format!(
+        "SOPS has encrypted the endpoint of storage `{}`, so Git does not show which storages share its server",
+        storage.name
+    );
+    let hint = "write the host as a Flux variable, or get the block to paste from `plan --manual`";
+    Err(Finding::refuse(ids::ENDPOINT_UNUSABLE, message).hint(hint))
 }
 
 fn missing_storage_finding(cluster: &Cluster, storage: &str) -> Finding {

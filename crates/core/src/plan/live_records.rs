@@ -12,6 +12,7 @@ use crate::failure::{Failure, refused};
 use crate::model::backup::BackupSpec;
 use crate::model::cluster::Cluster;
 use crate::model::incident::{Action, Incident, MovedSchedule, REVISION_ANNOTATION, Stage};
+use crate::redact::REDACTED;
 
 /// The name of a record's annotation is this prefix and the incident id.
 const ANNOTATION_PREFIX: &str = "leeward/incident-";
@@ -59,7 +60,7 @@ impl LiveRecords {
             if text == CLOSED {
                 continue;
             }
-            let incident = parse_record(id, text, cluster).ok_or_else(|| {
+            let mut incident = parse_record(id, text, cluster).ok_or_else(|| {
                 let annotation = format!("{ANNOTATION_PREFIX}{}", id.escape_debug());
                 refused(format!(
                     "annotation `{annotation}` of storage `{storage}` in `{}` is not a valid incident record",
@@ -67,6 +68,13 @@ impl LiveRecords {
                 ))
                 .hint(format!("restore its value, or set it to `{CLOSED}`"))
             })?;
+
+            // A record lacks a host that comes from a Secret.
+            if incident.affected.endpoint.contains(REDACTED)
+                && let Some(failed) = cluster.backup.storages.get(storage)
+            {
+                incident.affected.endpoint = failed.endpoint();
+            }
 
             // The user has turned point-in-time recovery on again without stage resume.
             let has_ended = incident.action.is_in_place() && cluster.backup.pitr.enabled;

@@ -29,8 +29,8 @@ const ESCAPES: [(&str, &str); 12] = [
     ("&amp;", "&"),
 ];
 
-/// Returns the forms in which a secret can appear: plain, escaped, split into lines, URL-encoded
-/// and in base64.
+/// Returns the forms in which a secret can appear: plain, escaped for code or HTML, split into lines,
+/// URL-encoded and in base64.
 pub(super) fn encodings(secret: &str) -> Vec<String> {
     let url_encoded = percent::encode_segment(secret);
     let base64 = STANDARD.encode(secret);
@@ -39,6 +39,7 @@ pub(super) fn encodings(secret: &str) -> Vec<String> {
         url_encoded,
         base64.trim_end_matches('=').to_owned(),
         base64,
+        minijinja::HtmlEscape(secret).to_string(),
     ];
 
     let lines = secret

@@ -18,6 +18,8 @@ use crate::model::substitution::Substitution;
 
 /// A word of this length does not occur in leeward's own text.
 const MIN_DISTINCTIVE_LETTERS: usize = 16;
+/// A slash in text and in HTML.
+const SLASHES: [&str; 2] = ["/", "&#x2f;"];
 
 /// Collects the values from Secrets, and redacts them.
 #[derive(Default)]
@@ -165,8 +167,11 @@ fn redact_in_addresses(text: &str, word: &str) -> String {
         let has_port = (after.strip_prefix(':'))
             .is_some_and(|port| port.starts_with(|c: char| c.is_ascii_digit()));
         let is_quoted = before.ends_with('`') && after.starts_with('`');
+        let is_folder = SLASHES
+            .iter()
+            .any(|slash| before.ends_with(slash) || after.starts_with(slash));
 
-        if is_whole && (before.ends_with('/') || after.starts_with('/') || has_port || is_quoted) {
+        if is_whole && (is_folder || has_port || is_quoted) {
             output.extend([&text[copied_to..start], REDACTED]);
             copied_to = start + word.len();
         }
@@ -249,6 +254,7 @@ mod tests {
 
         for (text, expected) in [
             ("minio:9000/backups/db", "***:9000/***/db"),
+            ("s3&#x2f;backups)", "s3&#x2f;***)"),
             ("bucket `backups`", "bucket `***`"),
             ("leeward backups", "leeward backups"),
             (r#"{"backups": 9000}"#, r#"{"backups": 9000}"#),

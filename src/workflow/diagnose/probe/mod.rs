@@ -14,9 +14,11 @@ use super::input::LogInput;
 use super::shared_reads::SharedReads;
 use super::{DiagnosisSubject, ProbeOptions};
 use crate::diagnose::{self, Log, Observed, PROBE_LOG_NAME};
+use crate::failure::refused;
 use crate::files::read_ca_file;
 use crate::model::backup::{BackupSpec, Storage};
 use crate::s3::{self, S3Credentials, S3Location, StorageProbe, TlsTrust, probe};
+use crate::suggestion::{Flag, Hint, placeholder};
 use credentials::{DefaultKeys, KeyChoice, KeySources, NO_KEY};
 use storages::probe_storages;
 
@@ -75,6 +77,23 @@ pub(super) fn probe_declared_cluster(
     let declared = shared.workspace.complete_clusters()?;
     let cluster = declared.select_one(&subject.clusters)?;
     subject.clusters = vec![declared.display_name(&cluster.id)];
+
+    // A probe of such an address would blame the text in Git.
+    let is_unknown = |storage: &&Storage| {
+        let (bucket, _) = storage.bucket_and_prefix();
+        storage.has_unresolved_endpoint() || bucket.contains(['$', '['])
+    };
+    let mut storages = cluster.backup.storages.values();
+    if let Some(storage) =
+        storages.find(|storage| cluster.backup.uses(&storage.name) && is_unknown(storage))
+    {
+        let message = format!(
+            "only the live cluster has the address of storage `{}`",
+            storage.name
+        );
+        let hint = Hint::flag(Flag::CONTEXT, placeholder("NAME"));
+        return Err(refused(message).hint(hint).into());
+    }
 
     probe_storages(
         shared,

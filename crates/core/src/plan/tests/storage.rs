@@ -236,6 +236,18 @@ fn reports_copied_container_options_and_secrets_in_them() {
 }
 
 #[test]
+fn refuses_to_guess_the_server_of_an_encrypted_endpoint() {
+    PlanCase::failover()
+        .patch_manifest("storages: {minio-a: {s3: {endpointUrl: 'ENC[AES256_GCM,data:AA==]'}}}")
+        .assert_findings(
+            "endpoint-unusable",
+            "refuse: SOPS has encrypted the endpoint of storage `minio-a`, so Git does not show \
+             which storages share its server\n  \
+             hint: write the host as a Flux variable, or get the block to paste from `plan --manual`",
+        );
+}
+
+#[test]
 fn settings_and_references_are_no_secrets_in_git() {
     let options = "storages: {minio-a: {containerOptions: {args: {xtrabackup: \
         ['--encrypt-key=${KEY}', --ssl-key=/etc/tls.key, --key-buffer-size=256M]}}}}";

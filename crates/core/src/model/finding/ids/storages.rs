@@ -47,11 +47,11 @@ findings! {
 
     ENCRYPTION_DROPPED = "encryption-dropped" {
         meaning: "leeward cannot give the new storage the encryption options of the old one. `check` and `advance` do not use such a target.",
-        action: "Write the options into Git, as the hint says. To accept unencrypted backups, run `propose` yourself.",
+        action: "Write the options into Git, as the hint says. If it is only a warning, you can accept unencrypted backups by running `propose` yourself.",
     }
 
     ENDPOINT_UNUSABLE = "endpoint-unusable" {
-        meaning: "The operator cannot use the endpoint as it is written.",
+        meaning: "The operator cannot use the endpoint as it is written, or SOPS hides it from leeward.",
         action: "Write it as `https://HOST[:PORT]`.",
     }
 
