@@ -107,14 +107,12 @@ impl DeployedClusters {
     }
 
     /// Reads the storage Secrets of all clusters on the API servers that were read, even of those
-    /// outside Git. Another host name can lead to the same server, so every endpoint counts. A failed
-    /// read is returned only for a storage on `endpoint`.
+    /// outside Git. Another host name can lead to the same server, so every endpoint counts.
     ///
     /// # Errors
     /// Fails if the clusters cannot be listed.
     pub(super) fn read_neighbour_secrets(
         &self,
-        endpoint: &str,
     ) -> anyhow::Result<Vec<Result<Value, RequestError>>> {
         let clients: BTreeMap<_, _> = (self.clusters())
             .map(|cluster| (cluster.client.context(), &cluster.client))
@@ -125,28 +123,29 @@ impl DeployedClusters {
             let objects = cluster_lookup::list_objects(client)
                 .map_err(|error| external(error.message).optional_hint(error.hint))?;
 
-            // Whether a storage on `endpoint` names the Secret.
-            let mut is_required: BTreeMap<ObjectId, bool> = BTreeMap::new();
+            let mut ids = BTreeSet::new();
             for cluster in objects.iter().map(ClusterState::from_value) {
-                for storage in cluster.backup()?.storages.values() {
-                    if let Some(name) = storage.credentials_secret() {
-                        let id =
-                            ObjectId::namespaced("", "v1", "Secret", &cluster.meta.namespace, name);
-                        *is_required.entry(id).or_default() |= storage.endpoint() == endpoint;
-                    }
-                }
+                let namespace = &cluster.meta.namespace;
+                let spec = cluster.backup()?;
+                let names = spec
+                    .storages
+                    .values()
+                    .filter_map(Storage::credentials_secret);
+                ids.extend(
+                    names.map(|name| ObjectId::namespaced("", "v1", "Secret", namespace, name)),
+                );
             }
 
-            let to_request = |id: &ObjectId| ReadRequest {
-                id: id.clone(),
+            let to_request = |id| ReadRequest {
+                id,
                 detail: ReadDetail::Whole,
             };
-            let requests: Vec<ReadRequest> = is_required.keys().map(to_request).collect();
-            for (id, reading) in client.read(&requests) {
+            let requests: Vec<ReadRequest> = ids.into_iter().map(to_request).collect();
+            for reading in client.read(&requests).into_values() {
                 match reading {
                     ReadResult::Found(secret) => secrets.push(Ok(secret)),
-                    ReadResult::Unread(error) if is_required[&id] => secrets.push(Err(error)),
-                    ReadResult::Unread(_) | ReadResult::Absent(_) => {}
+                    ReadResult::Unread(error) => secrets.push(Err(error)),
+                    ReadResult::Absent(_) => {}
                 }
             }
         }

@@ -134,7 +134,7 @@ impl<'a> OwnedKeys<'a> {
     ) -> anyhow::Result<()> {
         let live = self.read_clusters(workspace)?;
         let candidates = fingerprints.clone();
-        let neighbours = live.read_neighbour_secrets(&self.endpoint)?;
+        let neighbours = live.read_neighbour_secrets()?;
         let own = live.clusters().flat_map(|cluster| cluster.secrets.values());
         for secret in own.chain(&neighbours) {
             let secret = secret.as_ref().map_err(|error| to_failure(error.clone()))?;

@@ -26,7 +26,7 @@ use crate::publish::Delivery;
 use crate::report::KeyOperation;
 use crate::s3::{MinioAdmin, S3Credentials};
 use crate::state::incidents::Incidents;
-use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
+use crate::suggestion::{Flag, Hint, placeholder};
 use crate::workflow::recovery::ProposedKey;
 
 /// The time that a merged Secret may take to reach its cluster.
@@ -293,7 +293,8 @@ impl KeyContext<'_> {
         {
             let message =
                 "the Secrets of the storage hold different keys, so one may still be the old key";
-            return Err(refused(message).hint(SuggestedCommand::leeward(Subcommand::Status)));
+            let hint = "finish the open rotations; if each Secret then has a new key of its own, disable the old one with `mc admin`";
+            return Err(refused(message).hint(hint));
         }
         Ok(key)
     }

@@ -20,7 +20,7 @@ use crate::model::path::RepoPath;
 use crate::state::Deployment;
 use crate::state::changes::FileChanges;
 use crate::state::incidents::branch_name;
-use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
+use crate::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand, placeholder};
 
 /// A key to propose, in encrypted form only.
 pub(crate) struct ProposedKey {
@@ -76,11 +76,19 @@ pub(super) fn select_incident(
             }
             // A person may replace a key that has not helped.
             (true, false) if key.is_from_file => {}
-            (true, _) => {
+            (true, false) => {
                 let message = format!(
-                    "incident `{id}` has already replaced the key, and is still open: if that key \
-                     does not work, create another with `--credentials FILE --admin-credentials FILE`"
+                    "incident `{id}` has already replaced the key, and `advance` continues it: if \
+                     that key does not work, replace it with a key in a file"
                 );
+                let flags = Arguments::new()
+                    .flag(Flag::CREDENTIALS, placeholder("FILE"))
+                    .flag(Flag::ADMIN_CREDENTIALS, placeholder("FILE"));
+                return Err(refused(message).hint(flags).into());
+            }
+            (true, true) => {
+                let message =
+                    format!("incident `{id}` has already replaced the key, and is still open");
                 return Err(refused(message)
                     .hint(SuggestedCommand::leeward(Subcommand::Advance))
                     .into());

@@ -7,6 +7,7 @@ use serde_json::json;
 use super::refused_key::{ADMINS, BRANCH, RefusedKey, set_sops};
 use crate::support::exit_code::REFUSED;
 use crate::support::http::Response;
+use crate::support::kube_api::responses::failure;
 use crate::support::minio_keys::ADMIN_PASSWORD;
 use crate::support::s3::{minio_header_error, starts_with, url_contains};
 
@@ -159,6 +160,12 @@ fn a_key_stays_if_a_cluster_outside_git_uses_it_under_another_host_name() {
         "metadata": {"name": "copy", "namespace": "shop"}, "data": {"AWS_ACCESS_KEY_ID": key}}));
 
     assert_eq!(count_keys_after_run(&mut case, &[]), 1);
+
+    // Its Secret cannot be read.
+    let forbidden = failure(403, "Forbidden", "secrets \"copy\" is forbidden");
+    (case.world.sites[1].api).respond_once("/api/v1/namespaces/shop/secrets/copy", forbidden);
+    assert!(case.world.advance().warnings().contains(&"key-unused"));
+    assert_eq!(case.keys.access_keys().len(), 1);
 }
 
 #[test_with::executable(kustomize || kubectl)]
