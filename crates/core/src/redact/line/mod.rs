@@ -21,7 +21,7 @@ use regex::Regex;
 use regex::bytes;
 
 use super::REDACTED;
-use super::names::{self, is_sensitive_variable, may_be_secret};
+use super::names::{self, is_descriptive, may_be_secret};
 use rule::{PASSWORD_CLIENTS, RULES, SecretExtent};
 use value::value_end;
 
@@ -31,6 +31,8 @@ const MAX_CLIENT_DISTANCE: usize = 300;
 const MIN_UNQUOTED_CHARS: usize = 4;
 /// Shorter values of `-p` are not taken for a password.
 const MIN_CLIENT_PASSWORD_BYTES: usize = 3;
+/// A longer value after a sensitive name is redacted, whatever it looks like.
+const MAX_HARMLESS_BYTES: usize = 4096;
 /// A number of this length after a name such as `max_seeks_for_key` is taken for a setting.
 const MAX_AMOUNT_BYTES: usize = 5;
 /// A word with fewer bytes for each slash is taken for a path. Random base64 averages 64.
@@ -133,11 +135,16 @@ fn find_secret_ranges(line: &str) -> Vec<Range<usize>> {
 
     for index in RULE_SET.matches(line.as_bytes()) {
         let (pattern, extent) = &RULES[index];
-        for captures in COMPILED_RULES[index]
-            .get_or_init(|| names::compile(pattern))
-            .captures_iter(line.as_bytes())
-        {
-            add_secret_range(line, &captures, *extent, &mut ranges);
+        let rule = COMPILED_RULES[index].get_or_init(|| names::compile(pattern));
+        let first_range = ranges.len();
+        for captures in rule.captures_iter(line.as_bytes()) {
+            // Searching a long value again for each name in it would take quadratic time.
+            let is_inside_long_value = ranges[first_range..].last().is_some_and(|last| {
+                last.len() > MAX_HARMLESS_BYTES && captures.get_match().end() < last.end
+            });
+            if !is_inside_long_value {
+                add_secret_range(line, &captures, *extent, &mut ranges);
+            }
         }
     }
 
@@ -185,20 +192,11 @@ fn add_secret_range(
     let matched = captures.get_match().range();
     let range = match extent {
         SecretExtent::Value
+        | SecretExtent::Variable
         | SecretExtent::ValueUnlessProse
         | SecretExtent::ClientPassword
         | SecretExtent::Generated
         | SecretExtent::UserAndPassword => matched.end..value_end(line, matched.end),
-        SecretExtent::Variable => {
-            let range = matched.end..value_end(line, matched.end);
-            let name = captures.get(1).map_or("", |name| &line[name.range()]);
-            let value = &line[range.clone()];
-            let is_amount = value.len() <= MAX_AMOUNT_BYTES && value.parse::<u32>().is_ok();
-            if !is_sensitive_variable(name) || !may_be_secret(value) || is_amount {
-                return;
-            }
-            range
-        }
         SecretExtent::Parameter => {
             let is_delimiter = |c: char| c.is_whitespace() || ",;&\"'<>".contains(c);
             let rest = &line[matched.end..];
@@ -217,7 +215,7 @@ fn add_secret_range(
         SecretExtent::TwoArguments => return add_two_arguments(line, &matched, ranges),
     };
 
-    if !is_false_positive(line, &matched, &range, extent) {
+    if range.len() > MAX_HARMLESS_BYTES || !is_false_positive(line, &matched, &range, extent) {
         ranges.push(range);
     }
 }
@@ -289,6 +287,11 @@ fn is_false_positive(
                 .iter()
                 .any(|client| preceding.contains(client));
             value.len() < MIN_CLIENT_PASSWORD_BYTES || value.starts_with('-') || !follows_client
+        }
+        SecretExtent::Variable => {
+            let name = line[matched.clone()].trim_end_matches(['=', ' ', '\t']);
+            let is_amount = value.len() <= MAX_AMOUNT_BYTES && value.parse::<u32>().is_ok();
+            is_descriptive(name) || !may_be_secret(value) || is_amount
         }
         SecretExtent::Generated => !is_generated(unquoted),
         SecretExtent::UserAndPassword => {

@@ -18,13 +18,12 @@ pub(super) enum SecretExtent {
     Value,
     /// A value, unless it is a short word or part of a message such as "not set".
     ValueUnlessProse,
-    /// The value of the variable or option in the first capture group, unless its name or the value
-    /// shows that it is a setting.
+    /// The value of a variable or option, unless its name or the value shows that it is a setting.
     Variable,
     /// A value, if it looks machine-generated.
     Generated,
-    /// The value of `-p`, if it follows one of the [`PASSWORD_CLIENTS`]. Other programs use that option for a
-    /// port or a prefix.
+    /// The value of `-p`, if it follows one of the [`PASSWORD_CLIENTS`]. Other programs use that
+    /// option for a port or a prefix.
     ClientPassword,
     /// A value of the form `user:password`.
     UserAndPassword,
@@ -77,14 +76,14 @@ fn name_rules() -> Vec<(String, SecretExtent)> {
         // A shell variable. In lower case, `key` usually names an object.
         (
             format!(
-                r"\b([A-Z0-9_]*{}[A-Z0-9_]*)=",
+                r"\b[A-Z0-9_]*{}[A-Z0-9_]*=",
                 VARIABLE_KEYWORDS.to_uppercase()
             ),
             SecretExtent::Variable,
         ),
         // An option, or a setting in a configuration file.
         (
-            format!(r"(?i)(--[\w-]*{VARIABLE_KEYWORDS}|^\s*[\w.-]+{VARIABLE_KEYWORDS})\s*=\s*"),
+            format!(r"(?i)(?:--[\w-]*{VARIABLE_KEYWORDS}|^\s*[\w.-]+{VARIABLE_KEYWORDS})\s*=\s*"),
             SecretExtent::Variable,
         ),
         // A line such as `HTTP_Passwd value`, as in Fluent Bit.

@@ -121,3 +121,11 @@ fn masks_a_key_in_the_trace_of_a_shell_test() {
     let harmless = "+ '[' -n db-2026-01-02-03:00:00-full ']'";
     assert_eq!(redact_line(harmless), harmless);
 }
+
+#[test]
+fn a_long_value_is_one_secret_however_many_names_it_has() {
+    for name in ["password=", "--key=/", "KEY_FILE="] {
+        let line = name.repeat(100_000);
+        assert!(redact_line(&line).len() < 100, "{name}");
+    }
+}
