@@ -71,11 +71,18 @@ fn matches_with(template: &str, text: &str, value_pattern: &str) -> bool {
         .is_ok_and(|pattern| pattern.is_match(text))
 }
 
-/// Returns `spec` with the live value of each part of a location that is encrypted, or that has a
-/// variable and otherwise agrees.
+/// Returns `spec` with the live value of each storage or part of a location that is encrypted, or
+/// that has a variable and otherwise agrees.
 pub fn fill_from_live(spec: &BackupSpec, live: &BackupSpec) -> BackupSpec {
     let mut filled = spec.clone();
     for (name, storage) in &mut filled.storages {
+        if has_ciphertext(&storage.value["type"])
+            && let Some(decrypted) = live.storages.get(name)
+        {
+            storage.clone_from(decrypted);
+            filled.value["storages"][name] = decrypted.value.clone();
+        }
+
         let kind = storage.kind().to_owned();
         for field in [
             "endpointUrl",

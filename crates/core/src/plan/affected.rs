@@ -96,7 +96,11 @@ pub(super) fn find_affected(
 /// Refuses to guess which storages share a server. SOPS encrypts equal values differently.
 fn refuse_encrypted_endpoint(backup: &BackupSpec) -> Result<(), Finding> {
     let is_encrypted = |storage: &&Storage| {
-        backup.uses(&storage.name) && has_ciphertext(&storage.value[storage.kind()]["endpointUrl"])
+        let fields = [
+            &storage.value["type"],
+            &storage.value[storage.kind()]["endpointUrl"],
+        ];
+        backup.uses(&storage.name) && fields.into_iter().any(has_ciphertext)
     };
     let Some(storage) = backup.storages.values().find(is_encrypted) else {
         return Ok(());
@@ -106,7 +110,7 @@ fn refuse_encrypted_endpoint(backup: &BackupSpec) -> Result<(), Finding> {
         "SOPS has encrypted the endpoint of storage `{}`, so Git does not show which storages share its server",
         storage.name
     );
-    let hint = "write the host as a Flux variable, or get the block to paste from `plan --manual`";
+    let hint = "write the host as a Flux variable, or get the block to paste from `plan --manual --context NAME`";
     Err(Finding::refuse(ids::ENDPOINT_UNUSABLE, message).hint(hint))
 }
 

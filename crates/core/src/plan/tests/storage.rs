@@ -243,7 +243,7 @@ fn refuses_to_guess_the_server_of_an_encrypted_endpoint() {
             "endpoint-unusable",
             "refuse: SOPS has encrypted the endpoint of storage `minio-a`, so Git does not show \
              which storages share its server\n  \
-             hint: write the host as a Flux variable, or get the block to paste from `plan --manual`",
+             hint: write the host as a Flux variable, or get the block to paste from `plan --manual --context NAME`",
         );
 }
 
