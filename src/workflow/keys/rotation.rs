@@ -366,10 +366,12 @@ pub(super) fn list_encrypted_files(
     Ok(files)
 }
 
-/// The flags that the planner suggests belong to `propose`, not to `key`.
+/// The flags that the planner suggests belong to `propose`, unless they ask for a MinIO admin.
 fn complete_hint(failure: Failure, propose: &SuggestedCommand) -> Failure {
     match failure.hint.clone() {
-        Some(Hint::Flags(flags)) => failure.hint(propose.clone().replace_flags(&flags)),
+        Some(Hint::Flags(flags)) if !flags.has_flag(Flag::ADMIN_CREDENTIALS) => {
+            failure.hint(propose.clone().replace_flags(&flags))
+        }
         _ => failure,
     }
 }

@@ -244,6 +244,10 @@ fn the_collector_stays_off_until_its_secret_has_the_new_key() {
 
     let again = case.world.follow("leeward key --storage old --pr");
     assert_eq!(again.code, REFUSED, "{again:?}");
+    assert!(
+        again.stderr.contains("--credentials FILE") && !again.stderr.contains("leeward propose"),
+        "{again:?}"
+    );
     assert_eq!(
         case.minio
             .count_requests(starts_with("PUT /minio/admin/v3/add-")),
