@@ -47,6 +47,17 @@ PATH="$WORK/race:$PATH"
 advance >"$WORK/first" & advance >"$WORK/second"; wait
 cat "$WORK/first" "$WORK/second"
 [ "$(ls "$WORK/ready" | wc -l)" = 2 ]"#;
+/// Runs `advance` with the right to read the Secrets of the clusters of other tests, which share the
+/// API servers. Without it, leeward cannot show that a key is unused.
+const JOB_THAT_READS_ALL_SECRETS: &str = r#"role=refused-secret-reader
+for site in eu us; do
+    kubectl --context $site create clusterrole $role --verb get --resource secrets
+    kubectl --context $site create clusterrolebinding $role --clusterrole $role --serviceaccount leeward-bot-refused-a:leeward-advance
+done
+advance
+for site in eu us; do
+    kubectl --context $site delete clusterrolebinding,clusterrole $role
+done"#;
 
 pub(crate) fn replaces_a_disabled_key_through_sops_and_flux(testbed: &Testbed) {
     let env = TwoSiteEnv::start(testbed, GitOpsController::Flux, ["refused-a", "refused-b"]);
@@ -87,7 +98,7 @@ pub(crate) fn replaces_a_disabled_key_through_sops_and_flux(testbed: &Testbed) {
 
     // Only the key of the killed run is unused.
     age_keys(&env);
-    output += &run(&env, "advance");
+    output += &run(&env, JOB_THAT_READS_ALL_SECRETS);
     let proposed = list_created_keys(&env);
     assert!(proposed.len() == 1 && proposed[0] != killed_key, "{output}");
 
