@@ -28,7 +28,7 @@ const REPOSITORIES: [([Layout; 2], ForgeKind); 3] = [
 /// The message of a server that fails.
 const SERVER_MESSAGE: &str = "the disk is on fire";
 /// A part of a request, and a text by which a message can refer to that request.
-const SUBJECTS: [(&str, &str); 13] = [
+const SUBJECTS: [(&str, &str); 14] = [
     (".git/", "`origin`"),
     ("/secrets/", "Secret"),
     ("/perconaxtradbclusters", "the cluster"),
@@ -37,6 +37,7 @@ const SUBJECTS: [(&str, &str); 13] = [
     ("/pulls", "pull request"),
     ("/merge_requests", "pull request"),
     ("GET /pxc", "InternalError"),
+    ("HEAD /pxc/", "from this machine"),
     ("list-type=", "list"),
     (".md5", ".md5"),
     ("_info.0", "_info.0"),
