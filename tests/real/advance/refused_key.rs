@@ -49,7 +49,7 @@ cat "$WORK/first" "$WORK/second"
 [ "$(ls "$WORK/ready" | wc -l)" = 2 ]"#;
 /// Runs `advance` with the right to read the Secrets of the clusters of other tests, which share the
 /// API servers. Without it, leeward cannot show that a key is unused.
-const JOB_THAT_READS_ALL_SECRETS: &str = r#"role=refused-secret-reader
+const JOB_THAT_READS_ALL_SECRETS: &str = r"role=refused-secret-reader
 for site in eu us; do
     kubectl --context $site create clusterrole $role --verb get --resource secrets
     kubectl --context $site create clusterrolebinding $role --clusterrole $role --serviceaccount leeward-bot-refused-a:leeward-advance
@@ -57,7 +57,7 @@ done
 advance
 for site in eu us; do
     kubectl --context $site delete clusterrolebinding,clusterrole $role
-done"#;
+done";
 
 pub(crate) fn replaces_a_disabled_key_through_sops_and_flux(testbed: &Testbed) {
     let env = TwoSiteEnv::start(testbed, GitOpsController::Flux, ["refused-a", "refused-b"]);
