@@ -508,7 +508,7 @@ pub(crate) fn a_key_creates_no_key_and_stays_deleted(testbed: &Testbed) {
     };
     assert_confined();
 
-    // This MinIO is fixed, so an explicit right stands in for the flaw of older releases.
+    // This MinIO has the fix for CVE-2025-62506, so an `Allow` statement simulates an older release.
     let info: Value =
         serde_json::from_str(&svcacct(&["info", "--json", "it", &access_key])).unwrap();
     let policy = info["policy"].to_string();

@@ -26,7 +26,7 @@ use crate::model::substitution::{Substitution, split_at_references};
 use crate::redact::known_fields::{is_known_text, scalar_text, visit_scalars};
 use crate::redact::{Declaration, REDACTED, Redactor, is_secret};
 
-/// What Git says about the values of one object.
+/// Determines where each value of one live object comes from, by comparing it with Git.
 #[derive(Default)]
 pub(crate) struct Origins {
     /// The object in the base and head commits.

@@ -1,7 +1,7 @@
 //! Removes secrets from a preview, as its last step.
 //!
 //! The values of Secrets are replaced entirely. In other objects, [`Origins`] decides what is shown.
-//! What remains, and all messages, are searched for the secrets that any object in the run contains.
+//! Finally, every secret found in any object is removed from the remaining values and from messages.
 
 use hmac::{Hmac, KeyInit as _, Mac as _};
 use serde_json::Value;
