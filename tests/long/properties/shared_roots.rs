@@ -33,6 +33,8 @@ const PROPOSE: [&str; 13] = [
     "minio-b-keys",
 ];
 
+const COMPONENT: &str = "components/mysql";
+
 struct SharedRootsCase {
     files: BTreeMap<String, String>,
     /// The folders that Flux deploys or, without Flux objects, the folders that no kustomization
@@ -131,15 +133,11 @@ fn generate_case(seed: u64) -> SharedRootsCase {
         );
     }
 
+    let mut foreign_path = None;
     if random.one_in(2) {
-        files.insert(
-            "flux/crds.yaml".to_owned(),
-            deploy_from_other_repository(random.pick(&[
-                None,
-                Some("components/mysql"),
-                Some("deploy"),
-            ])),
-        );
+        foreign_path = random.pick(&[None, Some(COMPONENT), Some("deploy")]);
+        let objects = deploy_from_other_repository(foreign_path);
+        files.insert("flux/crds.yaml".to_owned(), objects);
     }
 
     let mut roots: Vec<String> = folders
@@ -156,6 +154,9 @@ fn generate_case(seed: u64) -> SharedRootsCase {
             );
         }
         roots.clone_from(&folders);
+    } else if foreign_path == Some(COMPONENT) && !files.contains_key("flux/broken.yaml") {
+        // Nothing else deploys this repository, so it may be a fork of the other one.
+        roots.push(COMPONENT.to_owned());
     }
 
     let selected_root = if random.one_in(3) {
