@@ -22,6 +22,7 @@ use super::client::builder_for;
 use super::proxy::Proxy;
 use super::send::{time_left, without_query};
 use super::tls::{CertificateRecorder, with_verifier};
+use crate::model::location::Endpoint;
 use crate::model::probe::ValidityPeriod;
 
 const MAX_NAME_CHARS: usize = 100;
@@ -40,6 +41,7 @@ pub(super) struct CertificateInfo {
 
 /// Returns the server's certificate, or `None` if it cannot be read before the deadline.
 pub(super) async fn fetch(
+    endpoint: &Endpoint,
     proxy: Option<&Proxy>,
     url: &Url,
     deadline: Instant,
@@ -49,7 +51,7 @@ pub(super) async fn fetch(
         return None;
     }
     let recorder = Arc::new(CertificateRecorder::default());
-    let client = with_verifier(builder_for(proxy), recorder.clone())
+    let client = with_verifier(builder_for(endpoint, proxy), recorder.clone())
         .build()
         .ok()?;
 

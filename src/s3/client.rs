@@ -2,10 +2,12 @@
 //! they agree on the proxy and on the trusted certificates.
 
 use super::proxy::Proxy;
+use super::resolver::ServiceResolver;
 use super::{S3Location, TlsTrust, tls};
 use crate::failure::{Failure, external};
 use crate::http_client;
 use crate::model::live::{ErrorReason, RequestError};
+use crate::model::location::Endpoint;
 
 /// Like the backup pods, the client follows no redirects.
 pub(super) struct Client {
@@ -26,7 +28,7 @@ impl Client {
             configured => configured,
         };
 
-        let builder = builder_for(proxy.as_ref());
+        let builder = builder_for(&location.endpoint, proxy.as_ref());
         let builder = if location.uses_tls() || has_tls_proxy {
             tls::configure(builder, trust)?
         } else {
@@ -51,9 +53,11 @@ impl Client {
     }
 }
 
-/// Returns a builder for a client that uses `proxy` and no other.
-pub(super) fn builder_for(proxy: Option<&Proxy>) -> reqwest::ClientBuilder {
-    let builder = http_client::builder().no_proxy();
+/// Returns a builder for a client of `endpoint` that uses `proxy` and no other.
+pub(super) fn builder_for(endpoint: &Endpoint, proxy: Option<&Proxy>) -> reqwest::ClientBuilder {
+    let builder = http_client::builder()
+        .no_proxy()
+        .dns_resolver(ServiceResolver(endpoint.clone()));
     match proxy {
         Some(proxy) => builder.proxy(proxy.settings.clone()),
         None => builder,

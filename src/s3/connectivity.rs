@@ -7,12 +7,14 @@ use std::time::{Duration, Instant};
 
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
-use tokio::net::{TcpStream, lookup_host};
+use tokio::net::TcpStream;
 use tokio::time::{sleep, timeout};
 
 use super::ProbeRecorder;
+use super::resolver::ServiceResolver;
 use super::send::time_left;
 use crate::model::location::Endpoint;
+use crate::model::service::is_service;
 
 const MAX_ADDRESSES: usize = 8;
 /// A refused connection is retried, because a restarting server refuses connections for a moment.
@@ -43,7 +45,7 @@ pub(super) async fn probe_connection(
     };
 
     // A cluster-internal name may still resolve for the pods, so do not log it as a DNS error.
-    if is_cluster_internal(endpoint.authority()) {
+    if is_service(endpoint.authority(), |_| false) {
         recorder.log.push_line(format!(
             "name: {url}: not asked, only a pod can ask this name"
         ));
@@ -73,29 +75,17 @@ pub(super) async fn probe_proxy(proxy: &Endpoint, deadline: Instant) -> Result<(
 
 /// Returns at least one address, or the reason why there is none.
 async fn resolve(endpoint: &Endpoint, deadline: Instant) -> Result<Vec<SocketAddr>, String> {
-    let addresses: Vec<SocketAddr> =
-        timeout(time_left(deadline), lookup_host(endpoint.authority()))
-            .await
-            .map_err(|_| "failed to resolve in time".to_owned())?
-            .map_err(|error| format!("failed to resolve: {error}"))?
-            .collect();
+    let (host, port) = endpoint.authority().rsplit_once(':').unwrap_or_default();
+    let resolver = ServiceResolver(endpoint.clone());
+    let lookup = resolver.lookup(host, port.parse().unwrap_or_default());
+    let addresses = timeout(time_left(deadline), lookup)
+        .await
+        .map_err(|_| "failed to resolve in time".to_owned())?
+        .map_err(|error| format!("failed to resolve: {error}"))?;
     if addresses.is_empty() {
         return Err("no such host".to_owned());
     }
     Ok(addresses)
-}
-
-/// Returns whether the host is a Service name or has no dot. Only pods can resolve such names.
-fn is_cluster_internal(authority: &str) -> bool {
-    let host = authority
-        .rsplit_once(':')
-        .map_or(authority, |(host, _)| host)
-        .trim_end_matches('.');
-    let is_service = [".svc", ".svc.cluster.local"]
-        .iter()
-        .any(|suffix| host.ends_with(suffix));
-    // A colon means an IPv6 address, which has no dot either.
-    is_service || !host.contains(['.', ':'])
 }
 
 /// Records the connection attempts and returns whether one succeeded.
@@ -178,30 +168,4 @@ async fn connect_to_any(
     }
 
     Err(errors)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn recognizes_cluster_internal_names() {
-        for name in [
-            "minio:9000",
-            "minio.minio.svc:9000",
-            "minio.minio.svc.cluster.local:80",
-            "minio.minio.svc.:80",
-        ] {
-            assert!(is_cluster_internal(name), "{name}");
-        }
-
-        for name in [
-            "minio.a.example:9000",
-            "10.0.0.1:9000",
-            "[::1]:9000",
-            "svc.example:80",
-        ] {
-            assert!(!is_cluster_internal(name), "{name}");
-        }
-    }
 }

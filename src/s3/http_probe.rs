@@ -38,7 +38,12 @@ pub(super) async fn run(
 
     let (mut exchanges, certificate) = join(
         send_reads(&client, &signer, deadline),
-        certificate::fetch(client.proxy.as_ref(), &signer.server_url, deadline),
+        certificate::fetch(
+            &location.endpoint,
+            client.proxy.as_ref(),
+            &signer.server_url,
+            deadline,
+        ),
     )
     .await;
     if client.proxy.is_some() {

@@ -28,6 +28,7 @@ mod proxy;
 mod refusal;
 mod request;
 mod request_kind;
+mod resolver;
 mod response;
 mod send;
 mod sign;
@@ -55,6 +56,7 @@ pub(crate) use list::ListQuery;
 pub use location::{AddressingStyle, S3Location, TlsTrust, UnsupportedStorage};
 pub use permissions::{OperationTest, PermissionReport, test_permissions};
 pub use policy::backup_policy;
+pub(crate) use sign::hex;
 pub(crate) use stalled::StalledServers;
 
 /// The settings for probing one location.

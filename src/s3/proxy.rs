@@ -40,6 +40,19 @@ impl Proxy {
             return Ok(None);
         };
 
+        // `NO_PROXY` usually lists `.svc`, and not each short name.
+        if location.endpoint.service_name().is_some()
+            && let Ok(service) = format!(
+                "{}://{}",
+                server.scheme_str().unwrap_or("http"),
+                location.endpoint.server()
+            )
+            .parse()
+            && proxy::from_environment(&service)?.is_none()
+        {
+            return Ok(None);
+        }
+
         let bypass_command = proxy::bypass_command(server.host().unwrap_or_default());
         let unsupported = || {
             external("the proxy for this storage is not a valid `http` or `https` URL; SOCKS is not supported")

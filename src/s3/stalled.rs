@@ -19,28 +19,24 @@ struct Servers {
 
 impl StalledServers {
     pub(crate) fn insert(&self, location: &S3Location) {
-        self.lock()
-            .timed_out
-            .insert(location.endpoint.authority().to_owned());
+        self.lock().timed_out.insert(location.endpoint.server());
     }
 
     pub(crate) fn contains(&self, location: &S3Location) -> bool {
-        self.lock()
-            .timed_out
-            .contains(location.endpoint.authority())
+        self.lock().timed_out.contains(&location.endpoint.server())
     }
 
     /// Returns whether retries have failed on the server, and no request has succeeded since.
     pub(super) fn is_failing(&self, location: &S3Location) -> bool {
-        self.lock().failing.contains(location.endpoint.authority())
+        self.lock().failing.contains(&location.endpoint.server())
     }
 
     pub(super) fn set_failing(&self, location: &S3Location, is_failing: bool) {
-        let server = location.endpoint.authority();
+        let server = location.endpoint.server();
         if is_failing {
-            self.lock().failing.insert(server.to_owned());
+            self.lock().failing.insert(server);
         } else {
-            self.lock().failing.remove(server);
+            self.lock().failing.remove(&server);
         }
     }
 

@@ -344,6 +344,9 @@ impl Group<'_> {
             proposed.is_none_or(|proposed| Some(&proposed.id) == incident.as_ref())
         });
 
+        let namespace = members
+            .first()
+            .and_then(|&index| tasks[index].cluster.id.namespace.as_deref());
         let mut locations = target.storages.iter().flat_map(S3Location::from_storage);
         let diagnosis = self.diagnosis_for(tasks, &members);
         let spec = ProposalSpec {
@@ -356,8 +359,10 @@ impl Group<'_> {
                 target: Some(&ProbedTarget {
                     name: target.name.clone(),
                     findings: self.findings.clone(),
-                    has_timed_out: locations
-                        .any(|location| observer.probes.stalled.contains(&location)),
+                    has_timed_out: locations.any(|mut location| {
+                        location.endpoint.set_namespace(namespace);
+                        observer.probes.stalled.contains(&location)
+                    }),
                 }),
             }),
         };

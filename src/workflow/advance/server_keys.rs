@@ -86,7 +86,8 @@ fn read_state(
     };
 
     let settings = snapshot.key_settings();
-    let keys = OwnedKeys::of_storage(storage, &settings, snapshot.now)?;
+    let namespace = task.cluster.id.namespace.as_deref();
+    let keys = OwnedKeys::of_storage(storage, namespace, &settings, snapshot.now)?;
     let creator = (snapshot.repository).key_creator(&tip, &snapshot.base.commit, &incident.id)?;
     // 0.2.0 recorded no creator. Only the keys of `advance` come with a diagnosis.
     let is_creator = creator.map_or(!incident.cause.name.is_empty(), |creator| {
@@ -110,13 +111,15 @@ pub(super) fn delete_unused(observer: &Observer<'_>, remote: &Remote<'_>, log: &
                 Health::CannotJudge(_) | Health::NotProbed => false,
             };
             let storage = cluster.declared.storages.get(name).filter(|_| responds);
-            servers.extend(storage.map(|storage| (storage.endpoint(), storage)));
+            let namespace = cluster.location.namespace;
+            servers
+                .extend(storage.map(|storage| (storage.server(namespace), (storage, namespace))));
         }
     }
 
     let settings = snapshot.key_settings();
-    for (endpoint, storage) in servers {
-        let result = match OwnedKeys::of_storage(storage, &settings, snapshot.now) {
+    for (endpoint, (storage, namespace)) in servers {
+        let result = match OwnedKeys::of_storage(storage, namespace, &settings, snapshot.now) {
             Ok(keys) => keys.delete_unused(snapshot.workspace, remote),
             // Without credentials for a server, the job has created no key there.
             Err(Failure {

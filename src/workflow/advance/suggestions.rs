@@ -103,7 +103,8 @@ impl Snapshot<'_> {
 pub(super) fn has_same_key_source(cluster: &Cluster, other: &Cluster, storage: &str) -> bool {
     let [first, second] = [cluster, other].map(|cluster| {
         let storage = cluster.backup.storages.get(storage)?;
-        Some((storage.endpoint(), storage.credentials_secret()))
+        let server = storage.server(cluster.id.namespace.as_deref());
+        Some((server, storage.credentials_secret()))
     });
     first == second
 }

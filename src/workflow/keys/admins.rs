@@ -21,7 +21,10 @@ pub(super) fn find(file: Option<&Path>, scope: &KeyScope) -> anyhow::Result<Opti
     if let Some(file) = file {
         return files::read_keys(file).map(Some);
     }
-    let listed = find_in_environment(&scope.server().endpoint)?;
+    let endpoint = &scope.server().endpoint;
+    let mut as_written = endpoint.clone();
+    as_written.set_namespace(None);
+    let listed = find_in_environment(endpoint)?.or(find_in_environment(&as_written)?);
     Ok(listed.or_else(files::minio_root_keys_from_environment))
 }
 
@@ -29,7 +32,15 @@ pub(super) fn find(file: Option<&Path>, scope: &KeyScope) -> anyhow::Result<Opti
 ///
 /// # Errors
 /// Refuses a server that has no credentials, or cannot be authenticated.
-pub(super) fn find_listed(scope: &KeyScope) -> Result<S3Credentials, Failure> {
+pub(super) fn find_listed(scope: &mut KeyScope) -> Result<S3Credentials, Failure> {
+    // Credentials for a short name must not go to whichever namespace has a Service of that name.
+    if find_in_environment(&scope.server().endpoint)?.is_none() {
+        scope.namespace = None;
+        for location in &mut scope.locations {
+            location.endpoint.set_namespace(None);
+        }
+    }
+
     let server = scope.server();
     let url = server.endpoint.url();
     let listed = find_in_environment(&server.endpoint)?
@@ -78,7 +89,7 @@ fn find_in_list(
                 "write the server's URL, with USER:PASSWORD@ before the host and without a path",
             )
         })?;
-        if endpoint.authority() == server.authority() && uses_tls(&endpoint) == uses_tls(server) {
+        if endpoint.authority() == server.server() && uses_tls(&endpoint) == uses_tls(server) {
             return Ok(Some(credentials));
         }
     }

@@ -44,16 +44,18 @@ impl<'a> OwnedKeys<'a> {
     /// Refuses a server for which the run has no usable credentials.
     pub(crate) fn of_storage(
         storage: &Storage,
+        namespace: Option<&str>,
         settings: &'a KeySettings,
         now: Timestamp,
     ) -> Result<Self, Failure> {
-        let scope = KeyScope {
-            locations: vec![backup_location(storage)?],
+        let mut scope = KeyScope {
+            namespace: namespace.map(str::to_owned),
             endpoint: storage.endpoint(),
             ..KeyScope::default()
         };
+        scope.add_location(backup_location(storage)?);
         selection::check_trust(&scope)?;
-        let admin = admins::find_listed(&scope)?;
+        let admin = admins::find_listed(&mut scope)?;
         Self::list(&scope, &admin, settings, now).map_err(to_failure)
     }
 

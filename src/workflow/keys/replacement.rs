@@ -24,7 +24,7 @@ impl KeyReplacement {
             selection::scope_of_storage(&self.clusters, git.declared, Some(&self.storage))?;
         selection::add_key_users(&mut scope, &git)?;
         selection::check_trust(&scope)?;
-        let admin_keys = admins::find_listed(&scope)?;
+        let admin_keys = admins::find_listed(&mut scope)?;
 
         let mut context = KeyContext::read(workspace, &self.settings, &scope, Some(&git), now)?;
         context.admin_keys = Some(admin_keys);

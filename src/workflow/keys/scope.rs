@@ -11,6 +11,7 @@ use crate::failure::{Failure, refused};
 use crate::keys::{OtherCluster, ScopedCluster, SecretRef, find_groups, list_secrets};
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::cluster::Cluster;
+use crate::model::service;
 use crate::model::target::S3Target;
 use crate::s3::{S3Location, UnsupportedStorage};
 
@@ -27,6 +28,8 @@ pub(super) struct KeyScope {
     pub(super) unchecked_messages: Vec<String>,
     /// The host and port of the server according to Git.
     pub(super) endpoint: String,
+    /// The namespace in which a short Service name is resolved.
+    pub(super) namespace: Option<String>,
     /// The clusters that were not selected, but get the key through a shared Secret.
     pub(super) added_clusters: Vec<String>,
     /// The Secrets that must not get the key, with the reason.
@@ -55,18 +58,24 @@ impl KeyScope {
             .zip(0..)
             .collect();
 
+        let server = service::qualify(&self.endpoint, self.namespace.as_deref());
+
         // The storages of a group always have the same key. Each is a "reader" of a shared Secret.
         for group in find_groups(&git.sources, &git.declared.clusters, &selected) {
-            let (on_same_server, on_other_servers): (Vec<_>, Vec<_>) = group
-                .into_iter()
-                .partition(|reader| reader.storage.endpoint() == self.endpoint);
+            let (on_same_server, on_other_servers): (Vec<_>, Vec<_>) =
+                group.into_iter().partition(|reader| {
+                    reader
+                        .storage
+                        .server(reader.cluster.id.namespace.as_deref())
+                        == server
+                });
             let conflict = on_other_servers.first().map(|reader| {
                 format!(
                     "storage `{}` of {} would get the key too, but it is on {}, where the key was not tested: \
                      give it a Secret of its own",
                     reader.storage.name,
                     git.declared.display_name(&reader.cluster.id),
-                    reader.storage.endpoint()
+                    reader.storage.server(reader.cluster.id.namespace.as_deref())
                 )
             });
 
@@ -126,7 +135,8 @@ impl KeyScope {
         }
     }
 
-    pub(super) fn add_location(&mut self, location: S3Location) {
+    pub(super) fn add_location(&mut self, mut location: S3Location) {
+        location.endpoint.set_namespace(self.namespace.as_deref());
         if !self.locations.contains(&location) {
             self.locations.push(location);
         }

@@ -13,6 +13,7 @@ use crate::model::backup::{BackupSpec, Storage};
 use crate::model::cluster::Cluster;
 use crate::model::location::Endpoint;
 use crate::model::name::closest_name;
+use crate::model::service;
 use crate::model::target::Target;
 use crate::model::target_entry::TargetSyntax;
 use crate::plan::selection::storages_in_use;
@@ -187,8 +188,15 @@ pub(super) fn scope_of_storage(
     };
 
     // A key belongs to one server, so the name has to mean the same endpoint in every cluster.
-    let endpoint = storage_endpoint(first_cluster, &name);
-    if let Some(other) = with_storage.find(|cluster| storage_endpoint(cluster, &name) != endpoint) {
+    let endpoint = storage_endpoint(first_cluster, &name).unwrap_or_default();
+    let namespace = first_cluster.id.namespace.clone();
+    let server = service::qualify(&endpoint, namespace.as_deref());
+    let is_elsewhere = |cluster: &Cluster, storage: &Storage| {
+        storage.server(cluster.id.namespace.as_deref()) != server
+    };
+    if let Some(other) =
+        with_storage.find(|cluster| is_elsewhere(cluster, &cluster.backup.storages[&name]))
+    {
         let first_name = declared.display_name(&first_cluster.id);
         let other_name = declared.display_name(&other.id);
         let message = format!(
@@ -199,11 +207,13 @@ pub(super) fn scope_of_storage(
 
     let mut scope = KeyScope {
         name,
-        endpoint: endpoint.unwrap_or_default(),
+        endpoint,
+        namespace,
         ..KeyScope::default()
     };
     for cluster in clusters {
-        let storages = storages_sharing_key(&cluster.backup, &scope.name, &scope.endpoint);
+        let mut storages = storages_sharing_key(&cluster.backup, &scope.name, &scope.endpoint);
+        storages.retain(|storage| !is_elsewhere(cluster, storage));
         for storage in &storages {
             for location in storage_locations(storage, &cluster.backup)? {
                 scope.add_location(location);
@@ -273,6 +283,7 @@ fn scope_of_target(
 
         let storage = target_storage(target_name, &target, "");
         scope.endpoint = storage.endpoint();
+        scope.namespace.clone_from(&cluster.id.namespace);
         scope.add_location(backup_location(&storage)?);
         scope.clusters.push(ScopedCluster {
             cluster: cluster.clone(),
@@ -284,7 +295,7 @@ fn scope_of_target(
     let servers: BTreeSet<_> = scope
         .locations
         .iter()
-        .map(|location| location.endpoint.authority())
+        .map(|location| location.endpoint.server())
         .collect();
     if servers.len() > 1 {
         let message =

@@ -20,18 +20,13 @@ use crate::model::observed::BackupObject;
 pub(super) struct Server<'a> {
     endpoint: String,
     context: Option<&'a str>,
-    /// Kubernetes resolves a host name without a dot within the namespace.
-    namespace: Option<&'a str>,
 }
 
 impl<'a> Server<'a> {
     pub(super) fn new(cluster: &ObservedCluster<'a>, storage: &Storage) -> Self {
-        let endpoint = storage.endpoint();
-        let is_local = !endpoint.contains('.');
         Self {
-            endpoint,
+            endpoint: storage.server(cluster.location.namespace),
             context: cluster.location.context,
-            namespace: cluster.location.namespace.filter(|_| is_local),
         }
     }
 }

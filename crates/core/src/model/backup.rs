@@ -285,6 +285,12 @@ impl Storage {
         }
     }
 
+    /// Like [`Self::endpoint`], with a short Service name completed by the cluster's `namespace`.
+    #[doc(hidden)]
+    pub fn server(&self, namespace: Option<&str>) -> String {
+        super::service::qualify(&self.endpoint(), namespace)
+    }
+
     /// Returns `endpoint/bucket/prefix` or `endpoint/container/prefix`, or `None` for a volume.
     pub fn location(&self) -> Option<String> {
         let (bucket, prefix) = self.bucket_and_prefix();

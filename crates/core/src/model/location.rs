@@ -6,6 +6,8 @@
 
 use serde::Serialize;
 
+use super::service;
+
 /// A validated S3 endpoint URL: scheme, host and optional port.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Endpoint {
@@ -13,6 +15,9 @@ pub struct Endpoint {
     url: String,
     /// `host:port`, lower case.
     authority: String,
+    /// The namespace in which the host is resolved, if it is a short Service name.
+    #[serde(skip)]
+    namespace: Option<String>,
 }
 
 /// The reason why a URL is not a safe `endpointUrl` (docs/operator.md 4, 12.24).
@@ -51,6 +56,7 @@ impl Endpoint {
         Ok(Self {
             url: format!("{scheme}://{rest}"),
             authority,
+            namespace: None,
         })
     }
 
@@ -61,6 +67,32 @@ impl Endpoint {
     /// Returns `host:port`.
     pub fn authority(&self) -> &str {
         &self.authority
+    }
+
+    /// Returns the host in lower case.
+    #[doc(hidden)]
+    pub fn host(&self) -> &str {
+        self.authority.rsplit_once(':').unwrap_or_default().0
+    }
+
+    /// Sets the namespace of the database that uses the endpoint.
+    #[doc(hidden)]
+    pub fn set_namespace(&mut self, namespace: Option<&str>) {
+        self.namespace = namespace
+            .filter(|namespace| service::full_name(&self.authority, namespace).is_some())
+            .map(str::to_owned);
+    }
+
+    /// Returns `NAME.NAMESPACE.svc` if the host is a short Service name in a known namespace.
+    #[doc(hidden)]
+    pub fn service_name(&self) -> Option<String> {
+        service::full_name(&self.authority, self.namespace.as_deref()?)
+    }
+
+    /// Like [`Self::authority`], but differs between namespaces that each have a Service of the name.
+    #[doc(hidden)]
+    pub fn server(&self) -> String {
+        service::qualify(&self.authority, self.namespace.as_deref())
     }
 }
 

@@ -44,6 +44,7 @@ pub mod probe;
 pub mod probe_result;
 pub mod quantity;
 pub mod region;
+#[doc(hidden)]
 pub mod repair;
 pub mod revision;
 pub mod schedule_name;
@@ -54,6 +55,8 @@ mod selector_index;
 pub mod server;
 #[doc(hidden)]
 pub mod server_key;
+#[doc(hidden)]
+pub mod service;
 pub mod setting;
 pub mod shell;
 pub mod stored_object;

@@ -4,6 +4,7 @@ use super::{CheckKind, CheckResult};
 use crate::diagnose::{Cause, PROBE_LOG_NAME, Remedy, Side, Suspect, diagnose_probe, scan_probe};
 use crate::model::backup::Storage;
 use crate::model::probe::{ProbeFinding, ProbeLog};
+use crate::model::service;
 use crate::suggestion::{Flag, Hint};
 
 /// Checks that a storage accepts its key. Messages call the storage `name`.
@@ -58,12 +59,16 @@ fn judge_responses(
         return Some(check.ready(format!("`{name}` accepts the key")));
     }
     (!log.has_response()).then(|| {
+        let endpoint = storage.endpoint();
+        let hint = if service::is_service(&endpoint, |_| false) {
+            "only pods of its site resolve that name, such as those of `leeward init --cronjob`; \
+             if this is one, check that the Service exists"
+        } else {
+            "check this machine's route to it; if only pods have one, use `leeward init --cronjob`"
+        };
         check
-            .cannot_tell(format!(
-                "this machine cannot reach `{name}` at {}",
-                storage.endpoint()
-            ))
-            .hint("run the check inside the site, for example as a CronJob")
+            .cannot_tell(format!("this machine cannot reach `{name}` at {endpoint}"))
+            .hint(hint)
     })
 }
 

@@ -20,7 +20,7 @@ use crate::model::backup::{BackupSpec, Storage};
 use crate::s3::{self, S3Credentials, S3Location, StorageProbe, TlsTrust, probe};
 use crate::suggestion::{Flag, Hint, placeholder};
 use credentials::{DefaultKeys, KeyChoice, KeySources, NO_KEY};
-use storages::probe_storages;
+use storages::{ProbedCluster, probe_storages};
 
 pub(super) use credentials::StorageSecrets;
 
@@ -95,15 +95,12 @@ pub(super) fn probe_declared_cluster(
         return Err(refused(message).hint(hint).into());
     }
 
-    probe_storages(
-        shared,
-        &cluster.backup,
-        &StorageSecrets::new(),
-        logs,
-        options,
-        subject,
-        now,
-    )
+    let probed = ProbedCluster {
+        namespace: cluster.id.namespace.as_deref(),
+        spec: &cluster.backup,
+        secrets: &StorageSecrets::new(),
+    };
+    probe_storages(shared, probed, logs, options, subject, now)
 }
 
 /// Probes the storages of the live cluster. If its object could not be read, probes those in Git,
@@ -124,16 +121,12 @@ pub(super) fn probe_live_cluster(
         else {
             return Ok(Vec::new());
         };
-        let no_secrets = StorageSecrets::new();
-        return probe_storages(
-            shared,
-            &cluster.backup,
-            &no_secrets,
-            logs,
-            options,
-            subject,
-            now,
-        );
+        let probed = ProbedCluster {
+            namespace: Some(&observed.namespace),
+            spec: &cluster.backup,
+            secrets: &StorageSecrets::new(),
+        };
+        return probe_storages(shared, probed, logs, options, subject, now);
     }
 
     let Some(spec) = observed
@@ -148,7 +141,12 @@ pub(super) fn probe_live_cluster(
         subject.storage = diagnose::failing_storage(observed);
     }
 
-    probe_storages(shared, spec, secrets, logs, options, subject, now)
+    let probed = ProbedCluster {
+        namespace: Some(&observed.namespace),
+        spec,
+        secrets,
+    };
+    probe_storages(shared, probed, logs, options, subject, now)
 }
 
 /// Returns the S3 storages that have keys, each with the keys that its probe uses.

@@ -25,6 +25,14 @@ enum PlannedProbe {
     Skipped(ProbeLog),
 }
 
+/// The cluster whose storages are probed.
+#[derive(Clone, Copy)]
+pub(super) struct ProbedCluster<'a> {
+    pub(super) namespace: Option<&'a str>,
+    pub(super) spec: &'a BackupSpec,
+    pub(super) secrets: &'a StorageSecrets,
+}
+
 /// Returns a probe log for each storage. Adds the failing storage to `subject`, if the logs or the
 /// probes reveal it.
 ///
@@ -32,13 +40,17 @@ enum PlannedProbe {
 /// Refuses unknown storage names, and files without keys.
 pub(super) fn probe_storages(
     shared: &SharedReads<'_>,
-    spec: &BackupSpec,
-    secrets: &StorageSecrets,
+    cluster: ProbedCluster<'_>,
     logs: &[Log],
     options: &ProbeOptions,
     subject: &mut DiagnosisSubject,
     now: Timestamp,
 ) -> anyhow::Result<Vec<LogInput>> {
+    let ProbedCluster {
+        namespace,
+        spec,
+        secrets,
+    } = cluster;
     check_storage_names(spec, options, subject)?;
     if subject.storage.is_none() {
         subject.storage = failing_storage::from_logs(spec, logs);
@@ -59,7 +71,13 @@ pub(super) fn probe_storages(
     for storage in spec.storages.values() {
         plans.push((
             storage,
-            plan_probe(storage, &sources, ca_pem.as_deref(), &mut requests)?,
+            plan_probe(
+                storage,
+                namespace,
+                &sources,
+                ca_pem.as_deref(),
+                &mut requests,
+            )?,
         ));
     }
 
@@ -141,6 +159,7 @@ fn check_storage_names(
 /// Adds the request for a storage to `requests`, unless the storage cannot be probed.
 fn plan_probe(
     storage: &Storage,
+    namespace: Option<&str>,
     sources: &KeySources<'_>,
     ca_pem: Option<&[u8]>,
     requests: &mut Vec<StorageProbe>,
@@ -161,6 +180,8 @@ fn plan_probe(
             ));
         }
     };
+
+    location.endpoint.set_namespace(namespace);
 
     let keys = match sources.choose(storage, &location)? {
         KeyChoice::Found(keys) => Ok(keys),

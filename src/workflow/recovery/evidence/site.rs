@@ -239,7 +239,8 @@ impl<'a> SiteReader<'a> {
             Some(Err(error)) => return cluster.check_binlog_folder(Err(error.clone())),
             _ => return,
         };
-        if let Some(error) = self.outages.get(&storage.endpoint()) {
+        let server = storage.server(cluster.cluster.id.namespace.as_deref());
+        if let Some(error) = self.outages.get(&server) {
             return cluster.check_binlog_folder(Err(error.clone()));
         }
 
@@ -258,7 +259,7 @@ impl<'a> SiteReader<'a> {
         if let Err(error) = &listing
             && error.reason.is_outage()
         {
-            self.outages.insert(storage.endpoint(), error.clone());
+            self.outages.insert(server, error.clone());
         }
         cluster.check_binlog_folder(listing);
     }

@@ -245,8 +245,10 @@ impl BackupChecker {
         if let Some(outage) = inspected.outage() {
             let error = RequestError::new(outage.reason, &outage.message)
                 .optional_hint(outage.hint.as_ref());
-            self.unreachable
-                .insert(backup.recorded_storage(cluster.spec).endpoint(), error);
+            let server = backup
+                .recorded_storage(cluster.spec)
+                .server(Some(cluster.namespace));
+            self.unreachable.insert(server, error);
         }
         inspected
     }
@@ -277,11 +279,12 @@ impl BackupChecker {
         storage: &Storage,
         bucket_name: &str,
     ) -> Result<Rc<Bucket>, RequestError> {
-        if let Some(error) = self.unreachable.get(&storage.endpoint()) {
+        let server = storage.server(Some(cluster.namespace));
+        if let Some(error) = self.unreachable.get(&server) {
             return Err(error.clone());
         }
 
-        let id = (bucket_name.to_owned(), storage.value.to_string());
+        let id = (format!("{server}/{bucket_name}"), storage.value.to_string());
         if let Some(bucket) = self.buckets.get(&id) {
             return Ok(Rc::clone(bucket));
         }

@@ -106,7 +106,7 @@ impl StorageKeys {
         now: Timestamp,
     ) -> Result<Bucket, RequestError> {
         let cluster = cluster.into();
-        let mut location = parse_location(storage)?;
+        let mut location = parse_location(cluster, storage)?;
         self.load_ca(cluster, &mut location)?;
         bucket_name.clone_into(&mut location.bucket);
 
@@ -146,7 +146,7 @@ impl StorageKeys {
         cluster: Option<ClusterStorages<'_>>,
         storage: &Storage,
     ) -> Result<S3Location, RequestError> {
-        let mut location = parse_location(storage)?;
+        let mut location = parse_location(cluster, storage)?;
         if let Err(error) = self.load_ca(cluster, &mut location) {
             tracing::debug!("probing without the CA: {}", error.message);
         }
@@ -252,12 +252,19 @@ impl StorageKeys {
     }
 }
 
-fn parse_location(storage: &Storage) -> Result<S3Location, RequestError> {
-    S3Location::from_storage(storage).map_err(|error| match error {
+fn parse_location(
+    cluster: Option<ClusterStorages<'_>>,
+    storage: &Storage,
+) -> Result<S3Location, RequestError> {
+    let mut location = S3Location::from_storage(storage).map_err(|error| match error {
         UnsupportedStorage::Kind(kind) => RequestError::new(
             ErrorReason::NotModelled,
             format!("leeward does not read storages of type `{kind}`"),
         ),
         UnsupportedStorage::Setting(reason) => RequestError::new(ErrorReason::Rejected, reason),
-    })
+    })?;
+    location
+        .endpoint
+        .set_namespace(cluster.map(|cluster| cluster.namespace));
+    Ok(location)
 }

@@ -25,7 +25,7 @@ pub(crate) struct Prober {
     timeout: Duration,
     clock: RunClock,
     cache: Arc<ProbeCache>,
-    /// By the server's URL and a digest of the access key.
+    /// By the server and a digest of the access key.
     key_expiries: Mutex<BTreeMap<(String, Vec<u8>), KeyExpiry>>,
 }
 
@@ -128,7 +128,7 @@ impl Prober {
             return KeyExpiry::Unknown;
         };
         let digest = Sha256::digest(credentials.access_key.expose_secret());
-        let id = (probed.location.endpoint.url().to_owned(), digest.to_vec());
+        let id = (probed.location.endpoint.server(), digest.to_vec());
 
         // Decrypting a response takes 64 MiB, so the lock also keeps the requests in sequence.
         let mut known = self

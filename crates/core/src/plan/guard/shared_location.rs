@@ -13,6 +13,7 @@ use crate::model::cluster::Cluster;
 use crate::model::cron;
 use crate::model::finding::{Finding, Level, ids};
 use crate::model::incident::Action;
+use crate::model::service;
 use crate::plan::{BackupChange, ClusterPlan};
 
 /// Limits how many clusters each cluster is compared with, because a whole fleet may share one
@@ -318,7 +319,7 @@ fn writers_by_location<'a>(
                 };
 
                 locations
-                    .entry(location)
+                    .entry(service::qualify(&location, cluster.id.namespace.as_deref()))
                     .or_default()
                     .entry(index)
                     .or_default()

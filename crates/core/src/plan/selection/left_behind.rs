@@ -8,6 +8,7 @@ use crate::model::cluster::Cluster;
 use crate::model::finding::{Finding, ids};
 use crate::model::incident::{Action, Stage};
 use crate::model::repair::RepairSettings;
+use crate::model::service;
 use crate::plan::{ClusterInstance, Plan, would_change};
 use crate::redact;
 use crate::suggestion::Hint;
@@ -27,6 +28,8 @@ pub struct OldStorage<'a> {
     names: BTreeSet<&'a str>,
     /// Empty if no selected cluster has the storage. Its name then identifies it.
     endpoints: BTreeSet<String>,
+    /// The same, with short Service names completed by the namespaces of the selected clusters.
+    servers: BTreeSet<String>,
     /// For a rotation, the Secrets that have the old key.
     secrets: BTreeSet<&'a str>,
     is_repaired: bool,
@@ -59,6 +62,8 @@ impl<'a> OldStorage<'a> {
             old.names.insert(name);
             if let Some(storage) = planned.cluster.backup.storages.get(name) {
                 old.endpoints.insert(storage.endpoint());
+                old.servers
+                    .insert(storage.server(planned.cluster.id.namespace.as_deref()));
                 if plan.action == Action::Rotate {
                     old.secrets.extend(storage.credentials_secret());
                 }
@@ -150,6 +155,22 @@ impl<'a> OldStorage<'a> {
     }
 
     fn usage_by_unselected(&self, unselected: &UnselectedCluster<'_>) -> Option<Usage> {
+        // Each namespace has its own Service of a short name.
+        let namespace = unselected.cluster.id.namespace.as_deref();
+        let is_other_service = |endpoint: &String| {
+            !self.servers.contains(endpoint)
+                && !self
+                    .servers
+                    .contains(&service::qualify(endpoint, namespace))
+        };
+        if namespace.is_some()
+            && unselected.instances.is_empty()
+            && !self.endpoints.is_empty()
+            && self.endpoints.iter().all(is_other_service)
+        {
+            return None;
+        }
+
         let of_instances = unselected.instances.iter().map(|instance| &instance.backup);
         let usage = of_instances
             .chain([&unselected.cluster.backup])

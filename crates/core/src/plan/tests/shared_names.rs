@@ -112,7 +112,7 @@ fn refuses_to_newly_mix_backups_and_binlogs() {
     case.assert_findings(
         "place-shared",
         "refuse: schedule `daily-inc1` of pxc-a/cluster1 and binlogs of pxc-a/cluster1, \
-         backups and binlogs, write to the same place `c:9000/archive` and can overwrite \
+         backups and binlogs, write to the same place `c.pxc-a.svc:9000/archive` and can overwrite \
          each other\n  \
          hint: add a target to leeward.yaml: there, each cluster gets its own prefix",
     );

@@ -318,7 +318,7 @@ fn refuses_a_location_that_another_cluster_writes_to() {
         "place-shared",
         "refuse: schedule `daily-inc1` of pxc-a/cluster1 and schedule `nightly` of \
          pxc-a/cluster2, of two clusters, write to the same place \
-         `b:9000/dr/prod/cluster1` and can overwrite each other\n  \
+         `b.pxc-a.svc:9000/dr/prod/cluster1` and can overwrite each other\n  \
          hint: add a target to leeward.yaml: there, each cluster gets its own prefix",
     );
 }
@@ -356,7 +356,7 @@ fn warns_about_an_already_shared_location() {
     case.assert_findings(
         "place-shared",
         "warn: schedule `monthly` of pxc-a/cluster1 and schedule `monthly` of \
-         pxc-a/cluster2, of two clusters, write to the same place `c:9000/archive` and can \
+         pxc-a/cluster2, of two clusters, write to the same place `c.pxc-a.svc:9000/archive` and can \
          overwrite each other\n  \
          hint: add a target to leeward.yaml: there, each cluster gets its own prefix",
     );
@@ -377,11 +377,11 @@ fn refuses_a_listed_storage_that_two_planned_clusters_would_share() {
     case.assert_findings(
         "place-shared",
         "refuse: schedule `daily-inc1` of pxc-a/cluster1 and schedule `daily-inc1` of \
-         pxc-a/cluster2, of two clusters, write to the same place `c:9000/archive` and can \
+         pxc-a/cluster2, of two clusters, write to the same place `c.pxc-a.svc:9000/archive` and can \
          overwrite each other\n  \
          hint: add a target to leeward.yaml: there, each cluster gets its own \
          prefix\nrefuse: schedule `monthly` of pxc-a/cluster1 and schedule `daily-inc1` of \
-         pxc-a/cluster2, of two clusters, write to the same place `c:9000/archive` and can \
+         pxc-a/cluster2, of two clusters, write to the same place `c.pxc-a.svc:9000/archive` and can \
          overwrite each other\n  \
          hint: add a target to leeward.yaml: there, each cluster gets its own prefix",
     );
@@ -417,7 +417,7 @@ fn refuses_a_previously_failed_target_until_a_backup_succeeds_there() {
     let with_failure = |failed: PriorStorageFailure| {
         PlanCase::failover().with_subject(|subject| subject.failed_storages = vec![failed])
     };
-    let refusal = "refuse: `b:9000/dr/prod/cluster1` failed in incident `b-1120`, and no successful backup there is known since\n  hint: --confirmed-backup NAME";
+    let refusal = "refuse: `b.pxc-a.svc:9000/dr/prod/cluster1` failed in incident `b-1120`, and no successful backup there is known since\n  hint: --confirmed-backup NAME";
 
     // An unknown bucket matches any.
     for bucket in [Some("dr"), None] {
@@ -449,7 +449,7 @@ fn refuses_a_previously_failed_target_until_a_backup_succeeds_there() {
     ))
     .assert_findings(
         "target-return-not-checked",
-        "warn: `b:9000/dr/prod/cluster1` failed in incident `b-1120`: whether Backup `x` \
+        "warn: `b.pxc-a.svc:9000/dr/prod/cluster1` failed in incident `b-1120`: whether Backup `x` \
          succeeded there since was not checked",
     );
 
@@ -459,7 +459,7 @@ fn refuses_a_previously_failed_target_until_a_backup_succeeds_there() {
     ))
     .assert_findings(
         "target-returned",
-        "note: `b:9000/dr/prod/cluster1` failed in incident `b-1120` and works again: \
+        "note: `b.pxc-a.svc:9000/dr/prod/cluster1` failed in incident `b-1120` and works again: \
          Backup `x` succeeded there",
     );
 }
