@@ -1,6 +1,7 @@
 //! Writes reports to stdout, and notes, errors and prompts to stderr. No other module writes to
 //! these streams.
 
+mod abbreviate;
 pub mod progress;
 
 use std::io::{ErrorKind, IsTerminal as _, Write as _};
@@ -51,6 +52,14 @@ impl Console {
 
     pub fn note(&self, text: &str) {
         self.write_line(&format!("{} {text}", "note:".cyan()));
+    }
+
+    /// Like [`Self::error`], in at most five lines.
+    #[doc(hidden)]
+    pub fn short_error(&self, causes: &[String], hint: Option<&str>) {
+        // The filter would not recognize a secret that is cut in two.
+        let causes = causes.iter().map(|text| output_filter::apply(text));
+        self.error(&abbreviate::abbreviate(causes.collect(), hint), hint);
     }
 
     /// Writes an error, its causes (outermost first) and a hint.

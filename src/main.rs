@@ -103,10 +103,12 @@ fn print_error(cli: &Cli, console: &Console, error: &anyhow::Error, also_as_json
         .iter()
         .map(|message| report::escaped(message))
         .collect();
-    console.error(
-        &messages,
-        hint.map(|hint| report::escaped(&hint)).as_deref(),
-    );
+    let hint = hint.map(|hint| report::escaped(&hint));
+    if cli.details || cli.format == Format::Details {
+        console.error(&messages, hint.as_deref());
+    } else {
+        console.short_error(&messages, hint.as_deref());
+    }
 }
 
 /// Prints a usage error. clap also returns the help and the version as errors.

@@ -27,7 +27,7 @@ pub(crate) enum ExitReason {
     Signal,
     /// leeward killed it at the timeout.
     TimedOut,
-    /// It wrote more to stdout than the limit allows.
+    /// It wrote more than the limit allows.
     OutputTooLarge,
 }
 
@@ -44,7 +44,23 @@ pub(crate) fn run(
     timeout: Duration,
     max_output_bytes: u64,
 ) -> anyhow::Result<ProcessOutput> {
-    run_with_stdin(command, Stdio::null(), timeout, max_output_bytes)
+    run_until(command, timeout, max_output_bytes, &|| false)
+}
+
+/// Like [`run`], for a program that also writes files. It is killed once `is_too_large` returns true.
+pub(crate) fn run_until(
+    command: Command,
+    timeout: Duration,
+    max_output_bytes: u64,
+    is_too_large: &dyn Fn() -> bool,
+) -> anyhow::Result<ProcessOutput> {
+    run_with_stdin(
+        command,
+        Stdio::null(),
+        timeout,
+        max_output_bytes,
+        is_too_large,
+    )
 }
 
 /// Like [`run`], with `input` on stdin. It goes through a pipe, so it never reaches the disk.
@@ -57,7 +73,7 @@ pub(crate) fn run_with_input(
     let (reader, mut writer) = std::io::pipe().context("failed to make a pipe")?;
     // The write fails only if the program ends without reading, which its result shows.
     std::thread::spawn(move || writer.write_all(input.as_bytes()));
-    run_with_stdin(command, reader.into(), timeout, max_output_bytes)
+    run_with_stdin(command, reader.into(), timeout, max_output_bytes, &|| false)
 }
 
 fn run_with_stdin(
@@ -65,6 +81,7 @@ fn run_with_stdin(
     stdin: Stdio,
     timeout: Duration,
     max_output_bytes: u64,
+    is_too_large: &dyn Fn() -> bool,
 ) -> anyhow::Result<ProcessOutput> {
     let mut stdout = temporary_file()?;
     let mut stderr = temporary_file()?;
@@ -79,9 +96,10 @@ fn run_with_stdin(
     let mut child = command.spawn().context("it does not start")?;
 
     let exceeds_limit = || {
-        stdout
-            .metadata()
-            .is_ok_and(|stdout| stdout.len() > max_output_bytes)
+        is_too_large()
+            || stdout
+                .metadata()
+                .is_ok_and(|stdout| stdout.len() > max_output_bytes)
     };
     let status = wait(&mut child, timeout, &exceeds_limit).context("failed to wait for it")?;
     if status.is_none() {

@@ -39,6 +39,10 @@ pub(crate) fn build(client: ClientBuilder) -> Result<Client, Failure> {
 
 /// Returns the response, whatever its status.
 pub(crate) async fn send(request: RequestBuilder) -> Result<Response, Failure> {
+    receive(request, MAX_BYTES).await
+}
+
+async fn receive(request: RequestBuilder, max_bytes: usize) -> Result<Response, Failure> {
     let (client, request) = request.build_split();
     let request = request.map_err(|_| external("the address is not an HTTP URL"))?;
     let server = request.url().origin().ascii_serialization();
@@ -59,8 +63,9 @@ pub(crate) async fn send(request: RequestBuilder) -> Result<Response, Failure> {
     response.headers_mut().clone_from(incoming.headers());
     while let Some(chunk) = incoming.chunk().await.map_err(to_failure)? {
         response.body_mut().extend_from_slice(&chunk);
-        if response.body().len() > MAX_BYTES {
-            return Err(external("the response has more than 1 MiB"));
+        if response.body().len() > max_bytes {
+            let limit = max_bytes >> 20;
+            return Err(external(format!("the response has more than {limit} MiB")));
         }
     }
     Ok(response)
@@ -68,11 +73,19 @@ pub(crate) async fn send(request: RequestBuilder) -> Result<Response, Failure> {
 
 /// Like [`send`], for a caller without a runtime.
 pub(crate) fn send_blocking(request: RequestBuilder) -> Result<Response, Failure> {
+    send_with_limit(request, MAX_BYTES)
+}
+
+/// Like [`send_blocking`], for a response of up to `max_bytes`.
+pub(crate) fn send_with_limit(
+    request: RequestBuilder,
+    max_bytes: usize,
+) -> Result<Response, Failure> {
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()
         .map_err(|error| external(format!("failed to start a runtime: {error}")))?;
-    let result = runtime.block_on(send(request));
+    let result = runtime.block_on(receive(request, max_bytes));
 
     // A normal drop would wait for a DNS lookup that hangs.
     runtime.shutdown_background();

@@ -7,6 +7,7 @@ use crate::kustomize::restrict::Restrictor;
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
 
+#[derive(Clone, Copy)]
 pub(super) struct BuildTask<'a> {
     pub(super) files: &'a dyn Files,
     /// The folder of the kustomization to build.

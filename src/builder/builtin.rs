@@ -8,6 +8,7 @@ use super::output;
 use crate::failure::{Failure, external, refused};
 use crate::kustomize::{self, BuildError, Cache, Limits, Options, Version};
 use crate::model::object::Object;
+use crate::model::remote_address::VENDOR_HINT;
 use crate::suggestion::{Flag, Hint};
 
 /// The name in reports. Section 6.6 of `docs/conventions.md` explains the range of versions.
@@ -56,7 +57,7 @@ pub(super) fn to_failure(error: &BuildError) -> Failure {
     match error {
         BuildError::Unsupported { .. } => {
             let hint = if error.remote_base().is_some() {
-                Hint::from("vendor the base into the repository as a folder")
+                Hint::from(VENDOR_HINT)
             } else if is_chart(error) {
                 Hint::from("vendor the rendered chart into the repository as a folder")
             } else {

@@ -17,22 +17,13 @@ use serde_json::{Map, Value};
 use super::export::ExportedRoot;
 use super::{error_message, sandbox};
 use crate::discovery::kustomization::{KUSTOMIZATION_FILE_NAMES, find_in_folder};
-use crate::discovery::{read_build_input, resolve};
+use crate::discovery::{FOLDER_FIELDS, read_build_input, resolve};
 use crate::failure::{Failure, external, refused};
 use crate::kustomize::encoding;
 use crate::kustomize::files::{Entry, Files};
 use crate::model::path::RepoPath;
 use crate::model::yaml;
 use crate::process::ExitReason;
-
-/// The fields whose entries can be folders with further kustomizations.
-const FOLDER_FIELDS: [&str; 5] = [
-    "resources",
-    "bases",
-    "components",
-    "transformers",
-    "validators",
-];
 
 /// The fields of a chart that are safe to pass on. kustomize ignores case, but this list does not, so
 /// that no second spelling can replace a checked value.

@@ -11,6 +11,8 @@ use std::time::Duration;
 
 use anyhow::Context as _;
 
+use crate::discovery::remote::{LocalizedFiles, RemoteSource, localize};
+use crate::errors::to_failure;
 use crate::failure::{Failure, FailureKind, external, kind_of, refused};
 use crate::kustomize::files::Files;
 use crate::kustomize::restrict::Restrictor;
@@ -71,6 +73,8 @@ pub struct Builder {
     program: Arc<OnceLock<Option<KustomizeProgram>>>,
     /// Empty unless the command renders `helmCharts`.
     charts: Arc<OnceLock<ChartRenderer>>,
+    /// `None` if remote bases and remote files are not fetched.
+    remotes: Option<Arc<dyn RemoteSource>>,
     /// Parsed files, by Git blob id.
     cache: Arc<Cache>,
     usage: Mutex<Usage>,
@@ -98,6 +102,7 @@ impl Builder {
             local_folder: None,
             program: Arc::default(),
             charts: Arc::default(),
+            remotes: None,
             cache: Arc::default(),
             usage: Mutex::default(),
             version: Arc::default(),
@@ -116,6 +121,17 @@ impl Builder {
     pub fn with_local_folder(mut self, folder: String) -> Self {
         self.local_folder = Some(folder);
         self
+    }
+
+    /// Sets where remote bases and remote files come from.
+    #[must_use]
+    pub(crate) fn with_remotes(mut self, remotes: Arc<dyn RemoteSource>) -> Self {
+        self.remotes = Some(remotes);
+        self
+    }
+
+    pub(crate) fn remotes(&self) -> Option<&dyn RemoteSource> {
+        self.remotes.as_deref()
     }
 
     /// Lets this builder and all its forks render `helmCharts`, and download from `repositories`.
@@ -138,6 +154,7 @@ impl Builder {
         Self {
             timeout: self.timeout,
             local_folder: self.local_folder.clone(),
+            remotes: self.remotes.clone(),
             cache: Arc::clone(&self.cache),
             charts: Arc::clone(&self.charts),
             program: Arc::clone(&self.program),
@@ -249,16 +266,43 @@ impl Builder {
             extent,
         };
 
-        let built = match self.choice {
-            BuilderChoice::Auto => self.build_with_fallback(&task),
-            BuilderChoice::Builtin => self
-                .build_builtin(&task)?
-                .map_err(|error| builtin::to_failure(&error).into()),
-            BuilderChoice::Binary => self.build_with_program(&task, None)?.map_err(Into::into),
-            BuilderChoice::Verify => self.build_and_compare(&task),
-        };
+        // Few roots have remotes, so look for them only after a build has failed.
+        let built = self.build_local(&task).or_else(|error| {
+            let Some(files) = self.localize(&task)? else {
+                return Err(error);
+            };
+            let task = BuildTask {
+                files: &files,
+                ..task
+            };
+            self.build_local(&task).map_err(|error| {
+                let mut failure = to_failure(&error);
+                failure.message = files.restore_addresses(&failure.message);
+                failure.into()
+            })
+        });
 
         built.with_context(|| format!("failed to build `{root}`"))
+    }
+
+    /// Builds without network access, so it fails at the first remote.
+    fn build_local(&self, task: &BuildTask) -> anyhow::Result<BuildOutput> {
+        match self.choice {
+            BuilderChoice::Auto => self.build_with_fallback(task),
+            BuilderChoice::Builtin => self
+                .build_builtin(task)?
+                .map_err(|error| builtin::to_failure(&error).into()),
+            BuilderChoice::Binary => self.build_with_program(task, None)?.map_err(Into::into),
+            BuilderChoice::Verify => self.build_and_compare(task),
+        }
+    }
+
+    /// Returns the files with copies of the root's remotes, or `None` if nothing was fetched.
+    fn localize<'a>(&self, task: &BuildTask<'a>) -> Result<Option<LocalizedFiles<'a>>, Failure> {
+        match self.remotes() {
+            Some(source) => localize(task.files, task.root, source),
+            None => Ok(None),
+        }
     }
 
     /// Returns whether a kustomization uses a feature that no available builder supports. A failed
@@ -275,6 +319,13 @@ impl Builder {
             restrictor,
             is_local: self.local_folder.is_some(),
             extent: Extent::Whole,
+        };
+        let Ok(localized) = self.localize(&task) else {
+            return true;
+        };
+        let task = match &localized {
+            Some(files) => BuildTask { files, ..task },
+            None => task,
         };
         let Ok(Err(error @ BuildError::Unsupported { .. })) = self.build_builtin(&task) else {
             return false;

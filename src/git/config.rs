@@ -2,7 +2,7 @@
 //! files, overridden by the `GIT_CONFIG_KEY_n` and `GIT_CONFIG_VALUE_n` environment variables.
 
 use anyhow::Context as _;
-use git2::{Config, ErrorCode};
+use git2::{Config, ConfigLevel, ErrorCode};
 
 use super::error::git_error;
 use super::open::Repository;
@@ -77,6 +77,25 @@ impl GitConfig {
                 .context("failed to read git's settings")?,
         );
         Ok(headers)
+    }
+
+    /// Returns the settings of the repository itself, in order, with sections and names in lower case.
+    pub(super) fn repository_entries(&self) -> anyhow::Result<Vec<(String, String)>> {
+        let mut found = Vec::new();
+        let add = |entry: &git2::ConfigEntry<'_>| {
+            if matches!(entry.level(), ConfigLevel::Local | ConfigLevel::Worktree)
+                && entry.has_value()
+                && let (Ok(key), Ok(value)) = (entry.name(), entry.value())
+            {
+                found.push((key.to_owned(), value.to_owned()));
+            }
+        };
+        self.files
+            .entries(None)
+            .and_then(|entries| entries.for_each(add))
+            .map_err(git_error)
+            .context("failed to read git's settings")?;
+        Ok(found)
     }
 
     fn override_for(&self, key: &str) -> Option<&str> {

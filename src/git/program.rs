@@ -17,7 +17,7 @@ use anyhow::Context as _;
 use super::config::{GitConfig, env_variable};
 use super::open::Repository;
 use crate::failure::external;
-use crate::process::{ExitReason, ProcessOutput, run};
+use crate::process::{ExitReason, ProcessOutput, run_until};
 
 /// The oldest major and minor version that has all the options in use.
 const MIN_VERSION: (u32, u32) = (2, 31);
@@ -140,7 +140,7 @@ impl GitProgram {
 
     /// Runs a command that does not use the network, and returns its stdout.
     pub(super) fn run_local(&self, args: &[&str]) -> anyhow::Result<String> {
-        let result = self.run_without_prompts(args, LOCAL_TIMEOUT)?;
+        let result = self.run_without_prompts(args, LOCAL_TIMEOUT, &|| false)?;
         if result.exit == ExitReason::Success {
             return Ok(result.stdout);
         }
@@ -162,18 +162,28 @@ impl GitProgram {
 
     /// Runs a command that uses the network. The caller checks the exit status.
     pub(super) fn run_remote(&self, args: &[&str]) -> anyhow::Result<ProcessOutput> {
-        self.run_without_prompts(args, self.timeout)
+        self.run_remote_until(args, &|| false)
+    }
+
+    /// Like [`Self::run_remote`], but stops the command once `is_too_large` returns true.
+    pub(super) fn run_remote_until(
+        &self,
+        args: &[&str],
+        is_too_large: &dyn Fn() -> bool,
+    ) -> anyhow::Result<ProcessOutput> {
+        self.run_without_prompts(args, self.timeout, is_too_large)
     }
 
     fn run_without_prompts(
         &self,
         args: &[&str],
         timeout: Duration,
+        is_too_large: &dyn Fn() -> bool,
     ) -> anyhow::Result<ProcessOutput> {
         let _timer = tracing::info_span!("git", args = %args.join(" "));
         let mut command = self.command(args);
         command.envs(self.variables.iter().map(|(name, value)| (name, value)));
-        run(command, timeout, MAX_OUTPUT_BYTES)
+        run_until(command, timeout, MAX_OUTPUT_BYTES, is_too_large)
             .with_context(|| format!("failed to run `{}`", self.path.display()))
     }
 

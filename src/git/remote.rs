@@ -184,7 +184,7 @@ impl Repository {
     }
 
     /// Returns `name` if that remote exists, or the default remote if `name` is `None`.
-    fn remote_name(&self, name: Option<&str>) -> anyhow::Result<String> {
+    pub(crate) fn remote_name(&self, name: Option<&str>) -> anyhow::Result<String> {
         let names = self.remotes()?;
         if let Some(name) = name {
             if names.iter().any(|known| known == name) {
@@ -303,6 +303,12 @@ impl Remote<'_> {
         })
     }
 
+    /// Returns whether the remote has the reference with this full name.
+    pub(crate) fn has_reference(&self, name: &str) -> anyhow::Result<bool> {
+        let refs = self.list(&self.push_remote_name, &[name.to_owned()])?.refs;
+        Ok(refs.iter().any(|(listed, _)| listed == name))
+    }
+
     /// Queries the remote for the current tip of a branch.
     pub(super) fn tip(&self, branch: &str) -> anyhow::Result<Option<Oid>> {
         let name = format!("refs/heads/{branch}");
@@ -353,7 +359,7 @@ impl Remote<'_> {
 }
 
 /// Returns the secrets to redact, from remote URLs, configured HTTP headers and token variables.
-fn credentials<'a>(
+pub(super) fn credentials<'a>(
     config: &GitConfig,
     urls: impl Iterator<Item = &'a String>,
 ) -> anyhow::Result<Vec<String>> {

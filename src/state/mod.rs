@@ -15,6 +15,7 @@ pub(crate) mod deployment;
 pub(crate) mod incidents;
 mod options;
 pub(crate) mod provenance;
+mod remotes;
 pub(crate) mod settings;
 mod shared_repository;
 pub(crate) mod sites;

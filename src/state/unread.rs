@@ -32,6 +32,8 @@ pub(crate) enum UnreadReason {
     Site(Failure),
     /// The root does not build and uses `helmCharts`, which leeward does not render.
     HelmCharts(Failure),
+    /// Nothing suggests that the root has a cluster, but one of its remotes could not be fetched.
+    Remote(Failure),
     /// No Flux or Argo CD object of the repository deploys the root.
     Unowned,
     /// leeward cannot change the input of the tool that creates the cluster.
@@ -48,10 +50,20 @@ impl UnreadSource {
             | UnreadReason::MissingCluster(failure)
             | UnreadReason::Repository(failure)
             | UnreadReason::Site(failure) => Some(failure),
-            UnreadReason::HelmCharts(_) | UnreadReason::Unowned | UnreadReason::Unmanaged(_) => {
-                None
-            }
+            UnreadReason::HelmCharts(_)
+            | UnreadReason::Remote(_)
+            | UnreadReason::Unowned
+            | UnreadReason::Unmanaged(_) => None,
         }
+    }
+
+    /// Returns whether the source may have clusters, but its build or its read has failed.
+    pub(crate) fn is_unbuilt(&self) -> bool {
+        self.failure().is_some()
+            || matches!(
+                self.reason,
+                UnreadReason::HelmCharts(_) | UnreadReason::Remote(_)
+            )
     }
 
     /// Returns whether another tool creates its clusters, so that only the sites show their names.
@@ -100,6 +112,13 @@ impl UnreadSource {
         let mut finding = match &self.reason {
             UnreadReason::Unbuildable(failure) | UnreadReason::HelmCharts(failure) => {
                 let message = format!("`{name}` is left out: {}", failure.message);
+                Finding::warn(ids::ROOT_UNBUILDABLE, message).optional_hint(failure.hint.as_ref())
+            }
+            UnreadReason::Remote(failure) => {
+                let message = format!(
+                    "`{name}` was not searched for clusters: {}",
+                    failure.message
+                );
                 Finding::warn(ids::ROOT_UNBUILDABLE, message).optional_hint(failure.hint.as_ref())
             }
             UnreadReason::MissingValues(failure) => {

@@ -3,11 +3,12 @@
 use std::sync::{Arc, LazyLock, Mutex, OnceLock, PoisonError, Weak};
 
 use super::deployment::{ClusterSet, SurveyedFleet};
+use super::remotes::{BaseRemotes, Fetcher, NoRemotes};
 use super::shared_repository::SharedRepository;
 use super::sites::{ClusterSelector, ConnectedCluster};
 use super::unread::{UnreadReason, UnreadSource};
 use super::{BuildOptions, Deployment, RepositoryOptions, Sites};
-use crate::builder::Builder;
+use crate::builder::{Builder, BuilderChoice};
 use crate::errors::{borrow_result, clone_error, to_failure};
 use crate::git::{Base, Repository};
 use crate::kubernetes::KubeOptions;
@@ -17,6 +18,8 @@ use crate::model::config::Config;
 pub(crate) struct Workspace {
     repository: Arc<SharedRepository>,
     builder: Builder,
+    /// `None` if the run fetches no remote base.
+    fetcher: Option<Arc<Fetcher>>,
     sites: Sites,
     deployments: Arc<Mutex<Vec<Weak<Deployment>>>>,
     /// The value of `--base`.
@@ -26,14 +29,22 @@ pub(crate) struct Workspace {
 
 impl Workspace {
     pub(crate) fn new(repository: &RepositoryOptions, build: BuildOptions) -> Self {
-        Self {
-            repository: Arc::new(SharedRepository::new(repository.path.clone())),
-            builder: build.create_builder(),
+        let shared = Arc::new(SharedRepository::new(repository.path.clone()));
+        let fetcher = Arc::new(Fetcher::new(Arc::clone(&shared), build.timeout));
+        let remotes = BaseRemotes::new(Arc::clone(&fetcher), repository.base.clone());
+        let workspace = Self {
+            repository: shared,
+            builder: build.create_builder().with_remotes(Arc::new(remotes)),
+            fetcher: Some(fetcher),
             sites: Sites::default(),
             deployments: Arc::default(),
             base_revision: repository.base.clone(),
             base: OnceLock::new(),
+        };
+        if build.choice == BuilderChoice::Builtin {
+            return workspace.without_remotes("--builder builtin");
         }
+        workspace
     }
 
     /// Like [`Self::new`], for a command that cannot work without a repository.
@@ -48,21 +59,45 @@ impl Workspace {
 
     /// Returns this workspace with another base, as after a fetch. Both share all reads.
     pub(crate) fn with_base(&self, revision: &str) -> Self {
-        Self {
-            base_revision: Some(revision.to_owned()),
-            ..self.refreshed()
-        }
+        self.at_base(Some(revision.to_owned()))
     }
 
     /// Returns this workspace with the commit that its base names now. Both share all reads.
     pub(crate) fn refreshed(&self) -> Self {
+        self.at_base(self.base_revision.clone())
+    }
+
+    fn at_base(&self, base_revision: Option<String>) -> Self {
+        let mut builder = self.builder();
+        if let Some(fetcher) = &self.fetcher {
+            let remotes = BaseRemotes::new(Arc::clone(fetcher), base_revision.clone());
+            builder = builder.with_remotes(Arc::new(remotes));
+        }
         Self {
             repository: Arc::clone(&self.repository),
-            builder: self.builder(),
+            builder,
+            fetcher: self.fetcher.clone(),
             sites: self.sites.clone(),
             deployments: Arc::clone(&self.deployments),
-            base_revision: self.base_revision.clone(),
+            base_revision,
             base: OnceLock::new(),
+        }
+    }
+
+    /// Makes all builds fetch no remote, because of `flag`. Call it before the first one.
+    pub(crate) fn without_remotes(self, flag: &'static str) -> Self {
+        Self {
+            builder: self.builder.with_remotes(Arc::new(NoRemotes(flag))),
+            fetcher: None,
+            ..self
+        }
+    }
+
+    /// Returns a builder for the user's own files, which may name any remote.
+    pub(crate) fn local_builder(&self) -> Builder {
+        match &self.fetcher {
+            Some(fetcher) => self.builder().with_remotes(fetcher.clone()),
+            None => self.builder(),
         }
     }
 

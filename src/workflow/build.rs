@@ -84,7 +84,9 @@ fn build_local_folder(
 ) -> anyhow::Result<BuildReport> {
     let root = resolve_folder(request.folder).with_context(|| error_context(request.folder))?;
 
-    let builder = workspace.builder().with_local_folder(format!("/{root}"));
+    let builder = workspace
+        .local_builder()
+        .with_local_folder(format!("/{root}"));
     let built = builder
         .build(&LocalFiles, &root, request.restrictor, Extent::Whole)
         .map_err(|error| with_absolute_paths(&error, &root))

@@ -1,6 +1,6 @@
 //! The clusters that a commit declares, with their targets and merged incidents.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Context as _;
 
@@ -22,6 +22,8 @@ pub(crate) struct ClusterSet {
     pub(crate) clusters: Vec<Cluster>,
     /// The indices into `clusters` for each `NAMESPACE/NAME`.
     by_name: BTreeMap<String, Vec<usize>>,
+    /// The names that `leeward.yaml` has for the clusters of other roots.
+    unbuilt_names: BTreeSet<String>,
     /// `leeward.yaml`.
     config: Config,
     /// The incidents that are open.
@@ -90,7 +92,9 @@ impl Deployment {
             .iter()
             .filter_map(|file| file.parse().ok())
             .collect();
+        let ids = clusters.iter().map(|cluster| &cluster.id);
         Ok(ClusterSet {
+            unbuilt_names: self.config()?.list_unbuilt_names(ids),
             clusters,
             by_name,
             config: self.config()?.clone(),
@@ -137,7 +141,8 @@ impl ClusterSet {
 
     /// Returns `NAMESPACE/NAME`, with the root in front if that is ambiguous.
     pub(crate) fn display_name(&self, id: &ClusterId) -> String {
-        let is_unique = self.namesakes(&id.namespaced_name()).take(2).count() == 1;
+        let is_unique = self.namesakes(&id.namespaced_name()).take(2).count() == 1
+            && !self.unbuilt_names.contains(&id.namespaced_name());
         if is_unique {
             id.namespaced_name()
         } else {

@@ -191,11 +191,15 @@ impl Deployment {
     ) -> anyhow::Result<T> {
         let tree = self.tree()?;
         let (paths, remotes) = (self.paths()?, tree.remote_addresses()?);
-        query(&match self.config() {
+        let mut index = match self.config() {
             Ok(config) => IndexedTree::read_with_config(&tree, paths, &remotes, config)?,
             // Discovery works without the settings, and the workflows report the invalid file.
             Err(_) => IndexedTree::read(&tree, paths, &remotes)?,
-        })
+        };
+        if let Some(source) = self.builder.remotes() {
+            index.add_remote_clusters(source);
+        }
+        query(&index)
     }
 }
 

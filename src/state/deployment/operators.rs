@@ -63,7 +63,7 @@ impl Deployment {
         {
             // A root with an unreadable file does not build. Its operator stays unknown.
             let inputs = match root.kustomization {
-                Some(_) => discovery::list_build_inputs(&tree, &root.path).unwrap_or_default(),
+                Some(_) => discovery::list_local_inputs(&tree, &root.path).unwrap_or_default(),
                 None => root.manifests.iter().cloned().collect(),
             };
             let has_mention = inputs.into_iter().any(|file| {

@@ -96,6 +96,10 @@ impl UnreadSearch<'_> {
                 errors.insert(path, self.explain_build(path, failure));
             }
         }
+        for (path, failure) in &self.results.inventory.gaps.unread_remotes {
+            let reason = || UnreadReason::Remote(failure.clone());
+            errors.entry(path).or_insert_with(reason);
+        }
         errors
     }
 

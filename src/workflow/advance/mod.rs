@@ -200,7 +200,7 @@ fn run_once(
         .filter(|_| started.elapsed() < request.wait)
         .map(str::to_owned);
     let probes = Arc::clone(&observer.probes);
-    let mut is_incomplete = snapshot.is_incomplete;
+    let mut is_incomplete = snapshot.is_site_incomplete;
     if awaited.is_none() {
         server_keys::delete_unused(&observer, &remote, &mut log);
         let listed = listed.unwrap_or_else(|| UnmanagedClusters::list(&snapshot, &mut log));

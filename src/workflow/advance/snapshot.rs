@@ -47,6 +47,8 @@ pub(super) struct Snapshot<'a> {
     pub(super) incidents: BTreeMap<ClusterId, Vec<OpenIncident>>,
     /// Whether Git has clusters or incidents that could not be read.
     pub(super) is_incomplete: bool,
+    /// Whether those may belong to a site of this run.
+    pub(super) is_site_incomplete: bool,
     /// The sources whose clusters only the sites can show.
     pub(super) unmanaged_sources: Vec<UnreadSource>,
     observations: BTreeMap<ClusterId, Observation>,
@@ -95,6 +97,11 @@ impl<'a> Snapshot<'a> {
             .partition(|source| source.failure().is_none() || source.may_name_live_cluster(config));
         warn_unread(&unread, request, log);
         let is_incomplete = !declared.broken_roots.is_empty() || !unread.is_empty();
+        let broken_roots = declared.broken_roots.iter();
+        let is_site_incomplete = broken_roots
+            .map(|broken| broken.root.path.as_str())
+            .chain(unread.iter().map(|source| source.name.as_str()))
+            .any(|root| !config.is_root_elsewhere(root, request.access.context.as_deref()));
 
         let fleet = deployment.fleet()?;
         let is_on_selected_site = |id: &&ClusterId| {
@@ -123,6 +130,7 @@ impl<'a> Snapshot<'a> {
             forge_kind,
             fleet,
             is_incomplete,
+            is_site_incomplete,
             clusters: &declared.clusters,
             incidents: BTreeMap::new(),
             unmanaged_sources,
@@ -137,7 +145,7 @@ impl<'a> Snapshot<'a> {
     pub(super) fn refuse_empty_selection(&self) -> Result<(), Failure> {
         let is_elsewhere =
             |cluster: &Cluster| matches!(self.live(cluster), Err(NotRead::OtherSite));
-        if self.is_incomplete || !self.clusters.iter().all(is_elsewhere) {
+        if self.is_site_incomplete || !self.clusters.iter().all(is_elsewhere) {
             return Ok(());
         }
 
@@ -195,6 +203,7 @@ impl<'a> Snapshot<'a> {
                 let finding = finding.optional_hint(failure.hint);
                 log.findings.push(FindingReport::new(&finding));
                 self.is_incomplete = true;
+                self.is_site_incomplete = true;
             }
             None => {}
         }

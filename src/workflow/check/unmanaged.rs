@@ -29,7 +29,12 @@ use crate::workflow::shared::probes::Prober;
 /// file that none of them stands for.
 pub(super) fn check(checker: &Checker<'_>, warnings: &mut Vec<Finding>) -> Vec<ClusterReadiness> {
     let survey = &checker.rehearsal.survey;
-    let mut sources: Vec<&UnreadSource> = checker.rehearsal.unread.iter().collect();
+    let (remotes, mut sources): (Vec<&UnreadSource>, Vec<_>) = checker
+        .rehearsal
+        .unread
+        .iter()
+        .partition(|source| matches!(source.reason, UnreadReason::Remote(_)));
+    warnings.extend(remotes.into_iter().map(UnreadSource::to_finding));
     warnings.extend(survey.warnings.iter().cloned());
     for site in &survey.unlisted {
         if is_listing_required(checker, site) {
@@ -135,7 +140,9 @@ fn describe_source(checker: &Checker<'_>, source: &UnreadSource) -> ClusterReadi
         UnreadReason::MissingCluster(failure) => check
             .not_ready("cluster-missing", &failure.message)
             .optional_hint(failure.hint.as_ref()),
-        UnreadReason::Repository(failure) | UnreadReason::Site(failure) => check
+        UnreadReason::Remote(failure)
+        | UnreadReason::Repository(failure)
+        | UnreadReason::Site(failure) => check
             .cannot_tell(source.to_finding().message)
             .optional_hint(failure.hint.as_ref()),
     };

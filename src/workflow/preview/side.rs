@@ -230,6 +230,7 @@ impl Side {
         let tree = self.deployment.tree()?;
         let build_root = |path: &RepoPath| match self.roots.get(path) {
             Some(root) if self.converted_folders.contains(path) => {
+                let root = &root.without_restores(&tree);
                 let manifests = [&root.manifests[..], &root.possible_manifests[..]].concat();
                 RootBuild::new(
                     root,
@@ -249,7 +250,7 @@ impl Side {
 fn find_inputs(tree: &Tree<'_>, root: &Root) -> RootInputs {
     let owners = root.owners().map(|owner| owner.file.clone());
     let files = match &root.kustomization {
-        Some(_) => discovery::list_build_inputs(tree, &root.path)?,
+        Some(_) => discovery::list_local_inputs(tree, &root.path)?,
         None => root.manifests.iter().cloned().collect(),
     };
     let values_files = root.releases.iter().flat_map(|release| {

@@ -317,7 +317,8 @@ impl Initializer<'_> {
 
     fn pin(&self, release: &ReleaseUrl) -> anyhow::Result<PinnedArchive> {
         let url = release.checksums_url();
-        let checksums = download::fetch_text(&url, self.request.build.timeout)
+        let checksums = download::fetch(&url, self.request.build.timeout, 1 << 20)
+            .map(|bytes| String::from_utf8_lossy(&bytes).into_owned())
             .map_err(|failure| failure.hint(ReleaseUrl::hint()))
             .with_context(|| format!("failed to download `{url}`"))?;
         Ok(release.pin(env!("CARGO_PKG_VERSION"), &checksums)?)

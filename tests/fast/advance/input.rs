@@ -133,6 +133,12 @@ fn a_root_that_does_not_build_is_not_reported_as_healthy() {
     assert_eq!(report.state(), "cannot-tell");
     assert_eq!(report.0["findings"][0]["id"], "root-unbuildable");
 
+    // Only the job of the root's own site fails.
+    let state =
+        |world: &mut World, site| world.advance_with(&["--context", site]).0["state"].clone();
+    assert_eq!(state(&mut world, "us"), "cannot-tell");
+    assert_eq!(state(&mut world, "eu"), "idle");
+
     // The other site is still rescued.
     world.start_outage();
     assert_eq!(world.advance().reasons(), ["approval"]);

@@ -98,7 +98,7 @@ fn a_refused_cleanup_prints_the_commands_that_unblock_it() {
     assert!(run.code == REFUSED && run.stderr.contains(&hint), "{run:?}");
     let loss = "1 test backup of leeward (the data is deleted and cannot be restored; \
         restore points lost: 2026-11-21 03:07 UTC to 2026-11-22 03:07 UTC)";
-    assert!(one_line(&run.stderr).contains(loss), "{run:?}");
+    assert!(one_line(&run.stdout).contains(loss), "{run:?}");
 }
 
 #[test]

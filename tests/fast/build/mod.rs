@@ -6,6 +6,7 @@ mod command;
 mod comparison;
 mod corpus;
 mod external;
+mod remote;
 
 use leeward::builder::{Builder, BuilderChoice};
 

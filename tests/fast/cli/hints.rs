@@ -176,11 +176,11 @@ fn a_target_that_is_only_in_the_work_tree_suggests_the_config_flag() {
 #[test]
 fn a_cluster_without_storages_has_nothing_to_move() {
     let repo = repo_with_cluster("1.19.0", "{pitr: {enabled: false}}");
-    let end = "`db/shop` lists no storage: there are no backups to move\n";
+    let end = "`db/shop` lists no storage\nhint: to take backups, add a storage and a schedule under `backup`\n";
     assert_error_ends_with(&repo.leeward(&["plan"]), end);
     assert_error_ends_with(
         &run_with_inline_target(&repo, "plan", &["--storage", "minio-a"]),
-        "the cluster has no backup storage, so there is nothing to move\n",
+        end,
     );
 }
 

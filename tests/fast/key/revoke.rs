@@ -485,7 +485,7 @@ fn the_old_key_stays_while_discovery_skips_a_folder_with_a_cluster() {
     let rotation = Rotation::ready();
     rotation.repo.write(
         "us/kustomization.yaml",
-        "resources: [../pxc/cluster.yaml, 'https://git.example/base']\n",
+        "resources: [../pxc/cluster.yaml, 'http://127.0.0.1:1/team/bases//db']\n",
     );
     rotation.repo.commit("add a site with a remote base");
 

@@ -167,26 +167,6 @@ fn refuses_a_patch_that_does_not_apply_only_if_its_cluster_is_selected() {
     );
 }
 
-#[test_with::executable(kustomize || kubectl)]
-#[test]
-fn refuses_a_remote_base() {
-    // The built-in builder does not support remote bases, so leeward falls back to the `kustomize`
-    // program. This error comes from that fallback.
-    let repo = TestRepo::gitops();
-    repo.replace(
-        "clusters/prod-a/pxc/kustomization.yaml",
-        "../../../base/pxc",
-        "../../../base/pxc\n  - https://github.com/example/base//pxc?ref=v1",
-    );
-    repo.commit("remote");
-
-    repo.assert_refuses(
-        &FAILOVER,
-        REFUSED,
-        "error: cluster `pxc-a/cluster1` cannot be read: failed to build `clusters/prod-a/pxc`: remote base `https://github.com/example/base//pxc?ref=v1` in `clusters/prod-a/pxc/kustomization.yaml` cannot be built: leeward does not download bases\nhint: vendor the base into the repository as a folder\n",
-    );
-}
-
 #[test]
 fn refuses_a_resource_outside_the_repository() {
     let repo = TestRepo::gitops();

@@ -9,6 +9,7 @@ mod fleet;
 mod input_variants;
 mod layout;
 mod manual;
+mod misleading_layouts;
 mod output_folder;
 mod plain_folders;
 mod roots;

@@ -105,7 +105,7 @@ fn may_import(importer: &str, imported: &str) -> bool {
         "download" => &["backoff", "http_client", "small_request"],
         "pushgateway" => &["backoff", "http_client", "output_filter", "small_request"],
         "s3" => &["backoff", "http_client", "parallel", "small_request"],
-        "builder" => &["atomic_file", "discovery", "kustomize", "process"],
+        "builder" => &["atomic_file", "discovery", "errors", "kustomize", "process"],
         "cli" => &[
             "builder",
             "forge",

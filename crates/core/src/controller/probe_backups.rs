@@ -208,7 +208,7 @@ impl<'a> Reconciler<'a> {
             .find(|name| backups.iter().all(|backup| backup.meta.name != *name))
             .expect("there are more names than Backups");
 
-        let message = format!("{problem}; `{name}` is starting there");
+        let message = format!("{problem}; the next backup there is `{name}`");
         self.decision.backup = Some(NewBackup {
             name,
             storage: storage.to_owned(),

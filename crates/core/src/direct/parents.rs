@@ -25,7 +25,7 @@ impl<'a> Parents<'a> {
             // A root (deployed folder) that cannot be read must not block a recovery. Its children
             // then have no known parent, as if it were in another repository.
             let included = if root.kustomization.is_some() {
-                discovery::list_build_inputs(files, &root.path).ok()
+                discovery::list_local_inputs(files, &root.path).ok()
             } else {
                 None
             };

@@ -1,8 +1,8 @@
 //! Lists every file that building a kustomization reads.
 //!
 //! The builder only gets to see these files, so the list errs on the side of too many: any string
-//! in a kustomization that is the path of an existing file counts. Paths outside the repository and
-//! remote bases are refused.
+//! in a kustomization that is the path of an existing file counts. Paths outside the repository are
+//! refused.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -17,13 +17,22 @@ use crate::kustomize::encoding;
 use crate::kustomize::files::{Entry, Files};
 use crate::kustomize::is_remote;
 use crate::model::path::RepoPath;
+use crate::model::remote_address::{RemoteAddress, VENDOR_HINT};
 use crate::model::yaml;
 
 /// Limits the nesting of kustomizations.
 const MAX_DEPTH: usize = 200;
-const VENDOR_HINT: &str = "vendor the base into the repository as a folder";
 /// Longer strings are not tried as paths.
 const MAX_PATH_LENGTH: usize = 4096;
+/// The fields whose entries can be folders with further kustomizations.
+pub const FOLDER_FIELDS: [&str; 6] = [
+    "resources",
+    "bases",
+    "components",
+    "generators",
+    "transformers",
+    "validators",
+];
 /// Keys whose values are always file paths, at any depth. All field names in this file are in lower
 /// case, because Kustomize ignores their case.
 const FILE_KEYS: [&str; 6] = [
@@ -45,8 +54,28 @@ const FIELDS_WITH_PATH: [&str; 4] = ["patches", "patchesjson6902", "replacements
 /// Refuses remote bases, paths that leave the tree, cycles, and broken or ambiguous kustomizations;
 /// fails when the tree cannot be read.
 pub fn list_build_inputs(files: &dyn Files, root: &RepoPath) -> anyhow::Result<BTreeSet<RepoPath>> {
+    list_inputs(files, root, Remotes::Refuse)
+}
+
+/// Like [`list_build_inputs`], but skips remote bases and remote files.
+pub fn list_local_inputs(files: &dyn Files, root: &RepoPath) -> anyhow::Result<BTreeSet<RepoPath>> {
+    list_inputs(files, root, Remotes::Skip)
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Remotes {
+    Refuse,
+    Skip,
+}
+
+fn list_inputs(
+    files: &dyn Files,
+    root: &RepoPath,
+    remotes: Remotes,
+) -> anyhow::Result<BTreeSet<RepoPath>> {
     let mut collector = InputCollector {
         files,
+        remotes,
         inputs: BTreeSet::new(),
         visited: BTreeSet::new(),
         ancestors: Vec::new(),
@@ -64,6 +93,7 @@ pub fn list_build_inputs(files: &dyn Files, root: &RepoPath) -> anyhow::Result<B
 
 struct InputCollector<'a> {
     files: &'a dyn Files,
+    remotes: Remotes,
     /// The files and symbolic links found so far.
     inputs: BTreeSet<RepoPath>,
     /// Folders already entered.
@@ -181,7 +211,7 @@ impl InputCollector<'_> {
             PathKind::File => BTreeSet::from([found.real]),
             // Any input of the folder may be a configuration. List them again, because
             // `self.inputs` does not record which folder a file was added for.
-            PathKind::Folder => list_build_inputs(self.files, &found.real)?,
+            PathKind::Folder => list_inputs(self.files, &found.real, self.remotes)?,
         };
         for config in configs {
             if let Ok(text) = encoding::text(&self.add_and_read(&config)?) {
@@ -242,6 +272,9 @@ impl InputCollector<'_> {
         }
 
         let path_after_key = text.split_once('=').map(|(_key, path)| path);
+        if self.remotes == Remotes::Skip && path_after_key.is_some_and(is_valid_remote) {
+            return Ok(());
+        }
         for path in path_after_key.into_iter().chain([text]) {
             match self.resolve_entry(kustomization, path) {
                 Ok(Some(found)) if found.kind == PathKind::File => self.add_file(&found),
@@ -276,11 +309,19 @@ impl InputCollector<'_> {
         }
 
         // Checked only now, because an existing local path may look like a remote address.
+        if let Some(address) = RemoteAddress::parse(path) {
+            if self.remotes == Remotes::Skip {
+                return Ok(None);
+            }
+            let message = format!("remote base `{address}` in `{kustomization}` is not fetched");
+            return Err(refused(message).hint(VENDOR_HINT).into());
+        }
         if is_remote(path) {
             let message = format!(
-                "remote base `{path}` in `{kustomization}` cannot be built: leeward does not download bases"
+                "`{path}` in `{kustomization}` is neither a local path nor the address of a remote base"
             );
-            return Err(refused(message).hint(VENDOR_HINT).into());
+            let hint = "write it as `https://HOST/OWNER/NAME.git//FOLDER?ref=REVISION`";
+            return Err(refused(message).hint(hint).into());
         }
 
         match joined {
@@ -332,12 +373,16 @@ impl InputCollector<'_> {
     }
 }
 
+fn is_valid_remote(entry: &str) -> bool {
+    RemoteAddress::parse(entry).is_some()
+}
+
 fn is_inline_yaml(entry: &str) -> bool {
     entry.contains('\n')
 }
 
 /// Returns whether a field must hold a path, as opposed to a string that may look like one.
-fn expects_file(field_path: &[String]) -> bool {
+pub(super) fn expects_file(field_path: &[String]) -> bool {
     match field_path {
         // A top-level field. `path` occurs there in plugin configurations.
         [only] => {

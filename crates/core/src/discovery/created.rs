@@ -9,7 +9,7 @@ use memchr::memmem;
 
 use super::kustomization::{DEFAULT_FILE_NAME, Kustomization, find_in_folder};
 use super::manifest_file::{Content, ManifestFile};
-use super::{IndexedTree, Root, list_build_inputs};
+use super::{IndexedTree, Root, list_local_inputs};
 use crate::failure::Failure;
 use crate::kustomize::files::{Entry, Files};
 use crate::model::finding::{Finding, ids};
@@ -72,7 +72,9 @@ impl CreatedKustomization {
     /// # Errors
     /// Fails if the tree cannot be read.
     pub fn check_complete(&self, tree: &IndexedTree<'_>) -> anyhow::Result<Option<Finding>> {
-        let root = tree.list_plain_root(&self.file.parent())?;
+        let root = tree
+            .list_plain_root(&self.file.parent())?
+            .without_restores(tree.files());
         let unlisted = self.find_unlisted(tree.files(), &root)?;
         if unlisted.is_empty() {
             return Ok(None);
@@ -130,7 +132,7 @@ impl CreatedKustomization {
     fn find_unlisted(&self, files: &dyn Files, root: &Root) -> anyhow::Result<Vec<RepoPath>> {
         // Patches and indirectly included files are in use too. A folder that does not build has
         // only its direct entries.
-        let build_inputs = match list_build_inputs(files, &root.path) {
+        let build_inputs = match list_local_inputs(files, &root.path) {
             Ok(inputs) => inputs,
             // A `Failure` means a broken kustomization. Any other error is a failed read.
             Err(error) if error.is::<Failure>() => BTreeSet::new(),

@@ -37,6 +37,8 @@ pub struct Gaps {
     pub configured_roots: BTreeSet<RepoPath>,
     /// `deployedRoots` of `leeward.yaml`, each of which should have a cluster.
     pub deployed_roots: BTreeSet<RepoPath>,
+    /// The kustomizations that show no cluster, and have a remote that could not be fetched.
+    pub unread_remotes: BTreeMap<RepoPath, Failure>,
 }
 
 impl IndexedTree<'_> {
@@ -228,7 +230,15 @@ impl IndexedTree<'_> {
         gaps.configured_roots.clone_from(&self.configured_roots);
         gaps.configured_roots
             .retain(|folder| self.graph.kustomizations.contains_key(folder));
+        gaps.unread_remotes.clone_from(&self.unread_remotes);
+        // A cluster that `leeward.yaml` names is probably in the remote.
+        let configured = gaps
+            .configured_roots
+            .iter()
+            .filter(|folder| self.unread_remotes.contains_key(folder));
+        gaps.possible_roots.extend(configured.cloned());
         for root in roots {
+            gaps.unread_remotes.remove(&root.path);
             gaps.configured_roots.remove(&root.path);
             gaps.possible_roots.remove(&root.path);
         }
@@ -236,7 +246,7 @@ impl IndexedTree<'_> {
     }
 
     /// Returns the deployed kustomizations that are or include `path`, or else the top-level ones.
-    fn find_roots_above(&self, path: &RepoPath) -> Vec<RepoPath> {
+    pub(super) fn find_roots_above(&self, path: &RepoPath) -> Vec<RepoPath> {
         let mut folders = self.graph.includers(path);
         if self.graph.kustomizations.contains_key(path) {
             folders.insert(path.clone());

@@ -98,10 +98,7 @@ impl IncludeGraph {
         }
 
         for target in &includes {
-            self.parents
-                .entry(target.clone())
-                .or_default()
-                .insert(folder.clone());
+            self.add_include(&folder, target);
         }
 
         let recorded = self.kustomizations.entry(folder.clone()).or_default();
@@ -125,6 +122,12 @@ impl IncludeGraph {
         }
 
         Ok(())
+    }
+
+    /// Records that the kustomization in `folder` includes `file`.
+    pub(super) fn add_include(&mut self, folder: &RepoPath, file: &RepoPath) {
+        let parents = self.parents.entry(file.clone()).or_default();
+        parents.insert(folder.clone());
     }
 
     /// Returns whether a kustomization uses a file as a patch.

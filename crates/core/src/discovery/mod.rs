@@ -10,6 +10,7 @@
 //! the folders that are deployed. `root_selection` combines the three. A path that a controller
 //! generates at run time is never guessed. `unmanaged_search` and `helm` find the clusters outside
 //! all roots, and `gaps` the broken files that may hide one.
+//! `remote` brings in remote bases.
 //! `classify` decides what a file is, `script` what scripts deploy, and `usage` what is in use.
 
 use memchr::memmem;
@@ -40,8 +41,12 @@ mod manifest_file;
 mod owners;
 mod plain;
 mod read_error;
+#[doc(hidden)]
+pub mod remote;
+mod remote_clusters;
 mod rendering;
 mod resolve;
+mod restores;
 mod root;
 mod root_selection;
 mod scan;
@@ -60,6 +65,8 @@ mod variables;
 mod tests;
 
 pub use build_inputs::list_build_inputs;
+#[doc(hidden)]
+pub use build_inputs::{FOLDER_FIELDS, list_local_inputs};
 #[doc(hidden)]
 pub use classify::Tool;
 pub use created::CreatedKustomization;

@@ -221,8 +221,8 @@ impl Root {
             self.to_resource_entries(&[&self.manifests[..], &self.possible_manifests[..]].concat());
         let message = format!("cannot tell what is applied from `{folder}` today: {reason}");
         let mut hint = format!(
-            "commit a kustomization.yaml in `{folder}` that lists exactly what is deployed from \
-             there; the candidates are `resources: {}`",
+            "commit a kustomization.yaml in `{folder}` that lists exactly what is deployed, and no \
+             Restore; the candidates are `resources: {}`",
             serde_json::json!(candidates)
         );
         if self.owner.is_none() {
@@ -267,7 +267,7 @@ impl Root {
 /// Says how to recover a cluster in `folder`, whose manifest `script` applies without kustomize.
 pub(super) fn script_advice(script: &RepoPath, folder: &RepoPath) -> String {
     format!(
-        "commit a kustomization.yaml in `{folder}` that lists what `{script}` applies and deploy it with \
+        "commit a kustomization.yaml in `{folder}` that lists what `{script}` applies, but no Restore, and deploy it with \
          `kubectl apply -k`, or edit the manifest as `plan --manual` shows; if the script is not used, add \
          `{}` to leeward.yaml",
         Declaration::NotCluster(script.clone())

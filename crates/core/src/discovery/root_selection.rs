@@ -62,6 +62,9 @@ impl IndexedTree<'_> {
     /// Fails when a file cannot be read.
     pub fn deployed_roots(&self) -> anyhow::Result<Vec<Root>> {
         let mut selection = RootSelection::for_clusters(self, UnreadableRoots::Keep)?;
+        for folder in self.unread_remotes.keys() {
+            selection.get_or_add_root(folder);
+        }
         let kustomizations = self.graph.kustomizations.keys().cloned().collect();
         for sync in &self.owners.syncs {
             for folder in self.kustomizations_built_by(sync, &kustomizations) {
@@ -435,18 +438,22 @@ impl<'a> RootSelection<'a> {
         }
 
         findings.extend(self.unused_components.iter().map(|folder| {
-            let message = format!(
-                "`{folder}` has a cluster that is not deployed: nothing includes the Component"
-            );
+            let message =
+                format!("the Component `{folder}` has a cluster, but nothing in Git includes it");
             Finding::note(ids::CLUSTER_UNREACHED, message)
         }));
 
         // A strategic merge patch looks like a manifest, but is in use without being included.
-        let unused_files =
-            (self.unreached_manifests.iter()).filter(|file| !self.tree.graph.is_patch(file));
+        let is_used = |file: &RepoPath| {
+            self.tree.graph.is_patch(file)
+                || self.roots.get(&file.parent()).is_some_and(Root::is_plain)
+        };
+        let unused_files = self
+            .unreached_manifests
+            .iter()
+            .filter(|file| !is_used(file));
         findings.extend(unused_files.map(|file| {
-            let message =
-                format!("`{file}` has a cluster that is not deployed: nothing includes the file");
+            let message = format!("`{file}` has a cluster, but nothing in Git includes the file");
             Finding::note(ids::CLUSTER_UNREACHED, message)
         }));
         findings

@@ -272,6 +272,13 @@ impl<'a> TreeScan<'a> {
     }
 }
 
+/// Returns whether a file has a cluster, and not only a patch for one.
+pub(super) fn defines_whole_cluster(path: &RepoPath, bytes: &[u8]) -> bool {
+    TextFile::decode(path.clone(), bytes)
+        .into_cluster_file()
+        .is_some_and(|file| file.error.is_none() && !file.is_partial)
+}
+
 /// Returns whether the name is that of a YAML, JSON or kustomization file.
 pub(super) fn has_yaml_or_json_name(path: &str) -> bool {
     let name = path.rsplit('/').next().unwrap_or(path);

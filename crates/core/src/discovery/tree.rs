@@ -18,7 +18,7 @@ use super::scan::{ClusterFile, TreeScan};
 use super::source_ignore::SourceIgnore;
 use super::usage::Usage;
 use super::{Controller, IncidentFile, Root, find_incident_files, kustomization, plain};
-use crate::failure::refused;
+use crate::failure::{Failure, refused};
 use crate::kustomize::encoding;
 use crate::kustomize::files::{Entry, Files};
 use crate::kustomize::restrict::Restrictor;
@@ -53,6 +53,8 @@ pub struct IndexedTree<'a> {
     pub(super) fragments: BTreeSet<RepoPath>,
     /// The cluster manifests that `notClusters` removes.
     excluded_manifests: BTreeSet<RepoPath>,
+    /// The roots with a remote that could not be searched for clusters.
+    pub(super) unread_remotes: BTreeMap<RepoPath, Failure>,
 }
 
 impl<'a> IndexedTree<'a> {
@@ -104,6 +106,7 @@ impl<'a> IndexedTree<'a> {
             assumed_names: AssumedNames::Files(BTreeSet::new()),
             fragments: BTreeSet::new(),
             excluded_manifests: BTreeSet::new(),
+            unread_remotes: BTreeMap::new(),
         };
         tree.select_cluster_files();
         tree.add_releases(config)?;

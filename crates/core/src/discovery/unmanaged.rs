@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use serde_json::json;
+
 use super::classify::Tool;
 use super::classify::helm_markers::PXC_CHART;
 use super::read_error::UnreadableFile;
@@ -75,14 +77,14 @@ pub struct UnmanagedCluster {
 }
 
 impl UnmanagedCluster {
-    /// Returns whether the values of a release are known to configure no backups.
+    /// Returns whether the values of a release are known to schedule no backups.
     pub fn has_disabled_backups(&self) -> bool {
         matches!(self.origin, ClusterOrigin::Chart(_))
             && self.unread_inputs.is_empty()
             && self
                 .backup
                 .as_ref()
-                .is_some_and(|spec| spec.value.is_null())
+                .is_some_and(|spec| spec.value.is_null() || spec.value["schedule"] == json!([]))
     }
 
     /// Returns whether nothing in the repository uses the file.

@@ -124,13 +124,18 @@ impl IndexedTree<'_> {
                 continue;
             }
 
+            // Several steps of one file may create and update the same object.
+            let mut names = BTreeSet::new();
             for cluster in embedded {
                 let id = cluster.object.as_ref().map(|object| &object.id);
                 let name = id.map(|id| qualified_name(id.namespace.as_deref(), &id.name));
-                clusters.push(UnmanagedCluster {
-                    name: name.filter(|name| is_literal(name) && !name.ends_with('/')),
-                    ..tool_cluster(file, cluster.tool.clone())
-                });
+                let name = name.filter(|name| is_literal(name) && !name.ends_with('/'));
+                if name.is_none() || names.insert(name.clone()) {
+                    clusters.push(UnmanagedCluster {
+                        name,
+                        ..tool_cluster(file, cluster.tool.clone())
+                    });
+                }
             }
         }
     }

@@ -113,6 +113,30 @@ impl Cluster {
             .is_some_and(|release| release.is_name_assumed)
     }
 
+    /// Explains why a release has no storage although its values may list one.
+    pub(crate) fn explain_disabled_backups(&self) -> Option<String> {
+        let release = self.backup_source.release()?;
+        let own_file = release
+            .location
+            .file
+            .as_ref()
+            .map_or(&release.file, |file| &file.path);
+        let mut files: Vec<&str> = release
+            .other_layers
+            .files
+            .iter()
+            .map(RepoPath::as_str)
+            .collect();
+        files.retain(|file| *file != own_file.as_str());
+        files.push(own_file.as_str());
+        self.backup.value.is_null().then(|| {
+            format!(
+                "the values in `{}` have `backup.enabled: false`",
+                files.join("`, `")
+            )
+        })
+    }
+
     /// Parses a built object, or returns `None` if it is not a cluster. Fails if its name,
     /// namespace or backup settings are invalid.
     pub fn from_object(

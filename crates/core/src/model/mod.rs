@@ -45,6 +45,7 @@ pub mod probe_result;
 pub mod quantity;
 pub mod region;
 #[doc(hidden)]
+pub mod remote_address;
 pub mod repair;
 pub mod revision;
 pub mod schedule_name;

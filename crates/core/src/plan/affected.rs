@@ -1,6 +1,7 @@
 //! Finds the storages of a cluster that an incident affects. By default, these are all storages on
 //! the failed endpoint.
 
+use super::selection::no_storage_error;
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::cluster::Cluster;
 use crate::model::finding::{Finding, ids};
@@ -127,10 +128,8 @@ fn missing_storage_finding(cluster: &Cluster, storage: &str) -> Finding {
 
     let names: Vec<&str> = backup.storages.keys().map(String::as_str).collect();
     if names.is_empty() {
-        return Finding::refuse(
-            ids::STORAGE_MISSING,
-            "the cluster has no backup storage, so there is nothing to move",
-        );
+        let failure = no_storage_error(&[cluster]);
+        return Finding::refuse(ids::STORAGE_MISSING, failure.message).optional_hint(failure.hint);
     }
 
     let message = format!(

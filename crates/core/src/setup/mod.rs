@@ -33,5 +33,6 @@ pub use resources::ResourceCatalog;
 pub use schedule::{AdvanceSchedule, Interval, Scheduler};
 #[doc(hidden)]
 pub use sources::{FoundSource, SourceKind, combine_provenances, declare_from_sites};
-#[doc(hidden)]
 pub use warnings::{warn_deployed_top_folder, warn_ignored_schedule, warn_unwatched_clusters};
+#[doc(hidden)]
+pub use warnings::{warn_internal_storages, warn_plain_folders};

@@ -1,9 +1,15 @@
 //! The warnings of `init` about the layout of a repository.
 
+use std::collections::BTreeSet;
+
 use super::CiSystem;
 use crate::discovery::{Inventory, Root, Tool};
+use crate::model::cluster::Cluster;
+use crate::model::config::Config;
 use crate::model::finding::{Finding, ids};
+use crate::model::name::abbreviate_list;
 use crate::model::path::RepoPath;
+use crate::model::service::is_service;
 
 /// Names the clusters that `advance` can find only by listing their site.
 pub fn warn_unwatched_clusters(inventory: &Inventory) -> Vec<Finding> {
@@ -15,7 +21,8 @@ pub fn warn_unwatched_clusters(inventory: &Inventory) -> Vec<Finding> {
     };
     let unmanaged = inventory.unmanaged.iter().map(|cluster| {
         let hint = if cluster.needs_manual_plan() || cluster.tool == Some(Tool::Everest) {
-            "to watch it, name its site with `--context`, or under `clusters` in an existing leeward.yaml".to_owned()
+            "to watch it, add `NAMESPACE/NAME: {context: NAME}` under `clusters` in leeward.yaml"
+                .to_owned()
         } else {
             cluster.advice()
         };
@@ -28,6 +35,47 @@ pub fn warn_unwatched_clusters(inventory: &Inventory) -> Vec<Finding> {
         ))
     });
     unmanaged.chain(unowned).collect()
+}
+
+/// Names the storages and targets whose address is a Service, which only pods can resolve.
+#[doc(hidden)]
+pub fn warn_internal_storages(
+    clusters: &[Cluster],
+    config: &Config,
+    is_namespace: impl Fn(&str) -> bool,
+) -> Option<Finding> {
+    let mut endpoints = BTreeSet::new();
+    for cluster in clusters {
+        let storages = cluster.backup.storages.values();
+        let used = storages.filter(|storage| cluster.backup.uses(&storage.name));
+        endpoints.extend(used.map(|storage| (&storage.name, storage.endpoint())));
+    }
+    let own_targets = config.clusters.values().flat_map(|entry| &entry.targets);
+    for (name, target) in config.targets.iter().chain(own_targets) {
+        endpoints.extend(target.canonical_endpoint().map(|endpoint| (name, endpoint)));
+    }
+
+    let names: Vec<String> = endpoints
+        .iter()
+        .filter(|(_, endpoint)| is_service(endpoint, &is_namespace))
+        .map(|(name, endpoint)| format!("`{name}` ({endpoint})"))
+        .collect();
+    let message = format!(
+        "only pods of the site can reach {}, so `advance` and `check` have to run there",
+        abbreviate_list(&names)
+    );
+    (!names.is_empty()).then(|| Finding::warn(ids::STORAGE_INSIDE_SITE, message))
+}
+
+/// Names the roots that have no kustomization, because `advance` creates none.
+#[doc(hidden)]
+pub fn warn_plain_folders<'a>(roots: impl IntoIterator<Item = &'a RepoPath>) -> Option<Finding> {
+    let folders: Vec<String> = roots.into_iter().map(|root| format!("`{root}`")).collect();
+    let message = format!(
+        "`advance` cannot change {} until you commit a kustomization there",
+        abbreviate_list(&folders)
+    );
+    (!folders.is_empty()).then(|| Finding::warn(ids::CLUSTER_LEFT_OUT, message))
 }
 
 /// Warns if a controller would take the files that leeward adds for manifests.

@@ -5,10 +5,13 @@ use std::collections::BTreeSet;
 
 use super::PlanContext;
 use crate::discovery;
+use crate::discovery::remote::localize;
+use crate::errors::{clone_error, with_hint};
+use crate::failure::FailureKind;
 use crate::model::finding::Finding;
 use crate::model::selector::Selector;
 use crate::state::deployment::{BrokenRoot, root_mentions, uses_helm_charts};
-use crate::state::unread::{UnreadReason, UnreadSource};
+use crate::state::unread::UnreadSource;
 use crate::suggestion::Flag;
 use crate::workflow::recovery::selection::unmanaged::live_plan_command;
 
@@ -40,13 +43,45 @@ impl PlanContext<'_> {
         uses_helm_charts(self.files, self.paths, &broken.root.path)
     }
 
-    /// Returns the error of a root. If it uses `helmCharts`, the hint plans from the live cluster.
-    pub(super) fn explain_broken_root(&self, broken: BrokenRoot) -> anyhow::Error {
-        if !self.uses_charts(&broken) {
-            return broken.error;
+    /// Returns the error of a root. If its files are not at fault, the hint plans from the live cluster.
+    pub(crate) fn explain_broken_root(&self, broken: &BrokenRoot) -> anyhow::Error {
+        let command = live_plan_command(self);
+        if self.uses_charts(broken) {
+            return broken
+                .failure()
+                .hint(command.without(&[Flag::CLUSTER]))
+                .into();
         }
-        let command = live_plan_command(self).without(&[Flag::CLUSTER]);
-        broken.failure().hint(command).into()
+        if !self.has_failed_fetch(broken) {
+            return clone_error(&broken.error);
+        }
+
+        // The later stages of an incident in Git need its overlay, and therefore the build.
+        let root = &broken.root.path;
+        if (self.incidents.iter()).any(|found| found.incident.cluster.root == root.as_str()) {
+            let hint = format!("`{root}` has an open incident, so wait for the remote");
+            return with_hint(&broken.error, hint);
+        }
+
+        // A live cluster has no root in its name.
+        let mut command = command.without(&[Flag::CLUSTER, Flag::MANUAL]);
+        for selector in &self.request.selection.clusters {
+            command = command.flag(Flag::CLUSTER, Selector::new(selector).without_root);
+        }
+        if let Some(context) = self.config.root_context(root.as_str()) {
+            command = command
+                .without(&[Flag::CONTEXT])
+                .flag(Flag::CONTEXT, context);
+        }
+        with_hint(&broken.error, command.switch(Flag::MANUAL))
+    }
+
+    fn has_failed_fetch(&self, broken: &BrokenRoot) -> bool {
+        let source = self.builder.remotes();
+        source.is_some_and(|source| {
+            localize(self.files, &broken.root.path, source)
+                .is_err_and(|failure| failure.kind == FailureKind::External)
+        })
     }
 
     /// Returns a warning for each failed read that discovery has not reported.
@@ -56,9 +91,7 @@ impl PlanContext<'_> {
 
         self.unread
             .iter()
-            .filter(|source| {
-                source.failure().is_some() || matches!(source.reason, UnreadReason::HelmCharts(_))
-            })
+            .filter(|source| source.is_unbuilt())
             .filter(|source| !reported.contains(&source.name))
             .filter(|source| !source.may_name_live_cluster(&self.config))
             .map(UnreadSource::to_finding)

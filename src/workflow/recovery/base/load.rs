@@ -43,7 +43,7 @@ impl<'a> PlanContext<'a> {
         let can_skip_broken = state.has_all_roots && !state.clusters.is_empty();
         if !state.broken_roots.is_empty() && !can_skip_broken {
             let broken = state.broken_roots.swap_remove(0);
-            let error = state.explain_broken_root(broken);
+            let error = state.explain_broken_root(&broken);
             return Err(error.context(format!(
                 "failed to read the clusters of {}",
                 state.base.name
@@ -108,6 +108,11 @@ impl<'a> PlanContext<'a> {
 
         state.build_roots(roots);
         let ids = state.clusters.iter().map(|cluster| &cluster.id);
+        if state.has_all_roots {
+            for name in state.config.list_unbuilt_names(ids.clone()) {
+                *state.short_name_counts.entry(name).or_default() += 1;
+            }
+        }
         state.unread = deployment.list_unread(RootResults {
             config: &state.config,
             inventory: &state.inventory,
@@ -260,11 +265,17 @@ fn load_config(
         // Only the base revision can set the defaults for flags.
         let base = config_or_warning(tree).0;
         let mut config = file.config.clone();
+        let has_other_sources =
+            config.helm_values != base.helm_values || config.sources() != base.sources();
+        let warning = has_other_sources.then(|| {
+            let message = "changes to `helmValues`, `deployedRoots` and `notClusters` apply only once they are merged";
+            Finding::warn(ids::CONFIG_UNCOMMITTED, message)
+        });
         config.forge = base.forge;
         config.context = base.context;
         config.reviewers = base.reviewers;
         config.read_secrets = base.read_secrets;
-        return Ok((config, None));
+        return Ok((config, warning));
     }
     let warning = uncommitted_config(repository, tree)?.map(|path| {
         let is_edited = (config::CONFIG_FILE_NAMES.iter())

@@ -28,7 +28,7 @@ use super::request::RecoveryRequest;
 use super::selection::buffer::RequestedIncident;
 use crate::builder::{BuildOutput, Builder};
 use crate::discovery::{self, Inventory, Root};
-use crate::failure::Failure;
+use crate::failure::{Failure, refused};
 use crate::git::{Base, Repository};
 use crate::kustomize::files::{Entry, Files};
 use crate::model::cluster::{Cluster, ClusterId};
@@ -41,6 +41,7 @@ use crate::state::deployment::{BrokenRoot, ReaderIndex};
 use crate::state::incidents::IncidentBranches;
 use crate::state::unread::UnreadSource;
 use crate::state::{Deployment, Sites};
+use crate::suggestion::{Flag, Hint};
 
 pub(super) use load::named_roots;
 
@@ -155,20 +156,52 @@ impl PlanContext<'_> {
             return conversion_refusal.clone();
         }
 
-        // Loading generates a kustomization in memory for every plain folder. Committing that file
-        // needs `--create-kustomization`.
-        let is_generated = root
-            .kustomization
-            .as_ref()
-            .is_some_and(|file| self.created_kustomizations.contains_key(file));
-        if is_generated && !self.request.create_kustomization {
-            let root_as_in_git = Root {
-                kustomization: None,
-                ..root.clone()
-            };
-            return root_as_in_git.missing_kustomization_error();
+        if !self.has_generated_kustomization(root) || self.request.create_kustomization {
+            return None;
         }
-        None
+        if root.owner.is_none() && self.is_declared_root(root) {
+            let message = format!("`{}` has no kustomization", root.path);
+            return Some(refused(message).hint(Hint::switch(Flag::CREATE_KUSTOMIZATION)));
+        }
+        let root_as_in_git = Root {
+            kustomization: None,
+            ..root.clone()
+        };
+        root_as_in_git.missing_kustomization_error()
+    }
+
+    /// Loading generates a kustomization in memory for every plain folder that can have one.
+    /// Committing that file needs `--create-kustomization`.
+    fn has_generated_kustomization(&self, root: &Root) -> bool {
+        let file = root.kustomization.as_ref();
+        file.is_some_and(|file| self.created_kustomizations.contains_key(file))
+    }
+
+    fn is_declared_root(&self, root: &Root) -> bool {
+        self.inventory.gaps.deployed_roots.contains(&root.path)
+    }
+
+    /// Says what to commit before an outage, if a root lacks only a kustomization.
+    pub(crate) fn kustomization_advice(&self, root: &RepoPath) -> Option<String> {
+        let root = &self.roots.get(root)?.root;
+        if !self.has_generated_kustomization(root) {
+            return None;
+        }
+
+        let resources = root.to_resource_entries(&root.without_restores(self.files).manifests);
+        let advice = format!(
+            "commit a kustomization.yaml in `{}` with `resources: {}`",
+            root.path,
+            serde_json::json!(resources)
+        );
+        Some(if root.owner.is_some() || self.is_declared_root(root) {
+            advice
+        } else {
+            format!(
+                "if Flux, Argo CD or `kubectl apply -k` deploys all of these files, {advice}; \
+                 otherwise use `plan --manual` during an outage"
+            )
+        })
     }
 
     /// Returns the file in which the overlays of a root take effect.

@@ -155,7 +155,7 @@ impl WatchedCluster {
                 let file = cluster.settings_files.last().unwrap_or(&cluster.file);
                 files.contains(&file.to_string()) || files.contains(&source.name)
             }
-            UnreadReason::HelmCharts(_) => files.is_empty(),
+            UnreadReason::HelmCharts(_) | UnreadReason::Remote(_) => files.is_empty(),
             _ => files.contains(&source.name),
         };
         let sources = state.unread.iter().filter(may_define);

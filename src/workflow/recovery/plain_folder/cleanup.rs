@@ -135,6 +135,12 @@ fn check_removable(
         ..cleaned_tree.list_plain_root(&folder)?
     };
 
+    if let Some(restore) = root.find_restore_manifests(files).first() {
+        let message =
+            format!("without it, `{restore}` could be applied, which erases the cluster's data");
+        return Err(refused(message).into());
+    }
+
     if let Some(reader) = state
         .readers
         .find_readers([file])

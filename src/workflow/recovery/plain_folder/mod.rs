@@ -96,6 +96,7 @@ pub(crate) fn convert_root(
     root: &Root,
     builder: &Builder,
 ) -> anyhow::Result<Conversion> {
+    let root = &root.without_restores(files);
     if let Some(refusal) = root.conversion_refusal() {
         return Err(refusal.into());
     }
@@ -109,6 +110,17 @@ pub(crate) fn convert_root(
         root.restrictor,
         Extent::Whole,
     )?;
+
+    let mut object_ids = built.objects.iter().map(|built| &built.object.id);
+    if let (None, Some(restore)) = (&root.owner, object_ids.find(|id| id.kind == RESTORE_KIND)) {
+        let message = format!(
+            "a kustomization in `{}` would deploy `{restore}`, which erases the cluster's data",
+            root.path
+        );
+        return Err(refused(message)
+            .hint("move the Restore into a file of its own")
+            .into());
+    }
 
     match before.compare(&built) {
         Some(difference) => Err(difference.to_refusal(&root.path).into()),
@@ -184,11 +196,11 @@ pub(crate) fn describe_conversions(state: &PlanContext, changes: &FileChanges) -
         .filter(|file| changes.contains_key(file));
     let roots = created.filter_map(|file| state.roots.get(&file.parent()));
     roots
-        .flat_map(|built| describe_conversion(&built.root, &built.built))
+        .flat_map(|built| describe_conversion(state.files, &built.root))
         .collect()
 }
 
-fn describe_conversion(root: &Root, built: &BuildOutput) -> Vec<Finding> {
+fn describe_conversion(files: &dyn Files, root: &Root) -> Vec<Finding> {
     let folder = &root.path;
     let message = format!(
         "`{folder}` gets a kustomization that lists its manifests: \
@@ -196,18 +208,11 @@ fn describe_conversion(root: &Root, built: &BuildOutput) -> Vec<Finding> {
     );
     let mut findings = vec![Finding::warn(ids::KUSTOMIZATION_CREATED, message)];
 
-    // Without a controller, the folder may hold manifests that people apply one at a time.
-    let mut object_ids = built.objects.iter().map(|built| &built.object.id);
-    let restore = object_ids.find(|id| id.kind == RESTORE_KIND);
-    if let (None, Some(restore)) = (&root.owner, restore) {
+    for file in root.find_restore_manifests(files) {
         let message = format!(
-            "the new kustomization lists `{restore}`: unless that object exists already, applying it erases the cluster's data"
+            "the new kustomization leaves out `{file}`, because applying a Restore erases the cluster's data"
         );
-        let hint = format!("move its manifest out of `{folder}`, and propose again");
-        findings.insert(
-            0,
-            Finding::warn(ids::KUSTOMIZATION_CREATED, message).hint(hint),
-        );
+        findings.push(Finding::warn(ids::KUSTOMIZATION_CREATED, message));
     }
 
     if let (None, Some(file)) = (&root.owner, root.find_json_manifests().next()) {

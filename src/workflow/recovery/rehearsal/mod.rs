@@ -27,7 +27,8 @@ use crate::model::config::Config;
 use crate::model::finding::{Finding, Level};
 use crate::model::incident::Incident;
 use crate::provenance::Provenance;
-use crate::readiness::{OutageRehearsal, warn_assumed_source};
+use crate::readiness::{OutageRehearsal, RehearsalError, warn_assumed_source};
+use crate::setup::warn_plain_folders;
 use crate::state::Workspace;
 use crate::state::provenance::Provenances;
 use crate::state::sites::Observations;
@@ -103,7 +104,7 @@ pub(crate) fn rehearse(
         return Err(all_excluded_error().into());
     }
     let observations = Arc::new(observations);
-    let clusters = rehearse_clusters(
+    let mut clusters = rehearse_clusters(
         &mut state,
         &tree,
         &ids,
@@ -111,6 +112,8 @@ pub(crate) fn rehearse(
         &observations,
         now,
     )?;
+
+    advise_kustomizations(&mut state, &mut clusters);
 
     let mut assumptions: Vec<Finding> = clusters
         .values()
@@ -130,6 +133,34 @@ pub(crate) fn rehearse(
         survey,
         base: state.base.clone(),
     })
+}
+
+/// `advance` has no `--create-kustomization`, so a plain folder needs its kustomization beforehand.
+fn advise_kustomizations(
+    state: &mut PlanContext,
+    clusters: &mut BTreeMap<ClusterId, RehearsedCluster>,
+) {
+    for (id, rehearsed) in clusters {
+        let Some(advice) = state.kustomization_advice(&id.root) else {
+            continue;
+        };
+
+        let mut has_advice = false;
+        if !state.request.create_kustomization {
+            for outage in &mut rehearsed.outages {
+                if let Err(RehearsalError::Failed(failure)) = &mut outage.outcome {
+                    failure.hint = Some(advice.clone().into());
+                    has_advice = true;
+                }
+            }
+        }
+        if !has_advice {
+            let warning = warn_plain_folders([&id.root]);
+            state
+                .findings
+                .extend(warning.map(|warning| warning.hint(advice)));
+        }
+    }
 }
 
 /// Like [`rehearse`], for servers that have failed. A cluster that the base does not build has no

@@ -29,6 +29,7 @@ pub(super) fn select_and_observe(
     };
 
     let config = &state.config;
+    unread.retain(|source| !config.is_root_elsewhere(&source.name, access.context.as_deref()));
     let configured = ids.iter().find_map(|id| config.context(id));
     ids.retain(|id| {
         config
@@ -78,11 +79,14 @@ fn select_by_name(
             "no root of `{}` has a `PerconaXtraDBCluster`",
             state.base.name
         );
-        let hint = if state.config.sources().not_clusters.is_empty() {
-            Hint::flag(Flag::BASE, placeholder("REV"))
+        let setting = if state.config.sources().not_clusters.is_empty() {
+            "`--base`"
         } else {
-            "if another tool deploys the cluster, name its site with `--context`; otherwise check `notClusters` in leeward.yaml".into()
+            "`notClusters` in leeward.yaml"
         };
+        let hint = format!(
+            "if another tool deploys the cluster, name its site with `--context`; otherwise check {setting}"
+        );
         return Err(refused(message).hint(hint));
     }
 

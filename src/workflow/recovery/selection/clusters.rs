@@ -10,13 +10,15 @@ use anyhow::Context as _;
 
 use super::outage::infer_outage;
 use super::undecided::Question;
-use super::unmanaged::{live_plan_command, mention_unmanaged, refuse_unmanaged};
+use super::unmanaged::{live_plan_command, mention_unmanaged, refuse_unmanaged, unreadable_suffix};
+use crate::errors::to_failure;
 use crate::failure::{Failure, refused};
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::finding::{Finding, ids};
 use crate::model::incident::Stage;
 use crate::plan::selection::{Outage, resolve_storage_name};
 use crate::state::deployment::select_one_cluster;
+use crate::state::unread::UnreadSource;
 use crate::suggestion::Hint;
 use crate::workflow::recovery::base::PlanContext;
 
@@ -44,7 +46,12 @@ pub(crate) struct ClusterSelection {
 pub(crate) fn select_clusters(state: &PlanContext) -> anyhow::Result<ClusterSelection> {
     if state.clusters.is_empty() {
         let message = format!(
-            "no `PerconaXtraDBCluster` in any root of the base{}",
+            "no `PerconaXtraDBCluster` in any root of the base{}{}",
+            if state.unread.iter().any(UnreadSource::is_unbuilt) {
+                " that builds"
+            } else {
+                ""
+            },
             unreadable_suffix(state)
         );
         // An unreadable manifest is more likely to be the cluster than one outside Git.
@@ -235,7 +242,7 @@ pub(crate) fn find_by_name<'a>(state: &'a PlanContext, name: &str) -> Result<&'a
     }
 
     if let Some(broken) = state.find_broken_root(name) {
-        let failure = broken.failure();
+        let failure = to_failure(&state.explain_broken_root(broken));
         let message = format!(
             "cluster `{}` cannot be read: {}",
             name.escape_debug(),
@@ -250,24 +257,5 @@ pub(crate) fn find_by_name<'a>(state: &'a PlanContext, name: &str) -> Result<&'a
         return Err(refusal);
     }
 
-    result.map_err(|failure| {
-        mention_unmanaged(
-            state,
-            Failure {
-                message: failure.message + &unreadable_suffix(state),
-                ..failure
-            },
-        )
-    })
-}
-
-/// Lists the unreadable folders and files, which may hide clusters, for the end of an error message.
-fn unreadable_suffix(state: &PlanContext) -> String {
-    let failed = state
-        .unread
-        .iter()
-        .filter(|source| source.failure().is_some());
-    failed
-        .flat_map(|source| ["; ".to_owned(), source.to_finding().message])
-        .collect()
+    result.map_err(|failure| mention_unmanaged(state, failure))
 }

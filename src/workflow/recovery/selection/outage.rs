@@ -6,12 +6,12 @@ use std::collections::BTreeSet;
 use super::incident::{no_merged_incident_error, target_action};
 use super::undecided::{MissingOption, PossibleAnswer, Question};
 use super::unmanaged::mention_unmanaged;
-use crate::failure::{Failure, refused, usage};
+use crate::failure::{Failure, usage};
 use crate::lifecycle::has_resume_stage;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::incident::{Incident, Stage};
 use crate::plan::selection::{
-    EndpointUsage, Outage, candidate_endpoints, cluster_flags, list_cluster_ids,
+    EndpointUsage, Outage, candidate_endpoints, cluster_flags, list_cluster_ids, no_storage_error,
 };
 use crate::suggestion::{Arguments, Flag, Subcommand, SuggestedCommand};
 use crate::workflow::recovery::base::PlanContext;
@@ -33,16 +33,7 @@ pub(crate) fn infer_outage(
 
     let usages = candidate_endpoints(clusters, &state.request.repair.settings);
     let Some(busiest) = usages.first() else {
-        let name = clusters
-            .first()
-            .map(|cluster| cluster.id.namespaced_name())
-            .unwrap_or_default();
-        return Err(mention_unmanaged(
-            state,
-            refused(format!(
-                "`{name}` lists no storage: there are no backups to move"
-            )),
-        ));
+        return Err(mention_unmanaged(state, no_storage_error(clusters)));
     };
 
     let question = (usages.len() > 1).then(|| storage_question(&usages));

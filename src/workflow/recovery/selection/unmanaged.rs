@@ -36,21 +36,38 @@ pub(crate) fn refuse_unmanaged(
     }
     let mut findings = state.findings.iter();
     if let Some(ignored) = findings.find(|finding| finding.id == ids::CONFIG_UNCOMMITTED) {
-        message = format!("{message}. {}", ignored.message);
+        message = format!("{}; {message}", ignored.message);
     } else if state.config == Config::default() {
         message.push_str(". A new leeward.yaml starts with `version: 1`, and has to be committed");
     }
     Some(refused(message).hint(manual_change_advice(state, &clusters)))
 }
 
-/// Adds the clusters that leeward cannot change to a failure to select clusters: the user may mean
-/// one of them.
+/// Adds what leeward has not read or cannot change to a failure to select clusters: the user may
+/// mean a cluster from there.
 pub(crate) fn mention_unmanaged(state: &PlanContext, mut failure: Failure) -> Failure {
+    let unread = unreadable_suffix(state);
+    if !unread.is_empty() {
+        failure.message.push_str(&unread);
+        if !matches!(failure.hint, Some(Hint::Flags(_))) {
+            failure.hint = Some(live_plan_command(state).into());
+        }
+    }
     if let Some(refusal) = refuse_unmanaged(state, |_| true) {
         failure.message = format!("{}; {}", failure.message, refusal.message);
-        failure.hint = failure.hint.or(refusal.hint);
+        // A flag corrects the request, but advice would concern only the clusters that were read.
+        let flags = failure.hint.filter(|hint| !matches!(hint, Hint::Advice(_)));
+        failure.hint = flags.or(refusal.hint);
     }
     failure
+}
+
+/// Lists the unreadable folders and files, which may hide clusters, for the end of an error message.
+pub(super) fn unreadable_suffix(state: &PlanContext) -> String {
+    let unread = state.unread.iter().filter(|source| source.is_unbuilt());
+    unread
+        .flat_map(|source| ["; ".to_owned(), source.to_finding().message])
+        .collect()
 }
 
 /// Says how to carry out the request for clusters that leeward cannot change.

@@ -18,7 +18,7 @@ use crate::discovery::rendering::{
     BuildInput, ResourceIndex, SourceFiles, UNAPPLIED_PATCHES, parse_objects,
 };
 use crate::discovery::scan::TreeScan;
-use crate::discovery::{kustomization, list_build_inputs};
+use crate::discovery::{kustomization, list_local_inputs};
 use crate::kustomize::Cache;
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
@@ -257,7 +257,7 @@ fn describe_build<'a>(
     let mut files = input.files.clone();
     for folder in input.resources.iter().chain(&input.components) {
         // A kustomization that cannot be read makes the rendering inexact, which is reported.
-        files.extend(list_build_inputs(tree.scan.files, folder).unwrap_or_default());
+        files.extend(list_local_inputs(tree.scan.files, folder).unwrap_or_default());
     }
 
     // Patches can be in a patch file, in a kustomization, or in the deploying object itself.

@@ -48,6 +48,8 @@ pub(super) fn add_releases(
         };
         if let Some(index) = readers.iter().copied().find(is_assumed_for_file) {
             replace_assumed(&mut releases[index], declared, entry);
+        } else if let Some(index) = find_extended(tree, releases, &declared, entry) {
+            extend(&mut releases[index], declared, entry);
         } else {
             readers.push(releases.len());
             releases.push(declared);
@@ -63,6 +65,67 @@ pub(super) fn add_releases(
                 .is_none_or(|layer| !layer.files.iter().any(|file| declared_files.contains(file)))
     });
     Ok(())
+}
+
+/// Returns the release of a script or helmfile to which the file of `entry` only adds the backups.
+///
+/// Releases on two sites can have one name, so the entry has to inherit the other's files, or have
+/// nothing but backup settings.
+fn find_extended(
+    tree: &HelmInputs<'_>,
+    releases: &[Release],
+    declared: &Release,
+    entry: &HelmValuesEntry,
+) -> Option<usize> {
+    let is_namesake = |other: &&HelmValuesEntry| {
+        (&other.release, &other.namespace) == (&entry.release, &entry.namespace)
+    };
+    let has_name = |(_, release): &(usize, &Release)| release.name == declared.name;
+    let namesakes: Vec<_> = releases.iter().enumerate().filter(has_name).collect();
+    let [(index, other)] = namesakes[..] else {
+        return None;
+    };
+    if tree.declared_releases.iter().filter(is_namesake).count() > 1
+        || other.chart_name() != Some(PXC_CHART)
+        || other.installation.installer.is_some()
+        || other.merged_values()["backup"]
+            .to_string()
+            .contains("\"storageName\"")
+    {
+        return None;
+    }
+
+    let is_extension = if entry.inherits.is_empty() {
+        let values = declared.merged_values();
+        values
+            .as_object()
+            .is_some_and(|fields| fields.keys().eq(["backup"]))
+    } else {
+        let is_inherited = |file| {
+            declared
+                .layers
+                .iter()
+                .any(|layer| layer.files.contains(file))
+        };
+        other
+            .layers
+            .iter()
+            .flat_map(|layer| &layer.files)
+            .all(is_inherited)
+    };
+    is_extension.then_some(index)
+}
+
+fn extend(known: &mut Release, mut declared: Release, entry: &HelmValuesEntry) {
+    if entry.inherits.is_empty() {
+        declared
+            .layers
+            .splice(..0, std::mem::take(&mut known.layers));
+    }
+    if entry.chart_version.is_none() {
+        declared.installation.version = known.installation.version.take();
+    }
+    *known = declared;
 }
 
 fn replace_assumed(assumed: &mut Release, mut declared: Release, entry: &HelmValuesEntry) {

@@ -44,6 +44,8 @@ struct HelmFiles {
     charts: LocalCharts,
     /// The files that install Percona's chart in a way that leeward cannot read.
     installers: Vec<RepoPath>,
+    /// The files with backup settings that belong to no release, and do not parse as values.
+    value_templates: Vec<RepoPath>,
 }
 
 /// Returns the releases that leeward can change.
@@ -112,7 +114,15 @@ pub(super) fn find_unmanaged(
     }
     for file in found.installers {
         let origin = ClusterOrigin::Chart(PXC_CHART.to_owned());
-        clusters.push(UnmanagedCluster::new(origin, &file));
+        let text = read_text(tree.scan.files, &file)?;
+        let templates = found.value_templates.iter();
+        clusters.push(UnmanagedCluster {
+            settings_files: templates
+                .filter(|template| text.contains(template.name()))
+                .cloned()
+                .collect(),
+            ..UnmanagedCluster::new(origin, &file)
+        });
     }
     Ok(clusters)
 }
@@ -169,6 +179,7 @@ fn read_releases(
     releases.retain(|release| !tree.is_excluded(release));
 
     let mut installers = Vec::new();
+    let mut value_templates = Vec::new();
     for (file, text) in &candidates {
         if known_files.contains(file) || tree.graph.is_patch(file) || tree.usage.is_excluded(file) {
             continue;
@@ -177,6 +188,8 @@ fn read_releases(
         let values = read_values_without_release(tree, file, text);
         if values.is_empty() && installs_chart(text) {
             installers.push(file.clone());
+        } else if values.is_empty() && mentions_backup_settings(text) && may_be_values(text) {
+            value_templates.push(file.clone());
         }
         releases.extend(values);
     }
@@ -185,6 +198,7 @@ fn read_releases(
         releases,
         charts,
         installers,
+        value_templates,
     }))
 }
 

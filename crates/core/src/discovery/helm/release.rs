@@ -274,15 +274,19 @@ impl Release {
             };
 
             let is_template = matches!(origin, ClusterOrigin::Template(_));
+            let unread_inputs = self.unread_sources();
+            let has_only_unread_values = !unread_inputs.is_empty()
+                && values.as_object().is_none_or(serde_json::Map::is_empty);
 
             clusters.push(UnmanagedCluster {
-                obstacle: find_obstacle(&values, &pointer).filter(|_| !is_template),
+                obstacle: find_obstacle(&values, &pointer)
+                    .filter(|_| !is_template && !has_only_unread_values),
                 name,
                 helm_values_entry: self.suggest_entry(&values, &pointer, local_chart),
                 settings_files: self.files_setting(&pointer),
                 values_pointer: Some(pointer),
                 backup,
-                unread_inputs: self.unread_sources(),
+                unread_inputs,
                 ..UnmanagedCluster::new(origin, &self.file)
             });
         }

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use super::tree::SecretTree;
 use crate::discovery::kustomization::{self, Kustomization};
-use crate::discovery::{Owner, Root, documents, list_build_inputs, scan};
+use crate::discovery::{Owner, Root, documents, list_local_inputs, scan};
 use crate::failure::Failure;
 use crate::kustomize::encoding::likely_text;
 use crate::kustomize::files::{Entry, Files};
@@ -330,7 +330,7 @@ pub(super) fn list_inputs(files: &dyn Files, root: &Root) -> anyhow::Result<BTre
     if root.kustomization.is_none() {
         return Ok(root.manifests.iter().cloned().collect());
     }
-    match list_build_inputs(files, &root.path) {
+    match list_local_inputs(files, &root.path) {
         Err(refusal) if refusal.is::<Failure>() => Ok(BTreeSet::new()),
         inputs_or_read_error => inputs_or_read_error,
     }

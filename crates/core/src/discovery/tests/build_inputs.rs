@@ -36,10 +36,7 @@ fn paths_outside_the_repository_and_unusable_entries_are_refused() {
             "https://example.com/x.yaml",
             "remote base `https://example.com/x.yaml` in `a/kustomization.yaml`",
         ),
-        (
-            "github.com/org/repo//base?ref=v1",
-            "leeward does not download bases",
-        ),
+        ("github.com/org/repo//base?ref=v1", "is not fetched"),
         (
             "out.yaml",
             "symbolic link `a/out.yaml` leaves the repository",

@@ -117,7 +117,7 @@ fn a_cluster_that_nothing_includes_is_a_plain_root_only_when_there_is_no_other()
     let discovery = TestRepo::new(&files).discover();
     assert_eq!(
         (root_paths(&discovery).as_str(), finding_ids(&discovery)),
-        ("[deploy]", vec!["cluster-unreached"])
+        ("[deploy]", vec![])
     );
 
     files.extend([

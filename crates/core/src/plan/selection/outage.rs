@@ -33,9 +33,7 @@ impl Outage {
                 .iter()
                 .all(|cluster| cluster.backup.storages.is_empty())
             {
-                return Err(refused(
-                    "no cluster lists a storage: there are no backups to move",
-                ));
+                return Err(no_storage_error(&Vec::from_iter(clusters)));
             }
             return Err(unknown_storage_error(storage, clusters));
         };
@@ -164,6 +162,31 @@ pub fn resolve_storage_name<'a>(
         .filter(|incident| incident.writes_to_target() && incident.destination.target == name);
     let storage = moved_to_target.find_map(|incident| incident.destination.storages.first());
     storage.map_or(name, String::as_str).to_owned()
+}
+
+/// Returns the error for clusters without any storage. It claims nothing about other clusters.
+#[doc(hidden)]
+pub fn no_storage_error(clusters: &[&Cluster]) -> Failure {
+    let message = if let [cluster] = clusters {
+        format!("`{}` lists no storage", cluster.id.namespaced_name())
+    } else {
+        let ids: Vec<String> = clusters
+            .iter()
+            .map(|cluster| format!("`{}`", cluster.id))
+            .collect();
+        format!("{} list no storage", abbreviate_list(&ids))
+    };
+
+    match clusters
+        .iter()
+        .find_map(|cluster| cluster.explain_disabled_backups())
+    {
+        Some(reason) => refused(format!("{message}: {reason}"))
+            .hint("to take backups, set `backup.enabled: true`, with a storage and a schedule"),
+        None => {
+            refused(message).hint("to take backups, add a storage and a schedule under `backup`")
+        }
+    }
 }
 
 /// Returns the error for a storage that none of the clusters has. Its hint has the closest name.

@@ -85,6 +85,10 @@ pub(super) fn count_clusters(report: &ReadinessReport, state: Readiness) -> usiz
 }
 
 pub(super) fn headline(report: &ReadinessReport) -> String {
+    if report.clusters.is_empty() {
+        return "Cannot tell: there is no cluster in what could be read".to_owned();
+    }
+
     let total = pluralize(report.clusters.len(), "cluster", "clusters");
     let share = format!("{} of {total}", count_clusters(report, report.state));
     if !report.clusters.iter().any(ClusterReadiness::is_checked) {

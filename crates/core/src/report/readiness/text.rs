@@ -44,12 +44,14 @@ pub(super) fn render(report: &ReadinessReport, with_details: bool) -> StyledText
             .collect::<BTreeSet<_>>(),
     );
 
-    writer.line("");
-    let rows = report
-        .clusters
-        .iter()
-        .map(|cluster| table_row(cluster, report.checked_at));
-    writer.table(&HEADERS, rows);
+    if !report.clusters.is_empty() {
+        writer.line("");
+        let rows = report
+            .clusters
+            .iter()
+            .map(|cluster| table_row(cluster, report.checked_at));
+        writer.table(&HEADERS, rows);
+    }
 
     if with_details {
         for cluster in &report.clusters {

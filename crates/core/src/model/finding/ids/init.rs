@@ -27,4 +27,10 @@ findings! {
             another one.",
         action: "Make the base the default branch, or use the [CronJob](setup.md#cronjob).",
     }
+
+    STORAGE_INSIDE_SITE = "storage-inside-site" {
+        meaning: "The address of a storage or target is a Service, which only the pods of its site \
+            resolve.",
+        action: "Use the [CronJob](setup.md#cronjob), unless your runners are pods of that site.",
+    }
 }

@@ -19,13 +19,13 @@ findings! {
     }
 
     CLUSTER_LEFT_OUT = "cluster-left-out" {
-        meaning: "A cluster has no kustomization, so its backups do not move.",
+        meaning: "A cluster has no kustomization, so leeward cannot move its backups as it is.",
         action: "Add `--create-kustomization`, or correct what keeps leeward from creating one in \
             the [plain folder](repositories.md#plain-folders).",
     }
 
     CLUSTER_UNREACHED = "cluster-unreached" {
-        meaning: "A file defines a cluster, but nothing deploys that file.",
+        meaning: "A file defines a cluster, but nothing in Git deploys that file.",
         action: "Add the file to a kustomization, or ignore this finding.",
     }
 
