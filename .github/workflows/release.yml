@@ -12,6 +12,8 @@ concurrency:
 env:
   # The folder that will hold the files of this version. It is compiled into leeward, for the pipelines of `leeward init`.
   LEEWARD_RELEASE_URL: ${{ vars.LEEWARD_DOWNLOAD_URL || format('{0}/{1}/releases/download', github.server_url, github.repository) }}/${{ github.ref_name }}
+  # The image of this version. It is compiled into leeward too, for `leeward init --cronjob`.
+  LEEWARD_RELEASE_IMAGE: ${{ vars.LEEWARD_IMAGE || format('ghcr.io/{0}', github.repository) }}:${{ github.ref_name }}
   LEEWARD_MAINTAINER: ${{ vars.LEEWARD_MAINTAINER }}
 
 jobs:
@@ -121,6 +123,7 @@ jobs:
     timeout-minutes: 15
     permissions:
       contents: write # to create the release
+      packages: write # to push the image
     steps:
       - uses: actions/download-artifact@v4
         with:
@@ -132,6 +135,17 @@ jobs:
           sort --key=2 platforms/*/SHA256SUMS >dist/SHA256SUMS
           cd dist
           sha256sum --check --strict SHA256SUMS
+      - name: Push the image
+        env:
+          TOKEN: ${{ secrets.LEEWARD_REGISTRY_TOKEN || github.token }}
+        run: |
+          image=${LEEWARD_RELEASE_IMAGE,,}
+          echo "$TOKEN" | buildah login --username "$GITHUB_ACTOR" --password-stdin "${image%%/*}"
+          buildah manifest create leeward
+          for archive in dist/*.oci.tar; do
+            buildah manifest add leeward "oci-archive:$archive"
+          done
+          buildah manifest push --all leeward "docker://$image"
       - name: Create the release
         env:
           GH_TOKEN: ${{ github.token }}

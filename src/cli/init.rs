@@ -9,6 +9,9 @@ use super::build::BuilderArgs;
 use crate::forge;
 use crate::setup::{Account, CiSystem, MIN_TOKEN_DAYS};
 
+/// The value of `--cronjob` without an image.
+const DEFAULT_IMAGE: &str = "auto";
+
 /// Arguments of `init`.
 #[derive(Debug, Clone, Args)]
 pub struct InitArgs {
@@ -16,14 +19,18 @@ pub struct InitArgs {
     #[arg(long, env = "LEEWARD_CI", value_name = "SYSTEM")]
     pub ci: Option<CiSystem>,
 
-    /// Where the pipeline downloads leeward [default: where this build was published]
+    /// Where the pipeline downloads leeward [default: where this build was published, else your
+    /// repository]
     ///
     /// The URL names the folder with the archives and the SHA256SUMS of this version.
     #[arg(long, env = "LEEWARD_RELEASE_URL", value_name = "URL")]
     pub release_url: Option<String>,
 
     /// Write manifests that run `advance` inside each site, with this image
+    ///
+    /// Without IMAGE, they use the published image of this build, else one in your forge's registry.
     #[arg(long, env = "LEEWARD_CRONJOB", value_name = "IMAGE")]
+    #[arg(num_args = 0..=1, default_missing_value = DEFAULT_IMAGE)]
     pub cronjob: Option<String>,
 
     /// Time between two runs of `advance`, such as 15m or 2h [default: depends on the forge]
@@ -52,11 +59,20 @@ pub struct InitArgs {
     pub setup: SetupArgs,
 }
 
+impl InitArgs {
+    /// Returns the image that `--cronjob` names, if it names one.
+    pub(crate) fn named_image(&self) -> Option<&str> {
+        self.cronjob
+            .as_deref()
+            .filter(|image| *image != DEFAULT_IMAGE)
+    }
+}
+
 /// Arguments of `rbac`.
 #[derive(Debug, Clone, Args)]
 pub struct RbacArgs {
-    /// Print a script that applies the roles on every site, and stores their kubeconfigs as secrets
-    /// of the pipeline
+    /// Print a script that applies the roles on every site, and stores the secrets of the pipeline or
+    /// deploys the jobs of `init --cronjob`
     #[arg(long, env = "LEEWARD_SCRIPT", value_parser = BoolishValueParser::new())]
     pub script: bool,
 

@@ -1,5 +1,6 @@
 //! `leeward init`: drafts `leeward.yaml`, and writes a pipeline or a `CronJob`.
 
+use std::path::Path;
 use std::time::Duration;
 
 use super::CommandOutput;
@@ -13,19 +14,22 @@ use crate::workflow::setup::{ContextSearch, Prompt};
 
 /// The folder to which the release workflow uploads this build.
 const PUBLISHED_AT: Option<&str> = option_env!("LEEWARD_RELEASE_URL");
+/// The image that the release workflow pushes for this build.
+const PUBLISHED_IMAGE: Option<&str> = option_env!("LEEWARD_RELEASE_IMAGE");
 
 pub(super) fn run(
     args: &InitArgs,
+    program: &Path,
     format: Format,
     console: &Console,
 ) -> anyhow::Result<CommandOutput> {
     let prompt: Prompt = &|question| console.ask(question);
     let can_ask = format != Format::Json && is_interactive();
-    let report = init::run(&to_request(args)?, can_ask.then_some(prompt))?;
+    let report = init::run(&to_request(args, program)?, can_ask.then_some(prompt))?;
     Ok(CommandOutput::from_report(&report, format))
 }
 
-fn to_request(args: &InitArgs) -> anyhow::Result<InitRequest> {
+fn to_request(args: &InitArgs, program: &Path) -> anyhow::Result<InitRequest> {
     let build = args.setup.builder.to_options();
     let release = (args.release_url.as_deref().or(PUBLISHED_AT)).filter(|url| !url.is_empty());
     // A kubeconfig often has contexts for clusters that are gone or behind a VPN.
@@ -42,6 +46,8 @@ fn to_request(args: &InitArgs) -> anyhow::Result<InitRequest> {
             .into());
     }
 
+    // The name of a repository on the forge can have capitals, but that of an image cannot.
+    let published_image = PUBLISHED_IMAGE.map(str::to_ascii_lowercase);
     Ok(InitRequest {
         repository: args.setup.to_repository_options(),
         build,
@@ -54,6 +60,12 @@ fn to_request(args: &InitArgs) -> anyhow::Result<InitRequest> {
         ci: args.ci,
         interval,
         release: release.map(ReleaseUrl::parse).transpose()?,
-        cronjob_image: args.cronjob.as_deref().map(parse_image).transpose()?,
+        program: program.to_owned(),
+        writes_cronjob: args.cronjob.is_some(),
+        image: args
+            .named_image()
+            .or(published_image.as_deref())
+            .map(parse_image)
+            .transpose()?,
     })
 }

@@ -132,7 +132,7 @@ pub fn run(
     run_as(Path::new("leeward"), cli, now, show_progress)
 }
 
-/// Like [`run`], with the path of the executable that the demo starts.
+/// Like [`run`], with the path of the executable, which the demo starts and `init` offers to upload.
 #[doc(hidden)]
 pub fn run_as(
     program: &Path,
@@ -152,7 +152,7 @@ pub fn run_as(
     let mut output = match &cli.command {
         CliCommand::Advance(args) => advance::run(args, format, now, monitoring, show_progress),
         CliCommand::Check(args) => check::run(args, format, now, monitoring),
-        CliCommand::Init(args) => init::run(args, format, &Console::new(cli.color)),
+        CliCommand::Init(args) => init::run(args, program, format, &Console::new(cli.color)),
         CliCommand::Rbac(args) => rbac::run(args),
         CliCommand::Demo(args) => demo::run(args, program, format, now),
         CliCommand::Build(args) => build::run(args),

@@ -1,4 +1,4 @@
-# Runs `leeward advance` and `leeward check` inside a site. Both need the Secret `leeward-forge` with the key `token`.
+# Runs `leeward advance` and `leeward check` inside a site. `leeward rbac --script` deploys them with their Secrets.
 apiVersion: batch/v1
 kind: CronJob
 metadata:
@@ -22,9 +22,8 @@ spec:
           serviceAccountName: leeward-advance
           restartPolicy: Never
           securityContext:
+            # The image sets the user, and OpenShift assigns its own.
             runAsNonRoot: true
-            runAsUser: 10001
-            runAsGroup: 10001
             seccompProfile:
               type: RuntimeDefault
           containers:
@@ -50,8 +49,15 @@ spec:
                       context: {cluster: local, user: local}
                   EOF
 
+                  if [ -s /etc/leeward/ca.crt ]; then
+                    cat "${SSL_CERT_FILE:-/etc/ssl/certs/ca-certificates.crt}" /etc/leeward/ca.crt >/tmp/ca-bundle.crt
+                    export SSL_CERT_FILE=/tmp/ca-bundle.crt GIT_SSL_CAINFO=/tmp/ca-bundle.crt
+                  fi
+
+                  # The token goes only to the server of the repository.
+                  server=${REPOSITORY_URL%"/${REPOSITORY_URL#*://*/}"}
                   git clone --quiet --no-checkout \
-                    --config 'credential.helper=!f() { echo username=x-access-token; echo "password=$GITEA_TOKEN"; }; f' \
+                    --config "credential.$server.helper="'!f() { echo username=x-access-token; echo "password=$GITEA_TOKEN"; }; f' \
                     --config user.name=leeward --config user.email=leeward@localhost \
                     -- "$REPOSITORY_URL" /tmp/clone
                   cd /tmp/clone
@@ -91,9 +97,15 @@ spec:
                   drop: [ALL]
               volumeMounts:
                 - {name: tmp, mountPath: /tmp}
+                - {name: forge-ca, mountPath: /etc/leeward, readOnly: true}
           volumes:
             - name: tmp
               emptyDir: {}
+            - name: forge-ca
+              secret:
+                secretName: leeward-forge
+                optional: true
+                items: [{key: ca.crt, path: ca.crt}]
 ---
 apiVersion: batch/v1
 kind: CronJob
@@ -110,7 +122,7 @@ spec:
     spec:
       # A Job fails if a person has to act, so alert on failed Jobs. The next run is the retry.
       backoffLimit: 0
-      activeDeadlineSeconds: 1800
+      activeDeadlineSeconds: 21600
       # An alert on a failed Job fires for as long as the Job exists: until 30 minutes after the next run.
       ttlSecondsAfterFinished: 88200
       template:
@@ -118,9 +130,8 @@ spec:
           serviceAccountName: leeward-advance
           restartPolicy: Never
           securityContext:
+            # The image sets the user, and OpenShift assigns its own.
             runAsNonRoot: true
-            runAsUser: 10001
-            runAsGroup: 10001
             seccompProfile:
               type: RuntimeDefault
           containers:
@@ -146,8 +157,15 @@ spec:
                       context: {cluster: local, user: local}
                   EOF
 
+                  if [ -s /etc/leeward/ca.crt ]; then
+                    cat "${SSL_CERT_FILE:-/etc/ssl/certs/ca-certificates.crt}" /etc/leeward/ca.crt >/tmp/ca-bundle.crt
+                    export SSL_CERT_FILE=/tmp/ca-bundle.crt GIT_SSL_CAINFO=/tmp/ca-bundle.crt
+                  fi
+
+                  # The token goes only to the server of the repository.
+                  server=${REPOSITORY_URL%"/${REPOSITORY_URL#*://*/}"}
                   git clone --quiet --no-checkout \
-                    --config 'credential.helper=!f() { echo username=x-access-token; echo "password=$GITEA_TOKEN"; }; f' \
+                    --config "credential.$server.helper="'!f() { echo username=x-access-token; echo "password=$GITEA_TOKEN"; }; f' \
                     --config user.name=leeward --config user.email=leeward@localhost \
                     -- "$REPOSITORY_URL" /tmp/clone
                   cd /tmp/clone
@@ -181,6 +199,12 @@ spec:
                   drop: [ALL]
               volumeMounts:
                 - {name: tmp, mountPath: /tmp}
+                - {name: forge-ca, mountPath: /etc/leeward, readOnly: true}
           volumes:
             - name: tmp
               emptyDir: {}
+            - name: forge-ca
+              secret:
+                secretName: leeward-forge
+                optional: true
+                items: [{key: ca.crt, path: ca.crt}]

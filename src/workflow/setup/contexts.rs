@@ -79,6 +79,8 @@ pub(super) fn find_contexts(
 
 /// Returns the clusters of the named contexts that run none of `choices`. Without an entry in
 /// `leeward.yaml`, nothing would watch these sites.
+///
+/// If Git has only clusters that leeward cannot change, all contexts are searched.
 pub(super) fn find_other_sites(
     repository: &SetupSubject,
     search: &ContextSearch,
@@ -92,7 +94,13 @@ pub(super) fn find_other_sites(
         .collect();
     let mut found = Vec::new();
     let mut findings = Vec::new();
-    for context in &search.contexts {
+    let has_only_unmanaged = choices.is_empty() && !repository.findings.is_empty();
+    let contexts = if has_only_unmanaged {
+        select_contexts(search)?
+    } else {
+        search.contexts.clone()
+    };
+    for context in &contexts {
         if search.is_offline
             || choices
                 .iter()
@@ -105,13 +113,18 @@ pub(super) fn find_other_sites(
             context: Some(context.clone()),
             ..search.access.clone()
         };
-        let listing = SiteListing::read(
+        let listing = match SiteListing::read(
             repository.sites,
             &Arc::default(),
             &BTreeSet::new(),
             &access,
             &BTreeSet::new(),
-        )?;
+        ) {
+            Ok(listing) => listing,
+            // `find_contexts` reports a context that nobody has named.
+            Err(_) if search.contexts.is_empty() => continue,
+            Err(error) => return Err(error),
+        };
         findings.extend(listing.unlisted.iter().map(|site| site.source.to_finding()));
         for live in listing.clusters {
             let cluster = format!("{}/{}", live.state.meta.namespace, live.state.meta.name);

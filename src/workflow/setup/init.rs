@@ -3,25 +3,28 @@
 //! Every file is rendered before the first one is written, so an error changes nothing.
 
 use std::collections::BTreeMap;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
+use sha2::{Digest as _, Sha256};
 
 use super::contexts::{ContextSearch, find_contexts, find_other_sites};
+use super::jobs::{find_advance_pipeline, read_cronjobs, read_existing};
+use super::progress::SetupProgress;
 use super::questions::Prompt;
 use super::rbac::group_by_site;
 use super::schedule_steps::{ScheduleState, WrittenSchedule, cronjob_command};
 use super::settlement::Settlement;
-use super::steps::{CronJobSite, SetupState, WrittenPipeline};
+use super::steps::{SetupState, WrittenCronJob, WrittenPipeline};
 use super::subject::SetupSubject;
 use super::work_tree::write_files;
+use crate::download;
 use crate::failure::refused;
 use crate::fleet::context_hint;
 use crate::forge::ForgeKind;
 use crate::model::config::{Config, ForgeName};
 use crate::model::finding::{Finding, ids};
 use crate::model::git_address::GitAddress;
-use crate::model::yaml;
 use crate::provenance::Declaration;
 use crate::render::rbac::{SiteRoles, render_manifests};
 use crate::render::setup::{
@@ -29,15 +32,19 @@ use crate::render::setup::{
     render_scheduled_cronjob, render_scheduled_pipeline,
 };
 use crate::report::{FileOutcome, FindingReport, InitFile, InitReport, SourceReport};
+use crate::s3::hex;
 use crate::setup::{
     Account, AdvanceSchedule, BufferDraft, CiSystem, ContextChoice, ContextSource, DeployedKinds,
-    GITLAB_ENTRY_FILE, GITLAB_JOBS_FILE, Interval, PinnedArchive, ReleaseUrl, Scheduler,
+    GITLAB_ENTRY_FILE, GITLAB_JOBS_FILE, Interval, PinnedArchive, Program, ReleaseUrl, Scheduler,
     gitlab_stage, namespace_access, parse_branch, warn_deployed_top_folder, warn_ignored_schedule,
+    warn_internal_storages, warn_plain_folders,
 };
 use crate::state::config::find_work_tree_config;
 use crate::state::{BuildOptions, RepositoryOptions, Workspace};
 use crate::suggestion::{Flag, Hint, placeholder};
-use crate::{download, files};
+
+const VERSION: &str = env!("CARGO_PKG_VERSION");
+const MAX_CHECKSUMS_BYTES: usize = 1 << 20;
 
 #[derive(Debug, Clone)]
 pub(crate) struct InitRequest {
@@ -48,10 +55,13 @@ pub(crate) struct InitRequest {
     pub(crate) ci: Option<CiSystem>,
     /// `None` selects the default of the forge or the `CronJob`.
     pub(crate) interval: Option<Interval>,
-    /// The release that the pipeline installs. Without one, the user has to fill it in.
+    /// The release that the pipeline installs. Without one, it installs `program`.
     pub(crate) release: Option<ReleaseUrl>,
-    /// The image of the `CronJob`, if one is wanted.
-    pub(crate) cronjob_image: Option<String>,
+    /// The running executable.
+    pub(crate) program: PathBuf,
+    pub(crate) writes_cronjob: bool,
+    /// The image of the `CronJob`. `None` selects one in the forge's registry.
+    pub(crate) image: Option<String>,
 }
 
 /// Collects the files to write.
@@ -71,7 +81,10 @@ struct Initializer<'a> {
 }
 
 pub(crate) fn run(request: &InitRequest, prompt: Option<Prompt<'_>>) -> anyhow::Result<InitReport> {
-    let workspace = Workspace::open(&request.repository, request.build)?;
+    let mut workspace = Workspace::open(&request.repository, request.build)?;
+    if request.search.is_offline {
+        workspace = workspace.without_remotes(Flag::OFFLINE);
+    }
     let mut repository = SetupSubject::read(&workspace, &request.repository)?;
     let top = repository.git.work_tree().ok_or_else(|| {
         refused("the repository has no work tree").hint(Hint::flag(Flag::REPO, placeholder("DIR")))
@@ -105,13 +118,17 @@ pub(crate) fn run(request: &InitRequest, prompt: Option<Prompt<'_>>) -> anyhow::
 
     let pipeline = (request.ci.map(|ci| initializer.add_pipeline(ci))).transpose()?;
     let (config, clusters) = initializer.add_config(&settlement.declarations)?;
-    if settlement.config.is_none() {
-        repository.require_cluster(&config)?;
+    // A cluster that leeward cannot change can still be watched.
+    if settlement.sources.is_empty() && repository.findings.is_empty() {
+        repository.require_cluster(&config, &request.repository)?;
     }
-    let cronjob_sites = match &request.cronjob_image {
-        Some(image) => initializer.add_cronjob(image, &config)?,
-        None => Vec::new(),
-    };
+    let cronjob = request
+        .writes_cronjob
+        .then(|| initializer.add_cronjob(&config))
+        .transpose()?;
+
+    let needs_cronjob = cronjob.is_none() && initializer.check_reach(&config)?;
+    initializer.check_plain_folders()?;
 
     let has_helm_charts = !repository.base.helm_charts()?.is_empty();
 
@@ -137,7 +154,14 @@ pub(crate) fn run(request: &InitRequest, prompt: Option<Prompt<'_>>) -> anyhow::
         has_helm_charts,
         schedule: initializer.schedule,
         pipeline,
-        cronjob_sites,
+        cronjob,
+        needs_cronjob,
+        progress: SetupProgress {
+            repository: &repository,
+            search: &request.search,
+            top,
+            files: &files,
+        },
     };
     Ok(InitReport {
         forge: initializer.forge.map(ForgeName::from),
@@ -151,6 +175,28 @@ pub(crate) fn run(request: &InitRequest, prompt: Option<Prompt<'_>>) -> anyhow::
 }
 
 impl Initializer<'_> {
+    /// Returns whether only pods reach a storage although no `CronJob` runs `advance`, and warns if so.
+    fn check_reach(&mut self, config: &Config) -> anyhow::Result<bool> {
+        let repository = self.repository;
+        let is_namespace = |name: &str| repository.has_namespace(name);
+        match warn_internal_storages(&repository.clusters, config, is_namespace) {
+            Some(warning) if read_cronjobs(self.top)?.is_none() => {
+                self.findings.insert(0, warning);
+                Ok(true)
+            }
+            _ => Ok(false),
+        }
+    }
+
+    fn check_plain_folders(&mut self) -> anyhow::Result<()> {
+        let roots = &self.repository.base.inventory()?.discovery.roots;
+        let plain = roots.iter().filter(|root| root.is_plain());
+        let warning = warn_plain_folders(plain.map(|root| &root.path));
+        self.findings
+            .extend(warning.map(|warning| warning.hint("`check` says what to list in it")));
+        Ok(())
+    }
+
     /// Drafts `leeward.yaml` unless there is one. Returns the settings and the contexts that apply.
     fn add_config(
         &mut self,
@@ -208,21 +254,35 @@ impl Initializer<'_> {
     fn add_pipeline(&mut self, system: CiSystem) -> anyhow::Result<WrittenPipeline> {
         let path = system.jobs_file(|folder| self.top.join(folder).is_dir());
         let branch = self.branch()?;
-        let archive = match &self.request.release {
-            Some(release) => self.pin(release)?,
-            None => PinnedArchive::default(),
+        let (archive, program) = match &self.request.release {
+            Some(release) => (self.pin(release)?, None),
+            None => self.pin_own_program(),
         };
 
-        let jobs = match self.request.cronjob_image {
-            Some(_) => vec![Account::Preview],
-            None => Account::ALL.to_vec(),
+        let jobs = if self.request.writes_cronjob {
+            vec![Account::Preview]
+        } else {
+            Account::ALL.to_vec()
         };
         let check_path = system
             .check_file(&path)
             .filter(|_| jobs.contains(&Account::Advance));
         let mut unpinned_files = Vec::new();
+        let mut installs_program = false;
         for file in std::iter::once(&path).chain(&check_path) {
-            if self.needs_pin(file, &archive)? {
+            let existing = self.read_existing(file)?;
+            // A file that downloads an archive stays as it is, unless another release was named.
+            if self.request.release.is_none()
+                && existing
+                    .as_ref()
+                    .is_some_and(|text| !text.contains("LEEWARD_ARCHIVE_URL: \"\""))
+            {
+                continue;
+            }
+            installs_program = true;
+            if archive.sha256.is_empty()
+                || existing.is_some_and(|text| !text.contains(&archive.sha256))
+            {
                 unpinned_files.push(file.clone());
             }
         }
@@ -254,7 +314,8 @@ impl Initializer<'_> {
             system,
             jobs,
             unpinned_files,
-            archive: self.request.release.is_some().then_some(archive),
+            archive,
+            program: program.filter(|_| installs_program),
             lacks_include: gitlab_entry.is_some_and(|text| !text.contains(GITLAB_JOBS_FILE)),
             branch,
             gitlab_stage: stage,
@@ -306,37 +367,39 @@ impl Initializer<'_> {
         Ok(())
     }
 
-    /// Returns whether the user has to enter the archive in a pipeline file.
-    fn needs_pin(&self, path: &str, archive: &PinnedArchive) -> anyhow::Result<bool> {
-        Ok(match (self.read_existing(path)?, &self.request.release) {
-            (None, release) => release.is_none(),
-            (Some(text), None) => text.contains("LEEWARD_ARCHIVE_URL: \"\""),
-            (Some(text), Some(_)) => !text.contains(&archive.sha256),
-        })
+    /// Returns the running executable with its checksum, if the runners can start it too.
+    fn pin_own_program(&self) -> (PinnedArchive, Option<Program>) {
+        let path = &self.request.program;
+        let suits_runners = cfg!(all(target_os = "linux", target_arch = "x86_64"));
+        let content = (suits_runners && path.is_absolute()).then(|| std::fs::read(path));
+        let Some(Ok(content)) = content else {
+            return (PinnedArchive::default(), None);
+        };
+
+        let program = Program {
+            path: path.display().to_string(),
+            sha256: hex(&Sha256::digest(content)),
+        };
+        let archive = PinnedArchive {
+            url: String::new(),
+            sha256: program.sha256.clone(),
+        };
+        (archive, Some(program))
     }
 
     fn pin(&self, release: &ReleaseUrl) -> anyhow::Result<PinnedArchive> {
         let url = release.checksums_url();
-        let checksums = download::fetch(&url, self.request.build.timeout, 1 << 20)
-            .map(|bytes| String::from_utf8_lossy(&bytes).into_owned())
+        let checksums = download::fetch(&url, self.request.build.timeout, MAX_CHECKSUMS_BYTES)
             .map_err(|failure| failure.hint(ReleaseUrl::hint()))
             .with_context(|| format!("failed to download `{url}`"))?;
-        Ok(release.pin(env!("CARGO_PKG_VERSION"), &checksums)?)
+        Ok(release.pin(VERSION, &String::from_utf8_lossy(&checksums))?)
     }
 
-    /// Returns the text of a pipeline file, if the work tree has it.
     fn read_existing(&self, name: &str) -> anyhow::Result<Option<String>> {
-        let path = self.top.join(name);
-        if !path.exists() {
-            return Ok(None);
-        }
-
-        let text = files::read_text(&path, yaml::MAX_CONFIG_BYTES as u64, "correct the file")
-            .with_context(|| format!("failed to read `{name}`"))?;
-        Ok(Some(text))
+        read_existing(self.top, name)
     }
 
-    fn add_cronjob(&mut self, image: &str, config: &Config) -> anyhow::Result<Vec<CronJobSite>> {
+    fn add_cronjob(&mut self, config: &Config) -> anyhow::Result<WrittenCronJob> {
         let repository = self.repository;
         let project = repository.project(self.forge)?;
 
@@ -352,21 +415,28 @@ impl Initializer<'_> {
             };
             sites.push((name, render_manifests(&roles)?));
         }
-        if sites.is_empty() {
+        if sites.is_empty() && !self.is_draft {
             let message =
                 "a CronJob needs the context of its site, and leeward.yaml gives no cluster one";
             let hint = match repository.fleet.clusters().next() {
-                Some(id) if !self.is_draft => context_hint(id),
-                _ => "run this without `--cronjob` first, and fill in leeward.yaml".to_owned(),
+                Some(id) => context_hint(id),
+                None => "under `clusters`, add `NAMESPACE/NAME: {context: NAME}`".to_owned(),
             };
             return Err(refused(message).hint(hint).into());
         }
 
+        let registry = SetupSubject::registry(&project);
+        let image = self
+            .request
+            .image
+            .clone()
+            .unwrap_or_else(|| registry.image(VERSION));
+        let is_on_forge = registry.has_image(&image);
         let schedule = AdvanceSchedule::new(Scheduler::Kubernetes, self.request.interval);
         self.set_schedule(schedule, CRONJOB_FILE, None)?;
-        let (files, folders) = render_scheduled_cronjob(
+        let (files, _) = render_scheduled_cronjob(
             &CronJob {
-                image,
+                image: &image,
                 namespace: &self.account_namespace,
                 forge: project.kind.into(),
                 token_variable: project.token_variable(),
@@ -376,14 +446,22 @@ impl Initializer<'_> {
             },
             schedule,
             Some(&project.web_url),
+            is_on_forge,
         )?;
         self.files.extend(files);
 
-        let to_site = |((context, _), folder): (&(&str, String), String)| CronJobSite {
-            context: (*context).to_owned(),
-            folder,
-        };
-        Ok(sites.iter().zip(folders).map(to_site).collect())
+        let existing = self.read_existing(CRONJOB_FILE)?;
+        Ok(WrittenCronJob {
+            contexts: sites
+                .iter()
+                .map(|(context, _)| (*context).to_owned())
+                .collect(),
+            upload: is_on_forge.then(|| registry.upload_script(&image, VERSION)),
+            missing_image: existing
+                .filter(|text| !text.contains(&image))
+                .map(|_| image),
+            retired_pipeline: find_advance_pipeline(self.top)?,
+        })
     }
 
     /// Returns the name of the branch that is deployed.

@@ -3,6 +3,8 @@
 
 mod contexts;
 pub(crate) mod init;
+mod jobs;
+mod progress;
 mod questions;
 pub(crate) mod rbac;
 mod schedule_steps;

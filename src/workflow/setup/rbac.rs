@@ -1,7 +1,9 @@
 //! Derives the service accounts and roles of each site from the repository.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 
+use super::jobs::{read_cronjobs, read_existing};
 use super::subject::SetupSubject;
 use crate::failure::{Failure, refused, usage};
 use crate::fleet::context_hint;
@@ -13,9 +15,10 @@ use crate::model::config::Config;
 use crate::model::finding::ids;
 use crate::model::percent;
 use crate::render::rbac::{
-    ScriptOptions, SecretStore, SiteRoles, render_manifests, render_script_with,
+    CronJobScript, ScriptOptions, SecretStore, SiteRoles, render_cronjob_script, render_manifests,
+    render_script_with,
 };
-use crate::render::setup::CRONJOB_FILE;
+use crate::render::setup::{CRONJOB_FILE, cronjob_folders, is_cronjob_overlay};
 use crate::report::abbreviate_list;
 use crate::setup::{Account, CiSystem, DeployedKinds, ResourceCatalog, namespace_access};
 use crate::state::config::{
@@ -23,7 +26,7 @@ use crate::state::config::{
 };
 use crate::state::unread::live_cluster_keys;
 use crate::state::{BuildOptions, RepositoryOptions, Workspace};
-use crate::suggestion::{Flag, Hint};
+use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand};
 use crate::workflow::shared::root_contexts::{RootContext, find_contexts};
 
 #[derive(Debug, Clone)]
@@ -51,6 +54,20 @@ pub(super) type Sites<'a> = BTreeMap<Option<&'a str>, Vec<&'a Cluster>>;
 
 pub(crate) fn run(request: &RbacRequest) -> anyhow::Result<RbacOutput> {
     let workspace = Workspace::open(&request.repository, request.build)?;
+    let top = workspace.repository()?.work_tree();
+    let cronjobs = match top {
+        Some(top) if request.is_script && request.accounts.contains(&Account::Advance) => {
+            read_cronjobs(top)?.map(|manifests| (top, manifests))
+        }
+        _ => None,
+    };
+    let request = &match cronjobs {
+        Some(_) => RbacRequest {
+            accounts: vec![Account::Advance],
+            ..request.clone()
+        },
+        None => request.clone(),
+    };
     if request.accounts.contains(&Account::Preview) {
         workspace.enable_helm_charts()?;
     }
@@ -60,7 +77,7 @@ pub(crate) fn run(request: &RbacRequest) -> anyhow::Result<RbacOutput> {
     let (config, config_note) = read_config(&workspace)?;
     let repository = SetupSubject::with_config(&workspace, &request.repository, config)?;
     let config = repository.config.clone().unwrap_or_default();
-    repository.require_cluster(&config)?;
+    repository.require_cluster(&config, &request.repository)?;
     let mut sites = group_by_site(&repository.clusters, &config, request.context.as_deref());
     select_sites(&mut sites, request)?;
 
@@ -73,9 +90,7 @@ pub(crate) fn run(request: &RbacRequest) -> anyhow::Result<RbacOutput> {
     if request.is_script
         && let Some(clusters) = sites.remove(&None)
     {
-        let names: Vec<String> = clusters.iter().map(|found| found.id.to_string()).collect();
-        let names = abbreviate_list(&names);
-        notes.push(format!("left out, because it has no context: {names}"));
+        notes.push(describe_missing_contexts(&clusters));
     }
     let covers_all_clusters = notes.is_empty();
     notes.extend(config_note);
@@ -102,16 +117,30 @@ pub(crate) fn run(request: &RbacRequest) -> anyhow::Result<RbacOutput> {
         manifests.push((context.unwrap_or_default(), render_manifests(&roles)?));
     }
 
-    let text = if request.is_script {
+    let mut options = ScriptOptions {
+        token_days: request.token_days,
+        covers_all_clusters,
+        environment: None,
+    };
+    let text = if let Some((top, cronjobs)) = cronjobs {
+        let project = repository.project(request.forge)?;
+        let registry = SetupSubject::registry(&project);
+        render_cronjob_script(&CronJobScript {
+            work_tree: &top.to_string_lossy(),
+            repository_url: &project.clone_url(),
+            registry: cronjobs
+                .contains("leeward-registry")
+                .then_some(&registry.host),
+            token_permissions: project.kind.token_permissions(),
+            account_namespace: &account_namespace,
+            sites: find_overlays(top, &manifests)?,
+            options,
+        })?
+    } else if request.is_script {
         if has_advance && repository.base.tree()?.entry(CRONJOB_FILE)?.is_some() {
             notes.push("a CronJob runs `advance`, but this script gives the pipeline that account too; `--account preview` leaves it out".to_owned());
         }
         let store = secret_store(&repository.project(request.forge)?);
-        let mut options = ScriptOptions {
-            token_days: request.token_days,
-            covers_all_clusters,
-            environment: None,
-        };
         if has_advance && store.system == CiSystem::GitHub {
             let (environment, note) = repository.github_environment(&workspace)?;
             options.environment = Some(environment);
@@ -128,6 +157,25 @@ pub(crate) fn run(request: &RbacRequest) -> anyhow::Result<RbacOutput> {
         manifests.into_iter().map(|(_, text)| text).collect()
     };
     Ok(RbacOutput { text, notes })
+}
+
+/// Adds the folder of its `CronJob` overlay to the context and the manifests of each site.
+fn find_overlays<'a>(
+    top: &Path,
+    manifests: &'a [(&'a str, String)],
+) -> anyhow::Result<Vec<(&'a str, String, &'a str)>> {
+    let folders = cronjob_folders(manifests.iter().map(|(context, _)| *context));
+    let mut overlays = Vec::new();
+    for ((context, roles), folder) in manifests.iter().zip(folders) {
+        let kustomization = read_existing(top, &format!("{folder}/kustomization.yaml"))?;
+        if !kustomization.is_some_and(|text| is_cronjob_overlay(&text, context)) {
+            let message = format!("`{folder}` has no CronJob for context `{context}`");
+            let init = SuggestedCommand::leeward(Subcommand::Init).switch(Flag::CRONJOB);
+            return Err(refused(message).hint(init).into());
+        }
+        overlays.push((*context, folder, roles.as_str()));
+    }
+    Ok(overlays)
 }
 
 /// The script would withdraw the rights that the newer commits need.
@@ -200,6 +248,12 @@ pub(super) fn group_by_site<'a>(
         sites.entry(Some(context)).or_default();
     }
     sites
+}
+
+fn describe_missing_contexts(clusters: &[&Cluster]) -> String {
+    let names: Vec<String> = clusters.iter().map(|found| found.id.to_string()).collect();
+    let names = abbreviate_list(&names);
+    format!("left out, because it has no context: {names}")
 }
 
 /// Keeps the sites that the output covers. Manifests cover exactly one.

@@ -6,7 +6,7 @@ use crate::report::SetupStep;
 use crate::setup::{
     AdvanceSchedule, CHECK_SCHEDULE, CiSystem, GITLAB_JOBS_FILE, Interval, Scheduler,
 };
-use crate::suggestion::{Flag, Subcommand, SuggestedCommand, placeholder};
+use crate::suggestion::{Flag, Subcommand, SuggestedCommand};
 
 /// The schedule that this run has chosen, and the files that contain one.
 pub(super) struct WrittenSchedule {
@@ -38,35 +38,29 @@ impl ScheduleState {
 }
 
 impl WrittenSchedule {
-    /// States the cost of the schedule, or that a kept file does not have it.
-    pub(super) fn interval_step(&self) -> Option<SetupStep> {
-        let interval = self.schedule.interval;
-        let text = match self.state {
-            ScheduleState::Customized => return None,
-            ScheduleState::Outdated => format!(
-                "To get the current jobs with an interval of {interval}, delete {}, and run this command again. Existing files are kept as they are.",
-                self.files.join(" and ")
-            ),
-            ScheduleState::Applied => {
-                let mut sentences = vec![
-                    format!("Check that `advance` should run every {interval} (`--interval`)."),
-                    describe_cost(self.schedule),
-                ];
-                sentences.extend(describe_delivery(self.schedule));
-                sentences.join(" ")
-            }
-        };
-        Some(step(text, []))
+    /// Says that a kept file does not have the schedule.
+    pub(super) fn outdated_step(&self) -> Option<SetupStep> {
+        let text = format!(
+            "To get the current jobs with an interval of {}, delete {}, and run this command again. Existing files are kept as they are.",
+            self.schedule.interval,
+            self.files.join(" and ")
+        );
+        (self.state == ScheduleState::Outdated).then(|| step(text, []))
     }
 
-    /// Returns the advice to use the `CronJob`, if the forge bills the runs.
-    pub(super) fn cronjob_advice(&self) -> Option<String> {
-        self.schedule.scheduler.free_minutes()?;
-        let interval = AdvanceSchedule::new(Scheduler::Kubernetes, None).interval;
-        Some(format!(
-            "Consider the CronJob, which runs every {interval} and uses no CI minutes. To switch, delete {}, and run:",
-            self.files.join(" and ")
-        ))
+    /// States the interval and the cost of the schedule, if the files have it.
+    pub(super) fn describe(&self) -> Option<String> {
+        let interval = self.schedule.interval;
+        let mut sentences = vec![
+            format!("After the merge, `advance` runs every {interval} (`--interval`)."),
+            describe_cost(self.schedule),
+        ];
+        sentences.extend(describe_delivery(self.schedule));
+        if self.schedule.scheduler.free_minutes().is_some() {
+            sentences
+                .push("With `--cronjob`, it runs more often and uses no CI minutes.".to_owned());
+        }
+        (self.state == ScheduleState::Applied).then(|| sentences.join(" "))
     }
 
     /// GitLab keeps schedules in the project's settings, and not in the pipeline.
@@ -90,7 +84,7 @@ impl WrittenSchedule {
 pub(super) fn cronjob_command(system: CiSystem) -> SuggestedCommand {
     SuggestedCommand::leeward(Subcommand::Init)
         .flag(Flag::CI, ForgeKind::from(system.forge()).name())
-        .flag(Flag::CRONJOB, placeholder("IMAGE"))
+        .switch(Flag::CRONJOB)
 }
 
 fn describe_cost(schedule: AdvanceSchedule) -> String {

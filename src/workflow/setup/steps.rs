@@ -2,25 +2,32 @@
 
 use std::collections::BTreeSet;
 
+use serde_json::Value;
+
+use super::progress::{FileProgress, SetupProgress};
 use super::schedule_steps::{WrittenSchedule, cronjob_command};
 use super::settlement::Settlement;
 use crate::forge::ForgeKind;
 use crate::model::config::Config;
+use crate::model::object::ObjectId;
 use crate::provenance::{Declaration, Provenance};
-use crate::report::{FileOutcome, InitFile, Requirement, RequirementKind, SetupStep};
+use crate::render::setup::CRONJOB_FILE;
+use crate::report::{InitFile, Requirement, RequirementKind, SetupStep};
 use crate::setup::{
     Account, CiSystem, ContextChoice, ContextSource, GITLAB_ENTRY_FILE, GITLAB_JOBS_FILE,
-    PinnedArchive,
+    PinnedArchive, Program,
 };
 use crate::state::RepositoryOptions;
-use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
+use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, quoted};
 
 pub(super) struct WrittenPipeline {
     pub(super) system: CiSystem,
     pub(super) branch: String,
     pub(super) jobs: Vec<Account>,
-    /// The archive of the requested release.
-    pub(super) archive: Option<PinnedArchive>,
+    /// What the jobs should install.
+    pub(super) archive: PinnedArchive,
+    /// The running program, if the jobs fetch it from the repository.
+    pub(super) program: Option<Program>,
     /// The files that install another archive, or none.
     pub(super) unpinned_files: Vec<String>,
     /// Whether the repository has a GitLab pipeline that does not include leeward's jobs.
@@ -28,10 +35,15 @@ pub(super) struct WrittenPipeline {
     pub(super) gitlab_stage: String,
 }
 
-pub(super) struct CronJobSite {
-    pub(super) context: String,
-    /// The folder of its overlay.
-    pub(super) folder: String,
+pub(super) struct WrittenCronJob {
+    /// The sites that have an overlay.
+    pub(super) contexts: Vec<String>,
+    /// The script that pushes the image, if it belongs into the forge's registry.
+    pub(super) upload: Option<Hint>,
+    /// The image, if the work tree's `CronJob` has another one.
+    pub(super) missing_image: Option<String>,
+    /// A pipeline file that still runs `advance`.
+    pub(super) retired_pipeline: Option<String>,
 }
 
 /// The repository after the files were written.
@@ -50,7 +62,10 @@ pub(super) struct SetupState<'a> {
     pub(super) has_helm_charts: bool,
     pub(super) schedule: Option<WrittenSchedule>,
     pub(super) pipeline: Option<WrittenPipeline>,
-    pub(super) cronjob_sites: Vec<CronJobSite>,
+    pub(super) cronjob: Option<WrittenCronJob>,
+    /// Whether only pods reach a storage, and no `CronJob` runs `advance`.
+    pub(super) needs_cronjob: bool,
+    pub(super) progress: SetupProgress<'a>,
 }
 
 impl SetupState<'_> {
@@ -66,7 +81,7 @@ impl SetupState<'_> {
         let namespace = self.account_namespace;
         let mut accounts = Vec::new();
         let mut secrets = Vec::new();
-        if let Some(pipeline) = &self.pipeline {
+        if let Some(pipeline) = self.pipeline.as_ref().filter(|_| self.cronjob.is_none()) {
             for &account in &pipeline.jobs {
                 let description = format!("the kubeconfig of leeward-{}", account.as_str());
                 secrets.push(secret(account.secret_name(), description));
@@ -74,16 +89,24 @@ impl SetupState<'_> {
             }
             if pipeline.system.requires_token(&pipeline.jobs) {
                 secrets.push(secret("LEEWARD_TOKEN", token.clone()));
-            } else if pipeline.jobs.contains(&Account::Advance) {
+            } else {
                 let description = format!(
                     "{token}. Without it, allow Actions to create pull requests; those then start no checks"
                 );
                 secrets.push(secret("LEEWARD_TOKEN", description));
             }
         }
-        if !self.cronjob_sites.is_empty() {
+        if let Some(cronjob) = &self.cronjob {
             let description = format!("on each site, with {token}");
             secrets.push(secret(&format!("{namespace}/leeward-forge"), description));
+            if cronjob.upload.is_some() {
+                let description =
+                    "on each site, with the same token, which must also read packages";
+                secrets.push(secret(
+                    &format!("{namespace}/leeward-registry"),
+                    description.to_owned(),
+                ));
+            }
             accounts.push(Account::Advance);
         }
 
@@ -98,39 +121,69 @@ impl SetupState<'_> {
     pub(super) fn steps(&self) -> Vec<SetupStep> {
         let mut steps = Vec::from_iter(self.config_step());
         steps.extend(self.source_step());
+        steps.extend(self.switch_to_cronjob_step());
         steps.extend(
             self.schedule
                 .as_ref()
-                .and_then(WrittenSchedule::interval_step),
+                .and_then(WrittenSchedule::outdated_step),
         );
-        steps.extend(self.switch_to_cronjob_step());
         steps.extend(self.helm_charts_step());
-        steps.extend(self.create_keys_step());
+
+        let deployed = self.read_deployed_objects();
+        let has_accounts = deployed.is_some();
         if let Some(pipeline) = &self.pipeline {
             steps.extend(self.pipeline_steps(pipeline));
         }
-        steps.extend(self.refresh_roles_step());
-        steps.extend(self.commit_step());
-
-        match &self.pipeline {
-            Some(pipeline) => steps.extend(self.gitlab_steps(pipeline)),
-            None if self.cronjob_sites.is_empty() => steps.push(self.manual_run_step()),
-            None => {}
+        if let Some(cronjob) = &self.cronjob {
+            // Only a Job that has succeeded shows that the sites can pull the image.
+            let has_succeeded = |job: &Value| job["status"]["lastSuccessfulTime"].is_string();
+            let has_run = deployed.is_some_and(|jobs| jobs.iter().all(has_succeeded));
+            steps.extend(self.cronjob_steps(cronjob, has_run));
         }
-        steps.extend(self.cronjob_step());
-        steps.extend(self.target_step());
-        steps.extend(self.alerts_step());
+        if !has_accounts {
+            steps.extend(self.script_step());
+            steps.extend(self.create_keys_step());
+        }
+
+        let files = self.progress.files();
+        steps.extend(self.commit_step(files));
+        if let Some(pipeline) = &self.pipeline
+            && !(has_accounts && files == FileProgress::Merged)
+        {
+            steps.extend(self.gitlab_steps(pipeline));
+        }
+        steps.extend(self.final_step());
         steps
+    }
+
+    /// Returns an object from each site that only the script of `rbac` creates for these jobs.
+    /// Returns `None` if the script has to run, or an edit will outdate its roles.
+    fn read_deployed_objects(&self) -> Option<Vec<Value>> {
+        let (group, kind, name) = match (&self.cronjob, &self.pipeline) {
+            _ if self.lacks_context() => return None,
+            (Some(_), _) => ("batch", "CronJob", "leeward-advance"),
+            (None, Some(_)) => ("", "ServiceAccount", "leeward-preview"),
+            (None, None) => return None,
+        };
+        let id = ObjectId::namespaced(group, "v1", kind, self.account_namespace, name);
+        let configured = self.config.clusters.values().map(|entry| &entry.context);
+        let contexts = configured.chain([&self.config.context]).flatten();
+        self.progress
+            .read_from_sites(&id, contexts.map(String::as_str).collect())
+    }
+
+    fn lacks_context(&self) -> bool {
+        let mut sources = self.clusters.iter().map(|choice| choice.source);
+        sources.any(|source| source == ContextSource::Unknown)
+            || (self.clusters.is_empty() && !self.config.has_contexts())
     }
 
     fn config_step(&self) -> Option<SetupStep> {
         let has_source = |source| self.clusters.iter().any(|choice| choice.source == source);
+        let needs_target = !self.config.has_s3_target();
         let edits = [
-            (!self.config.has_s3_target(), "fill in the target"),
-            (
-                has_source(ContextSource::Unknown),
-                "add the missing contexts",
-            ),
+            (needs_target, "fill in the target"),
+            (self.lacks_context(), "add the missing contexts"),
             (
                 has_source(ContextSource::Name),
                 "check the guessed contexts",
@@ -141,7 +194,10 @@ impl SetupState<'_> {
         let edits: Vec<&str> = (edits.into_iter())
             .filter_map(|(is_needed, edit)| is_needed.then_some(edit))
             .collect();
-        let mut sentences = vec![format!("In leeward.yaml, {}.", edits.join(" and "))];
+        let mut sentences = vec![format!("In leeward.yaml, {}.", join_with_and(&edits))];
+        if needs_target {
+            sentences.push("The target's bucket and Secret have to exist; on MinIO, `leeward key --to TARGET --credentials FILE` helps with both.".to_owned());
+        }
         if self.buffer_gib > 0 {
             sentences.push(format!(
                 "Keep the buffers if you can spare up to {} GiB during an outage.",
@@ -172,9 +228,21 @@ impl SetupState<'_> {
     }
 
     fn switch_to_cronjob_step(&self) -> Option<SetupStep> {
-        let text = self.schedule.as_ref()?.cronjob_advice()?;
-        let command = cronjob_command(self.pipeline.as_ref()?.system);
-        Some(step(text, [self.repository.apply_to(command).into()]))
+        let (text, command) = match (&self.pipeline, &self.schedule) {
+            (Some(pipeline), Some(schedule)) => (
+                format!(
+                    "Unless your runners are pods of the site, use the CronJob: delete {}, and follow the steps of this command instead.",
+                    schedule.files.join(" and ")
+                ),
+                cronjob_command(pipeline.system),
+            ),
+            _ => (
+                "Use the CronJob, which runs inside the site, and follow the steps of this command instead.".to_owned(),
+                SuggestedCommand::leeward(Subcommand::Init).switch(Flag::CRONJOB),
+            ),
+        };
+        self.needs_cronjob
+            .then(|| step(text, [self.repository.apply_to(command).into()]))
     }
 
     fn helm_charts_step(&self) -> Option<SetupStep> {
@@ -187,7 +255,7 @@ impl SetupState<'_> {
     }
 
     fn create_keys_step(&self) -> Option<SetupStep> {
-        let text = if self.cronjob_sites.is_empty() {
+        let text = if self.cronjob.is_none() {
             "For `createKeys`, store the secret LEEWARD_MINIO_ADMINS with the same protection as LEEWARD_ADVANCE_KUBECONFIG. List `sops` or `kubeseal` in LEEWARD_PROGRAMS of the job of `advance`."
         } else {
             "For `createKeys`, add the key `minio-admins` to the Secret `leeward-forge`, with the value of LEEWARD_MINIO_ADMINS. Add `sops` or `kubeseal` to the image."
@@ -214,16 +282,25 @@ impl SetupState<'_> {
 
     fn pipeline_steps(&self, pipeline: &WrittenPipeline) -> Vec<SetupStep> {
         let mut steps = Vec::new();
+        if let Some(program) = &pipeline.program
+            && !self.progress.is_uploaded(program)
+        {
+            let remote = self.progress.repository.git.remote_name(None);
+            let script = program.upload_script(remote.as_deref().unwrap_or("origin"));
+            let text = "Upload this program to the repository, from where the jobs fetch it. It goes into no branch.";
+            steps.push(step(text, [self.repository.apply_to_hint(script)]));
+        }
+
         let paths = pipeline.unpinned_files.join(" and ");
         match &pipeline.archive {
             _ if paths.is_empty() => {}
-            None => {
+            PinnedArchive { sha256, .. } if sha256.is_empty() => {
                 let text = format!(
                     "In {paths}, set LEEWARD_ARCHIVE_URL and LEEWARD_ARCHIVE_SHA256 to a .tar.gz package that the runners can download. With `--release-url`, this command prints both."
                 );
                 steps.push(step(text, []));
             }
-            Some(PinnedArchive { url, sha256 }) => {
+            PinnedArchive { url, sha256 } => {
                 let lines = [
                     format!("LEEWARD_ARCHIVE_URL: \"{url}\""),
                     format!("LEEWARD_ARCHIVE_SHA256: \"{sha256}\""),
@@ -239,34 +316,65 @@ impl SetupState<'_> {
             );
             steps.push(step(text, []));
         }
-
-        let login = match pipeline.system {
-            CiSystem::GitHub => "`gh` logged in as an administrator",
-            CiSystem::GitLab => "the token of a Maintainer in GITLAB_TOKEN",
-            CiSystem::Gitea => "the token of an owner in GITEA_TOKEN",
-        };
-        let only_account = (pipeline.jobs.len() == 1).then(|| pipeline.jobs[0].as_str());
-        let script = SuggestedCommand::leeward(Subcommand::Rbac)
-            .switch(Flag::SCRIPT)
-            .optional_flag(Flag::ACCOUNT, only_account);
-        let run = SuggestedCommand::program("sh").piped_from(self.repository.apply_to(script));
-        let stores_token = pipeline.jobs.contains(&Account::Advance)
-            || pipeline.system.requires_token(&pipeline.jobs);
-        let export = if stores_token {
-            " Export LEEWARD_TOKEN first."
-        } else {
-            ""
-        };
-        let text = format!(
-            "Create the accounts and store the secrets.{export} The script needs kubectl and {login}. Without the pipe, it is only printed."
-        );
-        steps.push(step(text, [run.into()]));
         steps
     }
 
-    fn commit_step(&self) -> Option<SetupStep> {
-        if (self.files.iter()).all(|file| file.outcome == FileOutcome::Kept) {
-            return None;
+    fn cronjob_steps(&self, cronjob: &WrittenCronJob, has_run: bool) -> Vec<SetupStep> {
+        let mut steps = Vec::new();
+        if self.lacks_context() {
+            let text = "Run this command again, so that each site gets its folder.";
+            steps.push(step(text, []));
+        }
+        if let Some(file) = &cronjob.retired_pipeline {
+            let text = format!(
+                "Retire the pipeline that runs `advance`: delete {file} and the job `check`, their CI secrets, and the ServiceAccount `leeward-advance` on each site."
+            );
+            steps.push(step(text, []));
+        }
+        if let Some(upload) = &cronjob.upload
+            && (!has_run || cronjob.missing_image.is_some())
+        {
+            let text = "Push the image to your forge, unless it is there. PACKAGES is the folder with leeward's packages.";
+            steps.push(step(text, [upload.clone()]));
+        }
+        if let Some(image) = &cronjob.missing_image {
+            steps.push(step(
+                format!("To run `{image}`, set it in {CRONJOB_FILE} and deploy that."),
+                [],
+            ));
+        }
+        steps
+    }
+
+    fn script_step(&self) -> Option<SetupStep> {
+        let (task, login) = match (
+            &self.cronjob,
+            self.pipeline.as_ref().map(|pipeline| pipeline.system),
+        ) {
+            (Some(_), _) => ("Deploy the CronJobs with their account and Secrets.", ""),
+            (None, Some(system)) => (
+                "Create the accounts and store the secrets.",
+                match system {
+                    CiSystem::GitHub => " and `gh` logged in as an administrator",
+                    CiSystem::GitLab => " and the token of a Maintainer in GITLAB_TOKEN",
+                    CiSystem::Gitea => " and the token of an owner in GITEA_TOKEN",
+                },
+            ),
+            (None, None) => return None,
+        };
+        let text = format!(
+            "{task} Export LEEWARD_TOKEN first, and LEEWARD_PUSHGATEWAY for alerts: without those, nothing tells you that the jobs have stopped. The script needs `kubectl`{login}. Without the pipe, it is only printed."
+        );
+        let script = SuggestedCommand::leeward(Subcommand::Rbac).switch(Flag::SCRIPT);
+        let run = SuggestedCommand::program("sh").piped_from(self.repository.apply_to(script));
+        Some(step(text, [run.into()]))
+    }
+
+    fn commit_step(&self, progress: FileProgress) -> Option<SetupStep> {
+        match progress {
+            FileProgress::Merged => return None,
+            FileProgress::Unmerged => return Some(step("Merge the files, and fetch.", [])),
+            FileProgress::Uncommitted => {}
         }
 
         // A file that was kept may come from an earlier run, or be edited in an earlier step. The
@@ -286,7 +394,7 @@ impl SetupState<'_> {
             })
         };
         let add = with_paths(SuggestedCommand::git("add"));
-        if self.pipeline.is_none() {
+        if self.pipeline.is_none() && self.cronjob.is_none() {
             let add = self.repository.apply_to(add);
             return Some(step(
                 "Add the files, then commit and push them.",
@@ -299,82 +407,59 @@ impl SetupState<'_> {
             with_paths(SuggestedCommand::git("commit").flag("--message", "Set up leeward"));
         let script =
             format!("git switch -c set-up-leeward && {add} && {commit} && git push -u origin HEAD");
-        Some(step(
-            "Open a pull request, which gets the first preview. After the merge, check that the first job reaches every site.",
-            [self
-                .repository
-                .apply_to_hint(Hint::RepositoryScript(script))],
-        ))
-    }
-
-    /// The roles of a `CronJob` name the Secret of the target, which a draft does not have yet.
-    fn refresh_roles_step(&self) -> Option<SetupStep> {
-        let commands = self.cronjob_sites.iter().map(|site| {
-            let rbac = SuggestedCommand::leeward(Subcommand::Rbac)
-                .flag(Flag::ACCOUNT, Account::Advance.as_str())
-                .flag(Flag::CONTEXT, &site.context);
-            let script = format!("{rbac} > {}/rbac.yaml", site.folder);
-            self.repository
-                .apply_to_hint(Hint::RepositoryScript(script))
-        });
-
-        let is_needed = !self.cronjob_sites.is_empty() && !self.config.has_s3_target();
-        let text = "At the top of the repository, add the target's Secret to the roles.";
-        is_needed.then(|| step(text, commands))
-    }
-
-    fn target_step(&self) -> Option<SetupStep> {
-        let check = self
+        let mut sentences =
+            vec!["Push the files, then open and merge their pull request.".to_owned()];
+        sentences.extend(self.schedule.as_ref().and_then(WrittenSchedule::describe));
+        let script = self
             .repository
-            .apply_to(SuggestedCommand::leeward(Subcommand::Check));
-        let text = "Once the files are merged and fetched, create the target's bucket and Secret. \
-                    On MinIO, `leeward key --to TARGET --credentials FILE` helps with both. \
-                    Then test the failover.";
-        (!self.config.has_s3_target()).then(|| step(text, [check.into()]))
+            .apply_to_hint(Hint::RepositoryScript(script));
+        Some(step(sentences.join(" "), [script]))
     }
 
-    fn alerts_step(&self) -> Option<SetupStep> {
-        self.schedule.as_ref()?;
-        let store = if self.cronjob_sites.is_empty() {
-            "Pass the URL of a Pushgateway to the script of `rbac` in LEEWARD_PUSHGATEWAY"
-        } else {
-            "Add the URL of a Pushgateway to the Secret `leeward-forge` as `pushgateway`"
-        };
-        let text = format!(
-            "Set up alerts, or nothing tells you that the jobs have stopped. {store}, and load leeward's overlays/prometheus/rules.yaml."
-        );
-        Some(step(text, []))
-    }
+    /// Returns the step that shows whether the setup works.
+    fn final_step(&self) -> Option<SetupStep> {
+        if let Some(cronjob) = &self.cronjob {
+            let contexts: Vec<_> = cronjob
+                .contexts
+                .iter()
+                .map(|context| quoted(context))
+                .collect();
+            let create = format!(
+                "kubectl create job leeward-check-$(date +%s) --from cronjob/leeward-check --namespace {} --context",
+                self.account_namespace
+            );
+            let script = match contexts.as_slice() {
+                [] => return None,
+                [context] => format!("{create} {context}"),
+                _ => format!(
+                    "for site in {}; do {create} \"$site\"; done",
+                    contexts.join(" ")
+                ),
+            };
+            let text = "Start a check inside the site. The log of its Job says whether each cluster is ready.";
+            return Some(step(text, [Hint::Advice(script)]));
+        }
 
-    fn manual_run_step(&self) -> SetupStep {
+        if self.pipeline.is_some() {
+            let fetch = self.repository.apply_to(SuggestedCommand::git("fetch"));
+            let check = self
+                .repository
+                .apply_to(SuggestedCommand::leeward(Subcommand::Check));
+            let text =
+                "Check that each cluster is ready, and that the first job has reached every site.";
+            return Some(step(text, [Hint::Advice(format!("{fetch} && {check}"))]));
+        }
+
         let advance = SuggestedCommand::leeward(Subcommand::Advance).switch(Flag::DRY_RUN);
-        let init = (self.forge)
+        let init = self
+            .forge
+            .filter(|_| !self.needs_cronjob)
             .map(|forge| SuggestedCommand::leeward(Subcommand::Init).flag(Flag::CI, forge.name()));
-
         let commands = [advance].into_iter().chain(init);
-        step(
-            "Try a run. With `--ci`, `init` adds a pipeline that runs it for you.",
+        Some(step(
+            "Try a run. With `--ci` or `--cronjob`, `init` adds jobs that run it for you.",
             commands.map(|command| self.repository.apply_to(command).into()),
-        )
-    }
-
-    fn cronjob_step(&self) -> Option<SetupStep> {
-        let commands = self.cronjob_sites.iter().flat_map(|site| {
-            let on_site = |command: SuggestedCommand| command.flag(Flag::CONTEXT, &site.context);
-            let apply = SuggestedCommand::kubectl("apply").flag("--kustomize", &site.folder);
-            let create = SuggestedCommand::kubectl("create")
-                .operand("secret")
-                .operand("generic")
-                .operand("leeward-forge")
-                .flag("--namespace", self.account_namespace)
-                .flag("--from-file", placeholder("token=FILE"));
-            [apply, create].map(|command| on_site(command).into())
-        });
-
-        let text = "Deploy the CronJob on each site, through your controller or from the top of the repository. \
-                    If a pipeline ran `advance` before, first remove its jobs `advance` and `check`, \
-                    and revoke their access: delete their CI secrets and the ServiceAccount `leeward-advance`.";
-        (!self.cronjob_sites.is_empty()).then(|| step(text, commands))
+        ))
     }
 }
 
@@ -385,5 +470,12 @@ pub(super) fn step(
     SetupStep {
         description: description.into(),
         commands: commands.into_iter().collect(),
+    }
+}
+
+fn join_with_and(items: &[&str]) -> String {
+    match items {
+        [others @ .., last] if !others.is_empty() => format!("{} and {last}", others.join(", ")),
+        _ => items.concat(),
     }
 }

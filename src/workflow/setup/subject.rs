@@ -2,7 +2,7 @@
 //! deploys, and its settings.
 
 use crate::builder::Builder;
-use crate::discovery::Root;
+use crate::discovery::{Root, any_manifest_contains};
 use crate::failure::{Failure, refused};
 use crate::fleet::Fleet;
 use crate::forge::{ForgeEnvironment, ForgeKind, Project};
@@ -15,11 +15,13 @@ use crate::model::finding::Finding;
 use crate::model::git_address::GitAddress;
 use crate::model::object::Object;
 use crate::report::abbreviate_list;
-use crate::setup::{GitHubEnvironment, account_namespace, parse_branch, warn_unwatched_clusters};
+use crate::setup::{
+    GitHubEnvironment, Registry, account_namespace, parse_branch, warn_unwatched_clusters,
+};
 use crate::state::config::{ConfigFile, find_work_tree_config, read_committed_config};
-use crate::state::unread::live_cluster_keys;
+use crate::state::unread::{UnreadReason, UnreadSource, live_cluster_keys};
 use crate::state::{Deployment, RepositoryOptions, Sites, Workspace};
-use crate::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
+use crate::suggestion::{Flag, Subcommand, SuggestedCommand, placeholder};
 use crate::workflow::shared::broken_roots::unbuildable_root_warning;
 
 /// A root with the objects that it builds.
@@ -96,6 +98,13 @@ impl<'a> SetupSubject<'a> {
             }
         }
 
+        for (root, failure) in &inventory.gaps.unread_remotes {
+            let source = UnreadSource {
+                name: root.to_string(),
+                reason: UnreadReason::Remote(failure.clone()),
+            };
+            findings.push(source.to_finding());
+        }
         findings.extend(warn_unwatched_clusters(inventory));
 
         let deployed_roots = base.deployed_roots()?.to_vec();
@@ -115,9 +124,17 @@ impl<'a> SetupSubject<'a> {
     }
 
     /// Refuses a repository without a cluster that leeward can change or watch.
-    pub(super) fn require_cluster(&self, config: &Config) -> Result<(), Failure> {
+    pub(super) fn require_cluster(
+        &self,
+        config: &Config,
+        options: &RepositoryOptions,
+    ) -> Result<(), Failure> {
         if self.clusters.is_empty() && live_cluster_keys(config).next().is_none() {
-            return Err(no_cluster_error(&self.base.revision, &self.findings));
+            return Err(no_cluster_error(
+                &self.base.revision,
+                &self.findings,
+                options,
+            ));
         }
         Ok(())
     }
@@ -136,6 +153,23 @@ impl<'a> SetupSubject<'a> {
             .filter(|_| Project::accepts_configured_kind(&url, &url));
         let kind = kind.or(configured.map(ForgeKind::from));
         Ok(Project::detect(&url, kind, &ForgeEnvironment::read())?)
+    }
+
+    /// Returns whether Git has an object in a namespace of this name.
+    pub(super) fn has_namespace(&self, name: &str) -> bool {
+        let is_mentioned = |field: &str| {
+            let text = format!("{field}: {name}\n");
+            any_manifest_contains(&self.base.tree()?, self.base.paths()?, &text)
+        };
+        let mut namespaces = self.clusters.iter().map(|cluster| &cluster.id.namespace);
+        namespaces.any(|namespace| namespace.as_deref() == Some(name))
+            // Discovery has read these files already.
+            || ["namespace", "targetNamespace"].into_iter().any(|field| is_mentioned(field).unwrap_or(false))
+    }
+
+    /// Returns the container registry of the project's forge.
+    pub(super) fn registry(project: &Project) -> Registry {
+        Registry::for_project(project.kind.into(), &project.web_url, &project.path)
     }
 
     /// Returns the namespace of this repository's service accounts.
@@ -209,16 +243,19 @@ impl<'a> SetupSubject<'a> {
     }
 }
 
-fn no_cluster_error(base: &Base, findings: &[Finding]) -> Failure {
+fn no_cluster_error(base: &Base, findings: &[Finding], options: &RepositoryOptions) -> Failure {
     let message = format!(
-        "`{}` has no `PerconaXtraDBCluster` that leeward can change",
+        "found no `PerconaXtraDBCluster` in `{}` that leeward can change",
         base.name
     );
-    match findings.first() {
-        Some(finding) => Failure {
+    if let Some(finding) = findings.first() {
+        return Failure {
             hint: finding.hint.clone(),
             ..refused(format!("{message}: {}", finding.message))
-        },
-        None => refused(message).hint(Hint::flag(Flag::REPO, placeholder("DIR"))),
+        };
     }
+
+    let init = SuggestedCommand::leeward(Subcommand::Init).flag(Flag::CONTEXT, placeholder("NAME"));
+    let message = format!("{message}; to watch one that another tool deploys, name its site");
+    refused(message).hint(options.apply_to(init))
 }

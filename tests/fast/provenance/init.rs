@@ -122,19 +122,14 @@ fn the_release_of_a_values_file_is_asked_until_it_is_valid() {
 }
 
 #[test]
-fn a_named_site_is_watched_although_leeward_can_change_none_of_its_clusters() {
+fn a_site_is_watched_although_leeward_can_change_none_of_its_clusters() {
     let world = World::new(TestRepo::with_files([(
         "roles/db/cluster.yaml.j2",
         CLUSTER,
     )]));
     world.us.put(applied_by("OpenAPI-Generator"));
-    let refused = world.repo.leeward(&["init"]);
-    assert!(
-        refused.stderr.contains("cluster.yaml.j2") && refused.stderr.contains("--context"),
-        "{refused:?}"
-    );
 
-    Run::from_command(&mut world.repo.shell_command("leeward init --context us")).success();
+    Run::from_command(&mut world.repo.shell_command("leeward init")).success();
 
     assert_eq!(
         world.settings()["clusters"],

@@ -8,6 +8,11 @@ const PATTERNS: &[(&str, &str)] = &[
     (r"(\d[T ]\d\d:\d\d):\d\d(\.\d+)?", "$1:00"),
     (r"(since \d+ min) \d+ s", "$1 0 s"),
     (r"answers in \d+ ms", "answers in <duration>"),
+    // The checksum of the program changes with each build.
+    (
+        r#"(programs/leeward/|SHA256: ")[0-9a-f]{64}"#,
+        "$1<checksum>",
+    ),
 ];
 
 /// Hashes of texts that contain the port of a server.

@@ -14,6 +14,16 @@ fn init(repo: &TestRepo, flags: &[&str]) -> Value {
     repo.leeward(&args).success().json()
 }
 
+fn list_commands(report: &Value) -> Vec<String> {
+    let steps = report["steps"].as_array().unwrap();
+    let commands = steps
+        .iter()
+        .flat_map(|step| step["commands"].as_array().unwrap());
+    commands
+        .map(|line| line.as_str().unwrap().to_owned())
+        .collect()
+}
+
 fn read_yaml(repo: &TestRepo, path: &str) -> Value {
     serde_yaml::from_str(&repo.read(path)).unwrap()
 }
@@ -63,7 +73,7 @@ fn identical_clusters_get_a_marked_guess_and_an_unreachable_site_is_named() {
     for expected in [
         "  eu:shop/db  eu       guessed from the folder's name\n",
         "context-unread: context `us` was not read",
-        "fill in the target and check the guessed contexts",
+        "fill in the target, check the guessed contexts",
     ] {
         assert!(run.stdout.contains(expected), "{expected}\n{}", run.stdout);
     }
@@ -177,14 +187,35 @@ fn gitlab_jobs_join_an_existing_pipeline() {
 }
 
 #[test]
-fn without_a_release_the_archive_is_left_to_fill_in() {
+fn without_a_release_the_program_goes_into_the_repository() {
     let repo = unconfigured_repo();
+    let remote = repo.add_remote("origin");
+    let find_upload = || {
+        let report = init(&repo, &["--ci", "gitea"]);
+        let commands = list_commands(&report);
+        commands
+            .into_iter()
+            .find(|line| line.contains("git mktree"))
+    };
 
-    let run = repo.leeward(&["init", "--ci", "gitea"]).success();
+    let output = repo
+        .shell_command(&find_upload().unwrap())
+        .output()
+        .unwrap();
 
+    assert!(output.status.success(), "{output:?}");
     let workflow = read_yaml(&repo, ".gitea/workflows/leeward.yml");
     assert_eq!(workflow["env"]["LEEWARD_ARCHIVE_URL"], "");
-    assert!(run.stdout.contains("set LEEWARD_ARCHIVE_URL"), "{run:?}");
+    let checksum = workflow["env"]["LEEWARD_ARCHIVE_SHA256"].as_str().unwrap();
+    let file = format!("refs/programs/leeward/{checksum}:leeward");
+    let script = format!("git cat-file blob {file} | sha256sum");
+    let output = remote.shell_command(&script).output().unwrap();
+    assert!(output.stdout.starts_with(checksum.as_bytes()), "{output:?}");
+    assert_eq!(
+        remote.git(&["branch", "--format=%(refname)"]),
+        "refs/heads/main"
+    );
+    assert_eq!(find_upload(), None);
 
     let release = ReleaseServer::start();
     let again = repo.leeward(&["init", "--ci", "gitea", "--release-url", &release.url()]);
@@ -207,7 +238,7 @@ fn bad_input_is_refused_and_writes_nothing() {
     let before = status();
 
     let cronjob = ["--cronjob", "leeward:1", "--offline", "--context", "eu"];
-    let cases: [(&[&str], _, &str); 7] = [
+    let cases: [(&[&str], _, &str); 6] = [
         (&["--release-url", &missing], EXTERNAL, "answered 404"),
         (
             &["--release-url", "https://a:b@c.example"],
@@ -215,7 +246,6 @@ fn bad_input_is_refused_and_writes_nothing() {
             "has a user",
         ),
         (&["--cronjob", "$(id)"], USAGE, "a container image"),
-        (&["--cronjob", "leeward:1"], REFUSED, "gives no cluster one"),
         (&["--context", "asia"], REFUSED, "no context `asia`"),
         (&["--base", "a+b"], REFUSED, "as a pattern"),
         (&cronjob, REFUSED, "`.leeward` is a link"),
@@ -303,7 +333,10 @@ fn a_context_name_stays_text_in_the_cronjob() {
 
     // The CronJob replaces the pipeline's job.
     let workflow = read_yaml(&repo, ".github/workflows/leeward.yml");
-    assert_eq!(workflow["on"], json!({"pull_request": null}));
+    assert_eq!(
+        workflow["on"],
+        json!({"pull_request": null, "merge_group": null})
+    );
     assert!(workflow["jobs"]["advance"].is_null());
 }
 
@@ -327,4 +360,52 @@ fn the_printed_git_commands_push_only_the_new_files() {
         pushed,
         ".github/workflows/leeward-check.yml\n.github/workflows/leeward.yml\nleeward.yaml"
     );
+}
+
+#[test]
+fn a_storage_that_only_pods_reach_leads_to_the_cronjob() {
+    let cluster = CLUSTER.replace("127.0.0.1:1", "minio.storage:9000");
+    let repo = TestRepo::with_files([
+        ("eu/db.yaml", cluster.as_str()),
+        ("eu/kustomization.yaml", "resources: [db.yaml]\n"),
+        ("minio/kustomization.yaml", "namespace: storage\n"),
+    ]);
+    add_origin(&repo, "https://git.example/Shop/gitops.git");
+    let flags = ["--offline", "--context", "eu", "--forge", "gitea"];
+
+    let report = init(&repo, &flags);
+    let warning = &report["findings"][0];
+    assert_eq!(warning["id"], "storage-inside-site");
+    assert!(
+        warning["fact"]
+            .as_str()
+            .unwrap()
+            .contains("`old` (minio.storage:9000)")
+    );
+    assert_eq!(list_commands(&report)[0], "leeward init --cronjob");
+
+    let report = init(&repo, &[&flags[..], &["--cronjob"]].concat());
+    assert_eq!(report["findings"], json!([]));
+    let cronjobs = repo.read(".leeward/cronjob/base/cronjob.yaml");
+    assert!(
+        cronjobs.contains("git.example/shop/leeward:") && cronjobs.contains("leeward-registry")
+    );
+    assert!(!cronjobs.contains("runAsUser"));
+}
+
+#[test]
+fn a_cluster_that_leeward_cannot_change_gets_a_draft_and_is_watched() {
+    let terraform = "resource \"helm_release\" \"db\" {\n  chart = \"pxc-db\"\n}\n";
+    let mut repo = TestRepo::with_files([("main.tf", terraform)]);
+
+    let report = init(&repo, &[]);
+    assert_eq!(report["files"][0]["outcome"], "written");
+    assert_eq!(read_yaml(&repo, "leeward.yaml")["clusters"], json!({}));
+
+    std::fs::remove_file(repo.path().join("leeward.yaml")).unwrap();
+    let other = CLUSTER.replace("name: db", "name: other");
+    let _sites = start_sites(&mut repo, [CLUSTER, &other]);
+    init(&repo, &[]);
+    let expected = json!({"shop/db": {"context": "eu"}, "shop/other": {"context": "us"}});
+    assert_eq!(read_yaml(&repo, "leeward.yaml")["clusters"], expected);
 }

@@ -48,7 +48,7 @@ fn each_forge_gets_its_schedule_and_its_cost() {
 
         assert!(report.contains(cost), "{case}\n{report}");
         assert_eq!(
-            report.contains("--cronjob IMAGE"),
+            report.contains("With `--cronjob`"),
             host != "git.example",
             "{case}"
         );

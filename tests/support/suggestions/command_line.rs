@@ -7,8 +7,8 @@ use std::sync::Mutex;
 
 /// Commands other than leeward that suggestions use. They are replaced by empty functions while a
 /// line is parsed.
-pub(super) const OTHER_PROGRAMS: [&str; 9] = [
-    "cd", "git", "kubectl", "flux", "argocd", "gzip", "zstd", "xz", "bzip2",
+pub(super) const OTHER_PROGRAMS: [&str; 10] = [
+    "cd", "git", "kubectl", "skopeo", "flux", "argocd", "gzip", "zstd", "xz", "bzip2",
 ];
 
 /// Example values for the placeholders that clap would reject.

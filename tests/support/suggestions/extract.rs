@@ -79,8 +79,15 @@ impl SuggestionCollector {
 
         // Long commands, and lists of commands, are printed below the label.
         if let Some((_, commands)) = stdout.split_once("Next:\n") {
+            // The commands of a numbered step are indented further than its wrapped sentences.
+            let indent = if commands.starts_with("  1. ") {
+                "       "
+            } else {
+                ""
+            };
             for command in commands
                 .lines()
+                .filter(|line| line.starts_with(indent))
                 .map(str::trim)
                 .filter(|line| line.starts_with(char::is_alphabetic))
             {

@@ -144,7 +144,10 @@ impl OriginalRun<'_> {
 
         let reads_cluster = args[0] == "diagnose" && args.iter().any(|arg| arg == "--cluster");
         let needs_input = line.contains('|') || args.iter().any(|arg| has_placeholder(arg));
-        Ok(!reads_cluster && !needs_input && !self.uses_network(&args))
+        // The last step of `init` follows a merge on the forge.
+        let needs_merge =
+            self.args.first().is_some_and(|arg| arg == "init") && line.contains(" fetch && ");
+        Ok(!needs_merge && !reads_cluster && !needs_input && !self.uses_network(&args))
     }
 
     /// Returns a line that repeats the original command with `snippet` merged into `leeward.yaml`.

@@ -130,6 +130,52 @@ pub fn render_script_with(
     Ok(String::from_utf8(render("rbac.sh.j2", &values)?)?)
 }
 
+/// The inputs of the script that deploys the `CronJob`s.
+#[doc(hidden)]
+pub struct CronJobScript<'a> {
+    /// The absolute path of the work tree.
+    pub work_tree: &'a str,
+    pub repository_url: &'a str,
+    /// The registry of the forge, if the pods pull the image from there.
+    pub registry: Option<&'a str>,
+    pub token_permissions: &'a str,
+    pub account_namespace: &'a str,
+    /// The context of each site, with its folder and its manifests.
+    pub sites: Vec<(&'a str, String, &'a str)>,
+    pub options: ScriptOptions,
+}
+
+#[doc(hidden)]
+pub fn render_cronjob_script(script: &CronJobScript<'_>) -> anyhow::Result<String> {
+    let mut sites = Vec::new();
+    for (context, folder, manifests) in &script.sites {
+        let accounts = [Account::Advance];
+        let mut site = site_steps(
+            context,
+            manifests,
+            &accounts,
+            script.account_namespace,
+            &script.options,
+        )?;
+        site["folder"] = json!(folder);
+        site["manifests"] = json!(manifests);
+        sites.push(site);
+    }
+
+    let values = json!({
+        "home": script.account_namespace,
+        "work_tree": script.work_tree,
+        "repository_url": script.repository_url,
+        "registry": script.registry,
+        "missing_token_message": format!(
+            "the CronJobs need a token to open pull requests: export LEEWARD_TOKEN with one that has {}",
+            script.token_permissions
+        ),
+        "sites": sites,
+    });
+    Ok(String::from_utf8(render("cronjob.sh.j2", &values)?)?)
+}
+
 /// Splits the manifests of a site by what they need: the API for policies, or a namespace. Also
 /// lists the namespaces that keep each role.
 fn site_steps(

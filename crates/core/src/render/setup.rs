@@ -8,6 +8,7 @@ use super::template::render;
 use super::yaml_edit::YamlFile;
 use crate::failure::{Failure, refused};
 use crate::model::config::{CONFIG_FILE_NAMES, ForgeName};
+use crate::model::yaml;
 use crate::provenance::Declaration;
 use crate::setup::{
     Account, AdvanceSchedule, BufferDraft, CHECK_SCHEDULE, CiSystem, ContextChoice, ContextSource,
@@ -171,15 +172,18 @@ pub fn render_cronjob(cronjob: &CronJob<'_>) -> anyhow::Result<(Vec<NewFile>, Ve
         cronjob,
         AdvanceSchedule::new(Scheduler::Kubernetes, None),
         None,
+        false,
     )
 }
 
 /// Like [`render_cronjob`], with a chosen schedule and the base URL of the forge.
+/// `has_pull_secret` makes the pods pull the image with the forge's token.
 #[doc(hidden)]
 pub fn render_scheduled_cronjob(
     cronjob: &CronJob<'_>,
     schedule: AdvanceSchedule,
     server_url: Option<&str>,
+    has_pull_secret: bool,
 ) -> anyhow::Result<(Vec<NewFile>, Vec<String>)> {
     let values = json!({
         "advance_schedule": schedule.interval.to_cron(),
@@ -192,6 +196,7 @@ pub fn render_scheduled_cronjob(
         },
         "check_schedule": CHECK_SCHEDULE,
         "image": cronjob.image,
+        "has_pull_secret": has_pull_secret,
         "home": cronjob.namespace,
         "forge": cronjob.forge,
         "token_variable": cronjob.token_variable,
@@ -204,10 +209,8 @@ pub fn render_scheduled_cronjob(
         new_file(CRONJOB_FILE, "cronjob.yaml.j2", &values)?,
     ];
 
-    let mut used_names = BTreeSet::from(["base".to_owned()]);
-    let mut folders = Vec::new();
-    for (context, rbac) in cronjob.sites {
-        let folder = format!("{CRONJOB_FOLDER}/{}", folder_name(context, &mut used_names));
+    let folders = cronjob_folders(cronjob.sites.iter().map(|(context, _)| *context));
+    for ((context, rbac), folder) in cronjob.sites.iter().zip(&folders) {
         let values = json!({"context": escape_variable(context)});
         let path = format!("{folder}/kustomization.yaml");
 
@@ -216,10 +219,28 @@ pub fn render_scheduled_cronjob(
             path: format!("{folder}/rbac.yaml"),
             content: rbac.clone().into_bytes(),
         });
-        folders.push(folder);
     }
 
     Ok((files, folders))
+}
+
+/// Returns the folder of each site's overlay.
+#[doc(hidden)]
+pub fn cronjob_folders<'a>(contexts: impl Iterator<Item = &'a str>) -> Vec<String> {
+    let mut used_names = BTreeSet::from(["base".to_owned()]);
+    contexts
+        .map(|context| format!("{CRONJOB_FOLDER}/{}", folder_name(context, &mut used_names)))
+        .collect()
+}
+
+/// Returns whether the text of a kustomization is that of the overlay for `context`.
+#[doc(hidden)]
+pub fn is_cronjob_overlay(kustomization: &str, context: &str) -> bool {
+    let value = escape_variable(context);
+    let mut values = kustomization
+        .lines()
+        .filter_map(|line| line.trim().strip_prefix("value: "));
+    values.any(|text| yaml::parse::<String>(text).is_ok_and(|parsed| parsed == value))
 }
 
 /// Kubernetes expands `$(NAME)` in the value of a variable, and turns `$$` into `$`.

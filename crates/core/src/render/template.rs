@@ -32,6 +32,7 @@ const TEMPLATES: &[(&str, &str)] = embed![
     "created-kustomization.yaml.j2",
     "cronjob-base.yaml.j2",
     "cronjob-site.yaml.j2",
+    "cronjob.sh.j2",
     "cronjob.yaml.j2",
     "gitlab-include.yaml.j2",
     "gitlab-jobs.yaml.j2",
@@ -46,6 +47,7 @@ const TEMPLATES: &[(&str, &str)] = embed![
     "restore-gap.yaml.j2",
     "restore-volume.yaml.j2",
     "restore.yaml.j2",
+    "site-functions.sh.j2",
     "values-edit.yaml.j2",
     "workflow.yaml.j2",
 ];

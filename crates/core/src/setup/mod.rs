@@ -4,6 +4,7 @@
 mod access;
 mod buffer;
 mod contexts;
+mod distribution;
 mod environment;
 mod pipeline;
 mod preview_access;
@@ -20,6 +21,8 @@ pub use access::{Account, NamespaceAccess, account_namespace, namespace_access, 
 pub use buffer::BufferDraft;
 pub use contexts::{ContextChoice, ContextSource, Sighting, choose_contexts};
 #[doc(hidden)]
+pub use distribution::{Program, Registry};
+#[doc(hidden)]
 pub use environment::GitHubEnvironment;
 pub use pipeline::{
     CHECK_SCHEDULE, CiSystem, GITLAB_ENTRY_FILE, GITLAB_JOBS_FILE, gitlab_stage, parse_branch,
@@ -34,5 +37,6 @@ pub use schedule::{AdvanceSchedule, Interval, Scheduler};
 #[doc(hidden)]
 pub use sources::{FoundSource, SourceKind, combine_provenances, declare_from_sites};
 pub use warnings::{warn_deployed_top_folder, warn_ignored_schedule, warn_unwatched_clusters};
+#[doc(hidden)]
 #[doc(hidden)]
 pub use warnings::{warn_internal_storages, warn_plain_folders};

@@ -6,14 +6,15 @@ use crate::failure::{Failure, external, usage};
 use crate::suggestion::{Flag, Hint, placeholder};
 
 /// The platform of the runners that the generated pipelines select.
-const TARGET: &str = "x86_64-unknown-linux-gnu";
+pub(super) const TARGET: &str = "x86_64-unknown-linux-gnu";
 const MAX_URL_BYTES: usize = 2048;
 
 /// The URL of the folder that holds the files of one release.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ReleaseUrl(String);
 
-/// An archive with its SHA-256 checksum. Both are empty if the release is unknown.
+/// An archive with its SHA-256 checksum. Without a URL, the checksum is that of the program itself, or
+/// empty if it is unknown.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct PinnedArchive {
     pub url: String,
