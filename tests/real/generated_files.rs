@@ -17,7 +17,7 @@ pub(crate) fn pass_their_linters(_testbed: &Testbed) {
         ("gitea", "forge.example", &workflows),
         ("gitlab", "forge.example", &gitlab_jobs),
     ] {
-        for flags in ["", "--cronjob leeward:1"] {
+        for flags in ["", "--cronjob"] {
             let repo = TestRepo::with_files(files(CONTEXTS));
             repo.git(&[
                 "remote",

@@ -131,6 +131,14 @@ const CI_TESTS: &[RealTest] = &[
         [OPERATOR, FLUX, MINIO, RCLONE]
     ),
     test!(
+        advance::inside_site::five_commands_set_up_a_cronjob_that_fails_over_and_back,
+        [OPERATOR, FLUX, MINIO, MOUNTS]
+    ),
+    test!(
+        remote_bases::build_as_in_kustomize_and_fail_over_through_flux,
+        [KUBERNETES, OPERATOR_CRDS, FLUX, KUSTOMIZE]
+    ),
+    test!(
         check::metrics::pass_promtool_and_fire_the_alerts,
         [PROMTOOL]
     ),
@@ -228,6 +236,10 @@ const AUTOMATION_TESTS: &[RealTest] = &[
     ),
     test!(
         advance::pipeline::the_generated_workflow_and_cronjob_recover_from_an_outage,
+        [OPERATOR, FLUX, MINIO, ACT, PUSHGATEWAY]
+    ),
+    test!(
+        advance::pipeline::five_commands_set_up_a_pipeline_without_a_web_server,
         [OPERATOR, FLUX, MINIO, ACT, PUSHGATEWAY]
     ),
     test!(

@@ -54,6 +54,7 @@ mod moved_objects;
 mod parallel;
 mod preview;
 mod pull_request;
+mod remote_bases;
 mod requirement;
 mod restore;
 mod s3_clients;

@@ -1,7 +1,7 @@
 //! Two sites that back up to the storage A, their repository on Gitea, and the storage B.
 
 use std::cell::Cell;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
@@ -226,13 +226,7 @@ impl<'a> TwoSiteEnv<'a> {
 
     /// Runs a shell script as the administrator in the work tree, and returns its stdout.
     pub(super) fn run_script(&self, script: &str) -> String {
-        let token = self.testbed.gitea().token();
-        run_checked(
-            (self.command("sh").args(["-c", script]))
-                .current_dir(self.repository.folder())
-                .env("PATH", Self::search_path())
-                .envs([("GITEA_TOKEN", token), ("LEEWARD_TOKEN", token)]),
-        )
+        run_as_administrator(self.testbed, &self.repository, &self.kubeconfig, script)
     }
 
     /// Returns a `PATH` with leeward and kubectl.
@@ -347,6 +341,32 @@ impl<'a> TwoSiteEnv<'a> {
     }
 }
 
+/// Runs a shell script in the work tree, with all rights on the forge and the sites.
+pub(super) fn run_as_administrator(
+    testbed: &Testbed,
+    repository: &GiteaRepo<'_>,
+    kubeconfig: &Path,
+    script: &str,
+) -> String {
+    let token = testbed.gitea().token();
+    let mut command = testbed.command("sh");
+    command
+        .args(["-c", script])
+        .current_dir(repository.folder())
+        .env("KUBECONFIG", kubeconfig)
+        .env("PATH", TwoSiteEnv::search_path())
+        .env(
+            "REGISTRY_AUTH_FILE",
+            testbed.folder("registry").join("auth.json"),
+        )
+        .envs([("GITEA_TOKEN", token), ("LEEWARD_TOKEN", token)]);
+    for role in ["AUTHOR", "COMMITTER"] {
+        command.env(format!("GIT_{role}_NAME"), "bot");
+        command.env(format!("GIT_{role}_EMAIL"), "bot@example.test");
+    }
+    run_checked(&mut command)
+}
+
 /// Returns the `Applications` of the Argo CD on site `us`, which also deploys to `eu`.
 fn applications(repository: &GiteaRepo<'_>) -> [Value; 2] {
     let [mut eu, us] = SITES.map(|site| {
@@ -361,7 +381,7 @@ fn applications(repository: &GiteaRepo<'_>) -> [Value; 2] {
     [eu, us]
 }
 
-fn create_secret(kubernetes: &ControlPlane, namespace: &str) {
+pub(super) fn create_secret(kubernetes: &ControlPlane, namespace: &str) {
     let secret = json!({
         "apiVersion": "v1",
         "kind": "Secret",
@@ -416,7 +436,7 @@ fn repository_files(
     files
 }
 
-fn backup_settings(site: &str, server: &S3Server) -> Value {
+pub(super) fn backup_settings(site: &str, server: &S3Server) -> Value {
     let storage = |folder: &str| {
         let s3 = json!({
             "bucket": format!("{BUCKET}/{site}/{folder}"),

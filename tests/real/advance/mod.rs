@@ -9,9 +9,11 @@
 
 mod cronjob;
 mod environment;
+pub(crate) mod inside_site;
 pub(crate) mod long;
 pub(crate) mod open_pull;
 pub(crate) mod pipeline;
+mod pod;
 pub(crate) mod refused_key;
 pub(crate) mod rules;
 pub(crate) mod secrets;

@@ -7,6 +7,7 @@ use std::time::Duration;
 use serde_json::{Value, json};
 
 use super::environment::TwoSiteEnv;
+use super::inside_site::list_commands;
 use super::sites::fail_backup;
 use super::{MAX_ROUNDS, cronjob};
 use crate::support::release::ReleaseServer;
@@ -47,6 +48,71 @@ pub(crate) fn the_generated_workflow_and_cronjob_recover_from_an_outage(testbed:
 
     pipeline.env.storage_a.restart().unwrap();
     cronjob::fail_back_and_alert(&mut pipeline.env);
+}
+
+/// The jobs of a private repository fetch the program from that repository, with their own token.
+pub(crate) fn five_commands_set_up_a_pipeline_without_a_web_server(testbed: &Testbed) {
+    let env = TwoSiteEnv::start(testbed, GitOpsController::Flux, ["upload-a", "upload-b"]);
+    let runner = ActionsRunner::register(testbed, &env.repository);
+    let gateway = Pushgateway::start(testbed, "upload-pushgateway");
+    let pipeline = Pipeline {
+        env,
+        runner,
+        gateway,
+    };
+    let env = &pipeline.env;
+    env.run_schedules("before");
+    pipeline.api("PATCH", "", Some(&json!({"private": true})));
+    let init = || {
+        let report = env.run_script("leeward init --ci gitea --format json");
+        list_commands(&serde_json::from_str(&report).unwrap())
+    };
+
+    // `init` itself is the first command, and the repository has the edited leeward.yaml.
+    env.run_script(r#"sed -i 's/^{/{"deployedRoots": ["eu", "us"], /' leeward.yaml"#);
+    let commands = init();
+    let [upload, script, push, check] = &commands[..] else {
+        panic!("{commands:#?}");
+    };
+    for command in [upload, script, push] {
+        env.run_script(command);
+    }
+    let number = pipeline.open_pull("set-up-leeward");
+    pipeline.wait_for_job("preview", "pull_request");
+    let merge = || {
+        testbed.gitea().api(
+            "POST",
+            &format!("{}/pulls/{number}/merge", env.repository.api_path()),
+            Some(&json!({"Do": "merge"})),
+        )
+    };
+    wait_until(Duration::from_mins(1), merge).unwrap();
+    let job = pipeline.wait_for_job("advance", "push");
+    assert!(job.log.contains("Nothing to do"), "{job:?}");
+    let report = env.run_script(check);
+    assert!(
+        report.contains("Ready to restore and to fail over: 2 of 2"),
+        "{report}"
+    );
+    assert_eq!(init(), std::slice::from_ref(check));
+
+    // Without access to the sites, the preview shows the difference in Git and says so.
+    pipeline.api("DELETE", "actions/secrets/LEEWARD_PREVIEW_KUBECONFIG", None);
+    env.run_script(
+        r#"git switch -q -c git-only &&
+           sed -i 's/LEEWARD_GIT_ONLY: "false"/LEEWARD_GIT_ONLY: "true"/' .gitea/workflows/leeward.yml &&
+           sed -i 's/timeBetweenUploads: 60/timeBetweenUploads: 90/' eu/cluster.yaml"#,
+    );
+    env.repository
+        .push(&FileTree::new(), "Upload less often")
+        .unwrap();
+    let number = pipeline.open_pull("git-only");
+    pipeline.wait_for_job("preview", "pull_request");
+    let comment = &pipeline.comments(number)[0];
+    assert!(
+        comment.contains("the cluster was not read") && comment.contains("90"),
+        "{comment}"
+    );
 }
 
 impl Pipeline<'_> {
@@ -223,6 +289,10 @@ impl Pipeline<'_> {
 
     fn api(&self, method: &str, path: &str, body: Option<&Value>) -> Value {
         let path = format!("{}/{path}", self.env.repository.api_path());
-        self.env.testbed.gitea().api(method, &path, body).unwrap()
+        self.env
+            .testbed
+            .gitea()
+            .api(method, path.trim_end_matches('/'), body)
+            .unwrap()
     }
 }

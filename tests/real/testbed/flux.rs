@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use crate::testbed::gitea::GiteaRepo;
+use crate::testbed::gitea::{GiteaRepo, GiteaServer};
 use crate::testbed::http_client::check_health;
 use crate::testbed::kubernetes::ControlPlane;
 use crate::testbed::process::{ServerProcess, program_command};
@@ -126,6 +126,38 @@ impl FluxControllers {
             write!(stream, "\n---\n{kustomization}").unwrap();
         }
         self.kubernetes.apply(&stream).map(drop)
+    }
+
+    /// Makes a deployed repository private, and gives its `GitRepository` a token.
+    pub(crate) fn make_private(
+        &self,
+        gitea: &GiteaServer,
+        repository: &GiteaRepo<'_>,
+    ) -> Result<(), String> {
+        let name = &repository.name;
+        let secret = json!({
+            "apiVersion": "v1", "kind": "Secret",
+            "metadata": {"name": name, "namespace": NAMESPACE},
+            "stringData": {"username": "bot", "password": gitea.token()},
+        });
+        self.kubernetes.apply(&secret.to_string())?;
+        let patch = json!({"spec": {"secretRef": {"name": name}}}).to_string();
+        let args = [
+            "patch",
+            "gitrepository",
+            name,
+            "-n",
+            NAMESPACE,
+            "--type=merge",
+            "-p",
+            &patch,
+        ];
+        self.kubernetes.kubectl(&args)?;
+
+        let settings = json!({"private": true});
+        gitea
+            .api("PATCH", &repository.api_path(), Some(&settings))
+            .map(drop)
     }
 
     /// Requests a reconciliation of the repository's `Kustomizations`, and waits until each has

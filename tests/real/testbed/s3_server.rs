@@ -44,6 +44,8 @@ pub(crate) struct S3Options {
     /// Extra environment variables, such as `MINIO_SITE_REGION`.
     pub(crate) environment: Vec<(&'static str, String)>,
     pub(crate) software: S3Software,
+    /// A loopback address on which MinIO listens at port 9000, as behind a Service.
+    pub(crate) service_address: Option<&'static str>,
 }
 
 /// The drives of a MinIO server.
@@ -74,7 +76,7 @@ impl S3Server {
         let mut server = Self {
             process: None,
             name,
-            port: free_port(),
+            port: options.service_address.map_or_else(free_port, |_| 9000),
             pod_host: None,
             options,
             sandbox: Arc::clone(sandbox),
@@ -107,10 +109,10 @@ impl S3Server {
         if is_minio && self.options.drives == Drives::Missing {
             // This server never gets a quorum.
             check_health(self.port, "/minio/health/live")
-        } else if is_minio && self.options.certificate.is_none() {
+        } else if is_minio && self.endpoint().starts_with("http://127.0.0.1:") {
             check_health(self.port, "/minio/health/cluster")
         } else {
-            // Only MinIO has these endpoints, and `check_health` does not support TLS.
+            // Only MinIO has these endpoints, and `check_health` supports neither TLS nor other addresses.
             self.mc(&["ls", "it"]).map(drop)
         }
     }
@@ -147,7 +149,11 @@ impl S3Server {
         } else {
             "http"
         };
-        format!("{scheme}://127.0.0.1:{}", self.port)
+        format!("{scheme}://{}:{}", self.address(), self.port)
+    }
+
+    fn address(&self) -> &'static str {
+        self.options.service_address.unwrap_or("127.0.0.1")
     }
 
     /// Gives the server a host name that only the simulated pods resolve.
@@ -158,7 +164,7 @@ impl S3Server {
     /// Returns the URL under which the simulated pods reach the server.
     pub(crate) fn pod_endpoint(&self) -> String {
         match self.pod_host {
-            Some(host) => self.endpoint().replace("127.0.0.1", host),
+            Some(host) => self.endpoint().replace(self.address(), host),
             None => self.endpoint(),
         }
     }
@@ -346,7 +352,7 @@ impl S3Server {
             minio
         };
 
-        let address = format!("127.0.0.1:{}", self.port);
+        let address = format!("{}:{}", self.address(), self.port);
         server
             .args(["server", "--quiet", "--address", &address, "--certs-dir"])
             .arg(self.write_certificates()?);
