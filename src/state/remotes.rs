@@ -125,7 +125,7 @@ fn unreachable_hint(address: &RemoteAddress) -> String {
     let url = address.file_url().unwrap_or_default();
     let is_file = matches!(url.rsplit_once('.'), Some((_, "yaml" | "yml" | "json")));
     let advice = if is_file { FILE_ADVICE } else { BASE_ADVICE };
-    format!("{advice}; a failover that cannot wait needs `plan --manual`")
+    format!("{advice}; a cluster without an open incident can fail over with `plan --manual`")
 }
 
 fn has_manifests(content: &[u8]) -> bool {

@@ -33,6 +33,8 @@ pub(super) struct IncidentClusters {
     positions: BTreeMap<ClusterId, usize>,
     /// The namespaces and names of the clusters in the roots that were not asked for.
     other_names: BTreeSet<(String, String)>,
+    /// The namespaces and names that the incidents of the roots in `errors` have recorded.
+    unbuilt_names: BTreeSet<(String, String)>,
 }
 
 impl IncidentClusters {
@@ -42,8 +44,15 @@ impl IncidentClusters {
         restrictor: Option<Restrictor>,
     ) -> anyhow::Result<Self> {
         let incidents = records.iter().filter_map(|record| record.incident.as_ref());
-        let paths = incidents.map(|incident| incident.cluster.root.clone());
-        Self::for_roots(workspace, paths.collect(), restrictor)
+        let paths = incidents
+            .clone()
+            .map(|incident| incident.cluster.root.clone());
+        let mut found = Self::for_roots(workspace, paths.collect(), restrictor)?;
+        found.unbuilt_names = incidents
+            .filter(|incident| found.errors.contains_key(&incident.cluster.root))
+            .map(|incident| namespace_and_name(&incident.cluster.id()))
+            .collect();
+        Ok(found)
     }
 
     pub(super) fn for_all_roots(
@@ -159,7 +168,10 @@ impl IncidentClusters {
         // The incident's own root is among them only if it still builds the cluster.
         let own_root_count = usize::from(self.cluster(incident).is_some());
 
-        if roots_with_name > own_root_count {
+        let has_unbuilt_namesake = !self.errors.contains_key(id.root.as_str())
+            && self.unbuilt_names.contains(&namespace_and_name(&id));
+
+        if roots_with_name > own_root_count || has_unbuilt_namesake {
             id.to_string()
         } else {
             id.namespaced_name()

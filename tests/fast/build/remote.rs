@@ -275,6 +275,8 @@ fn an_open_incident_is_not_continued_by_hand() {
     let run = leeward(&repo, &["plan", "--stage=resume", "--cluster=us:shop/db"]);
 
     assert!(run.stderr.ends_with("so wait for the remote\n"), "{run:?}");
+    let status = leeward(&repo, &["status"]).stdout;
+    assert!(status.contains("--cluster eu:shop/db"), "{status}");
 }
 
 #[test]
