@@ -6,6 +6,7 @@
 
 use std::collections::BTreeSet;
 use std::ffi::{OsStr, OsString};
+use std::panic::AssertUnwindSafe;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
@@ -74,7 +75,8 @@ pub struct Builder {
     /// Empty unless the command renders `helmCharts`.
     charts: Arc<OnceLock<ChartRenderer>>,
     /// `None` if remote bases and remote files are not fetched.
-    remotes: Option<Arc<dyn RemoteSource>>,
+    /// A source only caches finished fetches, so a panic cannot leave it inconsistent.
+    remotes: AssertUnwindSafe<Option<Arc<dyn RemoteSource>>>,
     /// Parsed files, by Git blob id.
     cache: Arc<Cache>,
     usage: Mutex<Usage>,
@@ -102,7 +104,7 @@ impl Builder {
             local_folder: None,
             program: Arc::default(),
             charts: Arc::default(),
-            remotes: None,
+            remotes: AssertUnwindSafe(None),
             cache: Arc::default(),
             usage: Mutex::default(),
             version: Arc::default(),
@@ -126,7 +128,7 @@ impl Builder {
     /// Sets where remote bases and remote files come from.
     #[must_use]
     pub(crate) fn with_remotes(mut self, remotes: Arc<dyn RemoteSource>) -> Self {
-        self.remotes = Some(remotes);
+        self.remotes = AssertUnwindSafe(Some(remotes));
         self
     }
 
@@ -154,7 +156,7 @@ impl Builder {
         Self {
             timeout: self.timeout,
             local_folder: self.local_folder.clone(),
-            remotes: self.remotes.clone(),
+            remotes: AssertUnwindSafe(self.remotes.clone()),
             cache: Arc::clone(&self.cache),
             charts: Arc::clone(&self.charts),
             program: Arc::clone(&self.program),

@@ -36,7 +36,8 @@ pub use resources::ResourceCatalog;
 pub use schedule::{AdvanceSchedule, Interval, Scheduler};
 #[doc(hidden)]
 pub use sources::{FoundSource, SourceKind, combine_provenances, declare_from_sites};
-pub use warnings::{warn_deployed_top_folder, warn_ignored_schedule, warn_unwatched_clusters};
 #[doc(hidden)]
-#[doc(hidden)]
-pub use warnings::{warn_internal_storages, warn_plain_folders};
+pub use warnings::{
+    warn_deployed_top_folder, warn_ignored_schedule, warn_internal_storages, warn_plain_folders,
+    warn_unwatched_clusters,
+};

@@ -1,7 +1,7 @@
 //! Remote bases and remote files: the entries of a kustomization that name another Git repository
 //! or a URL.
 //!
-//! A [`RemoteSource`] fetches them. [`localize`] copies them into a view of the tree, so that every
+//! A [`RemoteSource`] fetches them. [`localize()`] copies them into a view of the tree, so that every
 //! builder sees only local files and needs no network access.
 
 mod files;
