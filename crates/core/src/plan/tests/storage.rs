@@ -417,7 +417,7 @@ fn refuses_a_previously_failed_target_until_a_backup_succeeds_there() {
     let with_failure = |failed: PriorStorageFailure| {
         PlanCase::failover().with_subject(|subject| subject.failed_storages = vec![failed])
     };
-    let refusal = "refuse: `b.pxc-a.svc:9000/dr/prod/cluster1` failed in incident `b-1120`, and no successful backup there is known since\n  hint: --confirmed-backup NAME";
+    let refusal = "refuse: `b:9000/dr/prod/cluster1` failed in incident `b-1120`, and no successful backup there is known since\n  hint: --confirmed-backup NAME";
 
     // An unknown bucket matches any.
     for bucket in [Some("dr"), None] {
@@ -449,7 +449,7 @@ fn refuses_a_previously_failed_target_until_a_backup_succeeds_there() {
     ))
     .assert_findings(
         "target-return-not-checked",
-        "warn: `b.pxc-a.svc:9000/dr/prod/cluster1` failed in incident `b-1120`: whether Backup `x` \
+        "warn: `b:9000/dr/prod/cluster1` failed in incident `b-1120`: whether Backup `x` \
          succeeded there since was not checked",
     );
 
@@ -459,7 +459,7 @@ fn refuses_a_previously_failed_target_until_a_backup_succeeds_there() {
     ))
     .assert_findings(
         "target-returned",
-        "note: `b.pxc-a.svc:9000/dr/prod/cluster1` failed in incident `b-1120` and works again: \
+        "note: `b:9000/dr/prod/cluster1` failed in incident `b-1120` and works again: \
          Backup `x` succeeded there",
     );
 }
