@@ -13,7 +13,6 @@ use super::declared_sources::DeclaredSources;
 use super::helm::version::ChartVersion;
 use super::name::{closest_name, parse_object_name};
 use super::path::RepoPath;
-use super::selector::Selector;
 use super::selector_index::SelectorIndex;
 use super::target_entry::{TargetEntry, TargetSyntax, TargetType, with_context};
 use super::version::Version;
@@ -370,43 +369,6 @@ impl Config {
         }
     }
 
-    /// Returns the context that the keys `ROOT:…` give to the clusters of a root, if they all agree.
-    /// It is known even if the root does not build.
-    #[doc(hidden)]
-    pub fn root_context(&self, root: &str) -> Option<&str> {
-        let mut contexts = self
-            .clusters
-            .iter()
-            .filter(|(key, _)| Selector::new(key).root == Some(root))
-            .map(|(_, entry)| entry.context.as_deref());
-        let first = contexts.next()??;
-        contexts
-            .all(|context| context == Some(first))
-            .then_some(first)
-    }
-
-    /// Returns `NAMESPACE/NAME` for each key whose root has none of the `built` clusters. Such a
-    /// cluster may exist although its root does not build, so its name is not unique.
-    #[doc(hidden)]
-    pub fn list_unbuilt_names<'a>(
-        &self,
-        built: impl Iterator<Item = &'a ClusterId>,
-    ) -> BTreeSet<String> {
-        let built_roots: BTreeSet<&str> = built.map(|id| id.root.as_str()).collect();
-        self.clusters
-            .keys()
-            .map(|key| Selector::new(key))
-            .filter(|key| key.root.is_some_and(|root| !built_roots.contains(root)))
-            .map(|key| key.without_root.to_owned())
-            .collect()
-    }
-
-    /// Returns whether a root belongs to another site than the context `used`.
-    #[doc(hidden)]
-    pub fn is_root_elsewhere(&self, root: &str, used: Option<&str>) -> bool {
-        matches!((self.root_context(root), used), (Some(own), Some(used)) if own != used)
-    }
-
     /// Returns whether the file names any context.
     pub fn has_contexts(&self) -> bool {
         self.context.is_some() || self.has_own_contexts()
@@ -623,25 +585,6 @@ mod tests {
         assert_eq!(config.resolve_context(&us, Some("flag")), Some("flag"));
         assert_eq!(config.context(&us), Some("default"));
         assert_eq!(config.conflicting_context(&us, Some("flag")), None);
-    }
-
-    #[test]
-    fn a_root_has_a_context_only_if_its_keys_agree() {
-        let config = Config::parse(
-            "version: 1\nclusters:\n  'eu:shop/db': {context: eu}\n  'both:shop/a': {context: eu}\n  \
-             'both:shop/b': {context: us}\n  'shop/c': {context: eu}\n",
-        )
-        .unwrap();
-
-        assert!(config.is_root_elsewhere("eu", Some("us")));
-        for (root, used) in [
-            ("eu", Some("eu")),
-            ("eu", None),
-            ("both", Some("ap")),
-            ("new", Some("us")),
-        ] {
-            assert!(!config.is_root_elsewhere(root, used), "{root} {used:?}");
-        }
     }
 
     #[test]

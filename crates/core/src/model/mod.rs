@@ -9,6 +9,7 @@ pub mod binlog;
 pub(crate) mod cause;
 pub mod cluster;
 pub mod config;
+mod configured_roots;
 pub(crate) mod container_options;
 pub mod cron;
 #[doc(hidden)]
