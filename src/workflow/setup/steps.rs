@@ -24,7 +24,7 @@ pub(super) struct WrittenPipeline {
     pub(super) system: CiSystem,
     pub(super) branch: String,
     pub(super) jobs: Vec<Account>,
-    /// What the jobs should install.
+    /// The address and checksum of the version that the jobs install.
     pub(super) archive: PinnedArchive,
     /// The running program, if the jobs fetch it from the repository.
     pub(super) program: Option<Program>,

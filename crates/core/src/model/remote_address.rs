@@ -213,8 +213,8 @@ impl AllowedRemotes {
         allowed
     }
 
-    /// Returns what may be fetched for `address`: any revision and folder of a known repository, but
-    /// only a known file.
+    /// Returns the allowed forms of `address`, or `None` if it has none. A known repository is
+    /// allowed with any revision and folder. A file is allowed only by its exact URL.
     pub fn restrict(&self, address: &RemoteAddress) -> Option<RemoteAddress> {
         let is_known = |base: &&GitBase| self.repositories.contains(base.repository_key());
         let restricted = RemoteAddress {
