@@ -15,10 +15,11 @@ pub(super) fn value_end(text: &str, offset: usize) -> usize {
     let escapes = count_backslashes(bytes, start);
     match bytes.get(start + escapes) {
         Some(quote @ (b'"' | b'\'')) => quoted_end(bytes, start + escapes + 1, *quote, escapes),
-        // A list of numbers, which is how Go prints a byte slice.
+        // A list of numbers, which is how Go prints a byte slice. A password can start like one.
         Some(b'[') if bytes.get(start + 1).is_some_and(u8::is_ascii_digit) => text[start..]
             .find(']')
-            .map_or(text.len(), |end| start + end + 1),
+            .map_or(text.len(), |end| start + end + 1)
+            .max(unquoted_end(text, offset)),
         _ => unquoted_end(text, offset),
     }
 }
@@ -131,6 +132,7 @@ mod tests {
             ("\\\\\\\"a b\\\\\\\", c", ", c"),
             ("\\\"a b\" c", " c"),
             ("[1 2 3] c", " c"),
+            ("[0]]0Aa( c", " c"),
             ("\"a b c", ""),
             ("ä\u{a0}b", "\u{a0}b"),
         ] {
