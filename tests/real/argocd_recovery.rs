@@ -7,6 +7,7 @@
 use serde_json::{Value, json};
 
 use crate::support::exit_code::FOUND;
+use crate::support::restore::printed_step;
 use crate::testbed::Testbed;
 use crate::testbed::operator::START_TIMEOUT;
 use crate::testbed::pxc_cluster::object_name;
@@ -94,6 +95,14 @@ fn assert_restore_starts(env: &FailoverEnv<'_>) {
         &file,
     ])
     .assert_passed();
+
+    let manifest = std::fs::read_to_string(&file).unwrap();
+    env.pxc.run_shell(printed_step(&manifest, "before"));
+    env.pxc.run_shell(printed_step(&manifest, "after"));
+    assert!(
+        printed_step(&manifest, "before").contains("skip-reconcile=true"),
+        "{manifest}"
+    );
 
     env.pxc
         .operator

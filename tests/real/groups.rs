@@ -72,6 +72,7 @@ pub(crate) const GROUPS: &[Group] = &[
     Group::new("incidents", INCIDENTS_TESTS),
     Group::new("operator", OPERATOR_TESTS),
     Group::new("previews", PREVIEWS_TESTS),
+    Group::new("rehearsals", REHEARSALS_TESTS),
     Group::new("restores", RESTORES_TESTS),
     Group::new("storages", STORAGES_TESTS),
 ];
@@ -412,6 +413,7 @@ const OPERATOR_TESTS: &[RealTest] = &[
         incident::restores::long::flux_stalls_the_replay_by_starting_the_proxy,
         [OPERATOR, FLUX, MINIO]
     ),
+    test!(incident::restores::long::the_printed_steps_keep_flux_from_interrupting, [OPERATOR, FLUX, MINIO]),
     test!(
         incident::restores::long::an_old_cr_version_succeeds_without_a_replay,
         [OPERATOR, FLUX, MINIO]
@@ -523,6 +525,12 @@ const PREVIEWS_TESTS: &[RealTest] = &[
         [KUBERNETES, ARGO_CD, OPERATOR_CRDS]
     ),
 ];
+
+/// `check` against the operator's Restores. Some of them block the operator's only worker.
+const REHEARSALS_TESTS: &[RealTest] = &[test!(
+    restore::rehearsal::check_is_ready_exactly_if_the_restore_succeeds,
+    [OPERATOR, MINIO, MYSQL]
+)];
 
 /// Restored rows after each kind of incident.
 const RESTORES_TESTS: &[RealTest] = &[

@@ -1,5 +1,6 @@
 //! Restores for tests of `preview`, and its findings about them.
 
+use leeward::render::restore::{RestoreManifest, render_restores};
 use serde_json::{Value, json};
 
 use crate::support::json::merge_patch;
@@ -50,4 +51,25 @@ pub(crate) fn assert_restore_warning(report: &Value, expected: &str) {
         "expected `{expected}`: {warnings:#?}, {:#?}",
         restore_findings(report, "note")
     );
+}
+
+/// Returns the first command that a printed Restore gives for the `step` named `before` or `after`.
+#[track_caller]
+pub(crate) fn printed_step<'a>(manifest: &'a str, step: &str) -> &'a str {
+    let prefix = format!("#   {step}:");
+    let command = manifest.lines().find_map(|line| line.strip_prefix(&prefix));
+    command.unwrap_or_else(|| panic!("{manifest}")).trim()
+}
+
+/// Returns the file that leeward prints for the Restore `r` of the Backup `first`.
+pub(crate) fn printed_restore(namespace: &str, binlog_storage: &str) -> String {
+    let manifest = RestoreManifest {
+        description: String::new(),
+        data_note: String::new(),
+        name: "r".to_owned(),
+        backup: "first".to_owned(),
+        binlog_storage: binlog_storage.to_owned(),
+        binlog_note: String::new(),
+    };
+    String::from_utf8(render_restores("db", namespace, &[manifest]).unwrap()).unwrap()
 }

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use super::failover::FailoverCheck;
+use super::restore_rehearsal::rehearse_live;
 use super::versions::{Operator, SiteVersions};
 use super::{CheckRequest, restore, warnings};
 use crate::errors::to_external_failure;
@@ -10,7 +11,11 @@ use crate::integrity::{RestoreVersions, Unchecked};
 use crate::kubernetes::{KubeOptions, ListResult};
 use crate::memo::Memo;
 use crate::model::live::ErrorReason;
-use crate::readiness::{CheckKind, CheckResult, check_paused_binlogs, check_site_token};
+use crate::preview::restore::RestoreEvidence;
+use crate::readiness::{
+    CheckKind, CheckResult, RestoreRehearsal, check_paused_binlogs, check_site_token,
+    judge_spelling,
+};
 use crate::report::{ClusterIdentity, ClusterReadiness, FindingReport, IncidentSummary};
 use crate::state::deployment::resolve_operator_rules;
 use crate::state::sites::{Connection, access_for};
@@ -111,7 +116,7 @@ impl<'a> Checker<'a> {
         let rules_for = |operator| resolve_operator_rules(operator, config, cluster).ok();
         let configured =
             rules_for(None).and_then(|rules| RestoreVersions::from_rules(rules).operator);
-        let operator = Operator::from_git(self, &cluster.id, configured);
+        let mut operator = Operator::from_git(self, &cluster.id, configured);
         let rules = rules_for(operator.version);
         let mut restore = match &mut live {
             Ok(live) => restore::check_live(self, live, rules),
@@ -130,14 +135,17 @@ impl<'a> Checker<'a> {
         }
 
         let observation = self.rehearsal.observations.clusters.get(&cluster.id);
-        let (version_results, mut warnings) =
-            match (&mut live, observation.map(|found| &found.state)) {
-                (Ok(live), Some(Ok(state))) => operator.check_live(self, live, state),
-                _ => operator.check_declared(cluster),
-            };
-        restore.results.extend(version_results);
+        if let (Ok(live), Some(Ok(state))) = (&mut live, observation.map(|found| &found.state)) {
+            restore.add(operator.check_live(self, live, state));
+            rehearse_live(self, live, state, operator.version, &mut restore);
+        } else {
+            restore.add(operator.check_declared(cluster));
+            let evidence = RestoreEvidence::from_git(operator.version);
+            restore.add(RestoreRehearsal::from_git(cluster, None).judge(&evidence));
+        }
+        restore.add(judge_spelling(cluster, operator.version));
 
-        warnings.extend(restore.warnings);
+        let mut warnings = restore.warnings;
         warnings.extend(warnings::collect(
             self,
             rehearsed,

@@ -3,7 +3,8 @@
 //! This workflow connects three others, and [`crate::readiness`] judges their results:
 //!
 //! 1. `recovery` rehearses the failure of each storage server.
-//! 2. `backups::verify` checks the backups and binlogs (`restore`).
+//! 2. `backups::verify` checks the backups and binlogs (`restore`), and the rules of `preview` check
+//!    their Restore (`restore_rehearsal`).
 //! 3. `probes` tests each target with its key (`failover`).
 //!
 //! `advance` runs steps 1 and 3 before it proposes a failover. `forge` checks its token.
@@ -15,6 +16,7 @@ mod failover;
 mod forge;
 mod request;
 mod restore;
+mod restore_rehearsal;
 mod unmanaged;
 mod versions;
 mod warnings;

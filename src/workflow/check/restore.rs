@@ -5,19 +5,20 @@ use std::time::{Duration, Instant};
 use jiff::Timestamp;
 
 use super::cluster::{Checker, ReadCluster};
-use crate::integrity::{Completeness, RestoreVersions, Unchecked};
+use crate::integrity::{Completeness, Restorability, RestoreVersions, Unchecked};
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::finding::{Finding, ids};
+use crate::model::observed::BackupObject;
 use crate::model::version::VersionRules;
 use crate::readiness::{
     CheckKind, CheckResult, Readiness, RestoreFacts, check_backup_age, check_schedules,
     warn_damaged_backups,
 };
-use crate::report::{BackupHistory, BackupSummary, ClusterVerification, VerifiedBackup};
+use crate::report::{BackupHistory, BackupSummary, VerifiedBackup};
 use crate::s3::TimeLimits;
 use crate::suggestion::{Flag, Subcommand, SuggestedCommand};
 use crate::workflow::backups::verify::{suggest_full_backup, verify_connected};
-use crate::workflow::shared::integrity::CheckOptions;
+use crate::workflow::shared::integrity::{BackupChecker, CheckOptions};
 use crate::workflow::shared::probes::report_unsent_probe;
 
 pub(super) const CHECKS: [CheckKind; 4] = [
@@ -34,6 +35,15 @@ pub(super) struct RestoreOutcome {
     pub(super) results: Vec<CheckResult>,
     pub(super) warnings: Vec<Finding>,
     pub(super) history: Option<BackupHistory>,
+    /// The backup that leeward recommends for a restore.
+    pub(super) best_backup: Option<(BackupObject, Restorability)>,
+}
+
+impl RestoreOutcome {
+    pub(super) fn add(&mut self, (results, warnings): (Vec<CheckResult>, Vec<Finding>)) {
+        self.results.extend(results);
+        self.warnings.extend(warnings);
+    }
 }
 
 /// Checks the settings in Git of a cluster that was not read.
@@ -66,6 +76,7 @@ pub(super) fn check_declared(
         results,
         warnings: Vec::new(),
         history: None,
+        best_backup: None,
     }
 }
 
@@ -77,7 +88,8 @@ pub(super) fn check_live(
     live.cluster.operator_version = rules
         .and_then(|rules| RestoreVersions::from_rules(rules).operator)
         .map(|version| version.to_string());
-    let verification = verify(checker, live);
+    let mut backup_checker = create_backup_checker(checker, live);
+    let verification = verify_connected(&live.cluster, &mut live.client, &mut backup_checker);
     let mut finished: Vec<&VerifiedBackup> = verification.backups.iter().collect();
     finished.retain(|backup| backup.restorability.data != Completeness::Uploading);
     finished.sort_by_key(|backup| backup.restorability.finished_at);
@@ -113,6 +125,13 @@ pub(super) fn check_live(
             .map(|result| result.fallback_hint(diagnose.clone()))
             .collect(),
         warnings: Vec::from_iter(warn_damaged(&finished, verify_all)),
+        best_backup: verification.best().and_then(|best| {
+            let backup = cluster
+                .backups
+                .iter()
+                .find(|backup| backup.meta.name == best.name)?;
+            Some((backup.clone(), best.restorability.clone()))
+        }),
         history: Some(BackupHistory {
             restorable_until: verification.restorable_until,
             backups,
@@ -121,16 +140,14 @@ pub(super) fn check_live(
     }
 }
 
-fn verify(checker: &Checker<'_>, live: &mut ReadCluster) -> ClusterVerification {
+pub(super) fn create_backup_checker(checker: &Checker<'_>, live: &ReadCluster) -> BackupChecker {
     let options = CheckOptions::quick(checker.clock.now());
-    let mut backup_checker = live
-        .cluster
+    live.cluster
         .create_checker(checker.keys.clone(), options)
         .with_time_limits(TimeLimits {
             response: checker.request.build.timeout,
             deadline: Instant::now() + VERIFICATION_LIMIT,
-        });
-    verify_connected(&live.cluster, &mut live.client, &mut backup_checker)
+        })
 }
 
 fn check_newest(

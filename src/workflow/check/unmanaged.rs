@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use super::cluster::{Checker, ReadCluster};
 use super::restore;
+use super::restore_rehearsal::rehearse_live;
 use super::versions::Operator;
 use crate::errors::to_failure;
 use crate::failure::FailureKind;
@@ -194,22 +195,23 @@ fn check_watched(
             return ClusterReadiness::new(identity, results);
         }
     };
-    let outcome = if checker.request.reads_secrets && has_forbidden_keys(&live) {
+    let mut outcome = if checker.request.reads_secrets && has_forbidden_keys(&live) {
         restore::check_live(keyless, &mut live, None)
     } else {
         restore::check_live(checker, &mut live, None)
     };
+    let state = &watched.live.state;
+    let mut operator = Operator::default();
+    outcome.add(operator.check_live(checker, &mut live, state));
+    rehearse_live(checker, &mut live, state, operator.version, &mut outcome);
+
     results.extend(outcome.results);
     if let Some(problem) = check_paused_binlogs(checker, watched) {
         results.retain(|result| result.check != CheckKind::Binlogs || result.state.is_problem());
         results.push(problem);
     }
-    let (version_results, mut warnings) =
-        Operator::default().check_live(checker, &mut live, &watched.live.state);
-    results.extend(version_results);
-    warnings.extend(outcome.warnings);
     ClusterReadiness {
-        findings: warnings.iter().map(FindingReport::new).collect(),
+        findings: outcome.warnings.iter().map(FindingReport::new).collect(),
         history: outcome.history,
         ..ClusterReadiness::new(identity, results)
     }

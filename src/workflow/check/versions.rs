@@ -71,7 +71,7 @@ impl Operator {
         }
     }
 
-    pub(super) fn check_declared(self, cluster: &Cluster) -> (Vec<CheckResult>, Vec<Finding>) {
+    pub(super) fn check_declared(&self, cluster: &Cluster) -> (Vec<CheckResult>, Vec<Finding>) {
         let mut server = cluster.server.clone();
         let mut versions =
             RestoreVersions::parse(None, cluster.cr_version.as_deref().unwrap_or_default());
@@ -95,7 +95,7 @@ impl Operator {
     }
 
     pub(super) fn check_live(
-        mut self,
+        &mut self,
         checker: &Checker<'_>,
         live: &mut ReadCluster,
         state: &ClusterState,

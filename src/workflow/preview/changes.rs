@@ -27,6 +27,7 @@ use crate::preview::changed_roots::{
     ChangedRoot, compare_owners, is_touched, parse_paths, undeployed_files_note,
 };
 use crate::preview::{self, PredictedCluster, ReleaseChange, RootChange};
+use crate::redact::redact_url_credentials;
 use crate::state::Workspace;
 use crate::state::config::read_committed_config;
 use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand};
@@ -252,8 +253,8 @@ fn predict(build: &RootBuild) -> Vec<PredictedCluster> {
         .collect()
 }
 
-/// Returns the load restrictor that `leeward.yaml` sets for both revisions, and a warning if the change
-/// makes the file invalid.
+/// Returns the load restrictor that `leeward.yaml` sets for both revisions, and a warning if the file
+/// is invalid after the change.
 ///
 /// The setting describes the controller, so it also holds for the base of the change that adds it.
 /// An invalid file keeps the base's setting, so that working roots are not blamed for it.
@@ -266,13 +267,16 @@ fn read_head_config(
         Ok(config) => (config.unwrap_or_default(), None),
         Err(error) => {
             let base = repository.tree(&revisions.base.commit)?;
-            // If the file is already invalid in the base, this change is not the cause.
-            let Ok(config) = read_committed_config(&base) else {
-                return Ok((None, None));
+            let (config, effect) = match read_committed_config(&base) {
+                Ok(config) => (config, "leeward would stop working after the merge"),
+                Err(_) => (
+                    None,
+                    "leeward does not work on the base, and the merge does not fix that",
+                ),
             };
 
             let Failure { message, hint, .. } = to_failure(&error);
-            let message = format!("leeward would stop working after the merge: {message}");
+            let message = redact_url_credentials(&format!("{effect}: {message}"));
             let warning = Finding::warn(ids::CONFIG_INVALID, message).optional_hint(hint);
             (config.unwrap_or_default(), Some(warning))
         }

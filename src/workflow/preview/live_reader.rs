@@ -12,6 +12,7 @@ use serde_json::Value;
 use super::restores::RestoreReader;
 use super::source::{LiveSource, SchemaDocuments};
 use super::{LiveOptions, SecretAccess};
+use crate::integrity::RestoreVersions;
 use crate::kubernetes::{DryRunRequest, ReadDetail};
 use crate::model::finding::{Finding, ids};
 use crate::model::live::{ErrorReason, LiveData, ReadResult, RequestError, ResourceScope};
@@ -19,11 +20,12 @@ use crate::model::object::{Object, ObjectId};
 use crate::parallel;
 use crate::preview::changed_roots::{ChangedRoot, remove_roots_of_other_clusters};
 use crate::preview::restore::PendingRestore;
-use crate::preview::schema::KindSchema;
+use crate::preview::schema::{KindSchema, spelling};
 use crate::preview::{
     self, ApplyMethod, MergeTarget, PreviewOptions, ReleaseChange, RootChange, RootController,
     RootPreview, SecretReading, SharedPreviewData, preview_among,
 };
+use crate::state::Deployment;
 use crate::suggestion::{Flag, Hint};
 
 pub(super) struct LiveReader {
@@ -135,6 +137,8 @@ impl LiveReader {
         });
         for (root, change) in roots.iter_mut().zip(&changed) {
             preview::add_release_previews(root, &change.releases, &live, &shared);
+            root.findings
+                .extend(self.check_spelling(change, restore_reader.head));
         }
 
         self.live = live;
@@ -167,6 +171,21 @@ impl LiveReader {
         std::mem::forget(shared);
         std::mem::forget((changed, controllers, std::mem::take(&mut self.live)));
         Ok((roots, findings))
+    }
+
+    fn check_spelling(&self, change: &ChangedRoot, head: &Deployment) -> Vec<Finding> {
+        let requested =
+            RestoreVersions::parse(self.options.operator_version.as_deref(), "").operator;
+        let findings = spelling::check_changed_root(change, requested);
+        if findings.is_empty() || requested.is_some() {
+            return findings;
+        }
+
+        // The search for the operator takes more builds, and can only excuse a field.
+        match head.declared_operator(&change.root.path) {
+            Ok(operator) => spelling::check_changed_root(change, operator.version()),
+            Err(_) => findings,
+        }
     }
 
     /// Resolves the namespaces of the roots' objects, and reads them with their controllers and

@@ -1,6 +1,7 @@
 //! Reads the evidence for a Restore that a merge starts: its operator, the other Restores, and its
 //! backup and binlogs in their buckets.
 
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
@@ -27,6 +28,7 @@ use crate::workflow::shared::integrity::{
     BackupChecker, CheckOptions, ClusterStorages, REQUEST_TIMEOUT, StorageKeys,
     has_same_connection, list_operator_pods,
 };
+use crate::workflow::shared::probes::{Prober, RunClock};
 
 /// The time for the backup and the binlogs of one Restore.
 const BUCKET_LIMIT: Duration = Duration::from_mins(10);
@@ -108,14 +110,11 @@ impl RestoreReader<'_> {
         let version = requested.or(in_head);
         let document = live.openapi_documents.get(&format!("{PXC_GROUP}/v1"));
         let mut evidence = RestoreEvidence {
-            operator_version: version,
-            operator_error: None,
             changes_versions: (in_base.is_some() && upgrade.is_some())
                 || self.upgrades_cluster(restore, root),
             crds: document.map_or(declared.crds, Crds::from_openapi),
-            restores: Err(not_requested("no API server was read")),
-            bucket: Err(not_requested("no API server was read")),
             now: self.now,
+            ..RestoreEvidence::from_git(version)
         };
         let (LiveSource::Cluster(client), Some(namespace)) = (source, &restore.id.namespace) else {
             return evidence;
@@ -143,7 +142,8 @@ impl RestoreReader<'_> {
             (None, _) => Err(not_requested("that needs the live cluster and the Backup")),
             (Some(location), Some(now)) if options.secrets == SecretAccess::KeyedDigest => {
                 let versions = restore.versions(live, evidence.operator_version);
-                read_bucket(client, namespace, &location, versions, now)
+                let storages = restore.storages_to_probe(live);
+                read_bucket(client, namespace, &location, storages, versions, now)
             }
             (Some(_), _) => Err(not_requested("the storage was not read").hint(secrets_hint())),
         };
@@ -192,6 +192,7 @@ fn read_bucket(
     client: &KubeClient,
     namespace: &str,
     location: &BackupLocation,
+    storages_to_probe: Vec<Storage>,
     versions: RestoreVersions,
     now: Timestamp,
 ) -> Result<BucketEvidence, RequestError> {
@@ -222,17 +223,22 @@ fn read_bucket(
     backup.s3 = location.storage.value["s3"].clone();
     backup.verifies_tls = Some(location.storage.verifies_tls());
 
-    let mut checker = BackupChecker::new(
-        StorageKeys::from_secrets(true, secrets_hint()),
-        CheckOptions::quick(now),
-    )
-    .with_versions(versions)
-    .with_time_limits(TimeLimits {
-        response: REQUEST_TIMEOUT,
-        deadline: Instant::now() + BUCKET_LIMIT,
-    });
+    let keys = StorageKeys::from_secrets(true, secrets_hint());
+    let prober = Prober::new(
+        keys.clone(),
+        REQUEST_TIMEOUT,
+        RunClock::start(now),
+        Arc::default(),
+    );
+    let mut checker = BackupChecker::new(keys, CheckOptions::quick(now))
+        .with_versions(versions)
+        .with_time_limits(TimeLimits {
+            response: REQUEST_TIMEOUT,
+            deadline: Instant::now() + BUCKET_LIMIT,
+        });
     let binlog_storages: Vec<&str> = spec.storages.keys().map(String::as_str).collect();
     Ok(BucketEvidence {
+        tls_probes: prober.probe_tls(cluster, storages_to_probe),
         restorability: checker.check_with_former_binlogs(cluster, &backup, &binlog_storages),
         series: checker.read_series(cluster, &backup),
     })

@@ -3,8 +3,13 @@
 use std::path::Path;
 
 use crate::kubernetes::KubeClient;
+use crate::model::cluster::Cluster;
+use crate::model::object::Object;
 use crate::model::observed::BackupObject;
-use crate::render::restore::render_restores;
+use crate::preview::restore::RestoreEvidence;
+use crate::readiness::RestoreRehearsal;
+use crate::render::restore::render_restores_with_comments;
+use crate::render::restore_steps::restore_steps;
 use crate::verify::{ExpectedChange, RestoreCandidate, select_restores};
 use crate::workflow::shared::integrity::{BackupChecker, ClusterStorages};
 use crate::workflow::shared::output_files::{self, OutputKind};
@@ -47,7 +52,36 @@ pub(super) fn write(
         return Ok(notes);
     }
 
-    let manifests = render_restores(change.desired.name(), &change.desired.namespace, &restores)?;
+    let desired = change.desired;
+    let is_selected = |candidate: &&RestoreCandidate<'_>| {
+        restores
+            .iter()
+            .any(|restore| restore.backup == candidate.backup.meta.name)
+    };
+    let mut comments: Vec<String> = candidates
+        .iter()
+        .filter(is_selected)
+        .flat_map(|candidate| find_faults(&desired.cluster, candidate))
+        .collect();
+    notes.extend_from_slice(&comments);
+
+    let owner = desired
+        .root
+        .owner
+        .as_ref()
+        .map(|owner| Object::new(owner.manifest.clone()).id);
+    let controller = desired
+        .installer_id()
+        .or(owner)
+        .filter(|id| id.kind != "ApplicationSet");
+    comments.extend(restore_steps(
+        &desired.namespace,
+        desired.name(),
+        controller.as_ref(),
+    ));
+
+    let manifests =
+        render_restores_with_comments(desired.name(), &desired.namespace, &restores, &comments)?;
     output_files::write(
         file,
         OutputKind::Restores,
@@ -63,6 +97,22 @@ pub(super) fn write(
         names.join(" and of ")
     ));
     Ok(notes)
+}
+
+/// Describes the faults that the settings in Git and in the Backup show.
+fn find_faults(cluster: &Cluster, candidate: &RestoreCandidate<'_>) -> Vec<String> {
+    let rehearsal =
+        RestoreRehearsal::from_git(cluster, Some((candidate.backup, &candidate.restorability)));
+    let (results, warnings) = rehearsal.judge(&RestoreEvidence::from_git(None));
+
+    let problems = results
+        .into_iter()
+        .filter(|result| result.state.is_problem());
+    problems
+        .map(|result| result.message)
+        .chain(warnings.into_iter().map(|warning| warning.message))
+        .map(|message| format!("warning for `{}`: {message}", candidate.backup.meta.name))
+        .collect()
 }
 
 /// Returns the newest backups of the cluster on each server, with the results of their checks.

@@ -48,7 +48,8 @@ impl ExampleFleet {
     /// Applies a root with its Secrets, and returns its cluster.
     fn deploy(&self, root: &str) -> Value {
         let built = self.repo.leeward(&["build", root]).success();
-        let cluster: Value = serde_yaml::from_str(&built.stdout).unwrap();
+        let mut cluster: Value = serde_yaml::from_str(&built.stdout).unwrap();
+        cluster["status"] = json!({"state": "ready"});
         self.api.put(cluster.clone());
 
         for storage in ["minio-a", "minio-b", "archive"] {

@@ -45,6 +45,16 @@ fn proves_the_plans_lists_the_rest_and_changes_nothing() {
 }
 
 #[test]
+fn the_headline_points_to_a_warning() {
+    let sites = with_edit_in_us("keep: 3", "keep: 3\n      owner: dba");
+
+    let text = sites.repo.leeward(&["check"]).success().stdout;
+
+    assert!(text.starts_with("Read the warnings."), "{text}");
+    assert!(text.contains("`spec.backup.schedule[].owner`"), "{text}");
+}
+
+#[test]
 fn a_problem_of_one_cluster_does_not_affect_the_other() {
     let schedules = &CLUSTER[CLUSTER.find("    schedule:\n").unwrap()..];
     for (from, to, expected) in [
@@ -55,6 +65,17 @@ fn a_problem_of_one_cluster_does_not_affect_the_other() {
         ),
         (schedules, "", "schedule-missing"),
         ("0 3 * * *", "0 3 30 2 *", "schedule-missing"),
+        ("pxc/full, region", "pxc/full, Region", "field-undeclared"),
+        (
+            "pxc/full, region: us-east-1, credentialsSecret: keys",
+            "pxc/full, region: us-east-1",
+            "restore-fails",
+        ),
+        (
+            "  backup:\n",
+            "  pxc: {volumeSpec: {emptyDir: {}}}\n  backup:\n",
+            "restore-fails",
+        ),
         ("0 3 * * *", "every night", "cron-hazard"),
         (
             "storageName: old-binlogs",

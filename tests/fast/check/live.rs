@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 
 use crate::support::exit_code::{EXTERNAL, FOUND, SUCCESS};
 use crate::support::readiness::{checks_in_state, problems, site_entry};
+use crate::support::restore::restore;
 use crate::support::s3::{is_signed, s3_error};
 use crate::support::stored_sites::StoredSites;
 use crate::support::two_sites::SITES;
@@ -214,4 +215,19 @@ fn a_readable_backup_does_not_hide_that_the_next_one_would_fail() {
         site_entry(&report, "eu")["findings"][0]["id"],
         "backups-failing"
     );
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_hanging_restore_blocks_only_its_own_site() {
+    let stored = healthy_sites();
+    stored
+        .site("us")
+        .api
+        .put(restore("shop", "earlier", &json!({})));
+
+    let report = check(&stored, &[], FOUND);
+
+    assert_eq!(problems(site_entry(&report, "us")), ["restore-unfinished"]);
+    assert_eq!(site_entry(&report, "eu")["state"], "ready");
 }

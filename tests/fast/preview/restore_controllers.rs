@@ -138,7 +138,7 @@ fn mistakes_in_the_manifest_are_found_without_a_cluster() {
     let future = json!({"type": "date", "date": "2999-01-01 00:00:00", "backupSource": {"storageName": "old-binlogs"}});
     for (spec, expected) in [
         (json!({"pxcCluster": "dbb"}), "only `shop/db`"),
-        (json!({"PITR": {"type": "latest"}}), "no field `PITR`"),
+        (json!({"PITR": {"type": "latest"}}), "no field `spec.PITR`"),
         (json!({"pitr": future}), "in the future"),
         (
             json!({"backupName": "s3://pxc/one"}),
@@ -224,7 +224,7 @@ fn an_upgrade_has_to_be_merged_before_the_restore() {
 #[test]
 fn a_backup_source_inherits_the_decryption_only_from_a_named_storage() {
     let options = json!({"args": {"xtrabackup": ["--encrypt=AES256"], "xbstream": ["--decrypt=AES256", "--encrypt-key-file=/key"]}});
-    let s3 = json!({"bucket": "safe/full"});
+    let s3 = json!({"bucket": "safe/full", "credentialsSecret": "keys"});
     let cluster = cluster(
         &json!({"backup": {"storages": {"safe": {"type": "s3", "s3": s3, "containerOptions": options}}}}),
     );
@@ -258,7 +258,7 @@ fn a_backup_source_inherits_the_decryption_only_from_a_named_storage() {
 
 /// Previews a Restore with `restore_options` of a backup that was written with `backup_variable`.
 fn preview_decryption(backup_variable: &Value, restore_options: &Value) -> Value {
-    let s3 = json!({"bucket": "safe"});
+    let s3 = json!({"bucket": "safe", "credentialsSecret": "keys"});
     let storage = json!({"type": "s3", "s3": s3, "containerOptions": {"env": [backup_variable]}});
     let cluster = cluster(&json!({"backup": {"storages": {"safe": storage}}}));
     let patch = json!({"spec": {
@@ -342,7 +342,7 @@ fn decryption_is_not_checked_if_options_are_unknown() {
 
 #[test]
 fn decryption_is_not_checked_for_a_backup_on_another_storage() {
-    let source = json!({"destination": "s3://other/one", "s3": {"bucket": "other"}});
+    let source = json!({"destination": "s3://other/one", "s3": {"bucket": "other", "credentialsSecret": "keys"}});
     let patch = json!({"spec": {"backupName": null, "backupSource": source}});
 
     let report = preview(&flux(), &cluster(&json!({})), &patch);

@@ -225,3 +225,39 @@ fn an_unreachable_site_fails_only_the_preview_of_its_own_restore() {
     );
     assert_eq!(run.code, EXTERNAL, "{run:?}");
 }
+
+#[test]
+fn git_alone_shows_mistakes_in_the_restore_the_cluster_and_the_configuration() {
+    let stored = start();
+    stored.sites.edit("leeward.yaml", "targets:", "tragets:");
+    stored.sites.edit("eu/db.yaml", "keep: 3", "kepe: 3");
+    let manifest = "\
+apiVersion: pxc.percona.com/v1
+kind: PerconaXtraDBClusterRestore
+metadata: {name: r, namespace: shop}
+spec:
+  pxcCluster: db
+  backupName: first
+  pitr:
+    type: date
+    date: 2026-11-22 05:00:00
+    backupSource:
+      s3: {bucket: logs, credentialSecret: keys}";
+
+    let repo = &stored.sites.repo;
+    repo.git(&["switch", "-q", "--detach", "main"]);
+    repo.append("eu/db.yaml", &format!("---\n{manifest}\n"));
+    repo.commit("Restore");
+
+    let run = repo.leeward(&["preview", "--git-only", "--format=json"]);
+
+    for expected in [
+        "config-invalid",
+        "rename it to `keep`",
+        "rename it to `credentialsSecret`",
+        "hangs after the data is erased",
+        "put `pitr.date` in quotes",
+    ] {
+        assert!(run.stdout.contains(expected), "{expected}: {run:?}");
+    }
+}

@@ -178,7 +178,11 @@ fn restores_from_both_storages_are_written_but_not_applied() {
     let file = std::fs::read_to_string(fixture.repo.temp_dir().join("restores.yaml")).unwrap();
     let expected = "# Restores of cluster1, made by `leeward verify`. Nothing applies this file: read it first.
 # Apply only one restore. A second one is commented out.
-# Check it first with `leeward preview` on a branch: Flux and Argo CD can interrupt a restore.
+# A GitOps controller can restart the database during a restore. Apply the Restore with kubectl, not
+# through Git. Run `before` first, and `after` once it has succeeded, in the cluster's context.
+# With a Flux Kustomization:
+#   before: kubectl annotate pxc cluster1 -n pxc-a --overwrite kustomize.toolkit.fluxcd.io/reconcile=disabled
+#   after:  kubectl annotate pxc cluster1 -n pxc-a kustomize.toolkit.fluxcd.io/reconcile-
 ---
 # The best backup: on minio-b-daily, finished at 2026-11-22T10:04:12Z
 # Data: not checked: no key of the storage was given

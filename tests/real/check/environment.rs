@@ -104,6 +104,18 @@ impl<'a> CheckEnv<'a> {
         kubernetes
             .apply(&self.sites.repo.read(&format!("{site}/db.yaml")))
             .unwrap();
+        let status = r#"--patch={"status": {"state": "ready"}}"#;
+        kubernetes
+            .kubectl(&[
+                "patch",
+                "pxc/db",
+                "-n",
+                "shop",
+                "--subresource=status",
+                "--type=merge",
+                status,
+            ])
+            .unwrap();
         self.set_key(site, "keys", ROOT_USER, ROOT_SECRET);
         self.set_key(site, "new-keys", ROOT_USER, ROOT_SECRET);
         self.set_secret(site, "new-ca", &json!({"ca.crt": self.ca_pem()}));

@@ -17,6 +17,7 @@ mod kubelet;
 pub(crate) mod long;
 mod mysql;
 pub(crate) mod recoverers;
+pub(crate) mod rehearsal;
 pub(crate) mod repair;
 mod report;
 mod workload;

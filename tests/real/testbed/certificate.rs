@@ -39,8 +39,13 @@ impl TestCa {
     /// Creates a CA and writes `ca.crt`. Also writes `accounts.key` and `accounts.pub`, for service
     /// account tokens.
     pub(crate) fn new(folder: &Path) -> Self {
+        Self::named(folder, "leeward-testbed")
+    }
+
+    /// Like [`Self::new`], with this common name.
+    pub(crate) fn named(folder: &Path, name: &str) -> Self {
         let mut params = CertificateParams::default();
-        params.distinguished_name = subject("leeward-testbed", None);
+        params.distinguished_name = subject(name, None);
         params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
         params.key_usages = vec![
             KeyUsagePurpose::KeyCertSign,

@@ -10,7 +10,7 @@ use super::backup::BackupSpec;
 use super::backup_source::{BACKUP_POINTER, BackupSource};
 use super::binlog::{BinlogExpiry, is_mysql_57_image};
 use super::helm::Release;
-use super::helm::chart::data_volume_size;
+use super::helm::chart::{data_volume_size, local_volume};
 use super::name::parse_object_name;
 use super::object::Object;
 use super::path::RepoPath;
@@ -179,6 +179,7 @@ impl Cluster {
 
         let predicted = backup_source.cluster_object(source)?;
         let mut server = ServerSettings::from_cluster(&predicted.value);
+        server.local_volume = local_volume(&values);
         server.has_default_image = default_image.is_some();
         server.image = server.image.or(default_image.map(str::to_owned));
 

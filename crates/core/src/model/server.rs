@@ -14,13 +14,19 @@ pub struct ServerSettings {
     pub requires_tls: bool,
     /// Whether `proxy_protocol_networks` is set.
     pub uses_proxy_protocol: bool,
+    /// `emptyDir` or `hostPath`, if the data is not on volume claims.
+    pub(crate) local_volume: Option<&'static str>,
 }
 
 impl ServerSettings {
     pub fn from_cluster(cluster: &Value) -> Self {
         let pxc = &cluster["spec"]["pxc"];
         let options = parse_server_options(pxc["configuration"].as_str().unwrap_or_default());
+        let has_volume = |kind: &str| pxc["volumeSpec"][kind].is_object();
         Self {
+            local_volume: ["emptyDir", "hostPath"]
+                .into_iter()
+                .find(|kind| has_volume(kind) && !has_volume("persistentVolumeClaim")),
             image: pxc["image"].as_str().map(str::to_owned),
             has_default_image: false,
             requires_tls: options

@@ -19,7 +19,7 @@ const OLDEST_SUPPORTED: Version = Version {
     patch: 0,
 };
 /// The newest operator whose behaviour this module describes.
-const NEWEST_KNOWN: Version = Version {
+pub(crate) const NEWEST_KNOWN: Version = Version {
     major: 1,
     minor: 20,
     patch: 0,

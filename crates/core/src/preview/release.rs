@@ -58,6 +58,20 @@ impl PredictedCluster {
         })
     }
 
+    /// Returns the cluster's `spec`, including the backup values that the chart ignores.
+    pub(super) fn written_spec(&self) -> Value {
+        let mut spec = self.object.value["spec"].clone();
+        if spec["backup"].is_object() {
+            for (name, value) in self.values["backup"].as_object().into_iter().flatten() {
+                // The chart converts these values.
+                if !["enabled", "image", "storages"].contains(&name.as_str()) {
+                    spec["backup"][name] = value.clone();
+                }
+            }
+        }
+        spec
+    }
+
     pub(super) fn installer(&self) -> Option<&ObjectId> {
         match &self.release.installer {
             Installer::Flux(id) | Installer::ArgoCd(id) => Some(id),
@@ -71,7 +85,7 @@ impl PredictedCluster {
 pub struct ReleaseChange {
     pub id: ObjectId,
     before: Option<PredictedCluster>,
-    after: Option<PredictedCluster>,
+    pub(super) after: Option<PredictedCluster>,
 }
 
 impl ReleaseChange {

@@ -11,6 +11,7 @@ mod expiry;
 mod failover;
 mod health;
 mod restore;
+mod restore_rehearsal;
 mod result;
 mod schedule;
 mod silence;
@@ -35,6 +36,8 @@ pub use health::Health;
 #[doc(hidden)]
 pub use restore::check_uploads;
 pub use restore::{RestoreFacts, check_paused_binlogs};
+#[doc(hidden)]
+pub use restore_rehearsal::{RestoreRehearsal, judge_spelling};
 pub use result::{CheckKind, CheckResult, Question, Readiness};
 pub use schedule::{check_backup_age, check_schedules, missing_schedule};
 #[doc(hidden)]

@@ -16,6 +16,8 @@ pub mod proof;
 pub mod rbac;
 pub mod rebase;
 pub mod restore;
+#[doc(hidden)]
+pub mod restore_steps;
 pub mod setup;
 pub(crate) mod template;
 pub mod values_edit;

@@ -5,9 +5,12 @@
 //! operator replays binlogs across a gap without an error (docs/operator.md 12.4).
 
 use serde::Serialize;
+use serde_json::json;
 
+use super::restore_steps::restore_steps;
 use super::template;
 use crate::model::name::MAX_RESTORE_AND_CLUSTER_CHARS;
+use crate::model::object::{Object, PXC_GROUP, RESTORE_KIND};
 use crate::model::observed::BackupObject;
 
 /// The longest cluster name that the operator accepts.
@@ -58,11 +61,24 @@ pub fn render_restores(
     namespace: &str,
     restores: &[RestoreManifest],
 ) -> anyhow::Result<Vec<u8>> {
+    let steps = restore_steps(namespace, cluster, None);
+    render_restores_with_comments(cluster, namespace, restores, &steps)
+}
+
+/// Like [`render_restores`], with `comments` in place of the steps for any controller.
+#[doc(hidden)]
+pub fn render_restores_with_comments(
+    cluster: &str,
+    namespace: &str,
+    restores: &[RestoreManifest],
+    comments: &[String],
+) -> anyhow::Result<Vec<u8>> {
     #[derive(Serialize)]
     struct RestoresContext<'a> {
         cluster: &'a str,
         namespace: &'a str,
         restores: &'a [RestoreManifest],
+        comments: &'a [String],
     }
     let file = String::from_utf8(template::render(
         "restore.yaml.j2",
@@ -70,16 +86,36 @@ pub fn render_restores(
             cluster,
             namespace,
             restores,
+            comments,
         },
     )?)?;
 
     Ok(comment_out_later_documents(&file).into_bytes())
 }
 
+/// Returns a restore with the `spec` that [`render_restores`] prints.
+pub(crate) fn restore_object(
+    namespace: Option<&str>,
+    cluster: &str,
+    backup: &str,
+    binlog_storage: Option<&str>,
+) -> Object {
+    let mut spec = json!({"pxcCluster": cluster, "backupName": backup});
+    if let Some(name) = binlog_storage {
+        spec["pitr"] = json!({"type": "latest", "backupSource": {"storageName": name}});
+    }
+    Object::new(json!({
+        "apiVersion": format!("{PXC_GROUP}/v1"),
+        "kind": RESTORE_KIND,
+        "metadata": {"namespace": namespace},
+        "spec": spec,
+    }))
+}
+
 /// Renders the restore of a Backup on a volume. The operator cannot replay binlogs after such a
 /// backup (docs/operator.md 3).
 pub(crate) fn render_volume_restore(backup: &BackupObject) -> anyhow::Result<String> {
-    let context = serde_json::json!({
+    let context = json!({
         "name": restore_name("volume", &backup.cluster, &backup.meta.name),
         "namespace": backup.meta.namespace,
         "cluster": backup.cluster,
@@ -120,20 +156,21 @@ mod tests {
 
     #[test]
     fn a_restore_names_binlogs_only_where_they_are_known_to_reach_back() {
-        let file = render_restores(
+        let file = render_restores_with_comments(
             "cluster1",
             "pxc",
             &[
                 restore("minio-b-binlogs", "continuous"),
                 restore("", "no binlogs reach back"),
             ],
+            &["A step.".to_owned()],
         )
         .unwrap();
 
         let expected = "\
 # Restores of cluster1, made by `leeward verify`. Nothing applies this file: read it first.
 # Apply only one restore. A second one is commented out.
-# Check it first with `leeward preview` on a branch: Flux and Argo CD can interrupt a restore.
+# A step.
 ---
 # the newest backup on minio-b: yes
 # Data: complete
@@ -165,6 +202,21 @@ spec:
 ";
 
         assert_eq!(String::from_utf8(file).unwrap(), expected);
+    }
+
+    #[test]
+    fn the_rehearsed_restore_is_the_printed_one() {
+        for binlogs in [None, Some("logs")] {
+            let file =
+                render_restores("db", "shop", &[restore(binlogs.unwrap_or_default(), "")]).unwrap();
+            let printed =
+                crate::model::yaml::parse_documents(str::from_utf8(&file).unwrap()).unwrap();
+
+            assert_eq!(
+                printed[0]["spec"],
+                restore_object(Some("shop"), "db", "on", binlogs).value["spec"]
+            );
+        }
     }
 
     #[test]

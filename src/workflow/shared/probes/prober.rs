@@ -14,6 +14,7 @@ use crate::model::backup::Storage;
 use crate::model::finding::ids;
 use crate::model::live::{ErrorReason, RequestError};
 use crate::model::probe::ProbeLog;
+use crate::preview::restore::TlsProbe;
 use crate::readiness::{CheckKind, CheckResult, Health, KeyExpiry, Readiness, check_access};
 use crate::s3::{MinioAdmin, S3Credentials, S3Location, StorageProbe, TlsTrust, test_object_name};
 use crate::workflow::shared::integrity::{ClusterStorages, StorageKeys};
@@ -116,6 +117,29 @@ impl Prober {
             credentials,
             uses_cloud_credentials,
         })
+    }
+
+    /// Tests the certificates of storages. A probe that fails for another reason has no result.
+    pub(crate) fn probe_tls(
+        &self,
+        cluster: ClusterStorages<'_>,
+        storages: Vec<Storage>,
+    ) -> Vec<TlsProbe> {
+        let probe = |storage| {
+            let health = self
+                .probe(cluster, &storage, false)
+                .map_or(Health::NotProbed, |probed| probed.health());
+            let is_trusted = health == Health::Works;
+            let is_rejected = matches!(
+                health.fault(),
+                Some(Cause::TlsExpired | Cause::TlsNameMismatch | Cause::TlsUnknownCa)
+            );
+            (is_trusted || is_rejected).then_some(TlsProbe {
+                storage,
+                is_trusted,
+            })
+        };
+        storages.into_iter().filter_map(probe).collect()
     }
 
     /// Asks for the expiry of a key that the server has accepted.

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::{GROUP, TIMEOUT, start, with_binlogs};
 use crate::incident::environment::IncidentEnv;
 use crate::support::json::merge_patch;
-use crate::support::restore::assert_restore_warning;
+use crate::support::restore::{assert_restore_warning, printed_restore, printed_step};
 use crate::testbed::Testbed;
 use crate::testbed::pxc_cluster::object_name;
 use crate::testbed::wait::wait_until;
@@ -85,6 +85,24 @@ pub(crate) fn the_suggested_annotation_keeps_the_pause_and_a_deleted_restore_run
     assert_restore_warning(&report, "restore-repeats");
     env.merge_commit(&commit);
     env.wait_for_restore("r", "Restoring");
+}
+
+pub(crate) fn the_printed_steps_keep_flux_from_interrupting(testbed: &Testbed) {
+    let env = start(testbed, ["steps-a", "steps-b"], &json!({"pause": false}));
+    let commit = env.repository.git(&["rev-parse", "origin/main"]).unwrap();
+    let file = printed_restore(&env.pxc.namespace, "minio-a-binlogs");
+
+    env.pxc.run_shell(printed_step(&file, "before"));
+    env.pxc.operator.kubernetes.apply(&file).unwrap();
+    env.wait_for_restore("r", "Restoring");
+    env.reconcile(&commit);
+    assert_eq!(env.live_spec()["pause"], true);
+    env.run_restore_until("r", "Succeeded");
+
+    env.pxc.run_shell(printed_step(&file, "after"));
+    env.pxc.patch_backup_spec(&json!({"backoffLimit": 9}));
+    env.reconcile(&commit);
+    assert_eq!(env.live_spec()["backup"]["backoffLimit"], 1);
 }
 
 pub(crate) fn flux_stalls_the_replay_by_starting_the_proxy(testbed: &Testbed) {

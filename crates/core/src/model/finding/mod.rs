@@ -33,6 +33,14 @@ pub struct Finding {
 }
 
 impl Finding {
+    /// Turns a refusal into a warning, for a preview.
+    pub(crate) fn without_refusal(mut self) -> Self {
+        if self.level == Level::Refuse {
+            self.level = Level::Warn;
+        }
+        self
+    }
+
     /// Returns the hint as it is printed.
     pub fn hint_text(&self) -> Option<String> {
         self.hint.as_ref().map(Hint::to_string)

@@ -64,13 +64,21 @@ pub struct Prediction {
     pub storages_with_keys: Vec<String>,
 }
 
+/// Returns the kind of volume that replaces the claim for the database's data.
+pub(crate) fn local_volume(values: &Value) -> Option<&'static str> {
+    let persistence = &values["pxc"]["persistence"];
+    if persistence["enabled"] == false {
+        return Some("emptyDir");
+    }
+    persistence.get("hostPath").map(|_| "hostPath")
+}
+
 /// Returns the size of the claim for the database's data, unless `values` turn the claim off.
 pub(crate) fn data_volume_size(values: &Value) -> Option<String> {
-    let persistence = &values["pxc"]["persistence"];
-    if persistence["enabled"] == false || persistence.get("hostPath").is_some() {
+    if local_volume(values).is_some() {
         return None;
     }
-    let size = persistence
+    let size = values["pxc"]["persistence"]
         .get("size")
         .map_or(Some(DEFAULT_DATA_VOLUME_SIZE), Value::as_str);
     size.map(str::to_owned)

@@ -5,7 +5,7 @@ use serde_json::Value;
 use super::Review;
 use super::pending::{backup_spec, read_result};
 use crate::compatibility::Setup;
-use crate::model::finding::{Level, ids};
+use crate::model::finding::ids;
 use crate::model::live::ReadResult;
 use crate::model::name::{MAX_RESTORE_AND_CLUSTER_CHARS, abbreviate_list, parse_object_name};
 use crate::model::object::ObjectId;
@@ -41,7 +41,7 @@ impl Review<'_> {
             );
         }
         match self.restore.cluster(self.live) {
-            Some(cluster) => self.check_settings(&id.name, cluster),
+            Some(cluster) => self.check_settings(cluster),
             None => self.skip(
                 "the cluster's settings and images",
                 "the cluster was not read, and Git does not show it on the site of the Restore",
@@ -106,7 +106,7 @@ impl Review<'_> {
                     } else {
                         &cluster.state
                     };
-                    self.fail(
+                    self.may_fail(
                         format!("cluster `{name}` is `{state}`, not `ready`; the operator does not wait for it, and the restore may hang"),
                         "wait until it is `ready`, unless its damaged data is the reason for this restore",
                     );
@@ -115,9 +115,9 @@ impl Review<'_> {
         }
 
         if is_paused {
-            self.fail(
+            self.may_fail(
                 format!("cluster `{name}` is paused, so the operator can record its size as 0 and report success without starting a node"),
-                "resume the cluster before you merge the Restore",
+                "resume the cluster before the restore",
             );
         }
     }
@@ -140,20 +140,38 @@ impl Review<'_> {
         }
 
         if let Some(name) = other {
-            self.warn(
+            self.refuse(
                 ids::RESTORE_UNFINISHED,
                 format!("Restore `{name}` of the same cluster has not ended, so the operator fails one of the two"),
-                "merge one Restore at a time",
+                "run one Restore at a time, and delete one that hangs",
             );
         }
     }
 
-    fn check_settings(&mut self, name: &str, cluster: &Value) {
-        let Some(backup) = backup_spec(cluster).filter(|backup| backup.value.is_object()) else {
+    fn check_settings(&mut self, cluster: &Value) {
+        if !backup_spec(cluster).is_some_and(|backup| backup.value.is_object()) {
             self.fail(
                 "the cluster has no `spec.backup`, so the operator panics and the Restore never ends",
                 "set `spec.backup.image` in the cluster; Helm values need `backup.enabled: true`",
             );
+        }
+
+        if let Some(volume) = ServerSettings::from_cluster(cluster).local_volume {
+            self.fail(
+                format!("the cluster's data is on `{volume}` volumes, so a Restore stops all nodes and then waits for ever for a volume claim"),
+                "restore into a new cluster with `pxc.volumeSpec.persistentVolumeClaim`; Helm values need `pxc.persistence` without `hostPath`",
+            );
+        }
+    }
+
+    pub(super) fn check_versions(&mut self) {
+        let (Some(name), Some(cluster)) = (
+            self.restore.text("/pxcCluster"),
+            self.restore.cluster(self.live),
+        ) else {
+            return;
+        };
+        let Some(backup) = backup_spec(cluster).filter(|backup| backup.value.is_object()) else {
             return;
         };
 
@@ -165,12 +183,6 @@ impl Review<'_> {
             crds: &self.evidence.crds,
             has_namesake: false,
         };
-        for mut finding in setup.check_versions() {
-            // A preview refuses nothing.
-            if finding.level == Level::Refuse {
-                finding.level = Level::Warn;
-            }
-            self.findings.push(finding);
-        }
+        self.findings.extend(setup.check_versions());
     }
 }

@@ -1,9 +1,10 @@
 //! Describes the cluster of a Restore as Git has it after the merge.
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::discovery::Root;
 use crate::model::cluster::Cluster;
+use crate::model::helm::{Release, UnreadValues};
 use crate::model::object::{Object, ObjectId, PXC_KIND};
 use crate::model::path::RepoPath;
 use crate::preview::changed_roots::ChangedRoot;
@@ -16,6 +17,8 @@ pub struct DeclaredCluster {
     pub(super) manifest: Value,
     /// Whether `manifest` has only the fields of leeward's model of the chart.
     pub(super) is_from_chart: bool,
+    /// Whether its Helm release may set storages through values that Git does not show.
+    pub(super) has_unread_values: bool,
     /// Whether the change adds the cluster.
     pub(super) is_new: bool,
     /// The Kustomization, Application or `HelmRelease` that applies it. Its value is null if the root
@@ -42,6 +45,7 @@ impl DeclaredCluster {
             root: change.built.path.clone(),
             manifest: desired_object(&cluster.value, &cluster.id, controller, None).value,
             is_from_chart: false,
+            has_unread_values: false,
             is_new: !change.built.before.iter().any(is_cluster),
             controller: owner(&change.root),
             is_applied_with_restore: true,
@@ -62,14 +66,7 @@ impl DeclaredCluster {
                 value: find_manifest(objects, &id.kind, id.namespace.as_deref(), &id.name)
                     .unwrap_or_default(),
             });
-            let mut manifest = predicted.object.value.clone();
-            if cluster.backup_source.release()?.has_known_defaults() {
-                manifest["spec"]["pxc"]["image"] = cluster.server.image.clone().into();
-            } else {
-                manifest["spec"]["crVersion"].take();
-                manifest["spec"]["pxc"]["image"].take();
-            }
-            (manifest, installer)
+            (predict_manifest(cluster), installer)
         } else {
             let id = &cluster.id;
             (
@@ -78,14 +75,58 @@ impl DeclaredCluster {
             )
         };
         Some(Self {
-            root: root.path.clone(),
             manifest,
-            is_from_chart: predicted.is_some(),
             is_new,
             controller,
-            is_applied_with_restore: false,
+            ..Self::from_settings(cluster)
         })
     }
+
+    /// Describes a cluster without a build of its root, and so without its controller.
+    pub(crate) fn from_settings(cluster: &Cluster) -> Self {
+        let release = cluster.backup_source.release();
+        Self {
+            root: cluster.id.root.clone(),
+            manifest: predict_manifest(cluster),
+            is_from_chart: release.is_some(),
+            has_unread_values: release.zip(cluster.backup_source.document()).is_some_and(
+                |(release, document)| {
+                    UnreadValues::from_release(release, document).may_set("/spec/backup/storages")
+                },
+            ),
+            is_new: false,
+            controller: None,
+            is_applied_with_restore: false,
+        }
+    }
+}
+
+/// Returns a manifest with the fields that leeward's model of the cluster has.
+fn predict_manifest(cluster: &Cluster) -> Value {
+    let mut manifest = match cluster.backup_source.predicted_object() {
+        Some(object) => object.value.clone(),
+        None => json!({"spec": {
+            "crVersion": cluster.cr_version,
+            "pause": cluster.is_paused,
+            "backup": cluster.backup.value,
+        }}),
+    };
+
+    let spec = &mut manifest["spec"];
+    if cluster
+        .backup_source
+        .release()
+        .is_none_or(Release::has_known_defaults)
+    {
+        spec["pxc"]["image"] = cluster.server.image.clone().into();
+    } else {
+        spec["crVersion"].take();
+        spec["pxc"]["image"].take();
+    }
+    if let Some(volume) = cluster.server.local_volume {
+        spec["pxc"]["volumeSpec"][volume] = json!({});
+    }
+    manifest
 }
 
 /// A manifest without a namespace gets it from its controller.

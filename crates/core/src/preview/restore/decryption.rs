@@ -94,7 +94,7 @@ impl Review<'_> {
         self.fail(
             format!("the backup's options have `--encrypt={algorithm}`, but {problem}. With an encrypted backup, the Restore fails after the data is erased"),
             format!(
-                "pass all of xbstream's options in the Restore's `containerOptions.env`, and none in `args.xbstream`: set `{}` \
+                "pass all of xbstream's options in `containerOptions.env` of the Restore or the storage, and none in `args.xbstream`: set `{}` \
                  to `--decrypt={algorithm} --encrypt-key=$(KEY)`, and list `KEY` above it with a `secretKeyRef`",
                 XBSTREAM.variable
             ),
@@ -129,7 +129,10 @@ fn is_unexpanded_variable(options: &Value, key: &str) -> bool {
     }
 }
 
-fn effective_options<'a>(spec: Option<&'a Value>, storage: Option<&'a Storage>) -> &'a Value {
+pub(super) fn effective_options<'a>(
+    spec: Option<&'a Value>,
+    storage: Option<&'a Storage>,
+) -> &'a Value {
     spec.and_then(|spec| spec.get("containerOptions"))
         .or_else(|| storage?.value.get("containerOptions"))
         .unwrap_or(&Value::Null)

@@ -2,8 +2,10 @@
 //! mistakes make it fail only afterwards.
 //!
 //! The caller finds each [`PendingRestore`], reads what that asks for, and lets it add its findings
-//! to the preview. A condition that could not be checked becomes a note.
+//! to the preview. A condition that could not be checked becomes a note. `check` applies the same
+//! rules to the Restore that leeward would print.
 
+mod access;
 mod cluster;
 mod declared;
 mod decryption;
@@ -16,33 +18,19 @@ mod source;
 use jiff::Timestamp;
 use serde_json::Value;
 
+pub use access::TlsProbe;
 pub use declared::DeclaredCluster;
 pub use pending::PendingRestore;
 pub use source::BackupLocation;
 
+use super::schema::spelling;
 use super::{RootPreview, SharedPreviewData};
 use crate::compatibility::{Crds, Series};
 use crate::integrity::{Restorability, RestoreVersions};
-use crate::model::finding::{Finding, ids};
-use crate::model::live::{LiveData, RequestError};
+use crate::model::finding::{Finding, Level, ids};
+use crate::model::live::{ErrorReason, LiveData, RequestError};
 use crate::model::version::Version;
 use crate::suggestion::Hint;
-
-/// The fields that the CRD has in `spec` and in `spec.pitr`.
-const KNOWN_FIELDS: [(&str, &[&str]); 2] = [
-    (
-        "",
-        &[
-            "pxcCluster",
-            "backupName",
-            "backupSource",
-            "pitr",
-            "resources",
-            "containerOptions",
-        ],
-    ),
-    ("/pitr", &["type", "date", "gtid", "backupSource"]),
-];
 
 /// The versions, other Restores and stored data that a Restore is checked against.
 pub struct RestoreEvidence {
@@ -58,12 +46,30 @@ pub struct RestoreEvidence {
     pub now: Option<Timestamp>,
 }
 
+impl RestoreEvidence {
+    /// Returns the evidence that there is before a site is read.
+    pub fn from_git(operator_version: Option<Version>) -> Self {
+        let unread = RequestError::new(ErrorReason::NotRequested, "no API server was read");
+        Self {
+            operator_version,
+            operator_error: None,
+            changes_versions: false,
+            crds: Crds::default(),
+            restores: Err(unread.clone()),
+            bucket: Err(unread),
+            now: None,
+        }
+    }
+}
+
 /// The result of verifying a Restore's backup in its bucket.
 pub struct BucketEvidence {
     /// Has at most the binlogs that the Restore names.
     pub restorability: Restorability,
     /// The series of MySQL that wrote the backup.
     pub series: Result<Series, RequestError>,
+    /// The results for [`PendingRestore::storages_to_probe`].
+    pub tls_probes: Vec<TlsProbe>,
 }
 
 /// The input of the checks of one Restore, and their findings so far.
@@ -73,6 +79,7 @@ struct Review<'a> {
     evidence: &'a RestoreEvidence,
     versions: RestoreVersions,
     findings: Vec<Finding>,
+    failed_reads: Vec<RequestError>,
 }
 
 impl PendingRestore {
@@ -84,29 +91,39 @@ impl PendingRestore {
         evidence: &RestoreEvidence,
         shared: &SharedPreviewData<'_>,
     ) {
-        let mut review = Review {
-            restore: self,
-            live,
-            evidence,
-            versions: self.versions(live, evidence.operator_version),
-            findings: vec![self.describe_erasure(live)],
-        };
+        let mut review = Review::new(self, live, evidence);
+        review.findings.push(self.describe_erasure(live));
         if self.has_variables() {
             review.skip("the Restore", "it has a variable whose value is not in Git");
         } else {
             review.check_field_names();
-            review.check_cluster();
-            review.check_source();
-            review.check_replay();
-            review.check_job();
+            review.check_execution();
+            review.check_versions();
             review.check_interference();
         }
         review.findings.push(self.repetition.clone());
 
-        shared.redactor.redact_findings(&mut review.findings);
+        let mut findings: Vec<Finding> = review
+            .findings
+            .into_iter()
+            .map(Finding::without_refusal)
+            .collect();
+        shared.redactor.redact_findings(&mut findings);
         roots[self.root_index].objects[self.object_index]
             .findings
-            .extend(review.findings);
+            .extend(findings);
+    }
+
+    /// Checks whether the operator can carry out the Restore. Returns the findings, and the errors of
+    /// the reads that have failed.
+    pub(crate) fn review_execution(
+        &self,
+        live: &LiveData,
+        evidence: &RestoreEvidence,
+    ) -> (Vec<Finding>, Vec<RequestError>) {
+        let mut review = Review::new(self, live, evidence);
+        review.check_execution();
+        (review.findings, review.failed_reads)
     }
 
     fn describe_erasure(&self, live: &LiveData) -> Finding {
@@ -133,31 +150,50 @@ impl PendingRestore {
     }
 }
 
-impl Review<'_> {
-    /// A client-side apply drops a mistyped field, and the rest of the Restore runs.
-    fn check_field_names(&mut self) {
-        for (pointer, known) in KNOWN_FIELDS {
-            let fields = self
-                .restore
-                .spec()
-                .pointer(pointer)
-                .and_then(Value::as_object);
-            let mut names = fields.into_iter().flat_map(|fields| fields.keys());
-            if let Some(name) = names.find(|name| !known.contains(&name.as_str())) {
-                self.fail(
-                    format!("a Restore has no field `{name}`, so it is rejected or runs without that field"),
-                    format!("use only `{}`", known.join("`, `")),
-                );
-            }
+impl<'a> Review<'a> {
+    fn new(restore: &'a PendingRestore, live: &'a LiveData, evidence: &'a RestoreEvidence) -> Self {
+        Self {
+            restore,
+            live,
+            evidence,
+            versions: restore.versions(live, evidence.operator_version),
+            findings: Vec::new(),
+            failed_reads: Vec::new(),
         }
+    }
+
+    fn check_field_names(&mut self) {
+        for mut finding in spelling::check_restore(self.restore.spec(), self.versions) {
+            if finding.level != Level::Note {
+                finding.id = ids::RESTORE_FAILS;
+            }
+            self.findings.push(finding);
+        }
+    }
+
+    fn check_execution(&mut self) {
+        self.check_cluster();
+        self.check_source();
+        self.check_replay();
+        self.check_access();
+        self.check_job();
+    }
+
+    fn refuse(&mut self, id: &'static str, message: impl Into<String>, hint: impl Into<Hint>) {
+        self.findings.push(Finding::refuse(id, message).hint(hint));
     }
 
     fn warn(&mut self, id: &'static str, message: impl Into<String>, hint: impl Into<Hint>) {
         self.findings.push(Finding::warn(id, message).hint(hint));
     }
 
-    /// Warns that the Restore will fail or misbehave.
+    /// Reports that the Restore will fail or misbehave.
     fn fail(&mut self, message: impl Into<String>, hint: impl Into<Hint>) {
+        self.refuse(ids::RESTORE_FAILS, message, hint);
+    }
+
+    /// Reports a fault that is not proven, or a state that is usually temporary.
+    fn may_fail(&mut self, message: impl Into<String>, hint: impl Into<Hint>) {
         self.warn(ids::RESTORE_FAILS, message, hint);
     }
 
@@ -172,6 +208,9 @@ impl Review<'_> {
     fn skip_unread(&mut self, condition: &str, error: &RequestError) {
         let note = Finding::note(ids::NOT_CHECKED, format!("{condition}: {}", error.message));
         self.findings.push(note.optional_hint(error.hint.as_ref()));
+        if error.reason.is_failure() {
+            self.failed_reads.push(error.clone());
+        }
     }
 
     /// Returns whether the operator is known to be of this minor version or newer.

@@ -41,6 +41,24 @@ pub struct PendingRestore {
 }
 
 impl PendingRestore {
+    /// Describes a Restore that is not in Git.
+    pub(crate) fn from_manifest(
+        restore: Object,
+        declared_cluster: Option<DeclaredCluster>,
+    ) -> Self {
+        Self {
+            id: restore.id,
+            root_index: 0,
+            object_index: 0,
+            manifest: restore.value,
+            declared_cluster,
+            other_clusters: Vec::new(),
+            declared_secrets: Arc::default(),
+            competitor: None,
+            repetition: remind_of_removal(),
+        }
+    }
+
     /// Returns the Restores that the merge starts, and warns in `previews` about those that it only
     /// edits. The three slices have one entry for each root.
     pub fn find_all(
@@ -104,7 +122,7 @@ impl PendingRestore {
         if self.has_variables() {
             return BTreeSet::new();
         }
-        let mut ids: BTreeSet<ObjectId> = self.secret_ids(live).collect();
+        let mut ids = BTreeSet::from_iter(self.secret_ids(live));
         ids.extend(
             [
                 self.cluster_id(),
@@ -131,7 +149,7 @@ impl PendingRestore {
         Some(self.id_in_namespace(PXC_GROUP, PXC_KIND, self.text("/pxcCluster")?))
     }
 
-    pub(super) fn backup_id(&self) -> Option<ObjectId> {
+    pub(crate) fn backup_id(&self) -> Option<ObjectId> {
         Some(self.id_in_namespace(PXC_GROUP, BACKUP_KIND, self.text("/backupName")?))
     }
 

@@ -9,6 +9,7 @@ use super::{PendingRestore, Review};
 use crate::compatibility::Series;
 use crate::integrity::Completeness;
 use crate::model::backup::Storage;
+use crate::model::container_options::variables;
 use crate::model::finding::ids;
 use crate::model::live::{LiveData, ReadResult};
 use crate::model::name::parse_object_name;
@@ -77,8 +78,8 @@ impl PendingRestore {
         }
     }
 
-    /// Returns the Secrets with the keys and the CA that the Jobs need.
-    pub(super) fn secret_ids(&self, live: &LiveData) -> impl Iterator<Item = ObjectId> {
+    /// Returns the Secrets with the keys, the CA and the variables that the Jobs need.
+    pub fn secret_ids(&self, live: &LiveData) -> Vec<ObjectId> {
         let binlogs = self
             .binlog_storage(live)
             .map(|storage| storage.value)
@@ -94,9 +95,14 @@ impl PendingRestore {
                 names.extend(name.filter(|name| !name.is_empty()).map(str::to_owned));
             }
         }
+
+        let options = self.container_options(live);
+        let references = variables(&options).map(|variable| &variable["valueFrom"]["secretKeyRef"]);
+        names.extend(references.filter_map(|secret| secret["name"].as_str().map(str::to_owned)));
         names
             .into_iter()
             .map(|name| self.id_in_namespace("", "Secret", &name))
+            .collect()
     }
 }
 
@@ -211,7 +217,7 @@ impl Review<'_> {
                 ReadResult::Found(_) => {}
                 ReadResult::Absent(_) => self.fail(
                     format!(
-                        "Secret `{}` does not exist, so the Restore cannot read the storage",
+                        "Secret `{}` does not exist, and the Jobs of a Restore need it",
                         id.name
                     ),
                     "create it in the namespace of the Restore",
@@ -310,7 +316,7 @@ impl Review<'_> {
         };
         if backup != server {
             let (backup, server) = (backup.as_str(), server.as_str());
-            self.warn(
+            self.refuse(
                 ids::IMAGE_MISMATCH,
                 format!("the backup is from MySQL {backup} and the cluster runs {server}, so the restore fails after the data is erased"),
                 format!("restore into a cluster with the images of {backup}"),

@@ -44,15 +44,27 @@ pub(super) fn remove_nulls(value: &mut Value, node: &SchemaNode) {
     for_each_child(value, node, &remove_nulls);
 }
 
-/// Collects the paths of fields that the schema neither declares nor preserves. List items appear
-/// as `[]`.
-pub(super) fn collect_undeclared(
-    value: &Value,
-    node: &SchemaNode,
+/// A field that the schema neither declares nor preserves.
+pub(super) struct UndeclaredField<'a> {
+    /// List items appear as `[]`.
+    pub(super) path: String,
+    pub(super) name: &'a str,
+    /// The object that has the field.
+    pub(super) object: &'a Value,
+    /// The schema of that object.
+    pub(super) node: &'a SchemaNode,
+    /// The schema one level further up.
+    pub(super) parent: Option<&'a SchemaNode>,
+}
+
+pub(super) fn collect_undeclared<'a>(
+    object: &'a Value,
+    node: &'a SchemaNode,
+    parent: Option<&'a SchemaNode>,
     path: &str,
-    undeclared: &mut Vec<String>,
+    undeclared: &mut Vec<UndeclaredField<'a>>,
 ) {
-    match value {
+    match object {
         Value::Object(map) => {
             for (name, value) in map
                 .iter()
@@ -64,11 +76,15 @@ pub(super) fn collect_undeclared(
                     format!("{path}.{name}")
                 };
                 match node.child(name) {
-                    Some(field) => collect_undeclared(value, field, &path, undeclared),
+                    Some(field) => collect_undeclared(value, field, Some(node), &path, undeclared),
                     None if node.shape.preserves_unknown_fields => {}
-                    // The items of a list share one path.
-                    None if undeclared.contains(&path) => {}
-                    None => undeclared.push(path),
+                    None => undeclared.push(UndeclaredField {
+                        path,
+                        name,
+                        object,
+                        node,
+                        parent,
+                    }),
                 }
             }
         }
@@ -77,7 +93,7 @@ pub(super) fn collect_undeclared(
                 return;
             };
             for item in list {
-                collect_undeclared(item, item_schema, &format!("{path}[]"), undeclared);
+                collect_undeclared(item, item_schema, None, &format!("{path}[]"), undeclared);
             }
         }
         _ => {}

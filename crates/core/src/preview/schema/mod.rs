@@ -9,12 +9,15 @@ mod embedded;
 mod equality;
 mod node;
 mod openapi;
+#[doc(hidden)]
+pub mod spelling;
 
 #[cfg(test)]
 mod properties;
 #[cfg(test)]
 mod tests;
 
+use std::collections::BTreeSet;
 use std::fmt;
 
 use serde_json::Value;
@@ -117,9 +120,18 @@ impl KindSchema {
     /// Returns the paths of fields that the schema neither declares nor preserves, such as
     /// `spec.list[].name`.
     pub fn undeclared_fields(&self, value: &Value) -> Vec<String> {
-        let mut found = Vec::new();
-        defaults::collect_undeclared(value, &self.root, "", &mut found);
-        found
+        let fields = self.find_undeclared(value);
+        fields.into_iter().map(|field| field.path).collect()
+    }
+
+    fn find_undeclared<'a>(&'a self, value: &'a Value) -> Vec<defaults::UndeclaredField<'a>> {
+        let mut fields = Vec::new();
+        defaults::collect_undeclared(value, &self.root, None, "", &mut fields);
+
+        // The items of a list share one path.
+        let mut paths = BTreeSet::new();
+        fields.retain(|field| paths.insert(field.path.clone()));
+        fields
     }
 
     /// Returns whether the schema ships with leeward, and so may differ from the cluster's.

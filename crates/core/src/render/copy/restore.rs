@@ -11,6 +11,7 @@ use super::RestoreOptions;
 use super::options::is_fill_in;
 use crate::model::backup::Storage;
 use crate::render::restore::restore_name;
+use crate::render::restore_steps::restore_steps;
 use crate::render::template;
 
 /// The folder that a restore reads, for its `backupSource`.
@@ -69,6 +70,7 @@ pub fn render_copy_restore(restore: &CopyRestore) -> anyhow::Result<String> {
         name: String,
         destination: String,
         has_fill_ins: bool,
+        steps: Vec<String>,
         #[serde(flatten)]
         restore: &'a CopyRestore<'a>,
     }
@@ -79,6 +81,7 @@ pub fn render_copy_restore(restore: &CopyRestore) -> anyhow::Result<String> {
         name: restore_name("copy", restore.cluster, &backup),
         destination: format!("s3://{folder}/{}", restore.object_prefix),
         has_fill_ins: restore.options.needs_secrets() || restore.source.s3.values().any(is_fill_in),
+        steps: restore_steps(restore.namespace, restore.cluster, None),
         restore,
     };
 

@@ -364,7 +364,7 @@ impl BackupsReport {
             writer.table(&HEADERS, self.backups.iter().map(row));
         }
 
-        volumes::write_volumes(writer, &self.backups);
+        volumes::write_volumes(writer, &self.cluster, &self.backups);
         writer.rows("unchecked", &self.read_errors);
         self.deletions.write(writer);
     }

@@ -5,6 +5,7 @@ use crate::backups::BackupVolume;
 use crate::model::backup::BackupSpec;
 use crate::model::observed::BackupObject;
 use crate::render::restore::render_volume_restore;
+use crate::render::restore_steps::restore_steps;
 use crate::report::writer::TextWriter;
 
 impl RetainedBackupReport {
@@ -19,7 +20,11 @@ impl RetainedBackupReport {
     }
 }
 
-pub(super) fn write_volumes(writer: &mut TextWriter, backups: &[RetainedBackupReport]) {
+pub(super) fn write_volumes(
+    writer: &mut TextWriter,
+    cluster: &str,
+    backups: &[RetainedBackupReport],
+) {
     if backups
         .iter()
         .any(|backup| backup.restore_manifest.is_some())
@@ -27,6 +32,8 @@ pub(super) fn write_volumes(writer: &mut TextWriter, backups: &[RetainedBackupRe
         writer.sentence(
             "To restore from a volume, apply one manifest. It replaces the cluster's data and replays no binlogs. leeward can neither check nor copy a volume.",
         );
+        let (namespace, name) = cluster.split_once('/').unwrap_or_default();
+        writer.unwrapped_rows("steps", restore_steps(namespace, name, None));
     }
 
     for backup in backups {

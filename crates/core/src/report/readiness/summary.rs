@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use super::{ClusterReadiness, ReadinessReport};
+use crate::model::finding::Level;
 use crate::readiness::{CheckKind, CheckResult, Question, Readiness};
 use crate::report::phrases::{group_by_ordered_key, pluralize};
 use crate::suggestion::Hint;
@@ -95,9 +96,20 @@ pub(super) fn headline(report: &ReadinessReport) -> String {
         return format!("Cannot tell: no check could run for {total}");
     }
 
+    let cluster_findings = report.clusters.iter().flat_map(|cluster| &cluster.findings);
+    let has_warnings = cluster_findings
+        .chain(&report.findings)
+        .any(|finding| finding.severity() != Some(Level::Note));
+
     match report.state {
         Readiness::NotReady => format!("Not ready: {share}"),
         Readiness::CannotTell => format!("Cannot tell: {share}"),
+        Readiness::NotChecked if has_warnings => {
+            format!("Read the warnings. Not fully checked: {share}")
+        }
+        Readiness::Ready if has_warnings => {
+            format!("Ready to restore and to fail over, with warnings: {share}")
+        }
         Readiness::NotChecked => format!("No problem found, but not fully checked: {share}"),
         Readiness::Ready => format!("Ready to restore and to fail over: {share}"),
     }

@@ -11,7 +11,7 @@ findings! {
     RESTORE_FAILS = "restore-fails" {
         meaning: "The Restore, its cluster or its backup misses [a \
             condition](restorability.md#before-a-restore).",
-        action: "Follow the hint before you merge.",
+        action: "Follow the hint before you restore.",
     }
 
     RESTORE_INTERRUPTED = "restore-interrupted" {

@@ -1,0 +1,64 @@
+//! Reads the evidence for the Restore that leeward would print for a live cluster.
+
+use super::cluster::{Checker, ReadCluster};
+use super::restore::{RestoreOutcome, create_backup_checker};
+use crate::kubernetes::{ListRequest, ReadDetail, ReadRequest};
+use crate::model::object::{PXC_GROUP, RESTORE_KIND};
+use crate::model::observed::ClusterState;
+use crate::model::version::Version;
+use crate::preview::restore::{BucketEvidence, RestoreEvidence};
+use crate::readiness::RestoreRehearsal;
+use crate::suggestion::Subcommand;
+
+/// Rehearses the Restore of the best backup in `outcome`, and adds the results to it.
+pub(super) fn rehearse_live(
+    checker: &Checker<'_>,
+    live: &mut ReadCluster,
+    state: &ClusterState,
+    operator: Option<Version>,
+    outcome: &mut RestoreOutcome,
+) {
+    let best = outcome
+        .best_backup
+        .as_ref()
+        .map(|(backup, result)| (backup, result));
+    let mut rehearsal = RestoreRehearsal::from_live(&state.value, &live.cluster.spec, best);
+    let mut evidence = RestoreEvidence::from_git(operator);
+
+    live.client.restart_time_limit();
+    let restores =
+        ListRequest::in_namespace(PXC_GROUP, "v1", RESTORE_KIND, &live.cluster.namespace);
+    evidence.restores = live.client.list(&restores);
+
+    // Otherwise Secrets may not be read, or another check has reported what these reads would find.
+    if let Some((backup, restorability)) = best
+        && restorability.is_complete()
+        && restorability.unchecked().is_none()
+    {
+        let secrets: Vec<ReadRequest> = rehearsal
+            .restore
+            .secret_ids(&rehearsal.live)
+            .into_iter()
+            .filter(|_| checker.request.reads_secrets)
+            .map(|id| ReadRequest {
+                id,
+                detail: ReadDetail::MetadataOnly,
+            })
+            .collect();
+        rehearsal.live.objects.extend(live.client.read(&secrets));
+
+        let storages = rehearsal.restore.storages_to_probe(&rehearsal.live);
+        evidence.bucket = Ok(BucketEvidence {
+            restorability: restorability.clone(),
+            series: create_backup_checker(checker, live).read_series(live.storages(), backup),
+            tls_probes: checker.prober.probe_tls(live.storages(), storages),
+        });
+    }
+
+    let (results, warnings) = rehearsal.judge(&evidence);
+    let diagnose = checker.command(Subcommand::Diagnose, &live.cluster);
+    let results = results
+        .into_iter()
+        .map(|result| result.fallback_hint(diagnose.clone()));
+    outcome.add((results.collect(), warnings));
+}
