@@ -79,6 +79,7 @@ pub(super) fn probe_storages(observer: &mut Observer<'_>, first: usize) {
             client: &client,
             namespace: &probe.site.state.meta.namespace,
             spec: &probe.site.intended,
+            cr_version: probe.site.state.version(),
         };
         let probed = prober.probe(cluster, probe.storage, probe.writes).ok()?;
         Some(probed.health())

@@ -99,6 +99,7 @@ impl BucketReader<'_> {
             client: &client,
             namespace: &job.site.state.meta.namespace,
             spec: &job.site.spec,
+            cr_version: job.site.state.version(),
         };
         let options = CheckOptions::quick(self.clock.now());
         let mut checker = BackupChecker::new(self.keys.clone(), options)

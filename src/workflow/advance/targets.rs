@@ -13,6 +13,7 @@ use crate::kubernetes::{KubeClient, KubeOptions};
 use crate::model::backup::Storage;
 use crate::model::cluster::Cluster;
 use crate::model::finding::Finding;
+use crate::model::version::Version;
 use crate::readiness::{
     OutageRehearsal, check_target_choice, judge_target, judge_volume_target, unchecked_target,
 };
@@ -26,6 +27,7 @@ struct TargetProbe<'a> {
     /// The position among the probed clusters.
     position: usize,
     cluster: &'a Cluster,
+    cr_version: Option<Version>,
     access: &'a KubeOptions,
     target: &'a str,
     storages: &'a [Storage],
@@ -109,6 +111,7 @@ pub(super) fn probe_targets(
                 probes.push(TargetProbe {
                     position,
                     cluster: subject.cluster,
+                    cr_version: subject.site.as_ref().and_then(|site| site.state.version()),
                     access: &subject.access,
                     target: &rehearsal.target,
                     storages: &recovery.storages,
@@ -149,6 +152,7 @@ impl TargetProbe<'_> {
                 // Only clusters with a known namespace are read.
                 namespace: self.cluster.id.namespace.as_deref().unwrap_or_default(),
                 spec: &self.cluster.backup,
+                cr_version: self.cr_version,
             };
             match prober.probe(cluster, storage, false) {
                 Ok(probed) => judge_target(self.target, storage, &probed.log),

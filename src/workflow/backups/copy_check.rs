@@ -33,6 +33,8 @@ pub(super) fn check_sources(
         client: &live.client,
         namespace: &live.namespace,
         spec,
+        // The copy script sends the session token.
+        cr_version: None,
     };
     let keys = StorageKeys::from_secrets(true, Hint::switch(Flag::READ_SECRETS));
     let mut checker = BackupChecker::new(keys, CheckOptions::quick(now)).with_versions(versions);

@@ -71,6 +71,7 @@ pub(super) fn suggest_deletions(
             client: &live.client,
             namespace: &live.namespace,
             spec,
+            cr_version: versions.cr_version,
         };
         let keys = StorageKeys::from_secrets(true, Hint::switch(Flag::READ_SECRETS));
         checked = BackupChecker::new(keys, CheckOptions::quick(now))

@@ -238,6 +238,8 @@ fn measure_sizes(
         client: &live.client,
         namespace: &live.namespace,
         spec,
+        // A size does not depend on what backups can use.
+        cr_version: None,
     };
     let keys = StorageKeys::from_secrets(true, Hint::switch(Flag::READ_SECRETS));
     let mut checker = BackupChecker::new(keys, CheckOptions::quick(now));

@@ -78,6 +78,7 @@ impl ReadCluster {
             client: &self.client,
             namespace: &self.cluster.namespace,
             spec: &self.cluster.spec,
+            cr_version: self.cluster.versions().cr_version,
         }
     }
 }

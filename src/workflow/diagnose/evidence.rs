@@ -7,10 +7,9 @@ use jiff::Timestamp;
 
 use super::bundle::BundleWriter;
 use super::input::LogInput;
-use super::probe::{self, StorageSecrets};
 use super::shared_reads::SharedReads;
 use super::stored_backups::StoredBackupCheck;
-use super::{DiagnosisOptions, DiagnosisSubject, ProbeOptions, ProbeScope, live};
+use super::{DiagnosisOptions, DiagnosisSubject, ProbeOptions, ProbeScope, live, probe};
 use crate::diagnose::{
     ClusterSnapshot, Evidence, Log, Observed, SettingsEvidence, failing_storage,
 };
@@ -19,6 +18,7 @@ use crate::model::name::closest_name;
 use crate::parallel;
 use crate::state::sites::ConnectedCluster;
 use crate::suggestion::{ArgumentValue, Flag, Hint};
+use crate::workflow::shared::integrity::StorageSecrets;
 
 /// What log files and bundles contribute to a diagnosis.
 #[derive(Default)]

@@ -5,7 +5,7 @@ use std::time::Instant;
 
 use jiff::Timestamp;
 
-use super::probe::{self, StorageSecrets};
+use super::probe::load_keys;
 use super::{DiagnosisOptions, ProbeScope, SharedReads};
 use crate::diagnose::Observed;
 use crate::integrity::{CheckedBackups, RestoreVersions};
@@ -15,7 +15,7 @@ use crate::s3::TimeLimits;
 use crate::state::Workspace;
 use crate::suggestion::{Flag, Hint};
 use crate::workflow::shared::integrity::{
-    BackupChecker, CheckOptions, ClusterStorages, StorageKeys,
+    BackupChecker, CheckOptions, ClusterStorages, StorageKeys, StorageSecrets,
 };
 
 /// The access to a live cluster that the check needs.
@@ -68,7 +68,14 @@ impl<'a> StoredBackupCheck<'a> {
             return Ok(None);
         };
 
-        let storage_keys = probe::keys_by_storage(spec, secrets, probe, failing_storage)?;
+        let probe_keys = load_keys(spec, secrets, probe, failing_storage)?;
+        let on_s3 = spec
+            .storages
+            .values()
+            .filter(|storage| storage.kind() == "s3");
+        let storage_keys: Vec<_> = on_s3
+            .filter_map(|storage| Some((storage, probe_keys.credentials(None, storage).ok()?)))
+            .collect();
         if storage_keys.is_empty() && !options.reads_secrets {
             return Ok(None);
         }
@@ -106,6 +113,7 @@ impl<'a> StoredBackupCheck<'a> {
             client,
             namespace: &unmasked.namespace,
             spec,
+            cr_version: state.version(),
         };
         BackupChecker::new(self.keys, CheckOptions::quick(now))
             .with_versions(RestoreVersions::parse(

@@ -217,6 +217,7 @@ fn read_bucket(
         client,
         namespace,
         spec: &spec,
+        cr_version: versions.cr_version,
     };
     // The checker has to connect exactly as the storage that was compared above.
     let mut backup = location.backup.clone();

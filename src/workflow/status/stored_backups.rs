@@ -154,6 +154,7 @@ impl ClusterToCheck<'_> {
             client: &client,
             namespace: self.id.namespace.as_deref().unwrap_or_default(),
             spec: &self.spec,
+            cr_version: self.versions.cr_version,
         };
         let binlog_storages: Vec<&str> = (self.incidents.iter())
             .flat_map(|incident| {

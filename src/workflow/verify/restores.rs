@@ -126,6 +126,7 @@ fn check_newest_backups<'a>(
         client,
         namespace: &change.desired.namespace,
         spec: change.backup_spec(),
+        cr_version: Some(change.desired.rules.cr_version),
     };
     let former_binlog_storages = [
         change.incident.pitr.original_storage.as_str(),

@@ -79,6 +79,7 @@ impl StoredBackupCheck<'_> {
             client: self.client,
             namespace: &desired.namespace,
             spec: &desired.cluster.backup,
+            cr_version: Some(desired.rules.cr_version),
         };
 
         // Before a failback, no binlogs go to the original storage, so only the data is checked.

@@ -7,6 +7,7 @@
 use std::fmt;
 
 use serde::Serialize;
+use serde_json::Value;
 
 use super::setting::Setting;
 use crate::failure::{Failure, refused};
@@ -299,6 +300,18 @@ impl VersionRules {
     }
 }
 
+/// Removes the session token from a Secret if backups ignore it. An unknown `crVersion` counts as
+/// current, and an unsupported one cannot be relied on to use the token.
+#[doc(hidden)]
+pub fn remove_ignored_token(mut secret: Value, cr_version: Option<Version>) -> Value {
+    let uses_token = VersionRules::new(None, cr_version)
+        .is_ok_and(|rules| !rules.has_quirk(Quirk::IgnoresSessionToken));
+    if !uses_token && let Some(Value::Object(data)) = secret.get_mut("data") {
+        data.remove("AWS_SESSION_TOKEN");
+    }
+    secret
+}
+
 fn find_newer_field(name: &str) -> Option<NewerField> {
     let Some(setting) = Setting::all().find(|setting| setting.key() == name) else {
         return NEWER_FIELDS
@@ -325,6 +338,22 @@ fn resolve_version(given: Option<Version>, fallback: Option<Version>) -> (Versio
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn keeps_the_session_token_only_if_backups_use_it() {
+        let secret =
+            serde_json::json!({"data": {"AWS_ACCESS_KEY_ID": "YQ==", "AWS_SESSION_TOKEN": "dA=="}});
+        for (cr_version, is_kept) in [
+            ("1.20.0", true),
+            ("", true),
+            ("1.19.0", false),
+            ("1.9.0", false),
+        ] {
+            let seen = remove_ignored_token(secret.clone(), Version::parse(cr_version).ok());
+            assert_eq!(seen == secret, is_kept, "{cr_version}");
+            assert_eq!(seen["data"]["AWS_ACCESS_KEY_ID"], "YQ==");
+        }
+    }
 
     #[test]
     fn a_missing_version_defaults_to_the_other_one_or_the_newest() {

@@ -243,12 +243,13 @@ impl SelectedCluster {
         cluster
     }
 
+    pub(crate) fn versions(&self) -> RestoreVersions {
+        RestoreVersions::parse(self.operator_version.as_deref(), &self.cr_version)
+    }
+
     pub(crate) fn create_checker(&self, keys: StorageKeys, options: CheckOptions) -> BackupChecker {
         BackupChecker::new(keys, options)
-            .with_versions(RestoreVersions::parse(
-                self.operator_version.as_deref(),
-                &self.cr_version,
-            ))
+            .with_versions(self.versions())
             .with_paused_cluster(self.is_paused)
     }
 

@@ -268,6 +268,7 @@ fn verify_backup(
                 client,
                 namespace: &cluster.namespace,
                 spec: &cluster.spec,
+                cr_version: cluster.versions().cr_version,
             };
             let former = former_binlog_storages(&cluster.spec);
             (checker.check_with_former_binlogs(storages, backup, &former)).without_unused_binlogs()

@@ -11,11 +11,11 @@ mod secrets;
 use jiff::Timestamp;
 
 use super::bundle::BundleWriter;
-use super::probe::StorageSecrets;
 use super::stored_backups::ClusterAccess;
 use super::{DiagnosisOptions, DiagnosisSubject};
 use crate::diagnose::{ClusterSnapshot, Log, Observed};
 use crate::state::sites::ConnectedCluster;
+use crate::workflow::shared::integrity::StorageSecrets;
 
 pub(super) struct LiveEvidence<'a> {
     pub(super) snapshot: ClusterSnapshot,

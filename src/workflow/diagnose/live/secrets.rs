@@ -1,80 +1,41 @@
 //! Reads the Secrets with the keys and CAs of a cluster's storages, for requests to these storages.
-//!
-//! Each Secret is fetched by its name, so leeward needs no permission to list Secrets.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
-use serde_json::Value;
-
-use super::super::probe::StorageSecrets;
 use crate::diagnose::{FailedRead, Observed};
-use crate::kubernetes::{KubeClient, ReadDetail, ReadRequest};
+use crate::kubernetes::KubeClient;
 use crate::model::backup::Storage;
-use crate::model::live::ReadResult;
-use crate::model::object::ObjectId;
-use crate::model::version::{Quirk, Version, VersionRules};
+use crate::model::live::ErrorReason;
+use crate::model::observed::ClusterState;
+use crate::workflow::shared::integrity::{ClusterStorages, StorageSecrets, read_secrets};
 
-/// Returns the Secrets, and an entry for each one that could not be read.
-/// A Secret that does not exist has the value `None`.
+/// Returns the Secrets that were found or are absent, and an entry for each of the others.
 pub(super) fn read(client: &KubeClient, observed: &Observed) -> (StorageSecrets, Vec<FailedRead>) {
-    let storages = observed
-        .backup_spec
-        .iter()
-        .flat_map(|spec| spec.storages.values());
-    let names: BTreeSet<&str> = storages.flat_map(secret_names).collect();
-    let id = |name: &str| ObjectId::namespaced("", "v1", "Secret", &observed.namespace, name);
-    let requests = names.iter().map(|name| ReadRequest {
-        id: id(name),
-        detail: ReadDetail::Whole,
-    });
-    let cr_version = observed
-        .cluster
-        .as_ref()
-        .map_or("", |cluster| cluster.cr_version.as_str());
-    let mut secrets = BTreeMap::new();
+    let mut secrets = StorageSecrets::new();
     let mut gaps = Vec::new();
-
-    for (id, reading) in client.read(&requests.collect::<Vec<_>>()) {
-        match reading {
-            ReadResult::Found(secret) => {
-                secrets.insert(id.name, Some(remove_ignored_token(secret, cr_version)));
-            }
-            ReadResult::Absent(_) => {
-                secrets.insert(id.name, None);
-            }
-            ReadResult::Unread(error) => gaps.push(FailedRead {
-                label: format!("Secret `{}`", id.name),
-                error,
-            }),
-        }
-    }
-
-    (secrets, gaps)
-}
-
-/// Removes the session token if backups of this `crVersion` ignore it. Otherwise a probe could
-/// succeed with keys that fail for backups.
-fn remove_ignored_token(mut secret: Value, cr_version: &str) -> Value {
-    if ignores_session_token(cr_version)
-        && let Some(data) = secret["data"].as_object_mut()
-    {
-        data.remove("AWS_SESSION_TOKEN");
-    }
-    secret
-}
-
-fn ignores_session_token(cr_version: &str) -> bool {
-    // Without a valid `crVersion`, assume a current operator.
-    let Ok(cr_version) = Version::parse(cr_version) else {
-        return false;
+    let Some(spec) = &observed.backup_spec else {
+        return (secrets, gaps);
     };
 
-    let operator_version = None;
-    match VersionRules::new(operator_version, Some(cr_version)) {
-        Ok(rules) => rules.has_quirk(Quirk::IgnoresSessionToken),
-        // leeward has no rules for this version, so it cannot rely on the token being used.
-        Err(_) => true,
+    let cluster = ClusterStorages {
+        client,
+        namespace: &observed.namespace,
+        spec,
+        cr_version: observed.cluster.as_ref().and_then(ClusterState::version),
+    };
+    let names: BTreeSet<&str> = spec.storages.values().flat_map(secret_names).collect();
+    for (name, result) in read_secrets(cluster, names) {
+        match result {
+            Err(error) if error.reason != ErrorReason::Absent => gaps.push(FailedRead {
+                label: format!("Secret `{name}`"),
+                error,
+            }),
+            known => {
+                secrets.insert(name, known);
+            }
+        }
     }
+    (secrets, gaps)
 }
 
 fn secret_names(storage: &Storage) -> impl Iterator<Item = &str> {
@@ -82,21 +43,4 @@ fn secret_names(storage: &Storage) -> impl Iterator<Item = &str> {
         .as_str()
         .filter(|name| !name.is_empty());
     storage.credentials_secret().into_iter().chain(ca)
-}
-
-#[cfg(test)]
-mod tests {
-    use serde_json::json;
-
-    use super::*;
-
-    #[test]
-    fn keeps_the_session_token_only_if_backups_use_it() {
-        let secret = || json!({"data": {"AWS_ACCESS_KEY_ID": "YQ==", "AWS_SESSION_TOKEN": "dA=="}});
-        assert_eq!(remove_ignored_token(secret(), "1.20.0"), secret());
-        assert_eq!(
-            remove_ignored_token(secret(), "1.19.0"),
-            json!({"data": {"AWS_ACCESS_KEY_ID": "YQ=="}})
-        );
-    }
 }

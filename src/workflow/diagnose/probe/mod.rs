@@ -15,14 +15,15 @@ use super::shared_reads::SharedReads;
 use super::{DiagnosisSubject, ProbeOptions};
 use crate::diagnose::{self, Log, Observed, PROBE_LOG_NAME};
 use crate::failure::refused;
-use crate::files::read_ca_file;
-use crate::model::backup::{BackupSpec, Storage};
-use crate::s3::{self, S3Credentials, S3Location, StorageProbe, TlsTrust, probe};
+use crate::files::{keys_from_environment, read_ca_file, read_keys};
+use crate::model::backup::Storage;
+use crate::s3::{self, S3Location, StorageProbe, TlsTrust, probe};
 use crate::suggestion::{Flag, Hint, placeholder};
-use credentials::{DefaultKeys, KeyChoice, KeySources, NO_KEY};
+use crate::workflow::shared::integrity::StorageSecrets;
+use credentials::{NO_KEY, find_file};
 use storages::{ProbedCluster, probe_storages};
 
-pub(super) use credentials::StorageSecrets;
+pub(super) use credentials::load_keys;
 
 pub(super) fn probe_url(
     url: &str,
@@ -35,11 +36,10 @@ pub(super) fn probe_url(
         None => TlsTrust::System,
     };
     let location = S3Location::parse(url, &options.region, trust)?;
-    let defaults = DefaultKeys::read(options)?;
-    let keys = defaults
-        .file
-        .or(defaults.environment)
-        .ok_or_else(|| NO_KEY.to_owned());
+    let keys = match find_file(options, None) {
+        Some(file) => Ok(read_keys(file)?),
+        None => keys_from_environment().ok_or_else(|| NO_KEY.to_owned()),
+    };
     let mut request = StorageProbe {
         location,
         keys,
@@ -147,32 +147,6 @@ pub(super) fn probe_live_cluster(
         secrets,
     };
     probe_storages(shared, probed, logs, options, subject, now)
-}
-
-/// Returns the S3 storages that have keys, each with the keys that its probe uses.
-pub(super) fn keys_by_storage<'a>(
-    spec: &'a BackupSpec,
-    secrets: &StorageSecrets,
-    options: &ProbeOptions,
-    failing_storage: Option<&str>,
-) -> anyhow::Result<Vec<(&'a Storage, S3Credentials)>> {
-    let sources = KeySources {
-        options,
-        secrets,
-        defaults: DefaultKeys::read(options)?,
-        spec,
-        failing_storage,
-    };
-
-    let mut keys = Vec::new();
-    for storage in spec.storages.values() {
-        if let Ok(location) = S3Location::from_storage(storage)
-            && let KeyChoice::Found(found) = sources.choose(storage, &location)?
-        {
-            keys.push((storage, found));
-        }
-    }
-    Ok(keys)
 }
 
 /// Returns a random name for the object that a probe writes, or `None` if the probe only reads.

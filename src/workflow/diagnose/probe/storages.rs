@@ -2,28 +2,24 @@
 
 use jiff::Timestamp;
 
-use super::credentials::{DefaultKeys, KeyChoice, KeySources, StorageSecrets};
+use super::credentials::{NO_KEY, load_keys};
 use super::{failing_storage, test_object_name};
 use crate::diagnose::{Log, error_lines, probe_log_name};
 use crate::failure::{Failure, refused, usage};
-use crate::files::{decode_secret_entry, read_ca_file};
 use crate::model::backup::{BackupSpec, Storage};
+use crate::model::live::ErrorReason;
 use crate::model::name::closest_name;
 use crate::model::probe::{ProbeFinding, ProbeLog};
 use crate::next::diagnose::URL_PLACEHOLDER;
-use crate::s3::{S3Location, StorageProbe, TlsTrust, UnsupportedStorage, probe};
+use crate::s3::{S3Location, StorageProbe, UnsupportedStorage, probe};
 use crate::suggestion::{ArgumentValue, Flag, Hint, placeholder};
 use crate::workflow::diagnose::input::LogInput;
 use crate::workflow::diagnose::shared_reads::SharedReads;
 use crate::workflow::diagnose::{DiagnosisSubject, ProbeOptions};
+use crate::workflow::shared::integrity::{StorageKeys, StorageSecrets};
 
-enum PlannedProbe {
-    /// The index of the storage's request. Storages with the same location and keys share a
-    /// request.
-    Request(usize),
-    /// The storage cannot be probed, and this log says why.
-    Skipped(ProbeLog),
-}
+const TOKEN_NEEDS_TLS: &str =
+    "leeward does not send the environment's session token over plain http";
 
 /// The cluster whose storages are probed.
 #[derive(Clone, Copy)]
@@ -56,28 +52,19 @@ pub(super) fn probe_storages(
         subject.storage = failing_storage::from_logs(spec, logs);
     }
 
-    let defaults = DefaultKeys::read(options)?;
-    let sources = KeySources {
-        options,
-        secrets,
-        defaults,
-        spec,
-        failing_storage: subject.storage.as_deref(),
-    };
-
-    let ca_pem = read_ca_file(options.ca_file.as_deref())?;
+    let failing = subject.storage.as_deref();
+    let keys = load_keys(spec, secrets, options, failing)?;
     let mut requests = Vec::new();
     let mut plans = Vec::new();
     for storage in spec.storages.values() {
+        // If the failing storage is known, the test object is written only there.
+        let may_write = failing.is_none_or(|name| name == storage.name);
+        let test_object = test_object_name(options)?.filter(|_| may_write);
+        // Storages with the same location and keys share a request.
+        let request = plan_probe(storage, namespace, &keys, test_object);
         plans.push((
             storage,
-            plan_probe(
-                storage,
-                namespace,
-                &sources,
-                ca_pem.as_deref(),
-                &mut requests,
-            )?,
+            request.map(|request| add_request(&mut requests, request)),
         ));
     }
 
@@ -94,10 +81,10 @@ pub(super) fn probe_storages(
         }
 
         let result = match plan {
-            PlannedProbe::Request(index) => results[index]
+            Ok(index) => results[index]
                 .clone()
                 .unwrap_or_else(|failure| skipped_log(&failure.message)),
-            PlannedProbe::Skipped(skip_log) => skip_log,
+            Err(skip_log) => *skip_log,
         };
 
         probes.push((storage.name.as_str(), log.followed_by(result)));
@@ -156,76 +143,47 @@ fn check_storage_names(
     Ok(())
 }
 
-/// Adds the request for a storage to `requests`, unless the storage cannot be probed.
+/// Returns the request for a storage, or a log that says why it cannot be probed.
 fn plan_probe(
     storage: &Storage,
     namespace: Option<&str>,
-    sources: &KeySources<'_>,
-    ca_pem: Option<&[u8]>,
-    requests: &mut Vec<StorageProbe>,
-) -> anyhow::Result<PlannedProbe> {
-    let mut location = match S3Location::from_storage(storage) {
-        Ok(location) => location,
-        Err(UnsupportedStorage::Kind(kind)) => {
-            return Ok(PlannedProbe::Skipped(skipped_log(&format!(
-                "a storage of type `{}`",
-                kind.escape_debug()
-            ))));
+    sources: &StorageKeys,
+    test_object: Option<String>,
+) -> Result<StorageProbe, Box<ProbeLog>> {
+    let mut location = S3Location::from_storage(storage).map_err(|error| match error {
+        UnsupportedStorage::Kind(kind) => {
+            skipped_log(&format!("a storage of type `{}`", kind.escape_debug()))
         }
-        Err(UnsupportedStorage::Setting(message)) => {
+        UnsupportedStorage::Setting(message) => {
             let mut log = ProbeLog::default();
             log.push_finding(ProbeFinding::WrongSetting, &message);
-            return Ok(PlannedProbe::Skipped(
-                log.followed_by(skipped_log("its settings are wrong")),
-            ));
+            log.followed_by(skipped_log("its settings are wrong"))
         }
-    };
-
+    })?;
     location.endpoint.set_namespace(namespace);
 
-    let keys = match sources.choose(storage, &location)? {
-        KeyChoice::Found(keys) => Ok(keys),
-        KeyChoice::Anonymous(reason) => Err(reason.to_owned()),
-        KeyChoice::BrokenSecret(message) => {
+    let keys = match sources.credentials(None, storage) {
+        Ok(keys) if keys.would_expose_token(&location) => Err(TOKEN_NEEDS_TLS.to_owned()),
+        Ok(keys) => Ok(keys),
+        Err(error) if error.reason == ErrorReason::NotRequested => Err(NO_KEY.to_owned()),
+        Err(error) => {
+            // The line is worded like the event of a pod that needs the Secret.
+            let name = storage.credentials_secret().unwrap_or_default();
             let mut log = ProbeLog::default();
-            log.push_line(message);
-            return Ok(PlannedProbe::Skipped(
-                log.followed_by(skipped_log("its Secret is wrong")),
-            ));
+            log.push_line(match error.reason {
+                ErrorReason::Absent => format!("secret \"{name}\": not found"),
+                _ => error.message,
+            });
+            return Err(log.followed_by(skipped_log("its Secret is wrong")).into());
         }
     };
 
-    // The storage names a CA in a Secret. Use `--ca-file` for it, or else the Secret if it was
-    // read.
-    if let TlsTrust::UnreadBundle { secret, key: entry } = &location.trust {
-        let ca_secret = sources.secrets.get(secret).and_then(Option::as_ref);
-        if let Some(pem) = ca_pem
-            .map(<[u8]>::to_vec)
-            .or_else(|| decode_secret_entry(ca_secret?, entry))
-        {
-            location.trust = TlsTrust::Bundle(pem);
-        }
-    }
-
-    // If the failing storage is known, the test object is written only there.
-    let may_write = sources
-        .failing_storage
-        .is_none_or(|failing| failing == storage.name);
-    let test_object = if may_write {
-        test_object_name(sources.options)?
-    } else {
-        None
-    };
-
-    Ok(PlannedProbe::Request(add_request(
-        requests,
-        StorageProbe {
-            location,
-            keys,
-            test_object,
-            is_new_target: false,
-        },
-    )))
+    Ok(StorageProbe {
+        location: sources.trust_ca(None, location),
+        keys,
+        test_object,
+        is_new_target: false,
+    })
 }
 
 /// Adds a request and returns its index. It is merged into one with the same location and keys,

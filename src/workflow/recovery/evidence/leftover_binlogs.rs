@@ -65,6 +65,7 @@ fn check_cluster(
         client: &client,
         namespace: &live_cluster.meta.namespace,
         spec: &spec,
+        cr_version: live_cluster.version(),
     };
     // The comparison needs the keys of two servers, and `--credentials` has those of only one.
     let options = &state.request.keys;

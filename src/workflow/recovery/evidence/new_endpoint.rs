@@ -93,6 +93,7 @@ impl EndpointCheck<'_> {
                 .as_deref()
                 .unwrap_or_default(),
             spec: &self.subject.current.backup,
+            cr_version: Some(self.subject.rules.cr_version),
         });
         let open = |storage: &Storage| keys.open(cluster, storage, &bucket, self.now);
         let list_backups = |bucket: Bucket| -> Result<Vec<String>, RequestError> {

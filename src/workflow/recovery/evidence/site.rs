@@ -248,6 +248,7 @@ impl<'a> SiteReader<'a> {
             client,
             namespace: namespace(cluster),
             spec: &cluster.desired_spec,
+            cr_version: Some(cluster.rules.cr_version),
         });
         let (bucket_name, folder) = storage.binlog_folder();
         // There are no keys, or the check of the Secret has reported the problem.

@@ -116,6 +116,7 @@ impl StorageReader<'_> {
                     client,
                     namespace: &namespace,
                     spec: &spec,
+                    cr_version: Some(subject.rules.cr_version),
                 }),
                 secret_keys: &self.keys,
                 keys: &keys,
@@ -140,6 +141,7 @@ impl StorageReader<'_> {
             client,
             namespace: &namespace,
             spec: &spec,
+            cr_version: Some(subject.rules.cr_version),
         });
         let mut checker = BackupChecker::new(keys, CheckOptions::quick(self.now))
             .with_versions(RestoreVersions::from_rules(subject.rules));

@@ -14,6 +14,7 @@ use crate::kubernetes::KubeClient;
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::live::{ErrorReason, RequestError};
 use crate::model::observed::BackupObject;
+use crate::model::version::Version;
 use crate::s3::{Bucket, TimeLimits};
 use crate::verify::BackupDestination;
 
@@ -23,6 +24,8 @@ pub(crate) struct ClusterStorages<'a> {
     pub(crate) client: &'a KubeClient,
     pub(crate) namespace: &'a str,
     pub(crate) spec: &'a BackupSpec,
+    /// Decides which entries of a Secret are used. With `None`, all are.
+    pub(crate) cr_version: Option<Version>,
 }
 
 impl<'a> ClusterStorages<'a> {

@@ -16,11 +16,15 @@ use crate::kubernetes::{ReadDetail, ReadRequest};
 use crate::model::backup::Storage;
 use crate::model::live::{ErrorReason, ReadResult, RequestError};
 use crate::model::object::ObjectId;
+use crate::model::version::remove_ignored_token;
 use crate::s3::{Bucket, S3Credentials, S3Location, StalledServers, TlsTrust, UnsupportedStorage};
 use crate::suggestion::Hint;
 
 /// How long a storage may take for one response.
 pub(crate) const REQUEST_TIMEOUT: Duration = Duration::from_mins(1);
+
+/// Secrets by name. One that does not exist has an error with [`ErrorReason::Absent`].
+pub(crate) type StorageSecrets = BTreeMap<String, Result<Value, RequestError>>;
 
 /// The sources of access keys that the user has allowed.
 #[derive(Clone)]
@@ -32,8 +36,11 @@ pub(crate) struct StorageKeys {
     by_storage: BTreeMap<(String, String), S3Credentials>,
     file_keys: Option<S3Credentials>,
     environment_keys: Option<S3Credentials>,
-    /// The only endpoints that get the keys from the file or the environment.
-    endpoints: BTreeSet<String>,
+    /// The only storages that get the keys from the file or the environment: an endpoint, and the
+    /// name of the storage unless all storages there get them.
+    recipients: BTreeSet<(String, Option<String>)>,
+    /// The Secrets that are not read again.
+    secrets: StorageSecrets,
     ca_pem: Option<Vec<u8>>,
     /// No bucket is opened on these. Clones share them.
     stalled: StalledServers,
@@ -48,7 +55,8 @@ impl StorageKeys {
             by_storage: BTreeMap::new(),
             file_keys: None,
             environment_keys: None,
-            endpoints: BTreeSet::new(),
+            recipients: BTreeSet::new(),
+            secrets: StorageSecrets::new(),
             ca_pem: None,
             stalled: StalledServers::default(),
         }
@@ -86,10 +94,25 @@ impl StorageKeys {
     /// Declares that the keys from the file or the environment belong to the servers of these
     /// storages.
     pub(crate) fn for_storages<'a>(self, storages: impl IntoIterator<Item = &'a Storage>) -> Self {
+        let to_recipient = |storage: &Storage| (storage.endpoint(), None);
         Self {
-            endpoints: storages.into_iter().map(Storage::endpoint).collect(),
+            recipients: storages.into_iter().map(to_recipient).collect(),
             ..self
         }
+    }
+
+    /// Like [`Self::for_storages`], but other storages on the same servers do not get the keys.
+    pub(crate) fn only_for<'a>(self, storages: impl IntoIterator<Item = &'a Storage>) -> Self {
+        let to_recipient = |storage: &Storage| (storage.endpoint(), Some(storage.name.clone()));
+        Self {
+            recipients: storages.into_iter().map(to_recipient).collect(),
+            ..self
+        }
+    }
+
+    /// Adds the results of [`read_secrets`]. The keys must then be used only for that cluster.
+    pub(crate) fn with_secrets(self, secrets: StorageSecrets) -> Self {
+        Self { secrets, ..self }
     }
 
     /// Shares the servers that have timed out with other readers.
@@ -146,11 +169,19 @@ impl StorageKeys {
         cluster: Option<ClusterStorages<'_>>,
         storage: &Storage,
     ) -> Result<S3Location, RequestError> {
-        let mut location = parse_location(cluster, storage)?;
+        Ok(self.trust_ca(cluster, parse_location(cluster, storage)?))
+    }
+
+    /// Adds the storage's CA to `location`, if it can be read.
+    pub(crate) fn trust_ca(
+        &self,
+        cluster: Option<ClusterStorages<'_>>,
+        mut location: S3Location,
+    ) -> S3Location {
         if let Err(error) = self.load_ca(cluster, &mut location) {
             tracing::debug!("probing without the CA: {}", error.message);
         }
-        Ok(location)
+        location
     }
 
     /// Loads the CA that a storage names. `--ca-file` takes precedence over its Secret.
@@ -199,7 +230,9 @@ impl StorageKeys {
         cluster: Option<ClusterStorages<'_>>,
         storage: &Storage,
     ) -> Result<S3Credentials, RequestError> {
-        let may_use_given_keys = self.endpoints.contains(&storage.endpoint());
+        let may_use_given_keys = [None, Some(storage.name.clone())]
+            .into_iter()
+            .any(|name| self.recipients.contains(&(storage.endpoint(), name)));
         let own_keys = (self.by_storage).get(&(storage.name.clone(), storage.endpoint()));
         if let Some(keys) = own_keys.or(self.file_keys.as_ref().filter(|_| may_use_given_keys)) {
             return Ok(keys.clone());
@@ -207,10 +240,8 @@ impl StorageKeys {
 
         let name = storage.credentials_secret().unwrap_or_default();
         if let Some(secret) = self.read_secret(cluster, name) {
-            let origin = format!("Secret `{name}`");
-            return S3Credentials::from_secret(&secret?, origin.clone()).map_err(|reason| {
-                RequestError::new(ErrorReason::Rejected, format!("{origin}: {reason}"))
-            });
+            return S3Credentials::from_secret(&secret?, format!("Secret `{name}`"))
+                .map_err(|reason| RequestError::new(ErrorReason::Rejected, reason));
         }
 
         let from_environment = self.environment_keys.clone().filter(|_| may_use_given_keys);
@@ -226,30 +257,48 @@ impl StorageKeys {
         cluster: Option<ClusterStorages<'_>>,
         name: &str,
     ) -> Option<Result<Value, RequestError>> {
+        if let Some(known) = self.secrets.get(name) {
+            return Some(known.clone());
+        }
         let cluster = cluster?;
         if !self.reads_secrets || name.is_empty() {
             return None;
         }
 
-        let id = ObjectId::namespaced("", "v1", "Secret", cluster.namespace, name);
-        let request = ReadRequest {
-            id: id.clone(),
-            detail: ReadDetail::Whole,
-        };
-        Some(match cluster.client.read(&[request]).remove(&id)? {
-            ReadResult::Found(secret) => Ok(secret),
+        let secret = read_secrets(cluster, [name]).remove(name)?;
+        Some(secret.map_err(|mut error| {
+            if error.reason == ErrorReason::CannotTell {
+                error.message = format!("failed to read Secret `{name}`: {}", error.message);
+            }
+            error
+        }))
+    }
+}
+
+/// Reads Secrets as the cluster's backups see them, so that no request succeeds with a key that
+/// fails for backups. Each is fetched by its name, which needs no permission to list Secrets.
+pub(crate) fn read_secrets<'a>(
+    cluster: ClusterStorages<'_>,
+    names: impl IntoIterator<Item = &'a str>,
+) -> StorageSecrets {
+    let requests = names.into_iter().map(|name| ReadRequest {
+        id: ObjectId::namespaced("", "v1", "Secret", cluster.namespace, name),
+        detail: ReadDetail::Whole,
+    });
+
+    let mut secrets = StorageSecrets::new();
+    for (id, result) in cluster.client.read(&requests.collect::<Vec<_>>()) {
+        let secret = match result {
+            ReadResult::Found(secret) => Ok(remove_ignored_token(secret, cluster.cr_version)),
             ReadResult::Absent(_) => Err(RequestError::new(
                 ErrorReason::Absent,
-                format!("Secret `{name}` does not exist"),
+                format!("Secret `{}` does not exist", id.name),
             )),
-            ReadResult::Unread(mut error) => {
-                if error.reason == ErrorReason::CannotTell {
-                    error.message = format!("failed to read Secret `{name}`: {}", error.message);
-                }
-                Err(error)
-            }
-        })
+            ReadResult::Unread(error) => Err(error),
+        };
+        secrets.insert(id.name, secret);
     }
+    secrets
 }
 
 fn parse_location(
@@ -267,4 +316,74 @@ fn parse_location(
         .endpoint
         .set_namespace(cluster.map(|cluster| cluster.namespace));
     Ok(location)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    fn storage(name: &str, endpoint: &str) -> Storage {
+        let s3 = json!({"bucket": "b", "endpointUrl": endpoint, "credentialsSecret": "keys"});
+        Storage {
+            name: name.to_owned(),
+            value: json!({"type": "s3", "s3": s3}),
+        }
+    }
+
+    fn given(origin: &str) -> Option<S3Credentials> {
+        S3Credentials::from_variables(|_| Some("sesame".to_owned()), origin)
+    }
+
+    fn with_environment() -> StorageKeys {
+        StorageKeys {
+            environment_keys: given("environment"),
+            ..StorageKeys::from_secrets(false, "allow it".into())
+        }
+    }
+
+    #[test]
+    fn prefers_a_file_then_the_secret_then_the_environment() {
+        let storage = storage("a", "https://minio");
+        let origin = |keys: &StorageKeys| keys.credentials(None, &storage).map(|keys| keys.origin);
+        let mut keys = with_environment().for_storages([&storage]);
+        assert_eq!(origin(&keys).unwrap(), "environment");
+
+        let absent = RequestError::new(ErrorReason::Absent, "absent");
+        keys.secrets.insert("keys".to_owned(), Err(absent));
+        assert_eq!(origin(&keys).unwrap_err().reason, ErrorReason::Absent);
+
+        let secret =
+            json!({"data": {"AWS_ACCESS_KEY_ID": "YQ==", "AWS_SECRET_ACCESS_KEY": "Yg=="}});
+        keys.secrets.insert("keys".to_owned(), Ok(secret));
+        assert_eq!(origin(&keys).unwrap(), "of Secret `keys`");
+
+        keys.file_keys = given("file");
+        assert_eq!(origin(&keys).unwrap(), "file");
+    }
+
+    #[test]
+    fn given_keys_go_only_to_their_recipients() {
+        let storages = [
+            storage("a", "https://eu"),
+            storage("b", "https://eu"),
+            storage("a", "https://us"),
+        ];
+        let receives = |keys: StorageKeys| {
+            storages
+                .each_ref()
+                .map(|storage| keys.credentials(None, storage).is_ok())
+        };
+
+        assert_eq!(receives(with_environment()), [false; 3]);
+        assert_eq!(
+            receives(with_environment().for_storages(&storages[..1])),
+            [true, true, false]
+        );
+        assert_eq!(
+            receives(with_environment().only_for(&storages[..1])),
+            [true, false, false]
+        );
+    }
 }

@@ -6,12 +6,12 @@ use crate::compatibility::Series;
 use crate::integrity::{
     Continuity, MAX_METADATA_BYTES, OPERATOR_SELECTOR, RestoreVersions, StoredBackup,
 };
-use crate::kubernetes::{KubeClient, ListRequest, ReadDetail, ReadRequest};
+use crate::kubernetes::{KubeClient, ListRequest};
 use crate::model::live::{ErrorReason, ReadResult, RequestError};
-use crate::model::object::{ObjectId, PXC_GROUP, PXC_KIND};
 use crate::model::observed::{ClusterState, PodState};
 use crate::model::version::Version;
 use crate::s3::Bucket;
+use crate::state::sites::cluster_request;
 
 /// Reads `crVersion` of the live cluster. If a manifest has none, the operator that first sees the
 /// cluster sets its own version, which later operators keep.
@@ -19,15 +19,9 @@ pub(super) fn read_cr_version(
     cluster: ClusterStorages<'_>,
     name: &str,
 ) -> Result<Option<Version>, RequestError> {
-    let request = ReadRequest {
-        id: ObjectId::namespaced(PXC_GROUP, "v1", PXC_KIND, cluster.namespace, name),
-        detail: ReadDetail::Whole,
-    };
+    let request = cluster_request(cluster.namespace, name);
     match cluster.client.read(&[request]).into_values().next() {
-        Some(ReadResult::Found(object)) => {
-            let state = ClusterState::from_value(&object);
-            Ok(RestoreVersions::parse(None, &state.cr_version).cr_version)
-        }
+        Some(ReadResult::Found(object)) => Ok(ClusterState::from_value(&object).version()),
         Some(ReadResult::Unread(error)) => Err(error),
         Some(ReadResult::Absent(_)) | None => Ok(None),
     }

@@ -20,6 +20,8 @@ use crate::s3::{MinioAdmin, S3Credentials, S3Location, StorageProbe, TlsTrust, t
 use crate::workflow::shared::integrity::{ClusterStorages, StorageKeys};
 
 pub(crate) const SECRET_ACCESS_HINT: &str = "grant `get` on the Secrets of the storages and targets by name, or generate and apply the roles again";
+const IGNORED_TOKEN_HINT: &str =
+    "use a key without `AWS_SESSION_TOKEN`, which backups ignore before `crVersion` 1.20.0";
 
 pub(crate) struct Prober {
     keys: StorageKeys,
@@ -36,6 +38,8 @@ pub(crate) struct ProbedStorage {
     /// The keys that were sent, or the reason why none were.
     credentials: Result<S3Credentials, RequestError>,
     uses_cloud_credentials: bool,
+    /// Whether the key was refused, and its Secret has a session token that backups ignore.
+    lacks_token: bool,
 }
 
 impl Prober {
@@ -111,11 +115,23 @@ impl Prober {
             log = send(&request)?;
         }
 
+        let with_token = ClusterStorages {
+            cr_version: None,
+            ..cluster
+        };
+        let lacks_token = credentials.as_ref().is_ok_and(|sent| sent.token.is_none())
+            && diagnose_probe(&log).cause.is_credential_failure()
+            && self
+                .keys
+                .credentials(Some(with_token), storage)
+                .is_ok_and(|keys| keys.token.is_some());
+
         Ok(ProbedStorage {
             location: request.location,
             log,
             credentials,
             uses_cloud_credentials,
+            lacks_token,
         })
     }
 
@@ -200,6 +216,9 @@ impl ProbedStorage {
             result.message.push_str(
                 "; that is this machine's cloud identity, and the role of the pods was not tested",
             );
+        }
+        if self.lacks_token {
+            verdict = verdict.map(|result| result.hint(IGNORED_TOKEN_HINT));
         }
         match &self.credentials {
             Ok(_) => verdict.unwrap_or_else(|| {

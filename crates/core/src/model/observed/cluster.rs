@@ -5,6 +5,7 @@ use serde_json::Value;
 use super::{Meta, string_list, string_or_empty};
 use crate::failure::Failure;
 use crate::model::backup::BackupSpec;
+use crate::model::version::Version;
 
 #[derive(Debug, Clone, PartialEq)]
 pub struct ClusterState {
@@ -42,6 +43,12 @@ impl ClusterState {
                 || spec["allowUnsafeConfigurations"] == true,
             value: object.clone(),
         }
+    }
+
+    /// Returns `spec.crVersion`, if it is valid.
+    #[doc(hidden)]
+    pub fn version(&self) -> Option<Version> {
+        Version::parse(&self.cr_version).ok()
     }
 
     /// Parses `spec.backup`.
