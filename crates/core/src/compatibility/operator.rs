@@ -7,6 +7,7 @@ use serde_json::Value;
 
 use super::Crds;
 use crate::integrity::{RestoreVersions, parse_operator_image};
+use crate::model::argo::argo_sources;
 use crate::model::finding::{Finding, ids};
 use crate::model::helm::version::installed_operator;
 use crate::model::version::Version;
@@ -40,8 +41,7 @@ impl DeclaredOperator {
                 self.add_chart(&spec["chart"]["spec"], "version", &spec["values"]);
             }
             Some("Application") => {
-                let sources = spec["sources"].as_array().into_iter().flatten();
-                for source in sources.chain([&spec["source"]]) {
+                for (_, source) in argo_sources(spec) {
                     self.add_chart(source, "targetRevision", &source["helm"]["valuesObject"]);
                 }
             }

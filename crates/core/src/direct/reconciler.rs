@@ -3,6 +3,8 @@
 use serde_json::{Value, json};
 
 use crate::discovery::{Controller, Installation};
+use crate::model::argo::{SKIP_RECONCILE, argo_sources};
+use crate::model::flux::FluxObject;
 use crate::model::object::{Object, ObjectId};
 
 /// Flux removes fields that the default field managers of `kubectl` wrote, but keeps those of this
@@ -10,7 +12,6 @@ use crate::model::object::{Object, ObjectId};
 pub(super) const FIELD_MANAGER: &str = "--field-manager=flux-client-side-apply";
 /// Flux does not apply an object whose live state has this annotation with the value `disabled`.
 pub(super) const FLUX_RECONCILE: &str = "kustomize.toolkit.fluxcd.io/reconcile";
-pub(super) const ARGO_SKIP_RECONCILE: &str = "argocd.argoproj.io/skip-reconcile";
 
 /// A Kustomization or Application as it is deployed.
 pub(super) struct Reconciler<'a> {
@@ -26,7 +27,7 @@ impl<'a> Reconciler<'a> {
         let mut patch = match self.controller {
             Controller::Flux => json!({"spec": {"suspend": true}}),
             Controller::ArgoCd => {
-                json!({"metadata": {"annotations": {ARGO_SKIP_RECONCILE: "true"}}})
+                json!({"metadata": {"annotations": {SKIP_RECONCILE: "true"}}})
             }
         };
 
@@ -45,7 +46,7 @@ impl<'a> Reconciler<'a> {
             Controller::Flux => json!({"spec": {"suspend": declared}}),
             // Without the refresh, Argo CD may sync the revision that it cached before the merge.
             Controller::ArgoCd => json!({
-                "metadata": {"annotations": {ARGO_SKIP_RECONCILE: declared, "argocd.argoproj.io/refresh": "hard"}},
+                "metadata": {"annotations": {SKIP_RECONCILE: declared, "argocd.argoproj.io/refresh": "hard"}},
             }),
         };
 
@@ -81,19 +82,7 @@ impl<'a> Reconciler<'a> {
 
     /// Returns the source of a Flux Kustomization.
     pub(super) fn flux_source(&self) -> Option<ObjectId> {
-        let namespace = self.object.string_at("/spec/sourceRef/namespace").or(self
-            .object
-            .id
-            .namespace
-            .as_deref());
-
-        Some(ObjectId {
-            group: "source.toolkit.fluxcd.io".to_owned(),
-            version: "v1".to_owned(),
-            kind: self.object.string_at("/spec/sourceRef/kind")?.to_owned(),
-            namespace: namespace.map(str::to_owned),
-            name: self.object.string_at("/spec/sourceRef/name")?.to_owned(),
-        })
+        FluxObject(&self.object.value).source()
     }
 
     /// Returns whether a Flux parent might reset the suspension.
@@ -113,7 +102,7 @@ impl<'a> Reconciler<'a> {
     fn declared_suspension(&self) -> &Value {
         match self.controller {
             Controller::Flux => &self.object.value["spec"]["suspend"],
-            Controller::ArgoCd => self.annotation(ARGO_SKIP_RECONCILE),
+            Controller::ArgoCd => self.annotation(SKIP_RECONCILE),
         }
     }
 
@@ -132,7 +121,7 @@ pub(super) struct SourcePath {
 /// Returns the folders that a Kustomization or Application deploys.
 pub(super) fn source_paths(manifest: &Value) -> Vec<SourcePath> {
     let spec = &manifest["spec"];
-    let mut sources = crate::discovery::argo_sources(spec);
+    let mut sources = argo_sources(spec);
     // A Flux Kustomization has its `path` directly in `spec`.
     sources.push(("spec".to_owned(), spec));
 

@@ -3,13 +3,14 @@
 use serde_json::json;
 
 use super::kubectl::Kubectl;
-use super::reconciler::{ARGO_SKIP_RECONCILE, FLUX_RECONCILE, Reconciler};
+use super::reconciler::{FLUX_RECONCILE, Reconciler};
 use super::script::ScriptBlock;
 use super::suspension::{
     Suspender, Suspension, add_source_checks, check_single_site, merge_patch, require_confirmation,
 };
 use crate::discovery::{Controller, Owner, Root};
 use crate::failure::Failure;
+use crate::model::argo::SKIP_RECONCILE;
 use crate::model::backup_source::BackupSource;
 use crate::model::helm::{Installer, Release};
 use crate::model::object::{Object, ObjectId};
@@ -58,7 +59,7 @@ impl Suspender<'_> {
         if value["kind"] != id.kind.as_str() {
             block.notes.extend([
                 format!("An ApplicationSet generates `{id}`, which would revert this change. Suspend it first:"),
-                format!("set {ARGO_SKIP_RECONCILE}=true as its annotation, and remove that after the merge."),
+                format!("set {SKIP_RECONCILE}=true as its annotation, and remove that after the merge."),
             ]);
             require_confirmation(block);
             return Ok(());

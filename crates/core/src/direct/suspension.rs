@@ -10,12 +10,11 @@ use serde_json::{Value, json};
 
 use super::kubectl::Kubectl;
 use super::parents::Parents;
-use super::reconciler::{
-    ARGO_SKIP_RECONCILE, FIELD_MANAGER, FLUX_RECONCILE, Reconciler, source_paths,
-};
+use super::reconciler::{FIELD_MANAGER, FLUX_RECONCILE, Reconciler, source_paths};
 use super::script::ScriptBlock;
 use crate::discovery::{Installation, Inventory, Root};
 use crate::failure::{Failure, refused};
+use crate::model::argo::SKIP_RECONCILE;
 use crate::model::object::ObjectId;
 use crate::suggestion::{Flag, Hint, placeholder};
 
@@ -178,7 +177,7 @@ impl<'a> Suspender<'a> {
     ) -> Result<(), Failure> {
         block.notes.extend([
             "Git does not say which controller applies this cluster. The annotation below stops only Flux.".to_owned(),
-            format!("Suspend any other controller first. For Argo CD, set {ARGO_SKIP_RECONCILE}=true"),
+            format!("Suspend any other controller first. For Argo CD, set {SKIP_RECONCILE}=true"),
             "as an annotation of the Application, and remove it after the merge.".to_owned(),
         ]);
 

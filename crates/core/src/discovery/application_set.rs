@@ -9,11 +9,12 @@ use std::sync::LazyLock;
 use regex::{Captures, Regex};
 use serde_json::{Value, json};
 
-use super::documents::{items, merge_values};
+use super::documents::merge_values;
 use super::read_error::UnreadableFile;
 use super::rendering::read_text;
 use super::scan::TreeScan;
 use crate::kustomize::files::Entry;
+use crate::model::json_fields::items;
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
 use crate::model::yaml;

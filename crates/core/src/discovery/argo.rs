@@ -4,16 +4,15 @@
 use serde_json::Value;
 
 use super::deploy_source::DeploySource;
-use super::documents::{
-    argo_sources, component_entries, indexed_entries, is_non_empty, text_field,
-};
+use super::documents::{component_entries, is_non_empty};
 use super::folder_sync::{ManifestScope, SyncSpec};
 use super::{Controller, Owner, Site, Transform, TransformEffect, transform_effect};
+use crate::model::argo::{ARGO_GROUP, Application, argo_sources};
+use crate::model::json_fields::{indexed_entries, items, text_field};
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
 use crate::model::revision::Revision;
 
-const GROUP: &str = "argoproj.io";
 /// Fields of `source.kustomize` that configure the build but do not change objects themselves.
 const BUILD_OPTIONS: [&str; 7] = [
     "version",
@@ -27,14 +26,14 @@ const BUILD_OPTIONS: [&str; 7] = [
 
 pub(super) fn is_application_set(value: &Value) -> bool {
     let object = Object::new(value.clone());
-    object.id.group == GROUP && object.id.kind == "ApplicationSet"
+    object.id.group == ARGO_GROUP && object.id.kind == "ApplicationSet"
 }
 
 /// Returns what the Application says to apply: one spec for each source that has a `path`. Returns
 /// nothing if `value` is not an Application.
 pub(super) fn read_sync_specs(value: &Value, file: &RepoPath) -> Vec<SyncSpec> {
     let object = Object::new(value.clone());
-    if object.id.group != GROUP || object.id.kind != "Application" {
+    if object.id.group != ARGO_GROUP || object.id.kind != "Application" {
         return Vec::new();
     }
 
@@ -73,12 +72,10 @@ pub(super) fn read_sync_specs(value: &Value, file: &RepoPath) -> Vec<SyncSpec> {
                 display_name: object.id.to_string(),
                 file: file.clone(),
                 manifest: object.value.clone(),
-                namespace: spec
-                    .get("destination")
-                    .and_then(|destination| text_field(destination, "namespace")),
+                namespace: Application(value).default_namespace().map(str::to_owned),
                 substitution: None,
                 transforms: read_transforms(spec, &field, source),
-                suspension_reason: suspension_reason(&object, spec),
+                suspension_reason: suspension_reason(Application(value)),
             },
         })
     };
@@ -89,36 +86,19 @@ pub(super) fn read_sync_specs(value: &Value, file: &RepoPath) -> Vec<SyncSpec> {
         .collect()
 }
 
-/// Returns a source hydrator's staging branch and sync branch if they differ. Deploying then takes
-/// a second merge.
-pub(crate) fn hydrator_branches(spec: &Value) -> Option<(&str, &str)> {
-    let branch = |field: &str| {
-        spec.pointer(&format!("/sourceHydrator/{field}/targetBranch"))
-            .and_then(Value::as_str)
-    };
-    branch("hydrateTo")
-        .zip(branch("syncSource"))
-        .filter(|(from, to)| from != to)
-}
-
 /// Returns the field with which an `AppProject` requires signed commits, if any.
 pub(crate) fn signature_requirement(project: &Value) -> Option<&'static str> {
-    let list = |pointer: &str| {
-        project
-            .pointer(pointer)
-            .and_then(Value::as_array)
-            .into_iter()
-            .flatten()
-    };
+    let spec = &project["spec"];
+    let policies = items(&spec["sourceIntegrity"]["git"]["policies"]);
     let requires_gpg = |policy: &Value| {
         policy
             .pointer("/gpg/mode")
             .is_some_and(|mode| mode != "none")
     };
 
-    if list("/spec/sourceIntegrity/git/policies").any(requires_gpg) {
+    if policies.iter().any(requires_gpg) {
         Some("spec.sourceIntegrity")
-    } else if list("/spec/signatureKeys").next().is_some() {
+    } else if !items(&spec["signatureKeys"]).is_empty() {
         Some("spec.signatureKeys")
     } else {
         None
@@ -128,13 +108,9 @@ pub(crate) fn signature_requirement(project: &Value) -> Option<&'static str> {
 /// Adds to `owner.suspension_reason` if `owner` is an Application, and `project` is its
 /// `AppProject` and requires signed commits.
 pub(super) fn record_signature_requirement(owner: &mut Owner, project: &Object) {
-    let name = owner
-        .manifest
-        .pointer("/spec/project")
-        .and_then(Value::as_str)
-        .unwrap_or("default");
+    let name = Application(&owner.manifest).project();
     let is_owners_project = owner.controller == Controller::ArgoCd
-        && project.id.group == GROUP
+        && project.id.group == ARGO_GROUP
         && project.id.kind == "AppProject"
         && project.id.name == name;
 
@@ -150,30 +126,12 @@ pub(super) fn record_signature_requirement(owner: &mut Owner, project: &Object) 
 }
 
 /// Returns the setting that stops Argo CD from applying a merged change automatically, if any.
-pub(super) fn suspension_reason(object: &Object, spec: &Value) -> Option<String> {
-    let skip_annotation = "argocd.argoproj.io/skip-reconcile";
-    if object
-        .value
-        .pointer("/metadata/annotations")
-        .and_then(|annotations| annotations.get(skip_annotation))
-        == Some(&Value::from("true"))
-    {
-        return Some(format!("metadata.annotations[{skip_annotation}]: \"true\""));
-    }
-
-    if let Some((from, to)) = hydrator_branches(spec) {
-        return Some(format!(
+pub(super) fn suspension_reason(application: Application<'_>) -> Option<String> {
+    match application.hydrator_branches() {
+        Some((from, to)) if !application.is_skipped() => Some(format!(
             "spec.sourceHydrator: somebody has to merge `{from}` into `{to}`"
-        ));
-    }
-
-    let automated = &spec["syncPolicy"]["automated"];
-    if automated.is_null() {
-        Some("spec.syncPolicy.automated is not set".to_owned())
-    } else if automated["enabled"] == false {
-        Some("spec.syncPolicy.automated.enabled: false".to_owned())
-    } else {
-        None
+        )),
+        _ => application.pause_reason(),
     }
 }
 

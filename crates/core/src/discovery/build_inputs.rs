@@ -9,13 +9,13 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::documents::strings;
 use super::kustomization::{self, Kustomization};
 use super::resolve::{PathKind, ResolvedPath, read_build_input, resolve};
 use crate::failure::{Failure, refused};
 use crate::kustomize::encoding;
 use crate::kustomize::files::{Entry, Files};
 use crate::kustomize::is_remote;
+use crate::model::json_fields::strings;
 use crate::model::path::RepoPath;
 use crate::model::remote_address::{RemoteAddress, VENDOR_HINT};
 use crate::model::yaml;

@@ -3,14 +3,13 @@
 
 use serde_json::Value;
 
-use super::documents::text_field;
+use crate::model::flux::SOURCE_GROUP;
 use crate::model::git_address::GitAddress;
+use crate::model::json_fields::text_field;
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
 use crate::model::url::without_user;
 
-/// The API group of Flux source objects.
-const GROUP: &str = "source.toolkit.fluxcd.io";
 /// The name of the `GitRepository` that `flux bootstrap` creates for the repository that it writes
 /// to.
 const BOOTSTRAP_SOURCE: &str = "flux-system";
@@ -71,7 +70,7 @@ impl DeploySource {
     /// Returns whether `object` is a Flux `GitRepository`. The URLs of other source kinds cannot be
     /// compared, because an OCI artifact or a bucket can be filled from any repository.
     pub(super) fn is_git_repository(object: &Object) -> bool {
-        object.id.group == GROUP && object.id.kind == "GitRepository"
+        object.id.group == SOURCE_GROUP && object.id.kind == "GitRepository"
     }
 
     /// Records the URL of `object` if this source refers to it.
@@ -210,8 +209,8 @@ impl ThisRepository {
                 .iter()
                 .any(|address| self.addresses.iter().any(|other| compare(address, other)))
         };
-        let deploys_top_folder = RepoPath::parse(path.trim_start_matches('/'))
-            .is_ok_and(|path| path.as_str().is_empty());
+        let deploys_top_folder =
+            RepoPath::parse_deployed(path).is_ok_and(|path| path.as_str().is_empty());
         let has_same_name = any_pair_matches(|address, other| address.name() == other.name());
 
         // A different address may be the upstream of a fork, unless other objects already use this

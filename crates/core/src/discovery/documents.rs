@@ -9,6 +9,7 @@ use regex::Regex;
 use serde_json::Value;
 
 use crate::failure::Failure;
+use crate::model::json_fields::indexed_entries;
 pub(super) use crate::model::json_merge::merge_values;
 use crate::model::yaml;
 
@@ -76,38 +77,6 @@ fn flatten(value: Value, objects: &mut Vec<Value>) {
     }
 }
 
-/// Returns the elements of a list, or nothing for any other value.
-pub(super) fn items(value: &Value) -> &[Value] {
-    value.as_array().map(Vec::as_slice).unwrap_or_default()
-}
-
-/// Returns the strings in a list.
-pub(super) fn strings(value: &Value) -> impl Iterator<Item = &str> {
-    items(value).iter().filter_map(Value::as_str)
-}
-
-/// Returns a string field, unless it is missing or empty.
-pub(super) fn text_field(value: &Value, name: &str) -> Option<String> {
-    value
-        .get(name)
-        .and_then(Value::as_str)
-        .filter(|text| !text.is_empty())
-        .map(str::to_owned)
-}
-
-/// Returns the entries of the list `parent[name]`, each with its field path `prefix.name[index]`.
-pub(super) fn indexed_entries<'a>(
-    parent: &'a Value,
-    prefix: &str,
-    name: &str,
-) -> Vec<(String, &'a Value)> {
-    items(&parent[name])
-        .iter()
-        .enumerate()
-        .map(|(index, entry)| (format!("{prefix}.{name}[{index}]"), entry))
-        .collect()
-}
-
 /// An entry of `components` in a Flux Kustomization or an Argo CD Application.
 #[derive(Clone)]
 pub(super) struct ComponentEntry {
@@ -136,19 +105,6 @@ pub(super) fn is_non_empty(value: &Value) -> bool {
         Value::Array(list) => !list.is_empty(),
         Value::Object(fields) => !fields.is_empty(),
         Value::Bool(_) | Value::Number(_) => true,
-    }
-}
-
-/// Returns an Application's sources, each with its field path. With a source hydrator, this is the
-/// dry source.
-pub fn argo_sources(spec: &Value) -> Vec<(String, &Value)> {
-    if let Some(dry_source) = spec.pointer("/sourceHydrator/drySource") {
-        return vec![("spec.sourceHydrator.drySource".to_owned(), dry_source)];
-    }
-    let multiple = indexed_entries(spec, "spec", "sources");
-    match spec.get("source") {
-        Some(source) if multiple.is_empty() => vec![("spec.source".to_owned(), source)],
-        _ => multiple,
     }
 }
 

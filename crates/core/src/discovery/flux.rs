@@ -4,16 +4,13 @@
 use serde_json::Value;
 
 use super::deploy_source::DeploySource;
-use super::documents::{component_entries, indexed_entries, is_non_empty, text_field};
+use super::documents::{component_entries, is_non_empty};
 use super::folder_sync::{ManifestScope, SyncSpec};
 use super::{Controller, Owner, Site, Transform, TransformEffect, transform_effect};
+use crate::model::flux::{FLUX_GROUP, FluxObject, PATCH_FIELDS};
+use crate::model::json_fields::{indexed_entries, text_field};
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
-use crate::model::substitution::Substitution;
-
-const GROUP: &str = "kustomize.toolkit.fluxcd.io";
-/// The fields whose entries patch objects.
-const PATCH_FIELDS: [&str; 3] = ["patches", "patchesJson6902", "patchesStrategicMerge"];
 
 /// Returns what a Flux Kustomization says to apply.
 /// Returns `None` for other kinds, and for an object without `sourceRef`, which is only a patch.
@@ -22,22 +19,20 @@ pub(super) fn read_sync_spec(value: &Value, file: &RepoPath) -> Option<SyncSpec>
         .get("spec")
         .filter(|spec| spec.get("sourceRef").is_some())?;
     let object = Object::new(value.clone());
-    if object.id.group != GROUP || object.id.kind != "Kustomization" {
+    if object.id.group != FLUX_GROUP || object.id.kind != "Kustomization" {
         return None;
     }
 
+    let flux = FluxObject(value);
     let owner = Owner {
         controller: Controller::Flux,
         display_name: object.id.to_string(),
         file: file.clone(),
         manifest: object.value.clone(),
-        namespace: text_field(spec, "targetNamespace"),
-        substitution: spec
-            .get("postBuild")
-            .and_then(Substitution::from_post_build),
+        namespace: flux.target_namespace().map(str::to_owned),
+        substitution: flux.substitution(),
         transforms: read_transforms(spec),
-        suspension_reason: (spec.get("suspend") == Some(&Value::Bool(true)))
-            .then(|| "spec.suspend: true".to_owned()),
+        suspension_reason: flux.is_suspended().then(|| "spec.suspend: true".to_owned()),
     };
 
     Some(SyncSpec {

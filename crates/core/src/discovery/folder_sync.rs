@@ -80,7 +80,7 @@ impl FolderSync {
         let Some(source_match) = repository.source_match(&spec.source, &spec.path) else {
             return Ok(None);
         };
-        let Ok(path) = RepoPath::parse(spec.path.trim_start_matches('/')) else {
+        let Ok(path) = RepoPath::parse_deployed(&spec.path) else {
             return Ok(None);
         };
 

@@ -26,7 +26,7 @@ impl LiveSync {
     }
 
     pub(crate) fn folder(&self) -> Result<RepoPath, Failure> {
-        RepoPath::parse(self.0.path.trim_start_matches('/'))
+        RepoPath::parse_deployed(&self.0.path)
     }
 
     /// Returns the URL and the revision of an Application's source. Flux has them in another object.

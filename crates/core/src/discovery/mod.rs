@@ -64,13 +64,13 @@ mod variables;
 #[cfg(test)]
 mod tests;
 
+pub use crate::model::argo::argo_sources;
 pub use build_inputs::list_build_inputs;
 #[doc(hidden)]
 pub use build_inputs::{FOLDER_FIELDS, list_local_inputs};
 #[doc(hidden)]
 pub use classify::Tool;
 pub use created::CreatedKustomization;
-pub use documents::argo_sources;
 #[doc(hidden)]
 pub use gaps::Gaps;
 #[doc(hidden)]

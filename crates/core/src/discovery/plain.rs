@@ -13,7 +13,6 @@
 
 use std::collections::BTreeSet;
 
-use super::documents::argo_sources;
 use super::folder_sync::{FolderSync, ManifestScope};
 use super::graph::IncludeGraph;
 use super::kustomization::{DEFAULT_FILE_NAME, KUSTOMIZATION_FILE_NAMES};
@@ -22,6 +21,7 @@ use super::scan::TreeScan;
 use super::source_ignore::{Patterns, SourceIgnore, is_ignored_by_default};
 use super::{Controller, Root};
 use crate::kustomize::files::Entry;
+use crate::model::argo::argo_sources;
 use crate::model::config;
 use crate::model::path::RepoPath;
 

@@ -3,11 +3,12 @@
 
 use std::fmt;
 
-use super::documents::{argo_sources, is_non_empty};
+use super::documents::is_non_empty;
 use super::manifest_file::extension;
 use crate::failure::{Failure, refused};
 use crate::kustomize::is_remote;
 use crate::kustomize::restrict::Restrictor;
+use crate::model::argo::argo_sources;
 use crate::model::declaration::Declaration;
 use crate::model::helm::Release;
 use crate::model::path::RepoPath;

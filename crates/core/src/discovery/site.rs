@@ -6,11 +6,11 @@
 use std::fmt;
 
 use super::{Controller, Owner};
+use crate::model::argo::Application;
+use crate::model::flux::FluxObject;
+use crate::model::json_fields::non_empty;
 use crate::model::path::RepoPath;
 use crate::model::url::without_user;
-
-/// The Argo CD destinations that mean the cluster that Argo CD runs in.
-const LOCAL_DESTINATIONS: [&str; 2] = ["https://kubernetes.default.svc", "in-cluster"];
 
 /// A Kubernetes cluster that objects are applied to.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -80,17 +80,10 @@ pub fn deploys_remotely(manifest: &serde_json::Value) -> bool {
 
 /// Returns the name of Flux's kubeconfig, or Argo CD's destination unless it is local.
 fn remote_destination(manifest: &serde_json::Value) -> Option<&str> {
-    let pointers = [
-        "/spec/kubeConfig/secretRef/name",
-        "/spec/kubeConfig/configMapRef/name",
-        "/spec/destination/server",
-        "/spec/destination/name",
-    ];
-    pointers
-        .into_iter()
-        .filter_map(|pointer| manifest.pointer(pointer)?.as_str())
-        .map(|name| name.trim_end_matches('/'))
-        .find(|name| !name.is_empty() && !LOCAL_DESTINATIONS.contains(name))
+    let Some(config) = FluxObject(manifest).kube_config() else {
+        return Application(manifest).remote_destination();
+    };
+    non_empty(&config["secretRef"]["name"]).or(non_empty(&config["configMapRef"]["name"]))
 }
 
 impl fmt::Display for Site {

@@ -4,9 +4,10 @@ use std::fmt;
 
 use serde_json::Value;
 
+use super::flux::FLUX_GROUP;
+use super::json_fields::non_empty;
 use super::object::ObjectId;
 
-const FLUX_KUSTOMIZE_GROUP: &str = "kustomize.toolkit.fluxcd.io";
 const FLUX_HELM_GROUP: &str = "helm.toolkit.fluxcd.io";
 pub(crate) const EVEREST_GROUP: &str = "everest.percona.com";
 
@@ -60,13 +61,9 @@ impl Deployer {
     /// Returns the Kustomization or Application, if the deployer is one.
     pub fn controller_id(&self) -> Option<ObjectId> {
         let (reference, group, version, kind, default_namespace) = match self {
-            Self::FluxKustomization(reference) => (
-                reference,
-                FLUX_KUSTOMIZE_GROUP,
-                "v1",
-                "Kustomization",
-                "flux-system",
-            ),
+            Self::FluxKustomization(reference) => {
+                (reference, FLUX_GROUP, "v1", "Kustomization", "flux-system")
+            }
             Self::Application(reference) => (
                 reference,
                 "argoproj.io",
@@ -106,10 +103,7 @@ impl fmt::Display for Deployer {
 
 /// Returns the Flux Kustomization in the labels of an object.
 pub fn flux_kustomization(object: &Value) -> Option<Reference> {
-    read_reference(
-        &object["metadata"]["labels"],
-        &format!("{FLUX_KUSTOMIZE_GROUP}/"),
-    )
+    read_reference(&object["metadata"]["labels"], &format!("{FLUX_GROUP}/"))
 }
 
 /// Returns the Flux `HelmRelease` in the labels of an object.
@@ -142,27 +136,6 @@ pub fn application(object: &Value) -> Option<Reference> {
         namespace,
         name: name.to_owned(),
     })
-}
-
-/// Returns the object that `sourceRef` of a Flux Kustomization names.
-pub(crate) fn flux_source_id(kustomization: &Value) -> Option<ObjectId> {
-    let source = kustomization.pointer("/spec/sourceRef")?;
-    let kind = non_empty(&source["kind"])?;
-    let name = non_empty(&source["name"])?;
-    let namespace =
-        non_empty(&source["namespace"]).or(non_empty(&kustomization["metadata"]["namespace"]))?;
-
-    Some(ObjectId::namespaced(
-        "source.toolkit.fluxcd.io",
-        "v1",
-        kind,
-        namespace,
-        name,
-    ))
-}
-
-fn non_empty(value: &Value) -> Option<&str> {
-    value.as_str().filter(|text| !text.is_empty())
 }
 
 /// Helm charts set Argo CD's default label too, so it counts only with Argo CD's field manager.

@@ -3,6 +3,7 @@
 //!
 //! Input is validated when it is parsed into these types, so later steps can rely on it.
 
+pub(crate) mod argo;
 pub mod backup;
 pub mod backup_source;
 pub mod binlog;
@@ -22,11 +23,13 @@ pub mod duration;
 #[doc(hidden)]
 pub mod everest;
 pub mod finding;
+pub(crate) mod flux;
 pub mod git_address;
 pub mod helm;
 pub mod incident;
 #[doc(hidden)]
 pub mod job;
+pub(crate) mod json_fields;
 pub mod json_merge;
 pub mod json_pointer;
 pub mod live;

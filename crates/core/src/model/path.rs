@@ -20,6 +20,11 @@ impl RepoPath {
         Self::default().join(text)
     }
 
+    /// Parses a path of Flux or Argo CD. Even an absolute one starts at the top of the repository.
+    pub(crate) fn parse_deployed(text: &str) -> Result<Self, Failure> {
+        Self::parse(text.trim_start_matches('/'))
+    }
+
     /// Resolves a path relative to this folder. Fails in the same cases as [`Self::parse`].
     pub fn join(&self, text: &str) -> Result<Self, Failure> {
         if text.starts_with('/') || text.contains('\\') || text.chars().any(char::is_control) {

@@ -17,6 +17,14 @@ pub enum Revision {
     Fixed(String),
 }
 
+/// The repository and revision that a controller follows.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct FollowedSource {
+    /// The URL of the repository.
+    pub(crate) address: Option<String>,
+    pub(crate) revision: Revision,
+}
+
 impl Revision {
     /// Returns whether the controller is known to follow something other than `branch`.
     ///

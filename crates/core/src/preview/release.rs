@@ -15,8 +15,10 @@ use super::identity::{find_read_result, is_same};
 use super::origins::Origins;
 use super::schema::KindSchema;
 use super::{Basis, FieldChange, ObjectAction, ObjectPreview, RootPreview, SharedPreviewData};
+use crate::model::argo::Application;
 use crate::model::cluster::Cluster;
 use crate::model::finding::{Finding, ids};
+use crate::model::flux::FluxObject;
 use crate::model::helm::{Installer, Release, UnreadValues};
 use crate::model::live::{ErrorReason, LiveData, ReadResult, RequestError};
 use crate::model::name::abbreviate_list;
@@ -422,10 +424,7 @@ fn describe_release(
 
     let is_manual = |id| {
         let application = find_read_result(live, id).and_then(ReadResult::found);
-        application.is_some_and(|application| {
-            let automated = &application["spec"]["syncPolicy"]["automated"];
-            automated.is_null() || automated["enabled"] == false
-        })
+        application.is_some_and(|application| Application(application).pause_reason().is_some())
     };
     findings.extend(match &release.installer {
         Installer::Flux(id) if is_suspended(cluster, live) => Some(Finding::warn(
@@ -451,7 +450,7 @@ fn describe_release(
 fn is_suspended(cluster: &PredictedCluster, live: &LiveData) -> bool {
     (cluster.installer())
         .and_then(|id| find_read_result(live, id)?.found())
-        .is_some_and(|installer| installer["spec"]["suspend"] == true)
+        .is_some_and(|installer| FluxObject(installer).is_suspended())
 }
 
 fn find_installer<'a>(

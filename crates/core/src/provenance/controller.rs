@@ -5,7 +5,7 @@ use serde_json::Value;
 use super::evidence::LiveEvidence;
 use super::{Declaration, LiveCluster, Source};
 use crate::discovery::live_owner::LiveSync;
-use crate::model::deployer::flux_source_id;
+use crate::model::flux::FluxObject;
 use crate::model::git_address::GitAddress;
 use crate::model::live::ReadResult;
 use crate::model::object::ObjectId;
@@ -77,8 +77,9 @@ fn find_flux_origin(
     live: LiveCluster<'_>,
 ) -> Result<(String, Revision), Box<LiveEvidence>> {
     // An OCI artifact or a bucket can be filled from any folder of any repository.
-    let Some(source_id) =
-        flux_source_id(owner).filter(|source_id| source_id.kind == "GitRepository")
+    let Some(source_id) = FluxObject(owner)
+        .source()
+        .filter(|source_id| source_id.kind == "GitRepository")
     else {
         let remark = format!("the live `{id}` applies an artifact, and not a Git repository");
         return Err(Box::new(LiveEvidence::Fits(Some(remark))));

@@ -9,11 +9,10 @@ use serde_json::Value;
 use super::object_status::{self, condition, text_at, time_at};
 use super::revision::{ContainsChange, abbreviate, commit_id};
 use super::verdict::{Check, CheckName};
+use crate::model::argo::{Application, find_source};
+use crate::model::json_fields::{items, non_empty};
 use crate::model::shell::is_safe_operand;
 use crate::suggestion::{Flag, Hint, SuggestedCommand};
-
-/// A JSON pointer to the annotation that makes Argo CD ignore an Application.
-const SKIP_RECONCILE: &str = "/metadata/annotations/argocd.argoproj.io~1skip-reconcile";
 
 /// The kinds that can have backup settings.
 const SETTINGS_KINDS: [&str; 3] = ["PerconaXtraDBCluster", "HelmRelease", "Application"];
@@ -56,23 +55,11 @@ impl<'a> ArgoApplication<'a> {
 
     /// Returns this root's revision from a section of the status.
     fn revision(&self, section: &'a Value) -> Option<&'a str> {
-        let normalize = |path: &str| path.trim_start_matches("./").trim_matches('/').to_owned();
-        let is_root_source = |source: &Value| {
-            source["path"]
-                .as_str()
-                .is_some_and(|path| normalize(path) == self.root)
+        let sources = Application(self.object).folder_sources();
+        let revision = match find_source(&sources, self.root).and_then(|source| source.index) {
+            Some(index) => non_empty(&section["revisions"][index])?,
+            None => non_empty(&section["revision"])?,
         };
-        let sources = self
-            .object
-            .pointer("/spec/sources")
-            .and_then(Value::as_array);
-
-        // With several sources, `revisions` has one entry per source, in the same order.
-        let revision = match sources.and_then(|sources| sources.iter().position(is_root_source)) {
-            Some(index) => section["revisions"].get(index).and_then(Value::as_str),
-            None => section["revision"].as_str(),
-        };
-        let revision = revision.filter(|revision| !revision.is_empty())?;
 
         // With the source hydrator, the status names a generated commit. Map it back to the
         // original one.
@@ -101,17 +88,11 @@ impl<'a> ArgoApplication<'a> {
 
     /// Returns the state of the running or most recent sync, or null if there was none.
     pub(super) fn last_operation(&self) -> &'a Value {
-        self.object
-            .pointer("/status/operationState")
-            .unwrap_or(&Value::Null)
+        &self.object["status"]["operationState"]
     }
 
     pub(super) fn latest_history_entry(&self) -> Option<&'a Value> {
-        let history = self
-            .object
-            .pointer("/status/history")
-            .and_then(Value::as_array)?;
-        history
+        items(&self.object["status"]["history"])
             .iter()
             .max_by_key(|entry| (time_at(entry, "/deployedAt"), entry["id"].as_i64()))
     }
@@ -133,15 +114,9 @@ impl<'a> ArgoApplication<'a> {
             )
     }
 
-    pub(super) fn is_automated(&self) -> bool {
-        // An `automated` block turns automatic sync on, unless it has `enabled: false`.
-        let automated = &self.object["spec"]["syncPolicy"]["automated"];
-        automated.is_object() && automated["enabled"] != false
-    }
-
     /// Fails if Argo CD ignores the Application. `progress` ends the message.
     pub(super) fn check_skipped(&self, progress: &str) -> Option<Check> {
-        (text_at(self.object, SKIP_RECONCILE) == "true").then(|| {
+        Application(self.object).is_skipped().then(|| {
             let message = format!("{} is skipped (`skip-reconcile`) {progress}", self.name());
             Check::failed(CheckName::Applied, message)
                 .hint("remove the annotation `skip-reconcile`")
@@ -224,23 +199,18 @@ impl<'a> ArgoApplication<'a> {
             return false;
         }
 
-        let selected = operation
-            .pointer("/operation/sync/resources")
-            .and_then(Value::as_array);
-        if selected.is_none_or(Vec::is_empty) {
+        if items(&operation["operation"]["sync"]["resources"]).is_empty() {
             return true;
         }
 
-        let results = operation
-            .pointer("/syncResult/resources")
-            .and_then(Value::as_array);
+        let results = items(&operation["syncResult"]["resources"]);
         let is_synced_cluster = |resource: &Value| {
             SETTINGS_KINDS.contains(&text_at(resource, "/kind"))
                 && resource["name"] == self.cluster
                 && resource["status"] == "Synced"
         };
 
-        results.is_some_and(|results| results.iter().any(is_synced_cluster))
+        results.iter().any(is_synced_cluster)
     }
 
     fn passed(&self, verb: &str, revision: Option<&str>, when: Option<Timestamp>) -> Check {
@@ -341,7 +311,7 @@ impl<'a> ArgoApplication<'a> {
             display_revision(self.compared_revision())
         );
 
-        if self.is_automated() {
+        if Application(self.object).is_automated() {
             let operation = self.last_operation();
             let note = if is_dry_run(operation) {
                 "; the last sync was a dry run"
@@ -381,4 +351,51 @@ fn is_dry_run(operation: &Value) -> bool {
 
 fn display_revision(revision: Option<&str>) -> String {
     revision.map_or_else(|| "no revision".to_owned(), abbreviate)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::verify::verdict::Outcome;
+
+    #[test]
+    fn a_sync_passes_with_any_spelling_of_the_path() {
+        let merge = "a".repeat(40);
+        let has_change = |commit: &str| {
+            if commit == merge {
+                ContainsChange::Yes
+            } else {
+                ContainsChange::No
+            }
+        };
+        for (path, root) in [
+            (".", ""),
+            ("./", ""),
+            ("/eu/", "eu"),
+            ("eu/./db", "eu/db"),
+            ("us/../eu", "eu"),
+        ] {
+            for (sources, revisions) in [
+                (json!([{"path": path}]), json!([merge])),
+                (
+                    json!([{"path": "us"}, {"path": path}]),
+                    json!(["b".repeat(40), merge]),
+                ),
+            ] {
+                let operation =
+                    json!({"phase": "Succeeded", "syncResult": {"revisions": revisions}});
+                let object =
+                    &json!({"spec": {"sources": sources}, "status": {"operationState": operation}});
+                let check = ArgoApplication {
+                    object,
+                    root,
+                    cluster: "db",
+                }
+                .check(&has_change);
+                assert_eq!(check.outcome, Outcome::Passed, "{object}");
+            }
+        }
+    }
 }

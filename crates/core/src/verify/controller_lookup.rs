@@ -4,26 +4,22 @@
 use serde_json::Value;
 
 use super::{ArgoApplication, ControllerState, DesiredCluster, FluxKustomization};
-use crate::model::deployer::flux_source_id;
+use crate::model::argo::ARGO_GROUP;
+use crate::model::flux::{FLUX_GROUP, FluxObject};
 use crate::model::live::{LiveData, ReadResult};
 use crate::model::object::{Object, ObjectId};
 use crate::preview;
 
-const FLUX_KUSTOMIZE_GROUP: &str = "kustomize.toolkit.fluxcd.io";
-
 /// Returns whether an object is a Flux Kustomization or an Argo CD Application.
 pub fn is_controller_object(id: &ObjectId) -> bool {
-    id.group == FLUX_KUSTOMIZE_GROUP || (id.group == "argoproj.io" && id.kind == "Application")
+    id.group == FLUX_GROUP || (id.group == ARGO_GROUP && id.kind == "Application")
 }
 
 /// Returns the sources, such as a `GitRepository`, that the live Flux Kustomizations refer to.
 pub fn flux_source_ids(live: &LiveData) -> Vec<ObjectId> {
-    let kustomizations = live
-        .objects
-        .iter()
-        .filter(|(id, _)| id.group == FLUX_KUSTOMIZE_GROUP);
+    let kustomizations = live.objects.iter().filter(|(id, _)| id.group == FLUX_GROUP);
     kustomizations
-        .filter_map(|(_, read_result)| flux_source_id(read_result.found()?))
+        .filter_map(|(_, read_result)| FluxObject(read_result.found()?).source())
         .collect()
 }
 
@@ -99,7 +95,8 @@ fn classify_controller<'a>(
         });
     }
 
-    let source = flux_source_id(object)
+    let source = FluxObject(object)
+        .source()
         .and_then(|id| live.objects.get(&id))
         .and_then(ReadResult::found);
     ControllerState::Flux(FluxKustomization { object, source })

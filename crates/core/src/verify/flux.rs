@@ -9,6 +9,7 @@ use serde_json::Value;
 use super::object_status::{self, Condition, condition, text_at};
 use super::revision::{ContainsChange, abbreviate, commit_id};
 use super::verdict::{Check, CheckName};
+use crate::model::flux::FluxObject;
 use crate::suggestion::{Flag, Hint, SuggestedCommand};
 
 /// Reasons for `Ready=False` that occur after the objects were applied. Later checks examine those
@@ -171,7 +172,7 @@ impl FluxKustomization<'_> {
             ),
         };
 
-        if self.object.pointer("/spec/suspend") == Some(&Value::Bool(true)) {
+        if FluxObject(self.object).is_suspended() {
             let check = Check::failed(
                 CheckName::Applied,
                 format!("{} is suspended; {progress}", self.name()),
@@ -219,7 +220,7 @@ impl FluxKustomization<'_> {
             return None;
         }
 
-        if source.pointer("/spec/suspend") == Some(&Value::Bool(true)) {
+        if FluxObject(source).is_suspended() {
             let message = format!(
                 "{}: {progress}, and its source {source_name} is suspended",
                 self.name()

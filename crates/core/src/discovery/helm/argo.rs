@@ -8,12 +8,13 @@ use super::layer::ValuesLayer;
 use super::release::Release;
 use crate::discovery::argo::suspension_reason;
 use crate::discovery::classify::helm_markers::PXC_CHART;
-use crate::discovery::documents::{argo_sources, items, strings, text_field};
 use crate::discovery::scan::TreeScan;
 use crate::discovery::unmanaged::qualified_name;
+use crate::model::argo::{Application, argo_sources};
 use crate::model::finding::{Finding, ids};
 use crate::model::helm::Installer;
 use crate::model::helm::values::parameter_layer;
+use crate::model::json_fields::{items, strings, text_field};
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
 use crate::model::yaml;
@@ -25,6 +26,7 @@ pub(super) fn read_releases(
     file: &RepoPath,
 ) -> anyhow::Result<Vec<Release>> {
     let spec = &application.value["spec"];
+    let namespace = Application(&application.value).default_namespace();
     let mut releases = Vec::new();
     for (field, source) in argo_sources(spec) {
         let Some(chart) = find_chart(scan, source)? else {
@@ -35,10 +37,7 @@ pub(super) fn read_releases(
         let name = helm["releaseName"].as_str().unwrap_or(&application.id.name);
 
         let mut release = Release::new(file, chart);
-        release.name = Some(qualified_name(
-            spec["destination"]["namespace"].as_str(),
-            name,
-        ));
+        release.name = Some(qualified_name(namespace, name));
         for path in strings(&helm["valueFiles"]) {
             // `$source/path` and `/path` start at the top of a repository.
             let layer = match path.split_once('/') {
@@ -52,7 +51,7 @@ pub(super) fn read_releases(
 
         release.installation = Installation {
             name: Some(name.to_owned()),
-            namespace: text_field(&spec["destination"], "namespace"),
+            namespace: namespace.map(str::to_owned),
             version: text_field(source, "targetRevision").filter(|_| {
                 // For a folder in Git, the revision is a branch or a tag.
                 source["chart"].is_string() || source["path"].is_null() || source["path"] == "."
@@ -129,7 +128,7 @@ fn add_parameters(release: &mut Release, helm: &Value) {
 }
 
 fn check_automated(application: &Object) -> Option<Finding> {
-    let reason = suspension_reason(application, &application.value["spec"])?;
+    let reason = suspension_reason(Application(&application.value))?;
     let message = format!(
         "Argo CD `{}` will not apply a merged change by itself: {reason}",
         application.id

@@ -8,10 +8,10 @@ use super::layer::ValuesLayer;
 use super::local_chart::{LocalChart, NAME_TEMPLATE, PxcDependency};
 use super::release::Release;
 use crate::discovery::classify::helm_markers::PXC_CHART;
-use crate::discovery::documents::{items, text_field};
 use crate::discovery::rendering::read_text;
 use crate::discovery::scan::{TreeScan, has_yaml_or_json_name};
 use crate::kustomize::files::Entry;
+use crate::model::json_fields::{items, text_field};
 use crate::model::path::RepoPath;
 
 /// The charts that create a cluster, by folder.

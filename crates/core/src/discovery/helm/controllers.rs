@@ -12,7 +12,6 @@ use super::installation::{Slot, overriding_field, patches_backup};
 use super::layer::ValuesLayer;
 use super::release::Release;
 use crate::discovery::application_set::generate_applications;
-use crate::discovery::documents::items;
 use crate::discovery::folder_sync::{FolderSync, SyncSpec};
 use crate::discovery::rendering::{
     BuildInput, ResourceIndex, SourceFiles, UNAPPLIED_PATCHES, parse_objects,
@@ -20,6 +19,7 @@ use crate::discovery::rendering::{
 use crate::discovery::scan::TreeScan;
 use crate::discovery::{kustomization, list_local_inputs};
 use crate::kustomize::Cache;
+use crate::model::json_fields::items;
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
 

@@ -11,7 +11,6 @@ use super::installation::{Installation, Slot, overriding_field, patches_backup};
 use super::layer::ValuesLayer;
 use super::release::Release;
 use crate::discovery::config_objects::{ConfigObjects, ConfigReference};
-use crate::discovery::documents::{items, strings, text_field};
 use crate::discovery::rendering::parse_objects;
 use crate::discovery::scan::TreeScan;
 use crate::discovery::unmanaged::qualified_name;
@@ -19,7 +18,9 @@ use crate::failure::refused;
 use crate::kustomize::encoding;
 use crate::kustomize::files::Entry;
 use crate::model::finding::{Finding, ids};
+use crate::model::flux::{FluxObject, SOURCE_GROUP};
 use crate::model::helm::Installer;
+use crate::model::json_fields::{items, strings, text_field};
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
 
@@ -67,7 +68,7 @@ impl<'a> HelmReleaseReader<'a> {
                         .push(file);
                 }
 
-                if object.id.group == "source.toolkit.fluxcd.io" {
+                if object.id.group == SOURCE_GROUP {
                     chart_sources.insert(format!("{}/{}", object.id.kind, object.id.name), object);
                 }
             }
@@ -94,7 +95,7 @@ impl<'a> HelmReleaseReader<'a> {
         let namespace = object.id.namespace.as_deref();
         let mut release = Release::new(file, self.find_chart(object));
         release.name = Some(qualified_name(
-            spec["targetNamespace"].as_str().or(namespace),
+            FluxObject(&object.value).target_namespace().or(namespace),
             &object.id.name,
         ));
 
@@ -177,12 +178,7 @@ impl<'a> HelmReleaseReader<'a> {
     }
 
     fn read_installation(&self, object: &Object, file: &RepoPath) -> Installation {
-        let spec = &object.value["spec"];
-        let namespace = text_field(spec, "targetNamespace");
-        let default_name = match &namespace {
-            Some(namespace) => format!("{namespace}-{}", object.id.name),
-            None => object.id.name.clone(),
-        };
+        let flux = FluxObject(&object.value);
 
         let referenced_version = self.find_chart_source(object).and_then(|source| {
             let pointers = ["/spec/version", "/spec/ref/semver", "/spec/ref/tag"];
@@ -195,8 +191,8 @@ impl<'a> HelmReleaseReader<'a> {
             .or(referenced_version);
 
         Installation {
-            name: Some(text_field(spec, "releaseName").unwrap_or(default_name)),
-            namespace,
+            name: Some(flux.release_name()),
+            namespace: flux.target_namespace().map(str::to_owned),
             version: version.map(str::to_owned),
             installer: Some(Installer::Flux(object.id.clone())),
             object: Some(object.clone()),
@@ -314,7 +310,7 @@ fn check_settings(object: &Object, file: &RepoPath) -> Vec<Finding> {
         let hint = format!("remove `spec.upgrade.preserveValues` from `{file}` first");
         findings.push(Finding::refuse(ids::HELM_PRESERVE_VALUES, message).hint(hint));
     }
-    if spec["suspend"] == true {
+    if FluxObject(&object.value).is_suspended() {
         let message =
             format!("`{id}` will not apply a merged change by itself: spec.suspend: true");
         findings.push(Finding::warn(ids::CONTROLLER_SUSPENDED, message));

@@ -2,9 +2,9 @@
 
 use serde_json::Value;
 
-use crate::discovery::documents::items;
 use crate::model::finding::{Finding, ids};
 use crate::model::helm::Installer;
+use crate::model::json_fields::items;
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
 use crate::model::substitution::Substitution;

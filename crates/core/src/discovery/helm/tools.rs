@@ -8,9 +8,10 @@ use super::installation::{Installation, Slot, overriding_field};
 use super::layer::ValuesLayer;
 use super::release::Release;
 use crate::discovery::classify::helm_markers::has_releases_key;
-use crate::discovery::documents::{self, items, strings, text_field};
+use crate::discovery::documents::{self};
 use crate::discovery::scan::TreeScan;
 use crate::discovery::unmanaged::qualified_name;
+use crate::model::json_fields::{items, strings, text_field};
 use crate::model::path::RepoPath;
 
 /// The fields of a helmfile release that take precedence over its values.

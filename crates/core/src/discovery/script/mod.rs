@@ -12,6 +12,7 @@ use serde_json::Value;
 
 use super::documents;
 use crate::kustomize::files::Entry;
+use crate::model::json_fields::{items, strings};
 use crate::model::path::RepoPath;
 use arguments::{Arguments, program_name};
 use paths::PathResolver;
@@ -120,12 +121,12 @@ impl Scripts {
             paths.change_folder(folder);
         }
 
-        for item in documents::items(value) {
+        for item in items(value) {
             self.read_steps(&paths, item);
         }
         for (name, child) in value.as_object().into_iter().flatten() {
             if CODE_FIELDS.contains(&name.trim_start_matches("ansible.builtin.")) {
-                let lines: Vec<&str> = documents::strings(child).chain(child.as_str()).collect();
+                let lines: Vec<&str> = strings(child).chain(child.as_str()).collect();
                 self.read_code(paths.clone(), &lines.join("\n"));
             }
             self.read_steps(&paths, child);

@@ -12,7 +12,9 @@ use crate::discovery::{Owner, Root, documents, list_local_inputs, scan};
 use crate::failure::Failure;
 use crate::kustomize::encoding::likely_text;
 use crate::kustomize::files::{Entry, Files};
+use crate::model::argo::argo_sources;
 use crate::model::cluster::ClusterId;
+use crate::model::flux::PATCH_FIELDS;
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
 use crate::model::yaml;
@@ -309,13 +311,12 @@ impl CandidateObject<'_> {
             None => patch.to_string().contains(kind),
         };
         let may_change = |options: &Value| {
-            let lists = ["patches", "patchesJson6902", "patchesStrategicMerge"]
-                .map(|field| options[field].as_array());
+            let lists = PATCH_FIELDS.map(|field| options[field].as_array());
             options["components"].get(0).is_some()
                 || lists.into_iter().flatten().flatten().any(may_match)
         };
 
-        let by_argo = documents::argo_sources(spec)
+        let by_argo = argo_sources(spec)
             .iter()
             .any(|(_, source)| may_change(&source["kustomize"]));
         (by_argo || may_change(spec)).then_some(owner)

@@ -6,6 +6,7 @@
 use super::manifests::SecretPurpose;
 use super::{CandidateObject, SecretSources, unique_candidate};
 use crate::model::cluster::ClusterId;
+use crate::model::flux::FluxObject;
 use crate::model::path::RepoPath;
 
 /// Words that are expected in a certificate's file name. Any other word could be the name of a
@@ -70,12 +71,8 @@ fn has_generic_name(file: &RepoPath) -> bool {
 /// Returns the Service that the chart of a Flux `HelmRelease` creates.
 fn read_controller(candidate: CandidateObject<'_>) -> Option<SealingController> {
     let object = candidate.object;
-    let target = object.string_at("/spec/targetNamespace");
-    let release = match (object.string_at("/spec/releaseName"), target) {
-        (Some(name), _) => name.to_owned(),
-        (None, Some(target)) => format!("{target}-{}", object.id.name),
-        (None, None) => object.id.name.clone(),
-    };
+    let target = FluxObject(&object.value).target_namespace();
+    let release = FluxObject(&object.value).release_name();
 
     // Follow the chart's `fullname` template.
     let chart = object

@@ -24,6 +24,8 @@ pub use workload::{ContainerState, JobState, LeaseState, ObservedEvent, PodState
 use jiff::Timestamp;
 use serde_json::Value;
 
+use super::json_fields::string_list;
+
 /// The `metadata` of an object.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Meta {
@@ -65,16 +67,6 @@ fn find_condition<'a>(status: &'a Value, kind: &str) -> &'a Value {
 
 fn string_or_empty(value: &Value) -> String {
     value.as_str().unwrap_or_default().to_owned()
-}
-
-fn string_list(value: &Value) -> Vec<String> {
-    value
-        .as_array()
-        .into_iter()
-        .flatten()
-        .filter_map(Value::as_str)
-        .map(str::to_owned)
-        .collect()
 }
 
 fn parse_time(value: &Value) -> Option<Timestamp> {

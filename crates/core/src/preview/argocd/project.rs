@@ -8,11 +8,11 @@ use serde_json::Value;
 use super::settings::ArgoSettings;
 use crate::discovery::argo::signature_requirement;
 use crate::model::finding::{Finding, ids};
+use crate::model::json_fields::string_list;
 use crate::model::live::LiveData;
 use crate::preview::controller::RootController;
 use crate::preview::controller::owner::{find_live_object, read_error_finding};
 use crate::preview::controller::selector::{SelectorMatch, glob_to_regex, match_regex};
-use crate::preview::controller::settings::string_list;
 
 /// Returns warnings about the project's restrictions, or a finding that the project was not read.
 pub(crate) fn findings(controller: &RootController, live: &LiveData) -> Vec<Finding> {
@@ -86,7 +86,7 @@ fn window_applies(window: &Value, settings: &ArgoSettings) -> bool {
         ("clusters", clusters),
     ];
     let mut matches = lists.iter().filter_map(|(list, values)| {
-        let patterns = string_list(window.get(list));
+        let patterns = string_list(&window[list]);
         (!patterns.is_empty()).then(|| {
             values
                 .iter()

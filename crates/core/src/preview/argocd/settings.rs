@@ -6,21 +6,17 @@
 use serde_json::Value;
 
 use super::tracking::Tracking;
-use crate::discovery::argo::hydrator_branches;
-use crate::discovery::argo_sources;
+use crate::model::argo::{ARGO_GROUP, Application, FolderSource, argo_sources};
+use crate::model::json_fields::{items, text_field};
 use crate::model::object::ObjectId;
-use crate::model::path::RepoPath;
-use crate::preview::controller::git_source::{FollowedSource, Revision};
 use crate::preview::controller::ignore_rules::{
     IgnoreRule, application_ignore_rules, global_ignore_rules,
 };
 use crate::preview::controller::selector::TargetSelector;
-use crate::preview::controller::settings::{OwnerName, Pruning, UnmodelledSetting, string_list};
+use crate::preview::controller::settings::{OwnerName, Pruning, UnmodelledSetting};
 use crate::preview::diff::field_path::is_empty;
 use crate::preview::diff::normalize::annotation;
 
-/// The API group of Argo CD.
-pub(crate) const ARGO_GROUP: &str = "argoproj.io";
 /// The annotation that sets sync options for one object.
 pub(crate) const SYNC_OPTIONS: &str = "argocd.argoproj.io/sync-options";
 /// Fields of `source.kustomize` that affect how the build runs, but not its output.
@@ -40,13 +36,6 @@ pub(crate) struct HydratorBranches {
     pub(crate) synced: String,
 }
 
-/// `spec.source`, or an entry of `spec.sources`.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct ApplicationSource {
-    pub(crate) folder: String,
-    git: FollowedSource,
-}
-
 /// The settings of an `Application`.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub(crate) struct ArgoSettings {
@@ -61,7 +50,7 @@ pub(crate) struct ArgoSettings {
     pub(crate) self_heal: bool,
     /// Why the Application does not sync automatically, for display.
     pub(crate) pause_reason: Option<String>,
-    pub(crate) sources: Vec<ApplicationSource>,
+    pub(crate) sources: Vec<FolderSource>,
     pub(crate) hydrator_branches: Option<HydratorBranches>,
     /// `spec.project`.
     pub(crate) project: String,
@@ -82,24 +71,11 @@ pub(crate) struct ArgoSettings {
 impl ArgoSettings {
     /// Reads an `Application`, and `argocd-cm` if it is available.
     pub(crate) fn from_application(owner: &Value, config_map: Option<&Value>) -> Self {
-        let text = |pointer: &str| {
-            owner
-                .pointer(pointer)
-                .and_then(Value::as_str)
-                .filter(|text| !text.is_empty())
-        };
-        let spec = owner.get("spec").unwrap_or(&Value::Null);
-        let automated = spec
-            .pointer("/syncPolicy/automated")
-            .filter(|automated| !automated.is_null());
-        let is_automated = automated
-            .is_some_and(|automated| automated.get("enabled") != Some(&Value::Bool(false)));
-        let is_policy_on =
-            |name: &str| automated.and_then(|policy| policy.get(name)) == Some(&Value::Bool(true));
-        let namespace = text("/metadata/namespace").unwrap_or("argocd").to_owned();
+        let application = Application(owner);
+        let spec = &owner["spec"];
         let global_rules = global_ignore_rules(config_map);
         let application_rules = application_ignore_rules(spec);
-        let options = string_list(spec.pointer("/syncPolicy/syncOptions"));
+        let options = application.sync_options();
         let keeps_ignored_fields = options
             .iter()
             .any(|option| option == "RespectIgnoreDifferences=true");
@@ -111,34 +87,30 @@ impl ArgoSettings {
         }
 
         Self {
-            identity: text("/metadata/name").map(|name| OwnerName {
-                name: name.to_owned(),
-                namespace,
-            }),
-            automated: Some(is_automated),
-            prune: if is_automated && is_policy_on("prune") {
+            identity: OwnerName::parse(&owner["metadata"], "argocd"),
+            automated: Some(application.is_automated()),
+            prune: if application.automates("prune") {
                 Pruning::On
             } else {
                 Pruning::Off
             },
-            forbids_empty: is_automated && !is_policy_on("allowEmpty"),
-            self_heal: is_automated && is_policy_on("selfHeal"),
-            pause_reason: pause_reason(owner, is_automated),
-            sources: argo_sources(spec)
-                .into_iter()
-                .filter_map(|(_, source)| parse_source(source))
-                .collect(),
-            hydrator_branches: hydrator_branches(spec).map(|(staging, synced)| HydratorBranches {
-                staging: staging.to_owned(),
-                synced: synced.to_owned(),
+            forbids_empty: application.is_automated() && !application.automates("allowEmpty"),
+            self_heal: application.automates("selfHeal"),
+            pause_reason: application.pause_reason(),
+            sources: application.folder_sources(),
+            hydrator_branches: application.hydrator_branches().map(|(staging, synced)| {
+                HydratorBranches {
+                    staging: staging.to_owned(),
+                    synced: synced.to_owned(),
+                }
             }),
-            project: text("/spec/project").unwrap_or("default").to_owned(),
+            project: application.project().to_owned(),
             destination_clusters: ["name", "server"]
                 .iter()
-                .filter_map(|field| text(&format!("/spec/destination/{field}")).map(str::to_owned))
+                .filter_map(|field| text_field(&spec["destination"], field))
                 .collect(),
             application_set: application_set_name(owner),
-            namespace: text("/spec/destination/namespace").map(str::to_owned),
+            namespace: application.default_namespace().map(str::to_owned),
             sync_options: options,
             ignore_rules,
             tracking: Tracking::from_config_map(config_map),
@@ -151,17 +123,6 @@ impl ArgoSettings {
         self.identity
             .as_ref()
             .map(|application| application.name.as_str())
-    }
-
-    /// Returns the only source, or among several, the one whose folder is `root`.
-    pub(crate) fn source_for(&self, root: &RepoPath) -> Option<FollowedSource> {
-        let source = match self.sources.as_slice() {
-            [only] => only,
-            several => several
-                .iter()
-                .find(|source| source.folder == root.as_str())?,
-        };
-        Some(source.git.clone())
     }
 
     /// Returns the project of the Application.
@@ -206,44 +167,15 @@ impl ArgoSettings {
     }
 }
 
-fn pause_reason(owner: &Value, is_automated: bool) -> Option<String> {
-    let skip = "argocd.argoproj.io/skip-reconcile";
-    if annotation(owner, skip) == Some("true") {
-        return Some(format!("`metadata.annotations[{skip}]` is `true`"));
-    }
-    (!is_automated).then(|| "`spec.syncPolicy.automated` is off".to_owned())
-}
-
 fn application_set_name(owner: &Value) -> Option<String> {
-    let references = owner
-        .pointer("/metadata/ownerReferences")
-        .and_then(Value::as_array)?;
-    let set = references
-        .iter()
-        .find(|reference| reference.get("kind").and_then(Value::as_str) == Some("ApplicationSet"));
-    set?.get("name").and_then(Value::as_str).map(str::to_owned)
-}
-
-/// Returns the folder and Git source of a source entry, or `None` if it has no valid `path`.
-fn parse_source(source: &Value) -> Option<ApplicationSource> {
-    let text = |name: &str| source.get(name).and_then(Value::as_str);
-    let path = RepoPath::parse(text("path")?.trim_start_matches('/')).ok()?;
-    let address = text("repoURL").map(str::to_owned);
-    Some(ApplicationSource {
-        folder: path.as_str().to_owned(),
-        git: FollowedSource {
-            address,
-            revision: Revision::from_argo_target(text("targetRevision")),
-        },
-    })
+    let mut references = items(&owner["metadata"]["ownerReferences"]).iter();
+    let set = references.find(|reference| reference["kind"] == "ApplicationSet")?;
+    text_field(set, "name")
 }
 
 fn unmodelled_settings(spec: &Value) -> Vec<UnmodelledSetting> {
     let mut settings = Vec::new();
-    if spec
-        .pointer("/syncPolicy/managedNamespaceMetadata")
-        .is_some_and(|metadata| !metadata.is_null())
-    {
+    if !spec["syncPolicy"]["managedNamespaceMetadata"].is_null() {
         let field = "spec.syncPolicy.managedNamespaceMetadata".to_owned();
         let target = TargetSelector::from_ignore_differences(
             &serde_json::json!({"group": "", "kind": "Namespace"}),
@@ -252,12 +184,7 @@ fn unmodelled_settings(spec: &Value) -> Vec<UnmodelledSetting> {
     }
 
     for (field, source) in argo_sources(spec) {
-        for (name, value) in source
-            .get("kustomize")
-            .and_then(Value::as_object)
-            .into_iter()
-            .flatten()
-        {
+        for (name, value) in source["kustomize"].as_object().into_iter().flatten() {
             settings.extend(unmodelled_kustomize_settings(
                 &format!("{field}.kustomize"),
                 name,

@@ -11,7 +11,9 @@ use serde_json::Value;
 use super::ChangedRoot;
 use crate::discovery::{Controller, Owner};
 use crate::failure::{Failure, external};
+use crate::model::argo::Application;
 use crate::model::finding::{Finding, ids};
+use crate::model::flux::FluxObject;
 use crate::model::live::{LiveData, ReadResult};
 use crate::model::object::Object;
 use crate::preview::argocd::tracking::names_application;
@@ -68,10 +70,7 @@ fn is_applied_to_other_cluster(changed: &ChangedRoot, owner: &Owner, live: &Live
         Some(ReadResult::Absent(_)) => match owner.controller {
             // Without `spec.kubeConfig`, a Kustomization applies to the cluster that it is stored
             // in. It is absent here, so that is another cluster.
-            Controller::Flux => owner
-                .manifest
-                .pointer("/spec/kubeConfig")
-                .is_none_or(Value::is_null),
+            Controller::Flux => FluxObject(&owner.manifest).kube_config().is_none(),
             // Argo CD may run in another cluster and still deploy to this one.
             Controller::ArgoCd => has_no_live_objects(changed, owner, live),
         },
@@ -82,15 +81,7 @@ fn is_applied_to_other_cluster(changed: &ChangedRoot, owner: &Owner, live: &Live
 /// Returns whether an Application deploys outside of Argo CD's own cluster, and has no objects in
 /// this one.
 fn has_remote_destination(changed: &ChangedRoot, owner: &Owner, live: &LiveData) -> bool {
-    let differs_from = |pointer: &str, local: &str| {
-        owner
-            .manifest
-            .pointer(pointer)
-            .and_then(Value::as_str)
-            .is_some_and(|name| name != local)
-    };
-    let is_remote = differs_from("/spec/destination/server", "https://kubernetes.default.svc")
-        || differs_from("/spec/destination/name", "in-cluster");
+    let is_remote = Application(&owner.manifest).remote_destination().is_some();
     owner.controller == Controller::ArgoCd && is_remote && has_no_live_objects(changed, owner, live)
 }
 

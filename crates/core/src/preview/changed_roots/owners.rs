@@ -10,6 +10,8 @@ use serde_json::Value;
 
 use crate::discovery::{Controller, Owner, Root};
 use crate::model::finding::{Finding, ids};
+use crate::model::flux::FluxObject;
+use crate::model::json_fields::strings;
 use crate::model::path::RepoPath;
 
 type RootsByPath = BTreeMap<RepoPath, Root>;
@@ -66,16 +68,11 @@ fn moved_owner_warning(path: &RepoPath, owner: &Owner, new_path: &RepoPath) -> F
 }
 
 fn removed_owner_warning(path: &RepoPath, owner: &Owner) -> Finding {
-    let field = |pointer: &str| owner.manifest.pointer(pointer);
-    let finalizers = field("/metadata/finalizers").and_then(Value::as_array);
     // With this finalizer, deleting an Application deletes its objects.
-    let has_resources_finalizer = finalizers
-        .into_iter()
-        .flatten()
-        .filter_map(Value::as_str)
+    let has_resources_finalizer = strings(&owner.manifest["metadata"]["finalizers"])
         .any(|finalizer| finalizer.contains("resources-finalizer"));
     let consequence = match owner.controller {
-        Controller::Flux if field("/spec/prune") == Some(&Value::Bool(true)) => {
+        Controller::Flux if FluxObject(&owner.manifest).prunes() => {
             "once it is deleted, Flux deletes everything it applied (`spec.prune: true`)"
         }
         Controller::ArgoCd if has_resources_finalizer => {

@@ -6,12 +6,12 @@
 use serde_json::Value;
 
 use super::RootController;
+use crate::model::flux::FLUX_GROUP;
 use crate::model::object::ObjectId;
 use crate::preview::api_server::builtin;
 use crate::preview::argocd::tracking::{INSTALLATION_ID, TRACKING_ID, names_application};
 use crate::preview::diff::field_path::FieldPath;
 use crate::preview::diff::normalize::{annotation, fold_string_data, label};
-use crate::preview::flux::settings::FLUX_GROUP;
 use crate::preview::{ApplyMethod, UnsureField};
 
 /// An object as the controller sends it.

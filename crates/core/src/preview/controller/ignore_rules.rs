@@ -5,8 +5,9 @@
 use serde_json::Value;
 
 use super::selector::{SelectorMatch, TargetSelector};
-use super::settings::{UnmodelledSetting, enumerate_list, string_list};
+use super::settings::UnmodelledSetting;
 use crate::model::finding::{Finding, ids};
+use crate::model::json_fields::{items, string_list};
 use crate::model::object::ObjectId;
 use crate::model::yaml::parse_documents;
 use crate::preview::api_server::managed_fields::field_managers;
@@ -35,12 +36,12 @@ impl IgnoreRule {
         Self {
             location,
             target,
-            paths: string_list(entry.get(paths_key))
+            paths: string_list(&entry[paths_key])
                 .iter()
                 .map(|pointer| FieldPath::parse(pointer))
                 .collect(),
-            managers: string_list(entry.get("managedFieldsManagers")),
-            has_expressions: !string_list(entry.get("jqPathExpressions")).is_empty(),
+            managers: string_list(&entry["managedFieldsManagers"]),
+            has_expressions: !string_list(&entry["jqPathExpressions"]).is_empty(),
             is_malformed: entry.is_null(),
         }
     }
@@ -76,7 +77,11 @@ pub(crate) fn flux_ignore_rules(spec: &Value) -> Vec<IgnoreRule> {
             "paths",
         )
     };
-    enumerate_list(spec, "ignore").map(parse_rule).collect()
+    items(&spec["ignore"])
+        .iter()
+        .enumerate()
+        .map(parse_rule)
+        .collect()
 }
 
 /// Returns the entries of `spec.ignoreDifferences` of Argo CD.
@@ -90,7 +95,9 @@ pub(crate) fn application_ignore_rules(spec: &Value) -> Vec<IgnoreRule> {
         )
     };
 
-    enumerate_list(spec, "ignoreDifferences")
+    items(&spec["ignoreDifferences"])
+        .iter()
+        .enumerate()
         .map(parse_rule)
         .collect()
 }

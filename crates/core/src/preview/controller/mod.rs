@@ -6,7 +6,6 @@
 
 pub(super) mod apply_order;
 pub(super) mod desired;
-pub(super) mod git_source;
 pub(super) mod ignore_rules;
 pub(super) mod namespaces;
 pub(super) mod owner;
@@ -25,16 +24,18 @@ use serde_json::Value;
 use self::owner::{ResolvedOwner, find_live_object, is_same_owner};
 use self::settings::Pruning;
 use self::target::DeployTarget;
+use crate::model::argo::ARGO_GROUP;
 use crate::model::finding::{Finding, ids};
+use crate::model::flux::FLUX_GROUP;
 use crate::model::live::{LiveData, NamespaceSearch, ReadResult, RequestError};
 use crate::model::object::{Object, ObjectId};
 use crate::preview::api_server::managed_fields::field_managers;
 use crate::preview::argocd::global_config::{config_map_id, infer_global_settings};
-use crate::preview::argocd::settings::{ARGO_GROUP, ArgoSettings};
+use crate::preview::argocd::settings::ArgoSettings;
 use crate::preview::argocd::tracking::TRACKING_ID;
 use crate::preview::diff::field_path::FieldPath;
 use crate::preview::diff::normalize::{annotation, label};
-use crate::preview::flux::settings::{FLUX_GROUP, FluxSettings};
+use crate::preview::flux::settings::FluxSettings;
 use crate::preview::{ApplyMethod, RootChange};
 use crate::suggestion::{Flag, Hint, placeholder};
 

@@ -6,9 +6,10 @@
 
 use serde_json::Value;
 
+use crate::model::argo::Application;
+use crate::model::flux::FluxObject;
 use crate::model::live::ResourceScope;
 use crate::model::object::{Object, ObjectId};
-use crate::model::substitution::Substitution;
 
 /// Applies the namespace settings and variables of `owner`, a Kustomization or Application, to
 /// `objects`. An object whose kind has an unknown `scope` keeps the namespace that it has in Git,
@@ -18,16 +19,10 @@ pub fn resolve_namespaces(
     owner: Option<&Value>,
     scope: &dyn Fn(&ObjectId) -> Option<ResourceScope>,
 ) -> Vec<Object> {
-    let owner_field = |pointer: &str| {
-        owner?
-            .pointer(pointer)?
-            .as_str()
-            .filter(|text| !text.is_empty())
-    };
-    let substitution =
-        owner.and_then(|owner| Substitution::from_post_build(owner.pointer("/spec/postBuild")?));
-    let forced_namespace = owner_field("/spec/targetNamespace");
-    let default_namespace = owner_field("/spec/destination/namespace");
+    let owner = owner.unwrap_or(&Value::Null);
+    let substitution = FluxObject(owner).substitution();
+    let forced_namespace = FluxObject(owner).target_namespace();
+    let default_namespace = Application(owner).default_namespace();
     let resolve_namespace = |object: Object| match scope(&object.id) {
         Some(ResourceScope::Cluster) => with_namespace(object, None),
         Some(ResourceScope::Namespaced) => {

@@ -5,13 +5,13 @@ use serde_json::Value;
 use super::RootController;
 use super::settings::{OwnerName, Pruning};
 use crate::model::finding::{Finding, ids};
+use crate::model::flux::FLUX_GROUP;
 use crate::model::live::{ErrorReason, RequestError};
 use crate::model::object::{ObjectId, PXC_GROUP, PXC_KIND};
 use crate::preview::argocd::settings::SYNC_OPTIONS;
 use crate::preview::argocd::tracking::{INSTANCE_LABEL, TRACKING_ID, names_application};
 use crate::preview::diff::normalize::{annotation, label};
 use crate::preview::flux::has_policy;
-use crate::preview::flux::settings::FLUX_GROUP;
 use crate::preview::identity::is_same;
 
 /// The outcome for an object that was removed from Git.

@@ -5,12 +5,24 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 
 use super::selector::TargetSelector;
+use crate::model::json_fields::text_field;
 
 /// The name and namespace of a Kustomization or Application.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct OwnerName {
     pub(crate) name: String,
     pub(crate) namespace: String,
+}
+
+impl OwnerName {
+    /// Parses the `metadata` of an object, or a reference to one.
+    pub(crate) fn parse(fields: &Value, default_namespace: &str) -> Option<Self> {
+        Some(Self {
+            name: text_field(fields, "name")?,
+            namespace: text_field(fields, "namespace")
+                .unwrap_or_else(|| default_namespace.to_owned()),
+        })
+    }
 }
 
 /// Whether a controller automatically deletes the objects that are removed from Git.
@@ -54,29 +66,10 @@ impl UnmodelledSetting {
     }
 }
 
-/// Returns the strings in a JSON array.
-pub(crate) fn string_list(value: Option<&Value>) -> Vec<String> {
-    let items = value.and_then(Value::as_array).into_iter().flatten();
-    items.filter_map(Value::as_str).map(str::to_owned).collect()
-}
-
 /// Returns the entries of a JSON object that have string values.
 pub(crate) fn string_map(value: Option<&Value>) -> BTreeMap<String, String> {
     let fields = value.and_then(Value::as_object).into_iter().flatten();
     fields
         .filter_map(|(key, value)| Some((key.clone(), value.as_str()?.to_owned())))
         .collect()
-}
-
-/// Enumerates the items of the array `parent[name]`.
-pub(crate) fn enumerate_list<'a>(
-    parent: &'a Value,
-    name: &str,
-) -> impl Iterator<Item = (usize, &'a Value)> {
-    parent
-        .get(name)
-        .and_then(Value::as_array)
-        .into_iter()
-        .flatten()
-        .enumerate()
 }

@@ -3,16 +3,16 @@
 //! If it follows another branch, a tag, a commit or another repository, the merge has no effect on
 //! the cluster.
 
-use serde_json::Value;
-
 use super::RootController;
-use super::git_source::{FollowedSource, Revision};
 use super::owner::read_error_finding;
+use crate::model::argo::find_source;
 use crate::model::finding::{Finding, ids};
+use crate::model::flux::FluxObject;
 use crate::model::git_address::GitAddress;
 use crate::model::live::{Absence, ErrorReason, LiveData, ReadResult, RequestError};
 use crate::model::object::ObjectId;
 use crate::model::path::RepoPath;
+use crate::model::revision::{FollowedSource, Revision};
 use crate::model::shell::is_safe_operand;
 use crate::model::url::without_user;
 use crate::preview::argocd::settings::HydratorBranches;
@@ -53,11 +53,14 @@ pub(crate) fn check_source(
             }
         }
     } else {
-        let Some(followed) = controller.argo.source_for(root) else {
+        let Some(source) = find_source(&controller.argo.sources, root.as_str()) else {
             return SourceCheck::NoMismatch { caveat: None };
         };
         let hydrator_branches = controller.argo.hydrator_branches.as_ref();
-        (followed, hydrator_branches.map(second_merge_finding))
+        (
+            source.git.clone(),
+            hydrator_branches.map(second_merge_finding),
+        )
     };
 
     let owner = controller.describe_owner();
@@ -137,16 +140,11 @@ fn read_flux_source(
     match live.objects.get(source) {
         Some(ReadResult::Found(found)) => {
             let followed = FollowedSource {
-                address: found
-                    .pointer("/spec/url")
-                    .and_then(Value::as_str)
-                    .map(str::to_owned),
-                revision: Revision::from_flux_ref(
-                    found.pointer("/spec/ref").unwrap_or(&Value::Null),
-                ),
+                address: found["spec"]["url"].as_str().map(str::to_owned),
+                revision: Revision::from_flux_ref(&found["spec"]["ref"]),
             };
 
-            let is_suspended = found.pointer("/spec/suspend") == Some(&Value::Bool(true));
+            let is_suspended = FluxObject(found).is_suspended();
             Ok((followed, is_suspended.then(|| suspended_finding(source))))
         }
         Some(ReadResult::Absent(Absence::Kind)) => Err(Finding::note(

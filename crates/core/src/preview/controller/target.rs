@@ -7,15 +7,10 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
+use crate::model::argo::{ARGO_GROUP, Application, LOCAL_DESTINATION};
+use crate::model::flux::{FLUX_GROUP, FluxObject};
 use crate::model::object::Object;
-use crate::preview::argocd::settings::{ARGO_GROUP, ArgoSettings};
-use crate::preview::flux::settings::{FLUX_GROUP, FluxSettings};
-
-/// The two ways in which `spec.destination` can refer to the cluster that Argo CD runs in.
-const LOCAL_DESTINATION: [(&str, &str); 2] = [
-    ("server", "https://kubernetes.default.svc"),
-    ("name", "in-cluster"),
-];
+use crate::model::path::RepoPath;
 
 /// The settings that identify a target cluster, by field name. Empty if the cluster is unknown.
 type ClusterSettings = BTreeMap<&'static str, Value>;
@@ -25,9 +20,9 @@ type ClusterSettings = BTreeMap<&'static str, Value>;
 pub(crate) struct DeployTarget {
     cluster: ClusterSettings,
     /// The folders before the change. Empty if unknown.
-    base_folders: Vec<String>,
+    base_folders: Vec<RepoPath>,
     /// The folders after the change.
-    head_folders: Vec<String>,
+    head_folders: Vec<RepoPath>,
 }
 
 impl DeployTarget {
@@ -68,18 +63,15 @@ pub fn is_different_owner(base: &Value, live: &Value) -> bool {
 }
 
 /// Returns whether both lists are non-empty and have no folder in common.
-fn are_disjoint(first: &[String], second: &[String]) -> bool {
+fn are_disjoint(first: &[RepoPath], second: &[RepoPath]) -> bool {
     !first.is_empty() && !second.is_empty() && !first.iter().any(|path| second.contains(path))
 }
 
-fn source_folders(owner: &Value) -> Vec<String> {
+fn source_folders(owner: &Value) -> Vec<RepoPath> {
     match Object::new(owner.clone()).id.group.as_str() {
-        FLUX_GROUP => FluxSettings::from_kustomization(owner)
-            .path
-            .into_iter()
-            .collect(),
-        ARGO_GROUP => ArgoSettings::from_application(owner, None)
-            .sources
+        FLUX_GROUP => FluxObject(owner).folder().into_iter().collect(),
+        ARGO_GROUP => Application(owner)
+            .folder_sources()
             .into_iter()
             .map(|source| source.folder)
             .collect(),
@@ -88,37 +80,24 @@ fn source_folders(owner: &Value) -> Vec<String> {
 }
 
 fn target_cluster(owner: &Value) -> ClusterSettings {
-    let setting = |pointer: &str| {
-        owner
-            .pointer(pointer)
-            .filter(|value| !value.is_null() && **value != "")
-            .cloned()
-    };
-
     match Object::new(owner.clone()).id.group.as_str() {
         // Without `kubeConfig`, Flux applies to the cluster that it runs in. Null stands for that
         // cluster. Without a `spec`, only the owner's name is known.
         FLUX_GROUP if owner.get("spec").is_some() => {
-            let kube_config = setting("/spec/kubeConfig").unwrap_or(Value::Null);
+            let kube_config = FluxObject(owner).kube_config().cloned().unwrap_or_default();
             ClusterSettings::from([("kubeConfig", kube_config)])
         }
         ARGO_GROUP => {
-            let mut destination = ClusterSettings::new();
-            for (field, local) in LOCAL_DESTINATION {
-                let Some(value) = setting(&format!("/spec/destination/{field}")) else {
-                    continue;
-                };
-                // Return both spellings of the local cluster, so that it is comparable with an
-                // owner that uses either field.
-                if value == local {
-                    return LOCAL_DESTINATION
-                        .map(|(field, local)| (field, Value::from(local)))
-                        .into();
-                }
-                destination.insert(field, value);
+            let mut fields: Vec<_> = Application(owner).destinations().collect();
+            // Return both spellings of the local cluster, so that it is comparable with an owner
+            // that uses either field.
+            if fields.iter().any(|field| LOCAL_DESTINATION.contains(field)) {
+                fields = LOCAL_DESTINATION.to_vec();
             }
-
-            destination
+            fields
+                .into_iter()
+                .map(|(field, value)| (field, value.into()))
+                .collect()
         }
         _ => ClusterSettings::new(),
     }

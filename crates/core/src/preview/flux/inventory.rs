@@ -46,7 +46,7 @@ fn incomparable_reason(
 ) -> Option<&'static str> {
     if controller.flux.inventory == Inventory::Unparsable {
         Some("it has entries in an unknown format")
-    } else if controller.flux.path.as_deref() != Some(root_change.path.as_str()) {
+    } else if controller.flux.path.as_ref() != Some(&root_change.path) {
         // A Kustomization for a parent folder also lists the objects of other roots.
         Some("`spec.path` is not this root")
     } else if unmodelled::may_rename_objects(controller) {

@@ -10,7 +10,7 @@ pub(super) mod variables;
 
 use serde_json::Value;
 
-use self::settings::FLUX_GROUP;
+use crate::model::flux::FLUX_GROUP;
 use crate::preview::ApplyMethod;
 use crate::preview::api_server::managed_fields::{Endpoint, FieldManager, field_managers};
 use crate::preview::api_server::server_side_apply::FieldOwnership;

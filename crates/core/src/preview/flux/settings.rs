@@ -7,19 +7,14 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
+use crate::model::flux::{FluxObject, PATCH_FIELDS};
+use crate::model::json_fields::{indexed_entries, items, non_empty, strings, text_field};
 use crate::model::object::ObjectId;
 use crate::model::path::RepoPath;
 use crate::model::substitution::{Substitution, may_have_reference};
 use crate::preview::controller::ignore_rules::{IgnoreRule, flux_ignore_rules};
 use crate::preview::controller::selector::TargetSelector;
-use crate::preview::controller::settings::{
-    OwnerName, Pruning, UnmodelledSetting, enumerate_list, string_list, string_map,
-};
-
-/// The API group of the kind, and the prefix of the labels and annotations.
-pub(crate) const FLUX_GROUP: &str = "kustomize.toolkit.fluxcd.io";
-/// The API group of Flux sources.
-pub(crate) const SOURCE_GROUP: &str = "source.toolkit.fluxcd.io";
+use crate::preview::controller::settings::{OwnerName, Pruning, UnmodelledSetting, string_map};
 
 /// `status.inventory`: the objects that Flux has applied.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -75,7 +70,7 @@ pub(crate) struct FluxSettings {
     /// `spec.decryption.provider`.
     pub(crate) decryption: Option<String>,
     /// `spec.path`, without the dots and slashes around it.
-    pub(crate) path: Option<String>,
+    pub(crate) path: Option<RepoPath>,
     pub(crate) inventory: Inventory,
     /// `spec.sourceRef`.
     pub(crate) source: Option<ObjectId>,
@@ -120,25 +115,21 @@ impl FluxSettings {
 
     pub(crate) fn from_kustomization(owner: &Value) -> Self {
         let spec = owner.get("spec").unwrap_or(&Value::Null);
-        let text = |pointer: &str| {
-            owner
-                .pointer(pointer)
-                .and_then(Value::as_str)
-                .filter(|text| !text.is_empty())
-        };
-        let name = text("/metadata/name").map(str::to_owned);
-        let namespace = text("/metadata/namespace").unwrap_or("default").to_owned();
+        let flux = FluxObject(owner);
+        let namespace = non_empty(&owner["metadata"]["namespace"]).unwrap_or("default");
 
         Self {
-            source: spec
-                .get("sourceRef")
-                .and_then(|reference| parse_source_ref(reference, &namespace)),
-            depends_on: enumerate_list(spec, "dependsOn")
-                .filter_map(|(_, reference)| parse_dependency(reference, &namespace))
+            source: flux.source().map(|mut source| {
+                source.namespace.get_or_insert_with(|| namespace.to_owned());
+                source
+            }),
+            depends_on: items(&spec["dependsOn"])
+                .iter()
+                .filter_map(|reference| OwnerName::parse(reference, namespace))
                 .collect(),
-            identity: name.map(|name| OwnerName { name, namespace }),
-            is_suspended: spec.get("suspend") == Some(&Value::Bool(true)),
-            prune: if spec.get("prune") == Some(&Value::Bool(true)) {
+            identity: OwnerName::parse(&owner["metadata"], namespace),
+            is_suspended: flux.is_suspended(),
+            prune: if flux.prunes() {
                 Pruning::On
             } else {
                 Pruning::Off
@@ -147,20 +138,14 @@ impl FluxSettings {
             labels: string_map(spec.pointer("/commonMetadata/labels")),
             annotations: string_map(spec.pointer("/commonMetadata/annotations")),
             ignore_rules: flux_ignore_rules(spec),
-            substitution: spec
-                .get("postBuild")
-                .and_then(Substitution::from_post_build),
+            substitution: flux.substitution(),
             live_text: Vec::new(),
-            build_metadata: string_list(spec.get("buildMetadata"))
-                .iter()
-                .filter_map(|option| build_annotation(option))
+            build_metadata: strings(&spec["buildMetadata"])
+                .filter_map(build_annotation)
                 .collect(),
-            unmodelled_settings: unmodelled_settings(spec),
-            decryption: text("/spec/decryption/provider").map(str::to_owned),
-            path: spec
-                .get("path")
-                .and_then(Value::as_str)
-                .and_then(normalize_path),
+            unmodelled_settings: unmodelled_settings(owner),
+            decryption: text_field(&spec["decryption"], "provider"),
+            path: flux.folder(),
             inventory: Inventory::from_kustomization(owner),
         }
     }
@@ -175,55 +160,13 @@ fn build_annotation(option: &str) -> Option<&'static str> {
     }
 }
 
-/// Parses `spec.sourceRef`, which defaults to the `namespace` of the Kustomization.
-fn parse_source_ref(reference: &Value, namespace: &str) -> Option<ObjectId> {
-    let text = |name: &str| {
-        reference
-            .get(name)
-            .and_then(Value::as_str)
-            .filter(|text| !text.is_empty())
-    };
-    let namespace = text("namespace").unwrap_or(namespace);
-
-    Some(ObjectId::namespaced(
-        SOURCE_GROUP,
-        "v1",
-        text("kind")?,
-        namespace,
-        text("name")?,
-    ))
-}
-
-/// Parses an entry of `spec.dependsOn`, which defaults to the `namespace` of the Kustomization.
-fn parse_dependency(reference: &Value, namespace: &str) -> Option<OwnerName> {
-    let text = |name: &str| {
-        reference
-            .get(name)
-            .and_then(Value::as_str)
-            .filter(|text| !text.is_empty())
-    };
-    Some(OwnerName {
-        name: text("name")?.to_owned(),
-        namespace: text("namespace").unwrap_or(namespace).to_owned(),
-    })
-}
-
-/// Normalizes `spec.path`. Flux resolves even an absolute path from the top of the repository.
-fn normalize_path(path: &str) -> Option<String> {
-    RepoPath::parse(path.trim_start_matches('/'))
-        .ok()
-        .map(|path| path.as_str().to_owned())
-}
-
-fn unmodelled_settings(spec: &Value) -> Vec<UnmodelledSetting> {
+fn unmodelled_settings(owner: &Value) -> Vec<UnmodelledSetting> {
+    let spec = &owner["spec"];
     let mut settings = Vec::new();
-    for name in ["patches", "patchesJson6902", "patchesStrategicMerge"] {
-        for (index, entry) in enumerate_list(spec, name) {
+    for name in PATCH_FIELDS {
+        for (field, entry) in indexed_entries(spec, "spec", name) {
             let target = TargetSelector::from_patch(entry);
-            settings.push(UnmodelledSetting::new(
-                format!("spec.{name}[{index}]"),
-                target,
-            ));
+            settings.push(UnmodelledSetting::new(field, target));
         }
     }
 
@@ -239,7 +182,7 @@ fn unmodelled_settings(spec: &Value) -> Vec<UnmodelledSetting> {
     }
 
     // The objects go to another cluster than the one that holds the Kustomization.
-    if spec.get("kubeConfig").is_some_and(Value::is_object) {
+    if FluxObject(owner).kube_config().is_some() {
         settings.push(UnmodelledSetting::new(
             "spec.kubeConfig".to_owned(),
             TargetSelector::Unsure,

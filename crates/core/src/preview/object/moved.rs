@@ -6,6 +6,7 @@
 use serde_json::Value;
 
 use crate::model::finding::{Finding, ids};
+use crate::model::flux::FLUX_GROUP;
 use crate::model::live::{ErrorReason, RequestError};
 use crate::model::object::{Object, ObjectId};
 use crate::model::path::RepoPath;
@@ -16,7 +17,6 @@ use crate::preview::controller::desired::DesiredObject;
 use crate::preview::controller::prune::{PruneOutcome, predict_pruning};
 use crate::preview::diff::normalize::normalized;
 use crate::preview::diff::{differences, identity_only};
-use crate::preview::flux::settings::FLUX_GROUP;
 use crate::preview::identity::ManifestPair;
 use crate::preview::schema::KindSchema;
 use crate::preview::shared::ControlledRoot;

@@ -7,6 +7,7 @@ use jiff::Timestamp;
 use serde_json::Value;
 
 use super::installer::DesiredInstaller;
+use crate::model::argo::Application;
 use crate::suggestion::{Flag, Hint};
 use crate::verify::live_settings::LiveSettings;
 use crate::verify::object_status::{condition, quote_message, text_at, time_at, time_suffix};
@@ -82,7 +83,7 @@ impl<'a> ChartApplication<'a> {
         let error = condition(argo.object, "ComparisonError")
             .map(|error| format!("; ComparisonError: {}", quote_message(error.message)))
             .unwrap_or_default();
-        if argo.is_automated() || !is_compared {
+        if Application(argo.object).is_automated() || !is_compared {
             waiting(format!("{name} has not synced the new values yet{error}"))
         } else {
             failed(format!(

@@ -6,6 +6,7 @@
 use jiff::Timestamp;
 use serde_json::Value;
 
+use crate::model::flux::FluxObject;
 use crate::suggestion::{Flag, Hint, SuggestedCommand};
 use crate::verify::flux::describe_condition;
 use crate::verify::live_settings::LiveSettings;
@@ -37,7 +38,7 @@ impl<'a> HelmRelease<'a> {
             return Check::passed(CheckName::Applied, message);
         }
 
-        if self.object["spec"]["suspend"] == true {
+        if FluxObject(self.object).is_suspended() {
             return self.check_suspended(cluster);
         }
 
