@@ -13,6 +13,7 @@ use crate::errors::{borrow_result, clone_error, to_failure};
 use crate::git::{Base, Repository};
 use crate::kubernetes::KubeOptions;
 use crate::model::config::Config;
+use crate::model::selector::Selector;
 
 /// Opens nothing until it is needed, because some commands also work outside a repository.
 pub(crate) struct Workspace {
@@ -170,16 +171,26 @@ impl Workspace {
         )
     }
 
-    /// Returns the clusters of the base, for a caller that must not miss one.
+    /// Returns the clusters of the base, for a caller that must not miss one that `names` select.
     ///
     /// # Errors
-    /// Fails if there is no repository, or if any root does not build.
-    pub(crate) fn complete_clusters(&self) -> anyhow::Result<&ClusterSet> {
+    /// Fails if there is no repository, or if a root that does not build may have such a cluster.
+    pub(crate) fn load_clusters(&self, names: &[String]) -> anyhow::Result<&ClusterSet> {
         let clusters = self.base()?.clusters()?;
+        let is_in_built_root = |name: &String| {
+            Selector::new(name).root.is_some()
+                && !clusters.select(std::slice::from_ref(name)).is_empty()
+        };
+        let has_all = !names.is_empty() && names.iter().all(is_in_built_root);
         match clusters.broken_roots.first() {
-            Some(broken) => Err(clone_error(&broken.error)),
-            None => Ok(clusters),
+            Some(broken) if !has_all => Err(clone_error(&broken.error)),
+            _ => Ok(clusters),
         }
+    }
+
+    /// Returns the clusters of the base or their error, if this run has needed them. Reads nothing.
+    pub(crate) fn requested_clusters(&self) -> Option<&anyhow::Result<ClusterSet>> {
+        self.base.get()?.as_ref().ok()?.requested_clusters()
     }
 
     /// Returns the `leeward.yaml` of the base. It is empty outside a repository.

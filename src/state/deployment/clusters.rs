@@ -38,6 +38,11 @@ impl Deployment {
         cached(&self.clusters, || self.build_clusters())
     }
 
+    /// Returns the result of an earlier call of [`Self::clusters`].
+    pub(crate) fn requested_clusters(&self) -> Option<&anyhow::Result<ClusterSet>> {
+        self.clusters.get()
+    }
+
     /// Returns everything in the commit that [`Self::clusters`] does not cover.
     pub(crate) fn unread_sources(&self) -> anyhow::Result<Vec<UnreadSource>> {
         let declared = self.clusters()?;
@@ -145,6 +150,15 @@ impl ClusterSet {
             && !self.unbuilt_names.contains(&id.namespaced_name());
         if is_unique {
             id.namespaced_name()
+        } else {
+            id.to_string()
+        }
+    }
+
+    /// Like [`Self::display_name`], but also allows for a namesake in a root that does not build.
+    pub(crate) fn selector(&self, id: &ClusterId) -> String {
+        if self.broken_roots.is_empty() {
+            self.display_name(id)
         } else {
             id.to_string()
         }

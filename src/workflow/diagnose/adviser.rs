@@ -57,8 +57,15 @@ impl Adviser<'_> {
         let may_be_namesake = collected.identity_note.is_some();
 
         fill_from_live_cluster(subject, diagnosis);
-        if git_use != GitUse::Nothing && !options.probe.as_target && !may_be_namesake {
-            declared_storages::read(shared, subject, diagnosis, evidence, now, settings);
+        if git_use != GitUse::Nothing
+            && !options.probe.as_target
+            && !may_be_namesake
+            && let Some(read) = declared_storages::read(shared, subject, diagnosis, evidence, now)
+        {
+            *settings = SettingsEvidence {
+                expected_regions: std::mem::take(&mut settings.expected_regions),
+                ..read
+            };
         }
         let intent = Intent {
             has_target: subject.target.is_some(),
@@ -186,7 +193,7 @@ fn fill_from_git(
     if !needs_recovery || git_use == GitUse::Nothing {
         return TargetAdvice::default();
     }
-    let Ok(declared) = workspace.complete_clusters() else {
+    let Ok(declared) = workspace.load_clusters(&subject.clusters) else {
         return TargetAdvice::default();
     };
 
@@ -222,7 +229,7 @@ fn find_declared_cluster<'a>(
         return None;
     }
     workspace
-        .complete_clusters()
+        .load_clusters(&subject.clusters)
         .ok()?
         .select_one(&subject.clusters)
         .ok()
@@ -265,7 +272,7 @@ fn live_risk_clock(
     });
     let operator = declared.and_then(|cluster| {
         workspace
-            .complete_clusters()
+            .load_clusters(&[cluster.id.to_string()])
             .ok()?
             .operator_version(cluster)
     });
@@ -286,7 +293,7 @@ fn declared_risk_clock(
     let Some(cluster) = cluster else {
         return Vec::new();
     };
-    let Ok(declared) = workspace.complete_clusters() else {
+    let Ok(declared) = workspace.load_clusters(&subject.clusters) else {
         return Vec::new();
     };
 

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use jiff::Timestamp;
 
 use super::shared_reads::SharedReads;
+use super::subject_checks::describe_unread_clusters;
 use super::summary::invocation;
 use super::{DiagnoseOutcome, DiagnoseRequest, diagnose_subject, run_for_one};
 use crate::diagnose::{DeclaredEndpoints, RecoveryNeed, group_recoveries};
@@ -62,6 +63,7 @@ pub(crate) fn run_all(
 
     let mut notes = clusters.notes;
     let recoveries = suggest_recoveries(request, &shared, &results, &mut notes);
+    notes.extend(describe_unread_clusters(workspace));
     let mut rows = Vec::new();
     for Visited { row, value, .. } in results {
         let own_notes = value.iter().flat_map(|outcome| &outcome.notes);
@@ -106,8 +108,8 @@ fn suggest_recoveries(
     results: &[Visited<DiagnoseOutcome>],
     notes: &mut Vec<String>,
 ) -> Vec<SuggestedRecovery> {
-    let declared = (shared.workspace.complete_clusters().ok())
-        .filter(|declared| !declared.clusters.is_empty());
+    let declared =
+        (shared.workspace.load_clusters(&[]).ok()).filter(|declared| !declared.clusters.is_empty());
     let name_in_git = |id: &ClusterId| declared.map(|declared| declared.display_name(id));
 
     let mut needs = Vec::new();

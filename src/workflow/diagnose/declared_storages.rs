@@ -23,64 +23,49 @@ const SEARCH_TIMEOUT: Duration = Duration::from_secs(5);
 /// The most clusters whose history is searched.
 const MAX_CLUSTERS: usize = 8;
 
-/// Adds what Git declares to `settings`. Adds nothing if the advice does not depend on it, or if
-/// there is no repository with the storage.
+/// Returns what Git declares. Returns `None` if the advice does not depend on it, or if there is no
+/// repository with the storage.
 pub(super) fn read(
     shared: &SharedReads<'_>,
     subject: &DiagnosisSubject,
     diagnosis: &Diagnosis,
     evidence: &Evidence,
     now: Timestamp,
-    settings: &mut SettingsEvidence,
-) {
+) -> Option<SettingsEvidence> {
     let leading = &diagnosis.leading_suspect;
     let needs_history = needs_git_history(diagnosis, evidence);
     if !needs_history && leading.advice.repair.is_none() {
-        return;
+        return None;
     }
-    let Ok(declared) = shared.workspace.complete_clusters() else {
-        return;
+
+    // A live cluster or a logged address identifies the storage, even if other roots do not build.
+    let base = shared.workspace.base().ok()?;
+    let declared = if evidence.observed.is_some() || leading.endpoint.is_some() {
+        base.clusters().ok()?
+    } else {
+        shared.workspace.load_clusters(&subject.clusters).ok()?
     };
 
     let mut clusters = declared.select(&subject.clusters);
-    if let Some(observed) = &evidence.observed {
-        clusters.retain(|cluster| {
-            cluster.id.name == observed.name && cluster.id.may_be_in(&observed.namespace)
-        });
-    }
     let name = match &evidence.observed {
-        Some(_) => live_storage_name(diagnosis, evidence),
-        None => (subject.storage.clone())
+        Some(_) => live_storage_name(diagnosis, evidence)?,
+        None => subject
+            .storage
+            .clone()
             .or_else(|| collector_storage(&clusters, diagnosis))
-            .or_else(|| find_failing_storage(&clusters, diagnosis)),
+            .or_else(|| find_failing_storage(&clusters, diagnosis))?,
     };
-    let Some(name) = name else {
-        return;
-    };
-
     clusters.retain(|cluster| cluster.backup.storages.contains_key(&name));
-    if let (None, Some(logged), false) =
-        (&evidence.observed, &leading.endpoint, clusters.is_empty())
-    {
-        clusters.retain(|cluster| {
-            let address = cluster.backup.storages[&name].endpoint();
-            may_be_at(logged, &address) || is_second_host(leading, logged, &address)
-        });
-        if clusters.is_empty() {
-            settings.unchecked = Some(format!(
-                "Git's history: Git has storage `{name}` at another address than `{logged}`"
-            ));
-        }
-    }
-    if clusters.len() > MAX_CLUSTERS {
-        settings.unchecked = Some(format!(
-            "Git's history: {} clusters have storage `{name}`; select one with `--cluster`",
-            clusters.len()
-        ));
-        return;
-    }
 
-    settings.read_at = now;
+    let mut settings = SettingsEvidence {
+        read_at: now,
+        ..SettingsEvidence::default()
+    };
+    let clusters = select_affected(clusters, &name, leading, evidence).unwrap_or_else(|reason| {
+        settings.unchecked = Some(format!("Git's history: {reason}"));
+        Vec::new()
+    });
+
     let deadline = Instant::now() + SEARCH_TIMEOUT;
     for cluster in clusters {
         let Some(mut storage) = describe(declared, cluster, &name) else {
@@ -88,7 +73,6 @@ pub(super) fn read(
         };
         if needs_history {
             let search = || {
-                let base = shared.workspace.base()?;
                 let search = HistorySearch {
                     repository: base.repository()?,
                     builder: &shared.workspace.builder(),
@@ -111,12 +95,47 @@ pub(super) fn read(
         }
         settings.declared.push(storage);
     }
+    Some(settings)
+}
+
+/// Returns the clusters whose storage `name` the evidence may be about, or the reason why none is
+/// searched.
+fn select_affected<'a>(
+    mut clusters: Vec<&'a Cluster>,
+    name: &str,
+    leading: &Suspect,
+    evidence: &Evidence,
+) -> Result<Vec<&'a Cluster>, String> {
+    if let Some(live) = &evidence.observed {
+        clusters.retain(|cluster| {
+            cluster.id.name == live.name && cluster.id.may_be_in(&live.namespace)
+        });
+    } else if let Some(logged) = &leading.endpoint
+        && !clusters.is_empty()
+    {
+        clusters.retain(|cluster| {
+            let address = cluster.backup.storages[name].endpoint();
+            may_be_at(logged, &address) || is_second_host(leading, logged, &address)
+        });
+        if clusters.is_empty() {
+            return Err(format!(
+                "Git has storage `{name}` at another address than `{logged}`"
+            ));
+        }
+    }
+
+    match clusters.len() {
+        ..=MAX_CLUSTERS => Ok(clusters),
+        count => Err(format!(
+            "{count} clusters have storage `{name}`; select one with `--cluster`"
+        )),
+    }
 }
 
 fn describe(declared: &ClusterSet, cluster: &Cluster, name: &str) -> Option<DeclaredStorage> {
     let schedules = cluster.backup.schedules_on(name);
     Some(DeclaredStorage {
-        cluster: declared.display_name(&cluster.id),
+        cluster: declared.selector(&cluster.id),
         name: name.to_owned(),
         settings: StorageSettings::from_spec(&cluster.backup, name)?,
         crons: schedules.map(|schedule| schedule.cron.clone()).collect(),

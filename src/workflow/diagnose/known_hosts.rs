@@ -31,7 +31,7 @@ pub(super) fn diagnose_with_git(
     if !request.bundles.is_empty() || request.save_to.is_some() {
         return diagnosis;
     }
-    let Ok(declared) = workspace.complete_clusters() else {
+    let Ok(declared) = workspace.load_clusters(&subject.clusters) else {
         return diagnosis;
     };
 

@@ -101,6 +101,8 @@ fn run_for_one(
         let note = subject_checks::describe_left_out(shared.workspace, &outcome.report);
         outcome.notes.extend(note);
     }
+    let unread = subject_checks::describe_unread_clusters(workspace);
+    outcome.notes.extend(unread);
     Ok(outcome)
 }
 

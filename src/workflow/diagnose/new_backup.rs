@@ -39,7 +39,7 @@ fn take_test_backup(
 ) -> Option<SuggestedCommand> {
     // A bundle can be read on a machine with an unrelated repository.
     options.live.as_ref()?;
-    let declared = workspace.complete_clusters().ok()?;
+    let declared = workspace.load_clusters(clusters).ok()?;
     let cluster = declared.select_one(clusters).ok()?;
     let is_open = |incident: &&Incident| {
         incident.cluster.id() == cluster.id && incident.stage != Stage::Cleanup
@@ -49,7 +49,7 @@ fn take_test_backup(
 
     let step = Step::Verify(Verification {
         incident: &incident.id,
-        cluster: Some(declared.display_name(&cluster.id)),
+        cluster: Some(declared.selector(&cluster.id)),
         backup: BackupChoice::Test,
         keys: Keys {
             reads_secrets: options.reads_secrets,

@@ -36,7 +36,7 @@ impl ClusterAccess<'_> {
         if spec
             .as_ref()
             .is_some_and(|spec| spec.pitr.storage.is_none())
-            && let Ok(declared) = workspace.complete_clusters()
+            && let Ok(declared) = workspace.load_clusters(&[id.to_string()])
             && let Ok(cluster) = declared.select_one(&[id.to_string()])
         {
             *spec = (spec.take()).map(|spec| spec.with_paused_binlog_storage(&cluster.backup));

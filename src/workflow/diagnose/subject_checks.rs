@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 
 use super::{DiagnoseRequest, DiagnosisSubject, ProbeScope};
 use crate::diagnose::{Diagnosis, Evidence, Remedy, is_probe};
+use crate::errors::to_failure;
 use crate::model::backup::Storage;
 use crate::next::diagnose::CLUSTER_PLACEHOLDER;
 use crate::report::{DiagnosisReport, abbreviate_list};
@@ -32,10 +33,10 @@ pub(super) fn check_names_against_git(
         return Vec::new();
     }
 
-    match workspace.complete_clusters() {
+    match workspace.load_clusters(&subject.clusters) {
         Ok(declared) if declared.clusters.is_empty() => Vec::new(),
         Ok(declared) => drop_unknown_names(declared, subject),
-        Err(error) if request.has_explicit_repository() => {
+        Err(error) if request.has_explicit_repository() && workspace.base().is_err() => {
             let repo = request.options.repository.path.display().to_string();
             vec![format!(
                 "repository `{}` was not read: {}",
@@ -43,9 +44,27 @@ pub(super) fn check_names_against_git(
                 error.root_cause()
             )]
         }
-        // Without `--repo` or `--base`, a missing repository is fine.
+        // Without `--repo` or `--base`, a missing repository is fine. `describe_unread_clusters`
+        // reports the other errors.
         Err(_) => Vec::new(),
     }
+}
+
+/// Returns a note if the diagnosis has consulted Git, and some of its clusters could not be read.
+pub(super) fn describe_unread_clusters(workspace: &Workspace) -> Option<String> {
+    let broken = match workspace.requested_clusters()? {
+        Ok(declared) => &declared.broken_roots,
+        Err(error) => return Some(format!("Git was not read: {}", to_failure(error).message)),
+    };
+    let cause = broken.first()?.error.root_cause();
+    let roots: Vec<String> = broken
+        .iter()
+        .map(|broken| format!("`{}`", broken.root.path))
+        .collect();
+    Some(format!(
+        "the advice may be incomplete, because {} cannot be built: {cause}. Select a cluster of another root with `--cluster ROOT:NAMESPACE/NAME`",
+        abbreviate_list(&roots)
+    ))
 }
 
 fn drop_unknown_names(declared: &ClusterSet, subject: &mut DiagnosisSubject) -> Vec<String> {
@@ -114,7 +133,7 @@ pub(super) fn drop_mismatched_storage(
     }
 
     let clusters = workspace
-        .complete_clusters()
+        .load_clusters(&subject.clusters)
         .ok()?
         .select(&subject.clusters);
     let storages = || {
@@ -175,7 +194,7 @@ pub(super) fn describe_probe_fallback(
     }
 
     match workspace
-        .complete_clusters()
+        .load_clusters(&subject.clusters)
         .and_then(|declared| Ok(declared.select_one(&subject.clusters)?))
     {
         Ok(_) => Some(
@@ -217,7 +236,7 @@ pub(super) fn describe_refused_key_file(
 /// Returns a note if other clusters in Git write to the failing endpoint of `report`.
 pub(super) fn describe_left_out(workspace: &Workspace, report: &DiagnosisReport) -> Option<String> {
     let endpoint = report.failing_endpoint()?;
-    let declared = workspace.complete_clusters().ok()?;
+    let declared = workspace.load_clusters(&report.subject.clusters).ok()?;
     let diagnosed = &declared.select_one(&report.subject.clusters).ok()?.id;
 
     let mut others = Vec::new();

@@ -96,6 +96,52 @@ fn the_commit_that_changed_the_port_is_named_and_undone() {
     assert!(text.contains(&history), "{text}");
 }
 
+fn break_site_b(repo: &TestRepo) {
+    repo.write(
+        "sites/b/kustomization.yaml",
+        "resources: [../../base, missing.yaml]\n",
+    );
+    repo.commit("Break site B");
+}
+
+#[test]
+fn a_broken_root_is_reported_and_does_not_hide_the_commit_of_another() {
+    let repo = two_sites();
+    let commit = change_site_a(&repo, "endpointUrl", NEW_URL, YESTERDAY);
+    let flags = ["--storage", "minio-a"];
+    let before = diagnose(&repo, &unreachable(NEW_URL), &flags);
+    break_site_b(&repo);
+
+    let report = diagnose(&repo, &unreachable(NEW_URL), &flags);
+
+    assert_eq!(report["worked_before"]["commit"]["id"], commit);
+    assert_eq!(report["next"], before["next"]);
+    let next: Vec<&str> = report["next"].as_str().unwrap().split(' ').collect();
+    repo.leeward(&next[1..]).success();
+    let run = repo.leeward(&["diagnose", "../pod.log"]);
+    assert!(
+        one_line(&run.stderr).contains("`sites/b` cannot be built"),
+        "{run:?}"
+    );
+}
+
+#[test]
+fn a_cluster_in_a_broken_root_is_not_replaced_by_its_namesake() {
+    let repo = two_sites();
+    change_site_a(&repo, "endpointUrl", NEW_URL, YESTERDAY);
+    break_site_b(&repo);
+
+    for flags in [
+        &[][..],
+        &["--cluster", "pxc/cluster1"],
+        &["--cluster", SITE_B],
+    ] {
+        let report = diagnose(&repo, &unreachable(OLD_URL), flags);
+        assert!(report["worked_before"]["commit"].is_null(), "{report}");
+        assert!(!report.to_string().contains("sites/a"), "{report}");
+    }
+}
+
 #[test]
 fn a_failover_after_a_changed_port_gets_a_warning() {
     let repo = two_sites();

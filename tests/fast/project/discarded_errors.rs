@@ -9,8 +9,9 @@ use regex::Regex;
 
 use super::sources::source_files;
 
-/// The code between the adapters and the results of `check`, `advance` and `backups --verify`.
-const GUARDED_PATHS: [&str; 12] = [
+/// The code between the adapters and the results of `check`, `advance`, `diagnose` and
+/// `backups --verify`.
+const GUARDED_PATHS: [&str; 13] = [
     "crates/core/src/discovery",
     "src/state/deployment",
     "src/state/provenance.rs",
@@ -19,6 +20,7 @@ const GUARDED_PATHS: [&str; 12] = [
     "src/workflow/advance",
     "src/workflow/backups/verify",
     "src/workflow/check",
+    "src/workflow/diagnose",
     "src/workflow/recovery/base",
     "src/workflow/recovery/rehearsal",
     "src/workflow/shared/integrity",

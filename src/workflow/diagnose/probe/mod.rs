@@ -74,9 +74,9 @@ pub(super) fn probe_declared_cluster(
     subject: &mut DiagnosisSubject,
     now: Timestamp,
 ) -> anyhow::Result<Vec<LogInput>> {
-    let declared = shared.workspace.complete_clusters()?;
+    let declared = shared.workspace.load_clusters(&subject.clusters)?;
     let cluster = declared.select_one(&subject.clusters)?;
-    subject.clusters = vec![declared.display_name(&cluster.id)];
+    subject.clusters = vec![declared.selector(&cluster.id)];
 
     // A probe of such an address would blame the text in Git.
     let is_unknown = |storage: &&Storage| {
@@ -115,7 +115,7 @@ pub(super) fn probe_live_cluster(
     now: Timestamp,
 ) -> anyhow::Result<Vec<LogInput>> {
     if observed.cluster.is_none() {
-        let declared = shared.workspace.complete_clusters().ok();
+        let declared = shared.workspace.load_clusters(&subject.clusters).ok();
         let Some(cluster) =
             declared.and_then(|declared| declared.select_one(&subject.clusters).ok())
         else {
