@@ -120,12 +120,16 @@ fn optional_value<T>(key: &str, value: Result<T, git2::Error>) -> anyhow::Result
 }
 
 /// Returns an environment variable, unless it is unset or empty.
+pub(super) fn env_variable(name: &str) -> Option<String> {
+    raw_variable(name).filter(|value| !value.is_empty())
+}
+
 #[expect(
     clippy::disallowed_methods,
     reason = "git's own variables, which clap does not know"
 )]
-pub(super) fn env_variable(name: &str) -> Option<String> {
-    std::env::var(name).ok().filter(|value| !value.is_empty())
+fn raw_variable(name: &str) -> Option<String> {
+    std::env::var(name).ok()
 }
 
 fn read_overrides() -> Vec<(String, String)> {
@@ -135,7 +139,8 @@ fn read_overrides() -> Vec<(String, String)> {
     let pair = |n: u32| {
         Some((
             env_variable(&format!("GIT_CONFIG_KEY_{n}"))?,
-            env_variable(&format!("GIT_CONFIG_VALUE_{n}"))?,
+            // An empty value overrides the files too. As a boolean, it is false.
+            raw_variable(&format!("GIT_CONFIG_VALUE_{n}"))?,
         ))
     };
     (0..count).filter_map(pair).collect()

@@ -278,3 +278,19 @@ fn takes_author_and_committer_from_git_settings_and_environment() {
         "Global <count@example.org>, Global <count@example.org>"
     );
 }
+
+#[test]
+fn an_empty_setting_in_the_environment_turns_signing_off() {
+    let repo = sample_repo();
+    repo.git(&["config", "commit.gpgsign", "true"]);
+    repo.git(&["config", "gpg.program", "false"]);
+
+    run_child(
+        propose_command(&[], &repo.path())
+            .env("GIT_CONFIG_COUNT", "1")
+            .env("GIT_CONFIG_KEY_0", "commit.gpgsign")
+            .env("GIT_CONFIG_VALUE_0", ""),
+    );
+
+    assert!(repo.has_branch(BRANCH));
+}
