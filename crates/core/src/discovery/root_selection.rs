@@ -86,6 +86,57 @@ enum UnreadableRoots {
     Skip,
 }
 
+/// What leads to a cluster manifest.
+enum ManifestUse {
+    /// A controller deploys it, and these top-level kustomizations include it.
+    Deployed(Vec<RepoPath>),
+    /// Only these top-level kustomizations include it.
+    Included(Vec<RepoPath>),
+    /// This member of an include cycle includes it. A cycle has no top-level kustomization.
+    Cycle(RepoPath),
+    UnusedComponent(RepoPath),
+    Unreached,
+    /// It is broken, rendered by another tool, or only in a declared plain folder.
+    CoveredElsewhere,
+}
+
+impl ManifestUse {
+    fn classify(
+        tree: &IndexedTree<'_>,
+        manifest: &ClusterFile,
+        includers: &BTreeSet<RepoPath>,
+        is_deployed: bool,
+    ) -> Self {
+        let file = &manifest.path;
+        let usage = tree.usage();
+        let mut top_level = tree.top_level_kustomizations(includers);
+        top_level.retain(|folder| !usage.is_excluded_from(file, folder));
+        for folder in includers.intersection(&tree.sources.deployed_roots) {
+            // A kustomization around a declared root would build the same cluster again.
+            let outer = tree.graph.includers(folder);
+            top_level.retain(|other| !outer.contains(other) || usage.has_incident(other));
+            top_level.push(folder.clone());
+        }
+
+        let is_in_cycle = |folder: &&RepoPath| tree.graph.includers(folder).contains(*folder);
+        if is_deployed {
+            Self::Deployed(top_level)
+        } else if !top_level.is_empty() {
+            Self::Included(top_level)
+        } else if manifest.error.is_none() && tree.is_declared_plain(&file.parent()) {
+            Self::CoveredElsewhere
+        } else if let Some(folder) = includers.iter().find(is_in_cycle) {
+            Self::Cycle(folder.clone())
+        } else if let Some(component) = usage.unused_component(file) {
+            Self::UnusedComponent(component)
+        } else if manifest.error.is_none() && !tree.is_rendered_elsewhere(file) {
+            Self::Unreached
+        } else {
+            Self::CoveredElsewhere
+        }
+    }
+}
+
 /// The roots chosen so far, and the problems to report about them.
 struct RootSelection<'a> {
     tree: &'a IndexedTree<'a>,
@@ -135,68 +186,61 @@ impl<'a> RootSelection<'a> {
             return Ok(());
         }
 
-        let usage = self.tree.usage();
-        let mut top_level = self.tree.top_level_kustomizations(&includers);
-        top_level.retain(|folder| !usage.is_excluded_from(file, folder));
         for folder in includers.intersection(&self.tree.sources.deployed_roots) {
             self.get_or_add_root(folder);
-            // A kustomization around a declared root would build the same cluster again.
-            let outer = self.tree.graph.includers(folder);
-            top_level.retain(|other| !outer.contains(other) || usage.has_incident(other));
-            top_level.push(folder.clone());
         }
-
         let parent = file.parent();
-        if !is_deployed && cluster_file.error.is_none() && self.tree.is_declared_plain(&parent) {
-            if self.plain_folders.insert(parent.clone()) {
-                self.roots
-                    .insert(parent.clone(), self.tree.list_plain_root(&parent)?);
-            }
-            if top_level.is_empty() {
-                return Ok(());
-            }
+        let is_plain = cluster_file.error.is_none() && self.tree.is_declared_plain(&parent);
+        if is_plain && !is_deployed && self.plain_folders.insert(parent.clone()) {
+            self.roots
+                .insert(parent.clone(), self.tree.list_plain_root(&parent)?);
         }
 
-        if is_deployed {
-            // A context in `leeward.yaml` shows that a cluster runs, even if its owner is not found.
-            for folder in &top_level {
-                if self.tree.configured_roots.contains(folder) {
-                    self.get_or_add_root(folder);
-                }
-            }
-
-            // Other kustomizations that include the file are only reported.
-            for folder in top_level
-                .into_iter()
-                .filter(|folder| !self.roots.contains_key(folder))
-            {
-                if let Some(failure) = self.tree.graph.find_build_error(&folder) {
-                    self.unreadable_roots.insert(folder, failure);
-                } else {
-                    self.skipped_kustomizations.insert(folder);
-                }
-            }
-        } else if !top_level.is_empty() {
-            for folder in top_level {
-                let script = usage.applying_script(file).filter(|_| file.is_in(&folder));
-                if let (Some(root), Some(script)) = (self.get_or_add_root(&folder), script) {
-                    root.applying_script = Some(script.clone());
-                }
-            }
-        } else if let Some(folder) = includers
-            .iter()
-            .find(|folder| self.tree.graph.includers(folder).contains(*folder))
-        {
-            // An include cycle has no top-level kustomization. Add one of its members, so that the
-            // cycle is reported.
-            self.get_or_add_root(folder);
-        } else if let Some(component) = usage.unused_component(file) {
-            self.unused_components.insert(component);
-        } else if cluster_file.error.is_none() && !self.tree.is_rendered_elsewhere(file) {
-            self.unreached_manifests.push(file.clone());
-        }
-
+        let manifest_use = ManifestUse::classify(self.tree, cluster_file, &includers, is_deployed);
+        self.record(file, manifest_use);
         Ok(())
+    }
+
+    fn record(&mut self, file: &RepoPath, manifest_use: ManifestUse) {
+        match manifest_use {
+            ManifestUse::Deployed(top_level) => {
+                for folder in top_level {
+                    self.add_or_report(folder);
+                }
+            }
+            ManifestUse::Included(top_level) => {
+                let script = self.tree.usage().applying_script(file);
+                for folder in top_level {
+                    if let Some(root) = self.get_or_add_root(&folder)
+                        && script.is_some()
+                        && file.is_in(&folder)
+                    {
+                        root.applying_script = script.cloned();
+                    }
+                }
+            }
+            // Adding a member reports the cycle.
+            ManifestUse::Cycle(folder) => {
+                self.get_or_add_root(&folder);
+            }
+            ManifestUse::UnusedComponent(folder) => {
+                self.unused_components.insert(folder);
+            }
+            ManifestUse::Unreached => self.unreached_manifests.push(file.clone()),
+            ManifestUse::CoveredElsewhere => {}
+        }
+    }
+
+    /// Handles a kustomization whose cluster a controller deploys, possibly from another folder.
+    fn add_or_report(&mut self, folder: RepoPath) {
+        // A context in `leeward.yaml` shows that a cluster runs, even if its owner is not found.
+        if self.roots.contains_key(&folder) || self.tree.configured_roots.contains(&folder) {
+            self.get_or_add_root(&folder);
+        } else if let Some(failure) = self.tree.graph.find_build_error(&folder) {
+            self.unreadable_roots.insert(folder, failure);
+        } else {
+            self.skipped_kustomizations.insert(folder);
+        }
     }
 
     /// Adds the roots through which a controller deploys `file`. Returns whether there are any.
