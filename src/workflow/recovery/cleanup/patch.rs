@@ -7,7 +7,6 @@ use serde_json::Value;
 
 use super::writer::{Edits, PermanentWriter, Strategy};
 use crate::discovery::kustomization::Kustomization;
-use crate::failure::refused;
 use crate::kustomize::files::Files as _;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::incident::FoundIncident;
@@ -57,8 +56,7 @@ impl PermanentWriter<'_> {
         for (pending, open_overlays) in pending.into_iter().zip(open_overlays) {
             let patch_input = self
                 .editor
-                .find_patch_input(&patch_inputs, &pending.plan.cluster)?
-                .map_err(refused)?;
+                .find_patch_input(&patch_inputs, &pending.plan.cluster)?;
 
             self.write_patch(pending, &patch_input, strategy, changes)?;
             self.reactivate_overlays(&open_overlays, &patch_input, changes)?;

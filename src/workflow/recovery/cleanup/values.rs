@@ -3,7 +3,6 @@
 use serde_json::{Value, json};
 
 use super::writer::{Edits, PermanentWriter, Strategy, changes_backup_spec};
-use crate::failure::refused;
 use crate::model::cluster::Cluster;
 use crate::model::json_pointer;
 use crate::model::path::RepoPath;
@@ -32,9 +31,8 @@ impl PermanentWriter<'_> {
         let mut plan = plan.clone();
         plan.changes
             .retain(|change| strategy.writes_to_manifest(change));
-        let built = (self.editor)
-            .build_patch_input(ActivationMethod::Append, &plan.cluster, changes)?
-            .map_err(refused)?;
+        let built =
+            (self.editor).build_patch_input(ActivationMethod::Append, &plan.cluster, changes)?;
         let settings = &built.backup.value;
         let patch = MergePatch::new(settings, &self.editor.restore_variables(&plan, settings)?)?;
 

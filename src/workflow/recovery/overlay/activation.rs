@@ -15,7 +15,6 @@ use super::removal::remove_overlay;
 use crate::builder::Extent;
 use crate::failure::{FailureKind, kind_of, refused};
 use crate::kustomize::files::Files as _;
-use crate::model::cluster::Cluster;
 use crate::model::path::RepoPath;
 use crate::render::overlay::{ActivationMethod, OVERLAY_FILES};
 use crate::render::proof::ProofMismatch;
@@ -23,16 +22,7 @@ use crate::render::yaml_edit;
 use crate::state::changes::{FileChanges, read_with_changes, with_changes};
 use crate::suggestion::{Flag, Hint, placeholder};
 
-/// An activation method, and the position of the overlay's entry in its list.
-#[derive(Clone, Copy)]
-struct ActivationCandidate {
-    method: ActivationMethod,
-    /// Whether a merged entry stays ahead of entries that were added after it. Otherwise it goes
-    /// last.
-    keeps_position: bool,
-}
-
-/// The reason why a candidate does not work.
+/// The reason why a method does not work.
 enum Rejection {
     /// The build with these changes differs from the plan.
     Mismatch(Box<ProofMismatch>, FileChanges),
@@ -58,10 +48,19 @@ impl Rejection {
 }
 
 enum AttemptOutcome {
-    /// The candidate keeps the position of an entry that the base does not have.
-    NotApplicable,
-    Accepted(RebuiltCluster),
+    Accepted(Box<RebuiltCluster>, FileChanges),
     Rejected(Rejection),
+}
+
+impl AttemptOutcome {
+    /// Turns a refusal into a rejection, so that the next attempt is made. Other errors are final.
+    fn from_refusal(error: anyhow::Error) -> anyhow::Result<Self> {
+        if kind_of(&error) != FailureKind::Refused {
+            return Err(error);
+        }
+        let reason = error.root_cause().to_string();
+        Ok(Self::Rejected(Rejection::Unrenderable(reason)))
+    }
 }
 
 impl RootEditor<'_> {
@@ -76,7 +75,7 @@ impl RootEditor<'_> {
         // Try a shortcut with fewer builds first. If it fails, the loop below finds the overlay
         // that needs another method, or reports the error.
         if overlays.len() > 1
-            && let Ok(Some(result)) = self.activate_together()
+            && let Ok(result) = self.activate_together()
         {
             return Ok(result);
         }
@@ -89,9 +88,9 @@ impl RootEditor<'_> {
         Ok((rebuilt, changes))
     }
 
-    /// Activates all overlays with the preferred method, in two builds. Returns `None` if it does
+    /// Activates all overlays with the preferred method, in two builds. Fails if it does
     /// not work for all of them.
-    fn activate_together(&self) -> anyhow::Result<Option<(Vec<RebuiltCluster>, FileChanges)>> {
+    fn activate_together(&self) -> anyhow::Result<(Vec<RebuiltCluster>, FileChanges)> {
         let overlays = &self.root.overlays;
         let method = *self.methods.first().context("no activation method")?;
 
@@ -105,9 +104,7 @@ impl RootEditor<'_> {
         // The entries of new overlays are added in one edit, because each edit parses the kustomization.
         let mut new_entries = Vec::new();
         for overlay in overlays {
-            let Ok(input) = self.find_patch_input(&inputs, &overlay.plan.cluster)? else {
-                return Ok(None);
-            };
+            let input = self.find_patch_input(&inputs, &overlay.plan.cluster)?;
             if overlay.merged_overlay.is_none() {
                 self.refuse_occupied(&overlay.folder, &FileChanges::new())?;
                 let rendered = self.render(overlay, &input, method, self.choose_target(&input))?;
@@ -121,15 +118,8 @@ impl RootEditor<'_> {
                 continue;
             }
 
-            let candidate = ActivationCandidate {
-                method,
-                keeps_position: true,
-            };
             let without_overlay = self.vacate_folder(overlay, &changes)?;
-            match self.add_overlay(overlay, &input, candidate, &changes, without_overlay)? {
-                Some(with_overlay) => changes = with_overlay,
-                None => return Ok(None),
-            }
+            changes = self.replace_overlay(overlay, &input, method, &changes, without_overlay)?;
         }
 
         if !new_entries.is_empty() {
@@ -143,16 +133,16 @@ impl RootEditor<'_> {
 
         let built = self.build(&changes, Extent::Whole)?;
         if self.prove_build(overlays, &built).is_err() {
-            return Ok(None);
+            return Err(refused("the build differs from the plan").into());
         }
 
         let rebuilt = overlays
             .iter()
             .map(|overlay| self.record_activation(overlay.plan, Some(method), &built));
-        Ok(Some((rebuilt.collect(), changes)))
+        Ok((rebuilt.collect(), changes))
     }
 
-    /// Activates the last of `overlays` with the first candidate that also keeps the earlier ones
+    /// Activates the last of `overlays` with the first method that also keeps the earlier ones
     /// in effect.
     fn activate_last(
         &self,
@@ -163,14 +153,14 @@ impl RootEditor<'_> {
         let mut last_rejection = None;
         for &method in self.methods {
             match self.try_method(overlays, method, changes)? {
-                AttemptOutcome::Accepted(rebuilt) => {
+                AttemptOutcome::Accepted(rebuilt, with_overlay) => {
+                    *changes = with_overlay;
                     return Ok(RebuiltCluster {
                         fallback_reason: last_rejection.map(Rejection::into_fallback_reason),
-                        ..rebuilt
+                        ..*rebuilt
                     });
                 }
                 AttemptOutcome::Rejected(rejection) => last_rejection = Some(rejection),
-                AttemptOutcome::NotApplicable => {}
             }
         }
 
@@ -191,104 +181,48 @@ impl RootEditor<'_> {
         &self,
         overlays: &[PlannedOverlay],
         method: ActivationMethod,
-        changes: &mut FileChanges,
-    ) -> anyhow::Result<AttemptOutcome> {
-        let in_position = ActivationCandidate {
-            method,
-            keeps_position: true,
-        };
-        let outcome = self.try_candidate(overlays, in_position, changes)?;
-        if matches!(outcome, AttemptOutcome::Accepted(_)) {
-            return Ok(outcome);
-        }
-
-        let at_end = ActivationCandidate {
-            method,
-            keeps_position: false,
-        };
-        self.try_candidate(overlays, at_end, changes)
-    }
-
-    /// Tries a candidate for the last of `overlays`. Updates `changes` only if it is accepted.
-    fn try_candidate(
-        &self,
-        overlays: &[PlannedOverlay],
-        candidate: ActivationCandidate,
-        changes: &mut FileChanges,
+        changes: &FileChanges,
     ) -> anyhow::Result<AttemptOutcome> {
         let overlay = overlays.last().context("no cluster to activate")?;
-
-        if candidate.keeps_position && overlay.merged_overlay.is_none() {
-            return Ok(AttemptOutcome::NotApplicable);
-        }
-
         let without_overlay = self.vacate_folder(overlay, changes)?;
-        let patch_input = match self.build_patch_input(
-            candidate.method,
-            &overlay.plan.cluster,
-            &without_overlay,
-        )? {
-            Ok(cluster) => cluster,
-            Err(message) => return Ok(AttemptOutcome::Rejected(Rejection::Unrenderable(message))),
-        };
+        let inputs = self.build_patch_inputs(method, &without_overlay)?;
 
         // Appending to the end of `patches` is the last resort, so its errors are final.
-        let has_fallback =
-            candidate.method == ActivationMethod::Component || candidate.keeps_position;
-        let reject_or_fail = |error: anyhow::Error| {
-            if has_fallback && kind_of(&error) == FailureKind::Refused {
-                Ok(AttemptOutcome::Rejected(Rejection::Unrenderable(
-                    error.root_cause().to_string(),
-                )))
-            } else {
-                Err(error)
+        let reject_or_fail = |error| match method {
+            ActivationMethod::Component => AttemptOutcome::from_refusal(error),
+            ActivationMethod::Append => Err(error),
+        };
+        let input = match self.find_patch_input(&inputs, &overlay.plan.cluster) {
+            Ok(input) => input,
+            Err(error) => return reject_or_fail(error),
+        };
+        let prove = |with_overlay| {
+            let built = self
+                .build(&with_overlay, Extent::Whole)
+                .context("failed to build the result")?;
+            Ok(match self.prove_build(overlays, &built) {
+                Ok(()) => {
+                    let rebuilt = self.record_activation(overlay.plan, Some(method), &built);
+                    AttemptOutcome::Accepted(Box::new(rebuilt), with_overlay)
+                }
+                Err(mismatch) => {
+                    AttemptOutcome::Rejected(Rejection::Mismatch(mismatch, with_overlay))
+                }
+            })
+        };
+
+        if overlay.merged_overlay.is_some() {
+            let outcome = self
+                .replace_overlay(overlay, &input, method, changes, without_overlay.clone())
+                .and_then(prove)
+                .or_else(AttemptOutcome::from_refusal)?;
+            if matches!(outcome, AttemptOutcome::Accepted(..)) {
+                return Ok(outcome);
             }
-        };
-
-        let with_overlay =
-            match self.add_overlay(overlay, &patch_input, candidate, changes, without_overlay) {
-                Ok(Some(changes)) => changes,
-                Ok(None) => return Ok(AttemptOutcome::NotApplicable),
-                Err(error) => return reject_or_fail(error),
-            };
-        let built = match self.build(&with_overlay, Extent::Whole) {
-            Ok(built) => built,
-            Err(error) => return reject_or_fail(error.context("failed to build the result")),
-        };
-
-        if let Err(mismatch) = self.prove_build(overlays, &built) {
-            return Ok(AttemptOutcome::Rejected(Rejection::Mismatch(
-                mismatch,
-                with_overlay,
-            )));
         }
-
-        *changes = with_overlay;
-        Ok(AttemptOutcome::Accepted(self.record_activation(
-            overlay.plan,
-            Some(candidate.method),
-            &built,
-        )))
-    }
-
-    /// Renders an overlay and its entry, and returns all resulting changes. `without_overlay` is
-    /// `changes` with the merged overlay removed. Returns `None` if the candidate keeps the
-    /// position of an entry that does not exist.
-    fn add_overlay(
-        &self,
-        planned: &PlannedOverlay,
-        patch_input: &Cluster,
-        candidate: ActivationCandidate,
-        changes: &FileChanges,
-        without_overlay: FileChanges,
-    ) -> anyhow::Result<Option<FileChanges>> {
-        let method = candidate.method;
-        if candidate.keeps_position {
-            self.replace_overlay(planned, patch_input, method, changes, without_overlay)
-        } else {
-            self.append_overlay(planned, patch_input, method, without_overlay)
-                .map(Some)
-        }
+        self.append_overlay(overlay, &input, method, without_overlay)
+            .and_then(prove)
+            .or_else(reject_or_fail)
     }
 
     /// Returns `changes` with the merged version of an overlay removed, so that its folder is free.

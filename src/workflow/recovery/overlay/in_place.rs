@@ -48,9 +48,7 @@ impl RootEditor<'_> {
     ) -> anyhow::Result<()> {
         let PlannedOverlay { plan, folder, .. } = overlay;
         let incident = plan.incident.as_ref().context("the plan was refused")?;
-        let cluster = self
-            .build_patch_input(ActivationMethod::Append, &plan.cluster, changes)?
-            .map_err(refused)?;
+        let cluster = self.build_patch_input(ActivationMethod::Append, &plan.cluster, changes)?;
         let location = cluster
             .backup_source
             .location()

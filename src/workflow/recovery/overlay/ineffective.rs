@@ -195,11 +195,9 @@ fn build_with_overlay(
 
     let mut changes = FileChanges::new();
     deactivate_overlay(overlay, &kustomization, state.files, &mut changes).ok()?;
-    let Ok(Ok(patch_input)) =
-        editor.build_patch_input(ActivationMethod::Append, state.cluster(id)?, &changes)
-    else {
-        return None;
-    };
+    let patch_input = editor
+        .build_patch_input(ActivationMethod::Append, state.cluster(id)?, &changes)
+        .ok()?;
 
     let file = overlay.folder.join("backup-patch.yaml").ok()?;
     if let Some(patch) = rebase_patch(

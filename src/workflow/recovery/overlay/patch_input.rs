@@ -13,7 +13,7 @@ use super::removal::OverlayHost;
 use crate::builder::Extent;
 use crate::discovery::Controller;
 use crate::discovery::kustomization::Kustomization;
-use crate::failure::Failure;
+use crate::failure::{Failure, refused};
 use crate::model::cluster::Cluster;
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
@@ -79,14 +79,14 @@ impl RootEditor<'_> {
             .restore(&plan.changes_with_location_variables(), incident))
     }
 
-    /// Builds the cluster as it is when `method` applies the patch. The inner error means that it
+    /// Builds the cluster as it is when `method` applies the patch. Refuses a cluster that
     /// cannot be identified.
     pub(crate) fn build_patch_input(
         &self,
         method: ActivationMethod,
         cluster: &Cluster,
         changes: &FileChanges,
-    ) -> anyhow::Result<Result<Cluster, String>> {
+    ) -> anyhow::Result<Cluster> {
         self.find_patch_input(&self.build_patch_inputs(method, changes)?, cluster)
     }
 
@@ -143,13 +143,13 @@ impl RootEditor<'_> {
         Ok(PatchInputs(candidates.collect()))
     }
 
-    /// Returns the input that becomes the backup source of `cluster`. The inner error means that it
+    /// Returns the input that becomes the backup source of `cluster`. Refuses a cluster that
     /// cannot be identified.
     pub(crate) fn find_patch_input(
         &self,
         inputs: &PatchInputs,
         cluster: &Cluster,
-    ) -> anyhow::Result<Result<Cluster, String>> {
+    ) -> anyhow::Result<Cluster> {
         let id = &cluster.backup_source.object;
         let is_values_file = matches!(self.root.host, OverlayHost::Values(_));
         let mut matching: Vec<&Candidate> = inputs
@@ -168,13 +168,14 @@ impl RootEditor<'_> {
             });
         }
 
-        Ok(match matching[..] {
+        match matching[..] {
             [only] => Ok(self.read_patch_input(cluster, &only.object)?),
-            _ => Err(format!(
+            _ => Err(refused(format!(
                 "cannot tell which cluster of `{}` becomes `{}` before its transformers run",
                 cluster.id.root, cluster.id.name
-            )),
-        })
+            ))
+            .into()),
+        }
     }
 
     /// Reads `cluster` from `source`, an earlier form of its backup source.

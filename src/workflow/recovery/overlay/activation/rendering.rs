@@ -3,6 +3,7 @@
 
 use anyhow::Context as _;
 
+use crate::failure::refused;
 use crate::model::cluster::Cluster;
 use crate::model::path::RepoPath;
 use crate::model::yaml::has_same_values;
@@ -15,7 +16,7 @@ use crate::workflow::recovery::overlay::editor::{PlannedOverlay, RootEditor};
 
 impl RootEditor<'_> {
     /// Replaces a merged overlay and leaves its entry where it is. `without_overlay` is `changes`
-    /// with the merged overlay removed. Returns `None` if the kustomization lacks the entry.
+    /// with the merged overlay removed. Refuses a kustomization that lacks the entry.
     pub(super) fn replace_overlay(
         &self,
         planned: &PlannedOverlay,
@@ -23,7 +24,7 @@ impl RootEditor<'_> {
         method: ActivationMethod,
         changes: &FileChanges,
         without_overlay: FileChanges,
-    ) -> anyhow::Result<Option<FileChanges>> {
+    ) -> anyhow::Result<FileChanges> {
         let kustomization = self.root.host.kustomization()?;
         let bytes = read_with_changes(self.files, kustomization, changes)?;
 
@@ -47,17 +48,17 @@ impl RootEditor<'_> {
         // Inserting an entry that already exists changes nothing.
         let is_new_entry = edited != bytes;
         if is_new_entry {
-            return Ok(None);
+            return Err(refused(format!("`{kustomization}` lacks the overlay's entry")).into());
         }
 
         // Rendering the same overlay again must not undo the work of a formatter.
         if self.has_files(&overlay) {
-            return Ok(Some(changes.clone()));
+            return Ok(changes.clone());
         }
 
         let mut changes = with_overlay_files(without_overlay, overlay);
         changes.insert(kustomization.clone(), Some(edited));
-        Ok(Some(changes))
+        Ok(changes)
     }
 
     /// Adds an overlay to `without_overlay`, with its entry at the end of the list.
