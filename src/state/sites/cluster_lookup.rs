@@ -1,5 +1,7 @@
 //! Finds and reads a `PerconaXtraDBCluster` on an API server. An ambiguous name is an error.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use anyhow::Context as _;
 use serde_json::Value;
 
@@ -7,7 +9,7 @@ use crate::failure::{Failure, external, refused};
 use crate::kubernetes::{KubeClient, ListRequest, ReadDetail, ReadRequest};
 use crate::model::live::{ReadResult, RequestError};
 use crate::model::object::{BACKUP_KIND, ObjectId, PXC_GROUP, PXC_KIND};
-use crate::model::observed::{BackupObject, ClusterState};
+use crate::model::observed::{BackupObject, ClusterState, Meta};
 use crate::model::selector::Selector;
 use crate::suggestion::{Flag, Hint, placeholder};
 
@@ -43,9 +45,7 @@ pub(crate) fn find(client: &KubeClient, selectors: &[String]) -> anyhow::Result<
         });
     }
 
-    let clusters = list_clusters(client)
-        .map_err(|error| external(error.message).hint(cluster_hint()))
-        .context("failed to find the cluster")?;
+    let clusters = list_clusters(client)?;
     let matching: Vec<_> = clusters
         .iter()
         .filter(|cluster| selector.is_none_or(|name| cluster.name == name))
@@ -64,33 +64,48 @@ pub(crate) fn find(client: &KubeClient, selectors: &[String]) -> anyhow::Result<
     Err(refused(message).hint(cluster_hint()).into())
 }
 
+/// The Backups of each namespace, or the reason why they were not listed.
+type BackupLists<'a, T> = BTreeMap<&'a str, Result<T, RequestError>>;
+
+/// Reads clusters, and lists the Backups of each namespace once, all at the same time.
+pub(super) fn read_with_backups<'a, T>(
+    client: &KubeClient,
+    clusters: &[ReadRequest],
+    namespaces: impl IntoIterator<Item = &'a str>,
+    parse: impl Fn(&[Value]) -> T,
+) -> (BTreeMap<ObjectId, ReadResult>, BackupLists<'a, T>) {
+    let namespaces = BTreeSet::from_iter(namespaces);
+    let to_request = |namespace| ListRequest::in_namespace(PXC_GROUP, "v1", BACKUP_KIND, namespace);
+    let requests: Vec<_> = namespaces.iter().copied().map(to_request).collect();
+
+    let (readings, lists) = client.read_and_list(clusters, &requests);
+    let parsed = lists.into_iter().map(|list| Ok(parse(&list?)));
+    (readings, namespaces.into_iter().zip(parsed).collect())
+}
+
 /// Reads a cluster and all Backups in its namespace. Returns `None` if the cluster does not exist.
 pub(crate) fn read(
     client: &KubeClient,
     namespace: &str,
     name: &str,
 ) -> anyhow::Result<Option<(ClusterState, Vec<BackupObject>)>> {
-    let request = cluster_request(namespace, name);
-    let id = request.id.clone();
-    let list_request = ListRequest::in_namespace(PXC_GROUP, "v1", BACKUP_KIND, namespace);
-    let (mut readings, mut lists) = client.read_and_list(&[request], &[list_request]);
-    let to_failure = |error: RequestError| Failure {
-        hint: error.hint,
-        ..external(error.message)
-    };
-    let state = match readings.remove(&id) {
-        Some(ReadResult::Found(value)) => ClusterState::from_value(&value),
+    let requests = [cluster_request(namespace, name)];
+    let (readings, lists) = read_with_backups(client, &requests, [namespace], <[Value]>::to_vec);
+    let to_failure =
+        |error: &RequestError| external(&error.message).optional_hint(error.hint.clone());
+    let state = match readings.values().next() {
+        Some(ReadResult::Found(value)) => ClusterState::from_value(value),
         Some(ReadResult::Unread(error)) => {
             return Err(to_failure(error)).context("failed to read the cluster");
         }
         Some(ReadResult::Absent(_)) | None => return Ok(None),
     };
 
-    let backup_list = lists.remove(0);
-    let backups = backup_list
+    let backups = lists[namespace]
+        .as_ref()
         .map_err(to_failure)
         .context("failed to list the Backups")?;
-    let backups = BackupObject::from_namespace_list(&backups, &state.cr_version);
+    let backups = BackupObject::from_namespace_list(backups, &state.cr_version);
     Ok(Some((state, backups)))
 }
 
@@ -119,22 +134,18 @@ pub(crate) fn list_objects(client: &KubeClient) -> Result<Vec<Value>, RequestErr
     })
 }
 
-pub(crate) fn list_clusters(client: &KubeClient) -> Result<Vec<NamespacedName>, RequestError> {
-    let metadata_field = |object: &Value, field: &str| {
-        object["metadata"][field]
-            .as_str()
-            .unwrap_or_default()
-            .to_owned()
+pub(crate) fn list_clusters(client: &KubeClient) -> anyhow::Result<Vec<NamespacedName>> {
+    let objects = list_objects(client)
+        .map_err(|error| external(error.message).hint(cluster_hint()))
+        .context("failed to list the clusters")?;
+    let to_name = |object| {
+        let meta = Meta::from_object(object);
+        NamespacedName {
+            namespace: meta.namespace,
+            name: meta.name,
+        }
     };
-
-    let objects = list_objects(client)?;
-    Ok(objects
-        .iter()
-        .map(|object| NamespacedName {
-            namespace: metadata_field(object, "namespace"),
-            name: metadata_field(object, "name"),
-        })
-        .collect())
+    Ok(objects.iter().map(to_name).collect())
 }
 
 /// Formats clusters as the end of an error message.

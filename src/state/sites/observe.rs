@@ -3,14 +3,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::cluster_lookup::read_with_backups;
 use super::{Connection, access_for, check_identity, cluster_request};
 use crate::failure::{Failure, external, hint_of, refused};
 use crate::fleet::{Fleet, context_hint};
-use crate::kubernetes::{KubeOptions, ListRequest, ReadRequest};
+use crate::kubernetes::{KubeOptions, ReadRequest};
 use crate::model::cluster::{ClusterId, NAMESPACE_HINT};
 use crate::model::config::Config;
 use crate::model::live::{ErrorReason, ReadResult, RequestError};
-use crate::model::object::{BACKUP_KIND, PXC_GROUP};
 use crate::model::observed::{BackupObject, ClusterState, NamespaceBackups};
 use crate::parallel;
 use crate::state::Sites;
@@ -186,20 +186,13 @@ impl SiteReader<'_> {
             .iter()
             .filter_map(|id| Some((id.namespace.as_deref()?, id.name.as_str())))
             .collect();
-        let namespaces: BTreeSet<&str> = names.iter().map(|(namespace, _)| *namespace).collect();
         let requests: Vec<ReadRequest> = names
             .iter()
             .map(|(namespace, name)| cluster_request(namespace, name))
             .collect();
-        let listings: Vec<ListRequest> = namespaces
-            .iter()
-            .map(|namespace| ListRequest::in_namespace(PXC_GROUP, "v1", BACKUP_KIND, namespace))
-            .collect();
-
-        let (readings, lists) = self.client.read_and_list(&requests, &listings);
-        let parsed =
-            (lists.into_iter()).map(|list| list.map(|objects| NamespaceBackups::parse(&objects)));
-        let lists: BTreeMap<&str, _> = namespaces.into_iter().zip(parsed).collect();
+        let namespaces = names.iter().map(|(namespace, _)| *namespace);
+        let (readings, lists) =
+            read_with_backups(&self.client, &requests, namespaces, NamespaceBackups::parse);
 
         let observe_one = |id: &ClusterId| {
             let Some(namespace) = id.namespace.as_deref() else {
@@ -275,10 +268,7 @@ impl SiteReader<'_> {
             ),
             _ => error.message.clone(),
         };
-        let failure = Failure {
-            hint: error.hint.clone(),
-            ..external(message)
-        };
+        let failure = external(message).optional_hint(error.hint.clone());
         Unobserved {
             is_fatal: self.is_selected_by_flags,
             ..failure.into()

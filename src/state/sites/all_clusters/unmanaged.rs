@@ -1,19 +1,19 @@
 //! Reads the live clusters that leeward cannot change in Git, for `check` and `advance`.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::site::{FoundCluster, Site};
 use super::{AllClusters, group_by_context};
 use crate::fleet::Fleet;
-use crate::kubernetes::{KubeOptions, ListRequest};
+use crate::kubernetes::KubeOptions;
 use crate::model::cluster::ClusterId;
 use crate::model::config::Config;
 use crate::model::live::RequestError;
-use crate::model::object::{BACKUP_KIND, PXC_GROUP};
 use crate::model::observed::{BackupObject, ClusterState, NamespaceBackups};
 use crate::parallel;
 use crate::state::Sites;
+use crate::state::sites::cluster_lookup::read_with_backups;
 use crate::state::unread::{UnreadSource, live_cluster_keys};
 
 /// The result of listing the sites.
@@ -171,23 +171,15 @@ fn read_backups(
         return Ok(Vec::new());
     }
 
-    let namespaces: BTreeSet<&String> =
-        selected.iter().map(|(found, _)| &found.namespace).collect();
-    let requests: Vec<ListRequest> = namespaces
-        .iter()
-        .map(|namespace| ListRequest::in_namespace(PXC_GROUP, "v1", BACKUP_KIND, namespace))
-        .collect();
-    let lists = connections.connect(&site.access)?.list_all(&requests);
-    let parsed = lists
-        .into_iter()
-        .map(|list| list.map(|objects| NamespaceBackups::parse(&objects)));
-    let by_namespace: BTreeMap<_, _> = namespaces.into_iter().zip(parsed).collect();
+    let client = connections.connect(&site.access)?;
+    let namespaces = selected.iter().map(|(found, _)| found.namespace.as_str());
+    let (_, by_namespace) = read_with_backups(&client, &[], namespaces, NamespaceBackups::parse);
 
     let clusters = selected.into_iter().map(|(found, state)| ListedCluster {
         access: site.access.clone(),
         context: site.context.clone(),
         state: state.clone(),
-        backups: match &by_namespace[&found.namespace] {
+        backups: match &by_namespace[found.namespace.as_str()] {
             Ok(backups) => Ok(backups.of_cluster(&found.name, &state.cr_version)),
             Err(error) => Err(error.clone()),
         },

@@ -2,12 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use anyhow::Context as _;
 use serde_json::Value;
 
 use super::LiveSource;
 use crate::errors::to_external_failure;
-use crate::failure::{Failure, FailureKind, external, refused};
+use crate::failure::{Failure, FailureKind, refused};
 use crate::fleet::Fleet;
 use crate::integrity::{RestoreVersions, Unchecked};
 use crate::kubernetes::{KubeClient, KubeOptions};
@@ -21,7 +20,7 @@ use crate::state::sites::cluster_lookup::{self, NamespacedName};
 use crate::state::sites::{AllClusters, Connection, Observation, access_for};
 use crate::state::unread::UnreadSource;
 use crate::state::{Sites, Workspace};
-use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
+use crate::suggestion::{Flag, Subcommand, SuggestedCommand, placeholder};
 use crate::workflow::shared::integrity::{BackupChecker, CheckOptions, StorageKeys};
 
 /// A cluster with the parts of it that could be read.
@@ -154,11 +153,7 @@ fn read_named(
 
 fn read_server(sites: &Sites, access: &KubeOptions) -> anyhow::Result<Vec<SelectedCluster>> {
     let client = sites.connect(access)?;
-    let names = cluster_lookup::list_clusters(&client)
-        .map_err(|error| {
-            external(error.message).hint(Hint::flag(Flag::CLUSTER, placeholder("NAMESPACE/NAME")))
-        })
-        .context("failed to list the clusters")?;
+    let names = cluster_lookup::list_clusters(&client)?;
     if names.is_empty() {
         let message = format!("there is no cluster in {}", client.describe());
         let by_url = SuggestedCommand::leeward(Subcommand::Backups)
