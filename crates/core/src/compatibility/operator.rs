@@ -10,6 +10,7 @@ use crate::integrity::{RestoreVersions, parse_operator_image};
 use crate::model::argo::argo_sources;
 use crate::model::finding::{Finding, ids};
 use crate::model::helm::version::installed_operator;
+use crate::model::json_fields::{items, non_empty};
 use crate::model::version::Version;
 
 const CHART: &str = "pxc-operator";
@@ -29,10 +30,7 @@ impl DeclaredOperator {
         let spec = &object["spec"];
         match object["kind"].as_str() {
             Some("Deployment") => {
-                let containers = spec["template"]["spec"]["containers"]
-                    .as_array()
-                    .into_iter()
-                    .flatten();
+                let containers = items(&spec["template"]["spec"]["containers"]).iter();
                 let images = containers.filter_map(|container| container["image"].as_str());
                 self.versions
                     .extend(images.filter_map(parse_operator_image));
@@ -53,7 +51,7 @@ impl DeclaredOperator {
         if reference["chart"] != CHART {
             return;
         }
-        let version = match values["image"].as_str().filter(|image| !image.is_empty()) {
+        let version = match non_empty(&values["image"]) {
             Some(image) => parse_operator_image(image),
             None => reference[version_field]
                 .as_str()

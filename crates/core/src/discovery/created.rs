@@ -13,6 +13,7 @@ use super::{IndexedTree, Root, list_local_inputs};
 use crate::failure::Failure;
 use crate::kustomize::files::{Entry, Files};
 use crate::model::finding::{Finding, ids};
+use crate::model::name::and_more;
 use crate::model::path::RepoPath;
 
 /// The start of the comment that every release writes into a created kustomization.
@@ -82,10 +83,7 @@ impl CreatedKustomization {
 
         let entries = root.to_resource_entries(&unlisted);
         let names = entries[..entries.len().min(MAX_MANIFESTS_IN_WARNING)].join("`, `");
-        let more = match entries.len().saturating_sub(MAX_MANIFESTS_IN_WARNING) {
-            0 => String::new(),
-            count => format!(" and {count} more"),
-        };
+        let more = and_more(entries.len().saturating_sub(MAX_MANIFESTS_IN_WARNING));
 
         let file = &self.file;
         let message = format!(

@@ -16,6 +16,7 @@ use super::scan::{TreeScan, mentions_controller};
 use super::{argo, documents, flux};
 use crate::kustomize::files::Files;
 use crate::model::finding::{Finding, ids};
+use crate::model::name::and_more;
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
 use crate::suggestion::{Flag, Hint, placeholder};
@@ -367,8 +368,5 @@ fn format_file_list(files: &[RepoPath]) -> Option<String> {
         .take(MAX_FILES_IN_MESSAGE)
         .map(|file| format!("`{file}`"))
         .collect();
-    match files.len() - names.len() {
-        0 => Some(names.join(", ")),
-        more => Some(format!("{} and {more} more", names.join(", "))),
-    }
+    Some(names.join(", ") + &and_more(files.len() - names.len()))
 }

@@ -14,6 +14,7 @@ use super::incident::EXPIRY_ANNOTATION;
 use super::location::{canonical_endpoint, canonical_endpoint_in_region};
 use super::substitution::has_ciphertext;
 use crate::failure::{Failure, refused};
+use crate::model::json_fields::non_empty;
 
 /// How long a binlog collector may take to start.
 pub(crate) const COLLECTOR_GRACE_PERIOD: SignedDuration = SignedDuration::from_mins(5);
@@ -433,11 +434,7 @@ fn parse_pitr(value: &Value) -> Result<PitrSpec, Failure> {
         }
     };
 
-    let storage = value
-        .get("storageName")
-        .and_then(Value::as_str)
-        .filter(|name| !name.is_empty())
-        .map(str::to_owned);
+    let storage = non_empty(&value["storageName"]).map(str::to_owned);
     Ok(PitrSpec {
         enabled,
         storage,

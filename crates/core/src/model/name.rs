@@ -132,6 +132,14 @@ pub fn parse_object_name(description: &str, text: &str) -> Result<String, Failur
 /// The longest list of names that is printed in full.
 const MAX_NAMES: usize = 4;
 
+/// Returns the end of a shortened list, such as ` and 5 more`. It is empty if nothing is omitted.
+pub(crate) fn and_more(omitted: usize) -> String {
+    match omitted {
+        0 => String::new(),
+        _ => format!(" and {omitted} more"),
+    }
+}
+
 /// Joins names with commas, and shortens a long list to `a, b, c … and 5 more`.
 pub fn abbreviate_list(names: &[impl AsRef<str>]) -> String {
     let (listed, omitted) = names.split_at(if names.len() > MAX_NAMES {

@@ -11,6 +11,7 @@ use regex::Regex;
 use serde_json::Value;
 
 use super::object::child_pointer;
+use crate::model::json_fields::items;
 
 /// The label or annotation that turns off substitution with the value `disabled`, escaped for a
 /// JSON pointer.
@@ -72,11 +73,7 @@ impl Substitution {
             .and_then(Value::as_object)
             .into_iter()
             .flatten();
-        let source_entries = post_build
-            .get("substituteFrom")
-            .and_then(Value::as_array)
-            .into_iter()
-            .flatten();
+        let source_entries = items(&post_build["substituteFrom"]).iter();
         let text = |entry: &Value, name: &str| {
             entry
                 .get(name)

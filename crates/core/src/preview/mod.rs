@@ -46,6 +46,7 @@ pub use controller::namespaces::resolve_namespaces;
 pub use controller::related::related_object_to_read;
 pub use controller::target::is_different_owner;
 pub use controller::{RootController, controller_objects_to_read, find_controller};
+pub(crate) use diff::field_path::pointers_overlap;
 pub use input::{ApplyMethod, MergeTarget, PreviewOptions, RootChange, SecretReading};
 pub use outcome::{Basis, FieldChange, ObjectAction, ObjectPreview, RootPreview, UnsureField};
 pub use release::{PredictedCluster, ReleaseChange, add_release_previews};

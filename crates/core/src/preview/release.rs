@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 
 use super::controller::prune::data_loss_warning;
-use super::diff::field_path::{FieldPath, is_within};
+use super::diff::field_path::{FieldPath, is_within, pointers_overlap};
 use super::diff::normalize::annotation;
 use super::diff::{change_at, differences, identity_only};
 use super::identity::{find_read_result, is_same};
@@ -485,7 +485,7 @@ fn compare(before: &Value, after: &Value) -> Vec<FieldChange> {
 }
 
 fn overlap(first: &FieldChange, second: &FieldChange) -> bool {
-    is_within(&first.pointer, &second.pointer) || is_within(&second.pointer, &first.pointer)
+    pointers_overlap(&first.pointer, &second.pointer)
 }
 
 /// Appends a change from `predicted` to `live` for each field of `predicted` that differs.

@@ -174,9 +174,7 @@ impl InitReport {
             };
             writer.rows(label, [evidence]);
         }
-        if rows.len() > limit {
-            writer.line(&format!("  … and {} more: --details", rows.len() - limit));
-        }
+        writer.omitted_lines(rows.len().saturating_sub(limit));
     }
 
     fn write_clusters(&self, writer: &mut TextWriter, limit: usize) {
@@ -197,10 +195,7 @@ impl InitReport {
 
         let rows = self.clusters.iter().take(limit).map(to_row);
         writer.table(&["  CLUSTER", "CONTEXT", ""], rows);
-        if self.clusters.len() > limit {
-            let omitted = self.clusters.len() - limit;
-            writer.line(&format!("  … and {omitted} more: --details"));
-        }
+        writer.omitted_lines(self.clusters.len().saturating_sub(limit));
     }
 
     fn write_requirements(&self, writer: &mut TextWriter) {

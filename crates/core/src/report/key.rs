@@ -280,9 +280,7 @@ impl KeyReport {
                 .for_each(|command| writer.line(&format!("    {command}")));
         }
 
-        if !omitted.is_empty() {
-            writer.line(&format!("  … and {} more: --details", omitted.len()));
-        }
+        writer.omitted_lines(omitted.len());
     }
 }
 

@@ -23,6 +23,7 @@ pub use new_plan::new_plan_comment;
 use std::collections::BTreeMap;
 
 use super::{BuildProof, ClusterReport, PlanReport, PreviewReport};
+use crate::model::name::and_more;
 use crate::preview::{ObjectAction, ObjectPreview};
 use crate::redact;
 use document::Document;
@@ -208,27 +209,9 @@ fn name_clusters(labels: &[String], total: usize) -> String {
         count if count == total => format!("all {total} clusters"),
         count => {
             let listed = MAX_NAMED_CLUSTERS - 1;
-            format!(
-                "{} and {} more",
-                labels[..listed].join(", "),
-                count - listed
-            )
+            labels[..listed].join(", ") + &and_more(count - listed)
         }
     }
-}
-
-/// Groups values by their keys in `O(n log n)`, in the order in which the keys first appear.
-fn group<K: Ord + Clone, V>(pairs: impl IntoIterator<Item = (K, V)>) -> Vec<(K, Vec<V>)> {
-    let mut positions = BTreeMap::new();
-    let mut groups: Vec<(K, Vec<V>)> = Vec::new();
-    for (key, value) in pairs {
-        let position = *positions.entry(key.clone()).or_insert(groups.len());
-        if position == groups.len() {
-            groups.push((key, Vec::new()));
-        }
-        groups[position].1.push(value);
-    }
-    groups
 }
 
 #[cfg(test)]

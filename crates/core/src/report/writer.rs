@@ -186,7 +186,11 @@ impl TextWriter {
         let mut commands = commands.into_iter();
         self.next_commands(commands.by_ref().take(limit));
 
-        let omitted = commands.count();
+        self.omitted_lines(commands.count());
+    }
+
+    /// Says how many entries of a list only `--details` shows, if any.
+    pub(super) fn omitted_lines(&mut self, omitted: usize) {
         if omitted > 0 {
             self.line(&format!("  … and {omitted} more: --details"));
         }

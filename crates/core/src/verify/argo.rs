@@ -233,11 +233,7 @@ impl<'a> ArgoApplication<'a> {
     /// Returns the sync error as the end of a message. An error about the cluster's object takes
     /// precedence.
     pub(super) fn describe_sync_failure(&self, operation: &Value) -> String {
-        let mut resources = operation
-            .pointer("/syncResult/resources")
-            .and_then(Value::as_array)
-            .into_iter()
-            .flatten();
+        let mut resources = items(&operation["syncResult"]["resources"]).iter();
         let cluster_result = resources.find(|resource| {
             resource["status"] == "SyncFailed" && resource["name"] == self.cluster
         });

@@ -8,6 +8,7 @@ use serde_json::Value;
 use super::verdict::{Check, CheckName};
 use crate::model::backup::Storage;
 use crate::model::incident::{Incident, Stage};
+use crate::model::json_fields::items;
 use crate::model::repair::RepairedSetting;
 use crate::model::setting::{Setting, ValueType};
 use crate::suggestion::{Flag, Subcommand, SuggestedCommand, placeholder};
@@ -47,8 +48,9 @@ fn has_setting(pod: &Value, setting: &RepairedSetting) -> bool {
     let value = setting.value.as_str();
     let definition = setting.field.definition();
     let variable = definition.collector_variable.and_then(|name| {
-        let mut variables =
-            items(&pod["containers"]).flat_map(|container| items(&container["env"]));
+        let mut variables = items(&pod["containers"])
+            .iter()
+            .flat_map(|container| items(&container["env"]));
         variables.find(|variable| variable["name"] == name)?["value"].as_str()
     });
 
@@ -63,7 +65,7 @@ fn has_setting(pod: &Value, setting: &RepairedSetting) -> bool {
             variable.is_none_or(|verifies| verifies == value)
         }
         ValueType::Bool => variable.unwrap_or("false") == value,
-        ValueType::SecretKey => items(&pod["volumes"]).any(|volume| {
+        ValueType::SecretKey => items(&pod["volumes"]).iter().any(|volume| {
             let secret = &volume["secret"];
             let reference = secret["secretName"]
                 .as_str()
@@ -71,8 +73,4 @@ fn has_setting(pod: &Value, setting: &RepairedSetting) -> bool {
             reference == value.split_once('/')
         }),
     }
-}
-
-fn items(list: &Value) -> impl Iterator<Item = &Value> {
-    list.as_array().into_iter().flatten()
 }

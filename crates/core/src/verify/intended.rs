@@ -5,6 +5,7 @@
 
 use super::verdict::{Check, CheckName};
 use crate::model::live::RequestError;
+use crate::model::name::and_more;
 use crate::suggestion::{Flag, Hint, placeholder};
 
 /// How many drifted fields a message names. The rest are only counted.
@@ -73,12 +74,7 @@ pub fn check_intended(comparison: &SpecComparison, apply_status: ApplyStatus) ->
                 .take(MAX_LISTED_FIELDS)
                 .map(describe_field)
                 .collect();
-            let unlisted = drifted.len().saturating_sub(fields.len());
-            let more = if unlisted == 0 {
-                String::new()
-            } else {
-                format!(" and {unlisted} more")
-            };
+            let more = and_more(drifted.len() - fields.len());
             let message = format!("the cluster differs from Git: {}{more}", fields.join(", "));
 
             match apply_status {

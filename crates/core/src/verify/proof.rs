@@ -10,6 +10,7 @@ use jiff::Timestamp;
 
 use super::location::location_mismatch;
 use crate::model::backup::{BackupSpec, Storage};
+use crate::model::json_fields::non_empty;
 use crate::model::observed::{BackupObject, BackupState};
 use crate::model::repair::RepairedSetting;
 
@@ -129,9 +130,7 @@ impl ProofCriteria<'_> {
     fn outdated_reason(&self, backup: &BackupObject) -> Option<String> {
         let storage = self.spec.storages.get(&backup.storage);
         let expected = storage.and_then(Storage::credentials_secret);
-        let used = backup.s3["credentialsSecret"]
-            .as_str()
-            .filter(|name| !name.is_empty());
+        let used = non_empty(&backup.s3["credentialsSecret"]);
         if let (Some(used), Some(expected)) = (used, expected)
             && used != expected
         {

@@ -15,6 +15,7 @@ use crate::kustomize::files::{Entry, Files};
 use crate::model::argo::argo_sources;
 use crate::model::cluster::ClusterId;
 use crate::model::flux::PATCH_FIELDS;
+use crate::model::json_fields::items;
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
 use crate::model::yaml;
@@ -339,10 +340,8 @@ pub(super) fn list_inputs(files: &dyn Files, root: &Root) -> anyhow::Result<BTre
 
 /// Returns the env files of a generator that is defined in `file`.
 pub(super) fn list_env_files(file: &RepoPath, generator: &Object) -> Vec<RepoPath> {
-    let entries = generator.value["envs"]
-        .as_array()
-        .into_iter()
-        .flatten()
+    let entries = items(&generator.value["envs"])
+        .iter()
         .chain([&generator.value["env"]]);
     entries
         .filter_map(|entry| file.parent().join(entry.as_str()?).ok())

@@ -8,6 +8,7 @@ use serde_json::Value;
 use super::workload::{BACKUP_NAME_LABEL, JOB_NAME_LABEL, LEGACY_BACKUP_NAME_LABEL};
 use super::{Meta, find_condition, parse_time, string_or_empty};
 use crate::model::backup::{BackupSpec, Storage};
+use crate::model::json_fields::non_empty;
 use crate::model::location::canonical_endpoint_in_region;
 use crate::model::version::{Quirk, Version, VersionRules};
 
@@ -164,14 +165,10 @@ impl BackupObject {
 
     /// Returns the canonical endpoint from `status.s3`.
     pub fn endpoint(&self) -> Option<String> {
-        let url = self.s3["endpointUrl"]
-            .as_str()
-            .filter(|url| !url.is_empty())?;
+        let url = non_empty(&self.s3["endpointUrl"])?;
         Some(canonical_endpoint_in_region(
             url,
-            self.s3["region"]
-                .as_str()
-                .filter(|region| !region.is_empty()),
+            non_empty(&self.s3["region"]),
         ))
     }
 

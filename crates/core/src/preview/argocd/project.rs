@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::settings::ArgoSettings;
 use crate::discovery::argo::signature_requirement;
 use crate::model::finding::{Finding, ids};
-use crate::model::json_fields::string_list;
+use crate::model::json_fields::{items, string_list};
 use crate::model::live::LiveData;
 use crate::preview::controller::RootController;
 use crate::preview::controller::owner::{find_live_object, read_error_finding};
@@ -44,11 +44,7 @@ pub(crate) fn findings(controller: &RootController, live: &LiveData) -> Vec<Find
         }
     };
 
-    let windows = project
-        .pointer("/spec/syncWindows")
-        .and_then(Value::as_array)
-        .into_iter()
-        .flatten();
+    let windows = items(&project["spec"]["syncWindows"]).iter();
     let descriptions: Vec<String> = windows
         .filter(|window| window_applies(window, &controller.argo))
         .map(describe_window)

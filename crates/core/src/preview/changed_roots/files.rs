@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use crate::model::config;
 use crate::model::finding::{Finding, ids};
+use crate::model::name::and_more;
 use crate::model::path::RepoPath;
 
 /// Returns the valid paths, and a warning that lists the others.
@@ -75,10 +76,7 @@ pub fn undeployed_files_note(
         .filter(|path| !is_input(path, inputs) && !is_leeward_file(path))
         .collect();
     let first = undeployed.first()?;
-    let more = match undeployed.len() - 1 {
-        0 => String::new(),
-        more => format!(" and {more} more"),
-    };
+    let more = and_more(undeployed.len() - 1);
     let message = format!(
         "changed files that nothing in this repository deploys are not previewed: `{first}`{more}"
     );

@@ -138,6 +138,7 @@ mod tests {
         assert!(
             pointers_overlap("/spec/a", "/spec/a/b") && pointers_overlap("/spec/a/b", "/spec/a")
         );
+        assert!(pointers_overlap("/spec/a", ""));
         assert!(!pointers_overlap("/spec/a", "/spec/ab"));
     }
 }

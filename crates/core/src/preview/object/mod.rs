@@ -17,6 +17,7 @@ use self::moved::Direction;
 use self::prediction::ApplyInput;
 use self::update::preview_update;
 use crate::model::finding::{Finding, ids};
+use crate::model::json_fields::items;
 use crate::model::live::{ErrorReason, ReadResult, RequestError};
 use crate::model::object::ObjectId;
 use crate::preview::api_server::{builtin, undeclared};
@@ -311,11 +312,7 @@ impl ObjectPreviewer<'_> {
 /// Warns if the object is already being deleted and only waits for its finalizers.
 fn terminating_finding(id: &ObjectId, live: &Value) -> Option<Finding> {
     let since = live.pointer("/metadata/deletionTimestamp")?.as_str()?;
-    let finalizers = live
-        .pointer("/metadata/finalizers")
-        .and_then(Value::as_array)
-        .into_iter()
-        .flatten();
+    let finalizers = items(&live["metadata"]["finalizers"]).iter();
     let names: Vec<&str> = finalizers.filter_map(Value::as_str).collect();
     let message = format!(
         "`{id}` is being deleted since {since} and waits for `{}`: changes to it will be lost",

@@ -4,6 +4,7 @@ use serde_json::Value;
 use similar::{ChangeTag, TextDiff};
 
 use crate::preview::FieldChange;
+use crate::preview::pointers_overlap;
 use crate::report::Style;
 
 /// The number of unchanged lines around each hunk.
@@ -60,13 +61,6 @@ pub(super) fn overlaps_any(change: &FieldChange, others: &[FieldChange]) -> bool
         .any(|other| pointers_overlap(&other.pointer, &change.pointer))
 }
 
-fn pointers_overlap(first: &str, second: &str) -> bool {
-    first
-        .split('/')
-        .zip(second.split('/'))
-        .all(|(left, right)| left == right)
-}
-
 /// Returns both values as YAML, or `None` if one has several lines.
 pub(super) fn values_on_one_line(
     before: Option<&Value>,
@@ -90,16 +84,4 @@ fn manager_suffix(change: &FieldChange) -> String {
 
 pub(super) fn to_yaml(value: &Value) -> String {
     serde_yaml::to_string(value).expect("every JSON value is valid YAML")
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn pointers_overlap_by_whole_segments() {
-        assert!(pointers_overlap("/spec/a", "/spec/a/b"));
-        assert!(pointers_overlap("/spec/a", ""));
-        assert!(!pointers_overlap("/spec/a", "/spec/ab"));
-    }
 }

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use super::ClusterView;
 use super::document::Document;
 use super::inline::{code, table_row};
-use super::{ClusterView, group};
 use crate::lifecycle::{self, BackupEvidence, NextStep, Rollout};
-use crate::report::phrases::pluralize;
+use crate::report::phrases::{group_by_ordered_key, pluralize};
 use crate::report::{ClusterOutcome, Destination};
 
 const HEADER: &str = "| Cluster | Backups go to | Point-in-time recovery |\n| --- | --- | --- |";
@@ -44,7 +44,7 @@ fn cluster_row(cluster: &ClusterView) -> String {
 }
 
 fn grouped_rows(clusters: &[ClusterView]) -> Vec<String> {
-    let groups = group(
+    let groups = group_by_ordered_key(
         (clusters.iter())
             .map(|cluster| (describe(&cluster.report.outcome, Detail::Bucket), cluster)),
     );

@@ -11,11 +11,12 @@ use similar::TextDiff;
 
 use super::document::Document;
 use super::inline::single_line;
-use super::{ClusterView, group, name_clusters};
+use super::{ClusterView, name_clusters};
 use crate::model::incident::Stage;
 use crate::preview::FieldChange;
 use crate::report::abbreviate_list;
 use crate::report::markdown::fenced;
+use crate::report::phrases::group_by_ordered_key;
 
 const MAX_FIRST_SCREEN_LINES: usize = 50;
 const MAX_LINE_BYTES: usize = 200;
@@ -59,15 +60,16 @@ impl Diffs {
         }
 
         let diffs = backup_diffs.into_iter().chain(other_diffs);
-        let mut hunks: Vec<Vec<String>> = group(diffs.filter(|((_, lines), _)| !lines.is_empty()))
-            .into_iter()
-            .map(|((is_live, lines), labels)| {
-                let before = if is_live { "live" } else { "Git" };
-                let names = name_clusters(&labels, clusters.len());
-                let title = format!("{names}: {before} → after the merge");
-                [vec![header(&title)], lines].concat()
-            })
-            .collect();
+        let mut hunks: Vec<Vec<String>> =
+            group_by_ordered_key(diffs.filter(|((_, lines), _)| !lines.is_empty()))
+                .into_iter()
+                .map(|((is_live, lines), labels)| {
+                    let before = if is_live { "live" } else { "Git" };
+                    let names = name_clusters(&labels, clusters.len());
+                    let title = format!("{names}: {before} → after the merge");
+                    [vec![header(&title)], lines].concat()
+                })
+                .collect();
         hunks.splice(0..0, describe_new_key(clusters));
 
         let mut line_count = 0;

@@ -8,10 +8,10 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::findings::LOCAL_FLAGS;
-use super::group;
 use crate::model::cluster::ClusterId;
 use crate::model::finding::{Finding, Level, ids};
 use crate::report::PlanReport;
+use crate::report::phrases::group_by_ordered_key;
 use crate::suggestion::Hint;
 
 const PREFIX: &str = "<!-- leeward-evidence ";
@@ -64,7 +64,7 @@ impl SavedEvidence {
                 (saved, cluster.outcome.id.to_string())
             });
         let mut probes = Vec::new();
-        for (findings, mut clusters) in group(by_cluster) {
+        for (findings, mut clusters) in group_by_ordered_key(by_cluster) {
             if clusters.len() == report.clusters.len() {
                 clusters.clear();
             }

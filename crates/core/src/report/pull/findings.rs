@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::document::Document;
 use super::inline::{code, literal, prose, sentence, whole_code};
-use super::{ClusterView, MAX_NAMED_CLUSTERS, group, name_clusters};
+use super::{ClusterView, MAX_NAMED_CLUSTERS, name_clusters};
 use crate::model::finding::{Finding, Level, ids};
 use crate::provenance::ASSUMPTION_IDS;
-use crate::report::phrases::{abbreviate_list, pluralize};
+use crate::report::phrases::{abbreviate_list, group_by_ordered_key, pluralize};
 use crate::report::plan::is_summarized;
 use crate::report::{FindingReport, PlanReport};
 use crate::suggestion::{Flag, Hint};
@@ -48,7 +48,7 @@ impl PlanReport {
             .map(|(subject, finding)| ((finding.id, &finding.message), (subject, finding)));
 
         let mut reports = Vec::new();
-        for ((_, message), members) in group(warnings) {
+        for ((_, message), members) in group_by_ordered_key(warnings) {
             let mut subjects: Vec<&str> = members.iter().map(|(subject, _)| *subject).collect();
             subjects.retain(|subject| !subject.is_empty());
             let message = match subjects.as_slice() {
@@ -65,7 +65,7 @@ impl PlanReport {
                 )
             });
             reports.extend(
-                group(hints)
+                group_by_ordered_key(hints)
                     .into_iter()
                     .map(|(hint, findings)| FindingReport {
                         message: message.clone(),
@@ -121,7 +121,7 @@ impl SortedFindings {
         let mut sorted = Self::default();
         let mut counts = BTreeMap::new();
         let mut omitted_notes = 0_usize;
-        for ((level, id, _), members) in group(findings) {
+        for ((level, id, _), members) in group_by_ordered_key(findings) {
             let count = counts.entry(id).or_insert(0);
             *count += 1;
             let is_sampled = *count <= MAX_ITEMS_PER_ID;
@@ -262,7 +262,8 @@ fn describe(members: &[(&str, &Finding)], labels: &BTreeMap<&str, String>) -> St
 /// Returns a sentence for each distinct hint, each with a leading space. Same-named clusters need
 /// one command for each site.
 fn describe_hints(members: &[(&str, &Finding)], labels: &BTreeMap<&str, String>) -> String {
-    let by_hint = group((members.iter()).map(|(subject, finding)| (&finding.hint, *subject)));
+    let by_hint =
+        group_by_ordered_key((members.iter()).map(|(subject, finding)| (&finding.hint, *subject)));
     let is_shared = by_hint.len() == 1;
 
     let mut sentences = Vec::new();

@@ -5,7 +5,6 @@
 use std::path::Path;
 
 use super::document::Document;
-use super::group;
 use crate::lifecycle::{
     self, BackupEvidence, FailbackCondition, IncidentState, NextStep, Rollout, Undo,
 };
@@ -13,7 +12,7 @@ use crate::model::incident::{Action, Stage};
 use crate::next::{FlagOrder, Invocation, Proposal, Step};
 use crate::plan::new_incident_command;
 use crate::report::escape::escaped;
-use crate::report::phrases::pluralize;
+use crate::report::phrases::{group_by_ordered_key, pluralize};
 use crate::report::{PlanReport, markdown};
 use crate::suggestion::{Arguments, Flag, Subcommand, SuggestedCommand};
 
@@ -101,7 +100,7 @@ fn states(report: &PlanReport) -> impl Iterator<Item = IncidentState> {
 
 /// Returns the paragraph "After the merge". Clusters can differ in the state of their binlogs.
 pub(super) fn describe_next_steps(report: &PlanReport) -> String {
-    let groups = group(states(report).map(|state| (describe_next_step(state), ())));
+    let groups = group_by_ordered_key(states(report).map(|state| (describe_next_step(state), ())));
     let sentences: Vec<String> = match groups.as_slice() {
         [] => return String::new(),
         [(only, _)] => vec![only.clone()],
