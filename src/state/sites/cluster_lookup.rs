@@ -134,10 +134,15 @@ pub(crate) fn list_objects(client: &KubeClient) -> Result<Vec<Value>, RequestErr
     })
 }
 
-pub(crate) fn list_clusters(client: &KubeClient) -> anyhow::Result<Vec<NamespacedName>> {
-    let objects = list_objects(client)
+/// Like [`list_objects`], for a command whose user can name a cluster instead.
+pub(crate) fn list_candidates(client: &KubeClient) -> anyhow::Result<Vec<Value>> {
+    list_objects(client)
         .map_err(|error| external(error.message).hint(cluster_hint()))
-        .context("failed to list the clusters")?;
+        .context("failed to list the clusters")
+}
+
+pub(crate) fn list_clusters(client: &KubeClient) -> anyhow::Result<Vec<NamespacedName>> {
+    let objects = list_candidates(client)?;
     let to_name = |object| {
         let meta = Meta::from_object(object);
         NamespacedName {

@@ -38,9 +38,9 @@ pub(super) fn read(
         return None;
     }
 
-    // A live cluster or a logged address identifies the storage, even if other roots do not build.
+    // The address in a log file identifies the storage, even if other roots do not build.
     let base = shared.workspace.base().ok()?;
-    let declared = if evidence.observed.is_some() || leading.endpoint.is_some() {
+    let declared = if evidence.observed.is_none() && leading.endpoint.is_some() {
         base.clusters().ok()?
     } else {
         shared.workspace.load_clusters(&subject.clusters).ok()?

@@ -3,9 +3,11 @@
 use serde_json::{Value, json};
 
 use crate::support::exit_code::{EXTERNAL, FOUND, SUCCESS};
+use crate::support::object_store::ObjectStore;
 use crate::support::readiness::{checks_in_state, problems, site_entry};
 use crate::support::restore::restore;
-use crate::support::s3::{is_signed, s3_error};
+use crate::support::s3::{FakeS3, is_signed, s3_error};
+use crate::support::stored_backup::Objects;
 use crate::support::stored_sites::StoredSites;
 use crate::support::two_sites::SITES;
 
@@ -230,4 +232,35 @@ fn a_hanging_restore_blocks_only_its_own_site() {
 
     assert_eq!(problems(site_entry(&report, "us")), ["restore-unfinished"]);
     assert_eq!(site_entry(&report, "eu")["state"], "ready");
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_key_with_a_session_token_is_ready_only_where_backups_send_the_token() {
+    let mut stored = healthy_sites();
+    let server = FakeS3::start().on(
+        |request| is_signed(request) && request.header("x-amz-security-token").is_none(),
+        s3_error(403, "InvalidAccessKeyId"),
+    );
+    stored
+        .sites
+        .edit("leeward.yaml", &stored.new.endpoint(), &server.endpoint());
+    stored.new = ObjectStore::behind(server);
+    stored.new.put("dr", Objects::new());
+    for site in SITES {
+        stored
+            .site(site)
+            .api
+            .change("/api/v1/namespaces/shop/secrets/keys", |secret| {
+                secret["data"]["AWS_SESSION_TOKEN"] = "c2VzYW1lLXRva2Vu".into();
+            });
+    }
+    stored.site("us").set_cr_version("1.19.0");
+
+    let report = stored.leeward(&["check", "--format", "json"]).json();
+
+    assert_eq!(site_entry(&report, "eu")["failover"], "ready");
+    let old_site = site_entry(&report, "us");
+    assert_eq!(old_site["failover"], "not-ready");
+    assert!(old_site.to_string().contains("AWS_SESSION_TOKEN"));
 }

@@ -5,7 +5,6 @@ use std::fmt;
 use serde_json::Value;
 
 use super::flux::FLUX_GROUP;
-use super::json_fields::non_empty;
 use super::object::ObjectId;
 
 const FLUX_HELM_GROUP: &str = "helm.toolkit.fluxcd.io";

@@ -256,7 +256,7 @@ fn paused_finding(root_change: &RootChange, controller: &RootController) -> Opti
         }
         ApplyMethod::ArgoCd | ApplyMethod::ArgoCdSsa => {
             let why = match &controller.argo.pause_reason {
-                Some(reason) => reason.as_str(),
+                Some(reason) => &format!("automated sync is off ({reason})"),
                 None if root_change.after.is_empty() && controller.argo.forbids_empty => {
                     "nothing is left in Git, and `spec.syncPolicy.automated.allowEmpty` is off"
                 }

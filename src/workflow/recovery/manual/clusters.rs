@@ -7,15 +7,15 @@ use super::ManualClusters;
 use super::definition::Definition;
 use crate::failure::{Failure, external, refused};
 use crate::fleet::Fleet;
-use crate::kubernetes::{KubeClient, KubeOptions, ListRequest};
+use crate::kubernetes::{KubeClient, KubeOptions};
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::live::{ReadResult, RequestError};
-use crate::model::object::{Object, PXC_GROUP, PXC_KIND};
+use crate::model::object::{Object, PXC_KIND};
 use crate::model::observed::ClusterState;
 use crate::model::path::RepoPath;
 use crate::model::selector::Selector;
 use crate::plan::LiveRecords;
-use crate::state::sites::{check_identity, cluster_request};
+use crate::state::sites::{check_identity, cluster_lookup, cluster_request};
 use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
 use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::recovery::evidence::provenance::has_other_source;
@@ -131,19 +131,7 @@ fn read_objects(client: &KubeClient, selectors: &[String]) -> anyhow::Result<Vec
         return Ok(objects);
     }
 
-    let listing = ListRequest {
-        group: PXC_GROUP.to_owned(),
-        version: "v1".to_owned(),
-        kind: PXC_KIND.to_owned(),
-        ..ListRequest::default()
-    };
-    let values = client
-        .list(&listing)
-        .map_err(|error| {
-            let hint = Hint::flag(Flag::CLUSTER, placeholder("NAMESPACE/NAME"));
-            external(error.message).hint(hint)
-        })
-        .context("failed to list the clusters")?;
+    let values = cluster_lookup::list_candidates(client)?;
     Ok(values.into_iter().map(Object::new).collect())
 }
 

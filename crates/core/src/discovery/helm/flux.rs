@@ -20,7 +20,7 @@ use crate::kustomize::files::Entry;
 use crate::model::finding::{Finding, ids};
 use crate::model::flux::{FluxObject, SOURCE_GROUP};
 use crate::model::helm::Installer;
-use crate::model::json_fields::{items, strings, text_field};
+use crate::model::json_fields::{items, strings};
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
 
