@@ -45,7 +45,7 @@ pub(crate) fn find(client: &KubeClient, selectors: &[String]) -> anyhow::Result<
         });
     }
 
-    let clusters = list_clusters(client)?;
+    let clusters = list_clusters(client).context("failed to find the cluster")?;
     let matching: Vec<_> = clusters
         .iter()
         .filter(|cluster| selector.is_none_or(|name| cluster.name == name))
@@ -135,13 +135,11 @@ pub(crate) fn list_objects(client: &KubeClient) -> Result<Vec<Value>, RequestErr
 }
 
 /// Like [`list_objects`], for a command whose user can name a cluster instead.
-pub(crate) fn list_candidates(client: &KubeClient) -> anyhow::Result<Vec<Value>> {
-    list_objects(client)
-        .map_err(|error| external(error.message).hint(cluster_hint()))
-        .context("failed to list the clusters")
+pub(crate) fn list_candidates(client: &KubeClient) -> Result<Vec<Value>, Failure> {
+    list_objects(client).map_err(|error| external(error.message).hint(cluster_hint()))
 }
 
-pub(crate) fn list_clusters(client: &KubeClient) -> anyhow::Result<Vec<NamespacedName>> {
+pub(crate) fn list_clusters(client: &KubeClient) -> Result<Vec<NamespacedName>, Failure> {
     let objects = list_candidates(client)?;
     let to_name = |object| {
         let meta = Meta::from_object(object);

@@ -6,7 +6,6 @@ use std::sync::Arc;
 use jiff::Timestamp;
 
 use super::shared_reads::SharedReads;
-use super::subject_checks::describe_unread_clusters;
 use super::summary::invocation;
 use super::{DiagnoseOutcome, DiagnoseRequest, diagnose_subject, run_for_one};
 use crate::diagnose::{DeclaredEndpoints, RecoveryNeed, group_recoveries};
@@ -63,7 +62,6 @@ pub(crate) fn run_all(
 
     let mut notes = clusters.notes;
     let recoveries = suggest_recoveries(request, &shared, &results, &mut notes);
-    notes.extend(describe_unread_clusters(workspace));
     let mut rows = Vec::new();
     for Visited { row, value, .. } in results {
         let own_notes = value.iter().flat_map(|outcome| &outcome.notes);
@@ -108,9 +106,12 @@ fn suggest_recoveries(
     results: &[Visited<DiagnoseOutcome>],
     notes: &mut Vec<String>,
 ) -> Vec<SuggestedRecovery> {
-    let declared =
-        (shared.workspace.load_clusters(&[]).ok()).filter(|declared| !declared.clusters.is_empty());
-    let name_in_git = |id: &ClusterId| declared.map(|declared| declared.display_name(id));
+    // `AllClusters` has identified each cluster, and has noted the roots that do not build.
+    let base = shared.workspace.base().ok();
+    let declared = base
+        .and_then(|base| base.clusters().ok())
+        .filter(|declared| !declared.clusters.is_empty());
+    let name_in_git = |id: &ClusterId| declared.map(|declared| declared.selector(id));
 
     let mut needs = Vec::new();
     for Visited { row, id, value } in results {
@@ -136,7 +137,8 @@ fn suggest_recoveries(
     }
 
     let invocation = invocation(&request.options, shared.is_on_forge);
-    let endpoints = declared.map(list_endpoints).unwrap_or_default();
+    let complete = declared.filter(|declared| declared.broken_roots.is_empty());
+    let endpoints = complete.map(list_endpoints).unwrap_or_default();
     let groups = group_recoveries(&needs, &endpoints).into_iter();
     groups
         .map(|group| SuggestedRecovery {

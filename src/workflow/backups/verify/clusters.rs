@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use anyhow::Context as _;
 use serde_json::Value;
 
 use super::LiveSource;
@@ -153,7 +154,7 @@ fn read_named(
 
 fn read_server(sites: &Sites, access: &KubeOptions) -> anyhow::Result<Vec<SelectedCluster>> {
     let client = sites.connect(access)?;
-    let names = cluster_lookup::list_clusters(&client)?;
+    let names = cluster_lookup::list_clusters(&client).context("failed to list the clusters")?;
     if names.is_empty() {
         let message = format!("there is no cluster in {}", client.describe());
         let by_url = SuggestedCommand::leeward(Subcommand::Backups)

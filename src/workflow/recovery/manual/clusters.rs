@@ -131,7 +131,7 @@ fn read_objects(client: &KubeClient, selectors: &[String]) -> anyhow::Result<Vec
         return Ok(objects);
     }
 
-    let values = cluster_lookup::list_candidates(client)?;
+    let values = cluster_lookup::list_candidates(client).context("failed to list the clusters")?;
     Ok(values.into_iter().map(Object::new).collect())
 }
 
