@@ -272,15 +272,18 @@ mod tests {
 
         assert_eq!(
             parse("./a//b/", &["_pxc__Namespace"]),
-            (Some("a/b".into()), Inventory::Listed(vec![namespace]))
+            (
+                RepoPath::parse("a/b").ok(),
+                Inventory::Listed(vec![namespace])
+            )
         );
         assert_eq!(
             parse("/.hidden/../a", &["_pxc__Namespace", "odd"]),
-            (Some("a".into()), Inventory::Unparsable)
+            (RepoPath::parse("a").ok(), Inventory::Unparsable)
         );
         assert_eq!(
             parse(".hidden", &[]),
-            (Some(".hidden".into()), Inventory::Listed(vec![]))
+            (RepoPath::parse(".hidden").ok(), Inventory::Listed(vec![]))
         );
         assert_eq!(parse("../a", &[]), (None, Inventory::Listed(vec![])));
     }
