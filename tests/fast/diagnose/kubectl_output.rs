@@ -24,6 +24,9 @@ fn a_table_gives_the_same_row_however_it_was_copied() {
         map_lines(|line| line.split_whitespace().collect::<Vec<_>>().join(" ")),
         map_lines(|line| format!("│ {line:90} │").replace("NAME ", "NAME↑")),
         map_lines(|line| format!("> {line}")),
+        map_lines(|line| format!("\x1b[1m{line}\x1b[0m")),
+        map_lines(|line| format!("2026-11-22T03:00:08.1234567Z {line}")),
+        format!("```{}```", BACKUPS.trim_end()),
     ] {
         let report = diagnose_text(&repo, &text, &[]);
 

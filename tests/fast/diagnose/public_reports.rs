@@ -19,6 +19,7 @@ struct Score {
     total: usize,
     right: usize,
     harmful: usize,
+    wrongly_certain: Vec<String>,
     misses: Vec<String>,
 }
 
@@ -62,6 +63,15 @@ fn score(folder: &Path, table: &Path) -> Score {
         let is_right = lists_remedy("right") && is_concrete;
         let is_harmful = lists_remedy("harmful");
 
+        let is_true_cause = labels["causes"]
+            .split(',')
+            .any(|cause| cause == field("cause"));
+        if field("confidence") == "certain" && !is_true_cause {
+            score
+                .wrongly_certain
+                .push(format!("{}: {}", labels["file"], field("cause")));
+        }
+
         score.total += 1;
         score.right += usize::from(is_right);
         score.harmful += usize::from(is_harmful);
@@ -82,10 +92,42 @@ fn score(folder: &Path, table: &Path) -> Score {
 #[test]
 #[ignore = "group variants, needs ../shared/data/reports"]
 fn the_reports_that_shaped_the_rules_get_the_right_advice() {
-    let score = score(&data::folder("reports"), &fixtures().join("shared.tsv"));
-    println!("{score:#?}");
-    assert!(score.right == score.total && score.total > 40, "{score:?}");
-    assert_eq!(score.harmful, 0);
+    for (folder, table, total) in [
+        ("reports", "shared.tsv", 46),
+        ("more-reports", "more.tsv", 9),
+    ] {
+        let score = score(&data::folder(folder), &fixtures().join(table));
+        println!("{score:#?}");
+        assert_eq!((score.total, score.right, score.harmful), (total, total, 0));
+        assert!(score.wrongly_certain.is_empty(), "{score:?}");
+    }
+}
+
+#[test]
+#[ignore = "group variants, needs ../shared/data/pasted"]
+fn pasted_output_gets_its_cause_or_the_command_that_finds_it() {
+    let repo = TestRepo::empty();
+    for (file, cause) in [
+        ("pasted/get-pods.txt", "ClusterWiring"),
+        ("pasted/describe-restore.txt", "ClusterWiring"),
+        ("pasted/get-backups.txt", "CannotTell"),
+        ("secrets-and-text/pasted-table/chat.txt", "CannotTell"),
+        ("secrets-and-text/pasted-table/colours.txt", "CannotTell"),
+        ("secrets-and-text/pasted-table/pipeline.txt", "CannotTell"),
+    ] {
+        let path = data::root().join(file);
+        let report = repo
+            .leeward(&["diagnose", path.to_str().unwrap(), "--format=json"])
+            .json();
+
+        assert_eq!(report["cause"], cause, "{file}");
+        if cause == "CannotTell" {
+            let next = report["next"].as_str().unwrap();
+            assert!(next.starts_with("kubectl logs job/xb-"), "{file}: {next}");
+        } else {
+            assert_eq!(report["calls_for"], "fix-wiring", "{file}");
+        }
+    }
 }
 
 /// The limits only keep the score from getting worse. docs/measurements.md has the first score.
@@ -95,5 +137,6 @@ fn the_score_on_other_reports_does_not_fall() {
     let score = score(&folder, &folder.join("index.tsv"));
     println!("{score:#?}");
     assert_eq!(score.total, 30);
-    assert!(score.right >= 22 && score.harmful == 0, "{score:?}");
+    assert!(score.wrongly_certain.is_empty(), "{score:?}");
+    assert!(score.right >= 23 && score.harmful == 0, "{score:?}");
 }

@@ -217,6 +217,7 @@
   jobs: [collector]
   fixed: 1.14.0
   followsCrVersion: true
+  log: [["starting to process binlog"]]
   condition: collector-with-proxy-protocol
 
 - source: K8SPXC-1483
@@ -224,6 +225,7 @@
   jobs: [collector]
   fixed: 1.17.0
   followsCrVersion: true
+  log: [["starting to process binlog"]]
 
 - source: K8SPXC-1542
   symptom: uploads of large binlogs to Azure can fail

@@ -13,9 +13,7 @@ use super::objects::history::{
     LastSuccesses, LocationHistory, all_locations, is_collector_failing,
 };
 use super::objects::observed::Observed;
-use super::probe::comparison::{
-    Contradiction, Mismatch, ProbeSummary, find_contradiction, summarize_probes,
-};
+use super::probe::comparison::{Contradiction, ProbeSummary, find_contradiction, summarize_probes};
 use super::probe::results::{
     PROBE_LOG_NAME, is_failed_storage_ambiguous, is_probe_of_other_storage, is_storage_probe,
     probe_notes, scan_probe,
@@ -168,8 +166,7 @@ fn build_diagnosis(
     notes.extend(probe_notes(&evidence.logs));
 
     let contradiction = find_contradiction(logs, &hosts);
-    // The probe succeeded where the pods failed, so the problem may be over.
-    if contradiction.is_some_and(|found| found.kind == Mismatch::OnlyTheLogs) {
+    if contradiction.is_some() {
         leading.confidence = leading.confidence.min(Confidence::Likely);
     }
     if let Some(observed) = &evidence.observed {

@@ -13,6 +13,7 @@ use super::parse::{ErrorFields, Peer};
 use super::scan::line_match::LineMatch;
 use super::scan::line_subject::LineSubject;
 use super::text::log_time::LogTime;
+use super::weigh::chronology::LinePosition;
 use crate::model::cause::Confidence;
 use crate::model::job::Job;
 
@@ -154,8 +155,10 @@ pub struct Log {
     pub last_chunk_upload: Option<u64>,
     /// The position of the latest line that reports an uploaded binlog.
     pub last_binlog_upload: Option<u64>,
-    /// The pod that uploaded the last chunk, if the log combines several pods.
-    pub(super) uploader_pod: Option<String>,
+    /// The line at `last_chunk_upload`, with its time and its pod.
+    pub(super) last_chunk_line: Option<LinePosition>,
+    /// The line at `last_binlog_upload`.
+    pub(super) last_binlog_line: Option<LinePosition>,
     /// A probe's summary of its steps. Empty for other logs.
     pub probe_summary: String,
     /// The proxy that a probe went through.
@@ -217,6 +220,11 @@ const MAX_SAMPLE_LINES: usize = 4;
 const MAX_GROUPS_PER_SIGNATURE: usize = 32;
 
 impl Log {
+    /// Returns the pod that uploaded the last chunk, if the log combines several pods.
+    pub(super) fn uploader_pod(&self) -> Option<&String> {
+        self.last_chunk_line.as_ref()?.writer_pod.as_ref()
+    }
+
     /// Returns whether any line has the `wanted` meaning.
     pub(super) fn has_line_meaning(&self, wanted: LineMeaning) -> bool {
         self.sightings

@@ -531,3 +531,24 @@ fn thousands_of_old_backups_do_not_change_the_diagnosis() {
         "{run:?}"
     );
 }
+
+#[test]
+fn an_unknown_error_in_the_status_is_quoted_and_calls_for_a_new_backup() {
+    for error in ["get image: etcdserver: leader changed", "something new"] {
+        let mut live = ready_cluster_with_failed_backup();
+        live.clear_jobs_and_logs();
+        live.backups.last_mut().unwrap()["status"]["error"] = error.into();
+        let run = live.diagnose_json();
+
+        assert_eq!(cause_name(&run), "CannotTell");
+        assert_eq!(
+            field(&run, "/evidence/0/text"),
+            format!("status.error: {error}")
+        );
+        let next = field(&run, "/next");
+        assert!(
+            next.as_str().unwrap().contains("| kubectl create -f -"),
+            "{next}"
+        );
+    }
+}

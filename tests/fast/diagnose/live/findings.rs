@@ -61,7 +61,7 @@ fn a_held_or_leaked_lease_is_reported_with_a_fix() {
 }
 
 #[test]
-fn a_minio_image_that_docker_hub_no_longer_has_gets_a_hint_for_quay() {
+fn a_minio_image_that_is_no_longer_public_needs_another_registry() {
     let mut live = LiveCluster::during_outage();
     live.cluster["spec"]["backup"]["storages"]["minio-a"]["s3"]["endpointUrl"] =
         "http://minio.storage.svc.cluster.local:9000".into();
@@ -93,7 +93,7 @@ fn a_minio_image_that_docker_hub_no_longer_has_gets_a_hint_for_quay() {
     };
 
     let image = "minio/minio:RELEASE.2025-09-07T16-13-09Z";
-    let hint = Some(format!("image: quay.io/{image}"));
+    let hint = Some(format!("image: REGISTRY/{image}"));
     assert_eq!(
         hint_for(&format!("docker.io/{image}"), "ImagePullBackOff"),
         hint
@@ -102,6 +102,10 @@ fn a_minio_image_that_docker_hub_no_longer_has_gets_a_hint_for_quay() {
     assert_eq!(hint_for(image, "ContainerCreating"), None);
     assert_eq!(
         hint_for(&format!("quay.io/{image}"), "ImagePullBackOff"),
+        hint
+    );
+    assert_eq!(
+        hint_for(&format!("registry.example/{image}"), "ImagePullBackOff"),
         None
     );
 }

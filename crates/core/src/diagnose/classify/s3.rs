@@ -40,11 +40,11 @@ const HTML_TAGS: &str = "<html|<title|<center|<!doctype|<h1";
 const ADVICE_STALLED_UPLOAD: &str = "the upload stalled or was cut short. Let the next backup run; if it fails too, check the \
      network, any proxy and the pod's CPU limit, or upload with less parallelism";
 const ADVICE_STORAGE_CLASS: &str = "the server does not support this storage class. Remove the `x-amz-storage-class` option from \
-     the client, or set it to `STANDARD`; key and storage work";
+     the client, or set it to `STANDARD`; a new key does not help";
 const ADVICE_HEADER: &str = "the server does not accept a header that the client sends, such as an ACL or tagging. Remove that \
-     option, or use a client version that does not send it; key and storage work";
-const ADVICE_CHECKSUM: &str = "the server does not accept the checksum or chunked encoding of this client; key and storage \
-     work. For the AWS CLI and SDKs, set `AWS_REQUEST_CHECKSUM_CALCULATION=when_required`. For the binlog collector, use \
+     option, or use a client version that does not send it; a new key does not help";
+const ADVICE_CHECKSUM: &str = "the server does not accept the checksum or chunked encoding of this client; a new key does \
+     not help. For the AWS CLI and SDKs, set `AWS_REQUEST_CHECKSUM_CALCULATION=when_required`. For the binlog collector, use \
      operator 1.20 and its `s3.checksumAlgorithm`";
 
 pub(super) static SIGNATURES: &[Signature] = &[
@@ -79,6 +79,8 @@ pub(super) static SIGNATURES: &[Signature] = &[
         .codes("RequestTimeTooSkewed|RequestInTheFuture|RequestExpired")
         .phrases("signature expired|signature not yet current|request has expired|request is not valid yet")
         .keywords("date is too old|too far in the future|date header too old"),
+    // xbcloud creates a missing bucket without a location, even if its region is right.
+    cause("create-bucket", BucketMissing, Likely, BUG_REPORTS).phrases("failed to create bucket").with("unspecified location"),
     cause("other-region", RegionMismatch, Certain, BUG_REPORTS)
         .codes("PermanentRedirect|TemporaryRedirect|BucketRegionError|IllegalLocationConstraintException|\
              InvalidLocationConstraint|InvalidRegion|InvalidRegionName")
@@ -150,7 +152,7 @@ pub(super) static SIGNATURES: &[Signature] = &[
         .advise(
             FixWiring,
             "the server answers the listing of an empty prefix with `NoSuchKey`, and the backup script cannot handle that; \
-             key and storage work. Check that `endpointUrl` does not contain the bucket. If it does not, this server needs \
+             a new key does not help. Check that `endpointUrl` does not contain the bucket. If it does not, this server needs \
              a backup image whose `is_object_exist` accepts that answer",
         ),
     cause("head-bucket", BucketMissing, Certain, LIBRARIES)
@@ -211,7 +213,7 @@ pub(super) static SIGNATURES: &[Signature] = &[
         .advise(
             FixWiring,
             "Object Lock or a retention rule protects the object. Keep backups at least as long as the lock, or leave \
-             their deletion to a lifecycle rule; key and storage work",
+             their deletion to a lifecycle rule; a new key does not help",
         ),
     cause("denied", AccessDenied, Certain, S3_ERRORS)
         .codes("AccessDenied|AllAccessDisabled|AccessForbidden|AuthorizationPermissionMismatch|AuthorizationFailure")
@@ -245,7 +247,7 @@ pub(super) static SIGNATURES: &[Signature] = &[
         .advise_repair(
             Setting::ChecksumAlgorithm,
             Some("MD5"),
-            "the server does not accept the checksum of the binlog collector; key and storage work. Upgrade to operator \
+            "the server does not accept the checksum of the binlog collector; a new key does not help. Upgrade to operator \
              1.20, which sends none by default, and set `s3.checksumAlgorithm` if the server requires one (K8SPXC-1679)",
         ),
     cause("dialect", S3Dialect, Certain, BUG_REPORTS)
@@ -253,7 +255,7 @@ pub(super) static SIGNATURES: &[Signature] = &[
         .advise(
             FixWiring,
             "a bucket with Object Lock needs a `Content-MD5` or checksum header. Make the client send one, or use a bucket \
-             without default retention; key and storage work",
+             without default retention; a new key does not help",
         ),
     cause("dialect", S3Dialect, Certain, BUG_REPORTS)
         .codes("BadDigest|InvalidDigest|XAmzContentSHA256Mismatch|XAmzContentChecksumMismatch|MissingContentLength")
@@ -280,7 +282,7 @@ pub(super) static SIGNATURES: &[Signature] = &[
         .advise(
             FixWiring,
             "the upload breaks the server's limit on the size or number of parts. Change the client's part size or chunk \
-             size; key and storage work",
+             size; a new key does not help",
         ),
     // VersityGW does not support multipart uploads without extended file attributes.
     cause("parts", S3Dialect, Likely, S3_ERRORS).codes("InvalidPart|InvalidPartOrder").advise(

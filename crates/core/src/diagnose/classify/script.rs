@@ -2,7 +2,8 @@
 //! its reason.
 
 use crate::diagnose::classify::signature::LineMeaning::{
-    Connected, Failed, FalseAlarm, ManualCommand, ScriptCommand, Succeeded, UploadAbandoned,
+    BinlogStarted, Connected, Failed, FalseAlarm, ManualCommand, ScriptCommand, ServerHeader,
+    Succeeded, UploadAbandoned,
 };
 use crate::diagnose::classify::signature::Specificity::{Closing, Summary};
 use crate::diagnose::classify::signature::source::{
@@ -31,9 +32,19 @@ pub(super) static NORMAL_LINES: &[Signature] = &[
         .phrases("backup is incomplete|backup doesn't contain last file with prefix")
         .advise_check(
             Check::BackupLogs,
-            "`backup is incomplete` is harmless here: every run prints it after the small `sst_info` upload. If \
-             the backup failed, the reason is near the end of the pod's log",
+            "`backup is incomplete` is harmless only after the small `sst_info` upload, where every run prints it. After \
+             the data, the stream ended early, or an old xbcloud overlooked compressed files (PXB-2279). The end of the \
+             pod's whole log shows whether the backup failed",
         ),
+    signature("binlog-started", BinlogStarted, OPERATOR_CODE)
+        .phrases("starting to process binlog")
+        .without("error")
+        .advise_check(
+            Check::Cluster,
+            "the log shows the start of this upload, but neither its end nor an error. If no line follows for minutes, \
+             the collector hangs",
+        ),
+    signature("server-log", ServerHeader, LIBRARIES).phrases("api: system|deploymentid: |useragent: |:cmd.").without("error"),
     // The collector and the scripts ask for objects that need not exist.
     signature("expected", FalseAlarm, OPERATOR_DOCS)
         .phrases("warning: cache file|object does not exist|keyring_vault.conf: no such file|error: context canceled"),

@@ -41,6 +41,10 @@ pub enum LineMeaning {
     ScriptCommand,
     /// The line shows only which job is running.
     JobMarker,
+    /// The collector has begun to upload a binlog.
+    BinlogStarted,
+    /// The line is part of an entry in `MinIO`'s own log.
+    ServerHeader,
     /// A false alarm: the line only looks like an error.
     FalseAlarm,
 }

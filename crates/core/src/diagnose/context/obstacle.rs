@@ -19,8 +19,13 @@ use crate::suggestion::{Flag, Subcommand, SuggestedCommand, placeholder};
 
 /// The waiting reasons of a container whose image cannot be pulled.
 const IMAGE_PULL_ERRORS: [&str; 2] = ["ErrImagePull", "ImagePullBackOff"];
-/// The optional registry prefixes of an image on Docker Hub.
-const DOCKER_HUB_PREFIXES: [&str; 3] = ["docker.io/", "index.docker.io/", "registry-1.docker.io/"];
+/// The registries that used to serve `MinIO`'s images. An image without a prefix is on Docker Hub.
+const MINIO_REGISTRIES: [&str; 4] = [
+    "quay.io/",
+    "docker.io/",
+    "index.docker.io/",
+    "registry-1.docker.io/",
+];
 /// The id of the signature for `Cannot find node for backup`.
 const NO_DONOR_SIGNATURE: &str = "no-donor";
 
@@ -126,11 +131,11 @@ fn check_lease(
     Some(finding.optional_hint(hint))
 }
 
-/// Returns the name of the container's image if it is a `MinIO` image on Docker Hub that cannot be
+/// Returns the name of the container's image if it is an official `MinIO` image that cannot be
 /// pulled.
 fn unavailable_minio_image(container: &ContainerState) -> Option<&str> {
     let (reason, _) = container.waiting.as_ref()?;
-    let image = DOCKER_HUB_PREFIXES
+    let image = MINIO_REGISTRIES
         .iter()
         .find_map(|prefix| container.image.strip_prefix(prefix))
         .unwrap_or(&container.image);
@@ -138,17 +143,17 @@ fn unavailable_minio_image(container: &ContainerState) -> Option<&str> {
 }
 
 /// Reports a storage server that cannot start because the `MinIO` images disappeared from Docker
-/// Hub in 2026.
+/// Hub and quay.io in 2026.
 fn check_server_image(observed: &Observed) -> Option<Finding> {
     let (pod, image) = observed.storage_server_pods.iter().find_map(|pod| {
         let image = pod.containers.iter().find_map(unavailable_minio_image)?;
         Some((pod, image))
     })?;
     let message = format!(
-        "pod `{}/{}` of a storage cannot pull `{image}`: Docker Hub has no images of MinIO any more. Another registry helps for now; then move the backups: `leeward plan --action move`",
+        "pod `{}/{}` of a storage cannot pull `{image}`: Docker Hub and quay.io are reported to refuse anonymous pulls of MinIO. Copy the same release to your own registry from a node or mirror that has it, or build it from source; then move the backups: `leeward plan --action move`",
         pod.meta.namespace, pod.meta.name
     );
-    Some(Finding::warn(ids::SERVER_IMAGE_GONE, message).hint(format!("image: quay.io/{image}")))
+    Some(Finding::warn(ids::SERVER_IMAGE_GONE, message).hint(format!("image: REGISTRY/{image}")))
 }
 
 /// Reports a failing or missing binlog collector, which stops all backups (docs/operator.md 9).

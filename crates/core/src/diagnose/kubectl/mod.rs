@@ -15,6 +15,7 @@ pub(super) use restores::restore_status;
 pub(super) use table::{find_namespace_option, is_header};
 
 use super::classify::signature::{LineMeaning, Signature};
+use super::text::log_metadata::strip_time_prefix;
 use crate::model::job::Job;
 use crate::model::name::is_dns_label;
 use table::TableKind;
@@ -80,7 +81,7 @@ impl Inspection {
 
 /// Returns the readings by the index of their line.
 pub(super) fn read(text: &str) -> BTreeMap<usize, Reading> {
-    let lines: Vec<&str> = text.lines().collect();
+    let lines: Vec<&str> = text.lines().map(strip_time_prefix).collect();
     let mut readings = description::read(&lines);
     for table in table::find_all(&lines) {
         readings.extend(

@@ -2,6 +2,6 @@
 
 pub(super) mod history;
 pub(super) mod log_selection;
-mod object_logs;
+pub(super) mod object_logs;
 pub(super) mod observed;
 mod redact_object;

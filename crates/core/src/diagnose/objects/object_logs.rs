@@ -127,8 +127,12 @@ impl Observed {
             backup.completed_at.or(backup.meta.created_at),
         );
         let mut lines = Vec::new();
-        if !backup.error.is_empty() {
-            lines.push(StatusLine::Message(backup.error.clone()));
+        if !backup.error.is_empty() && backup.state != BackupState::Succeeded {
+            // The name of the field marks the text as an error, whatever its wording.
+            lines.push(StatusLine::Message(format!(
+                "status.error: {}",
+                backup.error
+            )));
         }
 
         if backup.state == BackupState::Succeeded {
@@ -144,7 +148,7 @@ impl Observed {
             lines.push(StatusLine::Known("backup-fails", text));
         }
 
-        build_log(format!("Backup {}", backup.meta.name), context, lines)
+        build_log(backup_log_name(backup), context, lines)
     }
 
     /// Reports why a pod is stuck or has restarted. The log of a healthy pod is empty.
@@ -397,6 +401,10 @@ impl Observed {
             ))
         })
     }
+}
+
+pub(in crate::diagnose) fn backup_log_name(backup: &BackupObject) -> String {
+    format!("Backup {}", backup.meta.name)
 }
 
 /// Describes why a container is waiting or has failed.

@@ -44,7 +44,7 @@ const PHRASES: [(Job, &str); 9] = [
     (
         Job::Collector,
         "binlog collector|collect binlog files|new collector:|new controller:|init collector:|last-binlog-set|\
-         gap detected in|binlog-server|binlog_server",
+         gap detected in|starting to process binlog|binlog-server|binlog_server",
     ),
     (
         Job::Backup,

@@ -32,6 +32,17 @@ pub enum Check {
     SidecarLog,
 }
 
+impl Advice {
+    pub(crate) fn new(remedy: Remedy, text: &str) -> Self {
+        Self {
+            remedy,
+            text: text.to_owned(),
+            repair: None,
+            check: None,
+        }
+    }
+}
+
 impl From<Cause> for Advice {
     fn from(cause: Cause) -> Self {
         let setting = match cause {

@@ -11,6 +11,7 @@ use crate::diagnose::context::waiting::advice_for_waiting;
 use crate::diagnose::diagnosis::Diagnosis;
 use crate::diagnose::evidence::Evidence;
 use crate::diagnose::kubectl::Inspection;
+use crate::diagnose::objects::object_logs::backup_log_name;
 use crate::diagnose::objects::observed::{BACKUPS_LABEL, Observed};
 use crate::diagnose::probe::comparison::{Mismatch, ProbeSummary};
 use crate::diagnose::probe::results::PROBE_LOG_NAME;
@@ -19,10 +20,12 @@ use crate::diagnose::settings::settings_evidence::SettingsEvidence;
 use crate::diagnose::settings::worked_before::{
     TrackRecord, WorkedBefore, find_track_record, find_untried_changes, list_changes,
 };
+use crate::diagnose::weigh::suspect::Suspect;
 use crate::integrity::RestoreVersions;
 use crate::model::cause::{Cause, Confidence, Remedy};
 use crate::model::incident::Action;
 use crate::model::job::Job;
+use crate::model::observed::BackupState;
 use crate::model::setting::SuggestedSetting;
 use crate::model::version::{Version, VersionSource};
 
@@ -50,6 +53,8 @@ const OTHER_KEY: &str = "try the key that backups use: the refused one may be an
 /// The storage refused a signature, and no probe has tried the key.
 const POSSIBLE_PROXY: &str = "try the key from here, without a proxy in front of the storage: if it works, the proxy changes the \
     requests; if it is refused, give backups the secret key that belongs to the access key";
+const UNKNOWN_STATUS_ERROR: &str = "the operator failed the Backup with the quoted error, and does not retry it. A new backup \
+    shows whether the error lasts";
 const WRITE_UNTESTED: &str = "no write was tried, and a full storage can still be read";
 const NEVER_CONNECTED: &str = "check the host, port and region of the storage, and the NetworkPolicies and egress rules of the pods; \
     nothing shows an outage, so do not move backups";
@@ -80,6 +85,8 @@ pub struct Decision {
     pub(super) text: String,
     /// The sources of the bugs that the advice names.
     pub(crate) known_bugs: Vec<String>,
+    /// Set if one of those bugs is the cause of an otherwise unknown error.
+    pub(crate) bug_confidence: Option<Confidence>,
     /// The setting that `--action repair` should change.
     pub repair: Option<SuggestedSetting>,
     /// Whether the storage ever worked, if a wrong setting could explain the cause.
@@ -164,6 +171,7 @@ impl Decision {
             condition: None,
             text: advice.text,
             known_bugs: Vec::new(),
+            bug_confidence: None,
             repair: advice.repair,
             worked_before: None,
             next_step,
@@ -208,8 +216,8 @@ pub fn decide_with_versions(
     } else {
         decide_for_backups(diagnosis, evidence, settings, intent)
     };
-    if let Some(summary) = &leading.status.summary {
-        decision.text = format!("{summary}; {}", decision.text);
+    for fact in leading.doubt.iter().chain(&leading.status.summary) {
+        decision.text = format!("{fact}; {}", decision.text);
     }
     if let Some(inspection) = &leading.status.inspection {
         decision.next_step = NextStep::Inspect(inspection.clone());
@@ -255,6 +263,13 @@ fn decide_for_backups(
     if let Some(record) = &record {
         apply_track_record(&mut decision, record, &storage, diagnosis, evidence, intent);
     }
+    // Reading the cluster again would only show the same status.
+    if decision.next_step == NextStep::Collect(Check::Cluster)
+        && is_unknown_status_error(leading, evidence)
+    {
+        UNKNOWN_STATUS_ERROR.clone_into(&mut decision.text);
+        decision.next_step = NextStep::TakeBackup;
+    }
     let differing_versions = storage.rules.filter(|rules| {
         rules.operator_source == VersionSource::Given
             && rules.operator.minor != rules.cr_version.minor
@@ -267,12 +282,25 @@ fn decide_for_backups(
     }
 }
 
+/// Returns whether the suspect quotes an unknown error from the status of a failed Backup.
+fn is_unknown_status_error(suspect: &Suspect, evidence: &Evidence) -> bool {
+    let mut backups = evidence
+        .observed
+        .iter()
+        .flat_map(|observed| &observed.backups);
+    suspect.has_unknown_error
+        && backups.any(|backup| {
+            backup.state == BackupState::Failed
+                && suspect.citations[0].source == backup_log_name(backup)
+        })
+}
+
 /// No backups are on a new target, so neither a failover nor a repair applies to it.
 fn decide_for_target(diagnosis: &Diagnosis) -> Decision {
     let leading = &diagnosis.leading_suspect;
     let mut advice = advice_for_weak_evidence(diagnosis).unwrap_or_else(|| leading.advice.clone());
     if advice.remedy == Remedy::Failover {
-        advice = plain_advice(Remedy::FixWiring, UNUSABLE_TARGET);
+        advice = Advice::new(Remedy::FixWiring, UNUSABLE_TARGET);
     }
     Decision {
         repair: None,
@@ -310,7 +338,7 @@ fn advice_for_mistake(diagnosis: &Diagnosis, record: &WorkedBefore) -> Option<Ad
             let text = format!("{undo}. If the change was intended: {otherwise}");
             Some(Advice {
                 repair,
-                ..plain_advice(Remedy::FixWiring, &text)
+                ..Advice::new(Remedy::FixWiring, &text)
             })
         }
         (TrackRecord::NeverWorked, _) if leading.advice.remedy == Remedy::Failover => {
@@ -319,7 +347,7 @@ fn advice_for_mistake(diagnosis: &Diagnosis, record: &WorkedBefore) -> Option<Ad
             } else {
                 NEVER_CONNECTED
             };
-            Some(plain_advice(Remedy::FixWiring, text))
+            Some(Advice::new(Remedy::FixWiring, text))
         }
         _ => None,
     }
@@ -347,7 +375,7 @@ fn advice_for_weak_evidence(diagnosis: &Diagnosis) -> Option<Advice> {
         Remedy::Rotate if is_only_from_here => Some(try_key(OTHER_KEY)),
         Remedy::Nothing if leading.confidence == Confidence::Possible => Some(Advice {
             check: is_only_from_here.then_some(Check::WriteProbe),
-            ..plain_advice(Remedy::Nothing, WRITE_UNTESTED)
+            ..Advice::new(Remedy::Nothing, WRITE_UNTESTED)
         }),
         _ => None,
     }
@@ -359,7 +387,7 @@ fn advice_from_objects(diagnosis: &Diagnosis, observed: &Observed) -> Option<Adv
     if let Some((remedy, text)) = advice_for_waiting(observed, leading.cause) {
         return Some(Advice {
             check: Some(Check::Cluster),
-            ..plain_advice(remedy, &text)
+            ..Advice::new(remedy, &text)
         });
     }
 
@@ -374,7 +402,7 @@ fn advice_from_objects(diagnosis: &Diagnosis, observed: &Observed) -> Option<Adv
         }
         _ => return None,
     };
-    Some(plain_advice(leading.advice.remedy, text))
+    Some(Advice::new(leading.advice.remedy, text))
 }
 
 /// Holds back a failover that nothing supports, and points to a mistake that no repair can undo.
@@ -446,14 +474,5 @@ fn is_network_failure(cause: Cause) -> bool {
 }
 
 fn look_further(text: &str) -> Advice {
-    plain_advice(Remedy::LookFurther, text)
-}
-
-fn plain_advice(remedy: Remedy, text: &str) -> Advice {
-    Advice {
-        remedy,
-        text: text.to_owned(),
-        repair: None,
-        check: None,
-    }
+    Advice::new(Remedy::LookFurther, text)
 }

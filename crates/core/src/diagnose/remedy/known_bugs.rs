@@ -6,6 +6,7 @@ use crate::compatibility::{KnownBug, known_bugs};
 use crate::diagnose::classify::is_bug_signature;
 use crate::diagnose::{Decision, Suspect};
 use crate::integrity::RestoreVersions;
+use crate::model::cause::{Confidence, Remedy};
 
 const MAX_BUGS: usize = 2;
 
@@ -32,11 +33,25 @@ impl Suspect {
 }
 
 impl Decision {
-    /// Adds the bugs that the versions do not rule out to the advice, the most recent first.
+    /// Adds the bugs that the versions do not rule out to the advice, the most recent first. A bug
+    /// that explains an unknown error becomes its cause.
     pub(super) fn name_known_bugs(&mut self, suspect: &Suspect, versions: RestoreVersions) {
         let mut bugs = suspect.matching_bugs();
         bugs.retain(|bug| bug.affects(versions) != Some(false));
         bugs.sort_by_key(|bug| (bug.fixed.is_some(), Reverse(bug.fixed)));
+
+        let error = suspect.decisive_line.to_lowercase();
+        if suspect.has_unknown_error && bugs.iter().any(|bug| bug.matches(&error)) {
+            bugs.retain(|bug| bug.matches(&error));
+            let is_affected = bugs.iter().any(|bug| bug.affects(versions) == Some(true));
+            self.bug_confidence = Some(if is_affected {
+                Confidence::Likely
+            } else {
+                Confidence::Possible
+            });
+            self.remedy = Remedy::FixWiring;
+            "the quoted error points to the operator".clone_into(&mut self.text);
+        }
 
         for bug in bugs.into_iter().take(MAX_BUGS) {
             let introduction = match bug.affects(versions) {

@@ -69,7 +69,7 @@ fn specific_advice(classified: &ClassifiedMatch<'_>) -> Option<Advice> {
         _ if is_signatures_cause && from_signature.is_some() => from_signature,
         (Cause::DatabaseSide | Cause::ClusterWiring, Relevance::Service(service)) => Some(Advice {
             text: format!(
-                "{} fails, not the storage. Check it and the network path to it",
+                "this error is about {}, not the storage. Check it, its certificate and the network path to it",
                 service.name
             ),
             ..cause.into()

@@ -131,12 +131,7 @@ fn adapt_advice(suspect: &Suspect) -> Advice {
             return advice;
         }
     };
-    Advice {
-        remedy,
-        text: text.to_owned(),
-        repair: None,
-        check: None,
-    }
+    Advice::new(remedy, text)
 }
 
 /// Asks for the log of the Job that the operator names, else for the state of its Restore, else for the

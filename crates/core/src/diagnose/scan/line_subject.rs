@@ -136,6 +136,15 @@ pub(super) const SERVICES: &[Service] = services! {
         called "-pxc|-pxc-unready|-pxc-0|-pxc-1|-pxc-2|-haproxy|-haproxy-replicas|-proxysql|-proxysql-unready";
 };
 
+/// The peer of a failed connection in `MinIO`'s own log.
+pub(crate) static MINIO_DEPENDENCY: Service = Service {
+    name: "a server that MinIO calls",
+    cause: Some(ClusterWiring),
+    phrases: "",
+    hosts: "",
+    host_label_suffixes: "",
+};
+
 /// The host or service that a line mentions.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(crate) enum LineSubject {
@@ -300,6 +309,11 @@ impl StorageHosts {
         }
 
         Self { hosts, ports }
+    }
+
+    /// Returns whether the storages are unknown.
+    pub(crate) fn is_empty(&self) -> bool {
+        self.hosts.is_empty()
     }
 
     pub(crate) fn relevance(&self, subject: &LineSubject) -> Relevance {

@@ -12,10 +12,11 @@ use super::uploads::UploadKind;
 use crate::diagnose::classify::signatures;
 use crate::diagnose::parse::{ERROR_MARKERS, JOB_MARKERS, response_phrases};
 
-const UPLOAD_PHRASES: [(&str, UploadKind); 4] = [
+const UPLOAD_PHRASES: [(&str, UploadKind); 5] = [
     // The collector has read the storage, and found nothing missing.
     ("no binlogs to upload", UploadKind::Binlog),
     ("successfully wrote binlog file", UploadKind::Binlog),
+    ("successfully written binlog file", UploadKind::Binlog),
     ("successfully uploaded chunk", UploadKind::Chunk),
     ("upload completed", UploadKind::Chunk),
 ];

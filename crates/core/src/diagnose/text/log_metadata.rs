@@ -31,6 +31,16 @@ static METADATA_FIELDS: LazyLock<Regex> = LazyLock::new(|| {
 /// Matches the client's address in a Go network error: `10.1.2.3:33062->10.0.0.1:9000`.
 static CLIENT_ADDRESS: LazyLock<Regex> = LazyLock::new(|| regex(r"[0-9a-f.:\[\]]+:\d{1,5}->"));
 
+/// Matches the timestamp that a CI system puts before each line.
+static TIME_PREFIX: LazyLock<Regex> =
+    LazyLock::new(|| regex(r"^\[?\d{4}-\d\d-\d\dT[\d:.]+(?:Z|[+-][\d:]+)\]? "));
+
+pub(crate) fn strip_time_prefix(line: &str) -> &str {
+    TIME_PREFIX
+        .find(line)
+        .map_or(line, |found| &line[found.end()..])
+}
+
 /// Returns the line's pod and container prefix, if it has one.
 pub(crate) fn pod_prefix(line: &str) -> Option<&str> {
     POD_PREFIX.find(line).map(|found| found.as_str())

@@ -1,5 +1,5 @@
 //! Undoes copy-and-paste damage to a log: typographic spaces and quotes, email quoting, line
-//! numbers, shell prompts and line wrapping.
+//! numbers, colours, code fences, shell prompts and line wrapping.
 //!
 //! A rejoined line is followed by one empty line for each removed break, so that line numbers stay
 //! the same.
@@ -13,6 +13,9 @@ use super::line_text::regex;
 use super::log_metadata::pod_prefix;
 use crate::diagnose::kubectl::{find_namespace_option, is_header};
 use crate::diagnose::scan::triggers::has_phrase_across;
+use crate::redact::line::ANSI_ESCAPES;
+
+const CODE_FENCE: &str = "```";
 
 /// The widths at which terminals and editors wrap.
 const WRAP_WIDTHS: std::ops::RangeInclusive<usize> = 40..=250;
@@ -56,10 +59,14 @@ static KUBECTL_LINE: LazyLock<Regex> = LazyLock::new(|| {
 /// Restores the original lines of a pasted log.
 pub(super) fn restore_pasted(text: &str) -> String {
     let plain: String = text.chars().filter_map(normalize_char).collect();
-    let plain = remove_frame(&plain);
+    let plain = remove_frame(&ANSI_ESCAPES.replace_all(&plain, ""));
     let mut lines: Vec<&str> = plain
         .split('\n')
         .map(|line| line.strip_suffix('\r').unwrap_or(line))
+        .map(|line| {
+            line.trim_start_matches(CODE_FENCE)
+                .trim_end_matches(CODE_FENCE)
+        })
         .collect();
     unquote(&mut lines);
     strip_numbers(&mut lines);

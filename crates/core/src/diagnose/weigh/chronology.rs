@@ -49,10 +49,10 @@ impl Log {
                 last
             }
         };
-        let last_chunk = uploads.chunks.map(latest);
-        self.last_binlog_upload = uploads.binlogs.map(latest).map(|line| line.number);
-        self.last_chunk_upload = last_chunk.as_ref().map(|line| line.number);
-        self.uploader_pod = last_chunk.and_then(|line| line.writer_pod);
+        self.last_chunk_line = uploads.chunks.map(latest);
+        self.last_binlog_line = uploads.binlogs.map(latest);
+        self.last_chunk_upload = self.last_chunk_line.as_ref().map(|line| line.number);
+        self.last_binlog_upload = self.last_binlog_line.as_ref().map(|line| line.number);
 
         if is_newest_first {
             for matched in &mut self.sightings {

@@ -7,6 +7,7 @@
 //! show the same cause make a suspect.
 
 use super::chronology::mark_outdated;
+use super::doubt::find_doubt;
 use super::meaning::{Meaning, Resolution, interpret, is_explained_closing_line, resolution};
 use super::outcome::{
     has_start_of_backup, healthy_or_unknown, log_caveats, unexplained_error_note, unidentified_peer,
@@ -16,7 +17,7 @@ use super::ranking::{ClassifiedMatch, MatchesByCause, Ranking};
 use super::suspect::Suspect;
 use crate::diagnose::evidence::{DatedLog, Log, LogOrigin, MatchedLines};
 use crate::diagnose::remedy::advice::Check;
-use crate::diagnose::scan::line_subject::{Relevance, StorageHosts};
+use crate::diagnose::scan::line_subject::{MINIO_DEPENDENCY, Relevance, StorageHosts};
 use crate::model::cause::Confidence;
 
 const MAX_OTHER_HOST_NOTES: usize = 3;
@@ -89,6 +90,7 @@ pub(crate) fn judge_logs(logs: &[DatedLog<'_>], hosts: &StorageHosts) -> Judgeme
                 log,
                 matched,
                 meaning,
+                doubt: find_doubt(log, matched, meaning.cause, hosts),
             });
         }
     }
@@ -152,6 +154,7 @@ fn other_host_notes(logs: &[&Log], hosts: &StorageHosts) -> Vec<String> {
         let host = matched.subject.host();
         let subject = match relevance(log, matched, hosts) {
             Relevance::Storage => continue,
+            Relevance::Service(service) if service == &MINIO_DEPENDENCY => continue,
             Relevance::Service(service) => {
                 let host = host.map(|host| format!(" at `{host}`")).unwrap_or_default();
                 format!("{}{host}, which is not a backup storage", service.name)

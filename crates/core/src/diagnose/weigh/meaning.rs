@@ -12,6 +12,7 @@ use regex::Regex;
 
 use super::chronology::SUPERSEDE_AFTER;
 use super::peer::{max_confidence_in_peer, relevance};
+use super::server_log::is_from_server;
 use crate::diagnose::classify::signature::{LineMeaning, Specificity};
 use crate::diagnose::classify::{SCHEDULE_SIGNATURE, WAITING_STATES};
 use crate::diagnose::evidence::{Log, LogOrigin, MatchedLine, MatchedLines};
@@ -167,8 +168,8 @@ fn adjust_for_log(
         Cause::EndpointUnreachable | Cause::DnsFailure if has_unknown_aws_region(matched) => {
             (Cause::RegionMismatch, Confidence::Likely)
         }
-        // A probe writes to no volume, so the full disk is the server's.
-        Cause::BufferFull if is_probe(&log.name) => {
+        // A probe writes to no volume, so the full disk is the server's, as in its own log.
+        Cause::BufferFull if is_probe(&log.name) || is_from_server(log, matched) => {
             (Cause::StorageFull, confidence.min(Confidence::Likely))
         }
         // Chunks were uploaded to S3, so this backup did not use a volume (docs/operator.md 12.23).
@@ -201,7 +202,7 @@ pub(crate) fn has_earlier_upload(log: &Log, matched: &MatchedLines) -> bool {
             && Some(other.last_position) > log.last_chunk_upload
     });
     is_upload_before(log.last_chunk_upload, matched)
-        && log.uploader_pod == matched.writer_pod
+        && log.uploader_pod() == matched.writer_pod.as_ref()
         && !has_uploader_finished
 }
 
@@ -338,7 +339,7 @@ pub(crate) fn resolution(log: &Log, matched: &MatchedLines, cause: Cause) -> Res
     let uploads_resumed = is_ended_by_uploads
         && is_upload_after(log.last_chunk_upload, matched)
         && last_abandoned_upload.is_none_or(|position| position < matched.last_position);
-    let is_same_pod = log.uploader_pod == matched.writer_pod;
+    let is_same_pod = log.uploader_pod() == matched.writer_pod.as_ref();
     let is_order_unknown = success_is_later.contains(&None) || (uploads_resumed && !is_same_pod);
 
     // xbcloud tries several forms of the address until one connects.

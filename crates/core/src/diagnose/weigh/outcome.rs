@@ -60,7 +60,9 @@ pub(super) fn healthy_or_unknown(
     let advice = cited
         .iter()
         .find_map(|(_, matched)| matched.signature.advice.map(Advice::from))
-        .unwrap_or_else(|| default_advice(cause, cited.first().map(|(log, _)| *log), resolved));
+        .unwrap_or_else(|| {
+            default_advice(cause, logs, cited.first().map(|(log, _)| *log), resolved)
+        });
     let citations: Vec<Citation> = cited
         .iter()
         .take(MAX_CITATIONS)
@@ -75,6 +77,7 @@ pub(super) fn healthy_or_unknown(
     };
     if let Some((log, matched)) = cited.first().filter(|_| !is_healthy) {
         suspect.job = matched.job;
+        suspect.has_unknown_error = is_unknown_error(matched);
         suspect.peer = matched.peer;
         suspect.decisive_line.clone_from(&matched.latest_line.text);
         suspect.has_earlier_upload = has_earlier_upload(log, matched);
@@ -103,7 +106,12 @@ pub(super) fn unidentified_peer(log: &Log, matched: &MatchedLines) -> Suspect {
 }
 
 /// Returns the advice if no cited line has any.
-fn default_advice(cause: Cause, failed_log: Option<&Log>, resolved: &[Suspect]) -> Advice {
+fn default_advice(
+    cause: Cause,
+    logs: &[&Log],
+    failed_log: Option<&Log>,
+    resolved: &[Suspect],
+) -> Advice {
     match (cause, resolved.first()) {
         (Cause::CannotTell, _) if failed_log.is_some_and(has_start_of_backup) => Advice {
             text: "the log reports the failure, but no error of the storage. Read the donor node's log and its \
@@ -125,8 +133,19 @@ fn default_advice(cause: Cause, failed_log: Option<&Log>, resolved: &[Suspect]) 
             ),
             ..cause.into()
         },
+        (Cause::CannotTell, None) if logs.iter().any(|log| stops_during_backup(log)) => Advice {
+            text: "the log stops without an error or a completed backup. The job may still run, hang or have been killed, \
+                   or the text is cut short. The state of its pod shows which".to_owned(),
+            ..cause.into()
+        },
         _ => cause.into(),
     }
+}
+
+fn stops_during_backup(log: &Log) -> bool {
+    (log.last_chunk_upload.is_some() || has_start_of_backup(log))
+        && !ends_in_success(log)
+        && !log.sightings.iter().any(MatchedLines::is_relevant_error)
 }
 
 /// Returns whether a log is more than an excerpt, so that asking for it again would not help.
@@ -167,7 +186,7 @@ fn newest_first<'a>(
 }
 
 /// Returns the current failures that name no cause, the most informative first. Without any, returns
-/// the false alarms that the user may have taken for one.
+/// the false alarms and the unfinished steps that no upload follows.
 fn failures_without_cause<'a>(logs: &[&'a Log]) -> Vec<(&'a Log, &'a MatchedLines)> {
     let mut failures = newest_first(logs, is_failure);
     failures.retain(|(log, matched)| {
@@ -183,9 +202,16 @@ fn failures_without_cause<'a>(logs: &[&'a Log]) -> Vec<(&'a Log, &'a MatchedLine
         ))
     });
     if failures.is_empty() {
-        return newest_first(logs, |matched| {
-            matched.signature.meaning == LineMeaning::FalseAlarm
+        let mut lines = newest_first(logs, |matched| {
+            matches!(
+                matched.signature.meaning,
+                LineMeaning::FalseAlarm | LineMeaning::BinlogStarted
+            )
         });
+        lines.retain(|(log, matched)| {
+            log.last_binlog_upload.max(log.last_chunk_upload) < Some(matched.last_position)
+        });
+        return lines;
     }
     failures
 }
@@ -194,17 +220,17 @@ fn failures_without_cause<'a>(logs: &[&'a Log]) -> Vec<(&'a Log, &'a MatchedLine
 pub(super) fn unexplained_error_note(logs: &[&Log]) -> Option<String> {
     let (log, matched) = failures_without_cause(logs)
         .into_iter()
-        .find(|(log, matched)| {
-            matched.is_relevant_error()
-                && matched.signature.specificity == Specificity::General
-                && !is_probe(&log.name)
-        })?;
+        .find(|(log, matched)| is_unknown_error(matched) && !is_probe(&log.name))?;
     let citation = Citation::new(log, matched, &matched.latest_line);
     Some(format!(
         "`{}` has an error that leeward does not know: {}",
         citation.position(),
         citation.text
     ))
+}
+
+fn is_unknown_error(failure: &MatchedLines) -> bool {
+    failure.is_relevant_error() && failure.signature.specificity == Specificity::General
 }
 
 /// Returns whether the lines report a failure without giving its cause.

@@ -4,11 +4,12 @@
 //! storage only if the client, the failed step or the address shows that it was the peer.
 
 use super::meaning::Meaning;
+use super::server_log::is_from_server;
 use crate::diagnose::classify::signature::LineMeaning;
 use crate::diagnose::evidence::{Log, MatchedLines};
 use crate::diagnose::parse::Peer;
 use crate::diagnose::probe::results::is_probe;
-use crate::diagnose::scan::line_subject::{LineSubject, Relevance, StorageHosts};
+use crate::diagnose::scan::line_subject::{LineSubject, MINIO_DEPENDENCY, Relevance, StorageHosts};
 use crate::model::cause::{Cause, Confidence, Side};
 
 /// Ranks an error by its peer. The peer does not matter for probes, or for errors of the cluster or
@@ -18,6 +19,11 @@ pub(super) fn relevance(log: &Log, matched: &MatchedLines, hosts: &StorageHosts)
         return Relevance::Storage;
     };
     match hosts.relevance(&matched.subject) {
+        Relevance::Storage | Relevance::Unrelated
+            if cause.is_connection_failure() && is_from_server(log, matched) =>
+        {
+            Relevance::Service(&MINIO_DEPENDENCY)
+        }
         Relevance::Storage
             if is_generic(matched, cause) && !shows_storage(log, matched, hosts, cause) =>
         {

@@ -9,8 +9,10 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use super::chronology::{SUPERSEDE_AFTER, time_zone_caveat};
+use super::doubt::Doubt;
 use super::meaning::{Meaning, has_earlier_upload, is_from_outside};
 use super::peer::conclude_peer;
+use super::server_log::is_from_server;
 use super::suspect::{Citation, MAX_CITATIONS, Suspect};
 use crate::diagnose::classify::signature::Specificity;
 use crate::diagnose::evidence::{Log, LogOrigin, MatchedLines, differ_only_in_digits};
@@ -32,6 +34,7 @@ pub(crate) struct ClassifiedMatch<'a> {
     pub(crate) log: &'a Log,
     pub(crate) matched: &'a MatchedLines,
     pub(crate) meaning: Meaning,
+    pub(super) doubt: Option<Doubt>,
 }
 
 /// The matches for each cause.
@@ -156,6 +159,14 @@ impl<'a> MatchesByCause<'a> {
             (first.confidence, second.confidence) = (Confidence::Likely, Confidence::Likely);
         }
 
+        // A doubt supports no other suspect, so it does not change the order.
+        for suspect in suspects
+            .iter_mut()
+            .filter(|suspect| suspect.doubt.is_some())
+        {
+            suspect.confidence = suspect.confidence.min(Confidence::Likely);
+        }
+
         Ranking {
             suspects,
             has_relevant_cause,
@@ -210,6 +221,14 @@ impl<'a> MatchesByCause<'a> {
             }
             // A server that has lost its drives reports every bucket as missing.
             Cause::BucketMissing => has_likely_cause(&|other| other == Cause::QuorumLost),
+            // MinIO's nodes log full drives as offline.
+            Cause::QuorumLost
+                if matches
+                    .iter()
+                    .all(|found| is_from_server(found.log, found.matched)) =>
+            {
+                has_likely_cause(&|other| other == Cause::StorageFull)
+            }
             // The AWS CLI reports a DNS failure as "could not connect".
             Cause::EndpointUnreachable
                 if matches
@@ -356,14 +375,24 @@ fn build_suspect(cause: Cause, confidence: Confidence, matches: &[ClassifiedMatc
         .clone()
         .find(|job| cause.side() == Side::Storage && matches!(job, Job::Backup | Job::Collector));
 
+    // An equally strong error without a doubt, as from a probe or a retry, confirms the cause.
+    let is_confirmed = matches.iter().any(|other| {
+        other.doubt.is_none() && other.meaning.confidence == strongest.meaning.confidence
+    });
+    let doubt = strongest.doubt.as_ref().filter(|_| !is_confirmed);
+
     Suspect {
+        doubt: doubt.map(|doubt| doubt.fact.clone()),
+        has_unknown_error: false,
         job: writer.or_else(|| jobs.next()),
         peer: conclude_peer(strongest.matched, strongest.meaning),
         decisive_line: strongest.matched.latest_line.text.clone(),
         status: strongest.matched.status.clone().unwrap_or_default(),
         cause,
         confidence,
-        advice: advise(strongest, matches),
+        advice: doubt
+            .and_then(|doubt| doubt.advice.clone())
+            .unwrap_or_else(|| advise(strongest, matches)),
         has_earlier_upload: matches
             .iter()
             .any(|classified| has_earlier_upload(classified.log, classified.matched)),

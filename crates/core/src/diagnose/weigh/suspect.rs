@@ -44,6 +44,10 @@ pub struct Suspect {
     pub(in crate::diagnose) status: StatusDetail,
     /// The strongest line, without the omissions of its citation.
     pub(in crate::diagnose) decisive_line: String,
+    /// Whether `decisive_line` is an error that no signature explains, and not only a state.
+    pub(in crate::diagnose) has_unknown_error: bool,
+    /// The fact that speaks against the cause.
+    pub(in crate::diagnose) doubt: Option<String>,
 }
 
 impl Suspect {
@@ -63,6 +67,8 @@ impl Suspect {
             peer: Peer::Unknown,
             status: StatusDetail::default(),
             decisive_line: String::new(),
+            has_unknown_error: false,
+            doubt: None,
         }
     }
 

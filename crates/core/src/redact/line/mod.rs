@@ -67,7 +67,7 @@ static UNSET_MESSAGE: LazyLock<Regex> = LazyLock::new(|| {
     )
 });
 /// ANSI escape sequences, such as colours and window titles.
-static ANSI_ESCAPES: LazyLock<Regex> = LazyLock::new(|| {
+pub(crate) static ANSI_ESCAPES: LazyLock<Regex> = LazyLock::new(|| {
     compile(r"\x1b(?:\[[0-9;?]*[ -/]*[@-~]|\][^\x07\x1b]*(?:\x07|\x1b\\)|[@-Z\\-_])")
 });
 /// The possible lengths of a line that consists of a base64-encoded key.

@@ -241,11 +241,15 @@ impl DiagnosisReport {
         evidence: &Evidence,
         next: Option<Hint>,
     ) -> Self {
-        let leading = &diagnosis.leading_suspect;
+        let mut leading = diagnosis.leading_suspect.clone();
+        if let Some(confidence) = decision.bug_confidence {
+            leading.cause = Cause::ClusterWiring;
+            leading.confidence = confidence;
+        }
         let cause = leading.cause;
 
         let report_all = |suspects: &[Suspect]| suspects.iter().map(SuspectReport::new).collect();
-        let mut leading_suspect = SuspectReport::new(leading);
+        let mut leading_suspect = SuspectReport::new(&leading);
         let context = diagnosis.context.as_ref();
         let storage = evidence
             .storage
@@ -263,7 +267,7 @@ impl DiagnosisReport {
             remedy: decision.remedy,
             advice: decision.advice(),
             known_bugs: decision.known_bugs.clone(),
-            ruled_out: describe_ruled_out(diagnosis).map(str::to_owned),
+            ruled_out: describe_ruled_out(&leading, diagnosis).map(str::to_owned),
             repair: decision.repair.clone(),
             worked_before: decision.worked_before.clone(),
             other_suspects: report_all(&diagnosis.other_suspects),
@@ -348,8 +352,7 @@ impl DiagnosisReport {
     }
 }
 
-fn describe_ruled_out(diagnosis: &Diagnosis) -> Option<&'static str> {
-    let leading = &diagnosis.leading_suspect;
+fn describe_ruled_out(leading: &Suspect, diagnosis: &Diagnosis) -> Option<&'static str> {
     if leading.cause != Cause::CannotTell || leading.is_from_outside || diagnosis.context.is_some()
     {
         return None;

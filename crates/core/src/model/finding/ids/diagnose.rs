@@ -83,6 +83,6 @@ findings! {
 
     SERVER_IMAGE_GONE = "server-image-gone" {
         meaning: "The storage runs in this cluster and cannot pull the image of MinIO.",
-        action: "Use the image in the hint, then [move the backups](leaving-minio.md).",
+        action: "Serve the same release from your own registry, then [move the backups](leaving-minio.md).",
     }
 }
