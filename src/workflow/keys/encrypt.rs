@@ -8,7 +8,7 @@ use anyhow::Context as _;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use secrecy::ExposeSecret as _;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::atomic_file::{self, WriteMode};
 use crate::failure::{Failure, external, refused};
@@ -22,6 +22,7 @@ use crate::workflow::recovery::EncryptedFile;
 
 const MAX_OUTPUT_BYTES: u64 = 4 * 1024 * 1024;
 const MAX_MESSAGE_CHARS: usize = 400;
+const PGP_HINT: &str = "import the public key of each PGP recipient with `gpg --import`";
 /// With these variables, sops would encrypt for more recipients than the file has.
 const RECIPIENT_VARIABLES: [&str; 7] = [
     "SOPS_AGE_RECIPIENTS",
@@ -56,13 +57,22 @@ impl Encryptor<'_> {
 
         let updated = match encryption {
             Encryption::SopsEncrypt {
-                name,
-                namespace,
+                metadata,
                 flags,
+                fallback,
             } => {
                 let mut sops = sops_command("encrypt");
                 sops.args(flags).arg("/dev/stdin");
-                self.run(sops, self.manifest(name, namespace.as_deref())?)?
+                match self.run(sops, self.manifest(metadata)) {
+                    Ok(updated) => updated,
+                    Err(mut failure) => {
+                        if flags.iter().any(|flag| flag == "--pgp") {
+                            failure.hint.get_or_insert_with(|| PGP_HINT.into());
+                        }
+                        let retried = fallback.as_ref().map(|other| self.update(path, other));
+                        return retried.and_then(Result::ok).ok_or_else(|| failure.into());
+                    }
+                }
             }
             Encryption::SopsSet { format, values } => {
                 self.set_values(&copy, format, values)?;
@@ -91,7 +101,8 @@ impl Encryptor<'_> {
                     )?;
                     kubeseal.arg("--cert").arg(file);
                 }
-                self.run(kubeseal, self.manifest(name, Some(namespace))?)?;
+                let metadata = json!({"name": name, "namespace": namespace});
+                self.run(kubeseal, self.manifest(&metadata))?;
                 std::fs::read_to_string(&copy)?
             }
         };
@@ -134,15 +145,13 @@ impl Encryptor<'_> {
             .zip(parts.map(secrecy::SecretString::expose_secret))
     }
 
-    fn manifest(&self, name: &str, namespace: Option<&str>) -> anyhow::Result<String> {
-        let mut secret = json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": name}});
-        if let Some(namespace) = namespace {
-            secret["metadata"]["namespace"] = json!(namespace);
-        }
+    /// Returns JSON, in which no program can mistake a label for a date or a number.
+    fn manifest(&self, metadata: &Value) -> String {
+        let mut secret = json!({"apiVersion": "v1", "kind": "Secret", "metadata": metadata});
         for (field, text) in self.fields() {
             secret["data"][field] = json!(STANDARD.encode(text));
         }
-        Ok(serde_yaml::to_string(&secret)?)
+        secret.to_string()
     }
 
     /// Returns the program's stdout.

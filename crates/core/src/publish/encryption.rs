@@ -1,5 +1,7 @@
 //! Describes the run of `sops` or `kubeseal` with which leeward itself updates an encrypted file.
 
+use serde_json::Value;
+
 use crate::model::path::RepoPath;
 
 /// How a key gets into an existing file. No variant contains the key, which goes to stdin.
@@ -7,10 +9,12 @@ use crate::model::path::RepoPath;
 pub enum Encryption {
     /// `sops encrypt` replaces the file with a Secret that holds only the key.
     SopsEncrypt {
-        name: String,
-        namespace: Option<String>,
+        /// The name, namespace, labels and annotations of the Secret.
+        metadata: Value,
         /// The recipients, the rule and the formats.
         flags: Vec<String>,
+        /// Serves a run that has a private key, but not the public key of every PGP recipient.
+        fallback: Option<Box<Self>>,
     },
     /// `sops set` replaces each value, which needs a private key.
     SopsSet {

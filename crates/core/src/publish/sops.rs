@@ -47,24 +47,31 @@ pub(super) fn update_manifest(
     secret: &Object,
     is_merged_in_build: bool,
 ) -> Result<DeliverySteps, String> {
-    if !is_merged_in_build
-        && holds_only_key(&secret.value)
-        && let Some(flags) = encrypt_flags(file, secret)
-    {
-        let manifest = request.print_manifest(
-            &secret.id.name,
-            secret.id.namespace.as_deref(),
-            NO_CONNECTION_FLAGS,
-        )?;
-        let steps = encrypt(&manifest, &flags, file);
-        return Ok(steps.with_encryption(Encryption::SopsEncrypt {
-            name: secret.id.name.clone(),
-            namespace: secret.id.namespace.clone(),
-            flags,
-        }));
-    }
+    let set = set_values(request, file, secret, manifest_format(file));
+    let is_replaceable = !is_merged_in_build && holds_only_key(&secret.value);
+    let Some(flags) = encrypt_flags(file, secret).filter(|_| is_replaceable) else {
+        return Ok(set);
+    };
 
-    Ok(set_values(request, file, secret, manifest_format(file)))
+    let mut metadata = secret.value["metadata"].clone();
+    if let Some(fields) = metadata.as_object_mut() {
+        fields.remove("creationTimestamp");
+    }
+    // The printed command cannot carry these, because `kubectl create secret` has no flag for them.
+    let mut steps = if metadata.get("labels").is_some() || metadata.get("annotations").is_some() {
+        set
+    } else {
+        let id = &secret.id;
+        let manifest =
+            request.print_manifest(&id.name, id.namespace.as_deref(), NO_CONNECTION_FLAGS)?;
+        encrypt(&manifest, &flags, file)
+    };
+    let fallback = steps.encryption.take().map(Box::new);
+    Ok(steps.with_encryption(Encryption::SopsEncrypt {
+        metadata,
+        flags,
+        fallback,
+    }))
 }
 
 pub(super) fn update_env_file(
@@ -233,8 +240,8 @@ fn encrypt_flags(file: &RepoPath, secret: &Object) -> Option<Vec<String>> {
     Some([recipients, settings.map(str::to_owned).into()].concat())
 }
 
-/// Returns whether a Secret holds only the S3 key, so that `kubectl create secret` can recreate it
-/// without losing labels, annotations or other data.
+/// Returns whether a Secret holds only the S3 key and readable metadata, so that it can be recreated
+/// without decrypting it.
 fn holds_only_key(secret: &Value) -> bool {
     let has_only = |value: &Value, allowed: &[&str]| {
         value
@@ -253,10 +260,17 @@ fn holds_only_key(secret: &Value) -> bool {
         "stringData",
         "sops",
     ];
-    let metadata_fields = ["name", "namespace", "creationTimestamp"];
+    let metadata_fields = [
+        "name",
+        "namespace",
+        "creationTimestamp",
+        "labels",
+        "annotations",
+    ];
 
     has_only(secret, &top_level_fields)
         && has_only(&secret["metadata"], &metadata_fields)
+        && !secret["metadata"].to_string().contains("ENC[")
         && secret.get("type").is_none_or(|kind| kind == "Opaque")
         && SECTIONS
             .iter()
