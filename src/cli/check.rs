@@ -90,10 +90,11 @@ pub struct CheckLiveArgs {
     #[arg(long, env = "LEEWARD_READ_SECRETS", value_parser = BoolishValueParser::new())]
     pub read_secrets: bool,
 
-    /// Also write, read and delete a test object of 1 MiB on each target
+    /// Also create and delete a test object on each target, a test branch and test keys
     ///
-    /// Only this finds a full disk, a used-up quota and a read-only key. The object is
-    /// `leeward-probe-…`, in each folder that a failover would use.
+    /// Only this finds a full disk, a used-up quota, a read-only key and a branch rule that rejects
+    /// `advance`. The object is `leeward-probe-…`, of 1 MiB, in each folder that a failover would
+    /// use. Keys are created only with `createKeys`.
     #[arg(long, env = "LEEWARD_WRITE_PROBE", value_parser = BoolishValueParser::new())]
     pub write_probe: bool,
 }

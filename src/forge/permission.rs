@@ -22,6 +22,8 @@ const SAMPLE_BRANCH: &str = "leeward/check";
 pub(crate) enum PullRequestPermission {
     Granted,
     Denied(Failure),
+    /// The token belongs to one job or app, so `advance` may have other rights.
+    PerJob,
     /// Only a write would show it, for this reason.
     Unknown(&'static str),
 }
@@ -45,9 +47,7 @@ impl Forge {
 
     fn read_permission(&self) -> Result<PullRequestPermission, ApiError> {
         if self.has_job_token()? {
-            return Ok(PullRequestPermission::Unknown(
-                "the token of a job or an app does not show which rights `advance` has",
-            ));
+            return Ok(PullRequestPermission::PerJob);
         }
 
         let (project, headers) = self

@@ -15,6 +15,7 @@ use git2::{ErrorCode, Oid};
 use super::error::git_error;
 use super::hints;
 use super::open::Repository;
+use super::probe::PROBE_BRANCH;
 use super::revision::Commit;
 use crate::failure::{Failure, external, refused};
 use crate::suggestion::{SuggestedCommand, quoted};
@@ -60,7 +61,7 @@ impl Repository {
             for name in self.reference_names(&format!("{prefix}leeward/*"))? {
                 let branch = name.trim_start_matches(prefix.as_str());
                 let has_incident_and_stage = branch.split('/').count() == 3;
-                if !has_incident_and_stage {
+                if !has_incident_and_stage || branch == PROBE_BRANCH {
                     continue;
                 }
                 let tip = self.reference_commit(&name)?;

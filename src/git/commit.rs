@@ -49,8 +49,9 @@ impl Repository {
             has_incident_trailer(message, &prepared.incident),
             "internal error: the message has no trailer `{INCIDENT_TRAILER}`"
         );
+        let tree = prepared.tree.root_tree_id;
         let id = self
-            .write_commit(&prepared, message, now, signing)
+            .write_commit(tree, &prepared.parents, message, now, signing)
             .with_context(|| format!("failed to commit on `{branch}`"))?;
         let commit = Commit::from_raw(&self.read_commit(id)?);
         self.move_branch(
@@ -82,9 +83,10 @@ impl Repository {
         }
     }
 
-    fn write_commit(
+    pub(super) fn write_commit(
         &self,
-        prepared: &PreparedCommit<'_>,
+        tree: Oid,
+        parents: &[Oid],
         message: &str,
         now: jiff::Timestamp,
         signing: Signing,
@@ -93,15 +95,11 @@ impl Repository {
         let author = configured_identity(&config, "author", now)?;
         let committer = configured_identity(&config, "committer", now)?;
         if signing.is_enabled(&config)? {
-            return self.write_signed_commit(prepared, message, &author, &committer);
+            return self.write_signed_commit(tree, parents, message, &author, &committer);
         }
 
-        let tree = self
-            .raw
-            .find_tree(prepared.tree.root_tree_id)
-            .map_err(git_error)?;
-        let parents = prepared
-            .parents
+        let tree = self.raw.find_tree(tree).map_err(git_error)?;
+        let parents = parents
             .iter()
             .map(|id| self.read_commit(*id))
             .collect::<anyhow::Result<Vec<_>>>()?;

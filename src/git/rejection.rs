@@ -46,7 +46,7 @@ const REJECTION_PHRASES: [(PushRejection, &str); 9] = [
     (PushRejection::Shallow, "shallow update not allowed"),
     (
         PushRejection::Unsigned,
-        "verified signature|must be signed|commits must have verified|unsigned commit|not signed",
+        "verified signature|must be signed|commits must have verified|unsigned commit|not signed|unverified commit",
     ),
     (
         PushRejection::Author,
@@ -168,6 +168,10 @@ mod tests {
             ),
             (
                 "Commits must have verified signatures.",
+                PushRejection::Unsigned,
+            ),
+            (
+                "error: branch leeward/a/protect is protected from unverified commit 1a2b",
                 PushRejection::Unsigned,
             ),
             (

@@ -7,7 +7,6 @@ use git2::{Oid, Signature};
 use super::config::GitConfig;
 use super::error::git_error;
 use super::open::Repository;
-use super::prepare::PreparedCommit;
 use super::program::{GitProgram, LOCAL_TIMEOUT};
 use crate::failure::{external, refused};
 use crate::redact::FORGE_TOKENS;
@@ -35,7 +34,8 @@ impl Signing {
 impl Repository {
     pub(super) fn write_signed_commit(
         &self,
-        prepared: &PreparedCommit<'_>,
+        tree: Oid,
+        parents: &[Oid],
         message: &str,
         author: &Signature<'_>,
         committer: &Signature<'_>,
@@ -53,7 +53,7 @@ impl Repository {
             return Err(failure).context("failed to sign the commit");
         }
 
-        let tree = prepared.tree.root_tree_id.to_string();
+        let tree = tree.to_string();
         let mut command = GitProgram::find(self, LOCAL_TIMEOUT)?.command(&[
             "commit-tree",
             "-S",
@@ -62,7 +62,7 @@ impl Repository {
             &tree,
         ]);
 
-        for parent in &prepared.parents {
+        for parent in parents {
             command.args(["-p", &parent.to_string()]);
         }
 

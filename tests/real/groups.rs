@@ -244,6 +244,10 @@ const AUTOMATION_TESTS: &[RealTest] = &[
         [OPERATOR, FLUX, MINIO, ACT, PUSHGATEWAY]
     ),
     test!(
+        check::rescue::finds_branch_rules_and_what_a_new_key_lacks,
+        [KUBERNETES, GITEA, MINIO, SOPS, OPERATOR_CRDS]
+    ),
+    test!(
         check::finds_each_problem_and_raises_no_false_alarm,
         [KUBERNETES, MINIO, VERSITYGW, OPERATOR_CRDS]
     ),

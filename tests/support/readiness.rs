@@ -35,3 +35,15 @@ pub(crate) fn checks_in_state<'a>(cluster: &'a Value, state: &str) -> Vec<&'a st
     names.dedup();
     names
 }
+
+/// Returns a cluster's only result whose message contains `text`.
+#[track_caller]
+pub(crate) fn result_about<'a>(report: &'a Value, site: &str, text: &str) -> &'a Value {
+    let results = site_entry(report, site)["checks"].as_array().unwrap();
+    let found: Vec<&Value> = results
+        .iter()
+        .filter(|result| result["fact"].as_str().unwrap().contains(text))
+        .collect();
+    assert_eq!(found.len(), 1, "`{text}` in {report:#}");
+    found[0]
+}

@@ -169,6 +169,8 @@ spec:
                     --config user.name=leeward --config user.email=leeward@localhost \
                     -- "$REPOSITORY_URL" /tmp/clone
                   cd /tmp/clone
+                  # An empty value tells the check that `advance` has no MinIO user either.
+                  export LEEWARD_MINIO_ADMINS="${LEEWARD_MINIO_ADMINS-}"
                   exec leeward check
               env:
                 - name: REPOSITORY_URL
@@ -185,6 +187,9 @@ spec:
                 - name: LEEWARD_PUSHGATEWAY
                   valueFrom:
                     secretKeyRef: {name: leeward-forge, key: pushgateway, optional: true}
+                - name: LEEWARD_MINIO_ADMINS
+                  valueFrom:
+                    secretKeyRef: {name: leeward-forge, key: minio-admins, optional: true}
                 - name: API_SERVER
                   value: kubernetes.default.svc
                 - name: KUBECONFIG

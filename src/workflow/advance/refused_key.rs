@@ -5,23 +5,16 @@ use super::declined::report_rejection;
 use super::incident_ids::IncidentIds;
 use super::new_incidents::Group;
 use super::proposals::{finish_all, record_outcome};
-use super::snapshot::{LiveObjects, NotRead, Snapshot};
-use super::suggestions::has_same_key_source;
-use super::task::{Task, report_error, request_failure};
-use crate::advance::{Outage, Progress, Reason};
+use super::snapshot::Snapshot;
+use super::task::{Task, report_error};
+use crate::advance::{Progress, Reason};
 use crate::controller::{IncidentPlan, OpenIncident};
-use crate::failure::{Failure, external, refused};
-use crate::files::decode_secret_entry;
-use crate::kubernetes::{ReadDetail, ReadRequest};
 use crate::lifecycle::Rollout;
-use crate::model::backup::Storage;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::incident::Stage;
-use crate::model::live::ReadResult;
-use crate::model::object::ObjectId;
 use crate::suggestion::{Flag, Subcommand};
 use crate::workflow::keys::{
-    KeyAction, KeyReplacement, KeySettings, RecentChange, RotationOptions,
+    KeyAction, KeyHolders, KeyReplacement, KeySettings, RecentChange, RotationOptions,
 };
 
 impl Group<'_> {
@@ -114,16 +107,7 @@ impl Group<'_> {
         let replacement = self.to_key_replacement(id, &users);
         let outcome = replacement.run(snapshot.workspace, snapshot.now)?;
         let Some(rotation) = &outcome.rotation else {
-            let message = [vec![outcome.report.describe_verdict()], outcome.notes]
-                .concat()
-                .join("; ");
-            let is_certain = outcome.report.works.is_some();
-            let failure = if is_certain {
-                refused(message)
-            } else {
-                external(message)
-            };
-            return Err(failure.into());
+            return Err(outcome.into_failure().into());
         };
 
         record_outcome(
@@ -141,85 +125,15 @@ impl Group<'_> {
     /// Returns the clusters whose Secret holds the refused access key, even if they have not failed yet.
     fn find_key_users(&self, failing: &Cluster) -> anyhow::Result<Vec<ClusterId>> {
         let snapshot = self.snapshot;
-        let refused_key = self.read_access_key(failing)?;
-        let server = Outage {
-            endpoint: &self.incident.endpoint,
-            seen_from: snapshot.location(&failing.id),
-            started_at: None,
-            is_confirmed_by_probe: true,
+        let holders = KeyHolders {
+            workspace: snapshot.workspace,
+            config: snapshot.config(),
+            access: &snapshot.request.access,
+            observations: &snapshot.observations,
         };
-
-        let mut users = Vec::new();
-        for cluster in snapshot.clusters {
-            if !has_same_key_source(failing, cluster, &self.incident.storage) {
-                continue;
-            }
-            if !server.is_same_server_from(snapshot.location(&cluster.id)) {
-                let message = format!(
-                    "`{}` may be another server for {}",
-                    self.incident.endpoint,
-                    snapshot.display_name(cluster)
-                );
-                return Err(refused(message)
-                    .hint(Flag::CLUSTER.with(&failing.id))
-                    .into());
-            }
-            if self.read_access_key(cluster)? == refused_key {
-                users.push(cluster.id.clone());
-            }
-        }
-        if !users.contains(&failing.id) {
-            return Err(external("the Secret changed during this run").into());
-        }
-        Ok(users)
-    }
-
-    /// Returns `None` if the Secret or its entry does not exist.
-    fn read_access_key(&self, cluster: &Cluster) -> anyhow::Result<Option<Vec<u8>>> {
-        let snapshot = self.snapshot;
-        let namespace = &self.require_live(cluster)?.state.meta.namespace;
-        let Some(name) = cluster
-            .backup
-            .storages
-            .get(&self.incident.storage)
-            .and_then(Storage::credentials_secret)
-        else {
-            return Ok(None);
-        };
-
-        let id = ObjectId::namespaced("", "v1", "Secret", namespace, name);
-        let client = snapshot
-            .workspace
-            .sites()
-            .connect(&snapshot.access(cluster))?;
-        match client
-            .read(&[ReadRequest {
-                id,
-                detail: ReadDetail::Whole,
-            }])
-            .into_iter()
-            .next()
-        {
-            Some((_, ReadResult::Found(secret))) => {
-                Ok(decode_secret_entry(&secret, "AWS_ACCESS_KEY_ID"))
-            }
-            Some((_, ReadResult::Unread(error))) => Err(request_failure(error).into()),
-            Some((_, ReadResult::Absent(_))) | None => Ok(None),
-        }
-    }
-
-    fn require_live(&self, cluster: &Cluster) -> Result<LiveObjects<'_>, Failure> {
-        let snapshot = self.snapshot;
-        snapshot.live(cluster).map_err(|reason| {
-            let message = format!(
-                "{} may use the key, and was not read",
-                snapshot.display_name(cluster)
-            );
-            match reason {
-                NotRead::OtherSite => refused(message),
-                NotRead::Failed(_) => external(message),
-            }
-        })
+        let groups = holders.group_by_key(failing, &self.incident.storage)?;
+        let own = groups.into_iter().find(|group| group.contains(&failing.id));
+        Ok(own.expect("the cluster is in the base"))
     }
 
     fn to_key_replacement(&self, incident: Option<String>, users: &[ClusterId]) -> KeyReplacement {

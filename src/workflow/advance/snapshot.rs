@@ -8,7 +8,6 @@ use jiff::Timestamp;
 
 use super::settings::{check_config, connect_forge, warn_unread};
 use super::{AdvanceRequest, RunLog};
-use crate::advance::SiteLocation;
 use crate::controller::OpenIncident;
 use crate::failure::{Failure, FailureKind, refused};
 use crate::fleet::Fleet;
@@ -51,7 +50,7 @@ pub(super) struct Snapshot<'a> {
     pub(super) is_site_incomplete: bool,
     /// The sources whose clusters only the sites can show.
     pub(super) unmanaged_sources: Vec<UnreadSource>,
-    observations: BTreeMap<ClusterId, Observation>,
+    pub(super) observations: BTreeMap<ClusterId, Observation>,
     taken_ids: OnceCell<BTreeSet<String>>,
 }
 
@@ -236,14 +235,6 @@ impl<'a> Snapshot<'a> {
         let mut ids = read_removed_ids(self.repository, &self.base, self.now)?;
         ids.extend(branch_ids.chain(open_ids).map(str::to_owned));
         Ok(self.taken_ids.get_or_init(|| ids))
-    }
-
-    pub(super) fn location<'s>(&'s self, id: &'s ClusterId) -> SiteLocation<'s> {
-        let selected = self.request.access.context.as_deref();
-        SiteLocation {
-            context: self.config().resolve_context(id, selected),
-            namespace: id.namespace.as_deref(),
-        }
     }
 
     pub(super) fn config(&self) -> &Config {

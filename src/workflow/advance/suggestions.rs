@@ -6,6 +6,7 @@ use crate::model::cluster::Cluster;
 use crate::model::incident::{Incident, Stage};
 use crate::next::{FlagOrder, Invocation, Keys, Proposal, Step, Verification};
 use crate::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand, placeholder};
+use crate::workflow::keys::has_same_key_source;
 
 impl Snapshot<'_> {
     pub(super) fn command(&self, subcommand: Subcommand) -> SuggestedCommand {
@@ -97,14 +98,4 @@ impl Snapshot<'_> {
     fn suggested_keys(&self) -> Keys<'static> {
         Keys::without_files(self.needs_secrets_flag())
     }
-}
-
-/// Returns whether `storage` has the same server and Secret name in both clusters.
-pub(super) fn has_same_key_source(cluster: &Cluster, other: &Cluster, storage: &str) -> bool {
-    let [first, second] = [cluster, other].map(|cluster| {
-        let storage = cluster.backup.storages.get(storage)?;
-        let server = storage.server(cluster.id.namespace.as_deref());
-        Some((server, storage.credentials_secret()))
-    });
-    first == second
 }

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use super::failover::FailoverCheck;
+use super::new_keys::KeyResults;
 use super::restore_rehearsal::rehearse_live;
 use super::versions::{Operator, SiteVersions};
 use super::{CheckRequest, restore, warnings};
@@ -36,6 +37,7 @@ pub(super) struct Checker<'a> {
     pub(super) prober: Prober,
     /// `None` if only Git is read.
     pub(super) forge: Option<Vec<CheckResult>>,
+    pub(super) new_keys: KeyResults,
     /// By context.
     pub(super) storage_classes: Memo<Option<String>, ListResult>,
     /// By context.
@@ -102,6 +104,7 @@ impl<'a> Checker<'a> {
             clock,
             prober: Prober::new(keys.clone(), request.build.timeout, clock, probes),
             forge,
+            new_keys: KeyResults::new(),
             keys,
             storage_classes: Memo::default(),
             site_tokens: Memo::default(),

@@ -65,6 +65,8 @@ impl FailoverCheck<'_> {
         } else if let Err(obstacle) = &self.live {
             results.push(CheckKind::Forge.prevented_by(obstacle));
         }
+        let new_keys = self.checker.new_keys.get(&cluster.id);
+        results.extend(new_keys.into_iter().flatten().cloned());
         results.push(source);
         results
     }

@@ -1,23 +1,27 @@
-//! Answers whether the forge would accept the pull request of a failover, and for how long.
+//! Answers whether the forge would accept the branch and the pull request of a rescue, and for how long.
 
 use jiff::Timestamp;
 
 use super::CheckRequest;
 use crate::errors::to_failure;
+use crate::failure::Failure;
 use crate::forge::{Forge, PullRequestPermission};
-use crate::git::Repository;
+use crate::git::{PROBE_BRANCH, PushProbe, PushRejection, Remote, Repository};
 use crate::readiness::{CheckKind, CheckResult, check_forge_token};
 use crate::state::settings::Settings;
-use crate::suggestion::Hint;
+use crate::suggestion::{Flag, Hint};
 use crate::workflow::shared::forges;
+
+const SIGNING_HINT: &str = "in the jobs of `advance` and `check`, set `commit.gpgsign` and a \
+    `user.signingkey` that the forge knows";
 
 pub(super) fn check(
     repository: &Repository,
     request: &CheckRequest,
     now: Timestamp,
 ) -> Vec<CheckResult> {
-    let forge = match connect(repository, request) {
-        Ok(forge) => forge,
+    let (remote, forge) = match connect(repository, request) {
+        Ok(connected) => connected,
         Err(error) => {
             let failure = to_failure(&error);
             // The flags that select a remote or a forge belong to other commands.
@@ -30,7 +34,13 @@ pub(super) fn check(
         }
     };
 
-    let mut results = vec![check_permission(&forge)];
+    let permission = forge.pull_request_permission();
+    let push = match &permission {
+        Ok(PullRequestPermission::Denied(_)) | Err(_) => None,
+        Ok(permission) => Some(check_push(&remote, request, permission, now)),
+    };
+    let mut results = vec![check_permission(&forge, permission)];
+    results.extend(push);
     results.extend(
         forge
             .token_expiry()
@@ -39,13 +49,18 @@ pub(super) fn check(
     results
 }
 
-fn check_permission(forge: &Forge) -> CheckResult {
+fn check_permission(
+    forge: &Forge,
+    permission: Result<PullRequestPermission, Failure>,
+) -> CheckResult {
     let check = CheckKind::Forge;
-    match forge.pull_request_permission() {
+    match permission {
         Ok(PullRequestPermission::Granted) => check.ready(format!(
             "the token may open pull requests on `{}`",
             forge.project.path
         )),
+        Ok(PullRequestPermission::PerJob) => check
+            .not_checked("the token of a job or an app does not show which rights `advance` has"),
         Ok(PullRequestPermission::Unknown(reason)) => check.not_checked(reason),
         Ok(PullRequestPermission::Denied(failure)) => check
             .not_ready(
@@ -59,10 +74,97 @@ fn check_permission(forge: &Forge) -> CheckResult {
     }
 }
 
-fn connect(repository: &Repository, request: &CheckRequest) -> anyhow::Result<Forge> {
+fn check_push(
+    remote: &Remote<'_>,
+    request: &CheckRequest,
+    permission: &PullRequestPermission,
+    now: Timestamp,
+) -> CheckResult {
+    let check = CheckKind::Forge;
+    if !request.writes_test_object {
+        return check
+            .not_checked("only a test push finds a branch rule that rejects `advance`")
+            .hint(Hint::switch(Flag::WRITE_PROBE));
+    }
+
+    let base = remote.fetch_current_base(request.repository.base.as_deref());
+    match base.and_then(|base| remote.probe_push(&base, now)) {
+        Ok(probe) => judge_push(probe, permission),
+        Err(error) => {
+            let failure = to_failure(&error);
+            check
+                .not_checked(format!("no test commit was pushed: {}", failure.message))
+                .optional_hint(failure.hint)
+        }
+    }
+}
+
+fn judge_push(probe: PushProbe, permission: &PullRequestPermission) -> CheckResult {
+    let check = CheckKind::Forge;
+    let rejected =
+        |reason: &str| check.not_ready("push-rejected", format!("a test push failed: {reason}"));
+    // Git evidently does not use a token that may write, and a job's token has rights of its own.
+    let may_differ_from_advance = matches!(
+        permission,
+        PullRequestPermission::Granted | PullRequestPermission::PerJob
+    );
+
+    match probe {
+        PushProbe::Accepted {
+            is_branch_left: false,
+        } => check.ready("the remote accepted a test commit"),
+        PushProbe::Accepted {
+            is_branch_left: true,
+        } => check.ready(format!(
+            "the remote accepted a test commit, but did not delete `{PROBE_BRANCH}`"
+        )),
+        PushProbe::NoIdentity => check
+            .not_checked("no test commit was pushed: git does not know who commits")
+            .hint("set `user.name` and `user.email` as in the job of `advance`"),
+        PushProbe::AuthFailed(reason) if may_differ_from_advance => check
+            .not_checked(format!("git may not push in this run: {reason}"))
+            .hint("give git the credentials and the rights that it has in the job of `advance`"),
+        PushProbe::AuthFailed(reason) => rejected(&reason).hint("let the token push branches"),
+        PushProbe::NoCommit(error) => rejected(&to_failure(&error).message).hint(SIGNING_HINT),
+        PushProbe::Rejected(PushRejection::Unsigned, reason) => {
+            rejected(&reason).hint(SIGNING_HINT)
+        }
+        PushProbe::Rejected(_, reason) => rejected(&reason)
+            .hint("let the jobs meet that rule, or exempt the branches `leeward/*/*` from it"),
+        PushProbe::Inconclusive(reason) => check
+            .cannot_tell(format!("the push to `{PROBE_BRANCH}` failed: {reason}"))
+            .hint("run the check again"),
+    }
+}
+
+fn connect<'a>(
+    repository: &'a Repository,
+    request: &CheckRequest,
+) -> anyhow::Result<(Remote<'a>, Forge)> {
     let timeout = request.build.timeout;
     let remote = repository.open_remote(None, timeout)?;
     let settings = Settings::read(repository, request.repository.base.as_deref(), None);
     let project = forges::detect_project(&remote, settings.forge)?;
-    Ok(forges::connect(project, timeout)?)
+    Ok((remote, forges::connect(project, timeout)?))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::readiness::Readiness;
+
+    #[test]
+    fn a_denied_push_is_a_problem_unless_advance_may_have_other_rights() {
+        for (permission, expected) in [
+            (PullRequestPermission::PerJob, Readiness::NotChecked),
+            (PullRequestPermission::Granted, Readiness::NotChecked),
+            (PullRequestPermission::Unknown(""), Readiness::NotReady),
+        ] {
+            let denied = PushProbe::AuthFailed("403".into());
+            assert_eq!(judge_push(denied, &permission).state, expected);
+
+            let rejected = PushProbe::Rejected(PushRejection::Protected, "GH006".into());
+            assert_eq!(judge_push(rejected, &permission).state, Readiness::NotReady);
+        }
+    }
 }

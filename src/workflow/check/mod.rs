@@ -7,13 +7,15 @@
 //!    their Restore (`restore_rehearsal`).
 //! 3. `probes` tests each target with its key (`failover`).
 //!
-//! `advance` runs steps 1 and 3 before it proposes a failover. `forge` checks its token.
+//! `advance` runs steps 1 and 3 before it proposes a failover. `forge` checks its token and its
+//! push, and `new_keys` its replacement of a key.
 //!
-//! Nothing is written, except for a test object if the request asks for one.
+//! Nothing is written, unless the request asks for test objects, a test branch and test keys.
 
 mod cluster;
 mod failover;
 mod forge;
+mod new_keys;
 mod request;
 mod restore;
 mod restore_rehearsal;
@@ -41,7 +43,8 @@ pub(crate) fn run(request: &CheckRequest, now: Timestamp) -> anyhow::Result<Read
         .access
         .is_some()
         .then(|| forge::check(repository, request, now));
-    let checker = Checker::new(&workspace, request, &rehearsal, forge, clock);
+    let mut checker = Checker::new(&workspace, request, &rehearsal, forge, clock);
+    checker.new_keys = new_keys::check(&checker)?;
     let mut clusters = map_by_server(&rehearsal.clusters, RehearsedCluster::storages, |cluster| {
         checker.check(cluster)
     });

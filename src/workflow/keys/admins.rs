@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use super::scope::KeyScope;
+use super::selection::check_trust;
 use crate::failure::{Failure, refused};
 use crate::files;
 use crate::model::location::Endpoint;
@@ -33,6 +34,8 @@ pub(super) fn find(file: Option<&Path>, scope: &KeyScope) -> anyhow::Result<Opti
 /// # Errors
 /// Refuses a server that has no credentials, or cannot be authenticated.
 pub(super) fn find_listed(scope: &mut KeyScope) -> Result<S3Credentials, Failure> {
+    check_authentic(scope)?;
+
     // Credentials for a short name must not go to whichever namespace has a Service of that name.
     if find_in_environment(&scope.server().endpoint)?.is_none() {
         scope.namespace = None;
@@ -43,14 +46,20 @@ pub(super) fn find_listed(scope: &mut KeyScope) -> Result<S3Credentials, Failure
 
     let server = scope.server();
     let url = server.endpoint.url();
-    let listed = find_in_environment(&server.endpoint)?
-        .ok_or_else(|| refused(format!("`{VARIABLE}` has no entry for `{url}`")))?;
+    find_in_environment(&server.endpoint)?
+        .ok_or_else(|| refused(format!("`{VARIABLE}` has no entry for `{url}`")))
+}
+
+/// Refuses a server that an unattended run cannot authenticate.
+pub(super) fn check_authentic(scope: &KeyScope) -> Result<(), Failure> {
+    let server = scope.server();
     if server.uses_tls() && server.trust == TlsTrust::Any {
+        let url = server.endpoint.url();
         return Err(refused(format!(
             "with `verifyTLS: false`, any server could answer for `{url}`"
         )));
     }
-    Ok(listed)
+    check_trust(scope)
 }
 
 fn find_in_environment(server: &Endpoint) -> Result<Option<S3Credentials>, Failure> {

@@ -8,13 +8,15 @@
 //!
 //! The key file connects the two runs: it holds the new key and names the old ones. Without a file,
 //! the Secrets hold the key and the storage names the old ones (`without_file`). `advance` enters
-//! there, through [`KeyReplacement`], and finds leftover keys through [`OwnedKeys`].
+//! there, through [`KeyReplacement`], and finds leftover keys through [`OwnedKeys`]. `check`
+//! takes the same steps up to the pull request (`rehearsal`).
 
 mod access_test;
 mod admins;
 mod deliveries;
 mod encrypt;
 mod extra_folders;
+mod holders;
 mod key_file;
 mod key_file_format;
 mod live;
@@ -23,6 +25,7 @@ mod old_key_checks;
 mod other_clusters;
 mod owned_keys;
 mod provide;
+mod rehearsal;
 mod replacement;
 mod report;
 mod request;
@@ -53,12 +56,13 @@ use live::DeployedClusters;
 use rotation::Rotation;
 use scope::KeyScope;
 use secrets::OldKeys;
-use users::KeyUsers;
 
+pub(crate) use holders::{KeyHolders, has_same_key_source};
 pub(crate) use owned_keys::OwnedKeys;
 pub(crate) use replacement::KeyReplacement;
 pub(crate) use request::{KeyRequest, KeyStorage};
 pub(crate) use settings::{KeyAction, KeySettings, RotationOptions};
+pub(crate) use users::KeyUsers;
 pub(crate) use without_file::RecentChange;
 
 pub(crate) struct KeyOutcome {
@@ -67,6 +71,21 @@ pub(crate) struct KeyOutcome {
     pub(crate) notes: Vec<String>,
     /// The result of proposing the key, if that was requested and the key works.
     pub(crate) rotation: Option<RecoveryOutcome>,
+}
+
+impl KeyOutcome {
+    /// Describes a key that has not passed its test.
+    pub(crate) fn into_failure(self) -> Failure {
+        let message = [vec![self.report.describe_verdict()], self.notes]
+            .concat()
+            .join("; ");
+        let is_certain = self.report.works.is_some();
+        if is_certain {
+            refused(message)
+        } else {
+            external(message)
+        }
+    }
 }
 
 /// The settings, and everything that both actions read before they contact the storage.

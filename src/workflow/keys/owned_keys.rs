@@ -12,7 +12,7 @@ use secrecy::{ExposeSecret as _, SecretString};
 use super::live::DeployedClusters;
 use super::scope::{KeyScope, backup_location};
 use super::users::KeyUsers;
-use super::{KeySettings, admins, secrets, selection};
+use super::{KeySettings, admins, secrets};
 use crate::failure::{Failure, external};
 use crate::git::Remote;
 use crate::keys::{ProposedKeyState, ScopedCluster, list_removable, rotation_digest};
@@ -54,7 +54,6 @@ impl<'a> OwnedKeys<'a> {
             ..KeyScope::default()
         };
         scope.add_location(backup_location(storage)?);
-        selection::check_trust(&scope)?;
         let admin = admins::find_listed(&mut scope)?;
         Self::list(&scope, &admin, settings, now).map_err(to_failure)
     }

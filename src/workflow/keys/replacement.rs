@@ -5,6 +5,7 @@ use jiff::Timestamp;
 
 use super::extra_folders::ExtraFolders;
 use super::rotation::Rotation;
+use super::scope::KeyScope;
 use super::users::KeyUsers;
 use super::{KeyContext, KeyOutcome, KeySettings, RotationOptions, admins, selection};
 use crate::state::Workspace;
@@ -20,16 +21,10 @@ pub(crate) struct KeyReplacement {
 impl KeyReplacement {
     pub(crate) fn run(&self, workspace: &Workspace, now: Timestamp) -> anyhow::Result<KeyOutcome> {
         let git = KeyUsers::read(workspace)?;
-        let mut scope =
-            selection::scope_of_storage(&self.clusters, git.declared, Some(&self.storage))?;
-        selection::add_key_users(&mut scope, &git)?;
-        selection::check_trust(&scope)?;
+        let mut scope = self.resolve_scope(&git)?;
         let admin_keys = admins::find_listed(&mut scope)?;
-
-        let mut context = KeyContext::read(workspace, &self.settings, &scope, Some(&git), now)?;
+        let mut context = self.read_context(workspace, &git, &scope, now)?;
         context.admin_keys = Some(admin_keys);
-        context.extra_folders =
-            ExtraFolders::find(&git, &scope, &context.live, &context.current_keys.keys);
 
         let rotation = Rotation {
             context: &context,
@@ -38,5 +33,26 @@ impl KeyReplacement {
             options: &self.rotation,
         };
         rotation.run_without_file()
+    }
+
+    pub(super) fn resolve_scope(&self, git: &KeyUsers) -> anyhow::Result<KeyScope> {
+        let mut scope =
+            selection::scope_of_storage(&self.clusters, git.declared, Some(&self.storage))?;
+        selection::add_key_users(&mut scope, git)?;
+        admins::check_authentic(&scope)?;
+        Ok(scope)
+    }
+
+    pub(super) fn read_context<'a>(
+        &'a self,
+        workspace: &Workspace,
+        git: &KeyUsers,
+        scope: &'a KeyScope,
+        now: Timestamp,
+    ) -> anyhow::Result<KeyContext<'a>> {
+        let mut context = KeyContext::read(workspace, &self.settings, scope, Some(git), now)?;
+        context.extra_folders =
+            ExtraFolders::find(git, scope, &context.live, &context.current_keys.keys);
+        Ok(context)
     }
 }

@@ -13,7 +13,7 @@ use crate::model::finding::ids;
 use crate::state::Workspace;
 use crate::state::deployment::{ClusterSet, apply_flux_changes};
 
-pub(super) struct KeyUsers<'a> {
+pub(crate) struct KeyUsers<'a> {
     pub(super) declared: &'a ClusterSet,
     /// Tells clusters with the same name on different sites apart.
     pub(super) fleet: &'a Fleet,
@@ -29,7 +29,7 @@ pub(super) struct KeyUsers<'a> {
 }
 
 impl<'a> KeyUsers<'a> {
-    pub(super) fn read(workspace: &'a Workspace) -> anyhow::Result<Self> {
+    pub(crate) fn read(workspace: &'a Workspace) -> anyhow::Result<Self> {
         let base = workspace.base()?;
         let declared = base.clusters()?;
         let inventory = base.inventory()?;

@@ -44,15 +44,7 @@ pub(super) fn needs_key_file(reason: impl Into<String>) -> Failure {
 impl Rotation<'_> {
     pub(super) fn run_without_file(&self) -> anyhow::Result<KeyOutcome> {
         let context = self.context;
-        self.check_scope()?;
-        let deliveries = context.plan_deliveries(self.git, false)?;
-        if let Some(manual) = deliveries
-            .iter()
-            .find(|delivery| delivery.encryption.is_none())
-        {
-            let reason = format!("a person has to put the key into {}", manual.summary());
-            return Err(needs_key_file(reason).into());
-        }
+        let deliveries = self.plan_encrypted_deliveries()?;
 
         let mut files = Vec::new();
         for path in list_encrypted_files(&deliveries)?.into_keys() {
@@ -85,16 +77,34 @@ impl Rotation<'_> {
         Ok(outcome)
     }
 
+    /// Refuses a key that leeward cannot put into every Secret by itself.
+    pub(super) fn plan_encrypted_deliveries(&self) -> anyhow::Result<Vec<Delivery>> {
+        self.check_scope()?;
+        let deliveries = self.context.plan_deliveries(self.git, false)?;
+        if let Some(manual) = deliveries
+            .iter()
+            .find(|delivery| delivery.encryption.is_none())
+        {
+            let reason = format!("a person has to put the key into {}", manual.summary());
+            return Err(needs_key_file(reason).into());
+        }
+        Ok(deliveries)
+    }
+
+    pub(super) fn key_origin(&self, remote: &Remote<'_>) -> anyhow::Result<KeyOrigin> {
+        Ok(KeyOrigin {
+            digest: digest_of(self.workspace, remote, &self.context.scope.endpoint)?,
+            created_at: self.context.now,
+        })
+    }
+
     fn propose_new_key(
         &self,
         remote: &Remote<'_>,
         deliveries: &[Delivery],
     ) -> anyhow::Result<KeyOutcome> {
         let context = self.context;
-        let origin = KeyOrigin {
-            digest: digest_of(self.workspace, remote, &context.scope.endpoint)?,
-            created_at: context.now,
-        };
+        let origin = self.key_origin(remote)?;
         let key = new_key::generate()?;
         // A missing program or a refused plan must not leave a key behind.
         let proposed = self.prepare(&key, deliveries, true)?;
@@ -204,13 +214,13 @@ impl KeyContext<'_> {
         })
     }
 
-    fn list_owned_keys(&self) -> Result<OwnedKeys<'_>, Failure> {
+    pub(super) fn list_owned_keys(&self) -> Result<OwnedKeys<'_>, Failure> {
         OwnedKeys::list(self.scope, self.require_admin()?, self.settings, self.now)
             .map_err(|error| self.storage_failure(error))
     }
 
     /// Creates the key and tests it. Deletes it again unless it works.
-    fn register_and_test(
+    pub(super) fn register_and_test(
         &self,
         key: &S3Credentials,
         origin: &KeyOrigin,

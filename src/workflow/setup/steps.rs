@@ -256,7 +256,7 @@ impl SetupState<'_> {
 
     fn create_keys_step(&self) -> Option<SetupStep> {
         let text = if self.cronjob.is_none() {
-            "For `createKeys`, store the secret LEEWARD_MINIO_ADMINS with the same protection as LEEWARD_ADVANCE_KUBECONFIG. List `sops` or `kubeseal` in LEEWARD_PROGRAMS of the job of `advance`."
+            "For `createKeys`, store the secret LEEWARD_MINIO_ADMINS with the same protection as LEEWARD_ADVANCE_KUBECONFIG. List `sops` or `kubeseal` in LEEWARD_PROGRAMS of the jobs `advance` and `check`."
         } else {
             "For `createKeys`, add the key `minio-admins` to the Secret `leeward-forge`, with the value of LEEWARD_MINIO_ADMINS. Add `sops` or `kubeseal` to the image."
         };

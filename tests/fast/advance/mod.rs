@@ -21,6 +21,7 @@ mod parallel_sites;
 pub(crate) mod pipelines;
 mod readiness;
 pub(crate) mod refused_key;
+mod rehearsal;
 mod replay;
 mod rescue;
 mod reverts;

@@ -148,6 +148,9 @@ fn assert_forge_state(world: &mut World, state: &str) {
     for site in SITES {
         let entry = site_entry(&report, site);
         assert!(checks_in_state(entry, state).contains(&"forge"), "{entry}");
+        // The test push is unchecked for every token.
+        let is_granted = checks_in_state(entry, "ready").contains(&"forge");
+        assert_eq!(is_granted, state == "ready", "{entry}");
     }
     world.hosted.forge.assert_no_writes();
 }

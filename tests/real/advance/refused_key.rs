@@ -85,7 +85,9 @@ pub(crate) fn replaces_a_disabled_key_through_sops_and_flux(testbed: &Testbed) {
     assert!(output.contains("deleted the key again"), "{output}");
     assert!(list_created_keys(&env).is_empty());
 
-    minio.set_policy("key-maker", &documented_policy()).unwrap();
+    minio
+        .set_policy("key-maker", &documented_policy(BUCKET))
+        .unwrap();
     output += &run(&env, KILLED_JOB);
     assert_eq!(list_created_keys(&env).len(), 1, "{output}");
     assert_eq!(run(&env, "git ls-remote origin 'refs/heads/leeward/*'"), "");
@@ -250,7 +252,7 @@ fn run(env: &TwoSiteEnv<'_>, script: &str) -> String {
         .replace("//", &format!("//{}@", KEY_MAKER.join(":")));
     env.run_script(&format!(
         r#"WORK=$(dirname "$KUBECONFIG")
-        export PATH="{path}:$PATH" LEEWARD_MINIO_ADMINS={admins} SOPS_AGE_KEY_FILE="$WORK/us.agekey"
+        export PATH="{path}:$PATH" LEEWARD_MINIO_ADMINS={admins}
         export GIT_AUTHOR_NAME=bot GIT_AUTHOR_EMAIL=bot@example.test
         export GIT_COMMITTER_NAME=bot GIT_COMMITTER_EMAIL=bot@example.test
         {JOB}
@@ -258,8 +260,7 @@ fn run(env: &TwoSiteEnv<'_>, script: &str) -> String {
     ))
 }
 
-/// Moves the old key into Git, with an age key for each site. The Secret of `us` has a label, so it
-/// can be updated only with the private key.
+/// Moves the old key into Git, with an age key for each site. The Secret of `us` has a label.
 fn deploy_encrypted_secrets(env: &TwoSiteEnv<'_>) {
     let write = |path: &str, value: &Value| {
         std::fs::write(
@@ -317,12 +318,12 @@ fn deploy_encrypted_secrets(env: &TwoSiteEnv<'_>) {
     }
 }
 
-fn documented_policy() -> Value {
+pub(crate) fn documented_policy(bucket: &str) -> Value {
     let (_, rest) = include_str!("../../../docs/keys.md")
         .split_once("```json")
         .unwrap();
     let (policy, _) = rest.split_once("```").unwrap();
-    serde_json::from_str::<Value>(&policy.replace("BUCKET", BUCKET)).unwrap()["Statement"].take()
+    serde_json::from_str::<Value>(&policy.replace("BUCKET", bucket)).unwrap()["Statement"].take()
 }
 
 fn live_key(env: &TwoSiteEnv<'_>, site: &str) -> [String; 2] {

@@ -3,6 +3,7 @@
 //! No operator runs: the test uploads each backup and writes its status. leeward has only the rights
 //! that `leeward rbac` grants.
 
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use jiff::{SignedDuration, Timestamp};
@@ -26,6 +27,7 @@ pub(super) struct CheckEnv<'a> {
     pub(super) old: S3Server,
     pub(super) new: S3Server,
     pub(super) authority: TestCa,
+    pub(super) ca_file: PathBuf,
     pub(super) eu: ControlPlane,
     pub(super) us: ControlPlane,
 }
@@ -37,9 +39,10 @@ pub(super) fn in_minutes(minutes: i64) -> Timestamp {
 }
 
 impl<'a> CheckEnv<'a> {
-    /// Returns a setup that lacks only backups.
-    pub(super) fn start(testbed: &'a Testbed) -> Self {
-        let authority = TestCa::new(&testbed.folder("check-ca"));
+    /// Returns a setup that lacks only backups. The names of the servers must be unique.
+    pub(super) fn start(testbed: &'a Testbed, [old, new]: [&'static str; 2]) -> Self {
+        let ca_folder = testbed.folder(&format!("{new}-ca"));
+        let authority = TestCa::new(&ca_folder);
         let options = S3Options {
             certificate: Some(
                 authority.issue_server_certificate(&["127.0.0.1"], Validity::Current),
@@ -50,9 +53,10 @@ impl<'a> CheckEnv<'a> {
         let env = Self {
             testbed,
             sites: TwoSites::new(NO_CONTEXTS),
-            old: testbed.start_s3("check-old", S3Options::default()),
-            new: testbed.start_s3("check-new", options),
+            old: testbed.start_s3(old, S3Options::default()),
+            new: testbed.start_s3(new, options),
             authority,
+            ca_file: ca_folder.join("ca.crt"),
             eu,
             us,
         };
@@ -140,7 +144,7 @@ impl<'a> CheckEnv<'a> {
     }
 
     pub(super) fn ca_pem(&self) -> String {
-        std::fs::read_to_string(self.testbed.folder("check-ca").join("ca.crt")).unwrap()
+        std::fs::read_to_string(&self.ca_file).unwrap()
     }
 
     pub(super) fn set_key(&self, site: &str, secret: &str, access_key: &str, secret_key: &str) {

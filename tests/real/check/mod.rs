@@ -3,6 +3,7 @@
 
 mod environment;
 pub(crate) mod metrics;
+pub(crate) mod rescue;
 
 use jiff::tz::TimeZone;
 use serde_json::{Value, json};
@@ -21,7 +22,7 @@ const MINUTES_PER_DAY: i64 = 24 * 60;
 const SECRET_KEY: &str = "sesame-secret";
 
 pub(crate) fn finds_each_problem_and_raises_no_false_alarm(testbed: &Testbed) {
-    let mut env = CheckEnv::start(testbed);
+    let mut env = CheckEnv::start(testbed, ["check-old", "check-new"]);
     missing_and_late_backups(&env);
     healthy_setup(&env);
     cluster_of_another_tool(&env);
@@ -200,10 +201,9 @@ fn expiring_and_limited_keys(env: &CheckEnv<'_>) {
     // These keys may use only the folders of the failover, and have no admin rights.
     let use_new_key = |days: u32| {
         let file = format!("../{days}-days.env");
-        let ca = env.testbed.folder("check-ca").join("ca.crt");
         let flags = format!(
             "--expires {days} --credentials {file} --ca-file {}",
-            ca.display()
+            env.ca_file.display()
         );
         env.leeward(&format!("key --to new {flags}")).success();
 

@@ -10,6 +10,7 @@ mod expiring_keys;
 mod expiry;
 mod failover;
 mod health;
+mod new_key;
 mod restore;
 mod restore_rehearsal;
 mod result;
@@ -33,6 +34,8 @@ pub use failover::{
 };
 #[doc(hidden)]
 pub use health::Health;
+#[doc(hidden)]
+pub use new_key::{KeyRehearsal, has_key_settings};
 #[doc(hidden)]
 pub use restore::check_uploads;
 pub use restore::{RestoreFacts, check_paused_binlogs};

@@ -1,0 +1,143 @@
+//! Answers whether `createKeys` would replace each key in use. A shared key is rehearsed once.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use anyhow::{Context as _, bail, ensure};
+
+use super::cluster::Checker;
+use crate::errors::{borrow_result, to_failure};
+use crate::git::Signing;
+use crate::model::cluster::{Cluster, ClusterId};
+use crate::readiness::{CheckResult, KeyRehearsal, has_key_settings};
+use crate::workflow::keys::{
+    KeyAction, KeyHolders, KeyReplacement, KeySettings, KeyUsers, RotationOptions,
+};
+
+pub(super) type KeyResults = BTreeMap<ClusterId, Vec<CheckResult>>;
+
+struct KeyCheck<'a> {
+    checker: &'a Checker<'a>,
+    holders: KeyHolders<'a>,
+    /// An error if this run cannot rehearse any key.
+    git: anyhow::Result<KeyUsers<'a>>,
+    /// By storage and cluster.
+    finished: BTreeMap<(&'a str, ClusterId), KeyRehearsal>,
+}
+
+pub(super) fn check(checker: &Checker<'_>) -> anyhow::Result<KeyResults> {
+    let mut results = KeyResults::new();
+    // As in `advance`, only the base can allow the use of a MinIO admin.
+    let config = checker.workspace.base()?.config().ok();
+    let config = config.filter(|config| config.create_keys);
+    let (Some(config), Some(access)) = (config, &checker.request.access) else {
+        return Ok(results);
+    };
+    let mut check = KeyCheck {
+        checker,
+        holders: KeyHolders {
+            workspace: checker.workspace,
+            config,
+            access,
+            observations: &checker.rehearsal.observations.clusters,
+        },
+        git: read_users(checker),
+        finished: BTreeMap::new(),
+    };
+
+    for cluster in checker.rehearsal.clusters.iter().map(|own| &own.cluster) {
+        let own = results.entry(cluster.id.clone()).or_default();
+        // One rotation covers all storages with the same Secret.
+        let mut secrets = BTreeSet::new();
+        for (name, storage) in &cluster.backup.storages {
+            if storage.kind() == "s3"
+                && cluster.backup.uses(name)
+                && let Some(secret) = storage.credentials_secret()
+                && secrets.insert(secret)
+            {
+                let rehearsal = check.find_or_rehearse(cluster, name);
+                own.extend(or_skipped(rehearsal).to_result(name));
+            }
+        }
+    }
+    Ok(results)
+}
+
+fn read_users<'a>(checker: &Checker<'a>) -> anyhow::Result<KeyUsers<'a>> {
+    let variables: Vec<String> = std::env::vars_os()
+        .filter_map(|(name, _)| name.into_string().ok())
+        .collect();
+    ensure!(checker.request.reads_secrets, "`readSecrets` is off");
+    ensure!(
+        has_key_settings(&variables),
+        "this run needs the `LEEWARD_MINIO_ADMINS` and the programs of `advance`"
+    );
+    KeyUsers::read(checker.workspace)
+}
+
+fn or_skipped(result: anyhow::Result<KeyRehearsal>) -> KeyRehearsal {
+    result.unwrap_or_else(|error| KeyRehearsal::Skipped(to_failure(&error)))
+}
+
+impl<'a> KeyCheck<'a> {
+    fn find_or_rehearse(
+        &mut self,
+        cluster: &Cluster,
+        storage: &'a str,
+    ) -> anyhow::Result<KeyRehearsal> {
+        let git = borrow_result(&self.git)?;
+        let key = (storage, cluster.id.clone());
+        if !self.finished.contains_key(&key) {
+            for group in self.holders.group_by_key(cluster, storage)? {
+                let rehearsal = or_skipped(self.rehearse(git, storage, &group));
+                for id in group {
+                    self.finished.insert((storage, id), rehearsal.clone());
+                }
+            }
+        }
+        let rehearsal = self.finished.get(&key).cloned();
+        rehearsal.context("`advance` does not find the cluster")
+    }
+
+    fn rehearse(
+        &self,
+        git: &KeyUsers,
+        storage: &str,
+        group: &[ClusterId],
+    ) -> anyhow::Result<KeyRehearsal> {
+        let checker = self.checker;
+        let request = checker.request;
+        // The planner refuses to compete with some incidents, which is no fault of the setup.
+        for own in &checker.rehearsal.clusters {
+            let mut incidents = own.merged_incidents.iter().chain(&own.proposed_incidents);
+            if let Some(open) = incidents.next().filter(|_| group.contains(&own.cluster.id)) {
+                bail!("incident `{}` is open", open.id);
+            }
+        }
+
+        let access = self.holders.access;
+        let replacement = KeyReplacement {
+            storage: storage.to_owned(),
+            clusters: group.iter().map(ClusterId::to_string).collect(),
+            settings: KeySettings {
+                action: KeyAction::Provide,
+                is_unattended: true,
+                timeout: request.build.timeout,
+                contexts: Vec::from_iter(access.context.clone()),
+                kubeconfig: access.kubeconfig.clone(),
+                reads_current_keys: true,
+                repository: request.repository.clone(),
+            },
+            rotation: RotationOptions {
+                remote: None,
+                forge: None,
+                reviewers: Vec::new(),
+                signing: Signing::AsConfigured,
+                build: request.build,
+                incident: None,
+                diagnosis: None,
+            },
+        };
+        let now = checker.clock.now();
+        replacement.rehearse(checker.workspace, git, request.writes_test_object, now)
+    }
+}

@@ -1,0 +1,111 @@
+//! Finds the clusters that hold the same key. An unattended run gives them one new key.
+
+use std::collections::BTreeMap;
+
+use crate::advance::{Outage, SiteLocation};
+use crate::failure::{external, refused};
+use crate::files::decode_secret_entry;
+use crate::kubernetes::{KubeOptions, ReadDetail, ReadRequest};
+use crate::model::cluster::{Cluster, ClusterId};
+use crate::model::config::Config;
+use crate::model::live::ReadResult;
+use crate::model::object::ObjectId;
+use crate::state::Workspace;
+use crate::state::sites::{Observation, access_for};
+use crate::suggestion::Flag;
+
+pub(crate) struct KeyHolders<'a> {
+    pub(crate) workspace: &'a Workspace,
+    pub(crate) config: &'a Config,
+    pub(crate) access: &'a KubeOptions,
+    /// The clusters that the run covers.
+    pub(crate) observations: &'a BTreeMap<ClusterId, Observation>,
+}
+
+impl KeyHolders<'_> {
+    /// Groups the clusters that have the same key source as `cluster` by their live access key.
+    ///
+    /// # Errors
+    /// Fails if one of them was not read, or may reach another server under the same name.
+    pub(crate) fn group_by_key(
+        &self,
+        cluster: &Cluster,
+        storage: &str,
+    ) -> anyhow::Result<Vec<Vec<ClusterId>>> {
+        let Some(source) = cluster.backup.storages.get(storage) else {
+            return Err(refused(format!("Git has no storage `{storage}`")).into());
+        };
+        let endpoint = source.endpoint();
+        let server = Outage {
+            endpoint: &endpoint,
+            seen_from: self.location(&cluster.id),
+            started_at: None,
+            is_confirmed_by_probe: true,
+        };
+
+        let mut groups: BTreeMap<_, Vec<ClusterId>> = BTreeMap::new();
+        for other in &self.workspace.base()?.clusters()?.clusters {
+            if !has_same_key_source(cluster, other, storage) {
+                continue;
+            }
+            if !server.is_same_server_from(self.location(&other.id)) {
+                let message = format!("`{endpoint}` may be another server for `{}`", other.id);
+                return Err(refused(message)
+                    .hint(Flag::CLUSTER.with(&cluster.id))
+                    .into());
+            }
+            let key = self.read_access_key(&other.id, source.credentials_secret())?;
+            groups.entry(key).or_default().push(other.id.clone());
+        }
+        Ok(groups.into_values().collect())
+    }
+
+    fn location<'s>(&'s self, id: &'s ClusterId) -> SiteLocation<'s> {
+        let selected = self.access.context.as_deref();
+        SiteLocation {
+            context: self.config.resolve_context(id, selected),
+            namespace: id.namespace.as_deref(),
+        }
+    }
+
+    /// Returns `None` if the Secret or its entry does not exist.
+    fn read_access_key(
+        &self,
+        cluster: &ClusterId,
+        secret: Option<&str>,
+    ) -> anyhow::Result<Option<Vec<u8>>> {
+        let unread = format!("`{cluster}` may use the key, and was not read");
+        let namespace = match self.observations.get(cluster).map(|found| &found.state) {
+            Some(Ok(state)) => &state.meta.namespace,
+            Some(Err(why)) if !why.is_outside_selected_site(self.config, cluster, self.access) => {
+                return Err(external(unread).into());
+            }
+            _ => return Err(refused(unread).into()),
+        };
+        let Some(name) = secret else { return Ok(None) };
+
+        let request = ReadRequest {
+            id: ObjectId::namespaced("", "v1", "Secret", namespace, name),
+            detail: ReadDetail::Whole,
+        };
+        let access = access_for(self.config, cluster, self.access);
+        let client = self.workspace.sites().connect(&access)?;
+        match client.read(&[request]).into_values().next() {
+            Some(ReadResult::Found(found)) => Ok(decode_secret_entry(&found, "AWS_ACCESS_KEY_ID")),
+            Some(ReadResult::Unread(error)) => {
+                Err(external(error.message).optional_hint(error.hint).into())
+            }
+            Some(ReadResult::Absent(_)) | None => Ok(None),
+        }
+    }
+}
+
+/// Returns whether `storage` has the same server and Secret name in both clusters.
+pub(crate) fn has_same_key_source(cluster: &Cluster, other: &Cluster, storage: &str) -> bool {
+    let [first, second] = [cluster, other].map(|cluster| {
+        let storage = cluster.backup.storages.get(storage)?;
+        let server = storage.server(cluster.id.namespace.as_deref());
+        Some((server, storage.credentials_secret()))
+    });
+    first == second
+}
