@@ -4,14 +4,12 @@ use serde_json::{Value, json};
 
 use crate::discovery::{Controller, Installation};
 use crate::model::argo::{SKIP_RECONCILE, argo_sources};
-use crate::model::flux::FluxObject;
+use crate::model::flux::{FLUX_RECONCILE, FluxObject};
 use crate::model::object::{Object, ObjectId};
 
 /// Flux removes fields that the default field managers of `kubectl` wrote, but keeps those of this
 /// manager.
 pub(super) const FIELD_MANAGER: &str = "--field-manager=flux-client-side-apply";
-/// Flux does not apply an object whose live state has this annotation with the value `disabled`.
-pub(super) const FLUX_RECONCILE: &str = "kustomize.toolkit.fluxcd.io/reconcile";
 
 /// A Kustomization or Application as it is deployed.
 pub(super) struct Reconciler<'a> {

@@ -3,7 +3,7 @@
 use serde_json::json;
 
 use super::kubectl::Kubectl;
-use super::reconciler::{FLUX_RECONCILE, Reconciler};
+use super::reconciler::Reconciler;
 use super::script::ScriptBlock;
 use super::suspension::{
     Suspender, Suspension, add_source_checks, check_single_site, merge_patch, require_confirmation,
@@ -12,6 +12,7 @@ use crate::discovery::{Controller, Owner, Root};
 use crate::failure::Failure;
 use crate::model::argo::SKIP_RECONCILE;
 use crate::model::backup_source::BackupSource;
+use crate::model::flux::FLUX_RECONCILE;
 use crate::model::helm::{Installer, Release};
 use crate::model::object::{Object, ObjectId};
 

@@ -10,11 +10,12 @@ use serde_json::{Value, json};
 
 use super::kubectl::Kubectl;
 use super::parents::Parents;
-use super::reconciler::{FIELD_MANAGER, FLUX_RECONCILE, Reconciler, source_paths};
+use super::reconciler::{FIELD_MANAGER, Reconciler, source_paths};
 use super::script::ScriptBlock;
 use crate::discovery::{Installation, Inventory, Root};
 use crate::failure::{Failure, refused};
 use crate::model::argo::SKIP_RECONCILE;
+use crate::model::flux::FLUX_RECONCILE;
 use crate::model::object::ObjectId;
 use crate::suggestion::{Flag, Hint, placeholder};
 

@@ -10,6 +10,8 @@ use super::substitution::Substitution;
 /// The API group of Kustomizations, and the prefix of their labels and annotations.
 pub(crate) const FLUX_GROUP: &str = "kustomize.toolkit.fluxcd.io";
 pub(crate) const SOURCE_GROUP: &str = "source.toolkit.fluxcd.io";
+/// Flux does not apply an object whose live state has this annotation with the value `disabled`.
+pub(crate) const FLUX_RECONCILE: &str = "kustomize.toolkit.fluxcd.io/reconcile";
 /// The fields of a Kustomization whose entries patch objects.
 pub(crate) const PATCH_FIELDS: [&str; 3] = ["patches", "patchesJson6902", "patchesStrategicMerge"];
 
@@ -19,6 +21,11 @@ pub(crate) struct FluxObject<'a>(pub(crate) &'a Value);
 impl<'a> FluxObject<'a> {
     pub(crate) fn is_suspended(self) -> bool {
         self.0["spec"]["suspend"] == true
+    }
+
+    /// Returns `spec.driftDetection` of a `HelmRelease`, if it corrects drift.
+    pub(crate) fn drift_correction(self) -> Option<&'a Value> {
+        Some(&self.0["spec"]["driftDetection"]).filter(|detection| detection["mode"] == "enabled")
     }
 
     pub(crate) fn prunes(self) -> bool {

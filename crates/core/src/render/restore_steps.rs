@@ -1,11 +1,10 @@
 //! The steps that keep Flux and Argo CD from undoing the pause and the sizes that the operator sets
 //! during a restore.
 
+use crate::model::argo::SKIP_RECONCILE;
+use crate::model::flux::FLUX_RECONCILE;
 use crate::model::object::ObjectId;
 use crate::suggestion::{SuggestedCommand, placeholder};
-
-const FLUX_RECONCILE: &str = "kustomize.toolkit.fluxcd.io/reconcile";
-const ARGO_SKIP_RECONCILE: &str = "argocd.argoproj.io/skip-reconcile";
 
 /// Returns the lines that accompany a printed Restore. If the `controller` that applies the cluster
 /// is not known, they cover each kind.
@@ -60,7 +59,7 @@ pub fn restore_steps(namespace: &str, cluster: &str, controller: Option<&ObjectI
         .flag("--field-manager", "flux-client-side-apply");
         add_steps(
             "With an Argo CD Application (an ApplicationSet needs the annotation in `preservedFields`)",
-            set_and_remove(command, ARGO_SKIP_RECONCILE, "true"),
+            set_and_remove(command, SKIP_RECONCILE, "true"),
         );
     }
     lines

@@ -144,7 +144,7 @@ impl Review<'_> {
     pub(super) fn check_access(&mut self) {
         let binlogs = self.restore.binlog_storage(self.live);
         for backup in self.restore.backup_storages(self.live) {
-            self.check_credentials(&backup, "fails");
+            self.check_credentials(&backup, "fails or hangs");
             if let Some(binlogs) = &binlogs {
                 self.check_storage_kinds(&backup, binlogs);
             }

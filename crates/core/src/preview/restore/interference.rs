@@ -8,6 +8,7 @@ use super::Review;
 use super::pending::read_result;
 use crate::model::deployer::Deployer;
 use crate::model::finding::ids;
+use crate::model::flux::FluxObject;
 use crate::model::live::ReadResult;
 use crate::model::object::ObjectId;
 use crate::preview::argocd::global_config::config_map_id;
@@ -139,11 +140,11 @@ impl Review<'_> {
         controller: &Value,
         cluster: &Value,
     ) -> Option<DriftCorrection> {
-        let spec = &controller["spec"];
+        let flux_object = FluxObject(controller);
         match id.kind.as_str() {
             "Kustomization" => {
                 // A suspended Kustomization has to be resumed if it also applies the Restore.
-                let stays_suspended = spec["suspend"] == true
+                let stays_suspended = flux_object.is_suspended()
                     && self
                         .restore
                         .declared_cluster
@@ -156,20 +157,18 @@ impl Review<'_> {
                         .live_cluster(self.live)
                         .is_some_and(flux::is_excluded);
                 (!stays_suspended && !is_exempt).then(|| DriftCorrection {
-                    ignore_rules: flux_ignore_rules(spec),
+                    ignore_rules: flux_ignore_rules(&controller["spec"]),
                     exemption: "annotate the cluster with `kustomize.toolkit.fluxcd.io/reconcile: disabled`",
                 })
             }
             "HelmRelease" => {
-                let detection = &spec["driftDetection"];
+                let detection = flux_object.drift_correction()?;
                 let is_exempt = annotation(cluster, "helm.toolkit.fluxcd.io/driftDetection")
                     == Some("disabled");
-                (detection["mode"] == "enabled" && spec["suspend"] != true && !is_exempt).then(
-                    || DriftCorrection {
-                        ignore_rules: flux_ignore_rules(detection),
-                        exemption: "first set `driftDetection.mode: warn` in the HelmRelease",
-                    },
-                )
+                (!flux_object.is_suspended() && !is_exempt).then(|| DriftCorrection {
+                    ignore_rules: flux_ignore_rules(detection),
+                    exemption: "first set `driftDetection.mode: warn` in the HelmRelease",
+                })
             }
             _ => {
                 let global_config =
