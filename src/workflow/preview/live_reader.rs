@@ -14,6 +14,7 @@ use super::source::{LiveSource, SchemaDocuments};
 use super::{LiveOptions, SecretAccess};
 use crate::integrity::RestoreVersions;
 use crate::kubernetes::{DryRunRequest, ReadDetail};
+use crate::model::cluster::ClusterId;
 use crate::model::finding::{Finding, ids};
 use crate::model::live::{ErrorReason, LiveData, ReadResult, RequestError, ResourceScope};
 use crate::model::object::{Object, ObjectId};
@@ -176,16 +177,19 @@ impl LiveReader {
     fn check_spelling(&self, change: &ChangedRoot, head: &Deployment) -> Vec<Finding> {
         let requested =
             RestoreVersions::parse(self.options.operator_version.as_deref(), "").operator;
-        let findings = spelling::check_changed_root(change, requested);
+        let findings = spelling::check_changed_root(change, |_| requested);
         if findings.is_empty() || requested.is_some() {
             return findings;
         }
 
-        // The search for the operator takes more builds, and can only excuse a field.
-        match head.declared_operator(&change.root.path) {
-            Ok(operator) => spelling::check_changed_root(change, operator.version()),
-            Err(_) => findings,
-        }
+        // The search for the operator takes more builds, so it waits for a finding.
+        spelling::check_changed_root(change, |id| {
+            head.operator_version(&ClusterId {
+                root: change.root.path.clone(),
+                namespace: id.namespace.clone(),
+                name: id.name.clone(),
+            })
+        })
     }
 
     /// Resolves the namespaces of the roots' objects, and reads them with their controllers and

@@ -74,14 +74,14 @@ impl RestoreReader<'_> {
                 let built = self.head.build_as_applied(&root)?;
                 let objects: Vec<&Object> =
                     built.objects.iter().map(|built| &built.object).collect();
-                let is_new = self
+                let earlier = self
                     .base
                     .clusters()?
                     .clusters
                     .iter()
-                    .all(|earlier| earlier.id != cluster.id);
+                    .find(|earlier| earlier.id == cluster.id);
                 restore.declared_cluster =
-                    DeclaredCluster::from_cluster(cluster, &root, &objects, is_new);
+                    DeclaredCluster::from_cluster(cluster, &root, &objects, earlier);
             }
             // The root goes to several sites, so only the live cluster shows which one applies.
             _ => {}

@@ -256,8 +256,30 @@ spec:
         "rename it to `keep`",
         "rename it to `credentialsSecret`",
         "hangs after the data is erased",
-        "put `pitr.date` in quotes",
+        "kustomize rewrites an unquoted date",
     ] {
         assert!(run.stdout.contains(expected), "{expected}: {run:?}");
     }
+}
+
+#[test]
+fn a_correction_in_the_same_merge_does_not_reach_the_backup() {
+    let stored = start();
+    let repo = &stored.sites.repo;
+    let correct = repo.read("eu/db.yaml");
+    repo.write(
+        "eu/db.yaml",
+        &correct.replace(", credentialsSecret: keys", ""),
+    );
+    repo.commit("Use the role of the node");
+    repo.git(&["switch", "-q", "--detach", "main"]);
+    repo.write(
+        "eu/db.yaml",
+        &format!("{correct}---\n{}", restore("shop", "r", &json!({}))),
+    );
+    repo.commit("Restore");
+
+    let run = repo.leeward(&["preview", "--base=main", "--git-only", "--format=json"]);
+
+    assert_restore_warning(&run.json(), "`old` has no `credentialsSecret`");
 }

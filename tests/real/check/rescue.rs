@@ -241,7 +241,6 @@ impl Job<'_> {
             assert_eq!(problems(site_entry(&report, site)), [problem], "{report:#}");
         }
         let result = result_about(&report, "eu", text);
-        println!("{result}");
         result["hint"].to_string()
     }
 

@@ -16,6 +16,8 @@ pub struct ServerSettings {
     pub uses_proxy_protocol: bool,
     /// `emptyDir` or `hostPath`, if the data is not on volume claims.
     pub(crate) local_volume: Option<&'static str>,
+    /// The result of [`stray_backup_fields`].
+    pub(crate) stray_backup_fields: Vec<String>,
 }
 
 impl ServerSettings {
@@ -24,6 +26,7 @@ impl ServerSettings {
         let options = parse_server_options(pxc["configuration"].as_str().unwrap_or_default());
         let has_volume = |kind: &str| pxc["volumeSpec"][kind].is_object();
         Self {
+            stray_backup_fields: stray_backup_fields(&cluster["spec"]),
             local_volume: ["emptyDir", "hostPath"]
                 .into_iter()
                 .find(|kind| has_volume(kind) && !has_volume("persistentVolumeClaim")),
@@ -37,6 +40,19 @@ impl ServerSettings {
                 .is_some_and(|networks| !networks.is_empty()),
         }
     }
+}
+
+/// Returns the fields of a cluster's `spec` that are meant as `backup`, or as one of its blocks.
+pub(crate) fn stray_backup_fields(spec: &Value) -> Vec<String> {
+    let is_stray = |name: &&String| {
+        ["pitr", "schedule", "storages"].contains(&name.as_str())
+            || strsim::osa_distance(name, "backup") == 1
+    };
+    let names = spec
+        .as_object()
+        .into_iter()
+        .flat_map(|fields| fields.keys());
+    names.filter(is_stray).cloned().collect()
 }
 
 /// Returns the name and the tag of an image, if it has a tag.

@@ -60,17 +60,28 @@ impl PredictedCluster {
         })
     }
 
-    /// Returns the cluster's `spec`, including the backup values that the chart ignores.
+    /// Returns the values in the form of a cluster's `spec`, including those that the chart ignores,
+    /// but not its defaults.
     pub(super) fn written_spec(&self) -> Value {
-        let mut spec = self.object.value["spec"].clone();
-        if spec["backup"].is_object() {
-            for (name, value) in self.values["backup"].as_object().into_iter().flatten() {
-                // The chart converts these values.
-                if !["enabled", "image", "storages"].contains(&name.as_str()) {
-                    spec["backup"][name] = value.clone();
-                }
-            }
+        let rendered = &self.object.value["spec"];
+        let mut backup = self.values["backup"]
+            .as_object()
+            .cloned()
+            .unwrap_or_default();
+
+        // The chart converts these values.
+        backup.retain(|name, _| name != "enabled" && name != "image");
+        if let Some(storages) = backup.get_mut("storages") {
+            storages.clone_from(&rendered["backup"]["storages"]);
         }
+
+        let mut spec = Value::Object(self.values.as_object().cloned().unwrap_or_default());
+        spec["crVersion"] = rendered["crVersion"].clone();
+        spec["backup"] = if backup.is_empty() {
+            Value::Null
+        } else {
+            backup.into()
+        };
         spec
     }
 

@@ -96,6 +96,7 @@ impl<'a> Storages<'a> {
         }
     }
 
+    #[expect(clippy::print_stdout, reason = "the table of outcomes")]
     fn compare(&self, case: &Case) -> Result<(), String> {
         let mut pxc = self.deploy(case);
         let replays = pxc.manifest["spec"]["backup"]["pitr"]["enabled"] == true;
@@ -155,7 +156,7 @@ impl<'a> Storages<'a> {
             match connection {
                 Connection::Plain => {}
                 Connection::Ca(_, secret) => {
-                    storage["s3"]["caBundle"] = json!({"name": secret, "key": "ca.crt"})
+                    storage["s3"]["caBundle"] = json!({"name": secret, "key": "ca.crt"});
                 }
                 Connection::Unverified(_) => storage["verifyTLS"] = false.into(),
             }

@@ -2,8 +2,6 @@
 //! lease, and gaps in the evidence, such as deleted pods. Each problem becomes a finding, with a
 //! hint if there is a known fix.
 
-use jiff::SignedDuration;
-
 use super::waiting::{check_deadline, check_waiting, is_waiting};
 use crate::diagnose::evidence::PodRole;
 use crate::diagnose::objects::history::{
@@ -13,6 +11,7 @@ use crate::diagnose::objects::history::{
 use crate::diagnose::objects::observed::{BACKUPS_LABEL, Observed};
 use crate::diagnose::weigh::suspect::Suspect;
 use crate::model::cause::Cause;
+use crate::model::duration::format_duration;
 use crate::model::finding::{Finding, ids};
 use crate::model::observed::{BackupObject, BackupState, ContainerState, JobState, LeaseState};
 use crate::suggestion::{Flag, Subcommand, SuggestedCommand, placeholder};
@@ -200,14 +199,14 @@ fn check_runtime(observed: &Observed, backup: &BackupObject) -> Option<Finding> 
             .map_or("no earlier one succeeded".to_owned(), |longest| {
                 format!(
                     "the longest successful one took {}",
-                    format_duration(longest)
+                    format_duration(longest.as_secs())
                 )
             });
 
     let name = &backup.meta.name;
     let storage = &backup.storage;
     let state = &backup.state;
-    let elapsed = format_duration(overrun.elapsed);
+    let elapsed = format_duration(overrun.elapsed.as_secs());
     let message = format!(
         "Backup `{name}` on `{storage}` has been {state} for {elapsed}, and {comparison}: it may hang"
     );
@@ -219,15 +218,6 @@ fn check_runtime(observed: &Observed, backup: &BackupObject) -> Option<Finding> 
         .switch("--tail=20");
 
     Some(Finding::warn(ids::BACKUP_ENDLESS, message).hint(show_logs))
-}
-
-fn format_duration(duration: SignedDuration) -> String {
-    let minutes = duration.as_mins();
-    if minutes < 120 {
-        format!("{minutes} min")
-    } else {
-        format!("{} h", minutes / 60)
-    }
 }
 
 /// Reports a cluster without a backup schedule.

@@ -53,9 +53,11 @@ impl PendingRestore {
         backup_spec(self.cluster(live)?)?.storages.remove(name)
     }
 
-    /// Returns the storage of the backup or, if the Backup was not read, those of the schedules.
+    /// Returns the storage of the backup or, if the Backup was not read, those that it may be on. A
+    /// Backup keeps its settings, so a correction in the same merge does not reach it.
     fn backup_storages(&self, live: &LiveData) -> Vec<Storage> {
-        let Some(spec) = backup_spec(self.cluster(live).unwrap_or(&Value::Null)) else {
+        let Some(spec) = backup_spec(self.cluster_before_merge(live).unwrap_or(&Value::Null))
+        else {
             return Vec::new();
         };
         if let Some(backup) = self.backup(live) {
@@ -66,10 +68,16 @@ impl PendingRestore {
             return vec![storage];
         }
 
-        let is_scheduled = |storage: &&Storage| spec.schedules_on(&storage.name).next().is_some();
+        let gets_backups = |storage: &&Storage| {
+            if spec.schedules.is_empty() {
+                spec.pitr.storage.as_ref() != Some(&storage.name)
+            } else {
+                spec.schedules_on(&storage.name).next().is_some()
+            }
+        };
         spec.storages
             .values()
-            .filter(is_scheduled)
+            .filter(gets_backups)
             .cloned()
             .collect()
     }
@@ -133,7 +141,7 @@ impl PendingRestore {
                 storage: with_job_settings(&binlogs),
                 lacks_ca: job_ca.is_null(),
                 message: format!("the replay of binlogs does not get the `caBundle` of `{}`, only that of the backup on `{name}`", binlogs.name),
-                hint: format!("give `{name}` a `caBundle` with the CAs of both servers; an existing Backup keeps the Secret that it has recorded"),
+                hint: format!("give `{name}` a `caBundle` with the CAs of both servers, which needs operator 1.19; an existing Backup keeps the Secret that it has recorded"),
             });
         }
         mismatches
@@ -144,7 +152,7 @@ impl Review<'_> {
     pub(super) fn check_access(&mut self) {
         let binlogs = self.restore.binlog_storage(self.live);
         for backup in self.restore.backup_storages(self.live) {
-            self.check_credentials(&backup, "fails or hangs");
+            self.check_credentials(&backup, "fails or hangs", "set `s3.credentialsSecret`; restore a Backup that was taken without it through `backupSource`");
             if let Some(binlogs) = &binlogs {
                 self.check_storage_kinds(&backup, binlogs);
             }
@@ -153,11 +161,15 @@ impl Review<'_> {
             }
         }
         if let Some(binlogs) = &binlogs {
-            self.check_credentials(binlogs, "hangs after the data is erased");
+            self.check_credentials(
+                binlogs,
+                "hangs after the data is erased",
+                "set `s3.credentialsSecret` there",
+            );
         }
     }
 
-    fn check_credentials(&mut self, storage: &Storage, effect: &str) {
+    fn check_credentials(&mut self, storage: &Storage, effect: &str, hint: &str) {
         let has_secret = storage
             .credentials_secret()
             .is_some_and(|name| !name.is_empty());
@@ -181,8 +193,8 @@ impl Review<'_> {
         }
         self.fail(
             format!("`{name}` has no `credentialsSecret`, so a Restore from it {effect}: unlike a backup, it cannot use an IAM role"),
-            "set `s3.credentialsSecret`; restore a Backup that was taken without it through `backupSource`",
-        );
+hint,
+);
     }
 
     fn check_storage_kinds(&mut self, backup: &Storage, binlogs: &Storage) {

@@ -80,7 +80,7 @@ impl Review<'_> {
 
         match read_result(self.live, id) {
             ReadResult::Absent(_) if declared.is_some() => self.fail(is_created, DEPLOY_FIRST),
-            ReadResult::Unread(_) if declared.is_some_and(|cluster| cluster.is_new) => {
+            ReadResult::Unread(_) if declared.is_some_and(|cluster| cluster.earlier.is_none()) => {
                 self.fail(is_created, DEPLOY_FIRST);
             }
             ReadResult::Absent(_) => self.fail(
@@ -156,7 +156,10 @@ impl Review<'_> {
             );
         }
 
-        if let Some(volume) = ServerSettings::from_cluster(cluster).local_volume {
+        // Kubernetes does not add volume claims to an existing StatefulSet.
+        let running = self.restore.cluster_before_merge(self.live);
+        let local_volume = |cluster| ServerSettings::from_cluster(cluster).local_volume;
+        if let Some(volume) = running.and_then(local_volume).or(local_volume(cluster)) {
             self.fail(
                 format!("the cluster's data is on `{volume}` volumes, so a Restore stops all nodes and then waits for ever for a volume claim"),
                 "restore into a new cluster with `pxc.volumeSpec.persistentVolumeClaim`; Helm values need `pxc.persistence` without `hostPath`",

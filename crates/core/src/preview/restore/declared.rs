@@ -19,8 +19,8 @@ pub struct DeclaredCluster {
     pub(super) is_from_chart: bool,
     /// Whether its Helm release may set storages through values that Git does not show.
     pub(super) has_unread_values: bool,
-    /// Whether the change adds the cluster.
-    pub(super) is_new: bool,
+    /// The cluster before the change, unless the change adds it.
+    pub(super) earlier: Option<Value>,
     /// The Kustomization, Application or `HelmRelease` that applies it. Its value is null if the root
     /// does not have it.
     pub(super) controller: Option<Object>,
@@ -36,6 +36,8 @@ impl DeclaredCluster {
         controller: &RootController,
     ) -> Option<Self> {
         let is_cluster = |object: &Object| is_same(&object.id, id);
+        let as_applied =
+            |object: &Object| desired_object(&object.value, &object.id, controller, None).value;
         let cluster = change
             .built
             .after
@@ -43,10 +45,15 @@ impl DeclaredCluster {
             .find(|object| is_cluster(object))?;
         Some(Self {
             root: change.built.path.clone(),
-            manifest: desired_object(&cluster.value, &cluster.id, controller, None).value,
+            manifest: as_applied(cluster),
             is_from_chart: false,
             has_unread_values: false,
-            is_new: !change.built.before.iter().any(is_cluster),
+            earlier: change
+                .built
+                .before
+                .iter()
+                .find(|object| is_cluster(object))
+                .map(as_applied),
             controller: owner(&change.root),
             is_applied_with_restore: true,
         })
@@ -57,7 +64,7 @@ impl DeclaredCluster {
         cluster: &Cluster,
         root: &Root,
         objects: &[&Object],
-        is_new: bool,
+        earlier: Option<&Cluster>,
     ) -> Option<Self> {
         let predicted = PredictedCluster::new(cluster);
         let (manifest, controller) = if let Some(predicted) = &predicted {
@@ -76,7 +83,7 @@ impl DeclaredCluster {
         };
         Some(Self {
             manifest,
-            is_new,
+            earlier: earlier.map(predict_manifest),
             controller,
             ..Self::from_settings(cluster)
         })
@@ -94,7 +101,7 @@ impl DeclaredCluster {
                     UnreadValues::from_release(release, document).may_set("/spec/backup/storages")
                 },
             ),
-            is_new: false,
+            earlier: Some(predict_manifest(cluster)),
             controller: None,
             is_applied_with_restore: false,
         }

@@ -216,6 +216,11 @@ impl PendingRestore {
         read_result(live, &self.cluster_id()?).found()
     }
 
+    pub(super) fn cluster_before_merge<'a>(&'a self, live: &'a LiveData) -> Option<&'a Value> {
+        self.live_cluster(live)
+            .or_else(|| self.declared_cluster.as_ref()?.earlier.as_ref())
+    }
+
     /// Returns the best description of the cluster after the merge.
     pub(super) fn cluster<'a>(&'a self, live: &'a LiveData) -> Option<&'a Value> {
         match &self.declared_cluster {

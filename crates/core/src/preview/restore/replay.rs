@@ -36,15 +36,12 @@ impl PendingRestore {
         let gtid = self.text("/pitr/gtid");
         match self.text("/pitr/type") {
             Some("latest") => Ok(Target::Latest),
-            Some("date") if self.text("/pitr/date").is_some_and(is_rewritten_date) => Err(
-                "put `pitr.date` in quotes, as `\"YYYY-MM-DD HH:MM:SS\"` in UTC: kustomize rewrites an unquoted date",
-            ),
             Some("date") => self
                 .text("/pitr/date")
                 .and_then(parse_date)
                 .map(Target::Date)
                 .ok_or(
-                    "set `pitr.date` to an existing day and time, as `YYYY-MM-DD HH:MM:SS`, in UTC",
+                    "set `pitr.date` to an existing day and time in UTC, as `\"YYYY-MM-DD HH:MM:SS\"` with the quotes: kustomize rewrites an unquoted date",
                 ),
             Some("transaction") => gtid
                 .filter(|gtid| GtidSet::parse(gtid).is_ok() && split_gtid(gtid).is_some())
@@ -322,11 +319,6 @@ fn parse_date(text: &str) -> Option<Timestamp> {
         .to_timestamp(DateTime::strptime(DATE_FORMAT, text).ok()?)
         .ok()?;
     (time.strftime(DATE_FORMAT).to_string() == text).then_some(time)
-}
-
-/// Returns whether the text has the form that kustomize gives to a timestamp of YAML.
-fn is_rewritten_date(text: &str) -> bool {
-    text.parse::<Timestamp>().is_ok()
 }
 
 fn split_gtid(gtid: &str) -> Option<(&str, u64)> {

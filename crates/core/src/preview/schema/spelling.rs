@@ -15,6 +15,7 @@ use crate::model::cluster::Cluster;
 use crate::model::finding::{Finding, Level, ids};
 use crate::model::name::closest_name;
 use crate::model::object::{ObjectId, PXC_GROUP, PXC_KIND, RESTORE_KIND};
+use crate::model::server::stray_backup_fields;
 use crate::model::version::{NEWEST_KNOWN, Version};
 use crate::preview::PredictedCluster;
 use crate::preview::changed_roots::ChangedRoot;
@@ -30,20 +31,25 @@ struct Correction {
     hint: String,
     /// Whether the known field is not set either.
     is_missing: bool,
-    is_typo: bool,
 }
 
 /// Checks the backup settings of a cluster in Git.
 pub fn check_cluster(cluster: &Cluster, operator: Option<Version>) -> Vec<Finding> {
-    let spec = match PredictedCluster::new(cluster) {
+    let mut spec = match PredictedCluster::new(cluster) {
         Some(predicted) => predicted.written_spec(),
         None => json!({"crVersion": cluster.cr_version, "backup": cluster.backup.value}),
     };
+    for name in &cluster.server.stray_backup_fields {
+        spec[name] = json!({});
+    }
     check_cluster_spec(&spec, operator)
 }
 
 /// Warns about the backup settings that the clusters of a root have after a change.
-pub fn check_changed_root(change: &ChangedRoot, operator: Option<Version>) -> Vec<Finding> {
+pub fn check_changed_root(
+    change: &ChangedRoot,
+    operator: impl Fn(&ObjectId) -> Option<Version>,
+) -> Vec<Finding> {
     let manifests = change
         .built
         .after
@@ -57,7 +63,7 @@ pub fn check_changed_root(change: &ChangedRoot, operator: Option<Version>) -> Ve
 
     let mut warnings = Vec::new();
     for (id, spec) in from_manifests.chain(from_releases) {
-        for mut finding in check_cluster_spec(&spec, operator) {
+        for mut finding in check_cluster_spec(&spec, operator(id)) {
             finding.message = format!("in `{id}`, {}", finding.message);
             warnings.push(finding.without_refusal());
         }
@@ -79,7 +85,10 @@ fn check_cluster_spec(spec: &Value, operator: Option<Version>) -> Vec<Finding> {
         operator,
         ..RestoreVersions::parse(None, spec["crVersion"].as_str().unwrap_or_default())
     };
-    let object = json!({"spec": {"backup": spec["backup"]}});
+    let mut object = json!({"spec": {"backup": spec["backup"]}});
+    for name in stray_backup_fields(spec) {
+        object["spec"][name] = json!({});
+    }
     check_object(PXC_KIND, &NEWEST_CLUSTER, &object, versions)
 }
 
@@ -96,20 +105,39 @@ fn check_object(
     let is_newer = (version.major, version.minor) > (NEWEST_KNOWN.major, NEWEST_KNOWN.minor);
 
     let mut fields = newest.find_undeclared(object);
-    // An older operator can have a field that was removed since.
-    if !fields.is_empty()
-        && let Some(own) = embedded_schema(kind, version)
+    if fields.is_empty()
+        && versions
+            .operator
+            .is_none_or(|operator| operator >= NEWEST_KNOWN)
     {
-        let undeclared = BTreeSet::from_iter(own.undeclared_fields(object));
-        fields.retain(|field| undeclared.contains(&field.path));
+        return Vec::new();
     }
-    fields.iter().map(|field| report(field, is_newer)).collect()
+
+    let mut findings = Vec::new();
+    if let Some(own) = embedded_schema(kind, version) {
+        let mut undeclared = BTreeSet::from_iter(own.undeclared_fields(object));
+        // An older operator can have a field that was removed since.
+        fields.retain(|field| undeclared.remove(&field.path));
+
+        // `crVersion` alone does not show that the operator is too old for the remaining fields.
+        if versions.operator == Some(version) {
+            findings.extend(undeclared.iter().map(|path| {
+                let message = format!(
+                    "operator {version} does not have the field `{}` yet",
+                    path.escape_debug()
+                );
+                Finding::warn(ids::FIELD_UNDECLARED, message)
+                    .hint("remove it, or upgrade the operator and its CRDs")
+            }));
+        }
+    }
+    findings.extend(fields.iter().map(|field| report(field, is_newer)));
+    findings
 }
 
 fn report(field: &UndeclaredField<'_>, is_operator_newer: bool) -> Finding {
     let path = field.path.escape_debug();
-    let correction =
-        find_correction(field).filter(|correction| correction.is_typo || !is_operator_newer);
+    let correction = find_correction(field, is_operator_newer);
     let (level, hint) = match correction {
         Some(correction) if correction.is_missing => (Level::Refuse, correction.hint),
         Some(correction) => (Level::Warn, correction.hint),
@@ -130,49 +158,60 @@ fn report(field: &UndeclaredField<'_>, is_operator_newer: bool) -> Finding {
     Finding::new(ids::FIELD_UNDECLARED, level, message).hint(hint)
 }
 
-fn find_correction(field: &UndeclaredField<'_>) -> Option<Correction> {
+fn find_correction(field: &UndeclaredField<'_>, is_operator_newer: bool) -> Option<Correction> {
     let name = field.name;
     let siblings = || field.node.fields().map(|(known, _)| known);
-    let rename = |known: &str, is_typo| {
+    let rename = |known: &str| {
         let is_missing = field.object[known].is_null();
         let hint = if is_missing {
             format!("rename it to `{known}`")
         } else {
-            format!("remove it; the operator reads `{known}`")
+            format!("merge it into `{known}`")
         };
-        Correction {
-            hint,
-            is_missing,
-            is_typo,
-        }
+        Correction { hint, is_missing }
     };
 
     let distance = |known: &&str| strsim::osa_distance(&name.to_lowercase(), &known.to_lowercase());
-    let nearest = siblings().min_by_key(distance);
-    if let Some(known) =
-        nearest.filter(|known| distance(known) <= MAX_TYPO_DISTANCE.min(known.len() / 3))
-    {
-        return Some(rename(known, true));
+    let is_typo = |known: &&str| distance(known) <= MAX_TYPO_DISTANCE.min(known.len() / 3);
+    if let Some(known) = siblings().min_by_key(distance).filter(is_typo) {
+        return Some(rename(known));
+    }
+    if let Some(mut correction) = find_other_level(field) {
+        correction.is_missing &= !is_operator_newer;
+        return Some(correction);
+    }
+    closest_name(name, siblings())
+        .filter(|_| !is_operator_newer)
+        .map(rename)
+}
+
+/// Looks for the same name one level further down, and then further up.
+fn find_other_level(field: &UndeclaredField<'_>) -> Option<Correction> {
+    let name = field.name;
+    let mut blocks: Vec<&str> = field
+        .node
+        .fields()
+        .filter(|(_, node)| node.item().or(node.values()).unwrap_or(node).declares(name))
+        .map(|(block, _)| block)
+        .collect();
+    let is_used = |block: &&str| !field.object[block].is_null();
+    if blocks.iter().any(is_used) {
+        blocks.retain(is_used);
     }
 
-    let mut blocks = field.node.fields();
-    if let Some((block, _)) =
-        blocks.find(|(block, node)| field.object[block].is_object() && node.declares(name))
-    {
-        return Some(Correction {
-            hint: format!("move it into `{block}`"),
-            is_missing: field.object[block][name].is_null(),
-            is_typo: false,
-        });
-    }
-    if field.parent.is_some_and(|parent| parent.declares(name)) {
-        return Some(Correction {
+    if blocks.is_empty() {
+        return field.parent?.declares(name).then(|| Correction {
             hint: "move it one level up".to_owned(),
             is_missing: true,
-            is_typo: false,
         });
     }
-    closest_name(name, siblings()).map(|known| rename(known, false))
+    let lacks_field = |block: &str| {
+        field.node.child_or_any(block).declares(name) && field.object[block][name].is_null()
+    };
+    Some(Correction {
+        hint: format!("move it into `{}`", blocks.join("` or `")),
+        is_missing: blocks.into_iter().all(lacks_field),
+    })
 }
 
 fn embedded_schema(kind: &str, version: Version) -> Option<KindSchema> {
@@ -230,7 +269,7 @@ mod tests {
             (
                 json!({"s3": {"Bucket": "x", "bucket": "x"}}),
                 Level::Warn,
-                "remove it; the operator reads `bucket`",
+                "merge it into `bucket`",
             ),
             (
                 json!({"id": 1}),
@@ -244,6 +283,33 @@ mod tests {
                 "{storage}"
             );
         }
+    }
+
+    #[test]
+    fn finds_backup_settings_beside_their_block() {
+        for (spec, hint) in [
+            (json!({"pitr": {}, "backup": {}}), "move it into `backup`"),
+            (
+                json!({"backups": {}, "unrelated": 1}),
+                "rename it to `backup`",
+            ),
+            (json!({"backup": {"keep": 3}}), "move it into `schedule`"),
+        ] {
+            let hints: Vec<_> = check_cluster_spec(&spec, None)
+                .into_iter()
+                .map(|finding| finding.hint)
+                .collect();
+            assert_eq!(hints, [Some(hint.into())]);
+        }
+    }
+
+    #[test]
+    fn only_a_known_operator_is_too_old_for_a_field() {
+        let spec =
+            json!({"crVersion": "1.18.0", "backup": {"storages": {"a": {"s3": {"caBundle": {}}}}}});
+        let count = |operator| check_cluster_spec(&spec, Version::parse(operator).ok()).len();
+
+        assert_eq!(["1.18.0", "1.19.0", ""].map(count), [1, 0, 0]);
     }
 
     #[test]
