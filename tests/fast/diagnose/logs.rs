@@ -288,7 +288,9 @@ fn a_signature_error_suggests_testing_the_key_before_rotating_it() {
 
     assert!(
         run.stdout.starts_with("SecretKeyWrong: ")
-            && run.stdout.contains("to do     look further: try the key"),
+            && run
+                .stdout
+                .contains("to do     look further: a proxy that changes requests"),
         "{run:?}"
     );
 

@@ -114,7 +114,7 @@ fn an_unusually_long_backup_is_reported_as_possibly_hanging() {
         assert_eq!(
             field(&run, "/site/findings/0/fact"),
             format!(
-                "Backup `long` on `minio-a` has been {state} for 2 h, and the longest successful one took 7 min: it may hang"
+                "Backup `long` on `minio-a` has been {state} for 2 h 30 min, and the longest successful one took 7 min: it may hang"
             )
         );
         assert_eq!(field(&run, "/site/since/unfinished"), 1);

@@ -452,7 +452,7 @@ fn signature_error_after_a_successful_upload_is_only_possible() {
 
     assert_eq!(
         leading_verdict(&[signature_error]),
-        (Cause::SecretKeyWrong, Confidence::Certain)
+        (Cause::SecretKeyWrong, Confidence::Likely)
     );
 }
 

@@ -6,6 +6,7 @@ use super::meaning::has_earlier_upload;
 use crate::diagnose::classify::signature::LineMeaning;
 use crate::diagnose::evidence::{Log, MatchedLines};
 use crate::diagnose::parse::{Client, ParsedLine, Step};
+use crate::diagnose::probe::results::is_probe;
 use crate::diagnose::remedy::advice::{Advice, Check};
 use crate::diagnose::scan::line_subject::{Relevance, StorageHosts};
 use crate::diagnose::text::line_text::contains_any;
@@ -37,6 +38,15 @@ pub(super) fn find_doubt(
     doubt_from_host(log, matched, cause, hosts)
         .or_else(|| doubt_from_message(matched))
         .or_else(|| doubt_from_upload(log, matched, cause))
+        .or_else(|| doubt_from_signature(log, cause))
+}
+
+/// Only a second client with the same key tells a wrong key from a changed request.
+fn doubt_from_signature(log: &Log, cause: Cause) -> Option<Doubt> {
+    (cause == Cause::SecretKeyWrong && !is_probe(&log.name)).then(|| Doubt {
+        fact: "a proxy that changes requests causes the same error".to_owned(),
+        advice: None,
+    })
 }
 
 /// The wrong server knows neither the key nor the bucket.
