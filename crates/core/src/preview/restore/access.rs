@@ -156,6 +156,7 @@ impl Review<'_> {
             if let Some(binlogs) = &binlogs {
                 self.check_storage_kinds(&backup, binlogs);
             }
+            self.check_ca_support(&backup);
             for mismatch in self.restore.find_tls_mismatches(&backup, self.live) {
                 self.check_trust(mismatch);
             }
@@ -195,6 +196,19 @@ impl Review<'_> {
             format!("`{name}` has no `credentialsSecret`, so a Restore from it {effect}: unlike a backup, it cannot use an IAM role"),
 hint,
 );
+    }
+
+    fn check_ca_support(&mut self, backup: &Storage) {
+        if let Some(operator) = self.versions.operator.filter(|version| version.minor < 19)
+            && uses_tls(backup)
+            && ca_bundle(backup).is_object()
+            && self.restore.job_verifies_tls(backup, false, self.live)
+        {
+            self.fail(
+                format!("operator {operator} does not give the `caBundle` of `{}` to a Restore", backup.name),
+                "upgrade the operator to 1.19, or remove `caBundle` if the images already trust the CA",
+            );
+        }
     }
 
     fn check_storage_kinds(&mut self, backup: &Storage, binlogs: &Storage) {

@@ -187,3 +187,17 @@ fn an_unread_secret_is_neither_missing_nor_present() {
         );
     }
 }
+
+#[test]
+fn a_ca_needs_an_operator_that_mounts_it() {
+    let manifest = cluster(&[("full.s3.caBundle", ca("a"))]);
+    let rehearsal = rehearse(&manifest, &manifest);
+    let state = |operator| {
+        worst_state(
+            &rehearsal,
+            &RestoreEvidence::from_git(Version::parse(operator).ok()),
+        )
+    };
+
+    assert_eq!(["1.18.0", "1.19.0"].map(state), [NotReady, Ready]);
+}
