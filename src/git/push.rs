@@ -239,6 +239,16 @@ fn server_lines(stderr: &str) -> String {
 }
 
 pub(super) fn join_messages(messages: &[String]) -> String {
+    // Hooks and ssh frame their messages with lines that have no text.
+    let has_text = |line: &&str| {
+        line.trim_start_matches("error:")
+            .contains(char::is_alphanumeric)
+    };
+    let messages: Vec<&str> = messages
+        .iter()
+        .map(String::as_str)
+        .filter(has_text)
+        .collect();
     if messages.is_empty() {
         "git gave no reason".to_owned()
     } else {

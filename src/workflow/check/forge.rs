@@ -9,11 +9,11 @@ use crate::forge::{Forge, PullRequestPermission};
 use crate::git::{PROBE_BRANCH, PushProbe, PushRejection, Remote, Repository};
 use crate::readiness::{CheckKind, CheckResult, check_forge_token};
 use crate::state::settings::Settings;
-use crate::suggestion::{Flag, Hint};
+use crate::suggestion::{Arguments, Flag, Hint};
 use crate::workflow::shared::forges;
 
-const SIGNING_HINT: &str = "in the jobs of `advance` and `check`, set `commit.gpgsign` and a \
-    `user.signingkey` that the forge knows";
+const SIGNING_HINT: &str = "the jobs of `advance` and `check` need `commit.gpgsign`, and a \
+    `user.signingkey` that git can use and that the forge lists as verified";
 
 pub(super) fn check(
     repository: &Repository,
@@ -82,9 +82,12 @@ fn check_push(
 ) -> CheckResult {
     let check = CheckKind::Forge;
     if !request.writes_test_object {
+        let flags = Arguments::new()
+            .switch(Flag::WRITE_PROBE)
+            .switch_if(Flag::READ_SECRETS, !request.reads_secrets);
         return check
             .not_checked("only a test push finds a branch rule that rejects `advance`")
-            .hint(Hint::switch(Flag::WRITE_PROBE));
+            .hint(Hint::Flags(flags));
     }
 
     let base = remote.fetch_current_base(request.repository.base.as_deref());
