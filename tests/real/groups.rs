@@ -417,7 +417,10 @@ const OPERATOR_TESTS: &[RealTest] = &[
         incident::restores::long::flux_stalls_the_replay_by_starting_the_proxy,
         [OPERATOR, FLUX, MINIO]
     ),
-    test!(incident::restores::long::the_printed_steps_keep_flux_from_interrupting, [OPERATOR, FLUX, MINIO]),
+    test!(
+        incident::restores::long::the_printed_steps_keep_flux_from_interrupting,
+        [OPERATOR, FLUX, MINIO]
+    ),
     test!(
         incident::restores::long::an_old_cr_version_succeeds_without_a_replay,
         [OPERATOR, FLUX, MINIO]

@@ -219,7 +219,10 @@ fn only_the_storage_without_a_secret_gets_them() {
     let report = stored
         .leeward(&["check", "--read-secrets", "--format", "json"])
         .json();
-    assert_eq!(site_entry(&report, "eu")["restore"], "ready", "{report:#}");
+    let eu = site_entry(&report, "eu");
+    assert!(checks_in_state(eu, "ready").contains(&"storage"), "{eu:#}");
+    // The operator cannot restore with a role.
+    assert_eq!(problems(eu), ["restore-fails"]);
 
     let s3 = &stored.site("eu").old.s3;
     s3.server.clear_requests();
@@ -280,6 +283,6 @@ fn their_rejection_is_no_fault_of_the_storage() {
         checks_in_state(eu, "cannot-tell").contains(&"storage"),
         "{eu:#}"
     );
-    assert!(problems(eu).is_empty(), "{eu:#}");
+    assert_eq!(problems(eu), ["restore-fails"]);
     assert_eq!(site_entry(&report, "us")["restore"], "ready");
 }
