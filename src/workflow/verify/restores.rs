@@ -4,13 +4,15 @@ use std::path::Path;
 
 use crate::kubernetes::KubeClient;
 use crate::model::cluster::Cluster;
-use crate::model::object::Object;
+use crate::model::deployer::Deployer;
+use crate::model::object::{Object, ObjectId};
 use crate::model::observed::BackupObject;
 use crate::preview::restore::RestoreEvidence;
 use crate::readiness::RestoreRehearsal;
 use crate::render::restore::render_restores_with_comments;
 use crate::render::restore_steps::restore_steps;
-use crate::verify::{ExpectedChange, RestoreCandidate, select_restores};
+use crate::state::sites;
+use crate::verify::{DesiredCluster, ExpectedChange, RestoreCandidate, select_restores};
 use crate::workflow::shared::integrity::{BackupChecker, ClusterStorages};
 use crate::workflow::shared::output_files::{self, OutputKind};
 
@@ -65,15 +67,7 @@ pub(super) fn write(
         .collect();
     notes.extend_from_slice(&comments);
 
-    let owner = desired
-        .root
-        .owner
-        .as_ref()
-        .map(|owner| Object::new(owner.manifest.clone()).id);
-    let controller = desired
-        .installer_id()
-        .or(owner)
-        .filter(|id| id.kind != "ApplicationSet");
+    let controller = find_controller(desired, client);
     comments.extend(restore_steps(
         &desired.namespace,
         desired.name(),
@@ -97,6 +91,25 @@ pub(super) fn write(
         names.join(" and of ")
     ));
     Ok(notes)
+}
+
+/// Returns the object that applies the cluster. The live cluster shows its name, but only Git shows
+/// the namespace of Argo CD.
+fn find_controller(desired: &DesiredCluster, client: &KubeClient) -> Option<ObjectId> {
+    let live = sites::find_live(client, &desired.namespace, desired.name())
+        .and_then(|cluster| Deployer::from_object(&cluster.value).controller_id());
+    let owners = desired
+        .root
+        .owners()
+        .map(|owner| Object::new(owner.manifest.clone()).id);
+
+    let mut declared = desired.installer_id().into_iter().chain(owners);
+    match live {
+        Some(live) => declared
+            .find(|id| id.kind == live.kind && id.name == live.name)
+            .or(Some(live)),
+        None => declared.next().filter(|id| id.kind != "ApplicationSet"),
+    }
 }
 
 /// Describes the faults that the settings in Git and in the Backup show.
