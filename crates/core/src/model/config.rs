@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::cluster::ClusterId;
 use super::declared_sources::DeclaredSources;
+use super::drill_settings::DrillSettings;
 use super::helm::version::ChartVersion;
 use super::name::{closest_name, parse_object_name};
 use super::path::RepoPath;
@@ -96,6 +97,9 @@ pub struct Config {
     /// all. An entry has no effect on a cluster that leeward can change.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub not_watched: BTreeSet<String>,
+    /// Turns on restore drills, which are experimental.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    drill: Option<DrillSettings>,
     /// The keys of `clusters`, indexed by [`Self::parse`].
     #[serde(skip)]
     selectors: SelectorIndex,
@@ -253,6 +257,12 @@ impl Config {
             })?;
         }
 
+        if let Some(drill) = &config.drill {
+            drill
+                .validate()
+                .map_err(|failure| with_context("drill", failure))?;
+        }
+
         config.validate_target_order()?;
         config.sources = DeclaredSources::parse(&config.deployed_roots, &config.not_clusters)?;
         config.selectors = SelectorIndex::new(config.clusters.keys());
@@ -296,6 +306,12 @@ impl Config {
     #[doc(hidden)]
     pub fn sources(&self) -> &DeclaredSources {
         &self.sources
+    }
+
+    /// Returns `None` if drills are off.
+    #[doc(hidden)]
+    pub fn drill(&self) -> Option<&DrillSettings> {
+        self.drill.as_ref()
     }
 
     /// Returns false for a live cluster that `notWatched` names.

@@ -19,6 +19,10 @@ pub mod declaration;
 pub mod declared_sources;
 #[doc(hidden)]
 pub mod deployer;
+#[doc(hidden)]
+pub mod drill;
+#[doc(hidden)]
+pub mod drill_settings;
 pub mod duration;
 #[doc(hidden)]
 pub mod everest;

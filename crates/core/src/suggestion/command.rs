@@ -72,6 +72,8 @@ impl Subcommand {
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Program {
     Leeward(Subcommand),
+    /// `leeward drill`. [`Subcommand`] is released, so it cannot gain a variant.
+    Drill,
     Git {
         subcommand: &'static str,
         repo: Option<PathBuf>,
@@ -102,6 +104,11 @@ impl SuggestedCommand {
 
     pub fn leeward(subcommand: Subcommand) -> Self {
         Self::new(Program::Leeward(subcommand))
+    }
+
+    #[doc(hidden)]
+    pub fn drill() -> Self {
+        Self::new(Program::Drill)
     }
 
     /// Returns a `git` command that has to run in the user's repository.
@@ -178,7 +185,7 @@ impl SuggestedCommand {
         let path = (path != Path::new(".")).then_some(path);
 
         match &mut self.program {
-            Program::Leeward(_) => {
+            Program::Leeward(_) | Program::Drill => {
                 if !self.arguments.has_flag(Flag::REPO) {
                     self = self.optional_flag(Flag::REPO, path.map(Path::display));
                 }
@@ -220,6 +227,7 @@ impl SuggestedCommand {
         matches!(
             self.program,
             Program::Git { .. }
+                | Program::Drill
                 | Program::Leeward(
                     Advance
                         | Check
@@ -240,6 +248,7 @@ impl SuggestedCommand {
     pub fn args(&self) -> Vec<String> {
         let mut args: Vec<String> = match &self.program {
             Program::Leeward(subcommand) => vec!["leeward".into(), subcommand.name().into()],
+            Program::Drill => vec!["leeward".into(), "drill".into()],
             Program::Git {
                 subcommand,
                 repo: None,

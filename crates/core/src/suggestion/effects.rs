@@ -130,6 +130,7 @@ impl SuggestedCommand {
                     }
                 }
             }
+            Program::Drill => writes.extend([Cluster]),
             Program::Git {
                 subcommand: "push", ..
             } => writes.extend([Remote]),
