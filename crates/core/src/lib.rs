@@ -48,6 +48,8 @@ pub mod diagnose;
 #[doc(hidden)]
 pub mod direct;
 pub mod discovery;
+#[doc(hidden)]
+pub mod drill;
 pub mod failure;
 pub mod fleet;
 pub mod integrity;

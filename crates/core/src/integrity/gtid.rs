@@ -69,6 +69,33 @@ impl GtidSet {
         uuids.all(|other| other == first).then_some(first)
     }
 
+    /// Returns the set in the syntax of MySQL.
+    pub(crate) fn to_text(&self) -> String {
+        let format_source = |(source, intervals): (&String, &Vec<RangeInclusive<u64>>)| {
+            let numbers: Vec<String> = intervals
+                .iter()
+                .map(|range| format!("{}-{}", range.start(), range.end()))
+                .collect();
+            format!("{source}:{}", numbers.join(":"))
+        };
+        self.sources
+            .iter()
+            .map(format_source)
+            .collect::<Vec<_>>()
+            .join(",")
+    }
+
+    /// Adds the transactions of a source that follow its last one, up to `last`.
+    pub(super) fn extend_to(&mut self, source: &str, last: u64) {
+        let added = self.last_number(source) + 1..=last;
+        if !added.is_empty() {
+            self.sources
+                .entry(source.to_owned())
+                .or_default()
+                .push(added);
+        }
+    }
+
     pub(super) fn is_node_local(&self, source: &str) -> bool {
         self.node.as_deref() == Some(uuid_of(source))
     }

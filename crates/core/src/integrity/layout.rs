@@ -132,6 +132,12 @@ impl<'a> StoredBackup<'a> {
         self.data.metadata_file("backup-my.cnf")
     }
 
+    /// Returns whether the backup has the keys of encrypted tablespaces.
+    #[doc(hidden)]
+    pub fn needs_keyring(&self) -> bool {
+        self.data.metadata_file("xtrabackup_keys").is_some()
+    }
+
     /// Returns the keys of the objects that a restore downloads.
     #[doc(hidden)]
     pub fn chunk_keys(&self) -> impl Iterator<Item = &'a str> {

@@ -11,7 +11,7 @@ use jiff::Timestamp;
 
 use super::chain::{Chain, MissingRange};
 use super::{
-    BackupPosition, Binlog, Continuity, Gap, Replay, StoredBinlog, Unchecked, UploadTimes,
+    BackupPosition, Binlog, Continuity, Gap, GtidSet, Replay, StoredBinlog, Unchecked, UploadTimes,
 };
 use crate::model::live::ErrorReason;
 use crate::model::version::Version;
@@ -166,6 +166,35 @@ impl<'a> BinlogComparison<'a> {
             .expect("there is at least one version")
     }
 
+    /// Returns the transactions that a database has after a replay, if that is continuous.
+    #[doc(hidden)]
+    pub fn restored_transactions(&self) -> GtidSet {
+        let BackupPosition { executed, timeline } = self.position;
+        let mut replayed = self.comparable_binlogs();
+        replayed.retain(|binlog| self.has_cluster_uuid(binlog));
+
+        let own = replayed
+            .iter()
+            .flat_map(|binlog| binlog.gtids.sources_of(timeline));
+        let replicated = executed
+            .sources()
+            .filter(|source| !self.position.is_own_source(source));
+        let mut restored = executed.clone();
+        for source in own.chain(replicated).collect::<BTreeSet<_>>() {
+            let chain = Chain::follow(source, executed, replayed.iter().copied());
+            restored.extend_to(source, chain.end.number);
+        }
+        restored
+    }
+
+    /// Returns the binlogs whose transactions the recoverer can reach.
+    fn comparable_binlogs(&self) -> Vec<&'a Binlog> {
+        match self.recoverer {
+            Recoverer::ByGtid => self.binlogs.iter().collect(),
+            _ => self.selected(),
+        }
+    }
+
     /// Returns this comparison for each recoverer that a restore may use.
     fn for_each_version(&self) -> impl Iterator<Item = Self> {
         [
@@ -179,10 +208,7 @@ impl<'a> BinlogComparison<'a> {
     }
 
     fn compare_sets(&self, mut end_time: impl FnMut(&StoredBinlog) -> Timestamp) -> Continuity {
-        let binlogs = match self.recoverer {
-            Recoverer::ByGtid => self.binlogs.iter().collect(),
-            _ => self.selected(),
-        };
+        let binlogs = self.comparable_binlogs();
         let BackupPosition { executed, timeline } = self.position;
         let Chain { end, missing } = self.follow(binlogs.iter().copied());
         let mut transactions = end.number - executed.last_number(timeline);
@@ -400,7 +426,6 @@ fn not_checked(reason: &str) -> Continuity {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::integrity::GtidSet;
 
     /// Expands `U` to the UUID of the backup's timeline, and `S` to that of another source.
     fn gtids(text: &str) -> GtidSet {
@@ -410,6 +435,17 @@ mod tests {
 
     /// Compares a backup that began in second 100 with binlogs, each given by its start and set.
     fn compare(recoverer: Recoverer, executed: &str, binlogs: &[(i64, &str)]) -> Continuity {
+        inspect(recoverer, executed, binlogs, |comparison| {
+            comparison.continuity(|binlog| binlog.first_event_at)
+        })
+    }
+
+    fn inspect<T>(
+        recoverer: Recoverer,
+        executed: &str,
+        binlogs: &[(i64, &str)],
+        read: impl Fn(&BinlogComparison<'_>) -> T,
+    ) -> T {
         let to_binlog = |&(second, set): &(i64, &str)| Binlog {
             stored: StoredBinlog {
                 key: format!("binlog_{second:010}"),
@@ -430,7 +466,21 @@ mod tests {
             shared_until: None,
             recoverer,
         };
-        comparison.continuity(|binlog| binlog.first_event_at)
+        read(&comparison)
+    }
+
+    #[test]
+    fn the_restored_set_has_every_tag_and_replicated_source() {
+        let binlogs = [(90, "U:5-20"), (110, "U:21-30:batch:1-2,S:6-7")];
+
+        let text = inspect(
+            Recoverer::ByGtid,
+            "U:1-3:5-10,S:1-5",
+            &binlogs,
+            |comparison| comparison.restored_transactions().to_text(),
+        );
+
+        assert_eq!(gtids(&text), gtids("U:1-3:5-10:11-30:batch:1-2,S:1-5:6-7"));
     }
 
     #[test]

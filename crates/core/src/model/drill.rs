@@ -136,6 +136,32 @@ impl DrillRecords {
         })
     }
 
+    /// Returns the record of a cluster after a drill. A failure keeps the last success.
+    pub fn after_attempt(
+        &self,
+        cluster: &str,
+        copy_uid: Option<String>,
+        result: Result<ProvenRestore, DrillFailure>,
+        finished_at: Timestamp,
+    ) -> DrillRecord {
+        let previous = self.clusters.get(cluster);
+        let (last_success, failure) = match result {
+            Ok(proven) => (Some(proven), None),
+            Err(failure) => (
+                previous.and_then(|record| record.last_success.clone()),
+                Some(failure),
+            ),
+        };
+        DrillRecord {
+            last_attempt: DrillAttempt {
+                finished_at,
+                copy_uid,
+                failure,
+            },
+            last_success,
+        }
+    }
+
     /// Returns the merge patch that stores a record. It fails if another run has stored one since
     /// these were read.
     pub fn to_patch(&self, cluster: &str, record: &DrillRecord) -> Value {
@@ -151,12 +177,12 @@ impl DrillRecords {
             return false;
         };
 
-        // Only one drill runs at a time, so a later result is that of the object's drill.
         let recorded_ends = self
             .clusters
             .values()
-            .map(|record| record.last_attempt.finished_at)
-            .filter(|time| *time > created_at);
+            .map(|record| &record.last_attempt)
+            .filter(|attempt| attempt.copy_uid.as_ref() == Some(&object.uid))
+            .map(|attempt| attempt.finished_at);
         let mut ends = recorded_ends.chain(object.deletion_requested_at);
         now.duration_since(created_at) > timeout + CLEANUP_LIMIT
             || ends.any(|end| now.duration_since(end) > CLEANUP_LIMIT)

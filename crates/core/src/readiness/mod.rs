@@ -48,6 +48,7 @@ pub use silence::{ExpectedActivity, UploadSample};
 #[doc(hidden)]
 pub use source::{check_source, warn_assumed_source};
 pub use storage_class::check_storage_class;
+pub(crate) use storage_class::find_storage_class;
 pub use target::{judge_target, judge_volume_target, unchecked_target};
 #[doc(hidden)]
 pub use target_choice::{

@@ -14,26 +14,36 @@ const DEFAULT_ANNOTATIONS: [&str; 2] = [
 pub fn check_storage_class(storage: &Storage, classes: &[Value]) -> CheckResult {
     let check = CheckKind::Objects;
     let claim = &storage.value["volume"]["persistentVolumeClaim"];
-    let (subject, exists) = match claim["storageClassName"].as_str() {
+    let name = claim["storageClassName"].as_str();
+    let subject = match name {
         Some("") => return check.not_checked("the claims need volumes that were created by hand"),
-        Some(name) => (
-            format!("StorageClass `{name}`"),
-            classes
-                .iter()
-                .any(|class| class["metadata"]["name"] == name),
-        ),
-        None => (
-            "a default StorageClass".to_owned(),
-            classes.iter().any(is_default),
-        ),
+        Some(name) => format!("StorageClass `{name}`"),
+        None => "a default StorageClass".to_owned(),
     };
 
-    if exists {
+    if find_storage_class(name, classes).is_some() {
         return check.ready(format!("the site has {subject}"));
     }
     check
         .not_ready("storage-class-missing", format!("the site lacks {subject}"))
         .hint("create it, or set `storageClass` of the target in leeward.yaml")
+}
+
+/// Returns the class that a claim with this `storageClassName` gets. Of several defaults, Kubernetes
+/// uses the newest.
+pub(crate) fn find_storage_class<'a>(
+    name: Option<&str>,
+    classes: &'a [Value],
+) -> Option<&'a Value> {
+    match name {
+        Some(name) => classes
+            .iter()
+            .find(|class| class["metadata"]["name"] == name),
+        None => classes
+            .iter()
+            .filter(|class| is_default(class))
+            .max_by_key(|class| class["metadata"]["creationTimestamp"].as_str()),
+    }
 }
 
 fn is_default(class: &Value) -> bool {

@@ -10,6 +10,8 @@ mod clock;
 mod cluster_row;
 mod comment;
 mod diagnosis;
+#[doc(hidden)]
+pub mod drill;
 mod escape;
 mod finding;
 mod gauge;

@@ -146,5 +146,6 @@ flags! {
     VERDICT_OUT = "--verdict-out",
     VERIFY = "--verify",
     VERIFY_TLS = "--verify-tls",
+    WAIT = "--wait",
     WRITE_PROBE = "--write-probe",
 }

@@ -79,8 +79,24 @@ impl RestoreOptions {
         (options, omitted)
     }
 
+    /// Returns the options of a storage for a restore with another key.
+    pub(crate) fn for_data(storage: &Storage) -> Self {
+        let mut options = Self::from_storage(storage);
+        options.remove_connection_settings();
+        options.replace_secrets();
+        options
+    }
+
+    /// Removes what the user would have to fill in. The arguments of a program go together, because
+    /// one can be the value of another.
+    pub(crate) fn remove_fill_ins(&mut self) {
+        self.env.retain(|variable| !is_fill_in(variable));
+        self.args
+            .retain(|_, arguments| !arguments.iter().any(is_fill_in));
+    }
+
     /// Returns whether the user has to fill in a value.
-    pub(super) fn needs_secrets(&self) -> bool {
+    pub(crate) fn needs_secrets(&self) -> bool {
         self.env
             .iter()
             .map(|variable| &variable["value"])

@@ -41,6 +41,11 @@ impl RestoreSource {
             s3,
         }
     }
+
+    /// Returns the `backupSource`, without a `destination`.
+    pub(crate) fn to_value(&self) -> Value {
+        serde_json::json!({"storage_type": "s3", "verifyTLS": self.verifies_tls, "s3": self.s3})
+    }
 }
 
 /// A restore of a backup in a bucket.

@@ -22,7 +22,7 @@ pub use file::{YamlFile, apply_difference};
 #[doc(hidden)]
 pub use kustomization::insert_items;
 pub use kustomization::{KustomizationItem, PatchTarget, insert_item, remove_item};
-pub(super) use write::write_document;
+pub(crate) use write::write_document;
 
 use serde_json::Value;
 

@@ -63,7 +63,7 @@ impl Indentation {
 }
 
 /// Formats a value as a YAML document in block style.
-pub(in crate::render) fn write_document(value: &Value) -> String {
+pub(crate) fn write_document(value: &Value) -> String {
     format_block(value, Indentation::DEFAULT).join("\n") + "\n"
 }
 

@@ -1,0 +1,88 @@
+//! Recognizes a drill that cannot make progress, so that it need not run until its timeout.
+
+use jiff::{SignedDuration, Timestamp};
+
+use super::objects::{STATEFUL_SET, is_drill_job};
+use super::{DrillCause, DrillObjects};
+use crate::model::drill::{DrillFailure, Fault};
+use crate::model::observed::{ClusterState, Meta, ObservedEvent, PodState};
+
+/// The time in which a controller reacts, or a quota is recounted.
+const REACTION_LIMIT: SignedDuration = SignedDuration::from_mins(3);
+/// The time in which a pod starts, even if it needs a new node.
+const START_LIMIT: SignedDuration = SignedDuration::from_mins(20);
+
+pub(super) fn has_elapsed(limit: SignedDuration, since: Option<Timestamp>, now: Timestamp) -> bool {
+    since.is_some_and(|start| now.duration_since(start) > limit)
+}
+
+pub(super) fn find_obstacle(objects: &DrillObjects, now: Timestamp) -> Option<DrillFailure> {
+    let copy = ClusterState::from_value(objects.copy()?);
+    if copy.state.is_empty() && has_elapsed(REACTION_LIMIT, copy.meta.created_at, now) {
+        let namespace = &copy.meta.namespace;
+        return Some(DrillCause::NamespaceUnwatched.failure(
+            Fault::Setup,
+            format!("no operator has reacted to the copy, so none seems to watch namespace `{namespace}`"),
+            format!("install a second operator in `{namespace}`, or add that namespace to the operator's `WATCH_NAMESPACE`"),
+        ));
+    }
+    if let Some(event) = find_lasting_rejection(objects, now) {
+        return Some(DrillFailure::rejected(&event.message));
+    }
+
+    let is_overdue = |meta: &Meta| has_elapsed(START_LIMIT, meta.created_at, now);
+    let reason = if copy.state == "error" && objects.restore().is_none() && is_overdue(&copy.meta) {
+        format!(
+            "the operator cannot start the copy: {}",
+            copy.messages.join("; ")
+        )
+    } else {
+        let pods = objects.drill_pods();
+        pods.iter()
+            .filter(|pod| is_overdue(&pod.meta))
+            .find_map(describe_pending_pod)?
+    };
+    Some(DrillCause::PodNotStarted.failure(
+        Fault::Setup,
+        reason,
+        "the drill namespace needs room for one more database pod, and access to its images and storage class",
+    ))
+}
+
+/// Returns the event of a pod or claim that was refused, if no pod was created since.
+fn find_lasting_rejection(objects: &DrillObjects, now: Timestamp) -> Option<ObservedEvent> {
+    let stage = Meta::from_object(objects.restore().or(objects.copy())?);
+    let newest_pod = objects
+        .drill_pods()
+        .pop()
+        .and_then(|pod| pod.meta.created_at);
+    objects
+        .events
+        .iter()
+        .filter(|event| has_elapsed(REACTION_LIMIT, Meta::from_object(event).created_at, now))
+        .map(ObservedEvent::from_value)
+        .filter(|event| event.reason == "FailedCreate")
+        .filter(|event| event.name == STATEFUL_SET || is_drill_job(&event.name))
+        .find(|event| event.last_seen >= stage.created_at && event.last_seen > newest_pod)
+}
+
+/// Explains why a pod does not start, if Kubernetes gives a reason.
+pub(super) fn describe_pending_pod(pod: &PodState) -> Option<String> {
+    let name = &pod.meta.name;
+    if pod.phase != "Pending" {
+        return None;
+    }
+    if !pod.scheduling_error.is_empty() {
+        return Some(format!(
+            "pod `{name}` cannot be scheduled: {}",
+            pod.scheduling_error
+        ));
+    }
+
+    let mut waiting = pod
+        .containers
+        .iter()
+        .filter_map(|container| container.waiting.as_ref());
+    let (reason, message) = waiting.find(|(_, message)| !message.is_empty())?;
+    Some(format!("pod `{name}` is in `{reason}`: {message}"))
+}

@@ -1,0 +1,1 @@
+//! Tests the decisions of a drill on values.
