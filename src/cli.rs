@@ -8,7 +8,9 @@ mod advance;
 mod backups;
 mod build;
 mod check;
+mod command_line;
 mod diagnose;
+mod drill;
 mod flag_rules;
 mod help;
 mod init;
@@ -44,7 +46,11 @@ pub use advance::AdvanceArgs;
 pub use backups::BackupsArgs;
 pub use build::{BuildArgs, BuilderArgs, LoadRestrictor};
 pub use check::CheckArgs;
+#[doc(hidden)]
+pub use command_line::{CommandLine, GlobalFlags};
 pub use diagnose::{AccessArgs, DiagnoseArgs, EvidenceArgs, SubjectArgs};
+#[doc(hidden)]
+pub use drill::DrillArgs;
 pub use init::{InitArgs, RbacArgs, SetupArgs};
 pub use key::KeyArgs;
 pub use preview::{ChangeArgs, DryRunArg, LiveArgs, PreviewArgs, SecretsArg};
@@ -120,6 +126,13 @@ pub enum Format {
     Html,
     /// Metrics; only for `check`
     Prometheus,
+}
+
+impl Format {
+    /// Returns whether every report has this format.
+    pub(crate) fn is_common(self) -> bool {
+        !matches!(self, Self::Html | Self::Prometheus)
+    }
 }
 
 /// When to use colour.
@@ -227,7 +240,7 @@ impl CliCommand {
             | Self::Schema { .. }
             | Self::Completions { .. }
             | Self::Man => format == Format::Text,
-            _ => !matches!(format, Format::Html | Format::Prometheus),
+            _ => format.is_common(),
         }
     }
 

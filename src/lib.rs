@@ -43,6 +43,6 @@ pub use leeward_core::{
     advance, backups, diagnose, discovery, failure, fleet, integrity, lifecycle, model, plan,
     preview, publish, readiness, redact, render, report, setup, suggestion, verify,
 };
-use leeward_core::{compatibility, controller, direct, keys, next, provenance};
+use leeward_core::{compatibility, controller, direct, drill, keys, next, provenance};
 /// The built-in implementation of kustomize.
 pub use leeward_kustomize as kustomize;

@@ -2,7 +2,7 @@
 
 use std::process::ExitCode;
 
-use leeward::cli::{Cli, CliCommand, Color, Format};
+use leeward::cli::{Cli, Color, CommandLine, Format};
 use leeward::console::{Choice, Console, progress, to_ansi};
 use leeward::failure::{FailureKind, hint_of, kind_of};
 use leeward::workflow::recovery::Undecided;
@@ -17,26 +17,31 @@ fn main() -> ExitCode {
     if commands::complete() {
         return ExitCode::SUCCESS;
     }
-    let mut cli = match parse_command_line() {
-        Ok(cli) => cli,
+    let mut line = match parse_command_line() {
+        Ok(line) => line,
         Err(error) => return report_parse_error(&error),
     };
 
-    let reports_own_progress = matches!(cli.command, CliCommand::Verify(_));
-    if cli.verbose {
+    let flags = line.flags();
+    if flags.verbose {
         verbose::log_calls(progress::log_line);
-    } else if progress::can_redraw() && !reports_own_progress {
+    } else if progress::can_redraw() && !line.reports_own_progress() {
         verbose::report_latest_call(progress::show_unless_downloading);
     }
 
-    commands::apply_settings(&mut cli);
-
-    let console = Console::new(cli.color);
-    let now = cli.now.unwrap_or_else(jiff::Timestamp::now);
-    match run(&mut cli, &console, now) {
-        Ok(output) => print_output(&cli, &console, output),
+    let console = Console::new(flags.color);
+    let now = flags.now.unwrap_or_else(jiff::Timestamp::now);
+    let result = match &mut line {
+        CommandLine::Drill(args, _) => commands::run_drill(args, flags, now, &progress::show),
+        CommandLine::Other(cli) => {
+            commands::apply_settings(cli);
+            run(cli, &console, now)
+        }
+    };
+    match result {
+        Ok(output) => print_output(&line, &console, output),
         Err(error) => {
-            print_error(&cli, &console, &error, cli.format == Format::Json);
+            print_error(&line, &console, &error, flags.format == Format::Json);
             ExitCode::from(kind_of(&error).exit_code())
         }
     }
@@ -44,15 +49,20 @@ fn main() -> ExitCode {
 
 /// Without a command, leeward prints an overview of the Git repository that it runs in. Outside of
 /// a repository, it prints the help.
-fn parse_command_line() -> Result<Cli, clap::Error> {
-    Cli::parse_args(std::env::args_os()).or_else(|error| {
+fn parse_command_line() -> Result<CommandLine, clap::Error> {
+    CommandLine::parse_args(std::env::args_os()).or_else(|error| {
         Cli::parse_overview(std::env::args_os(), &error)
             .filter(commands::has_repository)
+            .map(CommandLine::Other)
             .ok_or(error)
     })
 }
 
-fn print_output(cli: &Cli, console: &Console, output: commands::CommandOutput) -> ExitCode {
+fn print_output(
+    line: &CommandLine,
+    console: &Console,
+    output: commands::CommandOutput,
+) -> ExitCode {
     let text = output.styled.as_ref().map_or(output.text, to_ansi);
 
     let mut write_result = Ok(());
@@ -70,8 +80,8 @@ fn print_output(cli: &Cli, console: &Console, output: commands::CommandOutput) -
     let is_already_shown = output.is_failure_in_text && Console::shares_terminal();
     if let Some(failure) = output.failure.filter(|_| !is_already_shown) {
         // Stdout must hold a single JSON document, so the error goes there only if no report did.
-        let also_as_json = cli.format == Format::Json && text.is_empty();
-        print_error(cli, console, &failure.into(), also_as_json);
+        let also_as_json = line.flags().format == Format::Json && text.is_empty();
+        print_error(line, console, &failure.into(), also_as_json);
     }
 
     ExitCode::from(if write_result.is_ok() {
@@ -82,12 +92,12 @@ fn print_output(cli: &Cli, console: &Console, output: commands::CommandOutput) -
 }
 
 /// Prints an error to stderr and, if `also_as_json` is set, as a JSON document to stdout.
-fn print_error(cli: &Cli, console: &Console, error: &anyhow::Error, also_as_json: bool) {
+fn print_error(line: &CommandLine, console: &Console, error: &anyhow::Error, also_as_json: bool) {
     progress::finish();
 
     let messages = leeward::workflow::errors::error_messages(error);
     let hint = hint_of(error)
-        .and_then(|hint| commands::adapt_hint(&cli.command, hint))
+        .and_then(|hint| commands::adapt_hint_to(line.name(), line.repo_and_base(), hint))
         .map(|hint| hint.to_string());
     if also_as_json {
         let (message, causes) = messages.split_first().expect("an error has a message");
@@ -104,7 +114,7 @@ fn print_error(cli: &Cli, console: &Console, error: &anyhow::Error, also_as_json
         .map(|message| report::escaped(message))
         .collect();
     let hint = hint.map(|hint| report::escaped(&hint));
-    if cli.details || cli.format == Format::Details {
+    if line.flags().details {
         console.error(&messages, hint.as_deref());
     } else {
         console.short_error(&messages, hint.as_deref());

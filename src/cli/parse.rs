@@ -61,18 +61,6 @@ impl Cli {
         Some(cli)
     }
 
-    /// Parses `args` and ignores the environment.
-    #[cfg(test)]
-    pub(crate) fn parse_without_variables(args: &[&str]) -> Result<Self, clap::Error> {
-        let program = Self::command()
-            .mut_args(ignore_variable)
-            .mut_subcommands(|command| command.mut_args(ignore_variable));
-        Self::parse_with(
-            program,
-            &args.iter().map(OsString::from).collect::<Vec<_>>(),
-        )
-    }
-
     /// Returns the flags of `plan` or `propose`, so that the answer to a prompt can be added.
     pub fn recovery_args_mut(&mut self) -> Option<&mut RecoveryArgs> {
         match &mut self.command {
@@ -82,10 +70,19 @@ impl Cli {
         }
     }
 
-    fn parse_with(mut program: Command, args: &[OsString]) -> Result<Self, clap::Error> {
+    fn parse_with(program: Command, args: &[OsString]) -> Result<Self, clap::Error> {
         let matches = program.clone().try_get_matches_from(args)?;
+        Self::from_matches(program, args, &matches)
+    }
+
+    /// Completes the parsing of `args`, for which `program` has returned `matches`.
+    pub(super) fn from_matches(
+        mut program: Command,
+        args: &[OsString],
+        matches: &ArgMatches,
+    ) -> Result<Self, clap::Error> {
         let mut cli =
-            Self::from_arg_matches(&matches).map_err(|error| error.format(&mut program))?;
+            Self::from_arg_matches(matches).map_err(|error| error.format(&mut program))?;
         let Some((name, matches)) = matches.subcommand() else {
             return Ok(cli);
         };
@@ -125,7 +122,7 @@ fn add_usage(error: clap::Error, program: &mut Command, command_name: &str) -> c
 
 /// Turns `--cluster -/NAME` into `--cluster=-/NAME`. Reports write an unknown namespace as `-`,
 /// which looks like a flag.
-fn attach_cluster_names(args: impl Iterator<Item = OsString>) -> Vec<OsString> {
+pub(super) fn attach_cluster_names(args: impl Iterator<Item = OsString>) -> Vec<OsString> {
     let mut attached: Vec<OsString> = Vec::new();
     for arg in args {
         match attached.last_mut() {

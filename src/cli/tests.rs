@@ -1,12 +1,13 @@
 //! Checks the conventions that all flags follow.
 
-use clap::{Arg, ArgAction, Command, CommandFactory as _};
+use clap::{Arg, ArgAction, Command};
 
-use super::{Cli, CliCommand, DryRunArg, repeat_flags};
+use super::shared_variables::ignore_variable;
+use super::{CliCommand, CommandLine, DryRunArg, repeat_flags};
 use crate::suggestion::{Subcommand, writing_flags};
 
 fn all_flags() -> Vec<Arg> {
-    let program = Cli::command();
+    let program = CommandLine::command();
     let args = program
         .get_subcommands()
         .flat_map(Command::get_arguments)
@@ -55,7 +56,7 @@ fn lists_accept_commas_and_switches_accept_1() {
 
 #[test]
 fn every_flag_with_declared_side_effects_exists() {
-    let program = Cli::command();
+    let program = CommandLine::command();
 
     for subcommand in Subcommand::ALL {
         let command = program.find_subcommand(subcommand.name()).unwrap();
@@ -75,9 +76,20 @@ fn every_flag_with_declared_side_effects_exists() {
     }
 }
 
+/// Parses `args` and ignores the environment.
+pub(super) fn parse_without_variables(args: &[&str]) -> Result<CommandLine, clap::Error> {
+    let program = CommandLine::command()
+        .mut_args(ignore_variable)
+        .mut_subcommands(|command| command.mut_args(ignore_variable));
+    CommandLine::parse_with(program, &args.iter().map(Into::into).collect::<Vec<_>>())
+}
+
 fn parse(line: &str) -> CliCommand {
     let words: Vec<&str> = line.split(' ').collect();
-    Cli::parse_without_variables(&words).unwrap().command
+    match parse_without_variables(&words).unwrap() {
+        CommandLine::Other(cli) => cli.command,
+        CommandLine::Drill(..) => panic!("{line}"),
+    }
 }
 
 #[test]

@@ -8,12 +8,12 @@ use std::path::Path;
 use std::sync::mpsc;
 use std::time::Duration;
 
-use clap::{Command, CommandFactory as _};
+use clap::Command;
 use clap_complete::env::{CompleteEnv, Shells};
 use clap_complete::{ArgValueCandidates, CompletionCandidate, Shell};
 
 use crate::builder::BuilderChoice;
-use crate::cli::Cli;
+use crate::cli::CommandLine;
 use crate::state::{BuildOptions, Deployment, RepositoryOptions, Workspace};
 use crate::suggestion::quoted;
 use crate::workflow::completion;
@@ -63,7 +63,7 @@ pub(super) fn script(shell: Shell) -> anyhow::Result<String> {
 
 /// Returns the command line definition, in which flags that take a name look it up in Git.
 fn command_with_candidates() -> Command {
-    Cli::command().mut_subcommands(|command| {
+    CommandLine::command().mut_subcommands(|command| {
         command.mut_args(|arg| {
             let lookup: NameLookup = match arg.get_id().as_str() {
                 "cluster" | "exclude" => completion::cluster_names,

@@ -12,6 +12,7 @@ mod complete;
 mod context;
 mod demo;
 mod diagnose;
+mod drill;
 mod init;
 mod key;
 mod monitoring;
@@ -28,13 +29,15 @@ mod verify;
 mod withdraw;
 
 pub use complete::complete;
+#[doc(hidden)]
+pub use drill::run_drill;
 
-use clap::{CommandFactory as _, ValueEnum as _};
+use clap::ValueEnum as _;
 use std::path::Path;
 
 use jiff::Timestamp;
 
-use crate::cli::{Cli, CliCommand, Format};
+use crate::cli::{Cli, CliCommand, CommandLine, Format, GlobalFlags};
 use crate::console::Console;
 use crate::failure::{Failure, usage};
 use crate::output_filter;
@@ -140,13 +143,11 @@ pub fn run_as(
     now: Timestamp,
     show_progress: &dyn Fn(&str),
 ) -> anyhow::Result<CommandOutput> {
-    check_format(cli)?;
+    check_format(cli.command.name(), cli.format, |format| {
+        cli.command.supports(format)
+    })?;
 
-    let format = if cli.details && cli.format == Format::Text {
-        Format::Details
-    } else {
-        cli.format
-    };
+    let format = GlobalFlags::from_cli(cli).report_format();
     let show_note = |note: &str| Console::new(cli.color).note(&escaped(note));
     let monitoring = Monitoring::from_environment(&show_note);
     let mut output = match &cli.command {
@@ -178,19 +179,21 @@ pub fn run_as(
 }
 
 /// Refuses a `--format` that the command does not have.
-fn check_format(cli: &Cli) -> Result<(), Failure> {
-    if cli.command.supports(cli.format) {
+fn check_format(
+    name: &str,
+    format: Format,
+    is_supported: impl Fn(Format) -> bool,
+) -> Result<(), Failure> {
+    if is_supported(format) {
         return Ok(());
     }
 
-    let formats = if cli.command.supports(Format::Json) {
+    let formats = if is_supported(Format::Json) {
         "text, markdown and json"
     } else {
         "one format"
     };
-    let name = cli.command.name();
-    let format = cli
-        .format
+    let format = format
         .to_possible_value()
         .map(|value| value.get_name().to_owned())
         .unwrap_or_default();
@@ -225,11 +228,17 @@ pub fn has_repository(cli: &Cli) -> bool {
 /// A hint that suggests flags is dropped if the command does not accept the first of them. A hint
 /// that suggests a command gets this run's `--repo` and `--base`, if it needs the repository.
 pub fn adapt_hint(command: &CliCommand, hint: &Hint) -> Option<Hint> {
+    adapt_hint_to(command.name(), command.repo_and_base(), hint)
+}
+
+/// Like [`adapt_hint`], for the command `name` with its `--repo` and `--base`.
+#[doc(hidden)]
+pub fn adapt_hint_to(name: &str, (repo, base): (&Path, Option<&str>), hint: &Hint) -> Option<Hint> {
     if let Hint::Flags(flags) = hint {
         let first_flag = flags.flag_names().next()?.strip_prefix("--");
-        let program = Cli::command();
+        let program = CommandLine::command();
         let command_args = program
-            .find_subcommand(command.name())
+            .find_subcommand(name)
             .into_iter()
             .flat_map(clap::Command::get_arguments);
         let is_accepted = command_args
@@ -238,6 +247,5 @@ pub fn adapt_hint(command: &CliCommand, hint: &Hint) -> Option<Hint> {
         return is_accepted.then(|| hint.clone());
     }
 
-    let (repo, base) = command.repo_and_base();
     Some(hint.clone().in_repository(repo, base))
 }

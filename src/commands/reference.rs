@@ -1,9 +1,7 @@
 //! `leeward schema` and `leeward man`: print reference material that is generated from the code.
 
-use clap::CommandFactory as _;
-
 use super::CommandOutput;
-use crate::cli::{Cli, SchemaArg};
+use crate::cli::{CommandLine, SchemaArg};
 use crate::model::config::Config;
 use crate::report::{
     AdvanceReport, BackupVerificationReport, DiagnosisList, DiagnosisReport, ReadinessReport,
@@ -29,7 +27,7 @@ pub(super) fn schema(document: SchemaArg) -> anyhow::Result<CommandOutput> {
 
 pub(super) fn man() -> anyhow::Result<CommandOutput> {
     let mut page = Vec::new();
-    clap_mangen::Man::new(Cli::command()).render(&mut page)?;
+    clap_mangen::Man::new(CommandLine::command()).render(&mut page)?;
     Ok(CommandOutput::success(
         String::from_utf8_lossy(&page).into_owned(),
     ))

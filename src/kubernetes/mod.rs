@@ -224,7 +224,20 @@ impl KubeClient {
     /// # Errors
     /// Fails if the object does not exist or the request fails.
     pub fn annotate(&self, id: &ObjectId, name: &str, value: &str) -> Result<(), RequestError> {
-        self.block_on(write::annotate(self, id, name, value))
+        self.patch(
+            id,
+            &serde_json::json!({"metadata": {"annotations": {name: value}}}),
+        )
+    }
+
+    /// Applies a merge patch. A `resourceVersion` in it that is outdated causes a conflict.
+    pub(crate) fn patch(&self, id: &ObjectId, patch: &Value) -> Result<(), RequestError> {
+        self.block_on(write::patch(self, id, patch))
+    }
+
+    /// Deletes an object, if it exists. Another object with the same name causes a conflict.
+    pub(crate) fn delete(&self, id: &ObjectId, uid: &str) -> Result<(), RequestError> {
+        self.block_on(write::delete(self, id, uid))
     }
 
     /// Returns the number of requests sent so far, including retries.

@@ -1,5 +1,4 @@
-//! The only two ways in which leeward changes a cluster: creating an object and setting an
-//! annotation.
+//! The only ways in which leeward changes a cluster: creating, patching and deleting an object.
 //!
 //! Existing objects are never replaced. Writes are never retried, because a failed request may have
 //! been applied.
@@ -68,18 +67,16 @@ pub(super) async fn create(
     }
 }
 
-pub(super) async fn annotate(
+pub(super) async fn patch(
     client: &KubeClient,
     id: &ObjectId,
-    name: &str,
-    value: &str,
+    patch: &Value,
 ) -> Result<(), RequestError> {
     let address = discover_address(client, id).await?;
     let path = format!("{}?fieldManager={FIELD_MANAGER}", address.path);
-    let patch = json!({"metadata": {"annotations": {name: value}}});
     let request = ApiRequest {
         allows_retry: false,
-        ..ApiRequest::with_body("PATCH", path, "application/merge-patch+json", &patch)
+        ..ApiRequest::with_body("PATCH", path, "application/merge-patch+json", patch)
     };
 
     match client
@@ -94,6 +91,31 @@ pub(super) async fn annotate(
             ErrorReason::Absent,
             format!("`{id}` does not exist"),
         )),
+    }
+}
+
+pub(super) async fn delete(
+    client: &KubeClient,
+    id: &ObjectId,
+    uid: &str,
+) -> Result<(), RequestError> {
+    let address = discover_address(client, id).await?;
+    // By default, the pods of a Job would stay.
+    let options = json!({"preconditions": {"uid": uid}, "propagationPolicy": "Background"});
+    let request = ApiRequest {
+        allows_retry: false,
+        ..ApiRequest::with_body("DELETE", address.path.clone(), "application/json", &options)
+    };
+    let response = client.transport.send(&request).await?;
+    // The body of a success is either the object or a `Status`.
+    if matches!(response.code, 200 | 202) {
+        return Ok(());
+    }
+
+    match response::classify(&response, &address.label("delete", id, Redactor::default())) {
+        ApiResponse::Value(_) | ApiResponse::NotFound(_) => Ok(()),
+        ApiResponse::Error(error) => Err(error),
+        ApiResponse::Bare404 => Err(not_an_api_server()),
     }
 }
 

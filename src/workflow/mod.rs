@@ -10,6 +10,7 @@ pub(crate) mod build;
 pub(crate) mod check;
 pub(crate) mod completion;
 pub(crate) mod diagnose;
+pub(crate) mod drill;
 pub(crate) mod keys;
 pub mod plan;
 pub mod preview;

@@ -4,7 +4,10 @@ use clap::Command;
 
 /// Each heading with its commands, in the order in which they are used.
 const GROUPS: [(&str, &[&str]); 4] = [
-    ("Every day", &["advance", "check", "status", "backups"]),
+    (
+        "Every day",
+        &["advance", "check", "drill", "status", "backups"],
+    ),
     (
         "By hand",
         &[

@@ -10,7 +10,7 @@ pub(super) struct ShortHelp {
     pub(super) examples: [(&'static str, &'static str); 2],
 }
 
-pub(super) const SHORT_HELP: [ShortHelp; 18] = [
+pub(super) const SHORT_HELP: [ShortHelp; 19] = [
     ShortHelp {
         command: "advance",
         flags: &["dry_run", "wait", "context", "read_secrets"],
@@ -43,6 +43,17 @@ pub(super) const SHORT_HELP: [ShortHelp; 18] = [
                 "Save the result as a web page",
                 "leeward check --format html > check.html",
             ),
+        ],
+    },
+    ShortHelp {
+        command: "drill",
+        flags: &["wait", "dry_run", "cluster", "context"],
+        examples: [
+            (
+                "Print the manifests of the next drill",
+                "leeward drill --dry-run",
+            ),
+            ("Follow the next drill to its end", "leeward drill --wait"),
         ],
     },
     ShortHelp {
@@ -266,7 +277,8 @@ pub(super) const SHORT_HELP: [ShortHelp; 18] = [
 #[cfg(test)]
 mod tests {
     use super::SHORT_HELP;
-    use crate::cli::Cli;
+    use crate::cli::CommandLine;
+    use crate::cli::tests::parse_without_variables;
 
     #[test]
     fn every_example_parses() {
@@ -278,7 +290,7 @@ mod tests {
                 .split([' ', ')'])
                 .take_while(|word| !["", "|", ">"].contains(word))
                 .collect();
-            let parsed = Cli::parse_without_variables(&words);
+            let parsed = parse_without_variables(&words);
 
             assert!(
                 parsed.is_ok(),
@@ -293,7 +305,7 @@ mod tests {
 
     #[test]
     fn every_main_flag_exists() {
-        let program = <Cli as clap::CommandFactory>::command();
+        let program = CommandLine::command();
         for help in &SHORT_HELP {
             let command = program
                 .find_subcommand(help.command)

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use clap::{Arg, CommandFactory as _, value_parser};
-use leeward::cli::Cli;
+use clap::{Arg, value_parser};
+use leeward::cli::CommandLine;
 
 use crate::support::exit_code::USAGE;
 use crate::support::gitops::FAILOVER;
@@ -26,7 +26,7 @@ struct Variable {
 }
 
 fn all_variables() -> BTreeMap<String, Variable> {
-    let program = Cli::command();
+    let program = CommandLine::command();
     let mut variables: BTreeMap<String, Variable> = BTreeMap::new();
 
     for command in program.get_subcommands() {

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
-use clap::{Arg, Command, CommandFactory as _};
-use leeward::cli::Cli;
+use clap::{Arg, Command};
+use leeward::cli::CommandLine;
 use regex::{Captures, Regex};
 
 use super::generated_page::{self, assert_generated};
@@ -172,7 +172,7 @@ fn command_section(program: &Command, command: &Command, shared: &[Row]) -> Stri
 }
 
 fn reference() -> String {
-    let program = Cli::command();
+    let program = CommandLine::command();
     let shared = shared_rows(&program);
 
     let mut sections = vec![

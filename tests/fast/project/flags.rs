@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use clap::{Arg, Command, CommandFactory as _};
-use leeward::cli::Cli;
+use clap::{Arg, Command};
+use leeward::cli::CommandLine;
 use leeward::suggestion::Flag;
 use regex::Regex;
 
@@ -32,7 +32,7 @@ const FOREIGN_ARGUMENTS: &[(&str, &[&str])] = &[
 ];
 
 fn accepted_flags() -> BTreeSet<String> {
-    let program = Cli::command();
+    let program = CommandLine::command();
     program
         .get_subcommands()
         .flat_map(Command::get_arguments)

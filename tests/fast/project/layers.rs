@@ -65,6 +65,7 @@ fn may_import(importer: &str, imported: &str) -> bool {
             "render",
         ],
         "backups" | "compatibility" => &["integrity"],
+        "drill" => &["diagnose", "integrity", "readiness", "render"],
         "diagnose" => &["compatibility", "integrity"],
         "verify" => &[
             "diagnose",
@@ -166,7 +167,7 @@ fn modules_import_only_from_lower_layers() {
 #[test]
 fn commands_do_not_import_each_other() {
     assert_absent(
-        r"(commands|super)::(advance|backups|build|demo|diagnose|init|key|plan|preview|propose|rbac|status|verify|withdraw)\b",
+        r"(commands|super)::(advance|backups|build|demo|diagnose|drill|init|key|plan|preview|propose|rbac|status|verify|withdraw)\b",
         |file| file.module == "commands",
     );
 }
@@ -275,7 +276,7 @@ fn suggested_commands_and_flags_are_not_written_as_strings() {
 
     // The examples in `--help` and the commands of the demo are fixed text.
     let subcommand =
-        "(advance|backups|build|diagnose|key|plan|preview|propose|status|verify|withdraw)";
+        "(advance|backups|build|diagnose|drill|key|plan|preview|propose|status|verify|withdraw)";
     assert_absent(&format!(r#""leeward {subcommand}\b"#), |file| {
         file.module != "cli" && !file.path.starts_with("src/commands/demo")
     });

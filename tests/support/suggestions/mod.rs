@@ -15,7 +15,7 @@ use std::path::Path;
 use std::process::Command;
 use std::sync::Mutex;
 
-use leeward::cli::Cli;
+use leeward::cli::CommandLine;
 use leeward::model::yaml;
 
 use self::command_line::{OTHER_PROGRAMS, has_placeholder, leeward_line, quote};
@@ -275,13 +275,14 @@ fn only_prints_help(args: &[String]) -> Result<bool, String> {
         return Ok(is_help);
     }
 
-    let is_help =
-        match Cli::parse_args(std::iter::once("leeward").chain(args.iter().map(String::as_str))) {
-            Ok(_) => false,
-            Err(error) if error.use_stderr() => return Err(format!("clap rejects it: {error}")),
-            // Clap returns `--help` and `--version` as errors that go to stdout.
-            Err(_) => true,
-        };
+    let is_help = match CommandLine::parse_args(
+        std::iter::once("leeward").chain(args.iter().map(String::as_str)),
+    ) {
+        Ok(_) => false,
+        Err(error) if error.use_stderr() => return Err(format!("clap rejects it: {error}")),
+        // Clap returns `--help` and `--version` as errors that go to stdout.
+        Err(_) => true,
+    };
     CACHE.lock().unwrap().insert(args.to_vec(), is_help);
     Ok(is_help)
 }

@@ -30,6 +30,7 @@ pub(crate) struct InspectedBackup {
     /// The upper bound for the end of the backup, if `finished_at` is only its lower bound.
     finished_by: Option<Timestamp>,
     has_gap_marker: bool,
+    pub(super) needs_keyring: bool,
 }
 
 impl InspectedBackup {
@@ -109,6 +110,7 @@ impl InspectedBackup {
             finished_at: known_end.or(earliest_end).or(uploaded_at),
             finished_by: uploaded_at.filter(|_| known_end.is_none() && earliest_end.is_some()),
             has_gap_marker: stored.has_gap_marker(),
+            needs_keyring: stored.needs_keyring(),
         }
     }
 
@@ -138,6 +140,7 @@ impl InspectedBackup {
                 .or(started_at),
             finished_by: None,
             has_gap_marker: false,
+            needs_keyring: false,
         }
     }
 

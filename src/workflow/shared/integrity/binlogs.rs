@@ -11,8 +11,9 @@ use jiff::Timestamp;
 use super::gtid_sets::GtidSetReader;
 use super::objects::{name_object, unexpected_size};
 use crate::integrity::{
-    BINLOG_TAIL_BYTES, BackupPosition, BinlogCheck, BinlogComparison, Continuity, PairedBinlogs,
-    Recoverer, StoredBinlog, Unchecked, gtid_cache_key, last_collector_write, last_event_time,
+    BINLOG_TAIL_BYTES, BackupPosition, BinlogCheck, BinlogComparison, Continuity, GtidSet,
+    PairedBinlogs, Recoverer, StoredBinlog, Unchecked, gtid_cache_key, last_collector_write,
+    last_event_time,
 };
 use crate::model::live::RequestError;
 use crate::s3::Bucket;
@@ -102,6 +103,22 @@ impl BinlogFolder {
             // The comparison has reported the error.
             Err(_) => None,
         }
+    }
+
+    /// Returns the transactions after a replay, if the backup at `position` has been compared.
+    pub(super) fn restored_transactions(&self, position: &BackupPosition) -> Option<GtidSet> {
+        let Ok(reader) = &self.reader else {
+            // The comparison has reported the error.
+            return None;
+        };
+        let comparison = BinlogComparison {
+            position,
+            backup_started_at: None,
+            binlogs: &reader.sets.as_ref()?.binlogs,
+            shared_until: reader.shared_until,
+            recoverer: reader.recoverer,
+        };
+        Some(comparison.restored_transactions())
     }
 
     /// A backup without a position passes the state that follows from that.

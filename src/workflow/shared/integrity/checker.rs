@@ -9,7 +9,8 @@ use jiff::Timestamp;
 use super::versions::{read_cr_version, read_replay_restriction, read_series};
 use super::{BinlogFolder, CheckOptions, InspectedBackup, StorageKeys};
 use crate::compatibility::Series;
-use crate::integrity::{Continuity, Restorability, RestoreVersions};
+use crate::drill::BackupEvidence;
+use crate::integrity::{Completeness, Continuity, Restorability, RestoreVersions};
 use crate::kubernetes::KubeClient;
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::live::{ErrorReason, RequestError};
@@ -147,6 +148,33 @@ impl BackupChecker {
                 last_write.filter(|time| cluster.spec.pitr.upload_deadline(*time) < listed_at);
         }
         result
+    }
+
+    /// Like [`Self::check`], and also returns what a restored copy has to contain.
+    pub(crate) fn collect_evidence(
+        &mut self,
+        cluster: ClusterStorages<'_>,
+        backup: &BackupObject,
+    ) -> BackupEvidence {
+        let mut restorability = self.check(cluster, backup);
+        let inspected = self.inspect_once(cluster, backup);
+        let transactions = match (inspected.position(), restorability.pitr_source()) {
+            (Some(Ok(position)), Ok(binlogs)) => {
+                self.binlog_folders[&binlogs.storage].restored_transactions(position)
+            }
+            (Some(Ok(position)), Err(_)) => Some(position.executed.clone()),
+            // Without binlogs, nothing else would report this failed read.
+            (Some(Err(unread)), _) if unread.reason.is_failure() => {
+                restorability.data = Completeness::NotChecked(unread.clone());
+                None
+            }
+            (Some(Err(_)) | None, _) => None,
+        };
+        BackupEvidence {
+            restorability,
+            transactions,
+            needs_keyring: inspected.needs_keyring,
+        }
     }
 
     /// Checks only whether a Backup is complete.

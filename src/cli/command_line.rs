@@ -1,0 +1,127 @@
+//! The whole command line. [`CliCommand`] is released and cannot gain a variant, so `drill` is added
+//! around it.
+
+use std::ffi::OsString;
+use std::path::Path;
+
+use clap::{ArgMatches, Command, CommandFactory as _, FromArgMatches as _};
+use jiff::Timestamp;
+
+use super::flag_rules::is_on_command_line;
+use super::help::{self, CommandGroups as _};
+use super::parse::attach_cluster_names;
+use super::shared_variables::ignore_values_of_other_commands;
+use super::{Cli, CliCommand, Color, DrillArgs, Format};
+
+const DRILL: &str = "drill";
+
+#[derive(Debug)]
+pub enum CommandLine {
+    Drill(Box<DrillArgs>, GlobalFlags),
+    Other(Cli),
+}
+
+/// The values of the flags that [`Cli`] defines for every command.
+#[derive(Debug, Clone, Copy)]
+pub struct GlobalFlags {
+    pub format: Format,
+    pub details: bool,
+    pub color: Color,
+    pub verbose: bool,
+    pub now: Option<Timestamp>,
+}
+
+impl CommandLine {
+    /// Returns the definition of all commands.
+    pub fn command() -> Command {
+        Cli::command()
+            .subcommand(help::arrange(DrillArgs::command()))
+            .group_commands()
+    }
+
+    /// Like [`Cli::parse_args`], for any command.
+    pub fn parse_args(
+        args: impl IntoIterator<Item = impl Into<OsString>>,
+    ) -> Result<Self, clap::Error> {
+        Self::parse_with(
+            ignore_values_of_other_commands(Self::command()),
+            &attach_cluster_names(args.into_iter().map(Into::into)),
+        )
+    }
+
+    pub(super) fn parse_with(program: Command, args: &[OsString]) -> Result<Self, clap::Error> {
+        let matches = program.clone().try_get_matches_from(args)?;
+        let Some(matches) = matches.subcommand_matches(DRILL) else {
+            return Cli::from_matches(program, args, &matches).map(Self::Other);
+        };
+
+        let mut flags = GlobalFlags::from_matches(matches);
+        if !flags.format.is_common() && !is_on_command_line(matches, "format") {
+            flags.format = Format::Text;
+        }
+        Ok(Self::Drill(
+            Box::new(DrillArgs::from_arg_matches(matches)?),
+            flags,
+        ))
+    }
+
+    pub fn flags(&self) -> GlobalFlags {
+        match self {
+            Self::Drill(_, flags) => *flags,
+            Self::Other(cli) => GlobalFlags::from_cli(cli),
+        }
+    }
+
+    /// Returns whether the command shows what it waits for, instead of its latest request.
+    pub fn reports_own_progress(&self) -> bool {
+        match self {
+            Self::Drill(args, _) => args.wait,
+            Self::Other(cli) => matches!(cli.command, CliCommand::Verify(_)),
+        }
+    }
+
+    pub fn name(&self) -> &'static str {
+        match self {
+            Self::Drill(..) => DRILL,
+            Self::Other(cli) => cli.command.name(),
+        }
+    }
+
+    pub fn repo_and_base(&self) -> (&Path, Option<&str>) {
+        match self {
+            Self::Drill(args, _) => (&args.repo, args.base.as_deref()),
+            Self::Other(cli) => cli.command.repo_and_base(),
+        }
+    }
+}
+
+impl GlobalFlags {
+    pub(crate) fn from_cli(cli: &Cli) -> Self {
+        Self {
+            format: cli.format,
+            details: cli.details,
+            color: cli.color,
+            verbose: cli.verbose,
+            now: cli.now,
+        }
+    }
+
+    fn from_matches(matches: &ArgMatches) -> Self {
+        Self {
+            format: *matches.get_one("format").expect("it has a default"),
+            details: matches.get_flag("details"),
+            color: *matches.get_one("color").expect("it has a default"),
+            verbose: matches.get_flag("verbose"),
+            now: matches.get_one("now").copied(),
+        }
+    }
+
+    /// Returns the format that `--format` and `--details` select together.
+    pub(crate) fn report_format(self) -> Format {
+        if self.details && self.format == Format::Text {
+            Format::Details
+        } else {
+            self.format
+        }
+    }
+}

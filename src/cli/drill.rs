@@ -1,0 +1,54 @@
+//! The flags of `leeward drill`, which proves a backup by restoring it.
+
+use std::path::PathBuf;
+
+use clap::Parser;
+use clap::builder::BoolishValueParser;
+
+use super::ApiServerArgs;
+use super::build::BuilderArgs;
+use super::help::describe_context;
+use super::shared_variables::DryRunParser;
+
+/// Prove a backup by restoring it into a copy (experimental)
+///
+/// The operator restores the newest backup and its binlogs into a one-node copy, in the namespace
+/// that `drill` in leeward.yaml names. leeward checks the copy, records the result for `check`, and
+/// deletes the copy. Each run takes the steps that are due, and exits.
+///
+/// Drills are experimental: leeward's tests use stand-ins for XtraBackup and Galera.
+#[derive(Debug, Clone, Parser)]
+#[command(name = "drill")]
+#[command(mut_args = describe_context("Drill only on the site of this kubeconfig context [default: all contexts of leeward.yaml]"))]
+pub struct DrillArgs {
+    /// Drill this cluster, even if it is not due
+    ///
+    /// CLUSTER is `[ROOT:][NAMESPACE/]NAME`. ROOT is the folder that deploys the cluster.
+    #[arg(long, env = "LEEWARD_CLUSTER", value_name = "CLUSTER")]
+    pub cluster: Option<String>,
+
+    /// Show the progress until the copy is deleted
+    #[arg(long, env = "LEEWARD_WAIT", value_parser = BoolishValueParser::new())]
+    pub wait: bool,
+
+    /// Print the manifests, and change nothing
+    #[arg(long, env = "LEEWARD_DRY_RUN", value_parser = DryRunParser)]
+    pub dry_run: bool,
+
+    /// The GitOps repository, or a folder in it
+    #[arg(long, env = "LEEWARD_REPO", value_name = "DIR", default_value = ".")]
+    #[arg(help_heading = "Repository")]
+    pub repo: PathBuf,
+
+    /// Revision with the approved settings [default: the remote's default branch, else the
+    /// checked-out one]
+    #[arg(long, env = "LEEWARD_BASE", value_name = "REV")]
+    #[arg(help_heading = "Repository")]
+    pub base: Option<String>,
+
+    #[command(flatten)]
+    pub builder: BuilderArgs,
+
+    #[command(flatten)]
+    pub api_server: ApiServerArgs,
+}

@@ -1,0 +1,37 @@
+//! `leeward drill`: proves a backup by restoring it.
+
+use jiff::Timestamp;
+
+use super::{CommandOutput, check_format};
+use crate::cli::{DrillArgs, Format, GlobalFlags};
+use crate::state::RepositoryOptions;
+use crate::workflow::drill::{self, DrillRequest};
+
+pub fn run_drill(
+    args: &DrillArgs,
+    flags: GlobalFlags,
+    now: Timestamp,
+    on_progress: &dyn Fn(&str),
+) -> anyhow::Result<CommandOutput> {
+    check_format("drill", flags.format, Format::is_common)?;
+
+    let build = args.builder.to_options();
+    let request = DrillRequest {
+        repository: RepositoryOptions {
+            path: args.repo.clone(),
+            base: args.base.clone(),
+        },
+        build,
+        access: args.api_server.to_kube_options(build.timeout),
+        cluster: args.cluster.clone(),
+        is_dry_run: args.dry_run,
+        // A dry run would wait for its own steps.
+        waits: args.wait && !args.dry_run,
+    };
+
+    let report = drill::run(&request, now, on_progress)?;
+    Ok(CommandOutput {
+        exit_code: report.state.exit_code(),
+        ..CommandOutput::from_report(&report, flags.report_format())
+    })
+}

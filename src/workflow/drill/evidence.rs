@@ -1,0 +1,176 @@
+//! Reads a cluster and its bucket with the drill's key, to plan a restore or to explain its failure.
+
+use std::time::{Duration, Instant};
+
+use super::namespace::{DrillNamespace, request_failure};
+use super::scope::{Scope, Site};
+use crate::drill::{
+    BackupAfterFailure, BackupEvidence, DrillCause, DrillObjects, DrillPlan, DrillSource,
+    diagnose_restore,
+};
+use crate::errors::to_failure;
+use crate::failure::Failure;
+use crate::integrity::CheckedBackup;
+use crate::model::cluster::ClusterId;
+use crate::model::drill::{DrillFailure, Fault};
+use crate::model::observed::{BackupObject, ClusterState};
+use crate::s3::TimeLimits;
+use crate::suggestion::{Flag, Hint};
+use crate::workflow::shared::integrity::{
+    BackupChecker, CheckOptions, ClusterStorages, StorageKeys,
+};
+use crate::workflow::shared::probes::list_storage_classes;
+
+/// The time for reading one backup and its binlogs.
+const VERIFICATION_LIMIT: Duration = Duration::from_mins(15);
+
+/// The reason why a step was not taken.
+pub(super) enum StepError {
+    /// The drill ends with this result.
+    Drill(DrillFailure),
+    /// This run ends, and the next one tries again.
+    Run(Failure),
+}
+
+impl From<DrillFailure> for StepError {
+    fn from(failure: DrillFailure) -> Self {
+        Self::Drill(failure)
+    }
+}
+
+impl From<Failure> for StepError {
+    fn from(failure: Failure) -> Self {
+        Self::Run(failure)
+    }
+}
+
+/// The cluster whose backup a drill restores.
+pub(super) struct DrilledCluster<'a> {
+    pub(super) scope: &'a Scope<'a>,
+    pub(super) site: &'a Site,
+    pub(super) objects: &'a DrillObjects,
+    /// `NAMESPACE/NAME`.
+    pub(super) name: &'a str,
+}
+
+impl DrilledCluster<'_> {
+    pub(super) fn id(&self) -> Result<&ClusterId, DrillFailure> {
+        self.site.find(self.name).ok_or_else(|| {
+            DrillCause::Unsupported.failure(
+                Fault::Setup,
+                "the drill was stopped, because Git does not list its cluster for drills on this site",
+                "if two repositories share the drill namespace, give each its own",
+            )
+        })
+    }
+
+    pub(super) fn plan(&self, namespace: &mut DrillNamespace<'_>) -> Result<DrillPlan, StepError> {
+        let (state, backups) = self.observe()?;
+        let source = self.select(&state, &backups)?;
+
+        let mut missing_secrets = Vec::new();
+        for name in source.secrets() {
+            if !namespace.has_secret(name)? {
+                missing_secrets.push(name.to_owned());
+            }
+        }
+        let classes = list_storage_classes(namespace.client()).map_err(request_failure)?;
+        source.check_site(&missing_secrets, &classes, self.scope.settings)?;
+
+        let evidence = self.read_bucket(namespace, &source);
+        Ok(DrillPlan::new(source, &evidence)?)
+    }
+
+    /// Never fails, because a read that keeps failing must not keep the copy alive.
+    pub(super) fn diagnose(
+        &self,
+        namespace: &mut DrillNamespace<'_>,
+        backup: &str,
+        symptom: DrillFailure,
+    ) -> DrillFailure {
+        let logs = namespace.read_failure_logs(self.objects);
+        let state = self
+            .check_again(namespace, backup)
+            .unwrap_or(BackupAfterFailure::Unread);
+        diagnose_restore(symptom, self.objects, &state, &logs)
+    }
+
+    fn check_again(
+        &self,
+        namespace: &mut DrillNamespace<'_>,
+        name: &str,
+    ) -> Result<BackupAfterFailure, StepError> {
+        let (state, mut backups) = self.observe()?;
+        backups.retain(|backup| backup.meta.name == name && backup.is_restorable());
+        if backups.is_empty() {
+            return Ok(BackupAfterFailure::Deleted);
+        }
+
+        let source = self.select(&state, &backups)?;
+        Ok(BackupAfterFailure::Checked(CheckedBackup {
+            name: name.to_owned(),
+            restorability: self.read_bucket(namespace, &source).restorability,
+        }))
+    }
+
+    /// Reads the cluster anew, because a run that waits can be hours old.
+    fn observe(&self) -> Result<(ClusterState, Vec<BackupObject>), StepError> {
+        let Scope {
+            workspace,
+            deployment,
+            request,
+            ..
+        } = self.scope;
+        let id = self.id()?;
+        let mut observations = deployment
+            .fleet()
+            .and_then(|fleet| {
+                workspace
+                    .sites()
+                    .observe(fleet, &[id.clone()].into(), &request.access)
+            })
+            .map_err(|error| to_failure(&error))?;
+        let observation = observations
+            .clusters
+            .remove(id)
+            .expect("each requested cluster has an entry");
+        Ok((
+            observation.state.map_err(|error| error.failure)?,
+            observation.backups.map_err(|error| error.failure)?,
+        ))
+    }
+
+    fn select(
+        &self,
+        state: &ClusterState,
+        backups: &[BackupObject],
+    ) -> Result<DrillSource, DrillFailure> {
+        let declared = self.scope.deployment.operator_version(self.id()?);
+        // A declared version below the live `crVersion` is outdated.
+        let declared = declared.filter(|version| Some(*version) >= state.version());
+        let operator = self.objects.operator_version().or(declared);
+        DrillSource::select(state, backups, operator, self.scope.settings)
+    }
+
+    fn read_bucket(
+        &self,
+        namespace: &mut DrillNamespace<'_>,
+        source: &DrillSource,
+    ) -> BackupEvidence {
+        // The key exists only for drills, so it does not depend on `readSecrets`.
+        let keys = StorageKeys::from_secrets(true, Hint::switch(Flag::READ_SECRETS));
+        let storages = ClusterStorages {
+            client: namespace.client(),
+            namespace: &self.scope.settings.namespace,
+            spec: &source.spec,
+            cr_version: source.versions.cr_version,
+        };
+        BackupChecker::new(keys, CheckOptions::quick(self.scope.clock.now()))
+            .with_versions(source.versions)
+            .with_time_limits(TimeLimits {
+                response: self.scope.request.build.timeout,
+                deadline: Instant::now() + VERIFICATION_LIMIT,
+            })
+            .collect_evidence(storages, &source.backup)
+    }
+}
