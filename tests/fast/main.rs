@@ -17,6 +17,7 @@ mod cli;
 mod demo;
 mod deployers;
 mod diagnose;
+mod drill;
 mod forge;
 mod git;
 mod key;

@@ -9,12 +9,14 @@ use super::generated_page::{assert_generated, read_page, table};
 const PAGE: &str = "configuration.md";
 
 /// The title of each section, and the JSON pointer to its object in the schema.
-const SECTIONS: [(&str, &str); 5] = [
+const SECTIONS: [(&str, &str); 7] = [
     ("Top-level fields", ""),
     ("Targets", "/$defs/TargetEntry"),
     ("CA certificate", "/$defs/CaEntry"),
     ("Clusters", "/$defs/ClusterEntry"),
     ("Helm values", "/$defs/HelmValuesEntry"),
+    ("Drills", "/$defs/DrillSettings"),
+    ("SQL checks", "/$defs/SqlCheck"),
 ];
 
 fn config_schema() -> Value {

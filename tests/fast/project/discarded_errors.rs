@@ -9,9 +9,9 @@ use regex::Regex;
 
 use super::sources::source_files;
 
-/// The code between the adapters and the results of `check`, `advance`, `diagnose` and
+/// The code between the adapters and the results of `check`, `advance`, `diagnose`, `drill` and
 /// `backups --verify`.
-const GUARDED_PATHS: [&str; 13] = [
+const GUARDED_PATHS: [&str; 14] = [
     "crates/core/src/discovery",
     "src/state/deployment",
     "src/state/provenance.rs",
@@ -21,6 +21,7 @@ const GUARDED_PATHS: [&str; 13] = [
     "src/workflow/backups/verify",
     "src/workflow/check",
     "src/workflow/diagnose",
+    "src/workflow/drill",
     "src/workflow/recovery/base",
     "src/workflow/recovery/rehearsal",
     "src/workflow/shared/integrity",

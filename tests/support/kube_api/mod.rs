@@ -96,7 +96,8 @@ pub(crate) struct FakeKubeApi {
 }
 
 impl FakeKubeApi {
-    /// Starts a server that stores these objects and supports get, list, watch, create and patch.
+    /// Starts a server that stores these objects and supports get, list, watch, create, patch
+    /// and delete.
     pub(crate) fn start(objects: Vec<Value>) -> Self {
         let api = Self::listen(ServerState::default());
         for object in objects {
@@ -146,6 +147,10 @@ impl FakeKubeApi {
             .routes
             .iter()
             .any(|(_, response)| matches!(response, Response::Stall | Response::Streamed { .. }))
+    }
+
+    pub(crate) fn add_route(&self, path: &str, response: Response) {
+        self.state().routes.push((path.to_owned(), response));
     }
 
     /// Overrides the response to the next request for this path and query.

@@ -13,7 +13,8 @@ use crate::support::json::merge_patch;
 use crate::support::repo::NOW;
 
 /// The API version, resource name and kind of each type that the store serves.
-const KINDS: [(&str, &str, &str); 14] = [
+const KINDS: [(&str, &str, &str); 15] = [
+    ("v1", "configmaps", "ConfigMap"),
     ("storage.k8s.io/v1", "storageclasses", "StorageClass"),
     ("helm.toolkit.fluxcd.io/v2", "helmreleases", "HelmRelease"),
     ("v1", "persistentvolumeclaims", "PersistentVolumeClaim"),
@@ -82,6 +83,10 @@ impl ObjectStore {
         match request.method.as_str() {
             "POST" => self.create(request.json()),
             "PATCH" => self.patch(&request.path, &request.json()),
+            "DELETE" => match self.objects.remove(&request.path) {
+                Some(object) => Response::json(200, &object),
+                None => object_not_found(&request.path),
+            },
             _ => self.get(request),
         }
     }

@@ -141,6 +141,7 @@ impl<'a> ActiveDrill<'a> {
 
         let restore = match objects.restore() {
             Some(restore) => Some((restore, Expectation::from_restore(restore)?)),
+            None if objects.job(NAME).is_some() => return None,
             None => None,
         };
         Some(Self {
@@ -218,8 +219,8 @@ impl<'a> ActiveDrill<'a> {
         let Step::Wait { event, .. } = pending else {
             return self.fail(DrillCause::Timeout.failure(
                 Fault::Setup,
-                format!("{prefix}, because no run took its next step"),
-                "make sure that the CronJob `leeward-drill` runs, or pass `--wait`",
+                format!("{prefix}, before a run took its next step"),
+                "make sure that the CronJob `leeward-drill` runs, or raise `drill.timeout` in leeward.yaml",
             ));
         };
 

@@ -15,6 +15,7 @@ use super::name::{closest_cluster_name, parse_dns_label, parse_object_name};
 use crate::failure::{Failure, refused};
 
 const DEFAULT_SECRET: &str = "leeward-drill-key";
+const NAME_HINT: &str = "write the object's `metadata.name`, without a namespace";
 
 const DEFAULT_INTERVAL: SignedDuration = SignedDuration::from_hours(7 * 24);
 const INTERVALS: RangeInclusive<SignedDuration> =
@@ -151,21 +152,23 @@ impl DrillSettings {
     }
 
     pub(super) fn validate(&self) -> Result<(), Failure> {
-        parse_dns_label("namespace", &self.namespace)?;
+        parse_dns_label("namespace", &self.namespace)
+            .map_err(|failure| failure.hint("namespace: leeward-drill"))?;
         if self.namespace == "default" || self.namespace.starts_with("kube-") {
             return Err(self.refuse_namespace("objects of Kubernetes itself"));
         }
 
-        parse_object_name("credentialsSecret", self.credentials_secret())?;
+        parse_object_name("credentialsSecret", self.credentials_secret())
+            .map_err(|failure| failure.hint(NAME_HINT))?;
         for (url, secret) in &self.endpoint_secrets {
             if let Err(error) = Endpoint::parse(url) {
                 let message = format!("endpoint `{}` {error}", mask_user_info(url).escape_debug());
                 return Err(refused(message).hint("write `https://HOST:PORT`"));
             }
-            parse_object_name("Secret", secret)?;
+            parse_object_name("Secret", secret).map_err(|failure| failure.hint(NAME_HINT))?;
         }
         if let Some(class) = &self.storage_class {
-            parse_object_name("storageClass", class)?;
+            parse_object_name("storageClass", class).map_err(|failure| failure.hint(NAME_HINT))?;
         }
 
         validate_duration("every", self.every.as_deref(), &INTERVALS, "7d")?;
@@ -181,7 +184,8 @@ impl DrillSettings {
 
         let mut names = BTreeSet::new();
         for SqlCheck { name, query, .. } in &self.sql {
-            parse_dns_label("SQL check", name)?;
+            parse_dns_label("SQL check", name)
+                .map_err(|failure| failure.hint("name: has-orders"))?;
             if !names.insert(name) {
                 let message = format!("two SQL checks have the name `{name}`");
                 return Err(refused(message).hint("rename one of them"));
