@@ -48,7 +48,7 @@ pub(super) fn run(
     };
 
     Ok(CommandOutput {
-        exit_code: report.state.exit_code(),
+        exit_code: report.readiness.state.exit_code(),
         ..output
     })
 }

@@ -4,7 +4,7 @@ use super::CommandOutput;
 use crate::cli::{CommandLine, SchemaArg};
 use crate::model::config::Config;
 use crate::report::{
-    AdvanceReport, BackupVerificationReport, DiagnosisList, DiagnosisReport, ReadinessReport,
+    AdvanceReport, BackupVerificationReport, CheckReport, DiagnosisList, DiagnosisReport,
     StatusReport, VerdictListReport, VerdictReport,
 };
 
@@ -15,7 +15,7 @@ pub(super) fn schema(document: SchemaArg) -> anyhow::Result<CommandOutput> {
         SchemaArg::BackupVerification => schemars::schema_for!(BackupVerificationReport),
         SchemaArg::Diagnosis => schemars::schema_for!(DiagnosisReport),
         SchemaArg::DiagnosisList => schemars::schema_for!(DiagnosisList),
-        SchemaArg::Readiness => schemars::schema_for!(ReadinessReport),
+        SchemaArg::Readiness => schemars::schema_for!(CheckReport),
         SchemaArg::Status => schemars::schema_for!(StatusReport),
         SchemaArg::Verdict => schemars::schema_for!(VerdictReport),
         SchemaArg::VerdictList => schemars::schema_for!(VerdictListReport),

@@ -2,15 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::sites::{Observations, access_for};
+use super::sites::{Observations, access_for, cluster_lookup};
 use super::{Deployment, Sites};
 use crate::discovery::Inventory;
-use crate::kubernetes::{KubeClient, KubeOptions, ListRequest, ReadDetail, ReadRequest};
+use crate::kubernetes::{KubeClient, KubeOptions, ReadDetail, ReadRequest};
 use crate::kustomize::files::Files;
 use crate::model::cluster::ClusterId;
 use crate::model::config::Config;
 use crate::model::live::ReadResult;
-use crate::model::object::{ObjectId, PXC_GROUP, PXC_KIND};
+use crate::model::object::ObjectId;
 use crate::model::observed::ClusterState;
 use crate::provenance::{LiveCluster, LiveView, Provenance, RepositoryFacts, Source};
 
@@ -112,11 +112,7 @@ impl SiteObjects {
     ) -> anyhow::Result<Self> {
         let mut site = Self::default();
         if sources.iter().any(|source| source.cluster.is_unnamed()) {
-            let everywhere = ListRequest {
-                namespace: None,
-                ..ListRequest::in_namespace(PXC_GROUP, "v1", PXC_KIND, "")
-            };
-            site.all_clusters = Some(match client.list(&everywhere) {
+            site.all_clusters = Some(match cluster_lookup::list_objects(client) {
                 Ok(objects) => Ok(objects.iter().map(ClusterState::from_value).collect()),
                 Err(error) => Err(format!(
                     "the live clusters were not listed: {}",

@@ -7,6 +7,7 @@ pub(crate) mod binlog_history;
 pub(crate) mod colleague;
 pub(crate) mod data;
 pub(crate) mod deployers;
+pub(crate) mod drill_records;
 pub(crate) mod exit_code;
 pub(crate) mod fields;
 pub(crate) mod git;

@@ -7,6 +7,7 @@ use serde_json::Value;
 
 use crate::failure::{Failure, external, refused};
 use crate::kubernetes::{KubeClient, ListRequest, ReadDetail, ReadRequest};
+use crate::model::drill::source_of;
 use crate::model::live::{ReadResult, RequestError};
 use crate::model::object::{BACKUP_KIND, ObjectId, PXC_GROUP, PXC_KIND};
 use crate::model::observed::{BackupObject, ClusterState, Meta};
@@ -126,12 +127,27 @@ fn cluster_hint() -> Hint {
 
 /// Returns the cluster objects of all namespaces.
 pub(crate) fn list_objects(client: &KubeClient) -> Result<Vec<Value>, RequestError> {
-    client.list(&ListRequest {
-        group: PXC_GROUP.to_owned(),
-        version: "v1".to_owned(),
-        kind: PXC_KIND.to_owned(),
-        ..ListRequest::default()
-    })
+    list_in(client, [None])
+}
+
+/// Returns the cluster objects of `namespaces`, where `None` selects all. Every search for clusters
+/// uses this list. It omits the copy of a drill, which is temporary and has no backups.
+pub(super) fn list_in<'a>(
+    client: &KubeClient,
+    namespaces: impl IntoIterator<Item = Option<&'a str>>,
+) -> Result<Vec<Value>, RequestError> {
+    let to_request = |namespace: Option<&str>| ListRequest {
+        namespace: namespace.map(str::to_owned),
+        ..ListRequest::in_namespace(PXC_GROUP, "v1", PXC_KIND, "")
+    };
+    let requests: Vec<ListRequest> = namespaces.into_iter().map(to_request).collect();
+
+    let mut objects = Vec::new();
+    for list in client.list_all(&requests) {
+        objects.extend(list?);
+    }
+    objects.retain(|object| source_of(object).is_none());
+    Ok(objects)
 }
 
 /// Like [`list_objects`], for a command whose user can name a cluster instead.

@@ -189,11 +189,16 @@ impl<'a> Checker<'a> {
     pub(super) fn check_token(&self, access: &KubeOptions) -> Option<CheckResult> {
         let result = self.site_tokens.get_or_init(access.context.clone(), || {
             let result = check_site_token(access.stored_token_validity()?, self.clock.started_at)?;
-            let script = SuggestedCommand::leeward(Subcommand::Rbac).switch(Flag::SCRIPT);
-            let script = self.request.repository.apply_to(script);
-            Some(result.fallback_hint(SuggestedCommand::program("sh").piped_from(script)))
+            Some(result.fallback_hint(self.apply_accounts_hint()))
         });
         Arc::unwrap_or_clone(result)
+    }
+
+    /// Returns the command that applies the manifests of `rbac`, and renews the tokens.
+    pub(super) fn apply_accounts_hint(&self) -> Hint {
+        let script = SuggestedCommand::leeward(Subcommand::Rbac).switch(Flag::SCRIPT);
+        let script = self.request.repository.apply_to(script);
+        SuggestedCommand::program("sh").piped_from(script).into()
     }
 
     /// Starts a leeward command about one live cluster.

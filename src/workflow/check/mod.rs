@@ -8,11 +8,12 @@
 //! 3. `probes` tests each target with its key (`failover`).
 //!
 //! `advance` runs steps 1 and 3 before it proposes a failover. `forge` checks its token and its
-//! push, and `new_keys` its replacement of a key.
+//! push, and `new_keys` its replacement of a key. `drills` reads the results of `leeward drill`.
 //!
 //! Nothing is written, unless the request asks for test objects, a test branch and test keys.
 
 mod cluster;
+mod drills;
 mod failover;
 mod forge;
 mod new_keys;
@@ -25,7 +26,7 @@ mod warnings;
 
 use jiff::Timestamp;
 
-use crate::report::{FindingReport, ReadinessReport};
+use crate::report::{CheckReport, FindingReport, ReadinessReport};
 use crate::state::Workspace;
 use crate::workflow::recovery::{RehearsedCluster, rehearse};
 use crate::workflow::shared::probes::{RunClock, map_by_server};
@@ -33,7 +34,7 @@ use cluster::Checker;
 
 pub(crate) use request::CheckRequest;
 
-pub(crate) fn run(request: &CheckRequest, now: Timestamp) -> anyhow::Result<ReadinessReport> {
+pub(crate) fn run(request: &CheckRequest, now: Timestamp) -> anyhow::Result<CheckReport> {
     let clock = RunClock::start(now);
     let workspace = Workspace::new(&request.repository, request.build);
     let repository = workspace.repository()?;
@@ -50,6 +51,7 @@ pub(crate) fn run(request: &CheckRequest, now: Timestamp) -> anyhow::Result<Read
     });
     let mut findings = rehearsal.findings.clone();
     clusters.extend(unmanaged::check(&checker, &mut findings));
+    let drills = drills::check(&checker, &mut clusters)?;
 
     for result in clusters.iter_mut().flat_map(|cluster| &mut cluster.checks) {
         result.hint = result
@@ -60,11 +62,6 @@ pub(crate) fn run(request: &CheckRequest, now: Timestamp) -> anyhow::Result<Read
 
     let findings = findings.iter().map(FindingReport::new).collect();
     let base = rehearsal.base;
-    Ok(ReadinessReport::new(
-        clusters,
-        findings,
-        base.name,
-        base.commit.id,
-        now,
-    ))
+    let readiness = ReadinessReport::new(clusters, findings, base.name, base.commit.id, now);
+    Ok(CheckReport::new(readiness, drills))
 }

@@ -167,16 +167,20 @@ fn describe_source(checker: &Checker<'_>, source: &UnreadSource) -> ClusterReadi
     ClusterReadiness::new(identity, results)
 }
 
+pub(super) fn identify(watched: &WatchedCluster) -> ClusterIdentity {
+    ClusterIdentity {
+        cluster: watched.id.namespaced_name(),
+        name: watched.display_name(),
+        context: watched.live.access.context.clone(),
+    }
+}
+
 fn check_watched(
     checker: &Checker<'_>,
     keyless: &Checker<'_>,
     watched: &WatchedCluster,
 ) -> ClusterReadiness {
-    let identity = ClusterIdentity {
-        cluster: watched.id.namespaced_name(),
-        name: watched.display_name(),
-        context: watched.live.access.context.clone(),
-    };
+    let identity = identify(watched);
     let by_hand = checker
         .request
         .plan_command()

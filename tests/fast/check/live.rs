@@ -26,7 +26,7 @@ pub(super) fn healthy_sites() -> StoredSites {
 }
 
 #[track_caller]
-fn check(stored: &StoredSites, flags: &[&str], exit_code: i32) -> Value {
+pub(super) fn check(stored: &StoredSites, flags: &[&str], exit_code: i32) -> Value {
     let run = stored.leeward(&[&["check", "--format", "json"], flags].concat());
     assert_eq!(run.code, exit_code, "{run:?}");
     run.json()

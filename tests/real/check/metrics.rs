@@ -1,5 +1,6 @@
 //! Lets `promtool` judge the printed metrics, and evaluate the alert rules with them.
 
+use crate::support::drill_records::{config_map, drilled_sites, failed, passed};
 use crate::support::two_sites::TwoSites;
 use crate::testbed::Testbed;
 use crate::testbed::alerts::Alerts;
@@ -26,6 +27,17 @@ pub(crate) fn pass_promtool_and_fire_the_alerts(testbed: &Testbed) {
     let recorded: leeward::report::ReadinessReport = serde_json::from_str(RECORDING).unwrap();
     Alerts::from_metrics(testbed, recorded.metrics())
         .assert_firing("5m", &[("LeewardCannotRestore", 1)]);
+
+    let stored = drilled_sites("");
+    let check_with = |record| {
+        stored.site("eu").api.put(config_map(Some(record)));
+        Alerts::from_metrics(
+            testbed,
+            stored.leeward(&["check", "--format", "prometheus"]).stdout,
+        )
+    };
+    check_with(passed("21")).assert_firing("5m", &[]);
+    check_with(failed()).assert_firing("5m", &[("LeewardCannotRestore", 1)]);
 
     Alerts::from_metrics(testbed, String::new()).assert_firing(
         "2h",

@@ -6,6 +6,7 @@
 //! and for expiry dates. `advance` applies the same rules through `health`, `silence` and `target_choice`.
 
 mod access;
+mod drill;
 mod expiring_keys;
 mod expiry;
 mod failover;
@@ -24,6 +25,8 @@ mod versions;
 mod warnings;
 
 pub use access::{check_access, check_write};
+#[doc(hidden)]
+pub use drill::{DrillAssessment, DrillStanding, SiteDrills};
 #[doc(hidden)]
 pub use expiring_keys::warn_expiring_keys;
 pub use expiry::{KeyExpiry, check_certificate, check_key_expiry, describe_key_expiry};

@@ -78,6 +78,8 @@ pub use readiness::{
     BackupHistory, BackupSummary, ClusterIdentity, ClusterReadiness, DataState, IncidentSummary,
     ReadinessReport,
 };
+#[doc(hidden)]
+pub use readiness::{CheckReport, ClusterDrills};
 pub use revision::NamedCommit;
 pub use status::{
     Advice, IncidentGitState, IncidentStatus, LiveBackup, LiveStatus, ProposalStatus,

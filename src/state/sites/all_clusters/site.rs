@@ -7,12 +7,12 @@ use anyhow::Context as _;
 use crate::errors::to_external_failure;
 use crate::failure::{Failure, external, refused};
 use crate::fleet::{Fleet, IdentityMismatch, context_hint};
-use crate::kubernetes::{KubeClient, KubeOptions, ListRequest};
+use crate::kubernetes::{KubeClient, KubeOptions};
 use crate::model::cluster::ClusterId;
 use crate::model::live::ErrorReason;
-use crate::model::object::{PXC_GROUP, PXC_KIND};
 use crate::model::observed::ClusterState;
 use crate::report::ClusterRow;
+use crate::state::sites::cluster_lookup;
 use crate::state::unread::{UnreadReason, UnreadSource, live_cluster_keys};
 use crate::state::{Sites, sites};
 use crate::suggestion::{Flag, Hint, placeholder};
@@ -214,20 +214,11 @@ impl Site {
         index: &GitIndex<'_>,
         client: &KubeClient,
     ) -> anyhow::Result<Vec<ClusterState>> {
-        let in_namespace =
-            |namespace| ListRequest::in_namespace(PXC_GROUP, "v1", PXC_KIND, namespace);
-        let everywhere = ListRequest {
-            namespace: None,
-            ..in_namespace("")
-        };
-
-        let mut result = client.list(&everywhere);
+        let mut result = cluster_lookup::list_objects(client);
         if (result.as_ref()).is_err_and(|error| error.reason == ErrorReason::Forbidden) {
             let namespaces = index.namespaces(client.context());
-            let requests: Vec<ListRequest> = namespaces.into_iter().map(in_namespace).collect();
-            if !requests.is_empty() {
-                let lists: Result<Vec<_>, _> = client.list_all(&requests).into_iter().collect();
-                result = lists.map(|lists| lists.concat());
+            if !namespaces.is_empty() {
+                result = cluster_lookup::list_in(client, namespaces.into_iter().map(Some));
             }
             if result.is_ok() {
                 self.note = Some(format!(

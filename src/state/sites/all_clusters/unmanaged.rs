@@ -21,6 +21,8 @@ use crate::state::unread::{UnreadSource, live_cluster_keys};
 pub(crate) struct SiteListing {
     pub(crate) clusters: Vec<ListedCluster>,
     pub(crate) unlisted: Vec<UnlistedSite>,
+    /// The contexts whose API servers have answered, even if they forbid the list.
+    pub(crate) reached_contexts: Vec<Option<String>>,
     /// Remarks about the namespaces that were not listed, and the named clusters that are absent.
     pub(crate) notes: Vec<String>,
     /// Whether all namespaces of all known sites were listed.
@@ -87,6 +89,9 @@ impl SiteListing {
         let mut listing = Self::default();
         for (site, clusters) in all.sites.iter().zip(by_site) {
             listing.clusters.extend(clusters?);
+            if site.error.is_none() || site.is_forbidden {
+                listing.reached_contexts.push(site.access.context.clone());
+            }
             listing
                 .unlisted
                 .extend(site.to_unread().map(|source| UnlistedSite {

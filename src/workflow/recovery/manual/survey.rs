@@ -31,6 +31,7 @@ use crate::workflow::recovery::base::PlanContext;
 pub(crate) struct LiveSurvey {
     pub clusters: Vec<WatchedCluster>,
     pub unlisted: Vec<UnlistedSite>,
+    pub reached_contexts: Vec<Option<String>>,
     pub warnings: Vec<Finding>,
     /// Whether all namespaces of all known sites were listed.
     pub is_complete: bool,
@@ -96,6 +97,7 @@ impl LiveSurvey {
         Self {
             clusters,
             unlisted: listing.unlisted,
+            reached_contexts: listing.reached_contexts,
             warnings: notes
                 .map(|note| Finding::warn(ids::CONTEXT_UNREAD, note))
                 .collect(),

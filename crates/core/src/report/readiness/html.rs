@@ -6,7 +6,7 @@ use serde::Serialize;
 
 use super::summary::{answer_label, count_clusters, group_results, headline, state_label};
 use super::timeline::Chart;
-use super::{ClusterIdentity, ClusterReadiness, ReadinessReport};
+use super::{ClusterDrills, ClusterIdentity, ClusterReadiness, ReadinessReport};
 use crate::model::duration::format_time;
 use crate::readiness::{Question, Readiness};
 use crate::render::template;
@@ -58,6 +58,16 @@ struct ClusterSection<'a> {
     other_results: Vec<Message>,
     unchecked: BTreeSet<&'static str>,
     chart: Option<Chart>,
+    drill: Option<DrillSection<'a>>,
+}
+
+#[derive(Serialize)]
+struct DrillSection<'a> {
+    state: Readiness,
+    label: String,
+    success: Option<String>,
+    limitations: &'a [String],
+    retry: Option<&'a Hint>,
 }
 
 #[derive(Serialize)]
@@ -75,7 +85,7 @@ struct Fix {
     is_command: bool,
 }
 
-pub(super) fn render(report: &ReadinessReport) -> anyhow::Result<String> {
+pub(super) fn render(report: &ReadinessReport, drills: &[ClusterDrills]) -> anyhow::Result<String> {
     let counts = Readiness::WORST_FIRST.into_iter().filter_map(|state| {
         let count = count_clusters(report, state);
         let label = match state {
@@ -90,7 +100,10 @@ pub(super) fn render(report: &ReadinessReport) -> anyhow::Result<String> {
     let is_small_fleet = report.clusters.len() <= MAX_EXPANDED;
     let sections = report.clusters.iter().enumerate().map(|(index, cluster)| {
         let is_expanded = is_small_fleet || (index < MAX_EXPANDED && cluster.state.is_problem());
-        ClusterSection::new(report, cluster, is_expanded)
+        let drills = drills
+            .iter()
+            .find(|drills| drills.belongs_to(&cluster.identity));
+        ClusterSection::new(report, cluster, drills, is_expanded)
     });
 
     let page = Page {
@@ -142,7 +155,12 @@ fn index_problems(report: &ReadinessReport) -> Vec<ProblemIndex<'_>> {
 }
 
 impl<'a> ClusterSection<'a> {
-    fn new(report: &ReadinessReport, cluster: &'a ClusterReadiness, is_expanded: bool) -> Self {
+    fn new(
+        report: &ReadinessReport,
+        cluster: &'a ClusterReadiness,
+        drills: Option<&'a ClusterDrills>,
+        is_expanded: bool,
+    ) -> Self {
         let mut problems = Vec::new();
         let mut other_results = Vec::new();
         for group in group_results(std::slice::from_ref(cluster)) {
@@ -180,6 +198,13 @@ impl<'a> ClusterSection<'a> {
             other_results,
             unchecked: unchecked.map(|result| result.check.as_str()).collect(),
             chart: Chart::new(cluster, report.checked_at),
+            drill: drills.map(|drills| DrillSection {
+                state: drills.readiness(),
+                label: drills.label(),
+                success: drills.describe_success(),
+                limitations: drills.limitations(),
+                retry: drills.assessment.retry.as_ref(),
+            }),
         }
     }
 }

@@ -2,7 +2,8 @@
 
 use jiff::Timestamp;
 
-use super::{ClusterReadiness, ReadinessReport};
+use super::{ClusterDrills, ClusterIdentity, ClusterReadiness, ReadinessReport};
+use crate::model::drill::ProvenRestore;
 use crate::readiness::{Question, Readiness};
 use crate::report::gauge::{Gauge, Samples, count_sample, time_sample};
 
@@ -69,25 +70,80 @@ pub(super) fn render(report: &ReadinessReport) -> String {
     text
 }
 
-/// Collects the samples of all clusters, and adds the labels that identify each cluster.
+pub(super) fn render_drills(drills: &[ClusterDrills]) -> String {
+    let for_each_success = |sample: fn(&ProvenRestore) -> Samples<'static>| {
+        identify_samples(
+            drills
+                .iter()
+                .filter_map(|drills| Some((&drills.identity, sample(drills.last_success()?)))),
+        )
+    };
+    let states = drills
+        .iter()
+        .map(|drills| (&drills.identity, drill_state_sample(drills)));
+    let gauges = [
+        Gauge {
+            name: "leeward_drill_state",
+            help: "1 for the current state of the drills.",
+            samples: identify_samples(states),
+        },
+        Gauge {
+            name: "leeward_drill_restored_timestamp_seconds",
+            help: "When the restore of the last passed drill ended.",
+            samples: for_each_success(|restore| time_sample(Some(restore.restored_at))),
+        },
+        Gauge {
+            name: "leeward_drill_restored_until_timestamp_seconds",
+            help: "The time up to which the last passed drill proved the data.",
+            samples: for_each_success(|restore| time_sample(restore.restored_until)),
+        },
+        Gauge {
+            name: "leeward_drill_duration_seconds",
+            help: "How long the restore of the last passed drill took.",
+            samples: for_each_success(|restore| count_sample(restore.duration_seconds)),
+        },
+        Gauge {
+            name: "leeward_drill_limitations",
+            help: "The number of things that the last passed drill did not prove.",
+            samples: for_each_success(|restore| count_sample(restore.limitations.len())),
+        },
+    ];
+    gauges.iter().map(ToString::to_string).collect()
+}
+
 fn for_each_cluster(
     report: &ReadinessReport,
     sample: fn(&ClusterReadiness) -> Samples<'_>,
 ) -> Samples<'_> {
-    let mut samples = Samples::new();
-    for cluster in &report.clusters {
+    let clusters = report.clusters.iter();
+    identify_samples(clusters.map(|cluster| (&cluster.identity, sample(cluster))))
+}
+
+/// Collects the samples of all clusters, and adds the labels that identify each cluster.
+fn identify_samples<'a>(
+    clusters: impl Iterator<Item = (&'a ClusterIdentity, Samples<'a>)>,
+) -> Samples<'a> {
+    let mut all = Samples::new();
+    for (identity, samples) in clusters {
         let identity = [
-            ("pxc_cluster", cluster.identity.cluster.as_str()),
-            (
-                "context",
-                cluster.identity.context.as_deref().unwrap_or_default(),
-            ),
+            ("pxc_cluster", identity.cluster.as_str()),
+            ("context", identity.context.as_deref().unwrap_or_default()),
         ];
-        for (labels, value) in sample(cluster) {
-            samples.insert([&identity[..], &labels].concat(), value);
+        for (labels, value) in samples {
+            all.insert([&identity[..], &labels].concat(), value);
         }
     }
-    samples
+    all
+}
+
+fn drill_state_sample(drills: &ClusterDrills) -> Samples<'_> {
+    let mut labels = vec![("state", drills.assessment.state.as_str())];
+    if let Some(record) = &drills.assessment.record
+        && let Some(failure) = &record.last_attempt.failure
+    {
+        labels.push(("cause", &failure.cause));
+    }
+    [(labels, 1)].into()
 }
 
 fn answer_samples(cluster: &ClusterReadiness) -> Samples<'_> {

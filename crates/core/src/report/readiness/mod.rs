@@ -1,5 +1,6 @@
 //! The report of `leeward check`: whether each cluster can be restored, and could fail over.
 
+mod drill;
 mod html;
 mod metrics;
 mod summary;
@@ -18,6 +19,8 @@ use crate::model::incident::{Action, Incident, Stage};
 use crate::readiness::{CheckResult, Question, Readiness};
 use crate::redact::redact_url_credentials;
 use crate::suggestion::Hint;
+
+pub use drill::{CheckReport, ClusterDrills};
 
 /// The readiness of the clusters of a repository.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
@@ -65,8 +68,8 @@ pub struct ClusterReadiness {
 /// The names of a cluster.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 pub struct ClusterIdentity {
-    /// `ROOT:NAMESPACE/NAME`. It is `NAMESPACE/NAME` for a cluster that is only known live, and a
-    /// path for a folder or file whose clusters are unknown.
+    /// `ROOT:NAMESPACE/NAME`. It is `NAMESPACE/NAME` for a cluster that is only known live, a
+    /// path for a folder or file whose clusters are unknown, and `NAMESPACE` for that of drills.
     pub cluster: String,
     /// A short name for people.
     pub name: String,
@@ -164,7 +167,7 @@ impl ReadinessReport {
 
     /// Returns a self-contained web page.
     pub fn html(&self) -> anyhow::Result<String> {
-        html::render(self)
+        html::render(self, &[])
     }
 
     /// Returns metrics in the text format of Prometheus.
@@ -190,26 +193,33 @@ fn redact(message: &mut String, hint: &mut Option<Hint>) {
 impl ClusterReadiness {
     /// Drops repeated results, which occur because the storages of one target share their server.
     pub fn new(identity: ClusterIdentity, results: Vec<CheckResult>) -> Self {
-        let mut checks = Vec::new();
-        for result in results {
-            if !checks.contains(&result) {
-                checks.push(result);
-            }
-        }
-        checks.sort_by_key(|result| result.check);
-
-        let restore = Question::Restore.answer(&checks);
-        let failover = Question::Failover.answer(&checks);
-        Self {
+        let mut cluster = Self {
             identity,
-            state: restore.max(failover),
-            restore,
-            failover,
-            checks,
+            state: Readiness::NotChecked,
+            restore: Readiness::NotChecked,
+            failover: Readiness::NotChecked,
+            checks: Vec::new(),
             findings: Vec::new(),
             history: None,
             incidents: Vec::new(),
+        };
+        cluster.add_results(results);
+        cluster
+    }
+
+    /// Adds the results that are new, and updates the answers.
+    #[doc(hidden)]
+    pub fn add_results(&mut self, results: Vec<CheckResult>) {
+        for result in results {
+            if !self.checks.contains(&result) {
+                self.checks.push(result);
+            }
         }
+        self.checks.sort_by_key(|result| result.check);
+
+        self.restore = Question::Restore.answer(&self.checks);
+        self.failover = Question::Failover.answer(&self.checks);
+        self.state = self.restore.max(self.failover);
     }
 
     /// Returns whether any check has run.
@@ -283,6 +293,6 @@ impl Report for ReadinessReport {
     }
 
     fn styled_text(&self, with_details: bool) -> StyledText {
-        text::render(self, with_details)
+        text::render(self, &[], with_details)
     }
 }

@@ -6,11 +6,11 @@ use std::collections::BTreeSet;
 use jiff::Timestamp;
 
 use super::summary::{ResultGroup, answer_label, group_results, headline};
-use super::{ClusterReadiness, IncidentSummary, ReadinessReport};
-use crate::model::duration::format_duration;
+use super::{ClusterDrills, ClusterReadiness, IncidentSummary, ReadinessReport};
+use crate::model::duration::{format_duration, format_time};
 use crate::readiness::{Question, Readiness};
 use crate::report::finding::WHOLE_RUN;
-use crate::report::phrases::abbreviate_list;
+use crate::report::phrases::{abbreviate_list, group_by_ordered_key};
 use crate::report::writer::{INDENT, Label, TextWriter};
 use crate::report::{Style, StyledText};
 
@@ -22,10 +22,15 @@ const HEADERS: [&str; 6] = [
     "RESTORES UNTIL",
     "TARGET",
 ];
+const DRILL_HEADERS: [&str; 5] = ["CLUSTER", "DRILL", "LAST RESTORED", "UP TO", "TOOK"];
 /// The most messages of one kind, and the most hints of one message, without `--details`.
 const MAX_SIMILAR: usize = 5;
 
-pub(super) fn render(report: &ReadinessReport, with_details: bool) -> StyledText {
+pub(super) fn render(
+    report: &ReadinessReport,
+    drills: &[ClusterDrills],
+    with_details: bool,
+) -> StyledText {
     let mut writer = TextWriter::default();
     let groups = group_results(&report.clusters);
 
@@ -52,10 +57,16 @@ pub(super) fn render(report: &ReadinessReport, with_details: bool) -> StyledText
             .map(|cluster| table_row(cluster, report.checked_at));
         writer.table(&HEADERS, rows);
     }
+    if !drills.is_empty() {
+        write_drills(&mut writer, drills, report.checked_at);
+    }
 
     if with_details {
         for cluster in &report.clusters {
-            write_details(&mut writer, cluster);
+            let drills = drills
+                .iter()
+                .find(|drills| drills.belongs_to(&cluster.identity));
+            write_details(&mut writer, cluster, drills);
         }
     } else if groups
         .iter()
@@ -159,12 +170,7 @@ fn write_warnings(writer: &mut TextWriter, report: &ReadinessReport) {
 }
 
 fn table_row(cluster: &ClusterReadiness, now: Timestamp) -> Vec<String> {
-    let age = |time: Timestamp| {
-        format!(
-            "{} ago",
-            format_duration(now.duration_since(time).as_secs())
-        )
-    };
+    let age = |time| format_age(time, now);
     // The results are in the order of preference.
     let mut seen = BTreeSet::new();
     let targets: Vec<&str> = cluster
@@ -174,7 +180,6 @@ fn table_row(cluster: &ClusterReadiness, now: Timestamp) -> Vec<String> {
         .filter(|target| seen.insert(*target))
         .collect();
     let targets = (!targets.is_empty()).then(|| targets.join(", "));
-    let or_dash = |cell: Option<String>| cell.unwrap_or_else(|| "-".to_owned());
 
     vec![
         cluster.identity.name.clone(),
@@ -186,7 +191,58 @@ fn table_row(cluster: &ClusterReadiness, now: Timestamp) -> Vec<String> {
     ]
 }
 
-fn write_details(writer: &mut TextWriter, cluster: &ClusterReadiness) {
+fn format_age(time: Timestamp, now: Timestamp) -> String {
+    format!(
+        "{} ago",
+        format_duration(now.duration_since(time).as_secs())
+    )
+}
+
+fn or_dash(cell: Option<String>) -> String {
+    cell.unwrap_or_else(|| "-".to_owned())
+}
+
+fn write_drills(writer: &mut TextWriter, drills: &[ClusterDrills], now: Timestamp) {
+    writer.line("");
+    writer.table(
+        &DRILL_HEADERS,
+        drills.iter().map(|drills| drill_row(drills, now)),
+    );
+
+    let limitations = group_by_ordered_key(drills.iter().flat_map(|drills| {
+        let texts = drills.limitations().iter();
+        texts.map(|text| (text, &drills.identity.name))
+    }));
+    for (text, names) in limitations.iter().take(MAX_SIMILAR) {
+        writer.repeat_label();
+        writer.rows("unproven", [format!("{text} ({})", abbreviate_list(names))]);
+    }
+    write_omitted(writer, limitations.len());
+
+    let retries = drills.iter().flat_map(|drills| &drills.assessment.retry);
+    writer.unwrapped_rows(
+        "retry",
+        retries.clone().take(MAX_SIMILAR).map(ToString::to_string),
+    );
+    write_omitted(writer, retries.count());
+}
+
+fn drill_row(drills: &ClusterDrills, now: Timestamp) -> Vec<String> {
+    let restore = drills.last_success();
+    vec![
+        drills.identity.name.clone(),
+        drills.label(),
+        or_dash(restore.map(|restore| format_age(restore.restored_at, now))),
+        or_dash(restore.and_then(|restore| restore.restored_until.map(format_time))),
+        or_dash(restore.map(|restore| format_duration(restore.duration_seconds))),
+    ]
+}
+
+fn write_details(
+    writer: &mut TextWriter,
+    cluster: &ClusterReadiness,
+    drills: Option<&ClusterDrills>,
+) {
     writer.line("");
     writer.line(&cluster.identity.cluster);
     writer.rows("context", &cluster.identity.context);
@@ -196,6 +252,15 @@ fn write_details(writer: &mut TextWriter, cluster: &ClusterReadiness) {
     );
     for group in group_results(std::slice::from_ref(cluster)) {
         write_group(writer, &group, "");
+    }
+    if let Some(drills) = drills {
+        writer.rows("drill", [drills.label()]);
+        writer.rows("proven", drills.describe_success());
+        writer.rows("unproven", drills.limitations());
+        writer.unwrapped_rows(
+            "retry",
+            drills.assessment.retry.iter().map(ToString::to_string),
+        );
     }
     writer.findings(cluster.findings.iter().cloned());
 }
