@@ -2,6 +2,7 @@
 //! they need.
 
 mod contexts;
+mod drill;
 pub(crate) mod init;
 mod jobs;
 mod progress;

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use super::drill::{DrillManifests, drill_manifests};
 use super::jobs::{read_cronjobs, read_existing};
 use super::subject::SetupSubject;
 use crate::failure::{Failure, refused, usage};
@@ -117,6 +118,12 @@ pub(crate) fn run(request: &RbacRequest) -> anyhow::Result<RbacOutput> {
         manifests.push((context.unwrap_or_default(), render_manifests(&roles)?));
     }
 
+    let drills = if has_advance {
+        drill_manifests(&repository, &config, &sites)?
+    } else {
+        DrillManifests::new()
+    };
+
     let mut options = ScriptOptions {
         token_days: request.token_days,
         covers_all_clusters,
@@ -154,7 +161,11 @@ pub(crate) fn run(request: &RbacRequest) -> anyhow::Result<RbacOutput> {
             &options,
         )?
     } else {
-        manifests.into_iter().map(|(_, text)| text).collect()
+        let roles = manifests.into_iter().map(|(_, text)| text);
+        roles
+            .chain(drills.into_values())
+            .collect::<Vec<_>>()
+            .join("---\n")
     };
     Ok(RbacOutput { text, notes })
 }

@@ -9,7 +9,7 @@ use super::template::render;
 use crate::model::object::Object;
 use crate::model::yaml;
 use crate::setup::{
-    Account, CiSystem, DeployedKinds, GitHubEnvironment, MIN_TOKEN_DAYS, NamespaceAccess,
+    Account, CiSystem, DeployedKinds, DrillSite, GitHubEnvironment, MIN_TOKEN_DAYS, NamespaceAccess,
 };
 use crate::suggestion::{Flag, Subcommand, SuggestedCommand};
 
@@ -69,6 +69,16 @@ pub fn render_manifests(roles: &SiteRoles<'_>) -> anyhow::Result<String> {
         "namespaces": roles.namespaces,
     });
     Ok(String::from_utf8(render("rbac.yaml.j2", &values)?)?)
+}
+
+/// Renders the namespace of a site's drills, and their account.
+#[doc(hidden)]
+pub fn render_drill_manifests(
+    site: &DrillSite<'_>,
+    account_namespace: &str,
+) -> anyhow::Result<String> {
+    let values = json!({"site": site, "home": account_namespace});
+    Ok(String::from_utf8(render("drill-rbac.yaml.j2", &values)?)?)
 }
 
 /// `sites` has the context of each site, with its manifests.

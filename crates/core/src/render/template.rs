@@ -34,6 +34,7 @@ const TEMPLATES: &[(&str, &str)] = embed![
     "cronjob-site.yaml.j2",
     "cronjob.sh.j2",
     "cronjob.yaml.j2",
+    "drill-rbac.yaml.j2",
     "gitlab-include.yaml.j2",
     "gitlab-jobs.yaml.j2",
     "incident.yaml.j2",

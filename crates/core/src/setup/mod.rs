@@ -5,6 +5,7 @@ mod access;
 mod buffer;
 mod contexts;
 mod distribution;
+mod drill;
 mod environment;
 mod pipeline;
 mod preview_access;
@@ -22,6 +23,8 @@ pub use buffer::BufferDraft;
 pub use contexts::{ContextChoice, ContextSource, Sighting, choose_contexts};
 #[doc(hidden)]
 pub use distribution::{Program, Registry};
+#[doc(hidden)]
+pub use drill::{DrillSite, check_drill_settings};
 #[doc(hidden)]
 pub use environment::GitHubEnvironment;
 pub use pipeline::{
