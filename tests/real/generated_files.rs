@@ -5,8 +5,9 @@ use crate::support::two_sites::{CONTEXTS, files};
 use crate::testbed::{Testbed, program};
 
 pub(crate) fn pass_their_linters(_testbed: &Testbed) {
-    let [actionlint, shellcheck, check_schema] = ["actionlint", "shellcheck", "check-jsonschema"]
-        .map(|name| program::path(name).unwrap().display().to_string());
+    let [actionlint, shellcheck, check_schema, kustomize] =
+        ["actionlint", "shellcheck", "check-jsonschema", "kustomize"]
+            .map(|name| program::path(name).unwrap().display().to_string());
     let workflows = format!("{actionlint} -shellcheck {shellcheck} .git?*/workflows/leeward*.yml");
     let gitlab_jobs =
         format!("{check_schema} --builtin-schema gitlab-ci .gitlab-ci.yml .gitlab/leeward.yml");
@@ -29,6 +30,10 @@ pub(crate) fn pass_their_linters(_testbed: &Testbed) {
 
             let script = format!(
                 "set -e; leeward init --ci {forge} {flags}; {lint}
+                 leeward rbac --script --forge {forge} >rbac.sh; {shellcheck} rbac.sh
+                 echo 'drill: {{namespace: drills}}' >>leeward.yaml
+                 leeward rbac --script --forge {forge} >rbac.sh; {shellcheck} rbac.sh
+                 leeward init --forge {forge}; {kustomize} build .leeward/drill/eu
                  leeward rbac --script --forge {forge} >rbac.sh; {shellcheck} rbac.sh"
             );
             let output = repo.shell_command(&script).output().unwrap();

@@ -143,7 +143,7 @@ const CI_TESTS: &[RealTest] = &[
         check::metrics::pass_promtool_and_fire_the_alerts,
         [PROMTOOL]
     ),
-    test!(generated_files::pass_their_linters, [LINTERS]),
+    test!(generated_files::pass_their_linters, [LINTERS, KUSTOMIZE]),
     test!(gitlab_ci::each_event_runs_its_job, [GITLAB_CI, HELM_CHARTS]),
     test!(
         helm_charts::a_local_chart_is_rendered_as_by_kustomize,

@@ -1,12 +1,16 @@
 //! Derives the manifests of the drills from the repository.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 
+use super::jobs::has_overlay;
 use super::rbac::Sites;
 use super::subject::SetupSubject;
 use crate::model::config::Config;
+use crate::model::drill_settings::DrillSettings;
 use crate::model::finding::ids;
-use crate::render::rbac::render_drill_manifests;
+use crate::render::rbac::{DrillDeployment, render_drill_manifests};
+use crate::render::setup::CronJobSet;
 use crate::setup::{DrillSite, check_drill_settings};
 
 /// The manifests of each site with drills, by context.
@@ -34,4 +38,46 @@ pub(super) fn drill_manifests<'a>(
         }
     }
     Ok(manifests)
+}
+
+/// Returns what the script deploys for drills, by context. A site without an overlay in the work
+/// tree `top` gets no `CronJob`, which a note says.
+pub(super) fn drill_deployments(
+    top: Option<&Path>,
+    settings: &DrillSettings,
+    manifests: &DrillManifests<'_>,
+    notes: &mut Vec<String>,
+) -> anyhow::Result<BTreeMap<String, DrillDeployment>> {
+    let sites = named_sites(manifests);
+    let folders = CronJobSet::Drill.site_folders(sites.iter().map(|(context, _)| *context));
+
+    let mut deployments = BTreeMap::new();
+    for ((context, manifests), folder) in sites.into_iter().zip(folders) {
+        let folder = match top {
+            Some(top) if has_overlay(top, &folder, context)? => {
+                Some(top.join(folder).display().to_string())
+            }
+            _ => {
+                notes.push(format!(
+                    "`{folder}` has no CronJob for the drills of context `{context}`: repeat your `leeward init` command, then this one"
+                ));
+                None
+            }
+        };
+        let deployment = DrillDeployment {
+            namespace: settings.namespace.clone(),
+            manifests,
+            folder,
+        };
+        deployments.insert(context.to_owned(), deployment);
+    }
+    Ok(deployments)
+}
+
+/// Leaves out the clusters without a context.
+pub(super) fn named_sites<'a>(manifests: &DrillManifests<'a>) -> Vec<(&'a str, String)> {
+    manifests
+        .iter()
+        .filter_map(|(&context, text)| Some((context?, text.clone())))
+        .collect()
 }

@@ -9,7 +9,8 @@ use anyhow::Context as _;
 use sha2::{Digest as _, Sha256};
 
 use super::contexts::{ContextSearch, find_contexts, find_other_sites};
-use super::jobs::{find_advance_pipeline, read_cronjobs, read_existing};
+use super::drill::{drill_manifests, named_sites};
+use super::jobs::{find_advance_pipeline, read_cronjob_image, read_cronjobs, read_existing};
 use super::progress::SetupProgress;
 use super::questions::Prompt;
 use super::rbac::group_by_site;
@@ -28,8 +29,8 @@ use crate::model::git_address::GitAddress;
 use crate::provenance::Declaration;
 use crate::render::rbac::{SiteRoles, render_manifests};
 use crate::render::setup::{
-    CRONJOB_FILE, CronJob, NewFile, Pipeline, add_declarations, render_config_with_buffers,
-    render_scheduled_cronjob, render_scheduled_pipeline,
+    CRONJOB_FILE, CronJob, CronJobSet, NewFile, Pipeline, add_declarations,
+    render_config_with_buffers, render_scheduled_cronjob, render_scheduled_pipeline,
 };
 use crate::report::{FileOutcome, FindingReport, InitFile, InitReport, SourceReport};
 use crate::s3::hex;
@@ -126,6 +127,9 @@ pub(crate) fn run(request: &InitRequest, prompt: Option<Prompt<'_>>) -> anyhow::
         .writes_cronjob
         .then(|| initializer.add_cronjob(&config))
         .transpose()?;
+    let sites = group_by_site(&repository.clusters, &config, None);
+    let drill_sites = named_sites(&drill_manifests(&repository, &config, &sites)?);
+    let drill_cronjob = initializer.add_drill_cronjob(&drill_sites)?;
 
     let needs_cronjob = cronjob.is_none() && initializer.check_reach(&config)?;
     initializer.check_plain_folders()?;
@@ -155,6 +159,8 @@ pub(crate) fn run(request: &InitRequest, prompt: Option<Prompt<'_>>) -> anyhow::
         schedule: initializer.schedule,
         pipeline,
         cronjob,
+        drill_contexts: drill_sites.iter().map(|(context, _)| *context).collect(),
+        drill_cronjob,
         needs_cronjob,
         progress: SetupProgress {
             repository: &repository,
@@ -401,8 +407,6 @@ impl Initializer<'_> {
 
     fn add_cronjob(&mut self, config: &Config) -> anyhow::Result<WrittenCronJob> {
         let repository = self.repository;
-        let project = repository.project(self.forge)?;
-
         let mut sites = Vec::new();
         for (context, clusters) in group_by_site(&repository.clusters, config, None) {
             let Some(name) = context else { continue };
@@ -425,15 +429,48 @@ impl Initializer<'_> {
             return Err(refused(message).hint(hint).into());
         }
 
-        let registry = SetupSubject::registry(&project);
-        let image = self
-            .request
-            .image
-            .clone()
-            .unwrap_or_else(|| registry.image(VERSION));
-        let is_on_forge = registry.has_image(&image);
         let schedule = AdvanceSchedule::new(Scheduler::Kubernetes, self.request.interval);
         self.set_schedule(schedule, CRONJOB_FILE, None)?;
+        Ok(WrittenCronJob {
+            retired_pipeline: find_advance_pipeline(self.top)?,
+            ..self.add_cronjob_set(CronJobSet::AdvanceAndCheck, schedule, None, &sites)?
+        })
+    }
+
+    /// Schedules the drills, unless leeward runs only by hand. They never run in a pipeline, whose
+    /// token could then read the restored data.
+    fn add_drill_cronjob(
+        &mut self,
+        sites: &[(&str, String)],
+    ) -> anyhow::Result<Option<WrittenCronJob>> {
+        if sites.is_empty() {
+            return Ok(None);
+        }
+        let image = read_cronjob_image(self.top)?.filter(|_| !self.request.writes_cronjob);
+        if self.schedule.is_none() && image.is_none() && find_advance_pipeline(self.top)?.is_none()
+        {
+            return Ok(None);
+        }
+
+        let schedule = AdvanceSchedule::new(Scheduler::Kubernetes, Some(Interval::DRILL));
+        self.add_cronjob_set(CronJobSet::Drill, schedule, image, sites)
+            .map(Some)
+    }
+
+    /// Without `image`, the `CronJob`s get the requested one, or else one in the forge's registry.
+    fn add_cronjob_set(
+        &mut self,
+        set: CronJobSet,
+        schedule: AdvanceSchedule,
+        image: Option<String>,
+        sites: &[(&str, String)],
+    ) -> anyhow::Result<WrittenCronJob> {
+        let project = self.repository.project(self.forge)?;
+        let registry = SetupSubject::registry(&project);
+        let image = image
+            .or_else(|| self.request.image.clone())
+            .unwrap_or_else(|| registry.image(VERSION));
+        let is_on_forge = registry.has_image(&image);
         let (files, _) = render_scheduled_cronjob(
             &CronJob {
                 image: &image,
@@ -442,16 +479,18 @@ impl Initializer<'_> {
                 token_variable: project.token_variable(),
                 repository_url: &project.clone_url(),
                 branch: &self.branch()?,
-                sites: &sites,
+                sites,
             },
+            set,
             schedule,
             Some(&project.web_url),
             is_on_forge,
         )?;
         self.files.extend(files);
 
-        let existing = self.read_existing(CRONJOB_FILE)?;
+        let existing = self.read_existing(&set.file())?;
         Ok(WrittenCronJob {
+            file: set.file(),
             contexts: sites
                 .iter()
                 .map(|(context, _)| (*context).to_owned())
@@ -460,7 +499,7 @@ impl Initializer<'_> {
             missing_image: existing
                 .filter(|text| !text.contains(&image))
                 .map(|_| image),
-            retired_pipeline: find_advance_pipeline(self.top)?,
+            retired_pipeline: None,
         })
     }
 

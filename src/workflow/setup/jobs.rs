@@ -6,7 +6,7 @@ use anyhow::Context as _;
 
 use crate::files;
 use crate::model::yaml;
-use crate::render::setup::CRONJOB_FILE;
+use crate::render::setup::{CRONJOB_FILE, is_cronjob_overlay};
 use crate::setup::{Account, CiSystem};
 
 /// Returns the text of a file that `init` may have written, if the work tree has it.
@@ -39,4 +39,20 @@ pub(super) fn read_cronjobs(top: &Path) -> anyhow::Result<Option<String>> {
         Some(text) if find_advance_pipeline(top)?.is_none() => Ok(Some(text)),
         _ => Ok(None),
     }
+}
+
+/// Returns the image of the `CronJob` that runs `advance`, if there is one.
+pub(super) fn read_cronjob_image(top: &Path) -> anyhow::Result<Option<String>> {
+    const IMAGE: &str = "/spec/jobTemplate/spec/template/spec/containers/0/image";
+    let text = read_cronjobs(top)?.unwrap_or_default();
+    let cronjobs =
+        yaml::parse_documents(&text).with_context(|| format!("failed to read `{CRONJOB_FILE}`"))?;
+    let image = cronjobs.iter().find_map(|job| job.pointer(IMAGE)?.as_str());
+    Ok(image.map(str::to_owned))
+}
+
+/// Returns whether `folder` has the `CronJob` overlay for `context`.
+pub(super) fn has_overlay(top: &Path, folder: &str, context: &str) -> anyhow::Result<bool> {
+    let kustomization = read_existing(top, &format!("{folder}/kustomization.yaml"))?;
+    Ok(kustomization.is_some_and(|text| is_cronjob_overlay(&text, context)))
 }

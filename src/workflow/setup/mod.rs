@@ -3,6 +3,7 @@
 
 mod contexts;
 mod drill;
+mod drill_steps;
 pub(crate) mod init;
 mod jobs;
 mod progress;

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use super::drill::{DrillManifests, drill_manifests};
-use super::jobs::{read_cronjobs, read_existing};
+use super::drill::{DrillManifests, drill_deployments, drill_manifests};
+use super::jobs::{has_overlay, read_cronjobs, read_existing};
 use super::subject::SetupSubject;
 use crate::failure::{Failure, refused, usage};
 use crate::fleet::context_hint;
@@ -16,10 +16,10 @@ use crate::model::config::Config;
 use crate::model::finding::ids;
 use crate::model::percent;
 use crate::render::rbac::{
-    CronJobScript, ScriptOptions, SecretStore, SiteRoles, render_cronjob_script, render_manifests,
-    render_script_with,
+    CronJobScript, PodAccess, ScriptOptions, SecretStore, SiteRoles, render_cronjob_script,
+    render_manifests, render_script_with,
 };
-use crate::render::setup::{CRONJOB_FILE, cronjob_folders, is_cronjob_overlay};
+use crate::render::setup::{CRONJOB_FILE, CronJobSet};
 use crate::report::abbreviate_list;
 use crate::setup::{Account, CiSystem, DeployedKinds, ResourceCatalog, namespace_access};
 use crate::state::config::{
@@ -56,13 +56,13 @@ pub(super) type Sites<'a> = BTreeMap<Option<&'a str>, Vec<&'a Cluster>>;
 pub(crate) fn run(request: &RbacRequest) -> anyhow::Result<RbacOutput> {
     let workspace = Workspace::open(&request.repository, request.build)?;
     let top = workspace.repository()?.work_tree();
-    let cronjobs = match top {
+    let cronjob_top = match top {
         Some(top) if request.is_script && request.accounts.contains(&Account::Advance) => {
-            read_cronjobs(top)?.map(|manifests| (top, manifests))
+            read_cronjobs(top)?.map(|_| top)
         }
         _ => None,
     };
-    let request = &match cronjobs {
+    let request = &match cronjob_top {
         Some(_) => RbacRequest {
             accounts: vec![Account::Advance],
             ..request.clone()
@@ -124,50 +124,80 @@ pub(crate) fn run(request: &RbacRequest) -> anyhow::Result<RbacOutput> {
         DrillManifests::new()
     };
 
+    if !request.is_script {
+        let roles = manifests.into_iter().map(|(_, text)| text);
+        let parts: Vec<String> = roles.chain(drills.into_values()).collect();
+        let text = parts.join("---\n");
+        return Ok(RbacOutput { text, notes });
+    }
+
     let mut options = ScriptOptions {
         token_days: request.token_days,
         covers_all_clusters,
-        environment: None,
+        ..ScriptOptions::default()
     };
-    let text = if let Some((top, cronjobs)) = cronjobs {
-        let project = repository.project(request.forge)?;
-        let registry = SetupSubject::registry(&project);
-        render_cronjob_script(&CronJobScript {
-            work_tree: &top.to_string_lossy(),
-            repository_url: &project.clone_url(),
-            registry: cronjobs
-                .contains("leeward-registry")
-                .then_some(&registry.host),
+    if let Some(settings) = config.drill() {
+        options.drills = drill_deployments(top, settings, &drills, &mut notes)?;
+    }
+    let project = repository.project(request.forge)?;
+    if cronjob_top.is_some() || options.drills.values().any(|drill| drill.folder.is_some()) {
+        options.pods = top.map(|top| pod_access(top, &project)).transpose()?;
+    }
+
+    let text = match cronjob_top {
+        Some(top) => render_cronjob_script(&CronJobScript {
             token_permissions: project.kind.token_permissions(),
             account_namespace: &account_namespace,
             sites: find_overlays(top, &manifests)?,
             options,
-        })?
-    } else if request.is_script {
-        if has_advance && repository.base.tree()?.entry(CRONJOB_FILE)?.is_some() {
-            notes.push("a CronJob runs `advance`, but this script gives the pipeline that account too; `--account preview` leaves it out".to_owned());
-        }
-        let store = secret_store(&repository.project(request.forge)?);
-        if has_advance && store.system == CiSystem::GitHub {
-            let (environment, note) = repository.github_environment(&workspace)?;
-            options.environment = Some(environment);
-            notes.extend(note);
-        }
-        render_script_with(
-            &store,
-            &request.accounts,
-            &account_namespace,
+        })?,
+        None => pipeline_script(
+            request,
+            &workspace,
+            &repository,
             &manifests,
-            &options,
-        )?
-    } else {
-        let roles = manifests.into_iter().map(|(_, text)| text);
-        roles
-            .chain(drills.into_values())
-            .collect::<Vec<_>>()
-            .join("---\n")
+            options,
+            &mut notes,
+        )?,
     };
     Ok(RbacOutput { text, notes })
+}
+
+fn pipeline_script(
+    request: &RbacRequest,
+    workspace: &Workspace,
+    repository: &SetupSubject,
+    manifests: &[(&str, String)],
+    mut options: ScriptOptions,
+    notes: &mut Vec<String>,
+) -> anyhow::Result<String> {
+    let has_advance = request.accounts.contains(&Account::Advance);
+    if has_advance && repository.base.tree()?.entry(CRONJOB_FILE)?.is_some() {
+        notes.push("a CronJob runs `advance`, but this script gives the pipeline that account too; `--account preview` leaves it out".to_owned());
+    }
+    let store = secret_store(&repository.project(request.forge)?);
+    if has_advance && store.system == CiSystem::GitHub {
+        let (environment, note) = repository.github_environment(workspace)?;
+        options.environment = Some(environment);
+        notes.extend(note);
+    }
+
+    let home = repository.account_namespace()?;
+    render_script_with(&store, &request.accounts, &home, manifests, &options)
+}
+
+fn pod_access(top: &Path, project: &Project) -> anyhow::Result<PodAccess> {
+    let mut registry = None;
+    for set in [CronJobSet::AdvanceAndCheck, CronJobSet::Drill] {
+        if read_existing(top, &set.file())?.is_some_and(|text| text.contains("leeward-registry")) {
+            registry = Some(SetupSubject::registry(project).host);
+        }
+    }
+    Ok(PodAccess {
+        work_tree: top.display().to_string(),
+        repository_url: project.clone_url(),
+        registry,
+    })
 }
 
 /// Adds the folder of its `CronJob` overlay to the context and the manifests of each site.
@@ -175,11 +205,11 @@ fn find_overlays<'a>(
     top: &Path,
     manifests: &'a [(&'a str, String)],
 ) -> anyhow::Result<Vec<(&'a str, String, &'a str)>> {
-    let folders = cronjob_folders(manifests.iter().map(|(context, _)| *context));
+    let folders =
+        CronJobSet::AdvanceAndCheck.site_folders(manifests.iter().map(|(context, _)| *context));
     let mut overlays = Vec::new();
     for ((context, roles), folder) in manifests.iter().zip(folders) {
-        let kustomization = read_existing(top, &format!("{folder}/kustomization.yaml"))?;
-        if !kustomization.is_some_and(|text| is_cronjob_overlay(&text, context)) {
+        if !has_overlay(top, &folder, context)? {
             let message = format!("`{folder}` has no CronJob for context `{context}`");
             let init = SuggestedCommand::leeward(Subcommand::Init).switch(Flag::CRONJOB);
             return Err(refused(message).hint(init).into());

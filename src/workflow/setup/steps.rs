@@ -4,14 +4,15 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
+use super::drill_steps;
 use super::progress::{FileProgress, SetupProgress};
 use super::schedule_steps::{WrittenSchedule, cronjob_command};
 use super::settlement::Settlement;
 use crate::forge::ForgeKind;
 use crate::model::config::Config;
+use crate::model::drill;
 use crate::model::object::ObjectId;
 use crate::provenance::{Declaration, Provenance};
-use crate::render::setup::CRONJOB_FILE;
 use crate::report::{InitFile, Requirement, RequirementKind, SetupStep};
 use crate::setup::{
     Account, CiSystem, ContextChoice, ContextSource, GITLAB_ENTRY_FILE, GITLAB_JOBS_FILE,
@@ -36,6 +37,7 @@ pub(super) struct WrittenPipeline {
 }
 
 pub(super) struct WrittenCronJob {
+    pub(super) file: String,
     /// The sites that have an overlay.
     pub(super) contexts: Vec<String>,
     /// The script that pushes the image, if it belongs into the forge's registry.
@@ -63,6 +65,9 @@ pub(super) struct SetupState<'a> {
     pub(super) schedule: Option<WrittenSchedule>,
     pub(super) pipeline: Option<WrittenPipeline>,
     pub(super) cronjob: Option<WrittenCronJob>,
+    /// The sites with drills.
+    pub(super) drill_contexts: Vec<&'a str>,
+    pub(super) drill_cronjob: Option<WrittenCronJob>,
     /// Whether only pods reach a storage, and no `CronJob` runs `advance`.
     pub(super) needs_cronjob: bool,
     pub(super) progress: SetupProgress<'a>,
@@ -96,7 +101,7 @@ impl SetupState<'_> {
                 secrets.push(secret("LEEWARD_TOKEN", description));
             }
         }
-        if let Some(cronjob) = &self.cronjob {
+        if let Some(cronjob) = self.cronjob.as_ref().or(self.drill_cronjob.as_ref()) {
             let description = format!("on each site, with {token}");
             secrets.push(secret(&format!("{namespace}/leeward-forge"), description));
             if cronjob.upload.is_some() {
@@ -107,6 +112,8 @@ impl SetupState<'_> {
                     description.to_owned(),
                 ));
             }
+        }
+        if self.cronjob.is_some() {
             accounts.push(Account::Advance);
         }
 
@@ -115,7 +122,11 @@ impl SetupState<'_> {
             name: format!("{namespace}/leeward-{}", account.as_str()),
             description: account.describe_rights().to_owned(),
         });
-        accounts.chain(secrets).collect()
+        let mut requirements: Vec<Requirement> = accounts.chain(secrets).collect();
+        if let Some(settings) = self.config.drill() {
+            requirements.extend(drill_steps::requirements(settings, namespace));
+        }
+        requirements
     }
 
     pub(super) fn steps(&self) -> Vec<SetupStep> {
@@ -135,14 +146,33 @@ impl SetupState<'_> {
             steps.extend(self.pipeline_steps(pipeline));
         }
         if let Some(cronjob) = &self.cronjob {
-            // Only a Job that has succeeded shows that the sites can pull the image.
-            let has_succeeded = |job: &Value| job["status"]["lastSuccessfulTime"].is_string();
-            let has_run = deployed.is_some_and(|jobs| jobs.iter().all(has_succeeded));
-            steps.extend(self.cronjob_steps(cronjob, has_run));
+            steps.extend(self.cronjob_steps(cronjob, deployed.as_deref()));
         }
-        if !has_accounts {
+        let mut lacks_drills = false;
+        if let Some(cronjob) = &self.drill_cronjob {
+            let id = ObjectId::namespaced(
+                "batch",
+                "v1",
+                "CronJob",
+                self.account_namespace,
+                drill::NAME,
+            );
+            let contexts = self.drill_contexts.iter().copied().collect();
+            let deployed = self.progress.read_from_sites(&id, contexts);
+            lacks_drills = deployed.is_none();
+
+            // All `CronJob`s share one image.
+            let mut more = self.cronjob_steps(cronjob, deployed.as_deref());
+            more.retain(|step| !steps.contains(step));
+            steps.extend(more);
+        }
+        if !has_accounts || lacks_drills {
             steps.extend(self.script_step());
             steps.extend(self.create_keys_step());
+        }
+        if let Some(settings) = self.config.drill() {
+            steps.extend(self.manual_drill_step());
+            steps.extend(drill_steps::steps(settings, &self.drill_contexts));
         }
 
         let files = self.progress.files();
@@ -319,7 +349,15 @@ impl SetupState<'_> {
         steps
     }
 
-    fn cronjob_steps(&self, cronjob: &WrittenCronJob, has_run: bool) -> Vec<SetupStep> {
+    fn cronjob_steps(
+        &self,
+        cronjob: &WrittenCronJob,
+        deployed: Option<&[Value]>,
+    ) -> Vec<SetupStep> {
+        // Only a Job that has succeeded shows that the sites can pull the image.
+        let has_succeeded = |job: &Value| job["status"]["lastSuccessfulTime"].is_string();
+        let has_run = deployed.is_some_and(|jobs| jobs.iter().all(has_succeeded));
+
         let mut steps = Vec::new();
         if self.lacks_context() {
             let text = "Run this command again, so that each site gets its folder.";
@@ -339,7 +377,10 @@ impl SetupState<'_> {
         }
         if let Some(image) = &cronjob.missing_image {
             steps.push(step(
-                format!("To run `{image}`, set it in {CRONJOB_FILE} and deploy that."),
+                format!(
+                    "To run `{image}`, set it in {} and deploy that.",
+                    cronjob.file
+                ),
                 [],
             ));
         }
@@ -360,14 +401,36 @@ impl SetupState<'_> {
                     CiSystem::Gitea => " and the token of an owner in GITEA_TOKEN",
                 },
             ),
+            (None, None) if self.drill_cronjob.is_some() => (
+                "Update the accounts.",
+                " and, for a pipeline, the right to manage its secrets",
+            ),
             (None, None) => return None,
         };
+        let drills = match self.drill_cronjob {
+            Some(_) => " This also deploys the drills, which run in a CronJob.",
+            None => "",
+        };
         let text = format!(
-            "{task} Export LEEWARD_TOKEN first, and LEEWARD_PUSHGATEWAY for alerts: without those, nothing tells you that the jobs have stopped. The script needs `kubectl`{login}. Without the pipe, it is only printed."
+            "{task}{drills} Export LEEWARD_TOKEN first, and LEEWARD_PUSHGATEWAY for alerts: without those, nothing tells you that the jobs have stopped. The script needs `kubectl`{login}. Without the pipe, it is only printed."
         );
         let script = SuggestedCommand::leeward(Subcommand::Rbac).switch(Flag::SCRIPT);
         let run = SuggestedCommand::program("sh").piped_from(self.repository.apply_to(script));
         Some(step(text, [run.into()]))
+    }
+
+    /// Returns the step that prepares the sites if no job runs the drills.
+    fn manual_drill_step(&self) -> Option<SetupStep> {
+        let commands = self.drill_contexts.iter().map(|&context| {
+            let rbac = SuggestedCommand::leeward(Subcommand::Rbac).flag(Flag::CONTEXT, context);
+            let rbac = self.repository.apply_to(rbac);
+            let context = quoted(context);
+            Hint::Advice(format!(
+                "{rbac} | kubectl apply --context {context} --filename -"
+            ))
+        });
+        let text = "To run `leeward drill` by hand, apply the output of `leeward rbac`. Make sure first that nothing else uses the namespace of the drills.";
+        self.drill_cronjob.is_none().then(|| step(text, commands))
     }
 
     fn commit_step(&self, progress: FileProgress) -> Option<SetupStep> {
@@ -405,8 +468,13 @@ impl SetupState<'_> {
         // With paths, the commit leaves out other changes that the user has staged.
         let commit =
             with_paths(SuggestedCommand::git("commit").flag("--message", "Set up leeward"));
+        // The branch of the first setup may still exist when drills are added.
+        let branch = match self.drill_cronjob {
+            Some(_) => "set-up-drills",
+            None => "set-up-leeward",
+        };
         let script =
-            format!("git switch -c set-up-leeward && {add} && {commit} && git push -u origin HEAD");
+            format!("git switch -c {branch} && {add} && {commit} && git push -u origin HEAD");
         let mut sentences =
             vec!["Push the files, then open and merge their pull request.".to_owned()];
         sentences.extend(self.schedule.as_ref().and_then(WrittenSchedule::describe));

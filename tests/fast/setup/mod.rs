@@ -1,5 +1,6 @@
 //! Tests of `leeward init` and `leeward rbac`. `advance::pipelines` runs the generated pipelines.
 
+mod drill;
 mod init;
 mod rbac;
 mod schedule;

@@ -24,6 +24,8 @@ case "$*" in
     *'get serviceaccount'*) echo "${PREVIOUS_DAYS-}" ;;
     *'create token'*) echo 86400 2026-11-23T10:00:00Z c4nary-of-the-site ;;
     *'get roles,rolebindings'*) echo blog ;;
+    *'get clusterrole'*) echo "${DRILL_ROLE-}" ;;
+    '--context us get perconaxtradbclusters'*) printf %s "${OCCUPANT-}" ;;
     *apply*) cat >>"$HOME/applied" ;;
 esac
 "#;
@@ -44,7 +46,7 @@ fn rules(repo: &TestRepo, account: &str) -> Vec<Value> {
 }
 
 /// Pipes the script into a shell that has fakes of `kubectl` and `gh`.
-fn run_script(repo: &TestRepo, env: &[(&str, &str)]) -> Run {
+pub(super) fn run_script(repo: &TestRepo, env: &[(&str, &str)]) -> Run {
     let bin = repo.temp_dir().join("bin");
     std::fs::create_dir_all(&bin).unwrap();
     std::fs::write(bin.join("kubectl"), FAKE_KUBECTL).unwrap();

@@ -1,5 +1,6 @@
 //! Runs the script of `leeward rbac`, and lets real API servers judge the tokens that it stores.
 
+mod drills;
 mod environment;
 mod policy;
 
@@ -28,6 +29,7 @@ pub(crate) fn have_only_the_rights_that_the_repository_needs(_testbed: &Testbed)
     preview_changes(&env);
     withdraw_rights(&env);
     check_expiry(&env);
+    drills::are_deployed_and_withdrawn(&env);
 }
 
 /// The released roles also cover the namespace `blog`, which Git no longer has.

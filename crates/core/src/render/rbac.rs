@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::template::render;
@@ -15,10 +16,14 @@ use crate::suggestion::{Flag, Subcommand, SuggestedCommand};
 
 /// The endings of the names of all Roles and `RoleBindings` that any release has generated.
 /// Cluster-scoped objects need no such list, because each run replaces all of them.
-const NAMESPACED_ROLES: [(Account, &str); 3] = [
+/// The roles of drills are set up together with those of `advance`.
+const NAMESPACED_ROLES: [(Account, &str); 6] = [
     (Account::Preview, "preview"),
     (Account::Advance, "advance"),
     (Account::Advance, "advance-secrets"),
+    (Account::Advance, "drill"),
+    (Account::Advance, "drill-results"),
+    (Account::Advance, "drill-source"),
 ];
 
 /// The rights to grant on one site.
@@ -49,6 +54,31 @@ pub struct ScriptOptions {
     /// Whether the manifests cover every cluster. If not, `advance` keeps its other roles.
     pub covers_all_clusters: bool,
     pub environment: Option<GitHubEnvironment>,
+    /// `None` if the script deploys no `CronJob`.
+    pub pods: Option<PodAccess>,
+    /// The sites with drills, by context.
+    pub drills: BTreeMap<String, DrillDeployment>,
+}
+
+/// What the script needs to give the pods of a `CronJob` access to the forge.
+#[doc(hidden)]
+#[derive(Serialize)]
+pub struct PodAccess {
+    /// The absolute path of the work tree.
+    pub work_tree: String,
+    pub repository_url: String,
+    /// The registry of the forge, if the pods pull the image from there.
+    pub registry: Option<String>,
+}
+
+/// What the script deploys for the drills of one site.
+#[doc(hidden)]
+#[derive(Serialize)]
+pub struct DrillDeployment {
+    pub namespace: String,
+    pub manifests: String,
+    /// The absolute path of the overlay with the `CronJob`, if `init` has written it.
+    pub folder: Option<String>,
 }
 
 pub fn render_manifests(roles: &SiteRoles<'_>) -> anyhow::Result<String> {
@@ -134,6 +164,9 @@ pub fn render_script_with(
         "token_days": options.token_days.map(|days| days.to_string()).unwrap_or_default(),
         "min_token_days": MIN_TOKEN_DAYS,
         "environment": options.environment,
+        "is_pipeline": true,
+        "pods": options.pods,
+        "drills": options.drills,
         "host": host,
         "project": project,
     });
@@ -143,11 +176,6 @@ pub fn render_script_with(
 /// The inputs of the script that deploys the `CronJob`s.
 #[doc(hidden)]
 pub struct CronJobScript<'a> {
-    /// The absolute path of the work tree.
-    pub work_tree: &'a str,
-    pub repository_url: &'a str,
-    /// The registry of the forge, if the pods pull the image from there.
-    pub registry: Option<&'a str>,
     pub token_permissions: &'a str,
     pub account_namespace: &'a str,
     /// The context of each site, with its folder and its manifests.
@@ -174,9 +202,9 @@ pub fn render_cronjob_script(script: &CronJobScript<'_>) -> anyhow::Result<Strin
 
     let values = json!({
         "home": script.account_namespace,
-        "work_tree": script.work_tree,
-        "repository_url": script.repository_url,
-        "registry": script.registry,
+        "is_pipeline": false,
+        "pods": script.options.pods,
+        "drills": script.options.drills,
         "missing_token_message": format!(
             "the CronJobs need a token to open pull requests: export LEEWARD_TOKEN with one that has {}",
             script.token_permissions
@@ -198,21 +226,31 @@ fn site_steps(
     let mut policy = String::new();
     let mut unconditional = String::new();
     let mut by_namespace: BTreeMap<String, String> = BTreeMap::new();
-    let mut namespaces_by_role: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
     for document in manifests.split("\n---\n") {
         let id = Object::new(yaml::parse_documents(document)?.pop().unwrap_or_default()).id;
         let step = match (id.group.as_str(), id.namespace) {
             ("admissionregistration.k8s.io", _) => &mut policy,
             ("rbac.authorization.k8s.io", Some(namespace)) => {
-                namespaces_by_role
-                    .entry(id.name)
-                    .or_default()
-                    .insert(namespace.clone());
                 by_namespace.entry(namespace).or_default()
             }
             _ => &mut unconditional,
         };
         step.extend(["\n---\n", document]);
+    }
+
+    let drill = options.drills.get(context);
+    let mut objects = yaml::parse_documents(manifests)?;
+    if let Some(drill) = drill {
+        objects.extend(yaml::parse_documents(&drill.manifests)?);
+    }
+    let mut namespaces_by_role: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
+    for id in objects.into_iter().map(|object| Object::new(object).id) {
+        if id.kind == "RoleBinding" {
+            namespaces_by_role
+                .entry(id.name)
+                .or_default()
+                .extend(id.namespace);
+        }
     }
 
     let mut roles = Vec::new();
@@ -234,5 +272,7 @@ fn site_steps(
         "accounts": unconditional,
         "by_namespace": by_namespace,
         "roles": roles,
+        "drill": drill,
+        "may_withdraw_drills": options.covers_all_clusters,
     }))
 }

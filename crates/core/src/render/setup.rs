@@ -15,10 +15,45 @@ use crate::setup::{
     GITLAB_ENTRY_FILE, GITLAB_JOBS_FILE, PinnedArchive, Scheduler, to_label,
 };
 
-const CRONJOB_FOLDER: &str = ".leeward/cronjob";
-/// The file with both `CronJob`s.
+/// The file with the `CronJob`s of `advance` and `check`.
 #[doc(hidden)]
 pub const CRONJOB_FILE: &str = ".leeward/cronjob/base/cronjob.yaml";
+
+/// The `CronJob`s that share a Kustomize base. Drills have their own, because they also accompany a
+/// pipeline, and adding them must not change an existing file.
+#[doc(hidden)]
+#[derive(Clone, Copy)]
+pub enum CronJobSet {
+    AdvanceAndCheck,
+    Drill,
+}
+
+impl CronJobSet {
+    fn folder(self) -> &'static str {
+        match self {
+            Self::AdvanceAndCheck => ".leeward/cronjob",
+            Self::Drill => ".leeward/drill",
+        }
+    }
+
+    pub fn file(self) -> String {
+        format!("{}/base/cronjob.yaml", self.folder())
+    }
+
+    /// Returns the folder of each site's overlay.
+    pub fn site_folders<'a>(self, contexts: impl Iterator<Item = &'a str>) -> Vec<String> {
+        let mut used_names = BTreeSet::from(["base".to_owned()]);
+        contexts
+            .map(|context| {
+                format!(
+                    "{}/{}",
+                    self.folder(),
+                    folder_name(context, &mut used_names)
+                )
+            })
+            .collect()
+    }
+}
 
 /// A file to create in the work tree.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -170,6 +205,7 @@ pub fn render_scheduled_pipeline(
 pub fn render_cronjob(cronjob: &CronJob<'_>) -> anyhow::Result<(Vec<NewFile>, Vec<String>)> {
     render_scheduled_cronjob(
         cronjob,
+        CronJobSet::AdvanceAndCheck,
         AdvanceSchedule::new(Scheduler::Kubernetes, None),
         None,
         false,
@@ -181,12 +217,18 @@ pub fn render_cronjob(cronjob: &CronJob<'_>) -> anyhow::Result<(Vec<NewFile>, Ve
 #[doc(hidden)]
 pub fn render_scheduled_cronjob(
     cronjob: &CronJob<'_>,
+    set: CronJobSet,
     schedule: AdvanceSchedule,
     server_url: Option<&str>,
     has_pull_secret: bool,
 ) -> anyhow::Result<(Vec<NewFile>, Vec<String>)> {
+    let jobs: &[&str] = match set {
+        CronJobSet::AdvanceAndCheck => &["advance", "check"],
+        CronJobSet::Drill => &["drill"],
+    };
     let values = json!({
-        "advance_schedule": schedule.interval.to_cron(),
+        "jobs": jobs,
+        "schedule": schedule.interval.to_cron(),
         "interval_minutes": schedule.delivered_minutes(),
         "server_url": server_url.map(escape_variable),
         "server_variable": match cronjob.forge {
@@ -203,13 +245,13 @@ pub fn render_scheduled_cronjob(
         "repository_url": escape_variable(cronjob.repository_url),
         "branch": cronjob.branch,
     });
-    let base = format!("{CRONJOB_FOLDER}/base/kustomization.yaml");
+    let base = format!("{}/base/kustomization.yaml", set.folder());
     let mut files = vec![
         new_file(&base, "cronjob-base.yaml.j2", &values)?,
-        new_file(CRONJOB_FILE, "cronjob.yaml.j2", &values)?,
+        new_file(&set.file(), "cronjob.yaml.j2", &values)?,
     ];
 
-    let folders = cronjob_folders(cronjob.sites.iter().map(|(context, _)| *context));
+    let folders = set.site_folders(cronjob.sites.iter().map(|(context, _)| *context));
     for ((context, rbac), folder) in cronjob.sites.iter().zip(&folders) {
         let values = json!({"context": escape_variable(context)});
         let path = format!("{folder}/kustomization.yaml");
@@ -222,15 +264,6 @@ pub fn render_scheduled_cronjob(
     }
 
     Ok((files, folders))
-}
-
-/// Returns the folder of each site's overlay.
-#[doc(hidden)]
-pub fn cronjob_folders<'a>(contexts: impl Iterator<Item = &'a str>) -> Vec<String> {
-    let mut used_names = BTreeSet::from(["base".to_owned()]);
-    contexts
-        .map(|context| format!("{CRONJOB_FOLDER}/{}", folder_name(context, &mut used_names)))
-        .collect()
 }
 
 /// Returns whether the text of a kustomization is that of the overlay for `context`.

@@ -34,6 +34,7 @@ const TEMPLATES: &[(&str, &str)] = embed![
     "cronjob-site.yaml.j2",
     "cronjob.sh.j2",
     "cronjob.yaml.j2",
+    "drill-functions.sh.j2",
     "drill-rbac.yaml.j2",
     "gitlab-include.yaml.j2",
     "gitlab-jobs.yaml.j2",
@@ -49,6 +50,7 @@ const TEMPLATES: &[(&str, &str)] = embed![
     "restore-volume.yaml.j2",
     "restore.yaml.j2",
     "site-functions.sh.j2",
+    "site-secrets.sh.j2",
     "values-edit.yaml.j2",
     "workflow.yaml.j2",
 ];

@@ -1,0 +1,53 @@
+//! Tells the user what the drills need besides the files of `init`.
+
+use std::collections::BTreeSet;
+
+use super::steps::step;
+use crate::model::drill_settings::DrillSettings;
+use crate::report::{Requirement, RequirementKind, SetupStep};
+use crate::suggestion::{SuggestedCommand, placeholder};
+
+pub(super) fn requirements(settings: &DrillSettings, account_namespace: &str) -> Vec<Requirement> {
+    let namespace = &settings.namespace;
+    let account = Requirement {
+        kind: RequirementKind::ServiceAccount,
+        name: format!("{account_namespace}/leeward-drill"),
+        description: format!(
+            "reads the clusters and their Backups, and restores them in namespace {namespace}"
+        ),
+    };
+    let keys = key_secrets(settings).into_iter().map(|name| Requirement {
+        kind: RequirementKind::Secret,
+        name: format!("{namespace}/{name}"),
+        description: "on each site with drills, with a read-only key for the backups".to_owned(),
+    });
+    std::iter::once(account).chain(keys).collect()
+}
+
+pub(super) fn steps(settings: &DrillSettings, contexts: &[&str]) -> [SetupStep; 2] {
+    let namespace = &settings.namespace;
+    let mut commands = Vec::new();
+    for &context in contexts {
+        for name in key_secrets(settings) {
+            let create = SuggestedCommand::kubectl("create")
+                .operand("secret")
+                .operand("generic")
+                .operand(name)
+                .flag("--from-env-file", placeholder("FILE"))
+                .flag("--namespace", namespace.as_str())
+                .flag("--context", context);
+            commands.push(create.into());
+        }
+    }
+
+    let key = "Supply a read-only key for the drills, unless you have. It needs s3:ListBucket and s3:GetObject on the storages and targets. FILE sets AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Also copy the clusters' CA and image pull Secrets there.";
+    let operator = format!(
+        "Let an operator watch namespace {namespace}. Unless yours watches all namespaces, install a second one there that watches only its own."
+    );
+    [step(key, commands), step(operator, [])]
+}
+
+fn key_secrets(settings: &DrillSettings) -> BTreeSet<&str> {
+    let by_endpoint = settings.endpoint_secrets.values().map(String::as_str);
+    by_endpoint.chain([settings.credentials_secret()]).collect()
+}
