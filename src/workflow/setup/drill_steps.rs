@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::steps::step;
 use crate::model::drill_settings::DrillSettings;
 use crate::report::{Requirement, RequirementKind, SetupStep};
-use crate::suggestion::{SuggestedCommand, placeholder};
+use crate::suggestion::{Flag, SuggestedCommand, placeholder};
 
 pub(super) fn requirements(settings: &DrillSettings, account_namespace: &str) -> Vec<Requirement> {
     let namespace = &settings.namespace;
@@ -35,7 +35,7 @@ pub(super) fn steps(settings: &DrillSettings, contexts: &[&str]) -> [SetupStep; 
                 .operand(name)
                 .flag("--from-env-file", placeholder("FILE"))
                 .flag("--namespace", namespace.as_str())
-                .flag("--context", context);
+                .flag(Flag::CONTEXT, context);
             commands.push(create.into());
         }
     }
