@@ -224,3 +224,19 @@ fn refuses_to_run_without_approval_or_setup_or_in_production() {
             .all(|site| stored.site(site).api.writes().is_empty())
     );
 }
+
+#[test]
+fn deletes_the_copy_of_a_cluster_that_has_left_git() {
+    let stored = start();
+    stored.leeward(&["drill", "--context", "us"]).success();
+    let repo = &stored.sites.repo;
+    repo.git(&["rm", "-q", "-r", "."]);
+    repo.write("leeward.yaml", "version: 1\ndrill: {namespace: drills}\n");
+    repo.commit("Remove the clusters");
+    play_controllers(stored.site("us").api, "");
+
+    stored.leeward(&["drill", "--context", "us"]).success();
+
+    assert_eq!(stored.site("us").api.objects(CLUSTERS).len(), 1);
+    assert_eq!(stored.leeward(&["drill", "--context", "us"]).code, REFUSED);
+}

@@ -12,7 +12,6 @@ use crate::report::drill::DrillError;
 use crate::state::deployment::select_one_cluster;
 use crate::state::sites::access_for;
 use crate::state::{BuildOptions, Deployment, RepositoryOptions, Workspace};
-use crate::suggestion::{Flag, Hint, placeholder};
 use crate::workflow::shared::probes::RunClock;
 
 pub(crate) struct DrillRequest {
@@ -40,6 +39,8 @@ pub(super) struct Site {
     pub(super) access: KubeOptions,
     /// The clusters that get drills, each with the error if it was not read.
     pub(super) clusters: BTreeMap<ClusterId, Option<Failure>>,
+    /// Whether Git declares no cluster for it, not even an excluded one.
+    pub(super) is_unknown: bool,
 }
 
 impl<'a> Scope<'a> {
@@ -140,22 +141,10 @@ impl<'a> Scope<'a> {
             }
         }
 
+        let is_unknown = by_context.is_empty() && self.unread.is_empty();
         if by_context.is_empty() {
-            if self.unread.is_empty() {
-                let message = format!(
-                    "no cluster that `{}` declares runs on the selected site",
-                    self.deployment.revision.name
-                );
-                return Err(refused(message)
-                    .hint(Hint::flag(Flag::CONTEXT, placeholder("NAME")))
-                    .into());
-            }
-            by_context.extend(
-                flags
-                    .context
-                    .clone()
-                    .map(|context| (Some(context), BTreeMap::new())),
-            );
+            let context = flags.context.as_ref().or(config.context.as_ref());
+            by_context.insert(context.cloned(), BTreeMap::new());
         }
         let to_site = |(context, clusters)| Site {
             access: KubeOptions {
@@ -163,6 +152,7 @@ impl<'a> Scope<'a> {
                 ..flags.clone()
             },
             clusters,
+            is_unknown,
         };
         Ok(by_context.into_iter().map(to_site).collect())
     }

@@ -14,7 +14,7 @@ use crate::model::live::ErrorReason;
 use crate::model::observed::Meta;
 use crate::output_filter;
 use crate::report::drill::{ClusterDrill, DrillError, DrillState, RunningDrill, SiteDrill};
-use crate::suggestion::{Flag, Subcommand, SuggestedCommand};
+use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
 
 /// Ends a round whose writes something keeps undoing.
 const MAX_STEPS: usize = 20;
@@ -303,6 +303,12 @@ impl<'a> SiteRun<'a> {
     }
 
     pub(super) fn into_report(mut self) -> SiteDrill {
+        // A run that covers no cluster must not report that all is well, unless it has cleaned up.
+        if self.site.is_unknown && self.report.steps.is_empty() && self.report.running.is_none() {
+            let refusal = refused("no cluster that the repository declares runs on this site")
+                .hint(Hint::flag(Flag::CONTEXT, placeholder("NAME")));
+            self.report.error.get_or_insert(refusal.into());
+        }
         let Some(queue) = &self.queue else {
             return self.report;
         };
