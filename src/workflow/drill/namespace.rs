@@ -65,7 +65,8 @@ impl<'a> DrillNamespace<'a> {
         Ok(self.get(id, ReadDetail::MetadataOnly)?.is_some())
     }
 
-    /// Returns the end of the log of each container that has failed, newest first.
+    /// Returns the end of the log of each container that has failed, newest first. This includes a
+    /// running replay, because the recoverer can hang after an error of MySQL.
     pub(super) fn read_failure_logs(
         &mut self,
         objects: &DrillObjects,
@@ -73,14 +74,16 @@ impl<'a> DrillNamespace<'a> {
         let mut logs = Vec::new();
         for pod in objects.drill_pods().into_iter().rev() {
             for container in pod.containers {
-                if container.terminated.is_none_or(|(code, _)| code == 0) {
+                let has_failed = container.terminated.is_some_and(|(code, _)| code != 0);
+                let is_replaying = container.is_running && pod.meta.name.starts_with("pitr-job-");
+                if !has_failed && !is_replaying {
                     continue;
                 }
                 let request = LogRequest {
                     namespace: self.name.to_owned(),
                     pod: pod.meta.name.clone(),
                     container: container.name,
-                    instance: if container.is_running {
+                    instance: if has_failed && container.is_running {
                         ContainerInstance::Previous
                     } else {
                         ContainerInstance::Current
