@@ -233,9 +233,10 @@ fn deletes_the_copy_of_a_cluster_that_has_left_git() {
     repo.git(&["rm", "-q", "-r", "."]);
     repo.write("leeward.yaml", "version: 1\ndrill: {namespace: drills}\n");
     repo.commit("Remove the clusters");
-    play_controllers(stored.site("us").api, "");
 
-    stored.leeward(&["drill", "--context", "us"]).success();
+    stored
+        .leeward_at("2026-11-22T15:00:00Z", &["drill", "--context", "us"])
+        .success();
 
     assert_eq!(stored.site("us").api.objects(CLUSTERS).len(), 1);
     assert_eq!(stored.leeward(&["drill", "--context", "us"]).code, REFUSED);

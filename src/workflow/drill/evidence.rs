@@ -3,16 +3,15 @@
 use std::time::{Duration, Instant};
 
 use super::namespace::{DrillNamespace, request_failure};
-use super::scope::{Scope, Site};
+use super::scope::Scope;
 use crate::drill::{
-    BackupAfterFailure, BackupEvidence, DrillCause, DrillObjects, DrillPlan, DrillSource,
-    diagnose_restore,
+    BackupAfterFailure, BackupEvidence, DrillObjects, DrillPlan, DrillSource, diagnose_restore,
 };
 use crate::errors::to_failure;
 use crate::failure::Failure;
 use crate::integrity::CheckedBackup;
 use crate::model::cluster::ClusterId;
-use crate::model::drill::{DrillFailure, Fault};
+use crate::model::drill::DrillFailure;
 use crate::model::observed::{BackupObject, ClusterState};
 use crate::s3::TimeLimits;
 use crate::suggestion::{Flag, Hint};
@@ -47,23 +46,13 @@ impl From<Failure> for StepError {
 /// The cluster whose backup a drill restores.
 pub(super) struct DrilledCluster<'a> {
     pub(super) scope: &'a Scope<'a>,
-    pub(super) site: &'a Site,
+    pub(super) id: &'a ClusterId,
     pub(super) objects: &'a DrillObjects,
     /// `NAMESPACE/NAME`.
     pub(super) name: &'a str,
 }
 
 impl DrilledCluster<'_> {
-    pub(super) fn id(&self) -> Result<&ClusterId, DrillFailure> {
-        self.site.find(self.name).ok_or_else(|| {
-            DrillCause::Unsupported.failure(
-                Fault::Setup,
-                "the drill was stopped, because Git does not list its cluster for drills on this site",
-                "if two repositories share the drill namespace, give each its own",
-            )
-        })
-    }
-
     pub(super) fn plan(&self, namespace: &mut DrillNamespace<'_>) -> Result<DrillPlan, StepError> {
         let (state, backups) = self.observe()?;
         let source = self.select(&state, &backups)?;
@@ -121,7 +110,7 @@ impl DrilledCluster<'_> {
             request,
             ..
         } = self.scope;
-        let id = self.id()?;
+        let id = self.id;
         let mut observations = deployment
             .fleet()
             .and_then(|fleet| {
@@ -145,7 +134,7 @@ impl DrilledCluster<'_> {
         state: &ClusterState,
         backups: &[BackupObject],
     ) -> Result<DrillSource, DrillFailure> {
-        let declared = self.scope.deployment.operator_version(self.id()?);
+        let declared = self.scope.deployment.operator_version(self.id);
         // A declared version below the live `crVersion` is outdated.
         let declared = declared.filter(|version| Some(*version) >= state.version());
         let operator = self.objects.operator_version().or(declared);

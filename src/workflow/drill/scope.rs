@@ -39,8 +39,8 @@ pub(super) struct Site {
     pub(super) access: KubeOptions,
     /// The clusters that get drills, each with the error if it was not read.
     pub(super) clusters: BTreeMap<ClusterId, Option<Failure>>,
-    /// Whether Git declares no cluster for it, not even an excluded one.
-    pub(super) is_unknown: bool,
+    /// The other clusters, as `NAMESPACE/NAME`.
+    pub(super) excluded: BTreeSet<String>,
 }
 
 impl<'a> Scope<'a> {
@@ -141,18 +141,21 @@ impl<'a> Scope<'a> {
             }
         }
 
-        let is_unknown = by_context.is_empty() && self.unread.is_empty();
         if by_context.is_empty() {
             let context = flags.context.as_ref().or(config.context.as_ref());
             by_context.insert(context.cloned(), BTreeMap::new());
         }
         let to_site = |(context, clusters)| Site {
+            excluded: excluded
+                .iter()
+                .filter(|id| context_of(id) == context)
+                .map(ClusterId::namespaced_name)
+                .collect(),
             access: KubeOptions {
                 context,
                 ..flags.clone()
             },
             clusters,
-            is_unknown,
         };
         Ok(by_context.into_iter().map(to_site).collect())
     }

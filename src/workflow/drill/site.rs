@@ -114,17 +114,26 @@ impl<'a> SiteRun<'a> {
             Step::Wait { cluster, event } => self.wait(cluster, event),
             Step::LeftBehind { kind, name } => self.report_left_behind(&kind, &name),
             Step::CleanUp(removals) => self.clean_up(namespace, &removals)?,
+            Step::Cancel(name, removals) => {
+                self.report.steps.push(format!(
+                    "cancel the drill of {name}, which is excluded or not in Git"
+                ));
+                self.clean_up(namespace, &removals)?;
+            }
             Step::Act(name, action) => {
                 let cluster = DrilledCluster {
                     scope: self.scope,
-                    site: self.site,
+                    id: self
+                        .site
+                        .find(name)
+                        .expect("the queue has only this site's clusters"),
                     objects,
                     name,
                 };
                 match self.act(namespace, &cluster, action) {
                     Ok(()) => {}
                     Err(StepError::Drill(failure)) => {
-                        self.record(namespace, &cluster, Err(failure))?
+                        self.record(namespace, &cluster, Err(failure))?;
                     }
                     Err(StepError::Run(failure)) => return Err(failure),
                 }
@@ -149,7 +158,7 @@ impl<'a> SiteRun<'a> {
                 let plan = cluster.plan(namespace)?;
                 let copy = &plan.source.copy;
                 let job =
-                    build_check_job(copy, &plan.expectation, &settings.checks_for(cluster.id()?));
+                    build_check_job(copy, &plan.expectation, &settings.checks_for(cluster.id));
                 let description = format!(
                     "create a copy of {} in namespace `{}`",
                     cluster.name, settings.namespace
@@ -168,7 +177,7 @@ impl<'a> SiteRun<'a> {
                 (description, vec![plan.build_restore(copy)])
             }
             Action::CreateCheck { copy, expectation } => {
-                let job = build_check_job(copy, &expectation, &settings.checks_for(cluster.id()?));
+                let job = build_check_job(copy, &expectation, &settings.checks_for(cluster.id));
                 ("check the restored data".to_owned(), vec![job])
             }
         };
@@ -270,6 +279,13 @@ impl<'a> SiteRun<'a> {
             .filter(|(_, error)| error.is_none());
         Queue {
             clusters: readable.map(|(id, _)| id.namespaced_name()).collect(),
+            included: self
+                .site
+                .clusters
+                .keys()
+                .map(ClusterId::namespaced_name)
+                .collect(),
+            excluded: self.site.excluded.clone(),
             is_requested: self.scope.requested.is_some(),
             initial_records: self.records.clone(),
         }
@@ -303,8 +319,11 @@ impl<'a> SiteRun<'a> {
     }
 
     pub(super) fn into_report(mut self) -> SiteDrill {
+        let is_unknown = self.site.clusters.is_empty()
+            && self.site.excluded.is_empty()
+            && self.scope.unread.is_empty();
         // A run that covers no cluster must not report that all is well, unless it has cleaned up.
-        if self.site.is_unknown && self.report.steps.is_empty() && self.report.running.is_none() {
+        if is_unknown && self.report.steps.is_empty() && self.report.running.is_none() {
             let refusal = refused("no cluster that the repository declares runs on this site")
                 .hint(Hint::flag(Flag::CONTEXT, placeholder("NAME")));
             self.report.error.get_or_insert(refusal.into());

@@ -45,6 +45,11 @@ fn refuse_occupied_namespace(env: &AccountEnv) {
             "holds perconaxtradbcluster.pxc.percona.com/db",
         ),
         (
+            "kubectl create role leeward-other-drill-results -n drills --verb get --resource pods",
+            "kubectl delete role leeward-other-drill-results -n drills",
+            "holds the drills of another repository",
+        ),
+        (
             "kubectl create deployment operator -n drills --image operator --replicas 0
              kubectl set env deployment/operator -n drills WATCH_NAMESPACE=",
             "kubectl set env deployment/operator -n drills WATCH_NAMESPACE=drills",

@@ -21,6 +21,8 @@ pub enum Step<'a> {
     /// Continues the drill of a cluster.
     Act(&'a str, Action<'a>),
     CleanUp(Vec<Removal>),
+    /// Ends the drill of a cluster without a result, so that its last one stays.
+    Cancel(&'a str, Vec<Removal>),
     /// `cluster` is `None` once the result is recorded. `event` completes "waiting for".
     Wait {
         cluster: Option<&'a str>,
@@ -62,7 +64,11 @@ pub fn decide<'a>(
     objects.check_exclusive(settings)?;
 
     if let Some(drill) = ActiveDrill::find(objects) {
-        return Ok(drill.next_step(settings.timeout(), now));
+        return Ok(if queue.included.contains(drill.cluster) {
+            drill.next_step(settings.timeout(), now)
+        } else {
+            drill.cancel_or_leave(queue, settings.timeout(), now)
+        });
     }
     if let Some(step) = next_cleanup_step(objects, now) {
         return Ok(step);
@@ -168,6 +174,18 @@ impl<'a> ActiveDrill<'a> {
             return self.time_out(&step, timeout);
         }
         step
+    }
+
+    /// A cluster that this run does not know may be in a newer commit, or in a root that does not
+    /// build. Another run gets the time to finish its drill.
+    fn cancel_or_leave(&self, queue: &Queue, timeout: SignedDuration, now: Timestamp) -> Step<'a> {
+        let started_at = Meta::from_object(self.copy).created_at;
+        if queue.excluded.contains(self.cluster) || has_elapsed(timeout, started_at, now) {
+            return Step::Cancel(self.cluster, self.objects.removals());
+        }
+        self.wait(
+            "its drill to end or time out, because this revision does not declare the cluster",
+        )
     }
 
     fn regular_step(&self) -> Step<'a> {

@@ -1,5 +1,7 @@
 //! Chooses the next cluster to drill on a site.
 
+use std::collections::BTreeSet;
+
 use jiff::{SignedDuration, Timestamp};
 
 use crate::model::drill::{DrillAttempt, DrillRecords};
@@ -10,8 +12,12 @@ const RETRY_DELAY: SignedDuration = SignedDuration::from_hours(24);
 /// The clusters that one run may drill on a site.
 #[derive(Debug, Clone, Default)]
 pub struct Queue {
-    /// As `NAMESPACE/NAME`.
+    /// The clusters whose drill the run may start, as `NAMESPACE/NAME`.
     pub clusters: Vec<String>,
+    /// The clusters whose drill it may continue.
+    pub included: BTreeSet<String>,
+    /// The clusters that `drill.exclude` names.
+    pub excluded: BTreeSet<String>,
     /// Whether the user has named them, which makes each of them due once.
     pub is_requested: bool,
     /// The results when the run began.
@@ -28,7 +34,10 @@ impl Queue {
         now: Timestamp,
     ) -> Option<&str> {
         let last_attempt = |cluster: &str| Some(&records.clusters.get(cluster)?.last_attempt);
-        let has_any_result = records.clusters != self.initial_records.clusters;
+        let has_any_result = self
+            .clusters
+            .iter()
+            .any(|cluster| self.has_new_result(records, cluster));
         let may_start = |cluster: &&str| {
             if self.is_requested {
                 return !self.has_new_result(records, cluster);

@@ -125,6 +125,7 @@ impl Site {
             objects: DrillObjects::default(),
             queue: Queue {
                 clusters: vec![CLUSTER.to_owned()],
+                included: [CLUSTER.to_owned()].into(),
                 ..Queue::default()
             },
         }

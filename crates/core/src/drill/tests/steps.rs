@@ -112,6 +112,17 @@ fn objects_of_another_drill_prove_nothing() {
 }
 
 #[test]
+fn an_excluded_cluster_is_cancelled_at_once_and_an_unknown_one_at_its_timeout() {
+    let mut site = Site::with_restore("Succeeded");
+    site.queue = Queue::default();
+    assert!(matches!(site.step(240), Step::Wait { .. }));
+    assert!(matches!(site.step(241), Step::Cancel(CLUSTER, _)));
+
+    site.queue.excluded.insert(CLUSTER.to_owned());
+    assert!(matches!(site.step(20), Step::Cancel(CLUSTER, _)));
+}
+
+#[test]
 fn refuses_a_namespace_with_foreign_objects() {
     let changes: [fn(&mut DrillObjects); 5] = [
         |objects| objects.clusters.push(production()),
