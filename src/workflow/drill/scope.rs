@@ -12,6 +12,7 @@ use crate::report::drill::DrillError;
 use crate::state::deployment::select_one_cluster;
 use crate::state::sites::access_for;
 use crate::state::{BuildOptions, Deployment, RepositoryOptions, Workspace};
+use crate::suggestion::{Flag, Hint};
 use crate::workflow::shared::probes::RunClock;
 
 pub(crate) struct DrillRequest {
@@ -74,9 +75,18 @@ impl<'a> Scope<'a> {
         let context = request.access.context.as_deref();
         let mut requested = None;
         if let Some(name) = &request.cluster {
-            let mut candidates = declared.clone();
-            candidates.retain(|cluster| config.conflicting_context(&cluster.id, context).is_none());
-            let id = &select_one_cluster(&candidates, Some(name))?.id;
+            // `--context` chooses among namesakes.
+            let mut on_site = declared.clone();
+            on_site.retain(|cluster| config.conflicting_context(&cluster.id, context).is_none());
+            let has_match = on_site
+                .iter()
+                .any(|cluster| cluster.id.matches_selector(name));
+            let candidates = if has_match { &on_site } else { declared };
+            let id = &select_one_cluster(candidates, Some(name))?.id;
+            if let Some(own) = config.conflicting_context(id, context) {
+                let message = format!("`{id}` runs in context `{own}`");
+                return Err(refused(message).hint(Hint::flag(Flag::CONTEXT, own)).into());
+            }
             if !settings.includes(id) {
                 return Err(refused(format!("`{id}` is excluded from drills"))
                     .hint("remove it from `drill.exclude` in leeward.yaml")

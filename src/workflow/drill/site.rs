@@ -14,7 +14,7 @@ use crate::model::live::ErrorReason;
 use crate::model::observed::Meta;
 use crate::output_filter;
 use crate::report::drill::{ClusterDrill, DrillError, DrillState, RunningDrill, SiteDrill};
-use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
+use crate::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
 
 /// Ends a round whose writes something keeps undoing.
 const MAX_STEPS: usize = 20;
@@ -292,15 +292,9 @@ impl<'a> SiteRun<'a> {
     }
 
     fn refuse_missing_setup(&self) -> Failure {
-        let manifests = SuggestedCommand::leeward(Subcommand::Rbac).switch(Flag::SCRIPT);
-        refused(format!(
-            "namespace `{}` is not set up for drills: it has no ConfigMap `{NAME}`",
-            self.report.namespace
-        ))
-        .hint(
-            SuggestedCommand::program("sh")
-                .piped_from(self.scope.request.repository.apply_to(manifests)),
-        )
+        let namespace = &self.report.namespace;
+        refused(format!("namespace `{namespace}` is not set up for drills: it has no ConfigMap `{NAME}`"))
+            .hint("check `drill.namespace` in leeward.yaml, and follow the steps that your `leeward init` command prints")
     }
 
     fn report_left_behind(&mut self, kind: &str, name: &str) {
@@ -331,6 +325,7 @@ impl<'a> SiteRun<'a> {
         let Some(queue) = &self.queue else {
             return self.report;
         };
+        self.report.next_due_at = queue.next_due_at(&self.records, self.scope.settings.interval());
         for (id, error) in self.selected_clusters() {
             let cluster = id.namespaced_name();
             self.report.clusters.push(ClusterDrill {

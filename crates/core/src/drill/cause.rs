@@ -61,7 +61,7 @@ impl DrillFailure {
         DrillCause::ObjectRejected.failure(
             Fault::Setup,
             format!("the API server refused an object of the drill: {reason}"),
-            "raise the quota of the drill namespace, or change the policy that refuses the object",
+            "if a volume has outgrown the generated quota, put its size into Git and deploy the output of `leeward rbac` again; otherwise change the quota or policy",
         )
     }
 }

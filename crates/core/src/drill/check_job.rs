@@ -18,9 +18,6 @@ const SCRIPT: &str = include_str!("check.sh");
 /// The names of the SQL checks, separated by commas. The settings can change while the Job runs.
 const CHECKS_ANNOTATION: &str = "leeward/drill-checks";
 
-/// The MySQL errors that no data can cause: no database selected, bad syntax, and a write.
-const QUERY_MISTAKES: [u16; 3] = [1046, 1064, 1792];
-
 pub fn build_check_job(copy: &Value, expectation: &Expectation, checks: &[&SqlCheck]) -> Value {
     // Kubernetes expands `$(NAME)` in a value, unless the `$` is doubled.
     let variable =
@@ -199,11 +196,10 @@ fn judge_queries(names: &[&str], results: &[&str]) -> Result<(), DrillFailure> {
         let (fault, problem) = match (*result, error_number(result)) {
             ("passed", _) => continue,
             ("false", _) => (Fault::Backup, "is false on the restored data".to_owned()),
-            (_, Some(number)) if QUERY_MISTAKES.contains(&number) => (
-                Fault::Setup,
-                format!("is not a valid read-only query (MySQL error {number})"),
-            ),
-            (_, Some(number)) => (Fault::Unknown, format!("fails with MySQL error {number}")),
+            (_, Some(number)) => {
+                let (fault, problem) = explain_query_error(number);
+                (fault, format!("{problem} (MySQL error {number})"))
+            }
             (_, None) => (Fault::Setup, "returns neither 1 nor 0".to_owned()),
         };
         faults.push(fault);
@@ -225,4 +221,16 @@ fn judge_queries(names: &[&str], results: &[&str]) -> Result<(), DrillFailure> {
         ),
     };
     Err(DrillCause::SqlCheckFailed.failure(fault, messages.join("; "), hint))
+}
+
+fn explain_query_error(number: u16) -> (Fault, &'static str) {
+    match number {
+        1046 => (Fault::Setup, "names a table without its database"),
+        1064 => (Fault::Setup, "has a syntax error"),
+        1792 => (Fault::Setup, "tries to write"),
+        1049 => (Fault::Unknown, "names a database that the copy lacks"),
+        1054 => (Fault::Unknown, "names a column that the copy lacks"),
+        1146 => (Fault::Unknown, "names a table that the copy lacks"),
+        _ => (Fault::Unknown, "fails"),
+    }
 }

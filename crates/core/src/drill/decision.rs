@@ -5,7 +5,7 @@ use serde_json::Value;
 
 use super::check_job::judge_check;
 use super::objects::{OPERATOR_JOBS, is_owned_by};
-use super::obstacle::{describe_pending_pod, find_obstacle, has_elapsed};
+use super::obstacle::{describe_delay, find_obstacle, has_elapsed};
 use super::{DrillCause, DrillObjects, Expectation, Queue, Removal};
 use crate::failure::Failure;
 use crate::model::drill::{CLEANUP_LIMIT, DrillFailure, Fault, NAME, ProvenRestore, source_of};
@@ -254,12 +254,7 @@ impl<'a> ActiveDrill<'a> {
     }
 
     fn wait(&self, event: &str) -> Step<'a> {
-        let event = match self
-            .objects
-            .drill_pods()
-            .iter()
-            .find_map(describe_pending_pod)
-        {
+        let event = match describe_delay(self.objects) {
             Some(reason) => format!("{event} ({reason})"),
             None => event.to_owned(),
         };

@@ -15,7 +15,9 @@ use crate::model::drill::{DrillFailure, Fault};
 use crate::model::live::RequestError;
 
 pub(super) const TAKE_BACKUP: &str = "take a new full backup, and repeat the drill";
-pub(super) const GRANT_READ_ACCESS: &str = "the drill's key needs `s3:ListBucket` and `s3:GetObject` for the backups and binlogs; if this server needs another key, name its Secret in `drill.endpointSecrets`";
+pub(super) const GRANT_READ_ACCESS: &str =
+    "the drill's key needs `s3:ListBucket` and `s3:GetObject` for the backups and binlogs";
+pub(super) const CORRECT_KEY: &str = "correct the Secret in the drill namespace, without quotes around its values; if this server needs another key, name its Secret in `drill.endpointSecrets`";
 pub(super) const AFTER_PASSWORD_CHANGE: &str =
     "if a system password was changed after the backup, repeat the drill after the next backup";
 
@@ -199,7 +201,8 @@ fn explain_cause(cause: Cause) -> Option<Explanation> {
             Fault::Setup,
             "enlarge the cluster's volume, whose size the copy inherits; a real restore needs the space too",
         ),
-        _ if cause.is_credential_failure() => (Fault::Setup, GRANT_READ_ACCESS),
+        Cause::AccessDenied => (Fault::Setup, GRANT_READ_ACCESS),
+        _ if cause.is_credential_failure() => (Fault::Setup, CORRECT_KEY),
         _ if cause.side() == Side::Storage => (
             Fault::Unknown,
             "check that the storage works, and that the drill namespace can reach it and has its CA",

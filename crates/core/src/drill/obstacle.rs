@@ -26,8 +26,10 @@ pub(super) fn find_obstacle(objects: &DrillObjects, now: Timestamp) -> Option<Dr
             format!("install a second operator in `{namespace}`, or add that namespace to the operator's `WATCH_NAMESPACE`"),
         ));
     }
-    if let Some(event) = find_lasting_rejection(objects, now) {
-        return Some(DrillFailure::rejected(&event.message));
+    if let Some((since, message)) = find_rejection(objects)
+        && has_elapsed(REACTION_LIMIT, Some(since), now)
+    {
+        return Some(DrillFailure::rejected(&message));
     }
 
     let is_overdue = |meta: &Meta| has_elapsed(START_LIMIT, meta.created_at, now);
@@ -49,25 +51,33 @@ pub(super) fn find_obstacle(objects: &DrillObjects, now: Timestamp) -> Option<Dr
     ))
 }
 
-/// Returns the event of a pod or claim that was refused, if no pod was created since.
-fn find_lasting_rejection(objects: &DrillObjects, now: Timestamp) -> Option<ObservedEvent> {
+/// Returns the reason why a pod of the drill does not run yet, however recent it is.
+pub(super) fn describe_delay(objects: &DrillObjects) -> Option<String> {
+    match find_rejection(objects) {
+        Some((_, message)) => Some(message),
+        None => objects.drill_pods().iter().find_map(describe_pending_pod),
+    }
+}
+
+/// Returns since when and why a pod or claim is refused, unless a pod was created afterwards.
+fn find_rejection(objects: &DrillObjects) -> Option<(Timestamp, String)> {
     let stage = Meta::from_object(objects.restore().or(objects.copy())?);
     let newest_pod = objects
         .drill_pods()
         .pop()
         .and_then(|pod| pod.meta.created_at);
-    objects
-        .events
-        .iter()
-        .filter(|event| has_elapsed(REACTION_LIMIT, Meta::from_object(event).created_at, now))
-        .map(ObservedEvent::from_value)
-        .filter(|event| event.reason == "FailedCreate")
-        .filter(|event| event.name == STATEFUL_SET || is_drill_job(&event.name))
-        .find(|event| event.last_seen >= stage.created_at && event.last_seen > newest_pod)
+    let to_rejection = |object| {
+        let event = ObservedEvent::from_value(object);
+        let is_own = event.name == STATEFUL_SET || is_drill_job(&event.name);
+        let is_current = event.last_seen >= stage.created_at && event.last_seen > newest_pod;
+        let since = Meta::from_object(object).created_at?;
+        (event.reason == "FailedCreate" && is_own && is_current).then_some((since, event.message))
+    };
+    objects.events.iter().filter_map(to_rejection).min()
 }
 
 /// Explains why a pod does not start, if Kubernetes gives a reason.
-pub(super) fn describe_pending_pod(pod: &PodState) -> Option<String> {
+fn describe_pending_pod(pod: &PodState) -> Option<String> {
     let name = &pod.meta.name;
     if pod.phase != "Pending" {
         return None;

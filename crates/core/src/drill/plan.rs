@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::cause::unsupported;
 use super::copy::pick;
-use super::diagnosis::{GRANT_READ_ACCESS, TAKE_BACKUP};
+use super::diagnosis::{CORRECT_KEY, GRANT_READ_ACCESS, TAKE_BACKUP};
 use super::objects::dependent_metadata;
 use super::{DrillCause, DrillSource};
 use crate::integrity::{GtidSet, Restorability};
@@ -167,22 +167,22 @@ fn check_access(source: &DrillSource, restorability: &Restorability) -> Result<(
     };
 
     let (fault, hint) = match obstacle.reason {
-        ErrorReason::Forbidden | ErrorReason::Unauthorized | ErrorReason::Rejected => {
-            (Fault::Setup, GRANT_READ_ACCESS)
-        }
+        ErrorReason::Forbidden => (Fault::Setup, GRANT_READ_ACCESS),
+        ErrorReason::Unauthorized | ErrorReason::Rejected => (Fault::Setup, CORRECT_KEY),
         _ => (
             Fault::Unknown,
             "check that the storage works, and run the drill where it is reachable",
         ),
     };
-    let subject = if is_complete {
-        "the binlogs after backup"
-    } else {
-        "backup"
+    let (subject, s3) = match source.binlog_storage().filter(|_| is_complete) {
+        Some(storage) => ("the binlogs after backup", &storage.value["s3"]),
+        None => ("backup", &source.backup.s3),
     };
     let message = format!(
-        "{subject} `{}` cannot be read with the drill's key: {}",
-        source.backup.meta.name, obstacle.message
+        "{subject} `{}` cannot be read with Secret `{}`: {}",
+        source.backup.meta.name,
+        s3["credentialsSecret"].as_str().unwrap_or_default(),
+        obstacle.message
     );
     Err(DrillCause::StorageUnreadable.failure(fault, message, hint))
 }

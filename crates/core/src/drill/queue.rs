@@ -42,7 +42,8 @@ impl Queue {
             if self.is_requested {
                 return !self.has_new_result(records, cluster);
             }
-            !has_any_result && last_attempt(cluster).is_none_or(|last| is_due(last, interval, now))
+            !has_any_result
+                && last_attempt(cluster).is_none_or(|last| due_at(last, interval) <= now)
         };
 
         self.clusters
@@ -52,18 +53,35 @@ impl Queue {
             .min_by_key(|cluster| (last_attempt(cluster).map(|last| last.finished_at), *cluster))
     }
 
+    /// Returns when the first of the clusters with a result is due again.
+    pub fn next_due_at(
+        &self,
+        records: &DrillRecords,
+        interval: SignedDuration,
+    ) -> Option<Timestamp> {
+        let recorded = self
+            .clusters
+            .iter()
+            .filter_map(|cluster| records.clusters.get(cluster));
+        recorded
+            .map(|record| due_at(&record.last_attempt, interval))
+            .min()
+    }
+
     /// Returns whether a drill of the cluster has ended since the run began.
     pub fn has_new_result(&self, records: &DrillRecords, cluster: &str) -> bool {
         records.clusters.get(cluster) != self.initial_records.clusters.get(cluster)
     }
 }
 
-fn is_due(last: &DrillAttempt, interval: SignedDuration, now: Timestamp) -> bool {
-    let elapsed = now.duration_since(last.finished_at);
-    match (&last.failure, &last.copy_uid) {
-        (None, _) => elapsed >= interval,
-        (Some(_), Some(_)) => elapsed >= interval.min(RETRY_DELAY),
+fn due_at(last: &DrillAttempt, interval: SignedDuration) -> Timestamp {
+    let delay = match (&last.failure, &last.copy_uid) {
+        (None, _) => interval,
+        (Some(_), Some(_)) => interval.min(RETRY_DELAY),
         // Nothing was created, so another attempt costs only a few reads.
-        (Some(_), None) => true,
-    }
+        (Some(_), None) => return Timestamp::MIN,
+    };
+    last.finished_at
+        .checked_add(delay)
+        .unwrap_or(Timestamp::MAX)
 }

@@ -1,5 +1,6 @@
 //! The report of `leeward drill`: what a run did on each site, and each cluster's latest result.
 
+use jiff::Timestamp;
 use serde::Serialize;
 use serde_json::Value;
 
@@ -42,6 +43,9 @@ pub struct SiteDrill {
     pub running: Option<RunningDrill>,
     pub error: Option<DrillError>,
     pub clusters: Vec<ClusterDrill>,
+    /// Only shown for an idle site, on which every cluster has passed.
+    #[serde(skip)]
+    pub next_due_at: Option<Timestamp>,
     /// The objects that a dry run would create.
     pub manifests: Vec<Value>,
     /// The command that follows a running drill to its end, or repeats a failed one.
@@ -183,7 +187,12 @@ impl SiteDrill {
             error.write(writer, site);
         }
         if self.state() == DrillState::Idle {
-            writer.sentence(&format!("{site}: no drill is due."));
+            writer.sentence(&match self.next_due_at.map(format_time) {
+                Some(time) => {
+                    format!("{site}: no drill is due before {time}. `--cluster` starts one now.")
+                }
+                None => format!("{site}: no cluster there gets drills."),
+            });
         }
         for cluster in self.settled_clusters() {
             if with_details || cluster.state() != DrillState::Idle {

@@ -242,6 +242,12 @@ fn a_lasting_obstacle_ends_the_drill_early() {
 }
 
 #[test]
+fn the_progress_shows_a_rejection_at_once() {
+    let site = with_rejection(Site::with_copy("initializing"), 1);
+    assert!(matches!(site.step(1), Step::Wait { event, .. } if event.contains("exceeded quota")));
+}
+
+#[test]
 fn a_rejection_that_has_passed_is_no_obstacle() {
     let mut recovered = with_rejection(Site::with_copy("initializing"), 1);
     recovered.objects.pods.push(pod(NAME, 2, &json!({})));
