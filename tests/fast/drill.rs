@@ -241,3 +241,16 @@ fn deletes_the_copy_of_a_cluster_that_has_left_git() {
     assert_eq!(stored.site("us").api.objects(CLUSTERS).len(), 1);
     assert_eq!(stored.leeward(&["drill", "--context", "us"]).code, REFUSED);
 }
+
+#[test]
+fn init_names_a_cluster_that_is_too_old_for_drills() {
+    let stored = start();
+    stored.sites.edit("us/db.yaml", "1.20.0", "1.17.0");
+
+    let run = stored.sites.repo.leeward(&["init", "--offline"]).success();
+
+    assert!(
+        unwrapped(&run).contains("drill.exclude: us:shop/db."),
+        "{run:?}"
+    );
+}

@@ -3,8 +3,11 @@
 use std::collections::BTreeSet;
 
 use super::steps::step;
+use crate::drill::supports_drills;
+use crate::model::cluster::Cluster;
 use crate::model::drill_settings::DrillSettings;
-use crate::report::{Requirement, RequirementKind, SetupStep};
+use crate::model::version::Version;
+use crate::report::{Requirement, RequirementKind, SetupStep, abbreviate_list};
 use crate::suggestion::{Flag, SuggestedCommand, placeholder};
 
 pub(super) fn requirements(settings: &DrillSettings, account_namespace: &str) -> Vec<Requirement> {
@@ -42,9 +45,26 @@ pub(super) fn steps(settings: &DrillSettings, contexts: &[&str]) -> [SetupStep; 
 
     let key = "Supply a read-only key for the drills, unless you have. It needs s3:ListBucket and s3:GetObject on the storages and targets. FILE sets AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Also copy the clusters' CA and image pull Secrets there.";
     let operator = format!(
-        "Let an operator watch namespace {namespace}. Unless yours watches all namespaces, install a second one there that watches only its own."
+        "Let an operator watch namespace {namespace}. Unless yours watches all namespaces, install a second one there that watches only its own. After the merge, `leeward drill --wait` tries the set-up."
     );
     [step(key, commands), step(operator, [])]
+}
+
+/// Names the clusters whose drills would be refused for the `crVersion` in Git.
+pub(super) fn upgrade_step(settings: &DrillSettings, clusters: &[Cluster]) -> Option<SetupStep> {
+    let is_too_old =
+        |text: &str| Version::parse(text).is_ok_and(|version| !supports_drills(version));
+    let names: Vec<String> = clusters
+        .iter()
+        .filter(|cluster| settings.includes(&cluster.id))
+        .filter(|cluster| cluster.cr_version.as_deref().is_some_and(is_too_old))
+        .map(|cluster| cluster.id.to_string())
+        .collect();
+    let text = format!(
+        "Drills need crVersion 1.18 or later. Upgrade these clusters, or add them to drill.exclude: {}.",
+        abbreviate_list(&names)
+    );
+    (!names.is_empty()).then(|| step(text, []))
 }
 
 fn key_secrets(settings: &DrillSettings) -> BTreeSet<&str> {

@@ -142,6 +142,12 @@ impl SetupState<'_> {
 
         let deployed = self.read_deployed_objects();
         let has_accounts = deployed.is_some();
+        if let Some(settings) = self.config.drill() {
+            steps.extend(drill_steps::upgrade_step(
+                settings,
+                &self.progress.repository.clusters,
+            ));
+        }
         if let Some(pipeline) = &self.pipeline {
             steps.extend(self.pipeline_steps(pipeline));
         }

@@ -31,4 +31,4 @@ pub use diagnosis::{BackupAfterFailure, diagnose_restore};
 pub use objects::{DrillObjects, Removal};
 pub use plan::{BackupEvidence, DrillPlan, Expectation};
 pub use queue::Queue;
-pub use source::DrillSource;
+pub use source::{DrillSource, supports_drills};

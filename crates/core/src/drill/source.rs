@@ -148,11 +148,16 @@ impl DrillSource {
     }
 }
 
+/// Returns whether a copy with this `crVersion` starts without production's passwords.
+pub fn supports_drills(cr_version: Version) -> bool {
+    cr_version.minor >= RESETS_PASSWORDS
+}
+
 /// Returns the version that the operator has at least.
 fn check_versions(versions: RestoreVersions) -> Result<Version, DrillFailure> {
     let Some(cr_version) = versions
         .cr_version
-        .filter(|version| version.minor >= RESETS_PASSWORDS)
+        .filter(|version| supports_drills(*version))
     else {
         return Err(unsupported(
             "a drill needs `crVersion` 1.18 or later, because an older copy would need production's passwords",
