@@ -69,6 +69,7 @@ macro_rules! test {
 pub(crate) const GROUPS: &[Group] = &[
     Group::new("ci", CI_TESTS),
     Group::new("automation", AUTOMATION_TESTS),
+    Group::new("drills", DRILLS_TESTS),
     Group::new("incidents", INCIDENTS_TESTS),
     Group::new("operator", OPERATOR_TESTS),
     Group::new("previews", PREVIEWS_TESTS),
@@ -109,6 +110,10 @@ const CI_TESTS: &[RealTest] = &[
     ),
     test!(
         restore::failover::restores_every_row_after_failover_and_failback,
+        [OPERATOR, FLUX, MINIO, MYSQL]
+    ),
+    test!(
+        restore::drill::passing::proves_a_good_backup_and_leaves_production_unchanged,
         [OPERATOR, FLUX, MINIO, MYSQL]
     ),
     test!(
@@ -311,6 +316,34 @@ const AUTOMATION_TESTS: &[RealTest] = &[
     test!(
         pull_request::withdraw::closes_the_pull_request_unless_a_user_committed,
         [GITEA]
+    ),
+];
+
+/// Drills that fail, are interrupted, or run during an incident.
+const DRILLS_TESTS: &[RealTest] = &[
+    test!(
+        restore::drill::interruptions::later_runs_finish_and_leave_nothing,
+        [OPERATOR, FLUX, MINIO, MYSQL]
+    ),
+    test!(
+        restore::drill::bad_backups::fails_if_the_replay_is_incomplete,
+        [OPERATOR, FLUX, MINIO, MYSQL]
+    ),
+    test!(
+        restore::drill::bad_backups::fails_for_a_damaged_chunk,
+        [OPERATOR, FLUX, MINIO, MYSQL]
+    ),
+    test!(
+        restore::drill::bad_setup::names_each_fault_and_spares_other_clusters,
+        [OPERATOR, FLUX, MINIO, MYSQL]
+    ),
+    test!(
+        restore::drill::sql_checks::names_each_failed_check_and_shows_no_row,
+        [OPERATOR, FLUX, MINIO, MYSQL]
+    ),
+    test!(
+        restore::drill::passing::restores_from_the_target_after_a_failover,
+        [OPERATOR, FLUX, MINIO, MYSQL]
     ),
 ];
 

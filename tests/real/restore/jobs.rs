@@ -123,17 +123,22 @@ impl RestoreEnv<'_> {
     }
 
     /// Downloads a backup as the operator's `recovery-cloud.sh` does.
-    fn download_backup(&self, variables: &Variables, data_dir: &Path) -> Result<(), String> {
+    pub(super) fn download_backup(
+        &self,
+        variables: &Variables,
+        data_dir: &Path,
+    ) -> Result<(), String> {
         let storage = self.storage_at(&variables["ENDPOINT"]);
         let destination = &variables["S3_BUCKET_URL"];
+        let key = ["ACCESS_KEY_ID", "SECRET_ACCESS_KEY"].map(|name| variables[name].as_str());
         for source in [&format!("{destination}.sst_info"), destination] {
-            xbcloud::get(&self.sandbox, storage, source, data_dir)?;
+            xbcloud::get(&self.sandbox, storage, key, source, data_dir)?;
         }
         Ok(())
     }
 
     /// Runs the real recoverer.
-    fn recover(&self, server: &MysqlServer, variables: Variables) -> Result<(), String> {
+    pub(super) fn recover(&self, server: &MysqlServer, variables: Variables) -> Result<(), String> {
         let container = PitrContainer::new(&self.sandbox, &server.address, variables);
         container.recover(&self.sandbox)
     }

@@ -4,8 +4,10 @@
 //! pods make progress while a test waits in [`RestoreEnv::run_pods_until`].
 
 use std::path::PathBuf;
+use std::sync::LazyLock;
 
 use base64::Engine as _;
+use regex::{Captures, Regex};
 use serde_json::Value;
 
 use super::collector::Collector;
@@ -62,12 +64,15 @@ impl RestoreEnv<'_> {
 
     /// Returns the environment of a pod's first container, with the values of Secrets.
     pub(super) fn pod_variables(&self, pod: &Value) -> Variables {
+        let namespace = pod["metadata"]["namespace"].as_str().unwrap();
         let mut variables = Variables::new();
         for variable in pod["spec"]["containers"][0]["env"].as_array().unwrap() {
             let reference = &variable["valueFrom"]["secretKeyRef"];
             let value = match (reference["name"].as_str(), reference["key"].as_str()) {
-                (Some(secret), Some(key)) => self.read_secret(secret, key),
-                _ => variable["value"].as_str().map(str::to_owned),
+                (Some(secret), Some(key)) => self.read_secret_in(namespace, secret, key),
+                _ => variable["value"]
+                    .as_str()
+                    .map(|text| expand(text, &variables)),
             };
             if let Some(value) = value {
                 variables.insert(variable["name"].as_str().unwrap().to_owned(), value);
@@ -78,9 +83,12 @@ impl RestoreEnv<'_> {
 
     /// Returns `None` if the Secret lacks this key.
     pub(super) fn read_secret(&self, name: &str, key: &str) -> Option<String> {
-        let pxc = &self.incident.pxc;
-        let path = format!("/api/v1/namespaces/{}/secrets/{name}", pxc.namespace);
-        let secret = pxc.operator.kubernetes.read(&path).unwrap();
+        self.read_secret_in(&self.incident.pxc.namespace, name, key)
+    }
+
+    pub(super) fn read_secret_in(&self, namespace: &str, name: &str, key: &str) -> Option<String> {
+        let path = format!("/api/v1/namespaces/{namespace}/secrets/{name}");
+        let secret = self.incident.pxc.operator.kubernetes.read(&path).unwrap();
         let bytes = base64::engine::general_purpose::STANDARD.decode(secret["data"][key].as_str()?);
         Some(String::from_utf8(bytes.unwrap()).unwrap())
     }
@@ -142,6 +150,21 @@ impl RestoreEnv<'_> {
     pub(super) fn volume(&self, claim: &str) -> PathBuf {
         self.sandbox.folder("volumes").join(claim)
     }
+}
+
+/// Replaces `$$` and each defined `$(NAME)`, as the kubelet does in variables and commands.
+pub(super) fn expand(text: &str, variables: &Variables) -> String {
+    static REFERENCE: LazyLock<Regex> =
+        LazyLock::new(|| Regex::new(r"\$\$|\$\(([^)]*)\)").unwrap());
+
+    let replace = |found: &Captures<'_>| match found.get(1) {
+        Some(name) => variables
+            .get(name.as_str())
+            .map_or(&found[0], String::as_str)
+            .to_owned(),
+        None => "$".to_owned(),
+    };
+    REFERENCE.replace_all(text, replace).into_owned()
 }
 
 fn claim_name(pod: &Value) -> Option<&str> {

@@ -8,6 +8,7 @@
 mod collector;
 mod commands;
 mod container;
+pub(crate) mod drill;
 mod environment;
 pub(crate) mod expired_binlogs;
 pub(crate) mod failover;

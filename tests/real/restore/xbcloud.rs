@@ -52,11 +52,20 @@ pub(super) fn put(sandbox: &Sandbox, folder: &Path, storage: &S3Server, destinat
 pub(super) fn get(
     sandbox: &Sandbox,
     storage: &S3Server,
+    [access_key, secret_key]: [&str; 2],
     destination: &str,
     folder: &Path,
 ) -> Result<(), String> {
     let staging = tempfile::tempdir_in(sandbox.path()).unwrap();
-    storage.get_folder(destination, staging.path())?;
+    let download = storage
+        .client(access_key, secret_key)?
+        .args(["cp", "--recursive", &format!("it/{destination}/")])
+        .arg(staging.path())
+        .output()
+        .unwrap();
+    if !download.status.success() {
+        return Err(String::from_utf8_lossy(&download.stderr).trim().to_owned());
+    }
 
     let mut archive = Vec::new();
     for name in list_files(sandbox, staging.path()) {

@@ -60,7 +60,7 @@ pub(crate) fn check_health(port: u16, path: &str) -> Result<(), String> {
 }
 
 /// Sends `text` and reads until the server closes the connection.
-fn exchange(port: u16, text: &str) -> std::io::Result<String> {
+pub(crate) fn exchange(port: u16, text: &str) -> std::io::Result<String> {
     let mut stream = TcpStream::connect(("127.0.0.1", port))?;
     stream.set_read_timeout(Some(READ_TIMEOUT))?;
     stream.write_all(text.as_bytes())?;

@@ -287,9 +287,12 @@ fn start_etcd(sandbox: &Arc<Sandbox>) -> Result<(ServerProcess, String), String>
     Ok((etcd, client_url))
 }
 
-/// Starts `kubectl proxy`, which gives administrator access over plain HTTP, and returns it with
-/// its port.
-fn start_proxy(sandbox: &Arc<Sandbox>, kubeconfig: &Path) -> Result<(ServerProcess, u16), String> {
+/// Starts `kubectl proxy`, which gives the access of `kubeconfig` over plain HTTP, and returns it
+/// with its port.
+pub(crate) fn start_proxy(
+    sandbox: &Arc<Sandbox>,
+    kubeconfig: &Path,
+) -> Result<(ServerProcess, u16), String> {
     let port = free_port();
     let mut proxy = program_command(sandbox, "kubectl")?;
     proxy

@@ -111,7 +111,7 @@ impl Damage {
 }
 
 /// Returns the common start of the keys of a backup's objects.
-fn backup_key(env: &RestoreEnv<'_>, backup: &str) -> String {
+pub(in crate::restore) fn backup_key(env: &RestoreEnv<'_>, backup: &str) -> String {
     let status = env.backup_status(backup);
     let destination = status["destination"].as_str().unwrap();
     let key = destination.strip_prefix(&format!("s3://{BUCKET}/"));

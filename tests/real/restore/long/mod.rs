@@ -7,4 +7,4 @@ pub(crate) mod planned_move;
 pub(crate) mod recoverers;
 pub(crate) mod restore_points;
 pub(crate) mod stale_cache;
-mod two_sites;
+pub(super) mod two_sites;

@@ -18,10 +18,10 @@ use crate::testbed::{flux, pxc_objects};
 
 const MAX_ROUNDS: usize = 60;
 
-pub(super) struct TwoSites<'a> {
-    pub(super) env: RestoreEnv<'a>,
-    us: PlainSite<'a>,
-    kubeconfig: PathBuf,
+pub(in crate::restore) struct TwoSites<'a> {
+    pub(in crate::restore) env: RestoreEnv<'a>,
+    pub(in crate::restore) us: PlainSite<'a>,
+    pub(in crate::restore) kubeconfig: PathBuf,
     /// The commit with both sites.
     first_commit: String,
     /// The merged pull requests, as the forge returned them.
@@ -30,7 +30,7 @@ pub(super) struct TwoSites<'a> {
 
 impl<'a> TwoSites<'a> {
     /// `settings` are merged into `leeward.yaml`.
-    pub(super) fn start(env: RestoreEnv<'a>, settings: &Value) -> Self {
+    pub(in crate::restore) fn start(env: RestoreEnv<'a>, settings: &Value) -> Self {
         let incident = &env.incident;
         let us = PlainSite {
             kubernetes: incident.testbed.kubernetes(),

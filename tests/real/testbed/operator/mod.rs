@@ -199,6 +199,11 @@ fn test_namespaces() -> impl Iterator<Item = String> {
     (0..MAX_NAMESPACES).map(|number| format!("pxc-{number}"))
 }
 
+/// Returns the namespace for the drills of a test's cluster. [`hosts_file`] covers it too.
+pub(crate) fn drill_namespace(namespace: &str) -> String {
+    format!("{namespace}-drill")
+}
+
 /// Creates the Pod object in which the operator looks itself up.
 fn create_operator_pod(kubernetes: &ControlPlane) -> Result<(), String> {
     kubernetes.create_namespace(OPERATOR_NAMESPACE)?;
@@ -269,17 +274,13 @@ fn operator_command(
 fn hosts_file() -> String {
     let mut hosts = "127.0.0.1 localhost\n".to_owned();
     for namespace in test_namespaces() {
-        for host in ["pxc", "pxc-unready", "haproxy"] {
-            let name = format!("{CLUSTER}-{host}.{namespace}");
-            writeln!(
-                hosts,
-                "127.0.0.1 {name} {name}.svc {name}.svc.cluster.local"
-            )
-            .unwrap();
-        }
+        let services = ["pxc", "pxc-unready", "haproxy"]
+            .map(|service| format!("{CLUSTER}-{service}.{namespace}"));
+        let pods = [0, 1, 2].map(|pod| format!("{CLUSTER}-pxc-{pod}.{CLUSTER}-pxc.{namespace}"));
+        let copy = ["pxc", "pxc-unready", "pxc-0.leeward-drill-pxc"]
+            .map(|host| format!("leeward-drill-{host}.{}", drill_namespace(&namespace)));
 
-        for pod in 0..3 {
-            let name = format!("{CLUSTER}-pxc-{pod}.{CLUSTER}-pxc.{namespace}");
+        for name in [services, pods, copy].concat() {
             writeln!(
                 hosts,
                 "127.0.0.1 {name} {name}.svc {name}.svc.cluster.local"

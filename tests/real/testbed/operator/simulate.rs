@@ -203,6 +203,16 @@ impl RunningOperator {
 
     /// Marks a pod and its containers as terminated.
     pub(crate) fn terminate_pod(&self, pod: &Value, exit: PodExit) -> Result<(), String> {
+        self.terminate_pod_with_message(pod, exit, "")
+    }
+
+    /// Like [`Self::terminate_pod`], with a termination message.
+    pub(crate) fn terminate_pod_with_message(
+        &self,
+        pod: &Value,
+        exit: PodExit,
+        message: &str,
+    ) -> Result<(), String> {
         let (namespace, name) = namespace_and_name(pod);
         let (phase, code, reason) = match exit {
             PodExit::Succeeded => ("Succeeded", 0, "Completed"),
@@ -215,7 +225,7 @@ impl RunningOperator {
                 "imageID": "",
                 "ready": false,
                 "restartCount": 0,
-                "state": {"terminated": {"exitCode": code, "reason": reason}},
+                "state": {"terminated": {"exitCode": code, "reason": reason, "message": message}},
             })
         };
 
