@@ -330,7 +330,7 @@ const DRILLS_TESTS: &[RealTest] = &[
         [OPERATOR, FLUX, MINIO, MYSQL]
     ),
     test!(
-        restore::drill::bad_backups::fails_for_a_damaged_chunk,
+        restore::drill::bad_backups::diagnoses_a_failed_job,
         [OPERATOR, FLUX, MINIO, MYSQL]
     ),
     test!(

@@ -15,7 +15,9 @@ use crate::testbed::program;
 use crate::testbed::sandbox::Sandbox;
 use crate::testbed::wait::wait_until;
 
-const RECOVERY_TIMEOUT: Duration = Duration::from_secs(90);
+const RECOVERY_TIMEOUT: Duration = Duration::from_mins(5);
+/// How long the recoverer may take to exit after an error of MySQL.
+const EXIT_TIMEOUT: Duration = Duration::from_secs(15);
 /// Replaces `/etc`, `/opt` and `/tmp` with the folders in `$ROOT`. `/tmp` is last, because it hides
 /// the sandbox.
 const MOUNT_WRAPPER: &str = r#"
@@ -107,8 +109,14 @@ impl PitrContainer {
         let command = self.command(sandbox, "recover", &["ENDPOINT", "BINLOG_S3_ENDPOINT"]);
         let mut process = ServerProcess::start(sandbox, "recoverer", command).unwrap();
 
+        wait_until(RECOVERY_TIMEOUT, || {
+            let log = process.log_tail();
+            let has_ended = process.has_exited() || log.contains("\nERROR ");
+            has_ended.then_some(()).ok_or(log)
+        })?;
+
         // The recoverer can block forever once its `mysql` client has exited with an error.
-        let status = wait_until(RECOVERY_TIMEOUT, || {
+        let status = wait_until(EXIT_TIMEOUT, || {
             let status = process.exit_status();
             status.ok_or_else(|| process.log_tail())
         })?;

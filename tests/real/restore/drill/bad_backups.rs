@@ -1,5 +1,7 @@
 //! Drills of backups and binlogs that do not restore the data.
 
+use jiff::SignedDuration;
+
 use super::environment::{ADD_PRIVATE_ROW, DRILL, DrillEnv, HOME};
 use super::pods::Job;
 use crate::incident::environment::BUCKET;
@@ -8,11 +10,11 @@ use crate::restore::long::damage::backup_key;
 use crate::support::readiness::problems;
 use crate::testbed::Testbed;
 use crate::testbed::operator::START_TIMEOUT;
-use crate::testbed::pxc_cluster::object_name;
 use crate::testbed::wait::wait_until;
 
-pub(crate) fn fails_for_a_damaged_chunk(testbed: &Testbed) {
+pub(crate) fn diagnoses_a_failed_job(testbed: &Testbed) {
     let mut env = DrillEnv::start(testbed, ["drill-chunk-a", "drill-chunk-b"]);
+    assert_conflict_is_diagnosed(&mut env);
 
     env.drill_until(Job::Restore);
     damage_chunk(&env);
@@ -36,14 +38,6 @@ pub(crate) fn fails_if_the_replay_is_incomplete(testbed: &Testbed) {
     env.complete_job(&pod, "");
     assert_missing_transactions_are_found(&mut env);
 
-    // MySQL's error in the recoverer's log quotes the row.
-    let pod = env.drill_until(Job::Replay);
-    env.copy().query(ADD_PRIVATE_ROW);
-    env.run_job(Job::Replay, &pod);
-    let log = env.kubectl(&["logs", object_name(&pod)]);
-    assert!(log.contains("Duplicate entry 'sesame"), "{log}");
-    env.finish_drill().assert_failed("restore-failed", "backup");
-
     env.drill_until(Job::Replay);
     remove_last_binlog_but_one(&env);
     assert_missing_transactions_are_found(&mut env);
@@ -51,6 +45,28 @@ pub(crate) fn fails_if_the_replay_is_incomplete(testbed: &Testbed) {
 
     env.drill_now().assert_failed("binlogs-broken", "backup");
     env.check_nothing_left().unwrap();
+}
+
+/// After an error of MySQL, the recoverer hangs if it has more to send, and exits otherwise.
+fn assert_conflict_is_diagnosed(env: &mut DrillEnv<'_>) {
+    let pod = env.drill_until(Job::Replay);
+    env.copy().query(ADD_PRIVATE_ROW);
+    let production = &env.sites.env;
+    let log = production
+        .recover(env.copy(), production.pod_variables(&pod))
+        .unwrap_err();
+    assert!(log.contains("Duplicate entry 'sesame"), "{log}");
+    env.fail_job(&pod, &log);
+    env.finish_drill().assert_failed("restore-failed", "backup");
+
+    let pod = env.drill_until(Job::Replay);
+    env.incident().pxc.operator.set_pod_log(&pod, &log).unwrap();
+    env.clock_offset = SignedDuration::from_hours(5);
+    let report = env.drill(&["--wait"]);
+    env.clock_offset = SignedDuration::ZERO;
+    let message = report.assert_failed("timeout", "backup");
+    assert!(message.contains("1062"), "{message}");
+    env.assert_nothing_left();
 }
 
 /// Asserts that the Restore succeeds, and that the drill names exactly what the copy lacks.

@@ -85,7 +85,7 @@ impl DrillEnv<'_> {
             .unwrap();
     }
 
-    fn fail_job(&self, pod: &Value, log: &str) {
+    pub(super) fn fail_job(&self, pod: &Value, log: &str) {
         let operator = self.incident().pxc.operator;
         operator.set_pod_log(pod, log).unwrap();
 
