@@ -146,7 +146,7 @@ const CI_TESTS: &[RealTest] = &[
     ),
     test!(
         check::metrics::pass_promtool_and_fire_the_alerts,
-        [PROMTOOL]
+        [PROMTOOL, KUSTOMIZE]
     ),
     test!(generated_files::pass_their_linters, [LINTERS, KUSTOMIZE]),
     test!(gitlab_ci::each_event_runs_its_job, [GITLAB_CI, HELM_CHARTS]),
