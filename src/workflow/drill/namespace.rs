@@ -158,7 +158,7 @@ impl<'a> DrillNamespace<'a> {
 pub(super) fn request_failure(error: RequestError) -> Failure {
     // Granting the missing right could let another account read the restored data.
     if error.reason == ErrorReason::Forbidden {
-        return external(error.message).hint("use the account `leeward-drill`, and check that `leeward rbac` has set it up for `drill.namespace`");
+        return external(error.message).hint("use the account `leeward-drill`, and check that the output of `rbac` has set it up for `drill.namespace`");
     }
     external(error.message).optional_hint(error.hint)
 }

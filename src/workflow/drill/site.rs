@@ -294,7 +294,7 @@ impl<'a> SiteRun<'a> {
     fn refuse_missing_setup(&self) -> Failure {
         let namespace = &self.report.namespace;
         refused(format!("namespace `{namespace}` is not set up for drills: it has no ConfigMap `{NAME}`"))
-            .hint("check `drill.namespace` in leeward.yaml, and follow the steps that your `leeward init` command prints")
+            .hint("check `drill.namespace` in leeward.yaml, and follow the steps that your `init` command prints")
     }
 
     fn report_left_behind(&mut self, kind: &str, name: &str) {

@@ -45,7 +45,7 @@ pub(super) fn steps(settings: &DrillSettings, contexts: &[&str]) -> [SetupStep; 
 
     let key = "Supply a read-only key for the drills, unless you have. It needs s3:ListBucket and s3:GetObject on the storages and targets. FILE sets AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Also copy the clusters' CA and image pull Secrets there.";
     let operator = format!(
-        "Let an operator watch namespace {namespace}. Unless yours watches all namespaces, install a second one there that watches only its own. After the merge, `leeward drill --wait` tries the set-up."
+        "Let an operator watch namespace {namespace}. Unless yours watches all namespaces, install a second one there that watches only its own. After the merge, `leeward drill --dry-run` tests the key."
     );
     [step(key, commands), step(operator, [])]
 }

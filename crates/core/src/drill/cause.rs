@@ -61,7 +61,7 @@ impl DrillFailure {
         DrillCause::ObjectRejected.failure(
             Fault::Setup,
             format!("the API server refused an object of the drill: {reason}"),
-            "if a volume has outgrown the generated quota, put its size into Git and deploy the output of `leeward rbac` again; otherwise change the quota or policy",
+            "if a volume has outgrown the generated quota, put its size into Git and deploy the output of `rbac` again; otherwise change the quota or policy",
         )
     }
 }

@@ -210,7 +210,7 @@ impl<'a> ActiveDrill<'a> {
                 self.diagnose(expectation, DrillCause::RestoreFailed.failure(
                     Fault::Unknown,
                     format!("the Restore of backup `{}` failed ({comment})", expectation.backup),
-                    "repeat the drill, and follow the logs of its pods; leeward does not store them, because they can contain data",
+                    "repeat the drill, and follow the logs of its pods; they are not stored, because they can contain data",
                 ))
             }
             ("Succeeded", None) => Step::Act(
