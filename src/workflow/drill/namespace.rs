@@ -65,35 +65,28 @@ impl<'a> DrillNamespace<'a> {
         Ok(self.get(id, ReadDetail::MetadataOnly)?.is_some())
     }
 
-    /// Returns the end of the log of each container that has failed, newest first. This includes a
-    /// running replay, because the recoverer can hang after an error of MySQL.
+    /// Returns the end of each log that may explain a failure.
     pub(super) fn read_failure_logs(
         &mut self,
         objects: &DrillObjects,
     ) -> Vec<Result<String, RequestError>> {
         let mut logs = Vec::new();
-        for pod in objects.drill_pods().into_iter().rev() {
-            for container in pod.containers {
-                let has_failed = container.terminated.is_some_and(|(code, _)| code != 0);
-                let is_replaying = container.is_running && pod.meta.name.starts_with("pitr-job-");
-                if !has_failed && !is_replaying {
-                    continue;
-                }
-                let request = LogRequest {
-                    namespace: self.name.to_owned(),
-                    pod: pod.meta.name.clone(),
-                    container: container.name,
-                    instance: if has_failed && container.is_running {
-                        ContainerInstance::Previous
-                    } else {
-                        ContainerInstance::Current
-                    },
-                    tail_lines: Some(LOG_LINES),
-                    limit_bytes: LOG_BYTES,
-                };
-                let log = self.client().log(&request);
-                logs.push(log.map(|bytes| String::from_utf8_lossy(&bytes).into_owned()));
-            }
+        for (pod, container) in objects.suspect_containers() {
+            let has_restarted = container.is_running && container.terminated.is_some();
+            let request = LogRequest {
+                namespace: self.name.to_owned(),
+                pod,
+                container: container.name,
+                instance: if has_restarted {
+                    ContainerInstance::Previous
+                } else {
+                    ContainerInstance::Current
+                },
+                tail_lines: Some(LOG_LINES),
+                limit_bytes: LOG_BYTES,
+            };
+            let log = self.client().log(&request);
+            logs.push(log.map(|bytes| String::from_utf8_lossy(&bytes).into_owned()));
         }
         logs
     }

@@ -8,7 +8,7 @@ use crate::model::drill::{CLAIM_NAME, DrillRecords, NAME, SOURCE_ANNOTATION, sou
 use crate::model::drill_settings::DrillSettings;
 use crate::model::json_fields::items;
 use crate::model::object::{ObjectId, PXC_GROUP, PXC_KIND, RESTORE_KIND};
-use crate::model::observed::{Meta, PodState};
+use crate::model::observed::{ContainerState, Meta, PodState};
 use crate::model::version::Version;
 
 pub(super) const INSTANCE_LABEL: &str = "app.kubernetes.io/instance";
@@ -101,6 +101,24 @@ impl DrillObjects {
             .collect();
         pods.sort_by_key(|pod| pod.meta.created_at);
         pods
+    }
+
+    /// Returns the containers that have failed, each with the name of its pod, newest first. A running
+    /// replay counts too, because the recoverer can hang after an error of MySQL.
+    pub fn suspect_containers(&self) -> Vec<(String, ContainerState)> {
+        let mut suspects = Vec::new();
+        for pod in self.drill_pods().into_iter().rev() {
+            for container in pod.containers {
+                let has_failed = container
+                    .terminated
+                    .as_ref()
+                    .is_some_and(|(code, _)| *code != 0);
+                if has_failed || (container.is_running && pod.meta.name.starts_with(REPLAY_JOB)) {
+                    suspects.push((pod.meta.name.clone(), container));
+                }
+            }
+        }
+        suspects
     }
 
     /// Returns the version of an operator that runs in the drill namespace.
