@@ -254,3 +254,16 @@ fn init_names_a_cluster_that_is_too_old_for_drills() {
         "{run:?}"
     );
 }
+
+#[test]
+fn only_a_site_without_drills_needs_no_account() {
+    let stored = start();
+    stored.site("us").api.deny("get", "configmaps");
+    assert_eq!(stored.leeward(&["drill"]).code, EXTERNAL);
+
+    stored
+        .sites
+        .edit("leeward.yaml", "  sql:", "  exclude: ['us:db']\n  sql:");
+
+    assert_eq!(stored.leeward(&["drill"]).code, SUCCESS);
+}

@@ -45,7 +45,9 @@ impl<'a> DrillNamespace<'a> {
 
     /// Returns `None` if the namespace is not set up for drills.
     pub(super) fn read(&mut self) -> Result<Option<DrillObjects>, Failure> {
-        let Some(config_map) = self.get(DrillRecords::object_id(self.name), ReadDetail::Whole)?
+        let Some(config_map) = self
+            .get(DrillRecords::object_id(self.name), ReadDetail::Whole)
+            .map_err(request_failure)?
         else {
             return Ok(None);
         };
@@ -60,9 +62,21 @@ impl<'a> DrillNamespace<'a> {
         }))
     }
 
+    /// Returns whether the API server refuses this account the results of drills.
+    pub(super) fn is_denied(&mut self) -> bool {
+        let result = self.get(DrillRecords::object_id(self.name), ReadDetail::MetadataOnly);
+        result.is_err_and(|error| {
+            matches!(
+                error.reason,
+                ErrorReason::Forbidden | ErrorReason::Unauthorized
+            )
+        })
+    }
+
     pub(super) fn has_secret(&mut self, name: &str) -> Result<bool, Failure> {
         let id = ObjectId::namespaced("", "v1", "Secret", self.name, name);
-        Ok(self.get(id, ReadDetail::MetadataOnly)?.is_some())
+        let secret = self.get(id, ReadDetail::MetadataOnly);
+        Ok(secret.map_err(request_failure)?.is_some())
     }
 
     /// Returns the end of each log that may explain a failure.
@@ -133,12 +147,12 @@ impl<'a> DrillNamespace<'a> {
         Ok(())
     }
 
-    fn get(&mut self, id: ObjectId, detail: ReadDetail) -> Result<Option<Value>, Failure> {
+    fn get(&mut self, id: ObjectId, detail: ReadDetail) -> Result<Option<Value>, RequestError> {
         let mut results = self.client().read(&[ReadRequest { id, detail }]);
         match results.pop_first().expect("each request has a result").1 {
             ReadResult::Found(object) => Ok(Some(object)),
             ReadResult::Absent(_) => Ok(None),
-            ReadResult::Unread(error) => Err(request_failure(error)),
+            ReadResult::Unread(error) => Err(error),
         }
     }
 

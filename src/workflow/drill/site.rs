@@ -77,6 +77,11 @@ impl<'a> SiteRun<'a> {
         let mut namespace =
             DrillNamespace::connect(workspace.sites(), &self.site.access, &settings.namespace)?;
 
+        // The set-up creates no account on a site without drills.
+        if self.site.clusters.is_empty() && namespace.is_denied() {
+            return Ok(());
+        }
+
         for _ in 0..MAX_STEPS {
             let objects = match namespace.read()? {
                 Some(objects) => objects,
