@@ -265,5 +265,24 @@ fn only_a_site_without_drills_needs_no_account() {
         .sites
         .edit("leeward.yaml", "  sql:", "  exclude: ['us:db']\n  sql:");
 
-    assert_eq!(stored.leeward(&["drill"]).code, SUCCESS);
+    let run = stored.leeward(&["drill"]).success();
+    assert!(
+        unwrapped(&run).contains("not checked for a leftover copy"),
+        "{run:?}"
+    );
+}
+
+#[test]
+fn an_unreachable_site_gets_an_error_and_not_the_result_of_its_namesake() {
+    let stored = start();
+    stored.site("eu").api.set_down(true);
+    play_controllers(stored.site("us").api, "missing:\n");
+
+    let run = stored.leeward(&["drill", "--wait", "--format", "json"]);
+
+    let sites = &run.json()["sites"];
+    assert_eq!(run.code, EXTERNAL, "{run:?}");
+    assert!(sites[0]["error"].is_object());
+    assert_eq!(sites[0]["clusters"], json!([]));
+    assert!(sites[1]["clusters"][0]["record"]["last_success"].is_object());
 }

@@ -79,6 +79,10 @@ impl<'a> SiteRun<'a> {
 
         // The set-up creates no account on a site without drills.
         if self.site.clusters.is_empty() && namespace.is_denied() {
+            self.report.warning = Some(format!(
+                "access to namespace `{}` was denied, so it was not checked for a leftover copy",
+                settings.namespace
+            ));
             return Ok(());
         }
 

@@ -42,6 +42,8 @@ pub struct SiteDrill {
     pub steps: Vec<String>,
     pub running: Option<RunningDrill>,
     pub error: Option<DrillError>,
+    /// A failed read that does not change the exit code.
+    pub warning: Option<String>,
     pub clusters: Vec<ClusterDrill>,
     /// Only shown for an idle site, on which every cluster has passed.
     #[serde(skip)]
@@ -191,9 +193,10 @@ impl SiteDrill {
                 Some(time) => {
                     format!("{site}: no drill is due before {time}. `--cluster` starts one now.")
                 }
-                None => format!("{site}: no cluster there gets drills."),
+                None => format!("{site}: found no cluster to drill."),
             });
         }
+        writer.rows(WARNING, &self.warning);
         for cluster in self.settled_clusters() {
             if with_details || cluster.state() != DrillState::Idle {
                 cluster.write(writer, &self.qualify(&cluster.cluster));
