@@ -25,7 +25,7 @@ pub(crate) struct DrillRequest {
     pub(crate) waits: bool,
 }
 
-/// What the sites of a run share.
+/// The inputs that all sites of a run share.
 pub(super) struct Scope<'a> {
     pub(super) workspace: &'a Workspace,
     pub(super) deployment: &'a Deployment,

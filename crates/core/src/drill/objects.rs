@@ -232,7 +232,8 @@ fn is_operator(pod: &Value) -> bool {
     )
 }
 
-/// Whoever creates Jobs beside such an operator can use its rights in other namespaces.
+/// Returns whether `pod` is an operator that watches other namespaces. A Job in its namespace could
+/// use its service account.
 fn is_shared_operator(pod: &Value, namespace: &str) -> bool {
     let watches_only_itself = items(&pod["spec"]["containers"])
         .iter()

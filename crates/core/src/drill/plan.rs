@@ -17,7 +17,7 @@ use crate::render::copy::RestoreSource;
 
 const EXPECTATION_ANNOTATION: &str = "leeward/drill-expectation";
 
-/// What the drill's key shows of a backup and its binlogs.
+/// The state of a backup and its binlogs, read with the drill's key.
 #[derive(Debug, Clone)]
 pub struct BackupEvidence {
     pub restorability: Restorability,
@@ -27,7 +27,7 @@ pub struct BackupEvidence {
     pub needs_keyring: bool,
 }
 
-/// What the copy must contain. The Restore stores it, because the bucket changes during a drill.
+/// The expected result of a Restore. It is stored there, because the bucket changes during a drill.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Expectation {
     pub backup: String,

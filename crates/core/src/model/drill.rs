@@ -78,7 +78,7 @@ pub struct ProvenRestore {
     pub duration_seconds: i64,
     /// The number of SQL checks that ran.
     pub sql_checks: usize,
-    /// What the drill did not prove, for people.
+    /// A description of each part that the drill skipped.
     pub limitations: Vec<String>,
 }
 

@@ -60,7 +60,7 @@ pub struct ScriptOptions {
     pub drills: BTreeMap<String, DrillDeployment>,
 }
 
-/// What the script needs to give the pods of a `CronJob` access to the forge.
+/// The settings with which the script gives the pods of a `CronJob` access to the forge.
 #[doc(hidden)]
 #[derive(Serialize)]
 pub struct PodAccess {
@@ -71,7 +71,7 @@ pub struct PodAccess {
     pub registry: Option<String>,
 }
 
-/// What the script deploys for the drills of one site.
+/// The manifests that the script deploys for the drills of one site.
 #[doc(hidden)]
 #[derive(Serialize)]
 pub struct DrillDeployment {

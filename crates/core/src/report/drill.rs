@@ -38,7 +38,7 @@ pub struct DrillReport {
 pub struct SiteDrill {
     pub context: Option<String>,
     pub namespace: String,
-    /// What the run did, or would do, as sentences.
+    /// The steps that the run took, or that a dry run would take.
     pub steps: Vec<String>,
     pub running: Option<RunningDrill>,
     pub error: Option<DrillError>,

@@ -1,4 +1,4 @@
-//! What a drill inherits from production, and what it refuses before it creates anything.
+//! Tests the generated manifests, and the refusals before a drill starts.
 
 use serde_json::json;
 

@@ -49,7 +49,7 @@ impl_as_str! { DrillStanding:
     Unmanaged "unmanaged"
 }
 
-/// What is known about the drills of one cluster.
+/// The state and the latest results of one cluster's drills.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct DrillAssessment {
     /// The outcome. The cluster's `checks` have the problems.
