@@ -1,8 +1,8 @@
 //! Defines and parses the command line. [`crate::commands`] acts on the result.
 //!
 //! clap turns the doc comments of commands, flags and values into help text. Scripts depend on the
-//! names of flags and variables (see `docs/command-line.md`). Field names are clap's argument ids,
-//! which other modules refer to.
+//! names of flags and variables (see `docs/reference/command-line.md`). Field names are clap's
+//! argument ids, which other modules refer to.
 
 mod advance;
 mod backups;

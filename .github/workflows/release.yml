@@ -42,7 +42,7 @@ jobs:
     permissions:
       contents: read
     container:
-      # A build on Debian 12 runs with the glibc that docs/setup.md promises. The image's programs come from it too.
+      # A build on Debian 12 runs with the glibc that docs/reference/jobs.md promises. The image's programs come from it too.
       image: rust:1.95-bookworm
       # The test of the image creates namespaces and mounts.
       options: --privileged

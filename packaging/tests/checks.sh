@@ -50,8 +50,8 @@ check_demo() {
 
 # Prints the oldest glibc that the documentation promises.
 documented_glibc() {
-    tr '\n' ' ' <"$checkout/docs/setup.md" | grep -oE 'glibc [0-9]+\.[0-9]+ or newer' | cut -d ' ' -f 2 ||
-        fail "docs/setup.md does not say 'glibc VERSION or newer'"
+    tr '\n' ' ' <"$checkout/docs/reference/jobs.md" | grep -oE 'glibc [0-9]+\.[0-9]+ or newer' | cut -d ' ' -f 2 ||
+        fail "docs/reference/jobs.md does not say 'glibc VERSION or newer'"
 }
 
 check_glibc() {
@@ -61,7 +61,7 @@ check_glibc() {
 
     # A requirement without a number, such as GLIBC_ABI_DT_RELR, sorts last and fails too.
     printf '%s\n' "$needed" "$documented" | sort --version-sort --check=quiet ||
-        fail "the program needs glibc $needed, but docs/setup.md promises $documented"
+        fail "the program needs glibc $needed, but docs/reference/jobs.md promises $documented"
     echo "ok: the program needs glibc $needed"
 }
 

@@ -11,7 +11,8 @@ use crate::model::object::Object;
 use crate::model::remote_address::VENDOR_HINT;
 use crate::suggestion::{Flag, Hint};
 
-/// The name in reports. Section 6.6 of `docs/conventions.md` explains the range of versions.
+/// The name in reports. Section 6.6 of `docs/internals/conventions.md` explains the range of
+/// versions.
 pub(super) const NAME: &str = "the built-in builder (kustomize 5.5 to 5.8)";
 
 /// Builds like the given kustomize version. Also returns the features in use that other versions

@@ -2,7 +2,7 @@
 //! see them.
 //!
 //! The program cannot stop early, so the fields of later phases are removed from the root's
-//! kustomization instead. Section 6.1 of `docs/conventions.md` lists the phases.
+//! kustomization instead. Section 6.1 of `docs/internals/conventions.md` lists the phases.
 
 use serde_json::{Map, Value, json};
 

@@ -10,7 +10,8 @@ use crate::model::percent::percent_decode;
 use crate::model::target;
 use crate::suggestion::{Flag, Hint, placeholder};
 
-/// The region that the operator's backup scripts use if a storage sets none (docs/operator.md 1).
+/// The region that the operator's backup scripts use if a storage sets none
+/// (docs/internals/operator.md 1).
 const DEFAULT_REGION: &str = "us-west-2";
 /// The region for a URL that implies none. Most S3 servers accept it.
 const URL_REGION: &str = "us-east-1";
@@ -60,7 +61,7 @@ pub enum TlsTrust {
 pub enum UnsupportedStorage {
     /// The storage has this `type` instead of `s3`.
     Kind(String),
-    /// A setting is invalid, or the operator would misread it (docs/operator.md 12.24).
+    /// A setting is invalid, or the operator would misread it (docs/internals/operator.md 12.24).
     Setting(String),
 }
 

@@ -1,5 +1,5 @@
 //! Turns the refusal of a read into an error whose reason and hint follow the S3 error code
-//! (docs/conventions.md 5.2).
+//! (docs/internals/conventions.md 5.2).
 
 use crate::model::live::{ErrorReason, RequestError};
 

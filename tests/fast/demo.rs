@@ -84,7 +84,7 @@ fn the_pages_quote_the_demo_and_the_tutorial_works() {
     let demo = repo.sibling("demo");
     assert!(!run.stdout.contains("warning"), "{}", run.stdout);
 
-    let [readme, tutorial] = ["README.md", "docs/tutorial.md"].map(read_page);
+    let [readme, tutorial] = ["README.md", "docs/guides/tutorial.md"].map(read_page);
     for page in [&readme, &tutorial] {
         let quotes = [code_blocks(page, "text"), code_blocks(page, "diff")].concat();
         assert!(!quotes.is_empty());

@@ -1,4 +1,4 @@
-//! leeward's exit codes, as listed in `docs/command-line.md`.
+//! leeward's exit codes, as listed in `docs/reference/command-line.md`.
 
 /// The command did what was asked.
 pub(crate) const SUCCESS: i32 = 0;

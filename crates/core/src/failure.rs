@@ -14,7 +14,7 @@ pub enum FailureKind {
 }
 
 impl FailureKind {
-    /// Returns the exit code, as listed in `docs/command-line.md`.
+    /// Returns the exit code, as listed in `docs/reference/command-line.md`.
     pub fn exit_code(self) -> u8 {
         match self {
             Self::Usage => 2,

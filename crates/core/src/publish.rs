@@ -22,7 +22,7 @@ use crate::suggestion::quoted;
 #[doc(hidden)]
 pub use encryption::{Encryption, SopsValue};
 
-/// The fields of a Secret that the operator reads (docs/operator.md 8).
+/// The fields of a Secret that the operator reads (docs/internals/operator.md 8).
 pub const KEY_FIELDS: [&str; 3] = ["AWS_ACCESS_KEY_ID", SECRET_KEY, SESSION_TOKEN];
 const SECRET_KEY: &str = "AWS_SECRET_ACCESS_KEY";
 const SESSION_TOKEN: &str = "AWS_SESSION_TOKEN";

@@ -50,7 +50,7 @@ pub(crate) struct IncidentBranches {
     /// The newest commit of each merged or squashed branch.
     pub merged_tips: BTreeMap<String, Commit>,
     /// The incident ids of all branches. A new incident must not reuse one, because it would get
-    /// the schedule names of existing backups (docs/operator.md, section 5).
+    /// the schedule names of existing backups (docs/internals/operator.md, section 5).
     pub used_ids: BTreeSet<String>,
     /// A warning for each unreadable branch.
     pub findings: Vec<Finding>,

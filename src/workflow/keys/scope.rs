@@ -144,7 +144,7 @@ impl KeyScope {
 }
 
 /// Returns the folders to which a storage writes. There can be two, because the binlog collector
-/// ignores `s3.prefix` (docs/operator.md 12.1).
+/// ignores `s3.prefix` (docs/internals/operator.md 12.1).
 pub(super) fn storage_locations(
     storage: &Storage,
     backup: &BackupSpec,

@@ -130,7 +130,8 @@ fn pasted_output_gets_its_cause_or_the_command_that_finds_it() {
     }
 }
 
-/// The limits only keep the score from getting worse. docs/measurements.md has the first score.
+/// The limits only keep the score from getting worse. docs/internals/measurements.md has the first
+/// score.
 #[test]
 fn the_score_on_other_reports_does_not_fall() {
     let folder = fixtures().join("fresh");

@@ -1,5 +1,5 @@
-//! Runs the GitLab job from `docs/setup.md` and the scripts of the GitHub Actions against a
-//! fake forge.
+//! Runs the GitLab job from `docs/reference/jobs.md` and the scripts of the GitHub Actions against
+//! a fake forge.
 //!
 //! A forge is GitHub, GitLab or Gitea. `CANARY` is its token. Most jobs run twice: the first run
 //! reports the operation `created`, and the second reports `none`.
@@ -52,10 +52,13 @@ fn gitlab_shell(repo: &HostedRepo, program: &str) -> Command {
     shell
 }
 
-/// Returns the first matching YAML block of `docs/setup.md`.
+/// Returns the first matching YAML block of `docs/reference/jobs.md`.
 fn find_documented_yaml(matches: impl Fn(&Value) -> bool) -> Value {
-    let page =
-        std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/setup.md")).unwrap();
+    let page = std::fs::read_to_string(concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/docs/reference/jobs.md"
+    ))
+    .unwrap();
     let blocks = page
         .split("```yaml\n")
         .skip(1)

@@ -1,5 +1,5 @@
-//! Generates the tables of `docs/configuration.md` from the JSON Schema of `leeward.yaml`, and
-//! checks the example on that page.
+//! Generates the tables of `docs/reference/configuration.md` from the JSON Schema of
+//! `leeward.yaml`, and checks the example on that page.
 
 use leeward::model::config::Config;
 use serde_json::Value;

@@ -1,4 +1,5 @@
-//! Generates `docs/findings.md`, and checks that the code takes finding ids from the catalog.
+//! Generates `docs/reference/findings.md`, and checks that the code takes finding ids from the
+//! catalog.
 
 use std::collections::BTreeSet;
 

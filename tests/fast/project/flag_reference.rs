@@ -1,4 +1,4 @@
-//! Generates the flag reference in `docs/command-line.md` from clap's model.
+//! Generates the flag reference in `docs/reference/command-line.md` from clap's model.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;

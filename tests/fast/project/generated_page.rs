@@ -1,4 +1,4 @@
-//! Keeps the generated part of a page in `docs/` up to date.
+//! Keeps the generated part of a page in `docs/reference` up to date.
 
 use std::path::{Path, PathBuf};
 
@@ -9,7 +9,7 @@ const MARKER: &str = "<!-- Generated from the code. To update: LEEWARD_UPDATE=1 
 
 fn page_path(page: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR"))
-        .join("docs")
+        .join("docs/reference")
         .join(page)
 }
 
@@ -28,7 +28,7 @@ pub(super) fn assert_generated(page: &str, generated: &str) {
 
     assert!(
         env_var("LEEWARD_UPDATE").is_some(),
-        "docs/{page} is out of date: run with LEEWARD_UPDATE=1"
+        "docs/reference/{page} is out of date: run with LEEWARD_UPDATE=1"
     );
 
     // Other tests read the page at the same time, so replace it in one step.

@@ -1,4 +1,4 @@
-//! Checks the source code against the rules in `docs/architecture.md`.
+//! Checks the source code against the rules in `docs/internals/architecture.md`.
 
 use regex::Regex;
 

@@ -52,11 +52,11 @@ fn every_group_is_run_and_documented() {
         assert!(listed.contains(&group), "add `{group}` to .ci/run");
     }
 
-    let manual = read("docs/testing.md");
+    let manual = read("docs/internals/testing.md");
     for group in listed {
         assert!(
             manual.contains(&format!("\n| `{group}` |")),
-            "add `{group}` to docs/testing.md"
+            "add `{group}` to docs/internals/testing.md"
         );
     }
 }

@@ -2,8 +2,8 @@
 //! The `intended` check compares the live cluster with Git. In expected messages, `MERGE` is the
 //! merge commit and `BASE` its parent. "The change" is the failover that this commit merged.
 //!
-//! The Argo CD cases follow sections 1.3 and 1.6 of docs/conventions.md. `tests/real` repeats those that
-//! it can reproduce.
+//! The Argo CD cases follow sections 1.3 and 1.6 of docs/internals/conventions.md. `tests/real`
+//! repeats those that it can reproduce.
 
 use serde_json::{Value, json};
 

@@ -1,5 +1,5 @@
 //! Compares the chart model and the test chart with what Percona's chart rendered. The recordings
-//! are part of the optional test data (docs/testing.md).
+//! are part of the optional test data (docs/internals/testing.md).
 
 use std::fs::{read_dir, read_to_string};
 use std::path::PathBuf;

@@ -1,7 +1,7 @@
 //! Compares the kustomize output of a deployed folder before and after a recovery.
 //!
-//! The rules come from docs/operator.md 0. They share no code with leeward's planner, so they
-//! cannot share its bugs.
+//! The rules come from docs/internals/operator.md 0. They share no code with leeward's planner, so
+//! they cannot share its bugs.
 
 use serde_json::{Map, Value, json};
 

@@ -1,5 +1,5 @@
-//! Tests the properties in docs/architecture.md with generated repositories, killed processes and
-//! consecutive incidents.
+//! Tests the properties in docs/internals/architecture.md with generated repositories, killed
+//! processes and consecutive incidents.
 //!
 //! The tests run the leeward binary and check its commits with the real kustomize.
 //!

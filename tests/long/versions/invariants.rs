@@ -1,8 +1,8 @@
 //! Invariants that every merged proposal must satisfy.
 //!
-//! The table in docs/operator.md 0 lists common recovery steps that do not work. This file has one
-//! invariant for each row. They read only kustomize output, files and the report, and share no code
-//! with leeward's planner.
+//! The table in docs/internals/operator.md 0 lists common recovery steps that do not work. This
+//! file has one invariant for each row. They read only kustomize output, files and the report, and
+//! share no code with leeward's planner.
 //!
 //! The stage `protect` makes backups work again, and `resume` turns binlog collection back on. A
 //! *buffer* stores backups on volumes. The *overlay* is the folder of files that leeward adds.

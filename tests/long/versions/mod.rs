@@ -1,8 +1,9 @@
 //! Runs `leeward propose` on a cluster of every supported operator version.
 //!
 //! The real kustomize builds each proposal. The result must be valid for the schema of that version,
-//! and must satisfy the invariants from docs/operator.md 0. Most tests use a small cluster and the
-//! embedded schemas. Only the comparisons with upstream samples and CRDs need optional test data.
+//! and must satisfy the invariants from docs/internals/operator.md 0. Most tests use a small
+//! cluster and the embedded schemas. Only the comparisons with upstream samples and CRDs need
+//! optional test data.
 
 #![expect(clippy::print_stderr, reason = "the tests print how much they checked")]
 

@@ -2,7 +2,7 @@
 //!
 //! If the binlog storage is affected, the second incident must take over resuming it. Otherwise
 //! collection would stay off forever, or resume on a failed storage, which stops every backup
-//! (docs/operator.md 9).
+//! (docs/internals/operator.md 9).
 //!
 //! At first, the schedules `daily` and `weekly` and the binlogs use the endpoint of `minio-a`, and
 //! `monthly` uses `archive`. The target `nas` is a buffer: volumes, which cannot store binlogs.

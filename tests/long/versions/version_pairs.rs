@@ -1,7 +1,8 @@
 //! Tests combinations of the operator's version and the cluster's `spec.crVersion`.
 //!
 //! The operator's version decides which fields exist, and `crVersion` decides how they behave
-//! (docs/operator.md 12.22). The last test checks the quota of a target, which no version changes.
+//! (docs/internals/operator.md 12.22). The last test checks the quota of a target, which no version
+//! changes.
 
 use serde_json::{Value, json};
 
@@ -339,7 +340,8 @@ const NO_COLLECTOR: [ScenarioStep; 2] = [
     },
 ];
 
-/// This happens when the operator is upgraded and `crVersion` is not (docs/operator.md 13).
+/// This happens when the operator is upgraded and `crVersion` is not
+/// (docs/internals/operator.md 13).
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn refuses_to_resume_where_no_collector_can_start() {

@@ -1,5 +1,6 @@
 //! Replaces a key that is disabled on MinIO, with nothing but `leeward advance`, merges and the printed
-//! revocation. Flux decrypts the Secrets, and the job's MinIO user has the policy from docs/keys.md.
+//! revocation. Flux decrypts the Secrets, and the job's MinIO user has the policy from
+//! docs/reference/keys.md.
 //!
 //! The pods are simulated, so `mc` tries the key of each live Secret before they may upload.
 
@@ -319,7 +320,7 @@ fn deploy_encrypted_secrets(env: &TwoSiteEnv<'_>) {
 }
 
 pub(crate) fn documented_policy(bucket: &str) -> Value {
-    let (_, rest) = include_str!("../../../docs/keys.md")
+    let (_, rest) = include_str!("../../../docs/reference/keys.md")
         .split_once("```json")
         .unwrap();
     let (policy, _) = rest.split_once("```").unwrap();

@@ -115,7 +115,7 @@ fn required_signatures(job: &Job<'_>) {
         "{failover:?}"
     );
 
-    let mut blocks = include_str!("../../../docs/setup.md").split("```");
+    let mut blocks = include_str!("../../../docs/reference/jobs.md").split("```");
     let documented = blocks.find(|block| block.contains("$SIGNING_KEY")).unwrap();
     let setup = documented
         .trim_start_matches("sh")

@@ -2,8 +2,8 @@
 //! operator.
 //!
 //! A case asserts the finding of `leeward plan`, applies the bad settings to a live cluster, and
-//! asserts the failure that `docs/operator.md` describes. The cases mostly wait for cron schedules,
-//! so they run in parallel on separate clusters.
+//! asserts the failure that `docs/internals/operator.md` describes. The cases mostly wait for cron
+//! schedules, so they run in parallel on separate clusters.
 
 pub(crate) mod operator_crash;
 mod pitr;

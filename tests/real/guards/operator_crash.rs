@@ -9,7 +9,7 @@ use crate::testbed::Testbed;
 use crate::testbed::pxc_cluster::{PxcCluster, SCHEDULE_TIMEOUT};
 
 /// Fires every minute. Its base 32 checksum has four digits, and the operator slices five
-/// (docs/operator.md 12.32).
+/// (docs/internals/operator.md 12.32).
 const SHORT_CHECKSUM_CRON: &str = "*,52 *,13 * * *";
 
 pub(crate) fn a_cron_with_a_short_checksum_crashes_the_operator(testbed: &Testbed) {

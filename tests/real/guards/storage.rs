@@ -270,7 +270,7 @@ pub(super) fn mishandled_settings(testbed: &Testbed) {
     };
 
     // With an empty bucket, the backup script writes into the pod and reports success
-    // (docs/operator.md 1).
+    // (docs/internals/operator.md 1).
     assert!(destination_starts_with("no-bucket", "s3:///db-"));
     assert_eq!(
         pod_variable(&pxc, "no-bucket", "S3_BUCKET").get("value"),

@@ -75,7 +75,8 @@ pub(crate) fn makes_the_collector_upload_for_each_refused_setting(testbed: &Test
     let limited = json!({"credentialsSecret": LIMITED_USER});
     let slow = url("http", start_slow_proxy(minio.port()));
 
-    // Without a cache for its node, the collector ignores the time limit (docs/operator.md 12.11).
+    // Without a cache for its node, the collector ignores the time limit
+    // (docs/internals/operator.md 12.11).
     let cache = json!({"entries": {&env.database.address: {"binlogs": {}}}}).to_string();
     let cache_key = "time/binlogs/gtid-binlog-cache.json";
     minio.put(BUCKET, cache_key, cache.as_bytes()).unwrap();

@@ -1,5 +1,5 @@
-//! Checks each row of the table in `docs/leaving-minio.md`, which says what different S3 servers
-//! support.
+//! Checks each row of the table in `docs/guides/leave-storage.md`, which says what different S3
+//! servers support.
 
 mod probe;
 mod version;
@@ -74,7 +74,7 @@ fn check_row(
 
     let page = std::fs::read_to_string(concat!(
         env!("CARGO_MANIFEST_DIR"),
-        "/docs/leaving-minio.md"
+        "/docs/guides/leave-storage.md"
     ))
     .unwrap();
     let header = "| Storage | Version | Takes | `region` to write |";
@@ -82,7 +82,7 @@ fn check_row(
     for expected in [header, "| --- | --- | --- | --- |", &row] {
         assert!(
             page.lines().any(|line| line == expected),
-            "docs/leaving-minio.md lacks this row:\n{expected}"
+            "docs/guides/leave-storage.md lacks this row:\n{expected}"
         );
     }
 }

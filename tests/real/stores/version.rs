@@ -1,4 +1,4 @@
-//! Finds the version of an S3 server program, for the table in `docs/leaving-minio.md`.
+//! Finds the version of an S3 server program, for the table in `docs/guides/leave-storage.md`.
 
 use crate::testbed::Testbed;
 use crate::testbed::program;

@@ -1,8 +1,8 @@
 //! Tests the `applied` check of `verify` with status objects that the real Flux and Argo CD wrote.
 //!
 //! A healthy status does not always mean that leeward's commit is applied, and an unhealthy one
-//! does not always mean that it is not. Sections 1.3, 1.6 and 2.2 of docs/conventions.md list these
-//! states.
+//! does not always mean that it is not. Sections 1.3, 1.6 and 2.2 of docs/internals/conventions.md
+//! list these states.
 
 pub(crate) mod argocd;
 pub(crate) mod flux;
@@ -35,7 +35,7 @@ fn cluster_files(folder: &str, namespace: &str, size: &Value, extra: &[Value]) -
     let mut cluster = pxc_objects::sample_cluster(namespace);
     cluster["spec"]["pxc"]["size"] = size.clone();
     // The API server adds a default inside this list, which Argo CD reports as a permanent diff
-    // (docs/conventions.md 1.3).
+    // (docs/internals/conventions.md 1.3).
     let retention = json!({"type": "count", "count": 2});
     let schedule = json!({
         "name": "daily",

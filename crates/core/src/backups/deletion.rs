@@ -46,7 +46,7 @@ pub struct BackupDeletion {
     pub orphaned_count: usize,
     pub command: SuggestedCommand,
     /// The commands that delete what `command` leaves. They have to run after it, because a Backup
-    /// whose claim is gone can never be deleted (docs/operator.md 12.16).
+    /// whose claim is gone can never be deleted (docs/internals/operator.md 12.16).
     #[doc(hidden)]
     pub data_commands: Vec<SuggestedCommand>,
     /// Describes the times that no remaining backup restores, oldest first.

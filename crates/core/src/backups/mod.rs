@@ -44,12 +44,12 @@ pub struct RetainedBackup {
     pub secrets: Vec<String>,
 }
 
-/// The reason why a Backup still exists (docs/operator.md 2, 5, 12.21).
+/// The reason why a Backup still exists (docs/internals/operator.md 2, 5, 12.21).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum RetentionReason {
     /// The retention limit of its schedule will delete it eventually.
     Retention,
-    /// It is not done yet, and must not be deleted until it is (docs/operator.md 12.9).
+    /// It is not done yet, and must not be deleted until it is (docs/internals/operator.md 12.9).
     Unfinished,
     /// It is being deleted, which never finishes while its storage is down.
     Deleting,

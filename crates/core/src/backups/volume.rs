@@ -1,5 +1,5 @@
 //! The volume claim that the operator creates for each Backup on a filesystem storage
-//! (docs/operator.md 3).
+//! (docs/internals/operator.md 3).
 
 use std::fmt;
 

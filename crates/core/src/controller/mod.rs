@@ -8,7 +8,8 @@
 //! chooses where the backups of a failed storage go. `fleet`, `exposure` and `batches` compare
 //! clusters.
 //!
-//! `docs/outage.md` states the five rules that hold in every state. `tests/advance_model` checks them.
+//! `docs/reference/advance.md` states the five rules that hold in every state.
+//! `tests/advance_model` checks them.
 
 mod batches;
 mod decision;

@@ -109,8 +109,8 @@ impl<'a> Reconciler<'a> {
         let proposed = open.open_pull_request(Stage::Failback);
         let outcomes = original.outcomes(self.run.now);
 
-        // A collector that cannot upload blocks every backup (docs/operator.md 9). The failback turns it
-        // off, which an earlier plan does not.
+        // A collector that cannot upload blocks every backup (docs/internals/operator.md 9). The
+        // failback turns it off, which an earlier plan does not.
         if self.live.state.state == "error" && self.cluster.declared.pitr.enabled {
             return Some(Step::Propose(NextStage {
                 replaces_plan: proposed.is_some(),

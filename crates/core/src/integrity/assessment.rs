@@ -28,7 +28,7 @@ pub struct Assessment {
 }
 
 impl IntegrityVerdict {
-    /// Returns the exit code, as listed in `docs/command-line.md`.
+    /// Returns the exit code, as listed in `docs/reference/command-line.md`.
     pub fn exit_code(self) -> u8 {
         match self {
             Self::Passed => 0,

@@ -8,7 +8,7 @@
 //!    [`BackupPosition`].
 //!
 //! The caller reads the objects. What it could not read is [`Unchecked`], which is neither damage
-//! nor success. docs/restorability.md describes the formats.
+//! nor success. docs/reference/restorability.md describes the formats.
 
 mod assessment;
 mod audit;

@@ -2,7 +2,7 @@
 //! `cmd/pitr/recoverer` of the operator).
 //!
 //! The recoverer never compares the GTID sets of binlogs with each other, so it skips missing
-//! transactions without an error (docs/operator.md 12.4).
+//! transactions without an error (docs/internals/operator.md 12.4).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;

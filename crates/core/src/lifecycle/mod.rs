@@ -1,8 +1,8 @@
 //! The life cycle of an incident: which step comes next, and how a step is undone.
 //!
 //! An incident changes a cluster in stages, each with its own pull request. Only this module
-//! decides their order. Commands and pull requests put its results into words. `docs/steps.md`
-//! has the diagram.
+//! decides their order. Commands and pull requests put its results into words.
+//! `docs/reference/steps.md` has the diagram.
 //!
 //! For example, a failover moves backups to another storage and pauses point-in-time recovery
 //! (`Protect`), turns it on again (`Resume`), returns to the original storage (`Failback`), and

@@ -41,8 +41,8 @@ pub struct Storage {
 /// An entry of `schedule`.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct Schedule {
-    /// Retention counts backups by this name, on whichever storage they are (docs/operator.md 5,
-    /// "retention trap").
+    /// Retention counts backups by this name, on whichever storage they are
+    /// (docs/internals/operator.md 5, "retention trap").
     pub name: String,
     /// The cron expression.
     pub cron: String,
@@ -109,7 +109,7 @@ impl BackupSpec {
         self
     }
 
-    /// Returns `allowParallel`, which defaults to true (docs/operator.md 1).
+    /// Returns `allowParallel`, which defaults to true (docs/internals/operator.md 1).
     pub fn allows_parallel(&self) -> bool {
         self.value
             .get("allowParallel")
@@ -163,8 +163,8 @@ impl PitrSpec {
     }
 
     /// Returns whether PITR is enabled with `resources` that set neither a memory request nor a
-    /// memory limit. This makes the operator panic, unless `resources` is empty (docs/operator.md
-    /// 1).
+    /// memory limit. This makes the operator panic, unless `resources` is empty
+    /// (docs/internals/operator.md 1).
     pub fn lacks_memory(&self) -> bool {
         let resource_names: Vec<&str> = ["requests", "limits"]
             .into_iter()
@@ -217,8 +217,8 @@ impl Storage {
 
     /// Returns `endpointUrl` and the `bucket[/prefix]` field, without `s3.prefix`.
     ///
-    /// With `forcePathStyle`, a path in the URL replaces `bucket` (docs/operator.md 12.24):
-    /// `https://minio/b/c1` gives `https://minio` and `b/c1`.
+    /// With `forcePathStyle`, a path in the URL replaces `bucket`
+    /// (docs/internals/operator.md 12.24): `https://minio/b/c1` gives `https://minio` and `b/c1`.
     pub fn url_and_bucket(&self) -> (Option<&str>, Option<&str>) {
         let url = self.string_field("endpointUrl");
         let bucket = self.string_field(if self.kind() == "azure" {
@@ -264,7 +264,7 @@ impl Storage {
     }
 
     /// Returns the bucket or container, and the folder to which the collector writes binlogs. The
-    /// collector and the recoverer ignore the `prefix` setting (docs/operator.md 12.1).
+    /// collector and the recoverer ignore the `prefix` setting (docs/internals/operator.md 12.1).
     pub fn binlog_folder(&self) -> (String, String) {
         let (_, bucket_path) = self.url_and_bucket();
         let bucket_path = bucket_path.unwrap_or_default().trim_matches('/');

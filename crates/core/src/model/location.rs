@@ -20,7 +20,7 @@ pub struct Endpoint {
     namespace: Option<String>,
 }
 
-/// The reason why a URL is not a safe `endpointUrl` (docs/operator.md 4, 12.24).
+/// The reason why a URL is not a safe `endpointUrl` (docs/internals/operator.md 4, 12.24).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum EndpointError {
     #[error("has no scheme: the operator would use plain http")]

@@ -18,8 +18,8 @@ pub(crate) const MAX_RESTORE_AND_CLUSTER_CHARS: usize = 63 - "restore-job-".len(
 
 /// The maximum length of an incident id, which becomes part of schedule, folder and branch names.
 pub const INCIDENT_ID_MAX: usize = 24;
-/// The maximum length of a schedule name: `<5 hex>-<name>` must fit into a label (docs/operator.md
-/// 12.31).
+/// The maximum length of a schedule name: `<5 hex>-<name>` must fit into a label
+/// (docs/internals/operator.md 12.31).
 pub const SCHEDULE_NAME_MAX: usize = 57;
 
 const MAX_DNS_LABEL_LENGTH: usize = 63;

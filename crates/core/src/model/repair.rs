@@ -211,7 +211,8 @@ impl Setting {
     }
 }
 
-/// Returns the path of `endpointUrl` if it stands for the bucket (docs/operator.md 12.24).
+/// Returns the path of `endpointUrl` if it stands for the bucket
+/// (docs/internals/operator.md 12.24).
 fn bucket_path_in_url(storage: &Storage) -> &str {
     let whole_url = storage.string_field("endpointUrl").unwrap_or_default();
     let (server_url, _) = storage.url_and_bucket();

@@ -15,7 +15,7 @@ use crate::suggestion::{Flag, Hint, placeholder};
 pub const DEFAULT_REGION: &str = "us-east-1";
 
 /// A buffer is a temporary target with one volume per backup, so it keeps few of them
-/// (docs/operator.md 3).
+/// (docs/internals/operator.md 3).
 pub(crate) const DEFAULT_BUFFER_RETENTION: u32 = 2;
 
 /// The limit for old Amazon S3 buckets. New ones have at most 63 characters.
@@ -26,8 +26,8 @@ const MAX_DATA_KEY_LENGTH: usize = 253;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub enum Target {
     S3(S3Target),
-    /// A temporary buffer, for which the operator creates one volume per backup (docs/operator.md
-    /// 3).
+    /// A temporary buffer, for which the operator creates one volume per backup
+    /// (docs/internals/operator.md 3).
     Filesystem(FilesystemTarget),
     /// A storage that the cluster already lists.
     Listed(String),
@@ -123,8 +123,8 @@ fn has_only_name_characters(text: &str) -> bool {
         .all(|c| c.is_ascii_alphanumeric() || matches!(c, '.' | '-' | '_'))
 }
 
-/// Validates a bucket name. It must not have a slash or be empty (docs/operator.md 1, "empty bucket
-/// is dangerous").
+/// Validates a bucket name. It must not have a slash or be empty (docs/internals/operator.md 1,
+/// "empty bucket is dangerous").
 pub fn parse_bucket(text: &str) -> Result<String, Failure> {
     if text.is_empty() {
         return Err(refused(
@@ -145,7 +145,7 @@ pub fn parse_bucket(text: &str) -> Result<String, Failure> {
 /// Validates a prefix and removes its trailing slash.
 ///
 /// A leading slash is rejected, because the operator uploads with it but records the path without
-/// it (docs/operator.md 12.24).
+/// it (docs/internals/operator.md 12.24).
 pub fn parse_prefix(text: &str) -> Result<String, Failure> {
     if text.starts_with('/') {
         return Err(refused(format!(
@@ -205,7 +205,7 @@ impl SecretKeyRef {
 }
 
 /// Validates access modes. An empty list becomes `ReadWriteOnce`, because the operator sets no
-/// default for a storage without a schedule (docs/operator.md 12.17).
+/// default for a storage without a schedule (docs/internals/operator.md 12.17).
 pub fn parse_access_modes(modes: &[String]) -> Result<Vec<String>, Failure> {
     const KNOWN: [&str; 3] = ["ReadWriteOnce", "ReadWriteMany", "ReadWriteOncePod"];
     if modes.is_empty() {

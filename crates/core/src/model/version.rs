@@ -1,5 +1,5 @@
-//! Operator versions, and the fields and behaviour that differ between them (docs/operator.md
-//! 12.22).
+//! Operator versions, and the fields and behaviour that differ between them
+//! (docs/internals/operator.md 12.22).
 //!
 //! Two versions matter for a cluster. The operator's version decides which fields the CRD has. The
 //! cluster's `spec.crVersion` decides how scripts and labels behave.
@@ -26,7 +26,8 @@ pub(crate) const NEWEST_KNOWN: Version = Version {
     patch: 0,
 };
 
-/// A field of a storage, schedule, Backup or `pitr` that was added after 1.10 (docs/operator.md 1).
+/// A field of a storage, schedule, Backup or `pitr` that was added after 1.10
+/// (docs/internals/operator.md 1).
 #[derive(Clone, Copy)]
 struct NewerField {
     name: &'static str,
@@ -95,7 +96,7 @@ const NEWER_FIELDS: &[NewerField] = &[
     },
 ];
 
-/// A behaviour that only some versions have (docs/operator.md 12 and 13).
+/// A behaviour that only some versions have (docs/internals/operator.md 12 and 13).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Quirk {
     /// A Backup can be deleted while its storage is down, and its data stays.

@@ -19,7 +19,7 @@ enum CollectorState {
     /// An earlier incident paused PITR, and its stage `resume` has not turned it on again yet.
     AwaitingResume,
     /// An earlier incident moved backups to volumes (a *buffer*), which is unsafe with PITR on
-    /// (docs/operator.md 12.12).
+    /// (docs/internals/operator.md 12.12).
     PausedForBuffer,
 }
 

@@ -48,7 +48,7 @@ pub(super) fn move_to_target(
         .collect();
 
     // Backups that start in the same second overwrite each other if they share a location
-    // (docs/operator.md 12.2).
+    // (docs/internals/operator.md 12.2).
     let needs_separate_storages = cluster_target.supports_subfolders()
         && can_any_coincide(&affected_schedules, subject, target.name());
     for schedule in &affected_schedules {

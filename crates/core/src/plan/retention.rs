@@ -1,8 +1,8 @@
 //! Sets the retention of moved schedules.
 //!
 //! Every field is written explicitly. The schedules are an atomic list, so a field that the API
-//! server fills with its default would show up as a permanent difference from Git (docs/operator.md
-//! 10).
+//! server fills with its default would show up as a permanent difference from Git
+//! (docs/internals/operator.md 10).
 
 use serde_json::{Map, Value, json};
 
@@ -102,7 +102,7 @@ fn write_retention_block(
     };
 
     // A buffer must delete from storage. From 1.19 on, its volumes have no owner reference, so
-    // nothing else removes them (docs/operator.md 3).
+    // nothing else removes them (docs/internals/operator.md 3).
     let deletes_from_storage = if action == Action::Buffer {
         Value::Bool(true)
     } else {

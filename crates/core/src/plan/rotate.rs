@@ -1,8 +1,8 @@
 //! Edits a backup spec for new access keys. The storage locations stay the same.
 //!
 //! If the Secret is updated in place, only the binlog collector has to restart, because backups
-//! read the Secret when they start (docs/operator.md 8). With a new Secret, or a key that has yet to
-//! reach its Secret, point-in-time recovery (PITR) is paused until stage `resume`.
+//! read the Secret when they start (docs/internals/operator.md 8). With a new Secret, or a key that
+//! has yet to reach its Secret, point-in-time recovery (PITR) is paused until stage `resume`.
 
 use serde_json::{Value, json};
 

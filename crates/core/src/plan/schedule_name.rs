@@ -1,7 +1,7 @@
 //! Chooses new names for moved schedules.
 //!
-//! Retention counts backups by schedule name across all storages (docs/operator.md 5). Under its
-//! old name, a moved schedule would prune the backups on the failed storage.
+//! Retention counts backups by schedule name across all storages (docs/internals/operator.md 5).
+//! Under its old name, a moved schedule would prune the backups on the failed storage.
 
 use crate::model::backup::BackupSpec;
 use crate::model::finding::{Finding, ids};

@@ -36,7 +36,7 @@ impl Readiness {
         Self::Ready,
     ];
 
-    /// Returns the exit code, as listed in `docs/command-line.md`.
+    /// Returns the exit code, as listed in `docs/reference/command-line.md`.
     pub fn exit_code(self) -> u8 {
         match self {
             Self::Ready | Self::NotChecked => 0,

@@ -10,7 +10,7 @@ use super::names::{compile, may_be_secret};
 use crate::model::object::child_pointer;
 
 /// The known fields, as patterns for the end of a [field pointer](visit_scalars) below `/spec`.
-/// docs/security.md lists them too.
+/// docs/reference/security.md lists them too.
 const KNOWN_FIELDS: [&str; 12] = [
     "/(?:crVersion|image|initImage|imagePullPolicy)",
     "/resources/(?:requests|limits)/[^/]+",

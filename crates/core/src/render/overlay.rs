@@ -26,7 +26,7 @@ pub const OVERLAY_FILES: [&str; 4] = [
     EDIT_FILE,
 ];
 
-/// How the overlay takes effect (docs/architecture.md "The overlay").
+/// How the overlay takes effect (docs/internals/architecture.md "The overlay").
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum ActivationMethod {

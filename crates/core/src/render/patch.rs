@@ -3,7 +3,7 @@
 //!
 //! List indices and `test` values come from a partial build that stops where kustomize applies the
 //! patch. The final build cannot be used, because later steps may change these values. See "The
-//! overlay" in docs/architecture.md.
+//! overlay" in docs/internals/architecture.md.
 //!
 //! The patch belongs to an *overlay*: the folder that leeward adds for one incident and one
 //! cluster. If this cluster's kustomization includes another cluster's (a *shared base*), the other

@@ -2,7 +2,7 @@
 //! applies or commits them.
 //!
 //! A restore refers to binlogs only if they are known to reach back to its backup, because the
-//! operator replays binlogs across a gap without an error (docs/operator.md 12.4).
+//! operator replays binlogs across a gap without an error (docs/internals/operator.md 12.4).
 
 use serde::Serialize;
 use serde_json::json;
@@ -113,7 +113,7 @@ pub(crate) fn restore_object(
 }
 
 /// Renders the restore of a Backup on a volume. The operator cannot replay binlogs after such a
-/// backup (docs/operator.md 3).
+/// backup (docs/internals/operator.md 3).
 pub(crate) fn render_volume_restore(backup: &BackupObject) -> anyhow::Result<String> {
     let context = json!({
         "name": restore_name("volume", &backup.cluster, &backup.meta.name),

@@ -82,7 +82,7 @@ pub struct DrillError {
 }
 
 impl DrillState {
-    /// Returns the exit code, as listed in `docs/command-line.md`.
+    /// Returns the exit code, as listed in `docs/reference/command-line.md`.
     pub fn exit_code(self) -> u8 {
         match self {
             Self::Idle | Self::Passed | Self::Running => 0,

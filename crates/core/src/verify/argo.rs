@@ -1,7 +1,7 @@
 //! The `applied` check for Argo CD: has it applied a revision that contains the change in Git?
 //!
 //! The sync status alone is misleading. `Synced` may refer to an older revision, and an Application
-//! can remain `OutOfSync` after a successful sync (docs/conventions.md 1.3 and 1.6).
+//! can remain `OutOfSync` after a successful sync (docs/internals/conventions.md 1.3 and 1.6).
 
 use jiff::Timestamp;
 use serde_json::Value;

@@ -1,7 +1,7 @@
 //! The `backup` check: has a backup succeeded on the new storage since the change in Git?
 //!
 //! A Backup stays `Running` until its Job has used up all retries, and then fails without a reason
-//! (docs/operator.md 2). The check therefore reports failing pods as soon as they appear.
+//! (docs/internals/operator.md 2). The check therefore reports failing pods as soon as they appear.
 
 use jiff::Timestamp;
 

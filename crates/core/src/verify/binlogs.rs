@@ -1,7 +1,7 @@
 //! The `binlogs` check: do the collected binlogs continue the backup without a gap?
 //!
 //! A running collector is not enough. It reports no gap in a new location, and a restore skips
-//! missing transactions without an error (docs/operator.md 12.4).
+//! missing transactions without an error (docs/internals/operator.md 12.4).
 
 use jiff::Timestamp;
 

@@ -2,8 +2,9 @@
 //! declares?
 //!
 //! The operator only creates and updates the Deployment while the cluster is ready
-//! (docs/operator.md 5, 12.18). The collector exits on any storage error (docs/operator.md 9), so
-//! it has to stay up for a while to pass. Crashes before its current run do not count against it.
+//! (docs/internals/operator.md 5, 12.18). The collector exits on any storage error
+//! (docs/internals/operator.md 9), so it has to stay up for a while to pass. Crashes before its
+//! current run do not count against it.
 
 use jiff::SignedDuration;
 use serde_json::Value;
@@ -231,8 +232,8 @@ fn outdated_setting(deployment: &Value, storage: &Storage) -> Option<String> {
         return Some("still uploads to another endpoint".to_owned());
     }
 
-    // The operator ignores `s3.prefix` for the collector (docs/operator.md 12.1), so only `bucket`
-    // is compared.
+    // The operator ignores `s3.prefix` for the collector (docs/internals/operator.md 12.1), so only
+    // `bucket` is compared.
     let live_bucket = env_field("S3_BUCKET_URL", "/value");
     let bucket = bucket.unwrap_or_default();
     let is_same = live_bucket.trim_end_matches('/') == bucket.trim_end_matches('/');

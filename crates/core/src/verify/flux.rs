@@ -1,7 +1,7 @@
 //! The `applied` check for Flux: has it applied a revision that contains the change in Git?
 //!
 //! The check reads the revisions of the Kustomization and its source. The `Ready` condition alone
-//! is not enough, because it may refer to an older revision (docs/conventions.md 2.2).
+//! is not enough, because it may refer to an older revision (docs/internals/conventions.md 2.2).
 
 use jiff::Timestamp;
 use serde_json::Value;

@@ -2,8 +2,8 @@
 //! Git declares?
 //!
 //! The operator records the storage settings when the backup ends, so they may differ from those
-//! that the Job used (docs/operator.md 5, "wrong-endpoint recording"). The `objects` check
-//! therefore looks into the bucket too.
+//! that the Job used (docs/internals/operator.md 5, "wrong-endpoint recording"). The `objects`
+//! check therefore looks into the bucket too.
 
 use super::verdict::{Check, CheckName};
 use crate::model::backup::Storage;

@@ -1,9 +1,9 @@
 //! The `lock` check: can a new backup get the Lease that serializes a cluster's backups?
 //!
-//! The Lease never expires. A backup that hangs on a dead storage keeps it (docs/operator.md 12.7),
-//! and a backup whose storage was removed leaks it (12.8). Hints never suggest deleting an
-//! unfinished backup (12.9), and only suggest deleting the Lease after its holder has been looked
-//! up.
+//! The Lease never expires. A backup that hangs on a dead storage keeps it
+//! (docs/internals/operator.md 12.7), and a backup whose storage was removed leaks it (12.8). Hints
+//! never suggest deleting an unfinished backup (12.9), and only suggest deleting the Lease after
+//! its holder has been looked up.
 
 use super::verdict::{Check, CheckName};
 use crate::model::live::RequestError;
@@ -87,7 +87,8 @@ fn lock_is_free() -> Check {
 }
 
 /// Suggests deleting the Lease, not the Backup, which could take its data with it. The Job of a
-/// failed backup may still be running (docs/operator.md 12.3), and then has to be stopped first.
+/// failed backup may still be running (docs/internals/operator.md 12.3), and then has to be stopped
+/// first.
 fn held_by_finished_backup(
     lease: &LeaseState,
     backup: &BackupObject,

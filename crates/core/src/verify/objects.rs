@@ -1,7 +1,8 @@
 //! The `objects` check: is all data of the backup in the bucket?
 //!
 //! `Succeeded` only means that the Job exited cleanly. It also does so if the bucket discards
-//! writes or is the wrong one (docs/operator.md 1, 12.23), and objects can be deleted later.
+//! writes or is the wrong one (docs/internals/operator.md 1, 12.23), and objects can be deleted
+//! later.
 
 use super::verdict::{Check, CheckName};
 use crate::integrity::Completeness;

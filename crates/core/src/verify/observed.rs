@@ -1,8 +1,8 @@
 //! The `observed` check: has the operator reconciled the current version of the cluster?
 //!
 //! A failed reconcile does not advance `observedGeneration`, while status messages may be stale
-//! (docs/operator.md 12.26). A reconcile that panics does advance it (seen on 1.20.0), so settings
-//! known to cause a panic make the check inconclusive.
+//! (docs/internals/operator.md 12.26). A reconcile that panics does advance it (seen on 1.20.0), so
+//! settings known to cause a panic make the check inconclusive.
 
 use jiff::Timestamp;
 

@@ -265,8 +265,9 @@ impl BackupRequirement<'_> {
     /// Rejects a backup that is too old for a planned move.
     ///
     /// The new storage starts with the binlogs that the nodes still have. A restore silently skips
-    /// any gap between the backup and those binlogs (docs/operator.md 12.4). The backup may be at
-    /// most half as old as the binlog expiry, which leaves the other half for review and merge.
+    /// any gap between the backup and those binlogs (docs/internals/operator.md 12.4). The backup
+    /// may be at most half as old as the binlog expiry, which leaves the other half for review and
+    /// merge.
     fn find_age_problem(&self, taken_at: Option<Timestamp>) -> Option<String> {
         let redirects_binlogs =
             self.incident().action == Action::Move && self.incident().redirects_binlogs();

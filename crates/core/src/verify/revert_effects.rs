@@ -1,5 +1,5 @@
-//! Describes the harm done when a stage of an incident is reverted in Git by hand (docs/operator.md
-//! 5 and 9).
+//! Describes the harm done when a stage of an incident is reverted in Git by hand
+//! (docs/internals/operator.md 5 and 9).
 //!
 //! An incident moves a cluster's backups to a new storage, or to new access keys, in several
 //! commits called stages. `protect` comes first, and `resume` restarts point-in-time recovery.

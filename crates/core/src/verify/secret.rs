@@ -9,7 +9,7 @@ use crate::model::live::RequestError;
 use crate::model::shell::{is_safe_operand, kubectl_command};
 use crate::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
 
-/// The keys that the operator reads (docs/operator.md 8).
+/// The keys that the operator reads (docs/internals/operator.md 8).
 pub const REQUIRED_SECRET_KEYS: [&str; 2] = ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"];
 
 /// A Secret that a storage refers to.

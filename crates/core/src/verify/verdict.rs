@@ -59,8 +59,8 @@ pub enum Outcome {
 }
 
 impl Outcome {
-    /// Returns the exit code (docs/architecture.md, "Errors"). A check that is still waiting counts
-    /// as a failure.
+    /// Returns the exit code (docs/internals/architecture.md, "Errors"). A check that is still
+    /// waiting counts as a failure.
     pub fn exit_code(self) -> u8 {
         match self {
             Self::Passed => 0,

@@ -35,7 +35,8 @@ pub(super) fn secrets_in_other_namespaces(
 }
 
 /// Returns the original and the built name of each Secret of the target or the repair that gets a
-/// prefix or suffix. kustomize does not update the references to it in a cluster (docs/operator.md 8).
+/// prefix or suffix. kustomize does not update the references to it in a cluster
+/// (docs/internals/operator.md 8).
 pub(super) fn find_renamed_secrets(
     produced: &BTreeSet<String>,
     target: Option<&Target>,

@@ -14,7 +14,7 @@ use crate::state::changes::{FileChanges, read_with_changes};
 use crate::suggestion::{Subcommand, SuggestedCommand};
 
 /// The fields that can override an overlay: those that run after `patches`, in the order of a build
-/// (docs/conventions.md 6.1), and finally `patches` itself, which runs after components.
+/// (docs/internals/conventions.md 6.1), and finally `patches` itself, which runs after components.
 const LATE_FIELDS: [&str; 14] = [
     "namespace",
     "namePrefix",

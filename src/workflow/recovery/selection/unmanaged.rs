@@ -31,7 +31,9 @@ pub(crate) fn refuse_unmanaged(
     if clusters.iter().any(|cluster| cluster.needs_manual_plan()) {
         message = format!("{message}: {}", list_advice(&clusters));
         if state.request.access.is_none() {
-            message.push_str(". Without a context, see docs/repositories.md#fail-over-by-hand");
+            message.push_str(
+                ". Without a context, see docs/reference/repositories.md#fail-over-by-hand",
+            );
         }
     }
     let mut findings = state.findings.iter();

@@ -120,28 +120,31 @@ fn citing_lines() -> Vec<(String, String)> {
 
 #[test]
 fn every_page_and_section_that_the_code_cites_exists() {
-    // Matches `setup.md`, `setup.md#install`, `operator.md 7` and `operator.md 9, 12.10`.
+    // Matches `docs/reference/jobs.md`, `jobs.md#cronjob`, `operator.md 7` and `operator.md 9, 12.10`.
     let citation = Regex::new(
         r#"(?x)
-        (?: docs/ | [\ ("`] ) (?<page> [a-z0-9-]+ \.md ) \b
+        (?: \.\./ | [\ ("`] )
+        (?<page> (?: docs/ )? (?: (?: guides | reference | internals ) / )? [a-z0-9-]+ \.md ) \b
         (?: \# (?<anchor> [\w-]+ ) )?
         (?: `?\ (?:section\ )? (?<sections> \d[\d.]* (?: (?:,\ |\ and\ ) \d[\d.]* )* ) )?"#,
     )
     .unwrap();
     let section_number = Regex::new(r"\d+(\.\d+)*").unwrap();
 
+    let pages = pages();
     let mut citation_count = 0;
     let mut problems = Vec::new();
     for (path, line) in citing_lines() {
         for captures in citation.captures_iter(&line) {
             citation_count += 1;
-            let page = project_path("docs").join(&captures["page"]);
+            let page = pages.iter().find(|page| page.ends_with(&captures["page"]));
             let group = |name| captures.name(name).map(|found| found.as_str());
             let mut sections = section_number.find_iter(group("sections").unwrap_or_default());
 
-            let is_valid = page.exists()
-                && group("anchor").is_none_or(|fragment| has_anchor(&page, fragment))
-                && sections.all(|number| has_section(&page, number.as_str()));
+            let is_valid = page.is_some_and(|page| {
+                group("anchor").is_none_or(|fragment| has_anchor(page, fragment))
+                    && sections.all(|number| has_section(page, number.as_str()))
+            });
             if !is_valid {
                 problems.push(format!("{path}: {}", &captures[0]));
             }

@@ -1,5 +1,5 @@
-//! Invariants that protect against behaviour observed on a running operator (docs/operator.md 0,
-//! below the table).
+//! Invariants that protect against behaviour observed on a running operator
+//! (docs/internals/operator.md 0, below the table).
 //!
 //! A *buffer* is a recovery that stores backups on volumes instead of S3.
 
@@ -160,8 +160,8 @@ pub(crate) fn old_backups_stay_readable(case: &MergedStage) -> Result<(), String
 }
 
 /// The operator names a Backup after the cron and the first 16 characters of the storage
-/// (docs/operator.md 12.5). A schedule name must fit into a label (docs/operator.md 12.31), and a
-/// storage name must be a DNS label.
+/// (docs/internals/operator.md 12.5). A schedule name must fit into a label
+/// (docs/internals/operator.md 12.31), and a storage name must be a DNS label.
 pub(crate) fn names_fit(case: &MergedStage) -> Result<(), String> {
     let mut seen = BTreeSet::new();
     for schedule in case.after.schedules() {
@@ -239,7 +239,7 @@ pub(crate) fn schedules_keep_their_settings(case: &MergedStage) -> Result<(), St
 }
 
 /// A successful backup confirms only its own endpoint, Secret and TLS settings. Binlogs must use
-/// the same ones (docs/operator.md 12.10).
+/// the same ones (docs/internals/operator.md 12.10).
 pub(crate) fn binlogs_connect_like_backups(case: &MergedStage) -> Result<(), String> {
     if !case.redirects_binlogs() && case.stage == ScenarioStage::Protect {
         return Ok(());

@@ -198,7 +198,8 @@ impl DeletionRequest<'_> {
 
         let mut claims = Vec::new();
         for backup in &deleted {
-            // Backups that start in the same second share their objects (docs/operator.md 12.2).
+            // Backups that start in the same second share their objects
+            // (docs/internals/operator.md 12.2).
             if others
                 .iter()
                 .any(|other| other.destination == backup.destination)

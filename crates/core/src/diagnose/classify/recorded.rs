@@ -3,8 +3,8 @@
 //!
 //! The last argument of `signature` and `cause` says where the signature is documented, and appears
 //! as `known_from` in JSON output. `OPERATOR_CODE` is the operator's code, `S3_ERRORS` is the list
-//! of server errors in docs/conventions.md 5.2, and `LIBRARIES` is the client's own library. For a probe, the
-//! client is leeward.
+//! of server errors in docs/internals/conventions.md 5.2, and `LIBRARIES` is the client's own
+//! library. For a probe, the client is leeward.
 //!
 //! [`Specificity::Closing`] is the lowest specificity. Like the closing line of a backup script,
 //! such a row shows that something failed, but not why.

@@ -68,7 +68,7 @@ const ADVICE_BROKEN_TRANSFER: &str = "the transfer from the donor node broke, an
 /// The lines with which a backup script, garbd or a Job ends after any error. Those with a cause
 /// count only if no error precedes them.
 pub(super) static CLOSING_LINES: &[Signature] = &[
-    // Hanging uploads also occupy donor nodes (docs/operator.md 12.29).
+    // Hanging uploads also occupy donor nodes (docs/internals/operator.md 12.29).
     cause("no-donor", DatabaseSide, Likely, OPERATOR_DOCS)
         .phrases("cannot find node for backup|cannot get cluster size")
         .specificity(Closing)

@@ -75,11 +75,11 @@ pub(crate) enum Specificity {
 
 /// Where a signature is documented. The texts are values of `known_from` in JSON output.
 pub(crate) mod source {
-    /// The table of messages in docs/operator.md 7.
+    /// The table of messages in docs/internals/operator.md 7.
     pub(crate) const OPERATOR_DOCS: &str = "operator.md 7";
     /// Public bug reports that extend that table.
     pub(crate) const BUG_REPORTS: &str = "operator.md 7, public reports";
-    /// The errors of S3 servers, in docs/conventions.md 5.2.
+    /// The errors of S3 servers, in docs/internals/conventions.md 5.2.
     pub(crate) const S3_ERRORS: &str = "conventions.md 5.2";
     /// The operator's code.
     pub(crate) const OPERATOR_CODE: &str = "operator.md 12";

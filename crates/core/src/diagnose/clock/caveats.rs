@@ -55,8 +55,8 @@ pub fn unknowns(facts: &ClockFacts<'_>) -> Vec<String> {
     unknown
 }
 
-/// Lists the settings that prevent scheduled backups or crash the operator (docs/operator.md
-/// 12.32).
+/// Lists the settings that prevent scheduled backups or crash the operator
+/// (docs/internals/operator.md 12.32).
 pub fn warnings(facts: &ClockFacts<'_>) -> Vec<String> {
     let mut warnings = Vec::new();
     if facts.is_paused() {

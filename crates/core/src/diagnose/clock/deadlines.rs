@@ -73,7 +73,8 @@ pub(super) fn backup_expiries(
 }
 
 /// Returns the earliest expiry of an object. Lifecycle rules count whole UTC days, excluding the
-/// day on which the object was written (docs/conventions.md 5.4). Object lock can delay the expiry.
+/// day on which the object was written (docs/internals/conventions.md 5.4). Object lock can delay
+/// the expiry.
 fn earliest_expiry(facts: &ClockFacts<'_>, days: u32, written: Timestamp) -> Option<Timestamp> {
     let day = written
         .to_zoned(TimeZone::UTC)

@@ -1,8 +1,8 @@
 //! Counts the scheduled runs that produced no backup.
 //!
 //! The operator creates a Backup object within the minute in which a run is due. While the cluster
-//! is not ready it creates none (docs/operator.md 12.14), so such runs can only be found by
-//! comparing the cron with the Backups.
+//! is not ready it creates none (docs/internals/operator.md 12.14), so such runs can only be found
+//! by comparing the cron with the Backups.
 
 use jiff::{SignedDuration, Timestamp};
 use schemars::JsonSchema;

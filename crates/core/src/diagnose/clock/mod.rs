@@ -223,8 +223,8 @@ fn schedule_clock(
 /// Returns the backup that retention deletes after one more successful run. `backups` is sorted
 /// oldest first.
 ///
-/// Retention counts only successful backups, so an outage alone deletes nothing (docs/operator.md
-/// 0).
+/// Retention counts only successful backups, so an outage alone deletes nothing
+/// (docs/internals/operator.md 0).
 fn next_pruned_backup(
     retention_count: Option<u64>,
     backups: &[&SuccessfulBackup],

@@ -74,7 +74,7 @@ pub struct LastGoodBackup {
     pub schedule: Option<String>,
 }
 
-/// A Backup that is being deleted (docs/operator.md 12.6).
+/// A Backup that is being deleted (docs/internals/operator.md 12.6).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "Going")]
 pub struct PendingDeletion {

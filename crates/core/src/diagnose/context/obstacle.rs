@@ -69,7 +69,8 @@ pub(super) fn find_obstacles(
         .collect()
 }
 
-/// Reports a Backup that holds the lease and so blocks other backups (docs/operator.md 12.7, 12.8).
+/// Reports a Backup that holds the lease and so blocks other backups
+/// (docs/internals/operator.md 12.7, 12.8).
 fn check_lease(
     observed: &Observed,
     lease: &LeaseState,
@@ -155,7 +156,8 @@ fn check_server_image(observed: &Observed) -> Option<Finding> {
     Some(Finding::warn(ids::SERVER_IMAGE_GONE, message).hint(format!("image: REGISTRY/{image}")))
 }
 
-/// Reports a failing or missing binlog collector, which stops all backups (docs/operator.md 9).
+/// Reports a failing or missing binlog collector, which stops all backups
+/// (docs/internals/operator.md 9).
 fn check_collector(observed: &Observed) -> Option<Finding> {
     let may_use_pitr = observed
         .backup_spec
@@ -231,7 +233,7 @@ fn check_has_schedule(observed: &Observed) -> Option<Finding> {
 }
 
 /// Reports a cluster that is being restored, paused or not ready, and so makes no scheduled backups
-/// (docs/operator.md 12.14).
+/// (docs/internals/operator.md 12.14).
 fn check_readiness(observed: &Observed) -> Option<Finding> {
     let cluster = observed.cluster.as_ref()?;
     if let Some(name) = &observed.running_restore {
@@ -264,8 +266,8 @@ fn check_readiness(observed: &Observed) -> Option<Finding> {
     blocks_backups.then(|| Finding::warn(ids::NOT_READY, message))
 }
 
-/// Notes that the cluster's status messages may describe an earlier problem (docs/operator.md
-/// 12.26).
+/// Notes that the cluster's status messages may describe an earlier problem
+/// (docs/internals/operator.md 12.26).
 fn check_stale_messages(observed: &Observed) -> Option<Finding> {
     let cluster = observed
         .cluster
@@ -280,7 +282,7 @@ fn check_stale_messages(observed: &Observed) -> Option<Finding> {
 }
 
 /// Notes that hanging uploads may be why no database node is free to serve a backup
-/// (docs/operator.md 12.29).
+/// (docs/internals/operator.md 12.29).
 fn check_donors(leading: &Suspect) -> Option<Finding> {
     let has_no_donor = leading
         .citations

@@ -1,7 +1,7 @@
 //! Names the state in which a Backup waits or hangs, and what ends that state.
 //!
 //! The operator records no reason in a waiting Backup. The checks here follow the order of its
-//! reconciliation (docs/operator.md 2).
+//! reconciliation (docs/internals/operator.md 2).
 
 use jiff::{SignedDuration, Timestamp};
 
@@ -15,7 +15,7 @@ use crate::model::cause::{Cause, Remedy};
 use crate::model::finding::{Finding, ids};
 use crate::model::observed::{BackupObject, BackupState, JobState};
 
-/// The number of Backups that the operator deletes at once (docs/operator.md 12.13).
+/// The number of Backups that the operator deletes at once (docs/internals/operator.md 12.13).
 const DELETION_WORKERS: usize = 10;
 /// Each deadline, with the phrase by which the operator reports it in `status.error` and the event
 /// that did not happen in time.

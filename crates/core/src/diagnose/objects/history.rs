@@ -171,7 +171,7 @@ pub(crate) fn is_collector_failing(observed: &Observed) -> bool {
 /// pod.
 ///
 /// An unreachable storage causes this state, and the operator creates no new collector while it
-/// lasts (docs/operator.md 9).
+/// lasts (docs/internals/operator.md 9).
 pub(crate) fn lacks_collector(observed: &Observed) -> bool {
     let is_pitr_enabled = observed
         .backup_spec

@@ -346,7 +346,7 @@ impl Observed {
     /// Returns whether only the database can explain why the cluster is not ready.
     ///
     /// A crashing binlog collector puts the cluster in state `error` even if the database is
-    /// healthy (docs/operator.md 9). A failed read could hide such a crash.
+    /// healthy (docs/internals/operator.md 9). A failed read could hide such a crash.
     fn is_database_only_explanation(&self) -> bool {
         let mentions_collector =
             |message: &String| message.contains("binlog collector") || message.contains("-pitr");

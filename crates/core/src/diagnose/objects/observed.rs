@@ -259,8 +259,8 @@ impl Observed {
         Some(clock::compute_for_versions(&facts, versions))
     }
 
-    /// Returns the schedules with a due run for which no Backup was created (docs/operator.md
-    /// 12.14).
+    /// Returns the schedules with a due run for which no Backup was created
+    /// (docs/internals/operator.md 12.14).
     fn schedules_with_missed_runs(&self) -> Vec<ScheduleClock> {
         let schedules = self
             .risk_clock(&[])

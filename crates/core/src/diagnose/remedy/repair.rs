@@ -11,7 +11,8 @@ use crate::model::setting::{Setting, SuggestedSetting};
 use crate::model::version::{Quirk, VersionRules};
 use crate::redact::REDACTED;
 
-/// The first minor `crVersion` whose binlog collector has a time limit (docs/operator.md 13).
+/// The first minor `crVersion` whose binlog collector has a time limit
+/// (docs/internals/operator.md 13).
 const FIRST_COLLECTOR_TIMEOUT: u32 = 14;
 
 /// Adds the value that the probe or the current settings show to the advice for `suspect`.
@@ -109,7 +110,7 @@ fn expected_region(storage: &FailingStorage<'_>, settings: &SettingsEvidence) ->
 /// because the setting has then changed since.
 fn url_with_other_scheme(suspect: &Suspect, storage: &FailingStorage<'_>) -> Option<String> {
     let url = storage.settings.as_ref()?.get(Setting::Endpoint)?;
-    // Without a scheme, the operator uses http (docs/operator.md 12.24).
+    // Without a scheme, the operator uses http (docs/internals/operator.md 12.24).
     let (scheme, rest) = url.split_once("://").unwrap_or(("http", url));
     let swapped = if scheme.eq_ignore_ascii_case("https") {
         format!("http://{rest}")

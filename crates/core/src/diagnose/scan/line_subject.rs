@@ -109,7 +109,7 @@ pub(super) const SERVICES: &[Service] = services! {
          proxy authentication required|proxy connect aborted|from proxy after connect";
     "the keyring of the database" Some(DatabaseSide),
         "keyring_vault|component_keyring|keyring_kms|keyring_kmip|hashicorp vault|from vault|to vault";
-    // The AWS SDKs ask it for credentials where no Secret is named (docs/operator.md 8).
+    // The AWS SDKs ask it for credentials where no Secret is named (docs/internals/operator.md 8).
     "the identity service of the node" Some(SecretMissing), "ec2 imds|ec2imds|ec2metadata|imds role|instance metadata"
         at "169.254.169.254|169.254.170.2|169.254.170.23|metadata.google.internal";
     // The operator's `upgradeOptions.versionServiceEndpoint`.
@@ -131,7 +131,7 @@ pub(super) const SERVICES: &[Service] = services! {
     "the account of who typed a command" None,
         "calling the assumerole operation|calling the getcalleridentity operation|\
          calling the getsessiontoken operation";
-    // The collector asks the database first (docs/operator.md 9).
+    // The collector asks the database first (docs/internals/operator.md 9).
     "the database" Some(DatabaseSide), "get pxc ip|get first pxc host|peer-list"
         called "-pxc|-pxc-unready|-pxc-0|-pxc-1|-pxc-2|-haproxy|-haproxy-replicas|-proxysql|-proxysql-unready";
 };

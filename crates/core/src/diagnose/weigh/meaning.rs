@@ -172,7 +172,8 @@ fn adjust_for_log(
         Cause::BufferFull if is_probe(&log.name) || is_from_server(log, matched) => {
             (Cause::StorageFull, confidence.min(Confidence::Likely))
         }
-        // Chunks were uploaded to S3, so this backup did not use a volume (docs/operator.md 12.23).
+        // Chunks were uploaded to S3, so this backup did not use a volume
+        // (docs/internals/operator.md 12.23).
         Cause::BufferFull
             if matched.signature.id == EMPTY_BACKUP_SIGNATURE
                 && log.last_chunk_upload.is_some() =>

@@ -2,7 +2,7 @@
 //!
 //! This module computes when runs are due, whether two schedules can start together, and whether an
 //! expression breaks the operator. Two backups that start in the same second can destroy each other
-//! (docs/operator.md 12.2).
+//! (docs/internals/operator.md 12.2).
 
 mod field;
 
@@ -37,10 +37,10 @@ const MIN_FIVE_DIGIT_CHECKSUM: u32 = 32_u32.pow(4);
 /// The reason why the operator cannot run an expression.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum CronHazard {
-    /// `@every` makes the operator panic (docs/operator.md 12.32).
+    /// `@every` makes the operator panic (docs/internals/operator.md 12.32).
     Every,
     /// The expression's checksum has fewer digits than the operator takes for backup names
-    /// (docs/operator.md 12.32).
+    /// (docs/internals/operator.md 12.32).
     ShortChecksum,
     /// The operator cannot parse the expression.
     Unreadable,

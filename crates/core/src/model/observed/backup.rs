@@ -1,4 +1,5 @@
-//! A live `PerconaXtraDBClusterBackup`, called a Backup for short (docs/operator.md 1 and 2).
+//! A live `PerconaXtraDBClusterBackup`, called a Backup for short
+//! (docs/internals/operator.md 1 and 2).
 
 use std::fmt;
 
@@ -13,7 +14,7 @@ use crate::model::location::canonical_endpoint_in_region;
 use crate::model::version::{Quirk, Version, VersionRules};
 
 /// From crVersion 1.16 on, this label has the value `<5-digit checksum>-<schedule>`
-/// (docs/operator.md 2).
+/// (docs/internals/operator.md 2).
 const SCHEDULE_LABEL: &str = "percona.com/backup-ancestor";
 const LEGACY_SCHEDULE_LABEL: &str = "ancestor";
 /// Scheduled Backups have the value `cron`.
@@ -52,7 +53,8 @@ pub struct BackupObject {
     #[doc(hidden)]
     pub storage_passed_at: Vec<Timestamp>,
     pub state: BackupState,
-    /// `status.error`. The operator leaves it empty when a Job fails (docs/operator.md 2).
+    /// `status.error`. The operator leaves it empty when a Job fails
+    /// (docs/internals/operator.md 2).
     pub error: String,
     /// `status.completed`.
     pub completed_at: Option<Timestamp>,
@@ -209,8 +211,8 @@ impl BackupObject {
     }
 
     /// Parses the Backups of a namespace. Up to 1.19, the operator can write one cluster's
-    /// restorable time into another cluster's Backup (docs/operator.md 9), so these times are
-    /// dropped if the namespace has several clusters.
+    /// restorable time into another cluster's Backup (docs/internals/operator.md 9), so these times
+    /// are dropped if the namespace has several clusters.
     pub fn from_namespace_list(objects: &[Value], cr_version: &str) -> Vec<Self> {
         let mut backups: Vec<Self> = objects.iter().map(Self::from_value).collect();
         let has_several_clusters = backups
@@ -238,7 +240,7 @@ impl BackupObject {
         backup_job_name(&self.meta.name)
     }
 
-    /// Returns the label selector for the Backup's pods (docs/operator.md 2).
+    /// Returns the label selector for the Backup's pods (docs/internals/operator.md 2).
     pub fn pod_selector(&self, rules: &VersionRules) -> String {
         if rules.cr_version.minor >= 16 {
             format!("{BACKUP_NAME_LABEL}={}", self.meta.name)

@@ -14,7 +14,7 @@ pub struct ClusterState {
     /// first reconciliation.
     pub state: String,
     /// `status.message`. It is written when the state becomes `error`, so it may be stale
-    /// (docs/operator.md 12.26).
+    /// (docs/internals/operator.md 12.26).
     pub messages: Vec<String>,
     /// `status.observedGeneration`, or 0. Only a reconciliation without errors updates it.
     pub observed_generation: i64,
@@ -57,7 +57,7 @@ impl ClusterState {
     }
 
     /// Returns whether the operator has reconciled the current generation without an error
-    /// (docs/operator.md 12.26).
+    /// (docs/internals/operator.md 12.26).
     pub fn is_observed(&self) -> bool {
         self.meta.generation > 0 && self.observed_generation == self.meta.generation
     }

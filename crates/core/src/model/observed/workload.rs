@@ -7,7 +7,8 @@ use super::{BackupObject, Meta, count_or_zero, find_condition, parse_time, strin
 use crate::model::shell::kubectl_command;
 use crate::suggestion::SuggestedCommand;
 
-/// The label with the name of a pod's Backup, from crVersion 1.16 on (docs/operator.md 2).
+/// The label with the name of a pod's Backup, from crVersion 1.16 on
+/// (docs/internals/operator.md 2).
 pub(super) const BACKUP_NAME_LABEL: &str = "percona.com/backup-name";
 pub(super) const LEGACY_BACKUP_NAME_LABEL: &str = "backup-name";
 /// Up to operator 1.12, only this label links a pod to its Backup.
@@ -72,7 +73,7 @@ pub struct ObservedEvent {
     pub last_seen: Option<Timestamp>,
 }
 
-/// The Lease that stops backups from running in parallel (docs/operator.md 12.7).
+/// The Lease that stops backups from running in parallel (docs/internals/operator.md 12.7).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LeaseState {
     pub meta: Meta,
@@ -82,7 +83,7 @@ pub struct LeaseState {
 
 impl JobState {
     /// Returns a command that stops a Job by shortening its deadline. Deleting the Job or its
-    /// Backup is unsafe (docs/operator.md 12.9).
+    /// Backup is unsafe (docs/internals/operator.md 12.9).
     pub fn stop_command(job: &str, namespace: &str) -> Option<SuggestedCommand> {
         let patch = kubectl_command("patch", "job", job, Some(namespace))?;
         Some(

@@ -1,4 +1,5 @@
-//! The binlog collector's GTID cache, and the evidence that it is stale (docs/operator.md 9).
+//! The binlog collector's GTID cache, and the evidence that it is stale
+//! (docs/internals/operator.md 9).
 //!
 //! Each binlog folder has a cache that maps a node and the name of a binlog to its GTID set. After a
 //! restore or a state transfer, a node uses these names again for other transactions. The operator

@@ -1,6 +1,6 @@
 //! Compares the time for which a binlog location has received nothing with the time after which
 //! the nodes purge their binlogs. Purged binlogs never reach the location, and a restore skips the
-//! gap without an error (docs/operator.md 12.4).
+//! gap without an error (docs/internals/operator.md 12.4).
 
 use jiff::{SignedDuration, Timestamp};
 

@@ -1,9 +1,10 @@
 //! Checks the location that a stage is about to send binlogs to: the target at stage `resume`, and
 //! the original storage at stage `failback`.
 //!
-//! A binlog collector that cannot use its location stops every backup (docs/operator.md 9), and one
-//! with a stale cache loses transactions. Such an *obstacle* refuses the stage. The exception is the
-//! first failback, which still returns the schedules and leaves the binlogs as they are.
+//! A binlog collector that cannot use its location stops every backup
+//! (docs/internals/operator.md 9), and one with a stale cache loses transactions. Such an
+//! *obstacle* refuses the stage. The exception is the first failback, which still returns the
+//! schedules and leaves the binlogs as they are.
 
 mod cache;
 mod evidence;

@@ -2,8 +2,9 @@
 //! so on.
 //!
 //! In the folder of an earlier incident, the collector would find an old position and an old GTID
-//! cache (docs/operator.md 9). The folders are siblings, so listing one never returns another. The
-//! name of the binlog storage ends with the folder, which is how `incident.yaml` records it.
+//! cache (docs/internals/operator.md 9). The folders are siblings, so listing one never returns
+//! another. The name of the binlog storage ends with the folder, which is how `incident.yaml`
+//! records it.
 
 use serde_json::Value;
 

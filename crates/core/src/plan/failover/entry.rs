@@ -5,7 +5,7 @@
 //! of the kustomization that deploys it.
 //!
 //! Only pod settings are copied from the failed storage. Prefixes are always written into `bucket`,
-//! because the binlog collector ignores `s3.prefix` (docs/operator.md 12.1).
+//! because the binlog collector ignores `s3.prefix` (docs/internals/operator.md 12.1).
 
 use serde_json::{Map, Value, json};
 
@@ -19,7 +19,8 @@ use crate::plan::request::PlanSubject;
 use crate::plan::site_folder::planned_folder;
 use crate::suggestion::{Arguments, Flag, Hint, placeholder};
 
-/// The fields of a storage that configure backup pods instead of the location (docs/operator.md 1).
+/// The fields of a storage that configure backup pods instead of the location
+/// (docs/internals/operator.md 1).
 pub(crate) const POD_FIELDS: [&str; 13] = [
     "nodeSelector",
     "affinity",
@@ -264,7 +265,8 @@ fn schedule_folder(name: &str) -> String {
     }
 }
 
-/// Refuses an entry whose name the operator cannot put into labels (docs/operator.md 12.31).
+/// Refuses an entry whose name the operator cannot put into labels
+/// (docs/internals/operator.md 12.31).
 fn check_storage_name(storage: Storage) -> Result<Storage, Finding> {
     if is_dns_label(&storage.name) {
         return Ok(storage);
@@ -283,7 +285,7 @@ fn s3_value(target: &S3Target, path: &str, failed_storage: &Storage) -> Value {
 }
 
 /// Returns a filesystem storage, for which the operator creates one volume per backup
-/// (docs/operator.md 3).
+/// (docs/internals/operator.md 3).
 fn volume_value(target: &FilesystemTarget, failed_storage: &Storage) -> Value {
     let mut claim = Map::new();
     if let Some(class) = &target.storage_class {

@@ -53,7 +53,8 @@ fn check_blocking_backups(context: &GuardContext) -> Option<Finding> {
 
 /// Lists the conditions that only the API server shows.
 fn note_unchecked(context: &GuardContext) -> Finding {
-    // A buffer writes backups to volumes, which the operator's sidecar cannot (docs/operator.md 3).
+    // A buffer writes backups to volumes, which the operator's sidecar cannot
+    // (docs/internals/operator.md 3).
     let may_use_sidecar = context.subject.rules.has_quirk(Quirk::HasSidecar);
     let sidecar_caveat = if context.request.action == Action::Buffer && may_use_sidecar {
         ". Backups to volumes fail if the operator's feature gate `XtrabackupSidecar` is on"
@@ -68,7 +69,7 @@ fn note_unchecked(context: &GuardContext) -> Finding {
 }
 
 /// Returns a shell line that lists the Backups and stops the Job of one. Deleting the Backup itself
-/// would be unsafe (docs/operator.md 12.7, 12.9).
+/// would be unsafe (docs/internals/operator.md 12.7, 12.9).
 fn unblock_hint(cluster: &Cluster, failed_jobs_block: bool) -> String {
     let namespace = quoted(cluster.id.namespace.as_deref().unwrap_or("NAMESPACE"));
     let delete = if failed_jobs_block {

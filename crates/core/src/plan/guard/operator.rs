@@ -1,5 +1,5 @@
 //! Guards for known bugs in operator versions and in their combinations with a `crVersion`
-//! (docs/operator.md 13).
+//! (docs/internals/operator.md 13).
 //!
 //! This module also reports when the plan had to assume a version.
 

@@ -1,7 +1,7 @@
 //! Guards for point-in-time recovery (PITR).
 //!
 //! A binlog collector that cannot reach its storage stops every backup, and a paused one leaves a
-//! gap in the binlogs (docs/operator.md 9, 12).
+//! gap in the binlogs (docs/internals/operator.md 9, 12).
 //!
 //! Stage `protect` moves backups to the new storage (the target) and pauses PITR. Stage `resume`
 //! turns it on again, once a backup has succeeded there. Some checks run in both stages, at a more
@@ -21,8 +21,8 @@ use crate::plan::hints::test_backup_command;
 use crate::plan::request::BackupProof;
 use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
 
-/// The default of `pitr.timeoutSeconds` (docs/operator.md 1), which is long enough to upload all
-/// binlogs.
+/// The default of `pitr.timeoutSeconds` (docs/internals/operator.md 1), which is long enough to
+/// upload all binlogs.
 const DEFAULT_TIMEOUT_SECONDS: f64 = 3600.0;
 /// The default of `pitr.timeBetweenUploads` in seconds. From 1.14 to 1.16, it is also the
 /// collector's time limit.
@@ -73,8 +73,8 @@ fn check_ignored_prefix(context: &GuardContext) -> Option<Finding> {
     Some(Finding::warn(ids::PITR_PREFIX_IGNORED, message).hint("bucket: BUCKET/PREFIX"))
 }
 
-/// Refuses binlogs on volumes: the cluster's reconcile fails and no backup runs (docs/operator.md
-/// 0).
+/// Refuses binlogs on volumes: the cluster's reconcile fails and no backup runs
+/// (docs/internals/operator.md 0).
 fn check_binlogs_on_volumes(context: &GuardContext) -> Option<Finding> {
     let backup = &context.desired.backup;
     let storage = backup
@@ -90,7 +90,7 @@ fn check_binlogs_on_volumes(context: &GuardContext) -> Option<Finding> {
 }
 
 /// Refuses a schedule on volumes while PITR is on, or warns if the cluster already had one. From
-/// 1.19 on, a binlog gap then fails every reconciliation (docs/operator.md 12.12).
+/// 1.19 on, a binlog gap then fails every reconciliation (docs/internals/operator.md 12.12).
 fn check_schedule_on_volumes(context: &GuardContext) -> Option<Finding> {
     if !context.subject.rules.has_quirk(Quirk::MarksGaps) {
         return None;
@@ -301,7 +301,7 @@ fn check_resume(context: &GuardContext) -> Vec<Finding> {
 }
 
 /// Requires a successful Backup on the target, because PITR on a broken bucket stops every backup
-/// (docs/operator.md 9).
+/// (docs/internals/operator.md 9).
 fn check_backup_proof(context: &GuardContext) -> Finding {
     let destination = &context.desired.incident.destination;
     let target_storages = if destination.storages.is_empty() {
@@ -359,7 +359,7 @@ fn note_assumed_binlogs(context: &GuardContext) -> Option<Finding> {
 }
 
 /// Refuses a binlog storage whose connection settings differ from those of the successful backup
-/// (docs/operator.md 12.10).
+/// (docs/internals/operator.md 12.10).
 fn check_matches_tested_storage(context: &GuardContext) -> Option<Finding> {
     let backup = &context.desired.backup;
     let destination = &context.desired.incident.destination;
@@ -463,7 +463,7 @@ fn check_rotated_bucket(context: &GuardContext) -> Option<Finding> {
 }
 
 /// Reports a binlog storage without a Secret. Unlike backups, the collector cannot use the node's
-/// role (docs/operator.md 8).
+/// role (docs/internals/operator.md 8).
 fn check_credentials(context: &GuardContext, level: Level) -> Option<Finding> {
     let name = &context.desired.incident.destination.binlog_storage;
     let storage = context
@@ -483,8 +483,8 @@ fn check_credentials(context: &GuardContext, level: Level) -> Option<Finding> {
     )
 }
 
-/// Warns about a timeout that the first upload of all binlogs may not fit in (docs/operator.md
-/// 12.11).
+/// Warns about a timeout that the first upload of all binlogs may not fit in
+/// (docs/internals/operator.md 12.11).
 fn check_timeout(context: &GuardContext) -> Option<Finding> {
     // Without PITR, no collector runs.
     context.desired.backup.active_pitr_storage()?;
@@ -532,7 +532,7 @@ fn check_timeout(context: &GuardContext) -> Option<Finding> {
     })
 }
 
-/// Reports collector resources that make the operator panic (docs/operator.md 1).
+/// Reports collector resources that make the operator panic (docs/internals/operator.md 1).
 fn check_resources(context: &GuardContext, level: Level) -> Option<Finding> {
     if !context.desired.backup.pitr.lacks_memory() {
         return None;

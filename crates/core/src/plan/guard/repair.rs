@@ -54,7 +54,7 @@ pub(super) fn changed_storages<'a>(
 }
 
 /// Refuses a change after which a storage means another bucket or folder. `forcePathStyle` does that
-/// if `endpointUrl` has a path (docs/operator.md 12.24).
+/// if `endpointUrl` has a path (docs/internals/operator.md 12.24).
 fn check_same_bucket(context: &GuardContext) -> Option<Finding> {
     let describe = |storage: &Storage| {
         let (bucket, prefix) = storage.bucket_and_prefix();
@@ -104,7 +104,7 @@ fn check_region_of_endpoint(context: &GuardContext) -> Option<Finding> {
     })
 }
 
-/// Warns about a setting that some or all clients ignore (docs/operator.md 12.33).
+/// Warns about a setting that some or all clients ignore (docs/internals/operator.md 12.33).
 fn check_effect(context: &GuardContext, setting: &RepairedSetting) -> Option<Finding> {
     let rules = context.subject.rules;
     let name = setting.field.as_str();

@@ -1,5 +1,5 @@
 //! Guards for a repair that changes `endpointUrl`. The new address has to lead to the same server,
-//! and no backup may run meanwhile (docs/operator.md 5).
+//! and no backup may run meanwhile (docs/internals/operator.md 5).
 //!
 //! Another server would strand the existing backups and split the binlogs. That takes a failover or
 //! a move, which add a second storage.

@@ -1,5 +1,5 @@
 //! Guards for the Backups of a repaired storage. Each has a copy of the storage's settings in its
-//! status, which restores and deletions use (docs/operator.md 5).
+//! status, which restores and deletions use (docs/internals/operator.md 5).
 
 use std::collections::BTreeMap;
 

@@ -175,7 +175,8 @@ fn check_suspended(context: &GuardContext) -> Option<Finding> {
     Some(Finding::warn(ids::CONTROLLER_SUSPENDED, message))
 }
 
-/// Refuses a new value with a `${`, if Flux would substitute it (docs/conventions.md 2.1).
+/// Refuses a new value with a `${`, if Flux would substitute it
+/// (docs/internals/conventions.md 2.1).
 fn check_variables(context: &GuardContext) -> Option<Finding> {
     let owner = context
         .subject

@@ -15,7 +15,7 @@ use crate::model::incident::{Action, Stage};
 use crate::model::version::{Quirk, VersionRules};
 
 /// The operator truncates cluster and storage names to this length in a backup's name
-/// (docs/operator.md 2).
+/// (docs/internals/operator.md 2).
 const NAME_PREFIX_LENGTH: usize = 16;
 
 pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
@@ -50,7 +50,7 @@ fn moved_schedules<'a>(context: &'a GuardContext) -> impl Iterator<Item = &'a Sc
 }
 
 /// Reports schedules whose backups get the same name, because the operator silently drops one of
-/// them (docs/operator.md 12.5). Only new collisions are refused.
+/// them (docs/internals/operator.md 12.5). Only new collisions are refused.
 fn check_backup_names(context: &GuardContext) -> Vec<Finding> {
     let before = colliding_pairs(&context.subject.without_overlay.backup);
     let after = colliding_pairs(&context.desired.backup);

@@ -2,7 +2,7 @@
 //! one of them.
 //!
 //! This happens within a namespace, because a backup's name has only the start of the cluster and
-//! storage names (docs/operator.md 12.5).
+//! storage names (docs/internals/operator.md 12.5).
 
 use std::collections::BTreeMap;
 

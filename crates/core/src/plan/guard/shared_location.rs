@@ -1,9 +1,9 @@
 //! Detects *writers* (schedules and binlog collectors) that share a location, across all clusters
 //! of the repository.
 //!
-//! Backups that start in the same second overwrite each other (docs/operator.md 12.2), and the
-//! binlogs of two clusters get mixed up. A conflict that the plan introduces is refused. One that
-//! already exists gets a warning.
+//! Backups that start in the same second overwrite each other (docs/internals/operator.md 12.2),
+//! and the binlogs of two clusters get mixed up. A conflict that the plan introduces is refused.
+//! One that already exists gets a warning.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -151,7 +151,7 @@ fn check_storage(context: &GuardContext, storage: &Storage) -> Vec<Finding> {
 }
 
 /// Refuses location and TLS settings that this operator version or `crVersion` ignores
-/// (docs/operator.md 1).
+/// (docs/internals/operator.md 1).
 fn check_ignored_fields(context: &GuardContext, storage: &Storage) -> Vec<Finding> {
     let rules = context.subject.rules;
     let mut used_fields = Vec::new();
@@ -210,7 +210,7 @@ fn check_ignored_fields(context: &GuardContext, storage: &Storage) -> Vec<Findin
 }
 
 /// Warns about a target without a region, because the default may be wrong for its server
-/// (docs/operator.md 1).
+/// (docs/internals/operator.md 1).
 fn check_region(context: &GuardContext) -> Option<Finding> {
     if !context.subject.rules.has_quirk(Quirk::AssumesRegion) {
         return None;

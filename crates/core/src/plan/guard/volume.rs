@@ -1,5 +1,5 @@
 //! Guards for filesystem storages, where the operator creates one volume claim per backup
-//! (docs/operator.md 3, 12.15-17).
+//! (docs/internals/operator.md 3, 12.15-17).
 
 use serde_json::Value;
 

@@ -3,7 +3,7 @@
 //! Every setting of the binlog storage, and both time settings, reach the collector through its
 //! Deployment. The operator updates that only while the cluster is ready, and a failing collector
 //! keeps the cluster from being ready. Turning PITR off deletes the Deployment in any state
-//! (docs/operator.md 5, 9).
+//! (docs/internals/operator.md 5, 9).
 
 use super::evidence::{ClusterReadiness, ReadinessSource};
 use crate::model::backup::BackupSpec;

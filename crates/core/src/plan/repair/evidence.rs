@@ -21,7 +21,7 @@ pub struct RepairFacts {
     pub target_on_endpoint: Option<String>,
 }
 
-/// Whether the operator would update the binlog collector now (docs/operator.md 12.10).
+/// Whether the operator would update the binlog collector now (docs/internals/operator.md 12.10).
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum ClusterReadiness {
     #[default]

@@ -2,8 +2,9 @@
 //!
 //! The storages that the incident added stay until no Backup needs them. Binlogs normally return
 //! with the schedules, because a full backup has already succeeded on the original storage
-//! (docs/operator.md 12.20). If that is unsafe, they return when the stage is proposed a second
-//! time. Until then they keep their current storage, or point-in-time recovery (PITR) stays off.
+//! (docs/internals/operator.md 12.20). If that is unsafe, they return when the stage is proposed a
+//! second time. Until then they keep their current storage, or point-in-time recovery (PITR) stays
+//! off.
 //!
 //! `merged` is the incident's record on the deployed branch.
 
@@ -110,7 +111,7 @@ pub(in crate::plan) fn must_pause_pitr(merged: &Incident, subject: &PlanSubject)
 
     // A buffer incident sends backups to a volume. When paused PITR resumes, the operator marks the
     // binlog gap on the newest backup, and fails every reconciliation if that backup is on a volume
-    // (docs/operator.md 12.12).
+    // (docs/internals/operator.md 12.12).
     let is_paused = !subject.current.backup.pitr.enabled;
     let had_volumes = subject
         .other_incidents
@@ -118,7 +119,7 @@ pub(in crate::plan) fn must_pause_pitr(merged: &Incident, subject: &PlanSubject)
         .chain([merged])
         .any(|incident| incident.action == Action::Buffer);
 
-    // A binlog collector with bad keys stops every backup (docs/operator.md 9).
+    // A binlog collector with bad keys stops every backup (docs/internals/operator.md 9).
     let has_untested_keys = restores_old_secret(merged) && merged.redirects_binlogs();
     let has_untested_settings = restores_old_settings(merged)
         && (is_paused
@@ -130,7 +131,8 @@ pub(in crate::plan) fn must_pause_pitr(merged: &Incident, subject: &PlanSubject)
 }
 
 /// Returns whether a failing collector keeps the cluster from taking the backup that a failback needs.
-/// The operator does not update that collector either, so it has to be removed (docs/operator.md 9).
+/// The operator does not update that collector either, so it has to be removed
+/// (docs/internals/operator.md 9).
 fn is_stranded(merged: &Incident, subject: &PlanSubject) -> bool {
     merged.action.is_outage()
         && merged.writes_to_target()

@@ -127,7 +127,7 @@ fn annotate_key_expiry(
 }
 
 /// Refuses to change the target of a merged incident. Its schedules would keep their names, so
-/// retention would delete their backups on the first target (docs/operator.md 5).
+/// retention would delete their backups on the first target (docs/internals/operator.md 5).
 fn refuse_other_target(subject: &PlanSubject, draft: &BackupDraft) -> Result<(), Finding> {
     let Some(merged) = &subject.incident_in_base else {
         return Ok(());

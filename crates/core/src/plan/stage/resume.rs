@@ -5,7 +5,7 @@
 //!   *target*). This stage switches the schedules and binlogs to them.
 //!
 //! Binlogs may only go to the storage that a backup has tested, because a broken binlog storage
-//! stops every backup (docs/operator.md 9, 12.10).
+//! stops every backup (docs/internals/operator.md 9, 12.10).
 //!
 //! Throughout, `merged` is the incident's record on the deployed branch, and `current` is the
 //! backup spec there. Most functions refuse a `current` that has changed since stage `protect`.

@@ -1,7 +1,7 @@
 //! Checks that the Jobs of a Restore get the keys and the TLS settings that their storages need.
 //!
 //! Each Job has one `VERIFY_TLS` and only the CA of the backup, although the replay reads two
-//! storages (docs/operator.md 8).
+//! storages (docs/internals/operator.md 8).
 
 use serde_json::Value;
 

@@ -1,7 +1,8 @@
 //! Builds the `kubectl` commands that rescue the data of Backups that are being deleted.
 //!
-//! Each command removes the finalizer that would delete the data (docs/operator.md 12.6). A JSON
-//! patch removes list items by index, so it first tests that the finalizer is still at that index.
+//! Each command removes the finalizer that would delete the data (docs/internals/operator.md 12.6).
+//! A JSON patch removes list items by index, so it first tests that the finalizer is still at that
+//! index.
 
 use std::collections::BTreeMap;
 

@@ -52,7 +52,7 @@ findings! {
 
     BACKUPS_HELD = "backups-held" {
         meaning: "Backup objects still need an old storage, or its binlogs.",
-        action: "[Copy or delete them](leaving-minio.md#delete-the-backups); a refusal prints the \
+        action: "[Copy or delete them](../guides/leave-storage.md#delete-the-backups); a refusal prints the \
             `kubectl delete` commands, or [what has to come first](steps.md#data-on-the-target).",
     }
 

@@ -83,6 +83,6 @@ findings! {
 
     SERVER_IMAGE_GONE = "server-image-gone" {
         meaning: "The storage runs in this cluster and cannot pull the image of MinIO.",
-        action: "Serve the same release from your own registry, then [move the backups](leaving-minio.md).",
+        action: "Serve the same release from your own registry, then [move the backups](../guides/leave-storage.md).",
     }
 }

@@ -25,12 +25,12 @@ findings! {
     SCHEDULE_IGNORED = "schedule-ignored" {
         meaning: "GitHub and Gitea read schedules only from the default branch, and the base is \
             another one.",
-        action: "Make the base the default branch, or use the [CronJob](setup.md#cronjob).",
+        action: "Make the base the default branch, or use the [CronJob](jobs.md#cronjob).",
     }
 
     STORAGE_INSIDE_SITE = "storage-inside-site" {
         meaning: "The address of a storage or target is a Service, which only the pods of its site \
             resolve.",
-        action: "Use the [CronJob](setup.md#cronjob), unless your runners are pods of that site.",
+        action: "Use the [CronJob](jobs.md#cronjob), unless your runners are pods of that site.",
     }
 }

@@ -32,7 +32,7 @@ findings! {
     OPERATOR_FAULT = "operator-fault" {
         meaning: "This version of the operator, alone or with this `crVersion`, has a [known \
             bug](restorability.md#versions-and-known-bugs) that affects the cluster or [the \
-            recovery](operator.md#13-operators-110-to-116).",
+            recovery](../internals/operator.md#13-operators-110-to-116).",
         action: "Use the printed workaround, or upgrade.",
     }
 

@@ -109,7 +109,7 @@ findings! {
 
     SAME_SERVER_NOT_CHECKED = "same-server-not-checked" {
         meaning: "The new endpoint of a repair may be another server.",
-        action: "[Prove that it is the same](outage.md#repair-a-setting).",
+        action: "[Prove that it is the same](advance.md#repair-a-setting).",
     }
 
     SETTING_INAPPLICABLE = "setting-inapplicable" {
@@ -119,7 +119,7 @@ findings! {
 
     SETTING_INEFFECTIVE = "setting-ineffective" {
         meaning: "Some or all clients ignore the repaired setting.",
-        action: "See [what each setting does](outage.md#repair-a-setting).",
+        action: "See [what each setting does](advance.md#repair-a-setting).",
     }
 
     SITES_SHARE_LOCATION = "sites-share-location" {
@@ -203,7 +203,7 @@ findings! {
     }
 
     TARGET_NOT_CHECKED = "target-not-checked" {
-        meaning: "`advance` [could not tell](outage.md#how-advance-decides) whether the target \
+        meaning: "`advance` [could not tell](advance.md#how-advance-decides) whether the target \
             works. This is a note if only the key is untested.",
         action: "Test it from the site before the merge.",
     }
