@@ -1,9 +1,10 @@
 //! Flags that have a new name, because the older one means something else in another command.
 //!
 //! A clap alias has no variable of its own, so each name is a separate argument. Commands read
-//! only the field of the older name, which suggested commands also keep using.
+//! only the field of the older name.
 
 use clap::ArgMatches;
+use serde_json::Value;
 
 use super::flag_rules::{is_from_variable, is_on_command_line};
 use super::{CliCommand, DryRunArg, VerifySecretsArg};
@@ -61,5 +62,20 @@ pub(super) fn merge_values(command: &mut CliCommand) {
             }
         }
         _ => {}
+    }
+}
+
+/// Reverses [`merge_values`] in the serialized `fields` of a command, so that a suggested command
+/// has the names that the help shows.
+pub(super) fn use_new_names(command: &str, fields: &mut Value) {
+    // With `--bucket`, the `--endpoint` of `key` defines a storage, and is not an older name.
+    if command == "key" && !fields["bucket"].is_null() {
+        return;
+    }
+
+    for &(new, older) in renamed_flags(command) {
+        if let Some(value) = fields.get_mut(older).map(Value::take) {
+            fields[new] = value;
+        }
     }
 }

@@ -7,6 +7,7 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::Cli;
+use super::renamed_flags::use_new_names;
 use crate::redact;
 use crate::suggestion::{Arguments, Subcommand, placeholder};
 
@@ -20,9 +21,11 @@ static PROGRAM: LazyLock<clap::Command> = LazyLock::new(Cli::command);
 /// ids.
 pub fn repeat_flags(subcommand: Subcommand, args: &impl Serialize) -> Arguments {
     // Serializing fails for a path that is not UTF-8. A placeholder shows that flags are missing.
-    let Ok(fields) = serde_json::to_value(args) else {
+    let Ok(mut fields) = serde_json::to_value(args) else {
         return Arguments::new().operand(placeholder("..."));
     };
+    use_new_names(subcommand.name(), &mut fields);
+
     let accepted_args = PROGRAM
         .find_subcommand(subcommand.name())
         .into_iter()

@@ -93,7 +93,7 @@ fn parse(line: &str) -> CliCommand {
 }
 
 #[test]
-fn suggested_commands_repeat_a_renamed_flag_under_its_older_name() {
+fn suggested_commands_repeat_a_renamed_flag_under_its_new_name() {
     let repeat = |line: &str| match parse(line) {
         CliCommand::Backups(args) => repeat_flags(Subcommand::Backups, &args),
         CliCommand::Key(args) => repeat_flags(Subcommand::Key, &args),
@@ -108,13 +108,20 @@ fn suggested_commands_repeat_a_renamed_flag_under_its_older_name() {
         ("key --credentials f", "--local-endpoint a", "--endpoint a"),
         ("verify --test-backup", "--test-storage a", "--storage a"),
         ("verify", "--wait-timeout 5", "--timeout 5"),
-        ("verify", "--read-secrets", "--secrets values"),
     ] {
-        assert_eq!(
-            repeat(&format!("leeward {command} {new}")),
-            repeat(&format!("leeward {command} {older}"))
-        );
+        let repeated = repeat(&format!("leeward {command} {older}"));
+        assert_eq!(repeated, repeat(&format!("leeward {command} {new}")));
+        assert!(repeated.to_string().contains(new), "{repeated}");
     }
+
+    assert_eq!(
+        repeat("leeward verify --read-secrets"),
+        repeat("leeward verify --secrets values")
+    );
+
+    let new_storage =
+        repeat("leeward key --credentials f --to t --endpoint a --bucket b --credentials-secret s");
+    assert!(new_storage.has_flag("--endpoint"), "{new_storage}");
 }
 
 #[test]

@@ -150,7 +150,7 @@ fn rerun_flags(args: &VerifyArgs) -> Arguments {
     flags.without(&[
         "--test-backup",
         "--backup",
-        "--timeout",
+        "--wait-timeout",
         "--reconcile",
         "--pull-request",
     ])

@@ -63,7 +63,7 @@ pub(super) fn start_all(snapshot: &Snapshot<'_>, tasks: &mut [Task<'_>], log: &m
             let command = subject
                 .verify(incident)
                 .switch(Flag::TEST_BACKUP)
-                .optional_flag(Flag::STORAGE, storage);
+                .optional_flag(Flag::TEST_STORAGE, storage);
             let result = report
                 .map_err(|failure| report_failure(&failure, &command))
                 .and_then(|report| find_started_backup(subject, &report, &command));

@@ -1,4 +1,4 @@
-//! The addresses at which this machine reaches storage servers, for `--copy-to --endpoint`.
+//! The addresses at which this machine reaches storage servers, for `--copy-to --copy-endpoint`.
 //!
 //! They apply to rclone and to leeward's check of the sources. Restore manifests keep the addresses
 //! that pods use.
@@ -31,7 +31,7 @@ impl LocalEndpoints {
     ) -> Result<Self, Failure> {
         let invalid = |message: String| {
             usage(message).hint(Hint::flag(
-                Flag::ENDPOINT,
+                Flag::COPY_ENDPOINT,
                 placeholder("STORAGE=http://HOST:PORT"),
             ))
         };
@@ -62,7 +62,7 @@ impl LocalEndpoints {
             // The value is not quoted, because it may contain a password.
             let endpoint = Endpoint::parse(url).map_err(|_| {
                 invalid(
-                    "`--endpoint` takes `http[s]://HOST[:PORT]`, without a path or a user"
+                    "`--copy-endpoint` takes `http[s]://HOST[:PORT]`, without a path or a user"
                         .to_owned(),
                 )
             })?;
@@ -75,14 +75,14 @@ impl LocalEndpoints {
                 }
                 several => {
                     return Err(invalid(format!(
-                        "`--endpoint` could stand for `{}`",
+                        "`--copy-endpoint` could stand for `{}`",
                         several.join("` or `")
                     )));
                 }
             };
             if endpoints.insert(server.clone(), endpoint).is_some() {
                 return Err(invalid(format!(
-                    "`--endpoint` has two addresses for `{server}`"
+                    "`--copy-endpoint` has two addresses for `{server}`"
                 )));
             }
         }

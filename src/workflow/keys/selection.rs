@@ -115,8 +115,10 @@ fn apply_connection_settings(
         .map(Endpoint::parse)
         .transpose()
         .map_err(|error| {
-            refused(format!("the endpoint {error}"))
-                .hint(Hint::flag(Flag::ENDPOINT, placeholder("https://HOST:PORT")))
+            refused(format!("the endpoint {error}")).hint(Hint::flag(
+                Flag::LOCAL_ENDPOINT,
+                placeholder("https://HOST:PORT"),
+            ))
         })?;
 
     for location in locations {

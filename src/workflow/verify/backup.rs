@@ -181,7 +181,7 @@ impl<'a> BackupTracker<'a> {
                 format!("the live cluster has no storage `{}`", test_backup.storage),
             );
             return FollowedBackup::CreationFailed(
-                error.hint(Hint::flag(Flag::STORAGE, placeholder("NAME"))),
+                error.hint(Hint::flag(Flag::TEST_STORAGE, placeholder("NAME"))),
             );
         }
 

@@ -173,7 +173,7 @@ fn ensure_relevant_storage(options: &PollOptions, proposal: &Proposal) -> Result
     );
     let similar = closest_name(name, relevant.iter().copied()).or(relevant.first().copied());
     Err(refused(message).hint(Hint::flag(
-        Flag::STORAGE,
+        Flag::TEST_STORAGE,
         ArgumentValue::known_or(similar, "NAME"),
     )))
 }

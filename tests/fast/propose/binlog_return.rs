@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 use super::stored_incident::{KUBECONFIG, StoredIncident, WITH_KEYS};
 use crate::support::exit_code::REFUSED;
 use crate::support::s3::{KEY_FILE, KEY_VARIABLES, s3_error};
+use crate::support::stored_sites::unwrapped;
 
 const CACHE_KEY: &str = "db/gtid-binlog-cache.json";
 
@@ -51,7 +52,10 @@ fn binlogs_follow_the_schedules_once_their_secret_and_bucket_exist() {
 
         // Only the other site has the Secret.
         let first = incident.merge("failback", WITH_KEYS).success();
-        assert!(first.stdout.contains("(step 1 of 2)"), "{first:?}");
+        assert!(
+            unwrapped(&first).contains("the binlogs return later"),
+            "{first:?}"
+        );
         let spec = incident.sites.build_spec("eu");
         assert_eq!(spec["schedule"], original["schedule"]);
         assert_eq!(

@@ -46,7 +46,7 @@ fn failback_refuses_a_gap_after_its_backup_and_damage() {
     incident.add_binlog("new-binlogs", "131-140");
     let findings = incident.findings("failback", WITH_KEYS);
     let hint = findings.assert_has("refuse", "binlog-gap", "`new-binlogs`");
-    assert!(hint.contains("--test-backup --storage old "), "{hint}");
+    assert!(hint.contains("--test-backup --test-storage old "), "{hint}");
 
     incident.damage("at-home", "old");
     let run = incident.merge("failback", WITH_KEYS);

@@ -40,7 +40,10 @@ fn failback_and_cleanup_restore_every_file() {
         &[],
     );
     assert!(
-        refused.code == REFUSED && refused.stderr.contains("--test-backup --storage minio-a"),
+        refused.code == REFUSED
+            && refused
+                .stderr
+                .contains("--test-backup --test-storage minio-a"),
         "{refused:?}"
     );
 
@@ -196,7 +199,7 @@ fn one_failback_undoes_a_buffer_and_a_failover() {
 
     let first_incident = ["--incident", "buffer"];
     let refused = merge_stage(&repo, "failback", Live::Backups(&[]), &first_incident);
-    let hint = "leeward verify --incident next --cluster clusters/prod-a/pxc:pxc-a/cluster1 --test-backup --storage minio-a";
+    let hint = "leeward verify --incident next --cluster clusters/prod-a/pxc:pxc-a/cluster1 --test-backup --test-storage minio-a";
     assert!(
         refused.code == REFUSED && refused.stderr.contains(hint),
         "{refused:?}"

@@ -120,7 +120,7 @@ fn a_failback_is_next_only_after_a_backup_on_the_original_storage() {
     let text = unwrapped(&run);
     assert!(
         text.contains("waiting a failback needs a new backup on `old`")
-            && text.contains("--cluster us:shop/db --test-backup --storage old")
+            && text.contains("--cluster us:shop/db --test-backup --test-storage old")
             && !text.contains("Next:"),
         "{run:?}"
     );

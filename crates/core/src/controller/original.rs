@@ -82,7 +82,7 @@ impl<'a> Reconciler<'a> {
             undone,
             test_backup: verify
                 .switch(Flag::TEST_BACKUP)
-                .optional_flag(Flag::STORAGE, storages.first()),
+                .optional_flag(Flag::TEST_STORAGE, storages.first()),
             storages,
             verification,
             backups: self.live.backups,

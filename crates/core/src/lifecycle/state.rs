@@ -92,7 +92,8 @@ impl IncidentState {
     }
 }
 
-/// The two numbers of "step 1 of 2". It is serialized as `[step, total]`.
+/// The position of a stage among the merges of a recovery or a failback. It is serialized as
+/// `[step, total]`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct StageNumber {
     pub step: u8,

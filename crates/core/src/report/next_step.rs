@@ -37,11 +37,15 @@ pub(super) fn serialize<S: Serializer>(
     next: &Option<Hint>,
     serializer: S,
 ) -> Result<S::Ok, S::Error> {
-    let next = next
+    let mut next = next
         .clone()
         .map(|hint| hint.redacted(redact::redact_url_credentials));
-    let next_step = match &next {
-        Some(Hint::Command(command)) => describe(command),
+    let next_step = match &mut next {
+        Some(Hint::Command(command)) => {
+            // Programs may look for the released names in these fields.
+            command.use_older_flag_names();
+            describe(command)
+        }
         _ => None,
     };
 
@@ -93,6 +97,17 @@ mod tests {
             },
         });
         assert_eq!(to_json(command), expected);
+    }
+
+    #[test]
+    fn keeps_the_released_name_of_a_renamed_flag() {
+        let command = SuggestedCommand::leeward(Subcommand::Verify)
+            .flag("--test-storage", "a")
+            .switch("--test-backup");
+
+        let fields = to_json(command);
+        assert_eq!(fields["next"], "leeward verify --storage a --test-backup");
+        assert_eq!(fields["next_step"]["args"][2], "--storage");
     }
 
     #[test]

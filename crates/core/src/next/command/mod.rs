@@ -167,7 +167,7 @@ impl<'a> Invocation<'a> {
         flags.stage = Flag::STAGE.with_each(verification.stage.map(Stage::as_str));
         flags.clusters = Flag::CLUSTER.with_each(&verification.cluster);
         flags.other = with_backup
-            .optional_flag(Flag::STORAGE, verification.storage.as_ref())
+            .optional_flag(Flag::TEST_STORAGE, verification.storage.as_ref())
             .switch_if(Flag::FETCH, verification.fetches);
         flags.keys = key_flags(verification.keys, Verify);
     }

@@ -193,7 +193,7 @@ fn explain_collector(context: &GuardContext) -> Option<Finding> {
             ),
         )),
         CollectorDecision::MayBeFailing => {
-            let message = "the binlog collector has the old settings and may be failing, so it is removed until stage resume; if the cluster is ready, one step is enough";
+            let message = "the binlog collector has the old settings and may be failing, so it is removed until stage resume; if the cluster is ready, one merge is enough";
             let was_read = context.subject.repair.backups.is_some();
             let hint = (!was_read).then(|| Hint::flag(Flag::CONTEXT, placeholder("NAME")));
             Some(Finding::warn(ids::COLLECTOR_NOT_CHECKED, message).optional_hint(hint))

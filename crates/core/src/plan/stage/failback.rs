@@ -323,5 +323,6 @@ pub(in crate::plan) fn proof_command(subject: &PlanSubject, merged: &Incident) -
         .max_by_key(|other| &other.opened_at)
         .unwrap_or(merged);
 
-    test_backup_command(&latest_incident.id, &merged.cluster).optional_flag(Flag::STORAGE, storage)
+    test_backup_command(&latest_incident.id, &merged.cluster)
+        .optional_flag(Flag::TEST_STORAGE, storage)
 }

@@ -388,14 +388,14 @@ fn a_backup_on_a_volume_returns_the_schedules_but_not_the_binlogs() {
     seen_on(second.clone(), "disk").assert_findings(
         "binlogs-unproven",
         "refuse: a backup on the volumes of `disk` does not prove that `minio-a` can store binlogs\n  \
-         hint: leeward verify --incident inc1 --cluster prod:pxc-a/cluster1 --test-backup --storage minio-a",
+         hint: leeward verify --incident inc1 --cluster prod:pxc-a/cluster1 --test-backup --test-storage minio-a",
     );
     let unproven = second
         .clone()
         .with_subject(|subject| subject.proof = BackupProof::Unchecked)
         .findings("unconfirmed");
     assert!(
-        unproven.ends_with("--test-backup --storage minio-a"),
+        unproven.ends_with("--test-backup --test-storage minio-a"),
         "{unproven}"
     );
     assert_eq!(

@@ -83,7 +83,7 @@ fn after_a_buffer_pitr_needs_a_second_failback() {
 #[test]
 fn refuses_without_a_backup_on_the_original_storage() {
     let message = "no successful full backup is known on `minio-a` since the incident";
-    let hint = "leeward verify --incident inc1 --cluster prod:pxc-a/cluster1 --test-backup --storage minio-a";
+    let hint = "leeward verify --incident inc1 --cluster prod:pxc-a/cluster1 --test-backup --test-storage minio-a";
     let unproven = failback(PlanCase::resume())
         .with_subject(|subject| subject.proof = BackupProof::Unchecked)
         .with_request(|request| request.confirmed_backup = None);

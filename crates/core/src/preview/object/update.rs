@@ -213,7 +213,7 @@ fn mark_possible_defaults(
         preview,
         is_unsure,
         RequestError::new(ErrorReason::NotModelled, message)
-            .hint(Hint::flag(Flag::DRY_RUN, "server")),
+            .hint(Hint::switch(Flag::SERVER_DRY_RUN)),
     );
 }
 

@@ -170,7 +170,7 @@ fn is_zero(number: &usize) -> bool {
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct ClusterReport {
     pub cluster: String,
-    /// The two numbers of "step 1 of 2".
+    /// The position of the stage among the merges of a recovery or a failback.
     pub stage_number: StageNumber,
     /// The storages that the failure covers.
     #[serde(rename = "from")]

@@ -265,35 +265,28 @@ fn write_details(writer: &mut TextWriter, report: &PlanReport) {
     );
 }
 
-/// Returns a sentence with the plan's action and its step in the recovery.
+/// Returns a sentence with the plan's action and stage.
 fn headline(report: &PlanReport) -> String {
     let title = report.title_with_source();
-    let StageNumber {
-        step: number,
-        total,
-    } = report
-        .clusters
-        .iter()
-        .map(|cluster| cluster.stage_number)
-        .max()
-        .unwrap_or(StageNumber { step: 1, total: 1 });
-    let step = if total > 1 {
-        format!(" (step {number} of {total})")
-    } else {
-        String::new()
+    let needs_another_merge = |cluster: &ClusterReport| cluster.stage_number.total > 1;
+    let stage = match report.stage {
+        Stage::Failback if report.clusters.iter().any(needs_another_merge) => {
+            "failback; the binlogs return later"
+        }
+        stage => stage.as_str(),
     };
     if report.clusters.iter().any(|cluster| cluster.is_refused) {
         let (first, rest) = title.split_at(1);
         return format!(
-            "Refused, nothing was changed: {}{rest}{step}",
+            "Refused, nothing was changed: {}{rest} (stage {stage})",
             first.to_lowercase()
         );
     }
 
-    format!("{title}{step}")
+    format!("{title} (stage {stage})")
 }
 
-/// Returns, for example, `daily, weekly → minio-b; no point-in-time recovery until step 2`.
+/// Returns, for example, `daily, weekly → minio-b; no point-in-time recovery until stage resume`.
 fn summarize_changes(report: &PlanReport, cluster: &ClusterReport) -> String {
     let mut redirected_names: Vec<&str> = Vec::new();
     let mut other_changes: Vec<String> = Vec::new();
@@ -319,8 +312,13 @@ fn summarize_changes(report: &PlanReport, cluster: &ClusterReport) -> String {
             } if field == "enabled" => {
                 let state = match (is_on, cluster.stage_number) {
                     (true, _) => "point-in-time recovery on",
+                    (false, StageNumber { step: 1, total: 2 })
+                        if report.stage == Stage::Failback =>
+                    {
+                        "no point-in-time recovery until a second failback"
+                    }
                     (false, StageNumber { step: 1, total: 2 }) => {
-                        "no point-in-time recovery until step 2"
+                        "no point-in-time recovery until stage resume"
                     }
                     (false, _) => "no point-in-time recovery",
                 };

@@ -55,7 +55,7 @@ pub(super) fn explain(report: &PlanReport) -> String {
             describe_proof(report, "That backup")
         ),
         Effect::Move => format!(
-            "This is the second step of a planned move away from {}.{}",
+            "This is the second stage of a planned move away from {}.{}",
             code(&report.storage),
             describe_proof(report, "A backup on the new storage")
         ),
@@ -99,7 +99,7 @@ fn explain_first_stage(report: &PlanReport) -> String {
             }
         }
         (None, Effect::AddStorage) => {
-            format!("this is the first step of a planned move away from {storage}")
+            format!("this is the first stage of a planned move away from {storage}")
         }
         (None, Effect::RotateKeys) => format!("{storage} gets new keys"),
         (None, Effect::Repair) => format!("the settings of {storage} were reported as wrong"),
