@@ -37,12 +37,17 @@ fn set_up_site(api: &FakeKubeApi) {
         cluster["spec"]["pxc"] =
             json!({"image": "pxc:8.0", "volumeSpec": {"persistentVolumeClaim": claim}});
     });
-    let mut key = api.objects("secrets").remove(0);
+    let key = api.objects("secrets").remove(0);
     api.remove(&object_path(&key));
+    create_namespace(api, key);
+    api.put(json!({"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "metadata": {"name": "ssd"}}));
+}
+
+/// Creates the objects of the namespace `drills`, with a copy of the Secret `key`.
+pub(crate) fn create_namespace(api: &FakeKubeApi, mut key: Value) {
     key["metadata"] = json!({"name": "leeward-drill-key", "namespace": "drills"});
     api.put(key);
     api.put(json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": NAME, "namespace": "drills"}}));
-    api.put(json!({"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "metadata": {"name": "ssd"}}));
 
     // The fake has no events of its own.
     let kinds = [
@@ -62,7 +67,7 @@ fn set_up_site(api: &FakeKubeApi) {
 }
 
 /// Completes each object of a drill as soon as it exists.
-fn play_controllers(api: &FakeKubeApi, verdict: &'static str) {
+pub(crate) fn play_controllers(api: &FakeKubeApi, verdict: &'static str) {
     api.before_request(move |_, objects| {
         for (resource, state) in [(CLUSTERS, "ready"), (RESTORES, "Succeeded")] {
             if let Some(object) = objects.get_mut(&pxc_path("drills", resource, NAME)) {

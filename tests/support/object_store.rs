@@ -34,6 +34,8 @@ struct StoreState {
     classes: BTreeMap<String, &'static str>,
     /// The responses that replace downloads, by key.
     responses: BTreeMap<String, Response>,
+    /// Replaces [`MODIFIED_AT`].
+    modified_at: Option<String>,
     is_encrypted: bool,
     list_version: ListVersion,
 }
@@ -60,6 +62,12 @@ impl ObjectStore {
 
     pub(crate) fn endpoint(&self) -> String {
         self.s3.endpoint()
+    }
+
+    /// Sets the server's clock, and the modification time of all objects.
+    pub(crate) fn set_clock(&self, now: jiff::Timestamp) {
+        self.s3.set_clock(now);
+        self.state.lock().unwrap().modified_at = Some(now.to_string());
     }
 
     /// Adds objects, and creates the bucket if necessary.
@@ -182,6 +190,7 @@ impl StoreState {
             .collect();
         let page: Vec<&str> = entries.iter().copied().take(PAGE_SIZE).collect();
 
+        let modified_at = self.modified_at.as_deref().unwrap_or(MODIFIED_AT);
         let is_truncated = entries.len() > PAGE_SIZE;
         let mut xml = format!("<ListBucketResult><IsTruncated>{is_truncated}</IsTruncated>");
         if is_truncated && let Some(element) = token_element {
@@ -193,7 +202,7 @@ impl StoreState {
             match objects.get(entry) {
                 Some(content) => write!(
                     xml,
-                    "<Contents><Key>{name}</Key><LastModified>{MODIFIED_AT}</LastModified>\
+                    "<Contents><Key>{name}</Key><LastModified>{modified_at}</LastModified>\
                      <ETag>&#34;{}&#34;</ETag><Size>{}</Size><StorageClass>{}</StorageClass></Contents>",
                     self.etag(entry, content),
                     content.len(),

@@ -40,6 +40,8 @@ struct S3State {
     rules: Vec<ResponseRule>,
     /// The body of the last `PUT`. A write probe reads it back.
     last_upload: Vec<u8>,
+    /// Replaces [`DATE`].
+    date: Option<String>,
 }
 
 impl S3State {
@@ -53,7 +55,7 @@ impl S3State {
 
         match response {
             Response::Complete { .. } => response
-                .with_header("date", DATE)
+                .with_header("date", self.date.as_deref().unwrap_or(DATE))
                 .with_header("connection", "close"),
             malformed => malformed,
         }
@@ -128,6 +130,10 @@ impl FakeS3 {
     ) -> Self {
         self.state.lock().unwrap().rules.push(Box::new(rule));
         self
+    }
+
+    pub(crate) fn set_clock(&self, now: jiff::Timestamp) {
+        self.state.lock().unwrap().date = Some(now.strftime("%a, %d %b %Y %T GMT").to_string());
     }
 
     /// Replaces all rules with one response for every request.

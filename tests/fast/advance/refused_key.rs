@@ -33,7 +33,7 @@ sops: {encrypted_regex: ^data, age: [{recipient: age1site}]}
 ";
 
 /// Answers as MinIO does after [`FIRST_KEY`] was disabled.
-pub(super) fn refuse_first_key(request: &Request) -> Option<Response> {
+pub(crate) fn refuse_first_key(request: &Request) -> Option<Response> {
     let is_first_key = request
         .header("authorization")?
         .contains(&format!("={FIRST_KEY}/"));
@@ -48,6 +48,10 @@ pub(super) fn refuse_first_key(request: &Request) -> Option<Response> {
 /// Sets `createKeys`, and gives each site a SOPS Secret.
 pub(super) fn allow_new_keys(repo: &TestRepo) {
     repo.append("leeward.yaml", "createKeys: true\n");
+    add_encrypted_secrets(repo);
+}
+
+pub(crate) fn add_encrypted_secrets(repo: &TestRepo) {
     for site in SITES {
         repo.write(&format!("{site}/keys.yaml"), ENCRYPTED_SECRET);
         repo.append(&format!("{site}/kustomization.yaml"), "  - keys.yaml\n");
@@ -55,7 +59,7 @@ pub(super) fn allow_new_keys(repo: &TestRepo) {
 }
 
 /// Gives the job `sops`, and admin credentials for `endpoint`.
-pub(super) fn equip_job(world: &mut World, endpoint: &str) {
+pub(crate) fn equip_job(world: &mut World, endpoint: &str) {
     let local = &mut world.hosted.local;
     let path = format!("{}:{}", local.temp_dir().display(), search_path().display());
     local.set_env("PATH", &path);
@@ -99,7 +103,7 @@ pub(crate) fn only_encrypted_key(world: &World) -> [String; 2] {
 }
 
 /// Deploys the Secrets of `main` that the job has encrypted.
-pub(super) fn apply_secrets(world: &World) {
+pub(crate) fn apply_secrets(world: &World) {
     for site in &world.sites {
         let secret = world.person.read(&format!("{}/keys.yaml", site.name));
         if secret != ENCRYPTED_SECRET {

@@ -2,7 +2,10 @@
 
 mod commands;
 mod links;
+mod scenario;
 mod sessions;
+mod storage;
+mod transcript;
 
 use std::path::{Path, PathBuf};
 

@@ -1,22 +1,25 @@
-//! Runs each `$` line in a `console` block, which must print the output that the page shows.
+//! Checks that the `console` blocks of each page show what their commands print.
 //!
 //! `LEEWARD_UPDATE=1 cargo test --test fast project::` regenerates the output in the pages.
 
-use super::{pages, project_path, read};
-use crate::support::repo::{TestRepo, env_var};
+use std::path::Path;
 
-/// Runs a command line in a shell, and returns stdout and stderr as a terminal would show them.
-fn run_shell(repo: &TestRepo, line: &str) -> String {
-    let mut shell = repo.shell_command(&format!("{{ {line}; }} 2>&1"));
-    String::from_utf8(shell.output().unwrap().stdout).unwrap()
+use super::scenario::Scenario;
+use super::transcript::{Terminal, replay};
+use super::{pages, project_path, read};
+use crate::support::repo::{Run, TestRepo, env_var};
+
+const HELM_GUIDE: &str = "docs/guides/helm-release.md";
+
+impl Terminal for TestRepo {
+    fn run(&mut self, script: &str) -> String {
+        Run::from_command(&mut self.shell_command(&format!("exec 2>&1\n{script}"))).stdout
+    }
 }
 
-/// Returns `page` with fresh output in each `console` block. All its commands run in one new
-/// repository.
-fn replay_sessions(page: &str) -> String {
+/// Returns the example repository. Beside it are a dump of its live objects and a backup log.
+fn example_repository() -> TestRepo {
     let repo = TestRepo::gitops();
-    // The commands read two files next to the repository: a dump of the live objects and a backup
-    // log.
     for (from, to) in [
         ("overlays/live/prod-a.yaml", "live-prod-a.yaml"),
         (
@@ -26,51 +29,63 @@ fn replay_sessions(page: &str) -> String {
     ] {
         std::fs::copy(project_path(from), repo.temp_dir().join(to)).unwrap();
     }
+    repo
+}
 
-    let mut parts = page.split("```console\n");
-    let mut out = parts.next().unwrap().to_owned();
-    for part in parts {
-        let (session, rest) = part.split_once("```").unwrap();
-        out += "```console\n";
-        for line in session.lines().filter_map(|line| line.strip_prefix("$ ")) {
-            out.extend(["$ ", line, "\n", &run_shell(&repo, line)]);
-        }
-        out.extend(["```", rest]);
+fn assert_current(page: &Path, mut terminal: impl Terminal) {
+    let documented = read(page);
+    let replayed = replay(&documented, &mut terminal);
+    // Other tests read the pages concurrently, so do not rewrite an unchanged one.
+    if replayed == documented {
+        return;
     }
 
-    out
+    let first_difference = documented
+        .lines()
+        .zip(replayed.lines())
+        .find(|(documented, actual)| documented != actual);
+    assert!(
+        env_var("LEEWARD_UPDATE").is_some(),
+        "{}: update it with LEEWARD_UPDATE=1 (documented, actual): {first_difference:#?}",
+        page.display()
+    );
+    std::fs::write(page, replayed).unwrap();
+}
+
+fn has_session(page: &Path) -> bool {
+    read(page).contains("```console\n")
 }
 
 #[test]
-fn console_blocks_show_the_real_output() {
-    let with_sessions: Vec<_> = pages()
-        .into_iter()
-        .filter(|page| read(page).contains("```console\n"))
-        .collect();
-    assert!(!with_sessions.is_empty());
+fn the_reference_shows_the_real_output() {
+    let mut pages = pages();
+    pages.retain(|page| has_session(page) && !page.starts_with(project_path("docs/guides")));
+    assert!(!pages.is_empty());
 
-    for page in with_sessions {
-        let replayed = replay_sessions(&read(&page));
-        // Other tests read the pages concurrently, so do not rewrite an unchanged one.
-        if env_var("LEEWARD_UPDATE").is_some() && replayed != read(&page) {
-            std::fs::write(&page, &replayed).unwrap();
-        }
-
-        let documented = read(&page);
-        let path = page.display();
-        let first_difference = documented
-            .lines()
-            .zip(replayed.lines())
-            .find(|(documented, actual)| documented != actual);
-
-        assert_eq!(
-            first_difference, None,
-            "{path} (documented, actual): update it with LEEWARD_UPDATE=1"
-        );
-        assert_eq!(
-            documented.lines().count(),
-            replayed.lines().count(),
-            "{path}: write the sessions with LEEWARD_UPDATE=1"
-        );
+    for page in pages {
+        assert_current(&page, example_repository());
     }
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn the_guides_show_the_real_output() {
+    let mut guides = pages();
+    guides.retain(|page| has_session(page) && page.starts_with(project_path("docs/guides")));
+    guides.retain(|page| !page.ends_with(HELM_GUIDE));
+    assert!(!guides.is_empty());
+
+    // With a thread for each guide, one run reports all failures.
+    std::thread::scope(|scope| {
+        for guide in &guides {
+            scope.spawn(move || assert_current(guide, Scenario::start()));
+        }
+    });
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test_with::executable(helm)]
+#[test]
+fn the_helm_guide_shows_the_real_output() {
+    assert_current(&project_path(HELM_GUIDE), Scenario::start());
 }
