@@ -8,7 +8,7 @@
 //! chooses where the backups of a failed storage go. `fleet`, `exposure` and `batches` compare
 //! clusters.
 //!
-//! `docs/reference/advance.md` states the five rules that hold in every state.
+//! `docs/reference/advance.md` states the five guarantees that hold in every state.
 //! `tests/advance_model` checks them.
 
 mod batches;

@@ -2,6 +2,8 @@
 //!
 //! Helm 4 refuses to change a field that another manager owns, and does not remove it. So the script
 //! gives up the fields right after the patch, and the next upgrade takes them over.
+//!
+//! Helm is the only tool with which this is tested.
 
 use super::kubectl::Kubectl;
 use crate::failure::Failure;

@@ -2,7 +2,7 @@
 //!
 //! An incident changes a cluster in stages, each with its own pull request. Only this module
 //! decides their order. Commands and pull requests put its results into words.
-//! `docs/reference/steps.md` has the diagram.
+//! `docs/reference/steps.md` lists the stages of each action.
 //!
 //! For example, a failover moves backups to another storage and pauses point-in-time recovery
 //! (`Protect`), turns it on again (`Resume`), returns to the original storage (`Failback`), and

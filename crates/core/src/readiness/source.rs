@@ -5,7 +5,8 @@ use crate::model::finding::{Finding, Level};
 use crate::provenance::Provenance;
 use crate::suggestion::{Subcommand, SuggestedCommand};
 
-/// An assumed source passes only if its site was read, and cannot settle it.
+/// An assumed source passes only if the live cluster fits it and can hold no proof, as when
+/// `kubectl` or an OCI artifact deploys it.
 pub fn check_source(provenance: &Provenance) -> CheckResult {
     let check = CheckKind::Source;
     match provenance {

@@ -2,6 +2,9 @@
 //!
 //! The live cluster objects take the place of the clusters in the base. Selection, planner and
 //! guards are the usual ones. Instead of files, the result has a block to paste for each cluster.
+//!
+//! Percona's chart omits the `pitr` settings while they are disabled, so stage `resume` cannot
+//! check the collector's timeout and resources in the live object.
 
 mod clusters;
 mod definition;

@@ -1,5 +1,7 @@
 //! Builds values from YAML as Helm does. Its parser follows YAML 1.1, and applies the entries of a
 //! mapping in order, so a repeated key or a merge key overrides the entries above it.
+//!
+//! Unlike Helm, this module reads `010` and `1_000` as text.
 
 use std::fmt;
 

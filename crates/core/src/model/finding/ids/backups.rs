@@ -30,9 +30,10 @@ findings! {
     }
 
     BACKUP_NOT_CHECKED = "backup-not-checked" {
-        meaning: "leeward assumes that the Backup you named succeeded, or a failing collector has \
-            kept any backup from testing the original storage.",
-        action: "Add `--context` to check the Backup, or test the storage before the merge.",
+        meaning: "leeward has not seen a successful backup on the storage that this stage switches \
+            to.",
+        action: "Add `--context` to check the Backup that you named. If the cluster cannot start \
+            one, test the storage with `diagnose --probe`.",
     }
 
     BACKUP_RUNNING = "backup-running" {
@@ -64,8 +65,8 @@ findings! {
     }
 
     BACKUPS_NOT_READ = "backups-not-read" {
-        meaning: "The cluster's own API server was not read, so the old storage stays; after a \
-            failback, the cleanup is refused.",
+        meaning: "leeward could not list the cluster's Backups, so it cannot remove a storage that \
+            they may need.",
         action: "Add `--context NAME`, or [configure its context](repositories.md#sites).",
     }
 
@@ -80,8 +81,8 @@ findings! {
     }
 
     INTEGRITY_NOT_CHECKED = "integrity-not-checked" {
-        meaning: "leeward could not check that the backup that a stage relies on can be \
-            restored. `advance` also names the parts of a cluster's protection that it could not check.",
+        meaning: "leeward could not check the backup, the binlogs or another item that the message \
+            names.",
         action: "Add `--context NAME --read-secrets`, or `--credentials FILE`.",
     }
 
@@ -95,7 +96,8 @@ findings! {
     RETENTION_CONTINUES = "retention-continues" {
         meaning: "Retention counts the old backups too: each new backup deletes the oldest one, on \
             any storage.",
-        action: "Save the backups that you want to keep.",
+        action: "[Copy the backups](../guides/leave-storage.md#copy-the-backups) that you want to \
+            keep before you merge.",
     }
 
     RETENTION_FROZEN = "retention-frozen" {
@@ -104,9 +106,9 @@ findings! {
     }
 
     RETENTION_MEANING = "retention-meaning" {
-        meaning: "The operator prunes the backups of a schedule in a way that you may not \
-            expect.",
-        action: "Check that you want this.",
+        meaning: "The message explains how this operator treats `keep`, `retention` or \
+            `deleteFromStorage`.",
+        action: "If it would delete backups that you need, change that field before you merge.",
     }
 
     SCHEDULE_CHANGED = "schedule-changed" {

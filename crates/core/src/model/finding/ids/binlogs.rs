@@ -156,7 +156,7 @@ findings! {
 
     PITR_STAYS = "pitr-stays" {
         meaning: "Point-in-time recovery stays on a storage that may have failed too.",
-        action: "Check that storage.",
+        action: "Test it with `diagnose --probe`. If it fails, follow the hint.",
     }
 
     PITR_TIMEOUT = "pitr-timeout" {

@@ -21,7 +21,7 @@ findings! {
 
     COLLECTOR_GONE = "collector-gone" {
         meaning: "The binlog collector has no pod.",
-        action: "Probe the storage.",
+        action: "Test its storage with `diagnose --probe`, and read the operator's log.",
     }
 
     DEADLINE_EXCEEDED = "deadline-exceeded" {
@@ -38,7 +38,7 @@ findings! {
     DONORS_HELD = "donors-held" {
         meaning: "`Cannot find node for backup` may be a result of a storage outage, because \
             uploads that hang block the database nodes.",
-        action: "Probe the storage.",
+        action: "Test the storage with `diagnose --probe`.",
     }
 
     LEASE_HELD = "lease-held" {
@@ -63,7 +63,7 @@ findings! {
 
     NOT_READY = "not-ready" {
         meaning: "The cluster is not ready, so no scheduled backup runs.",
-        action: "Repair the cluster.",
+        action: "Find the pod that is not ready, and read its events and log.",
     }
 
     PAUSED = "paused" {

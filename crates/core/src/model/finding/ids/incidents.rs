@@ -14,8 +14,9 @@ findings! {
     }
 
     CLEANUP_EARLY = "cleanup-early" {
-        meaning: "The recovery is not finished.",
-        action: "Do what the message says, then clean up.",
+        meaning: "The cleanup would make a temporary state permanent, such as a buffer or paused \
+            point-in-time recovery.",
+        action: "Propose and merge the stage in the hint first.",
     }
 
     COMMENT_FAILED = "comment-failed" {
@@ -29,14 +30,13 @@ findings! {
     }
 
     DIAGNOSIS_FOREIGN = "diagnosis-foreign" {
-        meaning: "The diagnosis is about another cluster or storage, or calls for something else \
-            for one of the clusters; a repair does not take its value from it.",
+        meaning: "The file of `--diagnosis` does not apply to a selected cluster or storage.",
         action: "Run `diagnose` for the selected cluster, or leave it out with `--exclude`.",
     }
 
     DIAGNOSIS_OPEN = "diagnosis-open" {
         meaning: "The diagnosis names no cause.",
-        action: "Run `diagnose` with more evidence.",
+        action: "Run the command that the diagnosis suggests, or choose `--action` yourself.",
     }
 
     FAILBACK_BLOCKED = "failback-blocked" {
@@ -62,12 +62,12 @@ findings! {
 
     INCIDENT_MOVED = "incident-moved" {
         meaning: "This incident has already moved the backups.",
-        action: "Open a new incident for another move.",
+        action: "To move them again, name their current storage with `--storage`.",
     }
 
     INCIDENT_OPEN = "incident-open" {
         meaning: "Another incident on the same storage is open.",
-        action: "Check that both are wanted.",
+        action: "To continue that one, pass its id with `--incident`.",
     }
 
     INCIDENT_STRANGE = "incident-strange" {
@@ -90,7 +90,7 @@ findings! {
     OVERLAY_CHANGED = "overlay-changed" {
         meaning: "The overlay has an effect on the cluster that leeward does not expect, because \
             somebody edited it or the settings that it patches.",
-        action: "Revert the change, or remove the overlay.",
+        action: "Revert that edit, or run the command in the hint.",
     }
 
     OVERLAY_WITHOUT_EFFECT = "overlay-without-effect" {
@@ -99,13 +99,15 @@ findings! {
     }
 
     PULL_REQUEST_STALE = "pull-request-stale" {
-        meaning: "`advance` could not refresh an open pull request, or a guard refuses its change now.",
-        action: "Fix the cause, or review the changed files instead of the description.",
+        meaning: "`advance` could not refresh an open pull request, or would now refuse its \
+            change.",
+        action: "Fix the cause in the message before you merge. The description may be out of \
+            date, so review the changed files.",
     }
 
     ROTATION_DONE = "rotation-done" {
         meaning: "This incident has already rotated the keys.",
-        action: "Open a new incident for another rotation.",
+        action: "Pass a new id with `--incident`.",
     }
 
     STAGE_ORDER = "stage-order" {
@@ -115,7 +117,7 @@ findings! {
 
     STAGE_PASSED = "stage-passed" {
         meaning: "The incident is already at a later stage.",
-        action: "Use `--stage resume`.",
+        action: "Pass the `--stage` in the hint.",
     }
 
     STAGE_UNKNOWN = "stage-unknown" {

@@ -6,8 +6,8 @@ findings! {
     CLUSTER_NOT_WATCHED = "cluster-not-watched" {
         meaning: "leeward [cannot change a cluster](repositories.md#other-tools), and has not \
             found it on a site or may not list its Backups.",
-        action: "Name its context under `clusters` and apply the output of `leeward rbac`. If \
-            nothing deploys the file, add it to `notClusters`.",
+        action: "Name its context under `clusters` and apply the output of `leeward rbac`, or \
+            [leave it out](repositories.md#leave-out-a-cluster).",
     }
 
     CONTEXT_UNREAD = "context-unread" {

@@ -1,7 +1,7 @@
 //! The catalog of findings: each id, with its meaning and what the user should do.
 //!
 //! Ids appear in JSON output, so they never change. `docs/reference/findings.md` is generated from
-//! this catalog. The texts are Markdown, and their links are relative to `docs/`.
+//! this catalog. The texts are Markdown, and their links are relative to that page.
 
 /// Declares a constant for each id, and a [`Section`] with their documentation.
 macro_rules! findings {

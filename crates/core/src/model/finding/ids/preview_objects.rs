@@ -5,7 +5,7 @@ findings! {
 
     ADOPTS_OBJECT = "adopts-object" {
         meaning: "The object already exists and will be managed by Git.",
-        action: "Check that you want this.",
+        action: "Make sure that no other tool still manages it.",
     }
 
     APPLY_REFUSED = "apply-refused" {
@@ -31,7 +31,7 @@ findings! {
 
     DELETES_OBJECTS = "deletes-objects" {
         meaning: "Merging deletes objects; the message says how many.",
-        action: "Check the list.",
+        action: "Put those that you still need back into Git.",
     }
 
     DRY_RUN_REFUSED = "dry-run-refused" {
@@ -51,7 +51,7 @@ findings! {
 
     GONE_FROM_CLUSTER = "gone-from-cluster" {
         meaning: "Somebody deleted the object from the cluster, and merging recreates it.",
-        action: "Check that you want this.",
+        action: "If it should stay deleted, remove it from Git.",
     }
 
     IMMUTABLE_FIELD = "immutable-field" {
@@ -62,7 +62,8 @@ findings! {
     INTENDED_VANISHES = "intended-vanishes" {
         meaning: "A change in Git will not take effect, because the controller skips the field or \
             another field manager owns it.",
-        action: "Check the reason in the message.",
+        action: "Remove the rule that skips the field, or change the field with the tool that owns \
+            it.",
     }
 
     KIND_MISSING = "kind-missing" {
@@ -117,7 +118,7 @@ findings! {
 
     RECREATES_OBJECT = "recreates-object" {
         meaning: "The object is deleted and recreated.",
-        action: "Check that nothing is lost.",
+        action: "Save any data that it holds before you merge.",
     }
 
     RELEASE_DRIFT = "release-drift" {

@@ -41,7 +41,7 @@ findings! {
 
     OWNER_ABSENT = "owner-absent" {
         meaning: "The Flux or Argo CD object is not in the cluster.",
-        action: "Check that this is the right cluster.",
+        action: "Pass the `--context` of the site where the controller runs.",
     }
 
     OWNER_CHANGES = "owner-changes" {
@@ -56,7 +56,8 @@ findings! {
 
     OWNER_LEAVES = "owner-leaves" {
         meaning: "Nothing applies the folder any more, and its objects may be deleted.",
-        action: "Check that you want this.",
+        action: "To keep them, first turn off Flux's pruning, or remove the Application's \
+            finalizer.",
     }
 
     OWNER_MOVES = "owner-moves" {
@@ -76,7 +77,7 @@ findings! {
 
     PATHS_ODD = "paths-odd" {
         meaning: "leeward does not follow changed files with unusual names.",
-        action: "Check them by hand.",
+        action: "Review them with `git diff`.",
     }
 
     ROOT_ELSEWHERE = "root-elsewhere" {
@@ -86,12 +87,12 @@ findings! {
 
     ROOT_UNBUILT = "root-unbuilt" {
         meaning: "The folder cannot be built, so it is not previewed.",
-        action: "Correct it.",
+        action: "Correct the error in the message, and preview again.",
     }
 
     ROOT_UNSURE = "root-unsure" {
         meaning: "The folder may change too, but leeward cannot read all of it.",
-        action: "Build it and compare.",
+        action: "Compare the output of `kustomize build` for both revisions.",
     }
 
     ROOTS_BESIDE = "roots-beside" {

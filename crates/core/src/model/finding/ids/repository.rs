@@ -15,7 +15,9 @@ findings! {
 
     CLUSTER_LEFT_BEHIND = "cluster-left-behind" {
         meaning: "A cluster outside the plan still backs up to the old endpoint, or may do so.",
-        action: "[Select it, or change it by hand](repositories.md).",
+        action: "Select it with `--cluster ROOT:NAMESPACE/NAME`, [name its values \
+            file](repositories.md#name-a-values-file), or [change it by \
+            hand](repositories.md#other-tools).",
     }
 
     CLUSTER_LEFT_OUT = "cluster-left-out" {
@@ -26,7 +28,8 @@ findings! {
 
     CLUSTER_UNREACHED = "cluster-unreached" {
         meaning: "A file defines a cluster, but nothing in Git deploys that file.",
-        action: "Add the file to a kustomization, or ignore this finding.",
+        action: "Add the file to a kustomization if the cluster should run, or else to \
+            `notClusters`.",
     }
 
     CONFIG_UNCOMMITTED = "config-uncommitted" {
@@ -110,7 +113,8 @@ findings! {
 
     ROOT_SHARED = "root-shared" {
         meaning: "Several objects deploy the same folder, so the change affects all of them.",
-        action: "Check that you want this.",
+        action: "To change only one, [give it its own \
+            folder](repositories.md#one-folder-on-several-sites).",
     }
 
     ROOT_UNBUILDABLE = "root-unbuildable" {
@@ -121,7 +125,8 @@ findings! {
 
     ROOT_UNOWNED = "root-unowned" {
         meaning: "leeward did not find what deploys a folder and assumes that it is deployed.",
-        action: "Add a context, or settle it with `init`.",
+        action: "In `leeward.yaml`, list it under `deployedRoots` if it is deployed, or else under \
+            `notClusters`.",
     }
 
     SOURCE_ASSUMED = "source-assumed" {

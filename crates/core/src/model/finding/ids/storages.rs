@@ -37,7 +37,7 @@ findings! {
 
     CLUSTERS_UNREAD = "clusters-unread" {
         meaning: "leeward did not check whether other clusters write to the same storage.",
-        action: "Name the cluster without its root.",
+        action: "Repeat the command without `ROOT:` in `--cluster`.",
     }
 
     CONTAINER_OPTIONS_COPIED = "container-options-copied" {
@@ -57,7 +57,7 @@ findings! {
 
     OLD_SETTINGS = "old-settings" {
         meaning: "A failback restores the settings from before a repair.",
-        action: "Make sure that they work.",
+        action: "Test them with `diagnose --probe` before you merge.",
     }
 
     PLACE_SHARED = "place-shared" {
@@ -109,7 +109,7 @@ findings! {
 
     SAME_SERVER_NOT_CHECKED = "same-server-not-checked" {
         meaning: "The new endpoint of a repair may be another server.",
-        action: "[Prove that it is the same](advance.md#repair-a-setting).",
+        action: "Add `--read-secrets`, or [confirm a backup there](steps.md#repairs).",
     }
 
     SETTING_INAPPLICABLE = "setting-inapplicable" {
@@ -119,14 +119,15 @@ findings! {
 
     SETTING_INEFFECTIVE = "setting-ineffective" {
         meaning: "Some or all clients ignore the repaired setting.",
-        action: "See [what each setting does](advance.md#repair-a-setting).",
+        action: "If the failing client is one of them, change the server or [another \
+            setting](steps.md#repairs).",
     }
 
     SITES_SHARE_LOCATION = "sites-share-location" {
         meaning: "Several sites would write to one location, or the new location loses a variable \
             whose value is not in Git.",
         action: "[Give each site its own folder](repositories.md#one-folder-on-several-sites), or \
-            [keep the variable](repositories.md).",
+            [keep the variable](repositories.md#variables-in-a-location).",
     }
 
     STORAGE_ASSUMED = "storage-assumed" {
@@ -177,7 +178,7 @@ findings! {
 
     STORAGE_USED = "storage-used" {
         meaning: "Backups still go to the storage that you want to remove.",
-        action: "Move them first.",
+        action: "[Move the backups](../guides/leave-storage.md) first.",
     }
 
     TARGET_ENDPOINT_FAILED_BEFORE = "target-endpoint-failed-before" {
@@ -203,9 +204,9 @@ findings! {
     }
 
     TARGET_NOT_CHECKED = "target-not-checked" {
-        meaning: "`advance` [could not tell](advance.md#how-advance-decides) whether the target \
-            works. This is a note if only the key is untested.",
-        action: "Test it from the site before the merge.",
+        meaning: "The probe of the target was [inconclusive](advance.md#several-targets). This is \
+            a note if only the key is untested.",
+        action: "Before you merge, run `diagnose --probe` from the site's network.",
     }
 
     TARGET_RETURN_NOT_CHECKED = "target-return-not-checked" {
@@ -231,8 +232,8 @@ findings! {
     }
 
     TLS_UNVERIFIED = "tls-unverified" {
-        meaning: "The storage does not verify certificates.",
-        action: "Set a CA.",
+        meaning: "The storage uses plain HTTP, or its certificate is not verified.",
+        action: "Use HTTPS. For a private CA, set the target's `ca` or pass `--ca-secret`.",
     }
 
     VOLUME_UNUSABLE = "volume-unusable" {
