@@ -1,4 +1,7 @@
 //! Sends the requests of the AWS library with leeward's HTTP client.
+//!
+//! A private CA comes from `SSL_CERT_FILE`. Unlike the certificate of a storage, that of a token
+//! service cannot be its own CA.
 
 use std::sync::{Arc, LazyLock, Mutex, PoisonError};
 use std::time::Duration;

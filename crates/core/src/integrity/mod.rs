@@ -8,7 +8,10 @@
 //!    [`BackupPosition`].
 //!
 //! The caller reads the objects. What it could not read is [`Unchecked`], which is neither damage
-//! nor success. docs/reference/restorability.md describes the formats.
+//! nor success. `layout`, `manifest`, `chunk` and `binlog` describe the formats.
+//!
+//! The rules follow the source of `percona/percona-xtrabackup` (`xbcloud.cc`, `xbstream_read.cc`,
+//! `ds_compress_lz4.cc`) and of the operator (`build/backup`, `cmd/pitr`, `pkg/xtrabackup`).
 
 mod assessment;
 mod audit;

@@ -2,6 +2,9 @@
 //!
 //! S3 lists only forwards, but the name of a binlog begins with its time. So a large folder is listed
 //! in periods, each of which ends where the previous one began.
+//!
+//! The operator never deletes binlogs, so a busy cluster has a million objects after a year. Time
+//! and memory should grow only with the binlogs since the oldest checked backup.
 
 use std::ops::ControlFlow;
 

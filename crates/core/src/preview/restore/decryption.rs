@@ -1,4 +1,7 @@
 //! Checks that a Restore decrypts a backup whose `containerOptions` ask for encryption.
+//!
+//! The operator passes `containerOptions` to `xtrabackup` only for a backup through its sidecar. It
+//! puts `args.xbstream` before `env`, so Kubernetes does not expand a variable of `env` there.
 
 use serde_json::Value;
 
