@@ -5,6 +5,22 @@
 //! compile time. To use another folder, set `LEEWARD_DATA` and pass `--include-ignored`.
 //! A test in a group names the folder in the reason of its `#[ignore]` instead.
 //!
+//! The folders have these sources:
+//!
+//! - `pxc-operator`: see docs/internals/testing.md#optional-test-data. `1.20.0-dev` is the
+//!   operator's commit `b3b0b10a7c2a`.
+//! - `pxc-db-chart`: Helm 3.20 on `charts/pxc-db` of `percona/percona-helm-charts`, in nine
+//!   versions from 1.12.3 to 1.20.0, with 22 sets of values.
+//! - `kustomize-corpus/krusty`: about half of the cases in `api/krusty/*_test.go` of
+//!   `kubernetes-sigs/kustomize`, tag `kustomize/v5.5.0`.
+//! - `kustomize-corpus/real`: kustomize 5.5.0 on 1,319 roots of 31 public repositories, mostly
+//!   `redhat-appstudio/infra-deployments` at `e952b7605e4f` and `kubeflow/manifests` at
+//!   `009c88084074`.
+//! - `kustomize-newer`: kustomize 5.5.0, 5.6.0, 5.7.1, 5.8.1 and 5.8.2 on 13 small kustomizations.
+//! - `reports`, `more-reports`: 52 logs rebuilt or inferred from public bug reports, and three
+//!   constructed ones.
+//! - `pasted`, `secrets-and-text/pasted-table`: constructed output of `kubectl`.
+//!
 //! The recorded cases have this layout:
 //!
 //! - `pxc-db-chart`: `CASE/values.yaml` starts with `# release: NAME, namespace: NAME`.

@@ -2,6 +2,9 @@
 //!
 //! The fixtures were written by the released programs, and never change. Each folder is named after
 //! the commit of its release.
+//!
+//! The patch of `cleanup` may differ from that of the second build of 0.1.0, if kustomize builds
+//! the same objects from it.
 
 mod automation;
 mod first_release;

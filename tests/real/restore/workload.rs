@@ -2,6 +2,9 @@
 //!
 //! Transaction `n` inserts order `n` and updates one account. So the number of orders is the number
 //! of transactions, and the content of both tables is a function of that number.
+//!
+//! No transaction updates a row that was inserted during a gap, so a restore across a gap ends
+//! without an error.
 
 use std::collections::BTreeMap;
 use std::io::Write as _;

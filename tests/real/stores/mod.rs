@@ -1,5 +1,8 @@
 //! Checks each row of the table in `docs/guides/leave-storage.md`, which says what different S3
 //! servers support.
+//!
+//! The test of `SeaweedFS` is slow, because writing the second object of a new bucket takes 15
+//! seconds.
 
 mod probe;
 mod version;

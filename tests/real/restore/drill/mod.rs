@@ -2,6 +2,9 @@
 //!
 //! The real operator restores into the copy, whose data is in a second MySQL server. Site `us` has
 //! a cluster with the same name, and no operator.
+//!
+//! The tests reset the passwords in place of the prepare Job, turn off the retries of a failed Job,
+//! and reach timeouts with `LEEWARD_NOW`.
 
 pub(crate) mod bad_backups;
 pub(crate) mod bad_setup;

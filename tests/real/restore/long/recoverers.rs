@@ -1,4 +1,6 @@
 //! Compares leeward with the recoverers of earlier operators.
+//!
+//! They are built with the libraries of 1.20.0.
 
 use crate::restore::recoverers::RecovererEnv;
 use crate::testbed::Testbed;

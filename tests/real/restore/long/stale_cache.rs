@@ -3,6 +3,8 @@
 //! The collector caches the GTID set of each binlog name in its folder. After a restore, the
 //! operator deletes that cache only in the folder in use, which is on B. After a failback, the
 //! collector labels new binlogs with the old sets from A, and the recoverer leaves them out.
+//!
+//! The scenarios assume that a restored cluster continues with the binlog number of its backup.
 
 use std::time::Duration;
 

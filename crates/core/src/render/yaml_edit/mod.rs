@@ -8,6 +8,9 @@
 //! Both locate entries with `outline` and change their text with `editor`. The outline is not a
 //! full YAML parser and can be wrong, so every result is parsed and compared with the expected
 //! value. If they differ, the edit is refused.
+//!
+//! The `yamlpatch` crate is not used, because it cannot append to flow lists and parses the file
+//! again after each edit.
 
 mod diff;
 mod editor;
