@@ -89,7 +89,7 @@ pub struct RbacArgs {
     /// Days after which the tokens of --script expire, or 0 for never [default: as in the previous
     /// run, at first 0]
     ///
-    /// From 7 to 3650. An API server may grant less. `check` warns before a token expires.
+    /// From 7 to 3650. An API server may grant less. `check` fails before a token expires.
     #[arg(long, env = "LEEWARD_TOKEN_DAYS", value_name = "DAYS", value_parser = parse_token_days)]
     pub token_days: Option<u16>,
 

@@ -259,7 +259,7 @@ impl SetupState<'_> {
                     Some(Provenance::Assumed(_) | Provenance::Contradicted(_))
                 )
         });
-        let text = "Settle the sources that are not proven: run this in a terminal, or list them in leeward.yaml under `deployedRoots`, `helmValues` or `notClusters`.";
+        let text = "Confirm which of the assumed files are deployed. Repeat this command in a terminal to be asked, or edit leeward.yaml: list deployed folders under `deployedRoots`, deployed values files under `helmValues`, and the others under `notClusters`.";
         is_open.then(|| step(text, []))
     }
 

@@ -52,7 +52,7 @@ fn cause_row(cause: Cause) -> [String; 4] {
 fn additional_advice(cause: Cause) -> Option<&'static str> {
     match cause {
         Cause::AccessDenied => Some("After a 403 without a body, test the key first."),
-        Cause::AccessKeyUnknown => Some("See [how to replace a key](keys.md)."),
+        Cause::AccessKeyUnknown => Some("See [how to replace a key](../guides/key.md)."),
         Cause::CannotTell => Some("Run the check that the diagnosis names."),
         Cause::ClientTimeout => Some(
             "For the binlog collector, the remedy is `fix wiring`: raise `pitr.timeoutSeconds`.",

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use clap::{Arg, CommandFactory as _};
-use leeward::cli::Cli;
+use clap::Arg;
+use leeward::cli::CommandLine;
 
 use super::{V0_1_SECOND, V0_1_THIRD, V0_2, fixture};
 
@@ -27,7 +27,7 @@ fn properties(arg: &Arg) -> BTreeSet<String> {
 
 /// Returns the properties of each argument, under a key such as `plan --to` or `build OPERAND`.
 fn current_arguments() -> BTreeMap<String, BTreeSet<String>> {
-    let mut cli = Cli::command();
+    let mut cli = CommandLine::command();
     // This copies the global flags to each subcommand.
     cli.build();
 

@@ -1,6 +1,7 @@
 //! Keeps the README and `docs/` accurate.
 
 mod commands;
+mod flux;
 mod links;
 mod scenario;
 mod sessions;

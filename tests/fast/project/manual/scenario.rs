@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 
 use super::storage::{Fault, Storage};
 use super::transcript::Terminal;
-use super::{project_path, read};
+use super::{flux, project_path, read};
 use crate::advance::refused_key::{add_encrypted_secrets, apply_secrets, equip_job};
 use crate::advance::site::Site;
 use crate::advance::world::World;
@@ -82,6 +82,7 @@ impl Terminal for Scenario {
                 self.deploy();
             }
             "delete the backups on minio-b" => self.empty_target(),
+            "add SOPS Secrets" => add_encrypted_secrets(&self.world.hosted.local),
             "set up drills" => {
                 for site in &self.world.sites {
                     drill::create_namespace(&site.api, site.api.objects("secrets").remove(0));
@@ -117,6 +118,7 @@ impl Scenario {
             minio_b,
             collected_until: BTreeMap::new(),
         };
+        scenario.deploy();
         scenario.run_nightly_backup();
         scenario.run_nightly_backup();
         scenario.pass_minutes(9 * 60);
@@ -153,6 +155,8 @@ impl Scenario {
                 example.trim_start_matches("https://"),
             );
         }
+        let api_server = Regex::new(r"http://127\.0\.0\.1:\d+").unwrap();
+        let output = api_server.replace_all(&output, "https://k8s.example");
         let commit_id = Regex::new(r"(?<before>[ (`])[0-9a-f]{7,12}\b").unwrap();
         commit_id
             .replace_all(&output, "${before}1a2b3c4")
@@ -161,7 +165,12 @@ impl Scenario {
 
     fn deploy(&mut self) {
         self.world.apply();
-        apply_secrets(&self.world);
+        if self.world.person.path().join("eu/keys.yaml").exists() {
+            apply_secrets(&self.world);
+        }
+        for site in &self.world.sites {
+            flux::record_reconciliation(site, &self.world.person, self.world.now);
+        }
         self.pass_minutes(3);
     }
 
@@ -249,6 +258,14 @@ impl Scenario {
             &bucket,
             binlog_until(&folder, &since.to_string(), now, &numbers),
         );
+        for mut backup in site.backups() {
+            if backup["status"]["completed"].is_string()
+                && backup["status"]["s3"]["endpointUrl"] == s3["endpointUrl"]
+            {
+                backup["status"]["latestRestorableTime"] = json!(now);
+                site.api.put(backup);
+            }
+        }
         Some(folder)
     }
 
@@ -286,13 +303,15 @@ fn with_real_addresses(text: &str, storages: [&Storage; 2]) -> String {
     })
 }
 
-/// Replaces the files of [`World`] with those of the demo, and gives each site a SOPS Secret.
+/// Replaces the files of [`World`] with those of the demo.
 fn write_files(repo: &TestRepo, storages: [&Storage; 2]) {
     let demo_file =
         |name| with_real_addresses(&read(&project_path("overlays/demo").join(name)), storages);
     let cluster = demo_file("cluster.yaml")
         .replace("crVersion: 1.19.0", "crVersion: 1.20.0")
         .replace("credentialsSecret: minio-a", "credentialsSecret: keys");
+    let flux_objects =
+        demo_file("flux.yaml").replace("/dba/gitops", "/o/r") + "  decryption: {provider: sops}\n";
 
     std::fs::remove_dir_all(repo.path().join("base")).unwrap();
     for site in SITES {
@@ -304,8 +323,11 @@ fn write_files(repo: &TestRepo, storages: [&Storage; 2]) {
             &format!("{site}/kustomization.yaml"),
             "namespace: shop\nresources:\n  - cluster.yaml\n",
         );
+        repo.write(
+            &format!("flux/{site}.yaml"),
+            &flux_objects.replace("SITE", site),
+        );
     }
-    add_encrypted_secrets(repo);
 
     let settings = demo_file("leeward.yaml").replace("demo-", "");
     repo.write("leeward.yaml", &settings.replace("github", "gitea"));

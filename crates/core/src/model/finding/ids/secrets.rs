@@ -5,7 +5,7 @@ findings! {
 
     KEY_EXPIRES = "key-expires" {
         meaning: "The key of a storage expires within 30 days, or has expired. `check` also reports leeward's own tokens.",
-        action: "[Make a new key](keys.md), or [renew the token](jobs.md#let-tokens-expire).",
+        action: "[Make a new key](../guides/key.md), or [renew the token](jobs.md#let-tokens-expire).",
     }
 
     KEY_UNUSED = "key-unused" {
