@@ -22,6 +22,11 @@ require() {
     done
 }
 
+# The kubectl of Debian 12 is too old to build a Component.
+require_kubectl() {
+    command -v kubectl >/dev/null || fail 'kubectl is not in PATH (see tests/real/tools/install.sh)'
+}
+
 # Prints the version of the package `leeward` in Cargo.toml.
 crate_version() {
     sed -n '/^\[package\]/,/^\[/s/^version = "\(.*\)"$/\1/p' "$checkout/Cargo.toml"

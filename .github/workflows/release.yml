@@ -42,7 +42,7 @@ jobs:
     permissions:
       contents: read
     container:
-      # A build on Debian 12 runs with the glibc that docs/reference/jobs.md promises. The image's programs come from it too.
+      # A build on Debian 12 runs with the glibc that docs/guides/install.md promises. The image's programs come from it too.
       image: rust:1.95-bookworm
       # The test of the image creates namespaces and mounts.
       options: --privileged
@@ -57,6 +57,14 @@ jobs:
           apt-get update -qq
           DEBIAN_FRONTEND=noninteractive apt-get upgrade -qq
           packaging/install-tools
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+      - name: Install kubectl
+        run: |
+          kubectl=$(tests/real/tools/install.sh kubectl)
+          dirname "$kubectl" >>"$GITHUB_PATH"
       - run: packaging/build
       - run: packaging/test
       - uses: actions/upload-artifact@v4
@@ -85,7 +93,7 @@ jobs:
         run: |
           rustup toolchain install 1.95 --profile minimal
           rustup default 1.95
-          brew install coreutils fish gnu-tar help2man
+          brew install coreutils fish gnu-tar help2man kubernetes-cli
           for formula in coreutils gnu-tar; do
             echo "$(brew --prefix "$formula")/libexec/gnubin" >>"$GITHUB_PATH"
           done

@@ -48,10 +48,36 @@ check_demo() {
     check_demo_output "$output"
 }
 
+# Proposes a failover in a copy of the example repository. kubectl then builds the branch, independently of leeward.
+check_failover() {
+    local repo output
+    repo=$(mktemp -d "$work/gitops.XXXXXX")
+    cp -R "$checkout/overlays/gitops/." "$repo"
+    if [ "$(id -u)" = 0 ]; then
+        chown -R 65534:65534 "$repo"
+    fi
+
+    # shellcheck disable=SC2016 # The user's shell expands the variable.
+    output=$(as_user sh -ec '
+        cd "$1"
+        git init --quiet --initial-branch=main
+        git config user.name test
+        git config user.email test@example.org
+        git add .
+        git commit --quiet --message "Add the clusters"
+        leeward propose --all --storage minio-a --to minio-b --incident outage
+        git switch --quiet leeward/outage/protect' sh "$repo" 2>&1) || fail "leeward did not propose a failover: $output"
+
+    output=$(kubectl kustomize "$repo/clusters/prod-a/pxc") || fail 'kubectl cannot build the proposed branch'
+    check_contains 'the proposed branch adds the target' "$output" 'endpointUrl: https://minio.b.example:9000'
+    check_contains 'the proposed branch moves the backups there' "$output" 'storageName: minio-b-daily'
+    [[ $output != *'storageName: minio-a'* ]] || fail "the proposed branch still uses the failed storage: $output"
+}
+
 # Prints the oldest glibc that the documentation promises.
 documented_glibc() {
-    tr '\n' ' ' <"$checkout/docs/reference/jobs.md" | grep -oE 'glibc [0-9]+\.[0-9]+ or newer' | cut -d ' ' -f 2 ||
-        fail "docs/reference/jobs.md does not say 'glibc VERSION or newer'"
+    tr '\n' ' ' <"$checkout/docs/guides/install.md" | grep -oE 'glibc [0-9]+\.[0-9]+ or newer' | cut -d ' ' -f 2 ||
+        fail "docs/guides/install.md does not say 'glibc VERSION or newer'"
 }
 
 check_glibc() {
@@ -61,7 +87,7 @@ check_glibc() {
 
     # A requirement without a number, such as GLIBC_ABI_DT_RELR, sorts last and fails too.
     printf '%s\n' "$needed" "$documented" | sort --version-sort --check=quiet ||
-        fail "the program needs glibc $needed, but docs/reference/jobs.md promises $documented"
+        fail "the program needs glibc $needed, but docs/guides/install.md promises $documented"
     echo "ok: the program needs glibc $needed"
 }
 
