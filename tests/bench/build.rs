@@ -1,12 +1,16 @@
-//! Benchmarks the built-in builder against `kustomize build` 5.6.0 and `kubectl kustomize`.
+//! Benchmarks `leeward build` against `kustomize build` 5.6.0 and `kubectl kustomize`.
 //!
 //! Run `cargo bench --bench build`. Add `-- NAME` for a single part:
 //!
-//! - `small`: one small root, including the start of the process.
+//! - `small`: one small root.
+//! - `sample`: the operator's sample cluster.
 //! - `corpus`: 400 roots of public repositories.
-//! - `growth`: one root with 10 to 10,000 objects.
+//! - `growth`: one root with 100 to 10,000 objects.
 //!
-//! A root is a folder with a kustomization. A missing program or corpus is reported and left out.
+//! A root is a folder with a kustomization. Each build is a process of its own. A missing program
+//! or data set is reported and left out.
+//!
+//! `LEEWARD_BENCH=PROGRAM cargo test --bench build -- NAME` measures another build of leeward.
 
 #![expect(clippy::print_stdout, reason = "a benchmark prints its results")]
 
@@ -22,23 +26,15 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-use leeward::kustomize::{Cache, Memory, Options, Restrictor, build};
+use leeward::kustomize::Restrictor;
+use tempfile::TempDir;
 use wait4::Wait4 as _;
 
-use crate::kustomize_input::{CorpusRoot, DiskTree};
+use crate::kustomize_input::CorpusRoot;
 
 const CORPUS_SAMPLE: usize = 400;
-
-/// Builds and prints one root. The benchmark starts itself with `child` to measure this as a whole
-/// process.
-fn run_as_child(folder: &str, root: &str, restrictor: Restrictor) {
-    let options = Options {
-        restrictor,
-        ..Options::default()
-    };
-    let built = build(&DiskTree(folder.into()), root, &options, &Cache::new()).expect("it builds");
-    print!("{}", built.text);
-}
+/// The operator's sample cluster, in the data folder.
+const SAMPLE_CLUSTER: &str = "pxc-operator/1.19.0/deploy/cr.yaml";
 
 /// The resources that one run used. Measurements sort by wall time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -54,38 +50,21 @@ struct BuildMeasurement {
 struct BuildProgram {
     name: &'static str,
     program: PathBuf,
-    subcommand: &'static str,
+    args: &'static [&'static str],
+    /// The value of `--load-restrictor` that allows files outside the root.
+    unrestricted: &'static str,
 }
 
 impl BuildProgram {
-    fn command(&self, folder: &Path, root: &str, restrictor: Restrictor) -> Command {
+    /// Builds a root once. Returns `None` if the build fails.
+    fn measure(&self, root: &Path, restrictor: Restrictor) -> Option<BuildMeasurement> {
         let mut command = Command::new(&self.program);
-        if self.subcommand == "child" {
-            let mode = if restrictor == Restrictor::None {
-                "none"
-            } else {
-                "root"
-            };
-            command.args(["child", &folder.display().to_string(), root, mode]);
-        } else {
-            command.arg(self.subcommand).arg(folder.join(root));
-            if restrictor == Restrictor::None {
-                command.args(["--load-restrictor", "LoadRestrictionsNone"]);
-            }
+        command.args(self.args).arg(root);
+        if restrictor == Restrictor::None {
+            command.args(["--load-restrictor", self.unrestricted]);
         }
 
-        command
-    }
-
-    /// Builds a root once. Returns `None` if the build fails.
-    fn measure(
-        &self,
-        folder: &Path,
-        root: &str,
-        restrictor: Restrictor,
-    ) -> Option<BuildMeasurement> {
         let started = Instant::now();
-        let mut command = self.command(folder, root, restrictor);
         let child = command
             .stdout(Stdio::null())
             .stderr(Stdio::null())
@@ -103,13 +82,21 @@ impl BuildProgram {
     }
 }
 
-/// Returns the available builders. The first is the built-in one, which is the baseline.
+#[expect(
+    clippy::disallowed_methods,
+    reason = "the benchmark is configured through the environment"
+)]
+fn find_leeward() -> PathBuf {
+    std::env::var_os("LEEWARD_BENCH").map_or(env!("CARGO_BIN_EXE_leeward").into(), PathBuf::from)
+}
+
+/// Returns the available builders. The first is leeward, which is the baseline.
 fn find_builders() -> Vec<BuildProgram> {
-    let this_program = std::env::current_exe().expect("this program has a path");
     let mut all = vec![BuildProgram {
-        name: "built-in",
-        program: this_program,
-        subcommand: "child",
+        name: "leeward build",
+        program: find_leeward(),
+        args: &["build", "--builder", "builtin"],
+        unrestricted: "none",
     }];
 
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/real/tools/build.sh");
@@ -119,7 +106,8 @@ fn find_builders() -> Vec<BuildProgram> {
             all.push(BuildProgram {
                 name: "kustomize build 5.6.0",
                 program,
-                subcommand: "build",
+                args: &["build"],
+                unrestricted: "LoadRestrictionsNone",
             });
         }
         _ => println!("left out: kustomize 5.6.0, which does not build here"),
@@ -128,7 +116,8 @@ fn find_builders() -> Vec<BuildProgram> {
     let kubectl = BuildProgram {
         name: "kubectl kustomize",
         program: "kubectl".into(),
-        subcommand: "kustomize",
+        args: &["kustomize"],
+        unrestricted: "LoadRestrictionsNone",
     };
     if Command::new("kubectl")
         .arg("help")
@@ -146,33 +135,21 @@ fn find_builders() -> Vec<BuildProgram> {
 }
 
 fn main() {
-    let arguments: Vec<String> = std::env::args().collect();
-    if let [_, arg, folder, root, restrictor] = arguments.as_slice()
-        && arg == "child"
-    {
-        let restrictor = if restrictor == "none" {
-            Restrictor::None
-        } else {
-            Restrictor::RootOnly
-        };
-        return run_as_child(folder, root, restrictor);
-    }
-
     let builders = find_builders();
-    let selected: Vec<&String> = arguments[1..]
-        .iter()
+    let selected: Vec<String> = std::env::args()
+        .skip(1)
         .filter(|arg| !arg.starts_with('-'))
         .collect();
-    let is_wanted = |part: &str| selected.is_empty() || selected.iter().any(|arg| *arg == part);
-    if is_wanted("small") {
-        bench_small_root(&builders);
-    }
-    if is_wanted("corpus") {
-        bench_corpus(&builders);
-    }
 
-    if is_wanted("growth") {
-        bench_growth(&builders);
+    for (part, run) in [
+        ("small", bench_small_root as fn(&[BuildProgram])),
+        ("sample", bench_sample_cluster),
+        ("corpus", bench_corpus),
+        ("growth", bench_growth),
+    ] {
+        if selected.is_empty() || selected.iter().any(|arg| arg == part) {
+            run(&builders);
+        }
     }
 }
 
@@ -191,18 +168,37 @@ fn print_row(name: &str, measurement: BuildMeasurement, baseline: BuildMeasureme
     );
 }
 
-/// Measures a small root. The builders take turns, so that a change in load affects them equally.
 fn bench_small_root(builders: &[BuildProgram]) {
-    let folder =
+    let root =
         Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/kustomize/merge-lists/input");
+    compare("one small root", builders, &root, 25);
+}
+
+fn bench_sample_cluster(builders: &[BuildProgram]) {
+    let path = data::root().join(SAMPLE_CLUSTER);
+    let Ok(manifest) = std::fs::read_to_string(&path) else {
+        println!(
+            "left out: the sample cluster, which is not at `{}`",
+            path.display()
+        );
+        return;
+    };
+
+    let root = write_root("resources: [objects.yaml]\nnamespace: pxc\n", &manifest);
+    compare("the operator's sample cluster", builders, root.path(), 25);
+}
+
+/// Prints the median of `count` builds. The builders take turns, so that a change in load affects
+/// them equally.
+fn compare(title: &str, builders: &[BuildProgram], root: &Path, count: usize) {
     let mut runs: Vec<Vec<BuildMeasurement>> = vec![Vec::new(); builders.len()];
-    for _ in 0..25 {
+    for _ in 0..count {
         for (builder, runs) in builders.iter().zip(&mut runs) {
-            runs.extend(builder.measure(&folder, "", Restrictor::RootOnly));
+            runs.extend(builder.measure(root, Restrictor::RootOnly));
         }
     }
 
-    println!("one small root, whole process, median of 25:");
+    println!("{title}, median of {count}:");
     let medians: Vec<Option<BuildMeasurement>> = runs.iter_mut().map(|runs| median(runs)).collect();
     for (builder, measurement) in builders.iter().zip(&medians) {
         match (measurement, medians[0]) {
@@ -217,7 +213,7 @@ fn median(runs: &mut [BuildMeasurement]) -> Option<BuildMeasurement> {
     runs.get(runs.len() / 2).copied()
 }
 
-/// Measures corpus roots, first all in this process and then with one process per root.
+/// Measures the total for a sample of the corpus. A root counts only if all builders can build it.
 fn bench_corpus(builders: &[BuildProgram]) {
     let folder = data::corpus_root().join("real");
     if !folder.is_dir() {
@@ -228,134 +224,53 @@ fn bench_corpus(builders: &[BuildProgram]) {
         return;
     }
 
-    let files = DiskTree(folder.clone());
-    let mut roots = Vec::new();
-    for entry in CorpusRoot::read_all(&folder) {
-        let root = entry.path();
-        let restrictor = entry.restrictor();
-        let options = Options {
-            restrictor,
-            ..Options::default()
-        };
-        if build(&files, &root, &options, &Cache::new()).is_ok() {
-            roots.push((root, restrictor));
-        }
-    }
-
     // Take evenly spaced roots, so that the sample is spread over all repositories.
+    let roots = CorpusRoot::read_all(&folder);
     let step = (roots.len() / CORPUS_SAMPLE).max(1);
-    let roots: Vec<_> = roots
-        .into_iter()
+    let by_root: Vec<Vec<BuildMeasurement>> = roots
+        .iter()
         .step_by(step)
         .take(CORPUS_SAMPLE)
+        .filter_map(|root| {
+            let path = folder.join(root.path());
+            builders
+                .iter()
+                .map(|builder| builder.measure(&path, root.restrictor()))
+                .collect()
+        })
         .collect();
 
-    let started = Instant::now();
-    let before = cpu_time();
-    let cache = Cache::new();
-    for (root, restrictor) in &roots {
-        let options = Options {
-            restrictor: *restrictor,
-            ..Options::default()
-        };
-        drop(build(&files, root, &options, &cache));
-    }
-
-    let baseline = BuildMeasurement {
-        wall: started.elapsed(),
-        cpu: cpu_time().saturating_sub(before),
-        memory: peak_memory_kib(),
+    let total = |builder: usize| {
+        let runs = || by_root.iter().map(|runs| runs[builder]);
+        BuildMeasurement {
+            wall: runs().map(|run| run.wall).sum(),
+            cpu: runs().map(|run| run.cpu).sum(),
+            memory: runs().map(|run| run.memory).max().unwrap_or(0),
+        }
     };
-    println!("{} roots of the corpus:", roots.len());
-    print_row("built-in, one process", baseline, baseline);
-
-    for builder in builders {
-        let runs: Vec<BuildMeasurement> = roots
-            .iter()
-            .filter_map(|(root, restrictor)| builder.measure(&folder, root, *restrictor))
-            .collect();
-        let memory = runs.iter().map(|run| run.memory).max().unwrap_or(0);
-        let wall = runs.iter().map(|run| run.wall).sum();
-        let cpu = runs.iter().map(|run| run.cpu).sum();
-        print_row(
-            builder.name,
-            BuildMeasurement { wall, cpu, memory },
-            baseline,
-        );
-
-        if runs.len() < roots.len() {
-            println!("    {} of them fail", roots.len() - runs.len());
-        }
+    println!("{} roots of the corpus, in total:", by_root.len());
+    for (index, builder) in builders.iter().enumerate() {
+        print_row(builder.name, total(index), total(0));
     }
 }
 
-/// Returns the CPU time that the main thread has used.
-fn cpu_time() -> Duration {
-    let text = std::fs::read_to_string("/proc/self/schedstat").unwrap_or_default();
-    Duration::from_nanos(
-        text.split(' ')
-            .next()
-            .and_then(|nanoseconds| nanoseconds.parse().ok())
-            .unwrap_or(0),
-    )
-}
-
-fn peak_memory_kib() -> u64 {
-    let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
-    let line = status.lines().find(|line| line.starts_with("VmHWM"));
-    line.and_then(|line| line.split_whitespace().nth(1)?.parse().ok())
-        .unwrap_or(0)
-}
-
-/// Measures how the build time grows with the number of objects. Separate processes run only up to
-/// 1,000 objects.
+/// Measures how the build time grows with the number of objects. Only leeward builds the largest
+/// root, because the others take too long.
 fn bench_growth(builders: &[BuildProgram]) {
-    println!("one root with a growing number of objects:");
-    for count in [10, 100, 1000, 10_000] {
-        let files = generate_root(count);
-        let before = cpu_time();
-        let built = build(
-            &Memory(files.clone()),
-            "",
-            &Options::default(),
-            &Cache::new(),
-        )
-        .expect("it builds");
-
-        let cpu = cpu_time().saturating_sub(before);
-        let micros_per_object =
-            cpu.as_secs_f64() * 1e6 / f64::from(u32::try_from(built.objects.len()).unwrap_or(1));
-        println!(
-            "  {:>6} objects, built-in in process, cpu {cpu:>10.1?}, {micros_per_object:.0} us an object",
-            built.objects.len()
+    for (count, builders) in [(100, builders), (1000, builders), (10_000, &builders[..1])] {
+        let root = generate_root(count);
+        compare(
+            &format!("one root of {count} objects"),
+            builders,
+            root.path(),
+            3,
         );
-        if count > 1000 {
-            continue;
-        }
-
-        let folder = tempfile::tempdir().expect("a temporary folder");
-        for (path, bytes) in files {
-            std::fs::write(folder.path().join(path), bytes).expect("a file can be written");
-        }
-
-        let measurements: Vec<Option<BuildMeasurement>> = builders
-            .iter()
-            .map(|builder| builder.measure(folder.path(), "", Restrictor::RootOnly))
-            .collect();
-        for (builder, measurement) in builders.iter().zip(&measurements) {
-            match (measurement, measurements[0]) {
-                (Some(measurement), Some(baseline)) => {
-                    print_row(builder.name, *measurement, baseline);
-                }
-                _ => println!("  {} fails", builder.name),
-            }
-        }
     }
 }
 
 /// Returns a root with `count` objects, to which it applies a namespace, a prefix, labels, an image
 /// tag and a patch.
-fn generate_root(count: usize) -> std::collections::BTreeMap<String, Vec<u8>> {
+fn generate_root(count: usize) -> TempDir {
     let mut objects = String::new();
     let mut generators = String::new();
     // Of every five objects, two are Deployments, two are Services and one is a generated
@@ -381,10 +296,16 @@ fn generate_root(count: usize) -> std::collections::BTreeMap<String, Vec<u8>> {
          images: [{{name: nginx, newTag: \"2\"}}]\npatches:\n- target: {{kind: Service}}\n  \
          patch: '[{{\"op\": \"add\", \"path\": \"/spec/type\", \"value\": \"ClusterIP\"}}]'\nconfigMapGenerator:\n{generators}"
     );
-    [
+    write_root(&kustomization, &objects)
+}
+
+fn write_root(kustomization: &str, objects: &str) -> TempDir {
+    let root = TempDir::new().expect("a temporary folder");
+    for (name, text) in [
         ("kustomization.yaml", kustomization),
         ("objects.yaml", objects),
-    ]
-    .map(|(path, text)| (path.to_owned(), text.into_bytes()))
-    .into()
+    ] {
+        std::fs::write(root.path().join(name), text).expect("a file can be written");
+    }
+    root
 }
