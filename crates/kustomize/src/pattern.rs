@@ -56,8 +56,25 @@ pub(super) fn compile_between(before: &str, pattern: &str, after: &str) -> Resul
 
 /// Returns the only string that [`full_matcher`] accepts for a pattern, if there is just one.
 pub(super) fn as_literal(pattern: &str) -> Option<&str> {
+    let pattern = strip_anchors(pattern);
     let is_literal = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'-';
     (!pattern.is_empty() && pattern.bytes().all(is_literal)).then_some(pattern)
+}
+
+/// Returns whether the only special character of a pattern is the dot.
+fn is_plain(pattern: &str) -> bool {
+    pattern
+        .bytes()
+        .all(|byte| byte.is_ascii_alphanumeric() || b"-.".contains(&byte))
+}
+
+/// Turns `^name$` into `name`, which matches the same whole strings. Keeps any other pattern.
+fn strip_anchors(pattern: &str) -> &str {
+    let name = pattern
+        .strip_prefix('^')
+        .and_then(|rest| rest.strip_suffix('$'));
+    name.filter(|name| !name.is_empty() && is_plain(name))
+        .unwrap_or(pattern)
 }
 
 /// Returns a predicate that tests whether a Go pattern matches a whole string. An empty pattern
@@ -65,10 +82,8 @@ pub(super) fn as_literal(pattern: &str) -> Option<&str> {
 pub(super) fn full_matcher(pattern: &str) -> Result<impl Fn(&str) -> bool + '_> {
     // Most patterns are plain names with dots. Compiling those would take longer than the rest of a
     // small build.
-    let is_plain = pattern
-        .bytes()
-        .all(|byte| byte.is_ascii_alphanumeric() || b"-.".contains(&byte));
-    let compiled = if is_plain {
+    let pattern = strip_anchors(pattern);
+    let compiled = if is_plain(pattern) {
         None
     } else {
         Some(compile_between("^(?:", pattern, ")$")?)
@@ -89,7 +104,27 @@ pub(super) fn full_matcher(pattern: &str) -> Result<impl Fn(&str) -> bool + '_> 
 
 #[cfg(test)]
 mod tests {
-    use super::{compile, full_matcher};
+    use super::{as_literal, compile, full_matcher};
+
+    #[test]
+    fn anchored_names_match_like_compiled_patterns() {
+        for pattern in ["^db$", "^d.$", "^$", r"^db\$", "^a|db$"] {
+            let compiled = compile(&format!("^({pattern})$")).unwrap();
+            let is_match = full_matcher(pattern).unwrap();
+            for text in ["", "a", "db", "db$", "db\n", "d\n", "db1", "adb"] {
+                assert_eq!(
+                    is_match(text),
+                    compiled.is_match(text),
+                    "{pattern} {text:?}"
+                );
+            }
+        }
+
+        assert_eq!(
+            ["^db$", "^d.$", "^$"].map(as_literal),
+            [Some("db"), None, None]
+        );
+    }
 
     #[test]
     fn accepts_only_syntax_that_means_the_same_in_go() {
