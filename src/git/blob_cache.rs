@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use git2::Oid;
 
 const MAX_BLOB_BYTES: usize = 128 * 1024;
-const MAX_TOTAL_BYTES: usize = 8 * 1024 * 1024;
+const MAX_TOTAL_BYTES: usize = 32 * 1024 * 1024;
 
 /// Clones share their contents, also across threads. Nothing is ever evicted.
 #[derive(Debug, Clone, Default)]
@@ -35,8 +35,32 @@ impl BlobCache {
         }
     }
 
+    /// Returns whether the largest cacheable blob still fits.
+    pub(super) fn has_room(&self) -> bool {
+        self.lock().total_bytes + MAX_BLOB_BYTES <= MAX_TOTAL_BYTES
+    }
+
     /// Ignores poisoning, because a panic in another thread leaves the cached blobs valid.
     fn lock(&self) -> MutexGuard<'_, CachedBlobs> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn has_room_as_long_as_it_keeps_the_largest_blob() {
+        let cache = BlobCache::default();
+        let blob = Arc::from(vec![0; MAX_BLOB_BYTES]);
+
+        for number in 0..=MAX_TOTAL_BYTES / MAX_BLOB_BYTES {
+            let id: Oid = format!("{number:040x}").parse().unwrap();
+            let had_room = cache.has_room();
+            cache.insert(id, &blob);
+            assert_eq!(cache.get(id).is_some(), had_room);
+        }
+        assert!(!cache.has_room());
     }
 }

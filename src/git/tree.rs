@@ -99,6 +99,17 @@ impl<'repo> Tree<'repo> {
         Ok(entries)
     }
 
+    /// Reads files into the cache until it is full. A later read reports any error.
+    pub(crate) fn preload<'a>(&self, entries: impl Iterator<Item = &'a (String, Entry)>) {
+        for (path, entry) in entries.take_while(|_| self.blobs.has_room()) {
+            if let Entry::File { id: Some(id) } = entry
+                && let Ok(id) = Oid::from_bytes(id)
+            {
+                drop(self.read_blob(id, path));
+            }
+        }
+    }
+
     fn walk_folder(
         &self,
         id: Oid,
@@ -142,7 +153,7 @@ impl<'repo> Tree<'repo> {
             id: self.root_tree_id,
             mode: FOLDER,
         };
-        let mut walked = String::new();
+        let mut walked = String::with_capacity(path.len());
         for name in path.split('/').filter(|name| !name.is_empty()) {
             match current.file_type() {
                 FOLDER => {}
@@ -153,7 +164,10 @@ impl<'repo> Tree<'repo> {
                 return Ok(None);
             };
             current = next;
-            walked = join_path(&walked, name);
+            if !walked.is_empty() {
+                walked.push('/');
+            }
+            walked.push_str(name);
         }
 
         Ok(Some(current))

@@ -46,10 +46,13 @@ pub fn likely_text(bytes: &[u8]) -> Cow<'_, str> {
         Some(Utf16::WithoutMark(order)) => from_utf16(bytes, order),
         None => None,
     };
-    decoded.map_or_else(
-        || String::from_utf8_lossy(strip_utf8_mark(bytes)),
-        Cow::Owned,
-    )
+    if let Some(decoded) = decoded {
+        return Cow::Owned(decoded);
+    }
+
+    // The strict check is several times faster than the lossy conversion.
+    let bytes = strip_utf8_mark(bytes);
+    str::from_utf8(bytes).map_or_else(|_| String::from_utf8_lossy(bytes), Cow::Borrowed)
 }
 
 /// Returns a text in the encoding of another file.

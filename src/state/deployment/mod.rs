@@ -24,6 +24,7 @@ use crate::git::{Base, Repository, Tree};
 use crate::kustomize::files::Entry;
 use crate::model::config::Config;
 use crate::model::path::RepoPath;
+use crate::parallel;
 use builds::BuildCache;
 use fleet::BuiltFleet;
 use operators::DeclaredOperators;
@@ -41,6 +42,9 @@ pub(crate) use roots::{
     BrokenRoot, load_root_clusters, render_kustomization, root_mentions, uses_helm_charts,
 };
 pub(crate) use unread::RootResults;
+
+/// In a smaller commit, a second thread saves too little to be worth opening the repository again.
+const MIN_FILES_TO_READ_AHEAD: usize = 2000;
 
 /// A value that is read on first use. A failed read is not repeated.
 type Cached<T> = OnceLock<anyhow::Result<T>>;
@@ -125,12 +129,40 @@ impl Deployment {
 
     /// Returns the roots that have a cluster, their sites, and the clusters outside all roots.
     pub(crate) fn inventory(&self) -> anyhow::Result<&Inventory> {
+        self.inventory_beside(|| ())
+    }
+
+    /// Like [`Self::inventory`] and [`Self::readers`], which a large commit computes in parallel.
+    pub(crate) fn inventory_and_readers(&self) -> anyhow::Result<(&Inventory, &ReaderIndex)> {
+        let inventory = self.inventory_beside(|| drop(self.readers()))?;
+        Ok((inventory, self.readers()?))
+    }
+
+    /// While a large commit is indexed, a second thread reads its files and then calls `prepare`.
+    fn inventory_beside(&self, prepare: impl FnOnce() + Send) -> anyhow::Result<&Inventory> {
         cached(&self.inventory, || {
-            self.with_index(|index| {
-                // Most of the work is the index, so take this result from it too.
-                self.deployed_roots.get_or_init(|| index.deployed_roots());
-                index.inventory(&[])
-            })
+            let take_inventory = || {
+                self.with_index(|index| {
+                    // Most of the work is the index, so take this result from it too.
+                    self.deployed_roots.get_or_init(|| index.deployed_roots());
+                    index.inventory(&[])
+                })
+            };
+            let paths = self.paths()?;
+            if paths.len() < MIN_FILES_TO_READ_AHEAD || parallel::core_count() == 1 {
+                return take_inventory();
+            }
+
+            let read_ahead = || {
+                // The index starts at the first file, so this thread starts at the last.
+                let files = paths.iter().rev();
+                if let Ok(tree) = self.tree() {
+                    tree.preload(files.filter(|(path, _)| discovery::has_yaml_or_json_name(path)));
+                }
+                prepare();
+            };
+            let ((), inventory) = parallel::join(read_ahead, take_inventory);
+            inventory
         })
     }
 
@@ -159,7 +191,7 @@ impl Deployment {
     }
 
     /// Returns which kustomizations read each file.
-    pub(crate) fn readers(&self) -> anyhow::Result<&ReaderIndex> {
+    fn readers(&self) -> anyhow::Result<&ReaderIndex> {
         cached(&self.readers, || {
             ReaderIndex::index(&self.tree()?, self.paths()?)
         })

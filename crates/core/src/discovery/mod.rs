@@ -82,6 +82,8 @@ pub use read_error::UnreadableFile;
 pub use resolve::{PathKind, ResolvedPath, read_build_input, resolve};
 pub use root::{Controller, Owner, Root, Transform, TransformEffect};
 pub use root_selection::RepoDiscovery;
+#[doc(hidden)]
+pub use scan::has_yaml_or_json_name;
 pub use secret::{
     Sealing, SealingController, SecretForm, SecretLookup, SecretSource, SecretSources, SecretTree,
 };
@@ -99,9 +101,10 @@ pub fn any_manifest_contains(
     text: &str,
 ) -> anyhow::Result<bool> {
     let finder = memmem::Finder::new(text);
-    for (path, _) in paths.iter().filter(|(path, entry)| {
-        matches!(entry, Entry::File { .. }) && scan::has_yaml_or_json_name(path)
-    }) {
+    for (path, _) in paths
+        .iter()
+        .filter(|(path, entry)| matches!(entry, Entry::File { .. }) && has_yaml_or_json_name(path))
+    {
         if finder.find(&files.read(path)?).is_some() {
             return Ok(true);
         }

@@ -5,6 +5,7 @@
 //! do not matter.
 
 use std::collections::BTreeMap;
+use std::sync::LazyLock;
 
 use memchr::memmem;
 
@@ -280,7 +281,8 @@ pub(super) fn defines_whole_cluster(path: &RepoPath, bytes: &[u8]) -> bool {
 }
 
 /// Returns whether the name is that of a YAML, JSON or kustomization file.
-pub(super) fn has_yaml_or_json_name(path: &str) -> bool {
+#[doc(hidden)]
+pub fn has_yaml_or_json_name(path: &str) -> bool {
     let name = path.rsplit('/').next().unwrap_or(path);
     KUSTOMIZATION_NAMES.contains(&name)
         || matches!(name.rsplit_once('.'), Some((_, "yaml" | "yml" | "json")))
@@ -298,9 +300,9 @@ fn mentions_cluster_kind(kind_finder: &memmem::Finder<'_>, bytes: &[u8]) -> bool
 
 /// Returns whether the text may contain a Flux or Argo CD object.
 pub(super) fn mentions_controller(bytes: &[u8]) -> bool {
-    CONTROLLER_MARKERS
-        .iter()
-        .any(|marker| memmem::find(bytes, marker).is_some())
+    static FINDERS: LazyLock<[memmem::Finder<'static>; CONTROLLER_MARKERS.len()]> =
+        LazyLock::new(|| CONTROLLER_MARKERS.map(memmem::Finder::new));
+    FINDERS.iter().any(|finder| finder.find(bytes).is_some())
 }
 
 pub(super) fn mentions_config_kind(text: &str) -> bool {

@@ -34,20 +34,21 @@ impl RepoPath {
             )));
         }
 
-        let mut parts: Vec<&str> = self.0.split('/').filter(|part| !part.is_empty()).collect();
+        let mut path = String::with_capacity(self.0.len() + 1 + text.len());
+        path.push_str(&self.0);
         for part in text.split('/') {
             match part {
                 "" | "." => {}
-                ".." => {
-                    parts
-                        .pop()
-                        .ok_or_else(|| refused(format!("path `{text}` leaves the repository")))?;
+                ".." if path.is_empty() => {
+                    return Err(refused(format!("path `{text}` leaves the repository")));
                 }
-                name => parts.push(name),
+                ".." => path.truncate(path.rfind('/').unwrap_or(0)),
+                name if path.is_empty() => path.push_str(name),
+                name => path.extend(["/", name]),
             }
         }
 
-        Ok(Self(parts.join("/")))
+        Ok(Self(path))
     }
 
     /// Returns the path, which is empty for the top folder.

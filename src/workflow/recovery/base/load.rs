@@ -64,7 +64,8 @@ impl<'a> PlanContext<'a> {
         let paths = deployment.paths()?;
         let (config, config_warning) = load_config(deployment, request)?;
 
-        let discovery = &deployment.inventory()?.discovery;
+        let (discovered, readers) = deployment.inventory_and_readers()?;
+        let discovery = &discovered.discovery;
         let (roots, mut findings) = match named {
             Some(named) => (find_named_roots(deployment, named)?, Vec::new()),
             None => (discovery.roots.clone(), discovery.findings.clone()),
@@ -81,7 +82,7 @@ impl<'a> PlanContext<'a> {
             repository: deployment.repository()?,
             base: &deployment.revision,
             files: tree,
-            readers: deployment.readers()?,
+            readers,
             paths,
             config,
             roots: BTreeMap::new(),
