@@ -196,7 +196,10 @@ impl IncidentCluster {
 
     /// Returns whether the incident belongs to a cluster.
     pub fn matches_id(&self, id: &ClusterId) -> bool {
-        Self::matching_ids(id).contains(&self.id())
+        // The root comes last, because it has to be parsed.
+        self.name == id.name
+            && (self.namespace.is_empty() || id.namespace.as_ref() == Some(&self.namespace))
+            && self.id().root == id.root
     }
 
     /// Returns the ids that an incident of a cluster can have recorded, for look-ups in sets and
@@ -412,5 +415,28 @@ impl Incident {
         } else {
             self.destination.storages.clone()
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn matches_a_cluster_by_root_name_and_recorded_namespace() {
+        let record = |root: &str, namespace: &str, name: &str| IncidentCluster {
+            root: root.to_owned(),
+            namespace: namespace.to_owned(),
+            name: name.to_owned(),
+            cr_version: String::new(),
+        };
+        let id = record("eu", "shop", "db").id();
+
+        assert!(record("./eu", "shop", "db").matches_id(&id));
+        assert!(record("eu", "", "db").matches_id(&id));
+        assert!(!record("us", "shop", "db").matches_id(&id));
+        assert!(!record("eu", "blog", "db").matches_id(&id));
+        assert!(!record("eu", "shop", "db2").matches_id(&id));
+        assert!(!record("eu", "shop", "db").matches_id(&record("eu", "", "db").id()));
     }
 }

@@ -11,19 +11,19 @@ use crate::model::name::IncidentId;
 use crate::model::path::RepoPath;
 use crate::render::json_patch;
 use crate::render::overlay::OVERLAY_FILES;
-use crate::state::changes::{FileChanges, with_changes};
-use crate::workflow::recovery::overlay::removal::remove_overlay;
+use crate::state::changes::with_changes;
+use crate::workflow::recovery::overlay::removal::remove_overlays;
 
 impl PlanContext<'_> {
-    /// Removes and returns the overlays of earlier incidents, if the overlay of `id` does not build
+    /// Returns the overlays of earlier incidents, if the overlay of `id` does not build
     /// without them. A cleanup moves the changes of `id` into the manifests, and after that the
     /// earlier overlays could no longer be cleaned up on their own. After a failback, the
-    /// prerequisites are the overlays that have left the same target.
-    pub(super) fn remove_prerequisite_overlays(
+    /// prerequisites are the overlays that have left the same target. Those of one cluster are
+    /// sorted from the newest to the oldest.
+    pub(super) fn find_prerequisite_overlays(
         &self,
         id: &IncidentId,
         selected: &BTreeSet<ClusterId>,
-        changes: &mut FileChanges,
     ) -> anyhow::Result<Vec<&FoundIncident>> {
         let mut prerequisites = Vec::new();
         for cluster in selected {
@@ -37,6 +37,7 @@ impl PlanContext<'_> {
                 overlay.incident.id != current.id && overlay.incident.opened_at <= current.opened_at
             });
             earlier.sort_by_key(|overlay| &overlay.incident.opened_at);
+            earlier.reverse();
             if current.stage == Stage::Failback {
                 earlier.retain(|overlay| current.has_left_target_of(&overlay.incident));
             }
@@ -45,14 +46,6 @@ impl PlanContext<'_> {
             }
 
             let root = &self.root(&cluster.root)?.root;
-            let host = self.overlay_host(&cluster.root)?;
-            let remove_earlier = |changes: &mut FileChanges| {
-                earlier
-                    .iter()
-                    .rev()
-                    .try_for_each(|overlay| remove_overlay(overlay, &host, self.files, changes))
-            };
-
             let depends_on_earlier = if current.stage == Stage::Failback {
                 true
             } else if root.is_values_file() {
@@ -63,15 +56,16 @@ impl PlanContext<'_> {
                 // Try a build that keeps the overlay of `id` and lacks the earlier ones. Clusters
                 // with the same incidents can differ in this, so each needs a build of its own.
                 let mut trial = self.created_kustomizations.clone();
-                let built = remove_earlier(&mut trial).and_then(|()| {
-                    let files = with_changes(self.files, &trial);
-                    self.builder.build_root(&files, root, Extent::Whole)
-                });
+                let host = self.overlay_host(&cluster.root)?;
+                let built =
+                    remove_overlays(&earlier, &host, self.files, &mut trial).and_then(|()| {
+                        let files = with_changes(self.files, &trial);
+                        self.builder.build_root(&files, root, Extent::Whole)
+                    });
                 built.is_err_and(|error| kind_of(&error) == FailureKind::Refused)
             };
             if depends_on_earlier {
-                remove_earlier(changes)?;
-                prerequisites.extend(earlier.into_iter().rev());
+                prerequisites.extend(earlier);
             }
         }
 

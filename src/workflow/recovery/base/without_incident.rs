@@ -18,7 +18,7 @@ use crate::render::overlay::OVERLAY_FILES;
 use crate::state::changes::{FileChanges, with_changes};
 use crate::state::deployment::read_clusters;
 use crate::suggestion::{Flag, Hint};
-use crate::workflow::recovery::overlay::removal::remove_overlay;
+use crate::workflow::recovery::overlay::removal::remove_overlays;
 
 /// The base without the overlays that one incident has for the selected clusters.
 pub(crate) struct BaseWithoutIncident<'a> {
@@ -113,6 +113,7 @@ impl PlanContext<'_> {
             self.remove_later_overlays(id, selected, &mut changes)?;
         }
 
+        let mut overlays = Vec::new();
         for merged in self
             .incidents
             .iter()
@@ -135,14 +136,15 @@ impl PlanContext<'_> {
                 if stage != Stage::Failback {
                     self.check_is_last_edit(merged)?;
                 }
-                let host = self.overlay_host(&RepoPath::parse(&merged.incident.cluster.root)?)?;
-                remove_overlay(merged, &host, self.files, &mut changes)?;
+                overlays.push(merged);
             }
         }
+        self.remove_from_roots(&overlays, &mut changes)?;
 
         let mut prerequisites = Vec::new();
         if stage == Stage::Cleanup {
-            prerequisites = self.remove_prerequisite_overlays(id, selected, &mut changes)?;
+            prerequisites = self.find_prerequisite_overlays(id, selected)?;
+            self.remove_from_roots(&prerequisites, &mut changes)?;
         }
 
         // Rebuild only the selected roots that read a file that the removals changed.
@@ -189,6 +191,7 @@ impl PlanContext<'_> {
         selected: &BTreeSet<ClusterId>,
         changes: &mut FileChanges,
     ) -> anyhow::Result<()> {
+        let mut overlays = Vec::new();
         for cluster in selected {
             let Some(merged) = self.merged_overlay(id, cluster) else {
                 continue;
@@ -205,16 +208,23 @@ impl PlanContext<'_> {
                 }
             }
 
-            for later in chain[1..].iter().rev() {
-                remove_overlay(
-                    later,
-                    &self.overlay_host(&cluster.root)?,
-                    self.files,
-                    changes,
-                )?;
-            }
+            overlays.extend(chain.into_iter().skip(1).rev());
         }
 
+        self.remove_from_roots(&overlays, changes)
+    }
+
+    /// Removes each overlay from its root, in the given order.
+    fn remove_from_roots(
+        &self,
+        overlays: &[&FoundIncident],
+        changes: &mut FileChanges,
+    ) -> anyhow::Result<()> {
+        for in_root in overlays.chunk_by(|a, b| a.incident.cluster.root == b.incident.cluster.root)
+        {
+            let root = RepoPath::parse(&in_root[0].incident.cluster.root)?;
+            remove_overlays(in_root, &self.overlay_host(&root)?, self.files, changes)?;
+        }
         Ok(())
     }
 

@@ -57,6 +57,7 @@ impl PermanentWriter<'_> {
             .collect();
 
         let mut releases = Vec::new();
+        let mut is_shared_by_path = BTreeMap::new();
         // `None` marks a file that could not be parsed for editing.
         let mut manifests: BTreeMap<RepoPath, Option<YamlFile>> = BTreeMap::new();
         for (overlay, edits) in self.editor.root.overlays.iter().zip(all_edits) {
@@ -66,7 +67,10 @@ impl PermanentWriter<'_> {
                 continue;
             };
             let path = RepoPath::parse(&built.objects[index].origin)?;
-            if !changes_backup_spec(overlay.plan) || self.has_other_reader(&path) {
+            let is_shared = *is_shared_by_path
+                .entry(path.clone())
+                .or_insert_with(|| self.has_other_reader(&path));
+            if !changes_backup_spec(overlay.plan) || is_shared {
                 continue;
             }
 

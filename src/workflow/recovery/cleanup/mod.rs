@@ -18,7 +18,7 @@ use anyhow::Context as _;
 use super::base::PlanContext;
 use super::base::without_incident::BaseWithoutIncident;
 use super::overlay::editor::{PlannedOverlay, PlannedRoot, RootEditor};
-use super::overlay::removal::remove_overlay;
+use super::overlay::removal::remove_overlays;
 use super::{ProvenChanges, group_by_root};
 use crate::failure::{FailureKind, kind_of, refused};
 use crate::model::name::IncidentId;
@@ -47,15 +47,12 @@ pub(crate) fn prove_cleanup(
             .map(|(position, cluster)| (position, cluster.clone()))
             .unzip();
 
+        let mut overlays = Vec::new();
         for ClusterPlan { cluster, .. } in &plans {
-            for overlay in state
-                .merged_overlay(&plan.incident, &cluster.id)
-                .into_iter()
-                .chain(without_incident.prerequisites(&cluster.id))
-            {
-                remove_overlay(overlay, &host, state.files, &mut changes)?;
-            }
+            overlays.extend(state.merged_overlay(&plan.incident, &cluster.id));
+            overlays.extend(without_incident.prerequisites(&cluster.id));
         }
+        remove_overlays(&overlays, &host, state.files, &mut changes)?;
 
         let written = match write_root(state, path, &plans, &mut changes) {
             // The files were written, but do not build as planned. A later build step may still

@@ -7,7 +7,6 @@ use serde_json::Value;
 
 use super::writer::{Edits, PermanentWriter, Strategy};
 use crate::discovery::kustomization::Kustomization;
-use crate::kustomize::files::Files as _;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::incident::FoundIncident;
 use crate::model::object::ObjectId;
@@ -17,8 +16,8 @@ use crate::render::merge_patch::MergePatch;
 use crate::render::overlay::{ActivationMethod, lenient_patch_target, patch_target};
 use crate::render::variables::find_replaced;
 use crate::render::yaml_edit::{self, KustomizationItem};
-use crate::state::changes::{FileChanges, read_with_changes, with_changes};
-use crate::workflow::recovery::overlay::removal::deactivate_overlay;
+use crate::state::changes::{FileChanges, read_with_changes};
+use crate::workflow::recovery::overlay::removal::{deactivate_overlay, is_removed};
 
 /// The start of the name of a permanent patch.
 const PATCH_PREFIX: &str = "backup-";
@@ -32,7 +31,8 @@ pub(super) struct PendingPatch<'a> {
 }
 
 impl PermanentWriter<'_> {
-    /// Writes a patch for each cluster. The root is built once, however many clusters it has.
+    /// Writes a patch for each cluster. The root is built once and the new entries are added in one
+    /// edit, however many clusters it has.
     pub(super) fn write_patches(
         &self,
         pending: Vec<PendingPatch>,
@@ -53,23 +53,33 @@ impl PermanentWriter<'_> {
             .editor
             .build_patch_inputs(ActivationMethod::Append, changes)?;
 
+        let kustomization = self.editor.root.host.kustomization()?;
+        let text = read_with_changes(self.state.files, kustomization, changes)?;
+        let mut entries = list_patch_entries(&Kustomization::parse(kustomization, &text)?);
+        let existing_count = entries.len();
+
         for (pending, open_overlays) in pending.into_iter().zip(open_overlays) {
             let patch_input = self
                 .editor
                 .find_patch_input(&patch_inputs, &pending.plan.cluster)?;
 
-            self.write_patch(pending, &patch_input, strategy, changes)?;
-            self.reactivate_overlays(&open_overlays, &patch_input, changes)?;
+            self.write_patch(pending, &patch_input, strategy, &mut entries, changes)?;
+            self.reactivate_overlays(&open_overlays, &patch_input, &mut entries, changes)?;
         }
 
+        let edited = yaml_edit::insert_items(&text, &entries[existing_count..])
+            .with_context(|| format!("failed to edit `{kustomization}`"))?;
+        changes.insert(kustomization.clone(), Some(edited));
         Ok(())
     }
 
+    /// Extends the file of one of `entries`, or writes a new file and appends its entry.
     fn write_patch(
         &self,
         pending: PendingPatch,
         patch_input: &Cluster,
         strategy: Strategy,
+        entries: &mut Vec<KustomizationItem>,
         changes: &mut FileChanges,
     ) -> anyhow::Result<()> {
         let PendingPatch { plan, edits } = pending;
@@ -79,7 +89,7 @@ impl PermanentWriter<'_> {
 
         let may_extend = !matches!(strategy, Strategy::NewPatch | Strategy::JsonPatch);
         let extended = if may_extend {
-            self.extend_existing_patch(&patch, id, patch_input, changes)?
+            self.extend_existing_patch(&patch, id, patch_input, entries, changes)?
         } else {
             None
         };
@@ -96,7 +106,7 @@ impl PermanentWriter<'_> {
                 _ => patch.render(&patch_input.backup_source, &id.namespaced_name()),
             };
             changes.insert(file.clone(), Some(text));
-            self.append_patch(file.name(), patch_input, changes)?;
+            entries.push(self.patch_entry(file.name(), patch_input));
             file
         };
 
@@ -129,12 +139,9 @@ impl PermanentWriter<'_> {
             .into_iter()
             .filter(|overlay| overlay.incident.writes_to_target())
         {
-            let was_active = deactivate_overlay(
-                overlay,
-                self.editor.root.host.kustomization()?,
-                self.state.files,
-                changes,
-            )?;
+            let kustomization = self.editor.root.host.kustomization()?;
+            let was_active = !is_removed(overlay, changes)
+                && deactivate_overlay(overlay, kustomization, self.state.files, changes)?;
             if was_active {
                 overlays.push(overlay);
             }
@@ -149,13 +156,14 @@ impl PermanentWriter<'_> {
         &self,
         overlays: &[&FoundIncident],
         patch_input: &Cluster,
+        entries: &mut Vec<KustomizationItem>,
         changes: &mut FileChanges,
     ) -> anyhow::Result<()> {
         // Components run before `patches`, so each overlay comes back as an entry of `patches`. It
         // then no longer needs its component's kustomization, which is deleted.
         for overlay in overlays {
             let [_component_path, patch_path] = overlay.activation_entries();
-            self.append_patch(&patch_path, patch_input, changes)?;
+            entries.push(self.patch_entry(&patch_path, patch_input));
             changes.insert(overlay.folder.join("kustomization.yaml")?, None);
         }
 
@@ -169,14 +177,9 @@ impl PermanentWriter<'_> {
         patch: &MergePatch,
         id: &ClusterId,
         patch_input: &Cluster,
+        entries: &[KustomizationItem],
         changes: &mut FileChanges,
     ) -> anyhow::Result<Option<RepoPath>> {
-        let kustomization_file = self.editor.root.host.kustomization()?;
-        let kustomization = Kustomization::parse(
-            kustomization_file,
-            &read_with_changes(self.state.files, kustomization_file, changes)?,
-        )?;
-
         // Recognize the earlier patch by the `target` of its entry. The namespace may have moved
         // into or out of the manifest since then, so accept every form that leeward could have
         // written.
@@ -192,13 +195,8 @@ impl PermanentWriter<'_> {
             .collect::<Vec<_>>();
         targets.push(Some(patch_target(object)));
 
-        let entries = kustomization
-            .field("patches")
-            .and_then(Value::as_array)
-            .into_iter()
-            .flatten();
-        let mut items = entries.filter_map(|entry| KustomizationItem::deserialize(entry).ok());
-        let Some(item) = items
+        let Some(item) = entries
+            .iter()
             .rfind(|item| targets.contains(&item.target) && item.path.starts_with(PATCH_PREFIX))
         else {
             return Ok(None);
@@ -242,35 +240,37 @@ impl PermanentWriter<'_> {
         };
         let stem = format!("{PATCH_PREFIX}{target}{cluster}");
 
-        let files = with_changes(self.state.files, changes);
+        let exists = |file: &RepoPath| match changes.get(file) {
+            Some(content) => Ok(content.is_some()),
+            None => self
+                .state
+                .files
+                .entry(file.as_str())
+                .map(|entry| entry.is_some()),
+        };
         let mut file = id.root.join(&format!("{stem}.yaml"))?;
         let mut number = 1;
-        while files.entry(file.as_str())?.is_some() {
+        while exists(&file)? {
             number += 1;
             file = id.root.join(&format!("{stem}-{number}.yaml"))?;
         }
         Ok(file)
     }
 
-    /// Adds an entry to the end of the root's `patches`.
-    fn append_patch(
-        &self,
-        path: &str,
-        patch_input: &Cluster,
-        changes: &mut FileChanges,
-    ) -> anyhow::Result<()> {
-        let kustomization = self.editor.root.host.kustomization()?;
-        let item = KustomizationItem {
+    fn patch_entry(&self, path: &str, patch_input: &Cluster) -> KustomizationItem {
+        KustomizationItem {
             path: path.to_owned(),
             target: Some(self.editor.choose_target(patch_input)),
-        };
-        let edited = yaml_edit::insert_item(
-            &read_with_changes(self.state.files, kustomization, changes)?,
-            &item,
-        )
-        .with_context(|| format!("failed to edit `{kustomization}`"))?;
-
-        changes.insert(kustomization.clone(), Some(edited));
-        Ok(())
+        }
     }
+}
+
+/// Returns the entries of `patches` that leeward could have written.
+fn list_patch_entries(kustomization: &Kustomization) -> Vec<KustomizationItem> {
+    let entries = kustomization.field("patches").and_then(Value::as_array);
+    entries
+        .into_iter()
+        .flatten()
+        .filter_map(|entry| KustomizationItem::deserialize(entry).ok())
+        .collect()
 }

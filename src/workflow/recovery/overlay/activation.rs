@@ -11,7 +11,7 @@ use anyhow::Context as _;
 
 use super::editor::{PlannedOverlay, RebuiltCluster, RootEditor};
 use super::overriding_field::explain_mismatch;
-use super::removal::remove_overlay;
+use super::removal::{remove_overlay, remove_overlays};
 use crate::builder::Extent;
 use crate::failure::{FailureKind, kind_of, refused};
 use crate::kustomize::files::Files as _;
@@ -95,9 +95,11 @@ impl RootEditor<'_> {
         let method = *self.methods.first().context("no activation method")?;
 
         let mut without_overlays = FileChanges::new();
-        for merged in overlays.iter().filter_map(|overlay| overlay.merged_overlay) {
-            remove_overlay(merged, &self.root.host, self.files, &mut without_overlays)?;
-        }
+        let merged: Vec<_> = overlays
+            .iter()
+            .filter_map(|overlay| overlay.merged_overlay)
+            .collect();
+        remove_overlays(&merged, &self.root.host, self.files, &mut without_overlays)?;
         let inputs = self.build_patch_inputs(method, &without_overlays)?;
 
         let mut changes = FileChanges::new();

@@ -58,7 +58,50 @@ pub(crate) fn remove_overlay(
         OverlayHost::Values(clusters) => revert_edit(merged, clusters, files, changes)
             .with_context(|| format!("failed to undo incident `{}`", merged.incident.id))?,
     }
+    delete_files(merged, files, changes)
+}
 
+/// Like [`remove_overlay`] for each of `overlays`. It edits a kustomization only once if it can,
+/// because each edit parses the whole file.
+pub(crate) fn remove_overlays(
+    overlays: &[&FoundIncident],
+    host: &OverlayHost,
+    files: &dyn Files,
+    changes: &mut FileChanges,
+) -> anyhow::Result<()> {
+    if let OverlayHost::Kustomization(file) = host
+        && !overlays.is_empty()
+    {
+        let entries: Vec<String> = overlays
+            .iter()
+            .flat_map(|overlay| overlay.activation_entries())
+            .collect();
+        let text = read_with_changes(files, file, changes)?;
+        if let Some(edited) = yaml_edit::try_remove_items(&text, &entries) {
+            changes.insert(file.clone(), Some(edited));
+            return overlays
+                .iter()
+                .try_for_each(|overlay| delete_files(overlay, files, changes));
+        }
+    }
+
+    overlays
+        .iter()
+        .try_for_each(|overlay| remove_overlay(overlay, host, files, changes))
+}
+
+/// Returns whether `changes` delete the patch of an overlay.
+pub(crate) fn is_removed(overlay: &FoundIncident, changes: &FileChanges) -> bool {
+    let [patch_name, ..] = OVERLAY_FILES;
+    let patch = overlay.folder.join(patch_name);
+    patch.is_ok_and(|patch| changes.get(&patch) == Some(&None))
+}
+
+fn delete_files(
+    merged: &FoundIncident,
+    files: &dyn Files,
+    changes: &mut FileChanges,
+) -> anyhow::Result<()> {
     for name in OVERLAY_FILES {
         let path = merged.folder.join(name)?;
         if let Some(Entry::File { .. }) = files.entry(path.as_str())? {

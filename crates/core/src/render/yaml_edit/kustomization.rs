@@ -109,7 +109,7 @@ fn is_listed(entries: &[Value], item: &KustomizationItem) -> Result<bool, Failur
 /// through an alias.
 pub fn remove_item(file: &[u8], path: &str) -> Result<Option<Vec<u8>>, Failure> {
     let text = encoding::text(file).map_err(refused)?;
-    let document = parse_mapping(&text)?;
+    let mut document = parse_mapping(&text)?;
 
     for key in [item::COMPONENTS, item::PATCHES] {
         let spelling = find_key_spelling(&document, key);
@@ -120,7 +120,7 @@ pub fn remove_item(file: &[u8], path: &str) -> Result<Option<Vec<u8>>, Failure> 
             continue;
         };
 
-        let edited = remove_from_list(&SourceText::new(&text), document, &spelling, index).ok_or_else(|| {
+        let edited = remove_from_list(&SourceText::new(&text), &mut document, &spelling, &[index]).ok_or_else(|| {
             refused(format!("cannot edit the entry `{path}` of `{key}` without changing the rest of the file"))
                 .hint(format!("keep the entry, and write `{key}:` as a block list without anchors or aliases"))
         })?;
@@ -128,6 +128,49 @@ pub fn remove_item(file: &[u8], path: &str) -> Result<Option<Vec<u8>>, Failure> 
     }
 
     Ok(None)
+}
+
+/// Like [`remove_item`] for each of `paths`, in one edit for each list.
+///
+/// Returns `None` if that is not possible. [`remove_item`] then removes the entries one by one, or
+/// explains why it cannot.
+#[doc(hidden)]
+pub fn try_remove_items(file: &[u8], paths: &[String]) -> Option<Vec<u8>> {
+    let original = encoding::text(file).ok()?;
+    let mut document = parse_mapping(&original).ok()?;
+    let mut edited: Option<String> = None;
+    let mut remaining: Vec<&String> = paths.iter().collect();
+
+    for key in [item::COMPONENTS, item::PATCHES] {
+        let spelling = find_key_spelling(&document, key);
+        let Some(entries) = document[&spelling].as_array() else {
+            continue;
+        };
+
+        let mut listed: Vec<Option<&str>> = entries.iter().map(listed_path).collect();
+        let mut indices = Vec::new();
+        for path in std::mem::take(&mut remaining) {
+            let wanted = Some(trim_path(path));
+            if let Some(index) = listed.iter().position(|entry| *entry == wanted) {
+                listed[index] = None;
+                indices.push(index);
+            } else {
+                remaining.push(path);
+            }
+        }
+
+        if !indices.is_empty() {
+            let source = SourceText::new(edited.as_deref().unwrap_or(&original));
+            edited = Some(remove_from_list(
+                &source,
+                &mut document,
+                &spelling,
+                &indices,
+            )?);
+        }
+    }
+
+    Some(edited.map_or_else(|| file.to_vec(), |text| encode_preserving_bom(file, &text)))
 }
 
 /// Returns the text with `items` at the end of the list `key`, provided that it parses to
@@ -181,23 +224,33 @@ fn append_to_list(
     None
 }
 
-/// Returns the text without the entry at `index` of the list `key`, provided that the rest of
-/// `document` is unchanged.
+/// Removes the entries at the distinct `indices` from the list `key` of `document`. Returns the text
+/// without them, provided that it parses to that document.
 fn remove_from_list(
     source: &SourceText,
-    mut document: Value,
+    document: &mut Value,
     key: &str,
-    index: usize,
+    indices: &[usize],
 ) -> Option<String> {
     let text = &source.text;
     let root = Collection::parse_root(text)?;
     let field_index = root.find_field(key)?;
     let field = &root.entries[field_index];
     let list = field.children(text)?;
-    let entry = list.entries.get(index)?;
+    // In `[...]`, the spaces that go with an entry depend on which of its neighbours remain.
+    if list.style == CollectionStyle::Flow && indices.len() > 1 {
+        return None;
+    }
 
-    let removed = document[key].as_array_mut()?.remove(index);
-    let is_only_entry = list.entries.len() == 1;
+    let last_index = *indices.last()?;
+    let entry = list.entries.get(last_index)?;
+    let values = document[key].as_array_mut()?;
+    let removed = values.get(last_index)?.clone();
+    *values = (std::mem::take(values).into_iter().enumerate())
+        .filter(|(index, _)| !indices.contains(index))
+        .map(|(_, value)| value)
+        .collect();
+    let is_emptied = list.entries.len() == indices.len();
 
     // Remove the key with its last entry if leeward created it. The marker comment shows that, but
     // a formatter may have dropped it. So if the entry was reformatted, a key without any comment
@@ -210,23 +263,26 @@ fn remove_from_list(
         key_line.ends_with(CREATED_MARKER) || (is_reformatted && !key_line.contains('#'));
 
     let mut editor = source.edit();
-    if is_only_entry && is_created_key {
+    if is_emptied && is_created_key {
         document.as_object_mut()?.remove(key);
         match root.style {
             CollectionStyle::Flow => editor.edit_flow(&root, &[field_index], &[]),
             CollectionStyle::Block { .. } => editor.delete_content_lines(field.start..field.end),
         }
     } else if list.style == CollectionStyle::Flow {
-        editor.edit_flow(&list, &[index], &[]);
+        editor.edit_flow(&list, indices, &[]);
     } else {
-        editor.delete_content_lines(entry.start..entry.end);
-        if is_only_entry {
+        for &index in indices {
+            let entry = list.entries.get(index)?;
+            editor.delete_content_lines(entry.start..entry.end);
+        }
+        if is_emptied {
             // A key with nothing below it parses as null.
             document[key] = Value::Null;
         }
     }
 
-    Some(editor.finish()).filter(|edited| parses_to(edited, &document))
+    Some(editor.finish()).filter(|edited| parses_to(edited, document))
 }
 
 /// Returns whether the text of a list entry is still as [`insert_item`] writes it for `value`.
@@ -265,15 +321,16 @@ fn find_key_spelling(document: &Value, key: &str) -> String {
 
 /// Returns whether a list entry refers to `path`, ignoring a leading `./` and a trailing `/`.
 fn has_path(entry: &Value, path: &str) -> bool {
-    let normalize = |path: &str| {
-        path.trim_start_matches("./")
-            .trim_end_matches('/')
-            .to_owned()
-    };
-    entry
-        .as_str()
-        .or_else(|| entry["path"].as_str())
-        .is_some_and(|listed| normalize(listed) == normalize(path))
+    listed_path(entry) == Some(trim_path(path))
+}
+
+fn listed_path(entry: &Value) -> Option<&str> {
+    let path = entry.as_str().or_else(|| entry["path"].as_str());
+    path.map(trim_path)
+}
+
+fn trim_path(path: &str) -> &str {
+    path.trim_start_matches("./").trim_end_matches('/')
 }
 
 fn cannot_insert_error(text: &str, item: &KustomizationItem) -> Failure {

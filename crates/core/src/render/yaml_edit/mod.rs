@@ -22,9 +22,9 @@ mod write;
 
 pub use diff::KeyRename;
 pub use file::{YamlFile, apply_difference};
-#[doc(hidden)]
-pub use kustomization::insert_items;
 pub use kustomization::{KustomizationItem, PatchTarget, insert_item, remove_item};
+#[doc(hidden)]
+pub use kustomization::{insert_items, try_remove_items};
 pub(crate) use write::write_document;
 
 use serde_json::Value;

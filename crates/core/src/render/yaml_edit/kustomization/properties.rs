@@ -286,6 +286,11 @@ proptest! {
             prop_assert_eq!(String::from_utf8_lossy(&with_one), String::from_utf8_lossy(&alone));
             let restored = remove_item(&with_one, &second.path).unwrap().unwrap();
             prop_assert_eq!(String::from_utf8_lossy(&restored), text.as_str());
+
+            let paths = [first.path.clone(), second.path.clone()];
+            if let Some(together) = try_remove_items(&both, &paths) {
+                prop_assert_eq!(String::from_utf8_lossy(&together), text.as_str());
+            }
         }
     }
 

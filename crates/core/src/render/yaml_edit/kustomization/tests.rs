@@ -560,3 +560,29 @@ fn never_advises_removing_an_entry_that_it_cannot_edit() {
     let failure = remove_item(b"components: &list\n- a\n- x\nother: *list\n", "x").unwrap_err();
     assert!(failure.hint_text().unwrap().starts_with("keep the entry"));
 }
+
+#[test]
+fn removes_several_entries_in_one_edit() {
+    let paths = ["b", "missing", "a"].map(str::to_owned);
+    for (before, after) in [
+        (
+            "components:\n- ./a/\n# note\n- c\n- b\n",
+            Some("components:\n# note\n- c\n"),
+        ),
+        ("components:\n- \"a\"\n- b\n", Some("components:\n")),
+        (
+            "x: 1\ncomponents: # added by leeward\n- a\n- b\n",
+            Some("x: 1\n"),
+        ),
+        (
+            "components: [a, c]\npatches:\n- path: b\n- path: a\n",
+            Some("components: [c]\npatches:\n- path: a\n"),
+        ),
+        ("resources:\n- a\n", Some("resources:\n- a\n")),
+        ("components: [c, a, b]\n", None),
+        ("components: &list\n- a\n- b\n- c\nother: *list\n", None),
+    ] {
+        let edited = try_remove_items(before.as_bytes(), &paths);
+        assert_eq!(edited.as_deref(), after.map(str::as_bytes), "{before}");
+    }
+}
