@@ -46,7 +46,7 @@ fn the_report_shows_the_cause_the_log_line_and_the_next_command() {
     insta::assert_snapshot!(run.stdout, @r#"
     AccessKeyUnknown: the access key is unknown to the storage, or disabled (certain)
       job       not shown by the text
-      place     ListObjectsV2
+      where     ListObjectsV2
       evidence  pod.log:2
                   An error occurred (InvalidAccessKeyId) when calling the ListObjectsV2 operation: The
                   AWS Access Key Id you provided does not exist in our records.
@@ -63,7 +63,7 @@ fn the_report_shows_the_cause_the_log_line_and_the_next_command() {
     ```text
     AccessKeyUnknown: the access key is unknown to the storage, or disabled (certain)
       job       not shown by the text
-      place     ListObjectsV2
+      where     ListObjectsV2
       evidence  pod.log:2
                   An error occurred (InvalidAccessKeyId) when calling the ListObjectsV2 operation: The
                   AWS Access Key Id you provided does not exist in our records.
@@ -78,7 +78,7 @@ fn the_report_shows_the_cause_the_log_line_and_the_next_command() {
     ```text
     AccessKeyUnknown: the access key is unknown to the storage, or disabled (certain)
       job       not shown by the text
-      place     ListObjectsV2
+      where     ListObjectsV2
       evidence  pod.log:2
                   An error occurred (InvalidAccessKeyId) when calling the ListObjectsV2 operation: The
                   AWS Access Key Id you provided does not exist in our records.

@@ -37,7 +37,7 @@ pub(super) fn write_cause_and_remedy(
         let has_failures = site.is_some_and(|site| site.failure_period.is_some());
         let label = if has_failures { "since" } else { "backups" };
         writer.rows(label, site.and_then(describe_failure_start));
-        writer.rows("location", describe_location(report));
+        writer.rows("where", describe_location(report));
         writer.rows(
             "evidence",
             evidence_lines(leading, if with_details { usize::MAX } else { 1 }),
