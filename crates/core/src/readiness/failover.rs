@@ -137,7 +137,7 @@ impl OutageRehearsal {
             check
                 .not_ready(
                     id,
-                    format!("a recovery to `{}` is refused: {reason}", self.target),
+                    format!("a failover to `{}` is refused: {reason}", self.target),
                 )
                 .hint(adapt_hint(id, hint, plan_command))
         };

@@ -26,7 +26,7 @@ pub fn check_storage_class(storage: &Storage, classes: &[Value]) -> CheckResult 
     }
     check
         .not_ready("storage-class-missing", format!("the site lacks {subject}"))
-        .hint("create it, or set `storageClass` of the target in leeward.yaml")
+        .hint("create it, or edit leeward.yaml: set the buffer's `storageClass`, or remove the buffer")
 }
 
 /// Returns the class that a claim with this `storageClassName` gets. Of several defaults, Kubernetes

@@ -111,7 +111,7 @@ impl<'a> TargetCandidate<'a> {
     fn problems(&self) -> Vec<Finding> {
         let refusal = |reason: &str| {
             let target = &self.rehearsal.target;
-            let message = format!("a recovery to `{target}` is refused: {reason}");
+            let message = format!("a failover to `{target}` is refused: {reason}");
             Finding::refuse(ids::TARGET_UNUSABLE, message)
         };
         match &self.rehearsal.outcome {

@@ -34,14 +34,14 @@ pub fn check_revisions(
         if revision.differs_from(base_branch, is_default_branch) {
             let followed = revision.describe();
             messages.insert(format!(
-                "`{}` follows {followed}: a merge into {base} changes nothing there until that revision has it",
+                "`{}` follows {followed} according to Git: a merge into {base} changes nothing there until that revision has it",
                 owner.display_name
             ));
         }
     }
 
-    let hint =
-        "name the deployed branch with --base, or promote the merge to the deployed revision";
+    let hint = "name the deployed branch with --base, or promote the merge to the deployed revision; \
+        a GitRepository without `ref` follows `master`";
     messages
         .into_iter()
         .map(|message| Finding::warn(ids::OWNER_FOLLOWS_OTHER, message).hint(hint))
