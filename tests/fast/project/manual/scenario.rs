@@ -106,7 +106,7 @@ impl Scenario {
         let minio_a = Storage::start("https://minio.a.example:9000", "pxc");
         let minio_b = Storage::start("https://minio.b.example:9000", "pxc-dr");
         let mut world = World::on_forge(ForgeKind::Gitea, |repo| {
-            write_files(repo, [&minio_a, &minio_b])
+            write_files(repo, [&minio_a, &minio_b]);
         });
         world.now = START.parse().unwrap();
         equip_job(&mut world, &minio_a.store.endpoint());
