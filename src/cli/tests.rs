@@ -119,7 +119,7 @@ fn suggested_commands_repeat_a_renamed_flag_under_its_new_name() {
         repeat("leeward verify --secrets values")
     );
 
-    let new_storage = repeat("leeward key --credentials f --endpoint a --bucket b");
+    let new_storage = repeat("leeward key --credentials f --to t --endpoint a --bucket b");
     assert!(new_storage.has_flag("--endpoint"), "{new_storage}");
 }
 

@@ -206,8 +206,9 @@ fn the_storage_flag_accepts_the_name_of_a_target() {
 
     run.assert_clean_exit();
     assert!(
-        run.stdout
-            .starts_with("Divert backups of pxc-a/cluster1 from minio-b-daily to nas (volumes)\n"),
+        run.stdout.starts_with(
+            "Divert backups of pxc-a/cluster1 from minio-b-daily to nas (volumes) (stage protect)\n"
+        ),
         "{run:?}"
     );
 }

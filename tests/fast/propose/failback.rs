@@ -250,7 +250,7 @@ fn backups_return_to_the_storages_that_schedules_wrote_to() {
     ];
 
     let run = repo.leeward(&failback);
-    let headline = "Bring the backups of pxc-a/cluster1 back to minio-b-daily, minio-b-weekly\n";
+    let headline = "Bring the backups of pxc-a/cluster1 back to minio-b-daily, minio-b-weekly (stage failback)\n";
     assert!(
         run.stdout.starts_with(headline) && !run.stdout.contains("binlogs"),
         "{run:?}"

@@ -148,7 +148,7 @@ fn conflicting_or_incomplete_flags_are_usage_errors() {
 #[test]
 fn an_unrelated_storage_or_missing_input_is_refused_before_any_request() {
     let fixture = IncidentFixture::applied();
-    let expected = "error: a backup on `archive` proves nothing here, only one on `minio-b-daily`, `minio-b-weekly`, `minio-a`\nhint: --storage minio-b-daily\n";
+    let expected = "error: a backup on `archive` proves nothing here, only one on `minio-b-daily`, `minio-b-weekly`, `minio-a`\nhint: --test-storage minio-b-daily\n";
     assert_refused(
         &fixture,
         &["--test-backup", "--storage", "archive"],

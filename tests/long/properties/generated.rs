@@ -64,7 +64,7 @@ fn check_case(case: &GeneratedCase, counts: &mut CaseCounts) {
     let base = repo.git(&["rev-parse", "HEAD"]);
     let before = snapshot_user_state(&repo);
 
-    let run = repo.leeward(&case.args());
+    let run = repo.leeward_with_env(&case.args(), &[("LEEWARD_FORMAT", "json")]);
     assert!(
         before == snapshot_user_state(&repo),
         "the work tree, the index or a ref of the user changed"
@@ -112,8 +112,9 @@ fn check_case(case: &GeneratedCase, counts: &mut CaseCounts) {
     counts.by_component += u64::from(activations.contains(&ActivatedBy::Component));
     counts.by_patch += u64::from(activations.contains(&ActivatedBy::Patch));
 
-    // The report numbers the stages of the recovery.
-    let has_resume_stage = run.stdout.contains("1 of 2");
+    let report = run.json();
+    let mut clusters = report["clusters"].as_array().unwrap().iter();
+    let has_resume_stage = clusters.any(|cluster| cluster["stage_number"][1] == 2);
     if has_resume_stage {
         check_resume(case, &proposal, &branch);
         counts.resumed += 1;

@@ -155,7 +155,7 @@ fn undoing_an_in_place_rotation_needs_a_backup_and_removes_the_annotation() {
             "unconfirmed",
             "refuse: no successful full backup is known on `minio-a` since the incident\n  \
              hint: leeward verify --incident inc1 --cluster prod:pxc-a/cluster1 --test-backup \
-             --storage minio-a",
+             --test-storage minio-a",
         );
 }
 

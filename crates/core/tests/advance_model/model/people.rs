@@ -120,7 +120,7 @@ impl World {
                     }
                 }
                 (Reason::TooManyAttempts, _) if !cluster.has_unfinished_backup() => {
-                    let storage = hints[0].split_once("--storage ").map(|(_, name)| name);
+                    let storage = hints[0].split_once("--test-storage ").map(|(_, name)| name);
                     let place = storage.map_or(cluster.git().backups, Place::from_name);
                     let name = format!("by-hand-{}", self.now.as_second());
                     cluster.create_backup(name, place.name(), None, self.now);
