@@ -6,7 +6,6 @@
 //! | Comment | Effect |
 //! | --- | --- |
 //! | `<!-- test: $ COMMAND -->` | runs a command whose output the page does not show |
-//! | `<!-- test: run -->` | runs the code block above |
 //! | `<!-- test: save FILE -->` | writes the code block above to a file |
 //! | `<!-- test: EVENT, EVENT -->` | plays events, such as `minio-a fails` |
 
@@ -51,8 +50,6 @@ fn prepare(instruction: &str, block: &str, terminal: &mut impl Terminal) {
         terminal.run(command);
     } else if let Some(file) = instruction.strip_prefix("save ") {
         terminal.run(&format!("cat > {file} <<'END'\n{block}END"));
-    } else if instruction == "run" {
-        terminal.run(block);
     } else {
         for event in instruction.split(", ") {
             terminal.play(event);
