@@ -2,7 +2,10 @@
 
 use super::cluster::Checker;
 use crate::model::finding::Finding;
-use crate::readiness::{ProvenRecovery, warn_ambiguous_target, warn_drift, warn_failing_backups};
+use crate::readiness::{
+    ProvenRecovery, warn_ambiguous_target, warn_drift, warn_excluded_from_flux,
+    warn_failing_backups,
+};
 use crate::suggestion::Subcommand;
 use crate::workflow::backups::verify::SelectedCluster;
 use crate::workflow::recovery::RehearsedCluster;
@@ -29,6 +32,7 @@ pub(super) fn collect(
         let declared = &rehearsed.cluster;
         warnings.extend(warn_drift(declared, &live.spec, &live.cr_version));
         if let Ok(state) = &checker.rehearsal.observations.clusters[&declared.id].state {
+            warnings.extend(warn_excluded_from_flux(state));
             let warning =
                 warn_failing_backups(state, &live.backups, &live.spec, checker.clock.started_at);
             warnings.extend(

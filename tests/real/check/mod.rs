@@ -28,6 +28,7 @@ pub(crate) fn finds_each_problem_and_raises_no_false_alarm(testbed: &Testbed) {
     cluster_of_another_tool(&env);
     broken_backups(&env);
     live_edits(&env);
+    flux_left_paused(&env);
     unusable_storage(&mut env);
     wrong_secrets(&env);
     expiring_and_limited_keys(&env);
@@ -150,6 +151,26 @@ fn live_edits(env: &CheckEnv<'_>) {
         env.expect_in_us("", problem);
         patch(&original["spec"]["backup"]);
     }
+}
+
+/// Uses the annotation from docs/guides/restore.md.
+fn flux_left_paused(env: &CheckEnv<'_>) {
+    let annotate = |change| {
+        let arguments = ["annotate", "pxc/db", "-n", "shop", change];
+        env.us.kubectl(&arguments).unwrap();
+    };
+
+    annotate("kustomize.toolkit.fluxcd.io/reconcile=disabled");
+    let report = env.expect_ready("");
+    annotate("kustomize.toolkit.fluxcd.io/reconcile-");
+
+    let warns = |site| {
+        let findings = site_entry(&report, site)["findings"].as_array().unwrap();
+        findings
+            .iter()
+            .any(|finding| finding["id"] == "controller-suspended")
+    };
+    assert!(warns("us") && !warns("eu"), "{report:#}");
 }
 
 fn unusable_storage(env: &mut CheckEnv<'_>) {

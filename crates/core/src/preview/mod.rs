@@ -19,7 +19,7 @@ pub mod changed_roots;
 mod context;
 mod controller;
 mod diff;
-mod flux;
+pub(crate) mod flux;
 mod git_only;
 mod identity;
 mod input;

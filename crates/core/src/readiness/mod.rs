@@ -60,4 +60,7 @@ pub use target_choice::{
 #[doc(hidden)]
 pub use versions::judge_versions;
 #[doc(hidden)]
-pub use warnings::{warn_ambiguous_target, warn_damaged_backups, warn_drift, warn_failing_backups};
+pub use warnings::{
+    warn_ambiguous_target, warn_damaged_backups, warn_drift, warn_excluded_from_flux,
+    warn_failing_backups,
+};

@@ -13,6 +13,7 @@ use crate::model::name::abbreviate_list;
 use crate::model::observed::BackupObject;
 use crate::model::observed::ClusterState;
 use crate::plan::has_storages_of_git;
+use crate::preview::flux::find_exclusion;
 
 /// Repeats the problem of several targets, because programs may look for it among the findings.
 pub fn warn_ambiguous_target(config: &Config, outages: &[OutageRehearsal]) -> Option<Finding> {
@@ -41,6 +42,16 @@ pub fn warn_drift(
         Finding::warn(ids::LIVE_DIFFERS, message)
             .hint("check that the controller applies the cluster's folder"),
     )
+}
+
+/// Warns if Flux skips the live cluster, for example because nobody resumed it after a restore.
+pub fn warn_excluded_from_flux(state: &ClusterState) -> Option<Finding> {
+    let exclusion = find_exclusion(&state.value)?;
+    let message = format!(
+        "the live cluster has `{exclusion}`, so a Flux Kustomization would not apply a failover"
+    );
+    let hint = "remove that annotation or label, unless a restore or a direct change is under way";
+    Some(Finding::warn(ids::CONTROLLER_SUSPENDED, message).hint(hint))
 }
 
 /// Warns if `advance` would diagnose the cluster now.
@@ -77,4 +88,29 @@ pub fn warn_damaged_backups<'a>(
         abbreviate_list(&names)
     );
     Some(Finding::warn(ids::BACKUP_DAMAGED, message))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn warns_only_about_policies_that_make_flux_skip_the_cluster() {
+        for (field, policy, value, is_skipped) in [
+            ("annotations", "reconcile", "disabled", true),
+            ("labels", "reconcile", "disabled", true),
+            ("annotations", "ssa", "Ignore", true),
+            ("annotations", "reconcile", "enabled", false),
+            ("annotations", "prune", "disabled", false),
+        ] {
+            let key = format!("kustomize.toolkit.fluxcd.io/{policy}");
+            let cluster = json!({"metadata": {field: {key: value}}});
+
+            let warning = warn_excluded_from_flux(&ClusterState::from_value(&cluster));
+
+            assert_eq!(warning.is_some(), is_skipped, "{cluster}");
+        }
+    }
 }

@@ -107,17 +107,21 @@ pub(crate) fn predict(input: &ApplyInput<'_>) -> Prediction {
 
 /// Returns whether a label or annotation tells Flux not to apply the object.
 pub(crate) fn is_excluded(value: &Value) -> bool {
-    has_policy(value, "reconcile", "disabled") || has_policy(value, "ssa", "Ignore")
+    find_exclusion(value).is_some()
+}
+
+/// Returns the label or annotation that tells Flux not to apply the object, as `KEY: VALUE`.
+pub(crate) fn find_exclusion(value: &Value) -> Option<String> {
+    [("reconcile", "disabled"), ("ssa", "Ignore")]
+        .into_iter()
+        .find(|(name, wanted)| has_policy(value, name, wanted))
+        .map(|(name, wanted)| format!("{FLUX_GROUP}/{name}: {wanted}"))
 }
 
 fn exclusion_reason(input: &ApplyInput<'_>) -> Option<String> {
-    for (name, wanted) in [("reconcile", "disabled"), ("ssa", "Ignore")] {
-        for (value, side) in [(input.sent, "in Git"), (input.live, "on the live object")] {
-            if has_policy(value, name, wanted) {
-                return Some(format!(
-                    "`{FLUX_GROUP}/{name}: {wanted}` {side}: Flux does not apply it"
-                ));
-            }
+    for (value, side) in [(input.sent, "in Git"), (input.live, "on the live object")] {
+        if let Some(exclusion) = find_exclusion(value) {
+            return Some(format!("`{exclusion}` {side}: Flux does not apply it"));
         }
     }
 
