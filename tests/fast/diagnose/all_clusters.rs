@@ -298,3 +298,24 @@ fn a_healthy_cluster_has_no_deadline() {
         "{all}"
     );
 }
+
+#[test]
+fn the_summary_does_not_call_an_unconfirmed_cluster_healthy() {
+    let live = LiveSites::start(&dead_endpoint());
+    let mut cluster = live.cluster.clone();
+    cluster["spec"]["backup"]["pitr"]["enabled"] = false.into();
+    for api in &live.apis {
+        api.put(cluster.clone());
+        api.put(live.backup("today", "old", 22));
+    }
+    // Without a schedule, an earlier success does not show that another backup will run.
+    cluster["spec"]["backup"]["schedule"] = json!([]);
+    live.apis[1].put(cluster);
+
+    let output = live.run("diagnose --no-probe").stdout;
+
+    assert!(
+        output.starts_with("1 cluster is healthy, 1 cluster may be healthy."),
+        "{output}"
+    );
+}

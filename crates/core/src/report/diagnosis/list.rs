@@ -7,7 +7,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{DiagnosisReport, text};
-use crate::diagnose::{Cause, Remedy};
+use crate::diagnose::{Cause, Confidence, Remedy};
 use crate::model::finding::Level;
 use crate::report::clock::{self, format_time};
 use crate::report::cluster_row::{ClusterRow, write_read_errors};
@@ -118,10 +118,22 @@ impl DiagnosisList {
         let (healthy, unclear) = (count(Some(Cause::Healthy)), count(Some(Cause::CannotTell)));
         let unread = count(None);
         let failing = self.clusters.len() - healthy - unclear - unread;
+        let unconfirmed = self
+            .reports()
+            .map(|(_, report)| &report.leading_suspect)
+            .filter(|suspect| suspect.cause == Cause::Healthy)
+            .filter(|suspect| suspect.confidence == Confidence::Possible)
+            .count();
+        let confirmed = healthy - unconfirmed;
 
         let parts = [
             (failing, "cluster has a problem", "clusters have a problem"),
-            (healthy, "cluster is healthy", "clusters are healthy"),
+            (confirmed, "cluster is healthy", "clusters are healthy"),
+            (
+                unconfirmed,
+                "cluster may be healthy",
+                "clusters may be healthy",
+            ),
             (unclear, "diagnosis is unclear", "diagnoses are unclear"),
             (unread, "could not be read", "could not be read"),
         ];
