@@ -20,7 +20,8 @@ use crate::testbed::sandbox::{Sandbox, free_port, unique_number};
 use crate::testbed::wait::wait_until;
 
 const START_TIMEOUT: Duration = Duration::from_secs(90);
-const SETTLE_TIMEOUT: Duration = Duration::from_mins(2);
+/// Allows for all scenarios of `fidelity` at once, beside other tests on two cores.
+const SETTLE_TIMEOUT: Duration = Duration::from_mins(4);
 const NAMESPACE: &str = "flux-system";
 /// The API path of the `Kustomizations`.
 const KUSTOMIZATIONS: &str = "kustomize.toolkit.fluxcd.io/v1/namespaces/flux-system/kustomizations";
