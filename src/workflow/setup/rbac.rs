@@ -322,7 +322,8 @@ fn select_sites(sites: &mut Sites<'_>, request: &RbacRequest) -> Result<(), Fail
         }
         None if request.is_script && first_context.is_none() => {
             let first = &sites[&None][0].id;
-            return Err(refused("leeward.yaml names no context").hint(context_hint(first)));
+            let message = format!("leeward.yaml names no context for cluster `{first}`");
+            return Err(refused(message).hint(context_hint(first)));
         }
         None if !request.is_script && sites.len() > 1 => {
             let failure = usage("the clusters run on several sites, and each has its own roles");
