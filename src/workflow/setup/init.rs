@@ -36,9 +36,9 @@ use crate::report::{FileOutcome, FindingReport, InitFile, InitReport, SourceRepo
 use crate::s3::hex;
 use crate::setup::{
     Account, AdvanceSchedule, BufferDraft, CiSystem, ContextChoice, ContextSource, DeployedKinds,
-    GITLAB_ENTRY_FILE, GITLAB_JOBS_FILE, Interval, PinnedArchive, Program, ReleaseUrl, Scheduler,
-    gitlab_stage, namespace_access, parse_branch, warn_deployed_top_folder, warn_ignored_schedule,
-    warn_internal_storages, warn_plain_folders,
+    GITLAB_ENTRY_FILE, GITLAB_JOBS_FILE, InstallStatus, Interval, PinnedArchive, Program,
+    ReleaseUrl, Scheduler, gitlab_stage, namespace_access, parse_branch, warn_deployed_top_folder,
+    warn_ignored_schedule, warn_internal_storages, warn_plain_folders,
 };
 use crate::state::config::find_work_tree_config;
 use crate::state::{BuildOptions, RepositoryOptions, Workspace};
@@ -274,22 +274,17 @@ impl Initializer<'_> {
             .check_file(&path)
             .filter(|_| jobs.contains(&Account::Advance));
         let mut unpinned_files = Vec::new();
+        let mut outdated_files = Vec::new();
         let mut installs_program = false;
         for file in std::iter::once(&path).chain(&check_path) {
-            let existing = self.read_existing(file)?;
-            // A file that downloads an archive stays as it is, unless another release was named.
-            if self.request.release.is_none()
-                && existing
-                    .as_ref()
-                    .is_some_and(|text| !text.contains("LEEWARD_ARCHIVE_URL: \"\""))
-            {
-                continue;
-            }
-            installs_program = true;
-            if archive.sha256.is_empty()
-                || existing.is_some_and(|text| !text.contains(&archive.sha256))
-            {
-                unpinned_files.push(file.clone());
+            match archive.install_status(self.read_existing(file)?.as_deref()) {
+                InstallStatus::Pinned => installs_program = true,
+                InstallStatus::Unpinned => {
+                    installs_program = true;
+                    unpinned_files.push(file.clone());
+                }
+                InstallStatus::RequiresUrl => outdated_files.push(file.clone()),
+                InstallStatus::OtherArchive => {}
             }
         }
 
@@ -320,6 +315,7 @@ impl Initializer<'_> {
             system,
             jobs,
             unpinned_files,
+            outdated_files,
             archive,
             program: program.filter(|_| installs_program),
             lacks_include: gitlab_entry.is_some_and(|text| !text.contains(GITLAB_JOBS_FILE)),

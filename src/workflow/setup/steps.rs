@@ -31,6 +31,8 @@ pub(super) struct WrittenPipeline {
     pub(super) program: Option<Program>,
     /// The files that install another archive, or none.
     pub(super) unpinned_files: Vec<String>,
+    /// The files that have no URL of an archive, and cannot fetch the program from the repository.
+    pub(super) outdated_files: Vec<String>,
     /// Whether the repository has a GitLab pipeline that does not include leeward's jobs.
     pub(super) lacks_include: bool,
     pub(super) gitlab_stage: String,
@@ -133,11 +135,7 @@ impl SetupState<'_> {
         let mut steps = Vec::from_iter(self.config_step());
         steps.extend(self.source_step());
         steps.extend(self.switch_to_cronjob_step());
-        steps.extend(
-            self.schedule
-                .as_ref()
-                .and_then(WrittenSchedule::outdated_step),
-        );
+        steps.extend(self.regenerate_step());
         steps.extend(self.helm_charts_step());
 
         let deployed = self.read_deployed_objects();
@@ -279,6 +277,19 @@ impl SetupState<'_> {
         };
         self.needs_cronjob
             .then(|| step(text, [self.repository.apply_to(command).into()]))
+    }
+
+    /// Returns the step that replaces outdated jobs. The schedule's step covers all of its files.
+    fn regenerate_step(&self) -> Option<SetupStep> {
+        let schedule = self.schedule.as_ref();
+        schedule.and_then(WrittenSchedule::outdated_step).or_else(|| {
+            let files = &self.pipeline.as_ref()?.outdated_files;
+            let text = format!(
+                "To get jobs that can fetch this program from the repository, delete {}, and run this command again.",
+                files.join(" and ")
+            );
+            (!files.is_empty()).then(|| step(text, []))
+        })
     }
 
     fn helm_charts_step(&self) -> Option<SetupStep> {

@@ -121,6 +121,21 @@ fn a_released_workflow_is_replaced_only_after_its_deletion() {
 }
 
 #[test]
+fn a_released_pipeline_without_an_archive_has_to_be_generated_again() {
+    let released = include_str!("../../fixtures/released/6516bf4e/github-leeward.yml");
+    for flags in ["--ci github", "--ci github --cronjob leeward:1"] {
+        let repo = repo_on("github.com");
+        repo.write(WORKFLOW, released);
+
+        let report = init(&repo, flags);
+
+        // The released file fails if this variable is empty.
+        assert!(!report.contains("LEEWARD_ARCHIVE_URL: \"\""), "{report}");
+        assert!(report.contains(&format!("delete {WORKFLOW}")), "{report}");
+    }
+}
+
+#[test]
 fn warns_of_a_schedule_that_the_forge_would_not_read() {
     for (flags, is_ignored) in [
         ("--ci github --base origin/production", true),

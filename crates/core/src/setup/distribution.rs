@@ -8,7 +8,7 @@ use crate::model::config::ForgeName;
 use crate::suggestion::{Hint, quoted};
 
 /// The folder of references in which each program is named by its checksum.
-const PROGRAM_REFS: &str = "refs/programs/leeward";
+pub(super) const PROGRAM_REFS: &str = "refs/programs/leeward";
 
 /// An executable of leeward that the runners of the generated pipelines can start.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -32,7 +32,7 @@ pub use pipeline::{
     parse_image,
 };
 pub use preview_access::DeployedKinds;
-pub use release::{PinnedArchive, ReleaseUrl};
+pub use release::{InstallStatus, PinnedArchive, ReleaseUrl};
 #[doc(hidden)]
 pub use resources::ResourceCatalog;
 #[doc(hidden)]

@@ -2,6 +2,7 @@
 
 use serde::Serialize;
 
+use super::distribution::PROGRAM_REFS;
 use crate::failure::{Failure, external, usage};
 use crate::suggestion::{Flag, Hint, placeholder};
 
@@ -19,6 +20,40 @@ pub struct ReleaseUrl(String);
 pub struct PinnedArchive {
     pub url: String,
     pub sha256: String,
+}
+
+/// Whether a pipeline file installs a [`PinnedArchive`].
+#[doc(hidden)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum InstallStatus {
+    /// The file installs it.
+    Pinned,
+    /// The file installs it once the URL and the checksum are set.
+    Unpinned,
+    /// The file downloads another archive, and no release was named to replace that.
+    OtherArchive,
+    /// The file requires a URL, but the program is in the repository.
+    RequiresUrl,
+}
+
+impl PinnedArchive {
+    /// Returns the status of a pipeline file. `existing` is its text, or `None` for a new file.
+    #[doc(hidden)]
+    pub fn install_status(&self, existing: Option<&str>) -> InstallStatus {
+        let lacks = |part: &str| existing.is_some_and(|text| !text.contains(part));
+
+        if self.url.is_empty() && lacks("LEEWARD_ARCHIVE_URL: \"\"") {
+            InstallStatus::OtherArchive
+        } else if self.sha256.is_empty() {
+            InstallStatus::Unpinned
+        } else if self.url.is_empty() && lacks(PROGRAM_REFS) {
+            InstallStatus::RequiresUrl
+        } else if lacks(&self.sha256) {
+            InstallStatus::Unpinned
+        } else {
+            InstallStatus::Pinned
+        }
+    }
 }
 
 impl ReleaseUrl {
@@ -87,6 +122,35 @@ mod tests {
         ] {
             let failure = ReleaseUrl::parse(text).unwrap_err();
             assert!(!failure.message.contains("hunter22"), "{failure}");
+        }
+    }
+
+    #[test]
+    fn a_file_installs_only_what_it_can_fetch() {
+        use InstallStatus::{OtherArchive, Pinned, RequiresUrl, Unpinned};
+
+        const URL: &str = "https://example.test/leeward.tar.gz";
+        let downloads = Some("LEEWARD_ARCHIVE_URL: https://old.test 111");
+        let fetches = Some("LEEWARD_ARCHIVE_URL: \"\" 111 refs/programs/leeward");
+        let cannot_fetch = Some("LEEWARD_ARCHIVE_URL: \"\" 111");
+
+        for (url, sha256, existing, expected) in [
+            ("", "111", None, Pinned),
+            ("", "", None, Unpinned),
+            ("", "111", fetches, Pinned),
+            ("", "222", fetches, Unpinned),
+            ("", "222", downloads, OtherArchive),
+            (URL, "222", downloads, Unpinned),
+            ("", "111", cannot_fetch, RequiresUrl),
+            ("", "", cannot_fetch, Unpinned),
+            (URL, "222", cannot_fetch, Unpinned),
+        ] {
+            let archive = PinnedArchive {
+                url: url.to_owned(),
+                sha256: sha256.to_owned(),
+            };
+            let status = archive.install_status(existing);
+            assert_eq!(status, expected, "{archive:?} in {existing:?}");
         }
     }
 
