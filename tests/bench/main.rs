@@ -230,7 +230,7 @@ fn measure_once(repo: &Path, program: &str, args: &[&str]) -> Measurement {
         .spawn()
         .unwrap_or_else(|error| panic!("{program}: {error}"));
     let used = child.wait4().unwrap();
-    assert!(used.status.success(), "{program} {args:?}");
+    assert!(used.status.success(), "{program} {args:?}: {}", used.status);
 
     let wall = started.elapsed();
     let usage = used.rusage;

@@ -64,10 +64,17 @@ pub(super) fn start_forge(root: PathBuf) -> Server {
 }
 
 /// Starts an API server on which each cluster has a successful Backup, and then a failed one.
-pub(super) fn start_api_server(clusters: Vec<Value>) -> Server {
+pub(super) fn start_api_server(mut clusters: Vec<Value>) -> Server {
+    for cluster in &mut clusters {
+        cluster["status"] = json!({"state": "ready"});
+    }
     let not_found =
         json!({"kind": "Status", "apiVersion": "v1", "reason": "NotFound", "code": 404});
     Server::start(move |request| {
+        if request.path == format!("/apis/{PXC_API}/perconaxtradbclusters") {
+            return Response::json(200, &list(PXC_API, "PerconaXtraDBCluster", &clusters));
+        }
+
         let scoped = request.path.split_once("/namespaces/shop");
         let response = scoped.and_then(|(_, rest)| {
             let (number, resource) = rest.split_once('/')?;
@@ -78,10 +85,13 @@ pub(super) fn start_api_server(clusters: Vec<Value>) -> Server {
     })
 }
 
+fn list(api_version: &str, kind: &str, items: &[Value]) -> Value {
+    json!({"apiVersion": api_version, "kind": format!("{kind}List"), "items": items})
+}
+
 fn respond(cluster: &Value, number: usize, resource: &str) -> Option<Response> {
     let s3 = &cluster["spec"]["backup"]["storages"]["minio"]["s3"];
     let failed_at = time_at(2 * number + 1);
-    let list = |api_version: &str, kind: &str, items: Value| json!({"apiVersion": api_version, "kind": format!("{kind}List"), "items": items});
     let metadata = |name: &str, time: Timestamp| {
         json!({
             "name": name,
@@ -102,18 +112,14 @@ fn respond(cluster: &Value, number: usize, resource: &str) -> Option<Response> {
     };
 
     let body = match resource {
-        "perconaxtradbclusters/db" => {
-            let mut live = cluster.clone();
-            live["status"] = json!({"state": "ready"});
-            live
-        }
+        "perconaxtradbclusters/db" => cluster.clone(),
         "perconaxtradbclusterbackups" => list(
             PXC_API,
             "PerconaXtraDBClusterBackup",
-            json!([
+            &[
                 backup("good", "Succeeded", time_at(2 * number)),
                 backup("bad", "Failed", failed_at),
-            ]),
+            ],
         ),
         "secrets/keys" => json!({
             "apiVersion": "v1",
@@ -124,7 +130,7 @@ fn respond(cluster: &Value, number: usize, resource: &str) -> Option<Response> {
         "pods" => list(
             "v1",
             "Pod",
-            json!([{
+            &[json!({
                 "apiVersion": "v1",
                 "kind": "Pod",
                 "metadata": metadata("bad", failed_at),
@@ -133,7 +139,7 @@ fn respond(cluster: &Value, number: usize, resource: &str) -> Option<Response> {
                     "name": "xtrabackup",
                     "state": {"terminated": {"exitCode": 1, "finishedAt": failed_at}},
                 }]},
-            }]),
+            })],
         ),
         "pods/bad/log" => {
             let log = format!(
@@ -142,9 +148,9 @@ fn respond(cluster: &Value, number: usize, resource: &str) -> Option<Response> {
             );
             return Some(Response::new(200, log));
         }
-        "perconaxtradbclusterrestores" => list(PXC_API, "PerconaXtraDBClusterRestore", json!([])),
-        "jobs" => list("batch/v1", "Job", json!([])),
-        "events" => list("v1", "Event", json!([])),
+        "perconaxtradbclusterrestores" => list(PXC_API, "PerconaXtraDBClusterRestore", &[]),
+        "jobs" => list("batch/v1", "Job", &[]),
+        "events" => list("v1", "Event", &[]),
         _ => return None,
     };
     Some(Response::json(200, &body))
