@@ -95,9 +95,7 @@ pub(crate) fn run(request: &RbacRequest) -> anyhow::Result<RbacOutput> {
     }
     let covers_all_clusters = notes.is_empty();
     notes.extend(config_note);
-    if has_advance && config.read_secrets && !config.has_s3_target() {
-        notes.push("leeward.yaml has no S3 target yet: run this again once it has one".to_owned());
-    }
+    notes.extend(describe_config_gaps(request, &repository.clusters, &config));
 
     let previewed = if request.accounts.contains(&Account::Preview) {
         previewed_objects(&repository, &config, &sites, &mut notes)?
@@ -297,6 +295,35 @@ fn describe_missing_contexts(clusters: &[&Cluster]) -> String {
     format!("left out, because it has no context: {names}")
 }
 
+/// Describes the settings that the roles depend on, and that `leeward.yaml` lacks.
+fn describe_config_gaps(
+    request: &RbacRequest,
+    clusters: &[Cluster],
+    config: &Config,
+) -> Vec<String> {
+    let mut notes = Vec::new();
+    let without_context: Vec<String> = clusters
+        .iter()
+        .filter(|cluster| config.context(&cluster.id).is_none())
+        .map(|cluster| cluster.id.to_string())
+        .collect();
+    if let Some(context) = &request.context
+        && config.has_contexts()
+        && !without_context.is_empty()
+    {
+        let names = abbreviate_list(&without_context);
+        notes.push(format!(
+            "assuming `{context}`, because leeward.yaml names no context for: {names}"
+        ));
+    }
+
+    let has_advance = request.accounts.contains(&Account::Advance);
+    if has_advance && config.read_secrets && !config.has_s3_target() {
+        notes.push("leeward.yaml has no S3 target yet: run this again once it has one".to_owned());
+    }
+    notes
+}
+
 /// Keeps the sites that the output covers. Manifests cover exactly one.
 fn select_sites(sites: &mut Sites<'_>, request: &RbacRequest) -> Result<(), Failure> {
     let first_context = sites.keys().copied().flatten().next();
@@ -340,7 +367,7 @@ fn uncovered_clusters(repository: &SetupSubject) -> Vec<String> {
         .filter(|cluster| cluster.id.namespace.is_none())
         .map(|cluster| {
             format!(
-                "`{}` gets no role, because Git has no namespace for it",
+                "`{}` gets no role, because Git has no namespace for it: set its `metadata.namespace`, update its key in leeward.yaml, then merge and fetch",
                 cluster.id
             )
         });

@@ -266,6 +266,10 @@ fn the_site_has_to_be_clear() {
 
     let run = unconfigured_repo().leeward(&["rbac", "--script"]);
     assert!(run.stderr.contains("names no context"), "{run:?}");
+
+    repo.replace("leeward.yaml", "eu:shop/db", "eu:shop/typo");
+    let run = repo.leeward(&["rbac", "--context", "us"]).success();
+    assert!(run.stderr.contains("no context for: eu:shop/db"), "{run:?}");
 }
 
 #[test]
