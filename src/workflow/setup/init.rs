@@ -10,7 +10,10 @@ use sha2::{Digest as _, Sha256};
 
 use super::contexts::{ContextSearch, find_contexts, find_other_sites};
 use super::drill::{drill_manifests, named_sites};
-use super::jobs::{find_advance_pipeline, read_cronjob_image, read_cronjobs, read_existing};
+use super::jobs::{
+    find_advance_pipeline, find_scheduled_pipelines, find_uncommitted_removals, read_cronjob_image,
+    read_cronjobs, read_existing,
+};
 use super::progress::SetupProgress;
 use super::questions::Prompt;
 use super::rbac::group_by_site;
@@ -277,14 +280,14 @@ impl Initializer<'_> {
         let mut outdated_files = Vec::new();
         let mut installs_program = false;
         for file in std::iter::once(&path).chain(&check_path) {
-            match archive.install_status(self.read_existing(file)?.as_deref()) {
+            match archive.install_status(self.read_existing(file)?.as_deref(), VERSION) {
                 InstallStatus::Pinned => installs_program = true,
                 InstallStatus::Unpinned => {
                     installs_program = true;
                     unpinned_files.push(file.clone());
                 }
-                InstallStatus::RequiresUrl => outdated_files.push(file.clone()),
-                InstallStatus::OtherArchive => {}
+                InstallStatus::Outdated => outdated_files.push(file.clone()),
+                InstallStatus::SameVersion => {}
             }
         }
 
@@ -428,7 +431,8 @@ impl Initializer<'_> {
         let schedule = AdvanceSchedule::new(Scheduler::Kubernetes, self.request.interval);
         self.set_schedule(schedule, CRONJOB_FILE, None)?;
         Ok(WrittenCronJob {
-            retired_pipeline: find_advance_pipeline(self.top)?,
+            retired_pipelines: find_scheduled_pipelines(self.top)?,
+            uncommitted_removals: find_uncommitted_removals(repository.git, self.top),
             ..self.add_cronjob_set(CronJobSet::AdvanceAndCheck, schedule, None, &sites)?
         })
     }
@@ -495,7 +499,8 @@ impl Initializer<'_> {
             missing_image: existing
                 .filter(|text| !text.contains(&image))
                 .map(|_| image),
-            retired_pipeline: None,
+            retired_pipelines: Vec::new(),
+            uncommitted_removals: Vec::new(),
         })
     }
 

@@ -1,13 +1,17 @@
 //! Finds the jobs that the work tree already has.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use anyhow::Context as _;
 
 use crate::files;
+use crate::git::Repository;
 use crate::model::yaml;
 use crate::render::setup::{CRONJOB_FILE, is_cronjob_overlay};
-use crate::setup::{Account, CiSystem};
+use crate::setup::{Account, CiSystem, GITLAB_ENTRY_FILE, GITLAB_JOBS_FILE};
+
+const CI_SYSTEMS: [CiSystem; 3] = [CiSystem::GitHub, CiSystem::GitLab, CiSystem::Gitea];
 
 /// Returns the text of a file that `init` may have written, if the work tree has it.
 pub(super) fn read_existing(top: &Path, name: &str) -> anyhow::Result<Option<String>> {
@@ -23,14 +27,54 @@ pub(super) fn read_existing(top: &Path, name: &str) -> anyhow::Result<Option<Str
 
 /// Returns the pipeline file that runs `advance`, if there is one.
 pub(super) fn find_advance_pipeline(top: &Path) -> anyhow::Result<Option<String>> {
-    for system in [CiSystem::GitHub, CiSystem::GitLab, CiSystem::Gitea] {
+    for system in CI_SYSTEMS {
         let path = system.jobs_file(|folder| top.join(folder).is_dir());
-        let text = read_existing(top, &path)?.unwrap_or_default();
-        if text.contains(Account::Advance.secret_name()) {
+        if uses_advance_account(top, &path)? {
             return Ok(Some(path));
         }
     }
     Ok(None)
+}
+
+/// Returns the pipeline files that run `advance` or `check`.
+pub(super) fn find_scheduled_pipelines(top: &Path) -> anyhow::Result<Vec<String>> {
+    let mut found = Vec::new();
+    for path in pipeline_paths(top) {
+        if uses_advance_account(top, &path)? {
+            found.push(path);
+        }
+    }
+    Ok(found)
+}
+
+/// Returns the pipeline files whose deletion is not committed, and the edited file that included one.
+pub(super) fn find_uncommitted_removals(git: &Repository, top: &Path) -> Vec<String> {
+    let mut paths: Vec<String> = pipeline_paths(top)
+        .into_iter()
+        .filter(|path| !top.join(path).exists() && git.has_uncommitted_changes(path))
+        .collect();
+    if paths.iter().any(|path| path == GITLAB_JOBS_FILE)
+        && git.has_uncommitted_changes(GITLAB_ENTRY_FILE)
+    {
+        paths.push(GITLAB_ENTRY_FILE.to_owned());
+    }
+    paths
+}
+
+/// Returns the paths at which `init` writes jobs for any CI system.
+fn pipeline_paths(top: &Path) -> BTreeSet<String> {
+    let mut paths = BTreeSet::new();
+    for system in CI_SYSTEMS {
+        let path = system.jobs_file(|folder| top.join(folder).is_dir());
+        paths.extend(system.check_file(&path));
+        paths.insert(path);
+    }
+    paths
+}
+
+fn uses_advance_account(top: &Path, path: &str) -> anyhow::Result<bool> {
+    let text = read_existing(top, path)?.unwrap_or_default();
+    Ok(text.contains(Account::Advance.secret_name()))
 }
 
 /// Returns the manifests of the `CronJob`s, if they and no pipeline run `advance`.

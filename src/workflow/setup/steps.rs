@@ -31,7 +31,7 @@ pub(super) struct WrittenPipeline {
     pub(super) program: Option<Program>,
     /// The files that install another archive, or none.
     pub(super) unpinned_files: Vec<String>,
-    /// The files that have no URL of an archive, and cannot fetch the program from the repository.
+    /// The files that have to be generated again to install this program.
     pub(super) outdated_files: Vec<String>,
     /// Whether the repository has a GitLab pipeline that does not include leeward's jobs.
     pub(super) lacks_include: bool,
@@ -46,8 +46,10 @@ pub(super) struct WrittenCronJob {
     pub(super) upload: Option<Hint>,
     /// The image, if the work tree's `CronJob` has another one.
     pub(super) missing_image: Option<String>,
-    /// A pipeline file that still runs `advance`.
-    pub(super) retired_pipeline: Option<String>,
+    /// The pipeline files that still run `advance` or `check`.
+    pub(super) retired_pipelines: Vec<String>,
+    /// The files in which the removal of a pipeline is not committed.
+    pub(super) uncommitted_removals: Vec<String>,
 }
 
 /// The repository after the files were written.
@@ -134,6 +136,11 @@ impl SetupState<'_> {
     pub(super) fn steps(&self) -> Vec<SetupStep> {
         let mut steps = Vec::from_iter(self.config_step());
         steps.extend(self.source_step());
+        // The later steps depend on which files are left.
+        if let Some(retire) = self.retire_pipeline_steps() {
+            steps.extend(retire);
+            return steps;
+        }
         steps.extend(self.switch_to_cronjob_step());
         steps.extend(self.regenerate_step());
         steps.extend(self.helm_charts_step());
@@ -279,17 +286,53 @@ impl SetupState<'_> {
             .then(|| step(text, [self.repository.apply_to(command).into()]))
     }
 
-    /// Returns the step that replaces outdated jobs. The schedule's step covers all of its files.
+    /// Returns the step that replaces outdated jobs. It ends with another run of `init`, so one
+    /// reason is enough.
     fn regenerate_step(&self) -> Option<SetupStep> {
-        let schedule = self.schedule.as_ref();
-        schedule.and_then(WrittenSchedule::outdated_step).or_else(|| {
-            let files = &self.pipeline.as_ref()?.outdated_files;
-            let text = format!(
-                "To get jobs that can fetch this program from the repository, delete {}, and run this command again.",
-                files.join(" and ")
-            );
-            (!files.is_empty()).then(|| step(text, []))
-        })
+        self.schedule
+            .as_ref()
+            .and_then(WrittenSchedule::outdated_step)
+            .or_else(|| self.outdated_pipeline_step())
+    }
+
+    /// Returns the steps that remove the pipelines which `CronJob`s replace, if there are any.
+    fn retire_pipeline_steps(&self) -> Option<[SetupStep; 3]> {
+        let files = &self.cronjob.as_ref()?.retired_pipelines;
+        if files.is_empty() {
+            return None;
+        }
+
+        let has_gitlab = files.iter().any(|file| file == GITLAB_JOBS_FILE);
+        let mut delete = vec![format!(
+            "Delete {}, which the CronJobs replace.",
+            files.join(" and ")
+        )];
+        if has_gitlab {
+            delete.push("Delete its pipeline schedules too.".to_owned());
+        }
+        if self.pipeline.is_some() {
+            delete.push("The new preview job shows only the difference in Git.".to_owned());
+        } else if has_gitlab {
+            delete.push(format!("Remove its `include` from {GITLAB_ENTRY_FILE}, or delete that file if nothing else is in it."));
+        }
+        let revoke = format!(
+            "Delete the CI secrets LEEWARD_*_KUBECONFIG. To revoke their tokens, delete the ServiceAccounts `leeward-advance` and `leeward-preview` in the namespace `{}` of each site. The CronJobs then need a new account, which the script of `leeward rbac` creates.",
+            self.account_namespace
+        );
+        Some([
+            step(delete.join(" "), []),
+            step(revoke, []),
+            step("Run this command again for the remaining steps.", []),
+        ])
+    }
+
+    fn outdated_pipeline_step(&self) -> Option<SetupStep> {
+        let files = &self.pipeline.as_ref()?.outdated_files;
+        let text = format!(
+            "The existing jobs may not install this version of leeward. To get jobs that do, delete {}, and run this command again.",
+            files.join(" and ")
+        );
+        (!files.is_empty()).then(|| step(text, []))
     }
 
     fn helm_charts_step(&self) -> Option<SetupStep> {
@@ -380,12 +423,6 @@ impl SetupState<'_> {
             let text = "Run this command again, so that each site gets its folder.";
             steps.push(step(text, []));
         }
-        if let Some(file) = &cronjob.retired_pipeline {
-            let text = format!(
-                "Retire the pipeline that runs `advance`: delete {file} and the job `check`, their CI secrets, and the ServiceAccount `leeward-advance` on each site."
-            );
-            steps.push(step(text, []));
-        }
         if let Some(upload) = &cronjob.upload
             && (!has_run || cronjob.missing_image.is_some())
         {
@@ -451,15 +488,21 @@ impl SetupState<'_> {
     }
 
     fn commit_step(&self, progress: FileProgress) -> Option<SetupStep> {
+        let removals = match &self.cronjob {
+            Some(cronjob) => cronjob.uncommitted_removals.as_slice(),
+            None => &[],
+        };
         match progress {
-            FileProgress::Merged => return None,
-            FileProgress::Unmerged => return Some(step("Merge the files, and fetch.", [])),
-            FileProgress::Uncommitted => {}
+            FileProgress::Merged if removals.is_empty() => return None,
+            FileProgress::Unmerged if removals.is_empty() => {
+                return Some(step("Merge the files, and fetch.", []));
+            }
+            _ => {}
         }
 
         // A file that was kept may come from an earlier run, or be edited in an earlier step. The
         // files of the CronJob are added as one folder.
-        let paths: BTreeSet<&str> = (self.files.iter())
+        let mut paths: BTreeSet<&str> = (self.files.iter())
             .map(|file| match file.path.split_once('/') {
                 Some((folder @ ".leeward", _)) => folder,
                 _ => &file.path,
@@ -468,12 +511,12 @@ impl SetupState<'_> {
 
         // For Git, `:/` stands for the top of the work tree.
         let prefix = if self.is_at_top { "" } else { ":/" };
-        let with_paths = |command: SuggestedCommand| {
+        let with_paths = |command: SuggestedCommand, paths: &BTreeSet<&str>| {
             (paths.iter()).fold(command, |command, path| {
                 command.operand(format!("{prefix}{path}"))
             })
         };
-        let add = with_paths(SuggestedCommand::git("add"));
+        let add = with_paths(SuggestedCommand::git("add"), &paths);
         if self.pipeline.is_none() && self.cronjob.is_none() {
             let add = self.repository.apply_to(add);
             return Some(step(
@@ -482,9 +525,13 @@ impl SetupState<'_> {
             ));
         }
 
+        // Only the commit names these files, because `git add` fails for a staged deletion.
+        paths.extend(removals.iter().map(String::as_str));
         // With paths, the commit leaves out other changes that the user has staged.
-        let commit =
-            with_paths(SuggestedCommand::git("commit").flag("--message", "Set up leeward"));
+        let commit = with_paths(
+            SuggestedCommand::git("commit").flag("--message", "Set up leeward"),
+            &paths,
+        );
         // The branch of the first setup may still exist when drills are added.
         let branch = match self.drill_cronjob {
             Some(_) => "set-up-drills",

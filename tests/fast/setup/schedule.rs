@@ -121,17 +121,50 @@ fn a_released_workflow_is_replaced_only_after_its_deletion() {
 }
 
 #[test]
-fn a_released_pipeline_without_an_archive_has_to_be_generated_again() {
+fn a_released_pipeline_has_to_be_generated_again() {
+    const NO_URL: &str = "LEEWARD_ARCHIVE_URL: \"\"";
     let released = include_str!("../../fixtures/released/6516bf4e/github-leeward.yml");
-    for flags in ["--ci github", "--ci github --cronjob leeward:1"] {
+
+    for url in [
+        NO_URL,
+        "LEEWARD_ARCHIVE_URL: https://example.test/leeward-0.2.0.tar.gz",
+    ] {
         let repo = repo_on("github.com");
-        repo.write(WORKFLOW, released);
+        repo.write(WORKFLOW, &released.replace(NO_URL, url));
 
-        let report = init(&repo, flags);
+        let report = init(&repo, "--ci github");
 
-        // The released file fails if this variable is empty.
-        assert!(!report.contains("LEEWARD_ARCHIVE_URL: \"\""), "{report}");
+        // The released file fails without a URL.
+        assert!(!report.contains(NO_URL), "{report}");
         assert!(report.contains(&format!("delete {WORKFLOW}")), "{report}");
+    }
+}
+
+#[test]
+fn cronjobs_replace_every_scheduled_pipeline() {
+    for (system, preview, files) in [
+        ("github", "--ci github", [CHECK_WORKFLOW, WORKFLOW]),
+        ("gitlab", "", [".gitlab/leeward.yml", ".gitlab-ci.yml"]),
+    ] {
+        let repo = repo_on(&format!("{system}.com"));
+        init(&repo, &format!("--ci {system}"));
+        repo.commit("Set up leeward");
+        let flags = format!("--cronjob leeward:1 {preview}");
+
+        let report = init(&repo, &flags);
+        assert!(!report.contains("git commit --message"), "{report}");
+        let advice = &report[report.find("Delete ").unwrap()..];
+        for file in files {
+            assert!(advice.contains(file), "{report}");
+            repo.git(&["rm", file]);
+        }
+
+        let report = init(&repo, &flags);
+        let script = &report[report.find("git switch").unwrap()..];
+        let (commit, _) = script.split_once("&& git push").unwrap();
+        let output = repo.shell_command(commit).output().unwrap();
+        assert!(output.status.success(), "{output:?}");
+        assert_eq!(repo.git(&["status", "--porcelain"]), "");
     }
 }
 

@@ -30,24 +30,30 @@ pub enum InstallStatus {
     Pinned,
     /// The file installs it once the URL and the checksum are set.
     Unpinned,
-    /// The file downloads another archive, and no release was named to replace that.
-    OtherArchive,
-    /// The file requires a URL, but the program is in the repository.
-    RequiresUrl,
+    /// The file downloads the same version from a URL, and no release was named to replace that.
+    SameVersion,
+    /// The file cannot fetch the program from the repository, or its URL does not name the version.
+    Outdated,
 }
 
 impl PinnedArchive {
     /// Returns the status of a pipeline file. `existing` is its text, or `None` for a new file.
+    /// `version` is that of the running program.
     #[doc(hidden)]
-    pub fn install_status(&self, existing: Option<&str>) -> InstallStatus {
+    pub fn install_status(&self, existing: Option<&str>, version: &str) -> InstallStatus {
         let lacks = |part: &str| existing.is_some_and(|text| !text.contains(part));
 
         if self.url.is_empty() && lacks("LEEWARD_ARCHIVE_URL: \"\"") {
-            InstallStatus::OtherArchive
+            let mut lines = existing.unwrap_or_default().lines();
+            if lines.any(|line| line.contains("LEEWARD_ARCHIVE_URL:") && line.contains(version)) {
+                InstallStatus::SameVersion
+            } else {
+                InstallStatus::Outdated
+            }
         } else if self.sha256.is_empty() {
             InstallStatus::Unpinned
         } else if self.url.is_empty() && lacks(PROGRAM_REFS) {
-            InstallStatus::RequiresUrl
+            InstallStatus::Outdated
         } else if lacks(&self.sha256) {
             InstallStatus::Unpinned
         } else {
@@ -127,10 +133,11 @@ mod tests {
 
     #[test]
     fn a_file_installs_only_what_it_can_fetch() {
-        use InstallStatus::{OtherArchive, Pinned, RequiresUrl, Unpinned};
+        use InstallStatus::{Outdated, Pinned, SameVersion, Unpinned};
 
         const URL: &str = "https://example.test/leeward.tar.gz";
-        let downloads = Some("LEEWARD_ARCHIVE_URL: https://old.test 111");
+        let downloads = Some("LEEWARD_ARCHIVE_URL: https://example.test/v1.0.0 111");
+        let downloads_older = Some("# 1.0.0\nLEEWARD_ARCHIVE_URL: https://example.test/v0.9.0");
         let fetches = Some("LEEWARD_ARCHIVE_URL: \"\" 111 refs/programs/leeward");
         let cannot_fetch = Some("LEEWARD_ARCHIVE_URL: \"\" 111");
 
@@ -139,9 +146,10 @@ mod tests {
             ("", "", None, Unpinned),
             ("", "111", fetches, Pinned),
             ("", "222", fetches, Unpinned),
-            ("", "222", downloads, OtherArchive),
+            ("", "222", downloads, SameVersion),
+            ("", "222", downloads_older, Outdated),
             (URL, "222", downloads, Unpinned),
-            ("", "111", cannot_fetch, RequiresUrl),
+            ("", "111", cannot_fetch, Outdated),
             ("", "", cannot_fetch, Unpinned),
             (URL, "222", cannot_fetch, Unpinned),
         ] {
@@ -149,7 +157,7 @@ mod tests {
                 url: url.to_owned(),
                 sha256: sha256.to_owned(),
             };
-            let status = archive.install_status(existing);
+            let status = archive.install_status(existing, "1.0.0");
             assert_eq!(status, expected, "{archive:?} in {existing:?}");
         }
     }
