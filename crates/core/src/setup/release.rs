@@ -4,6 +4,7 @@ use serde::Serialize;
 
 use super::distribution::PROGRAM_REFS;
 use crate::failure::{Failure, external, usage};
+use crate::model::yaml;
 use crate::suggestion::{Flag, Hint, placeholder};
 
 /// The platform of the runners that the generated pipelines select.
@@ -43,9 +44,10 @@ impl PinnedArchive {
     pub fn install_status(&self, existing: Option<&str>, version: &str) -> InstallStatus {
         let lacks = |part: &str| existing.is_some_and(|text| !text.contains(part));
 
-        if self.url.is_empty() && lacks("LEEWARD_ARCHIVE_URL: \"\"") {
-            let mut lines = existing.unwrap_or_default().lines();
-            if lines.any(|line| line.contains("LEEWARD_ARCHIVE_URL:") && line.contains(version)) {
+        if self.url.is_empty()
+            && let Some(url) = existing.and_then(find_archive_url)
+        {
+            if url.contains(version) {
                 InstallStatus::SameVersion
             } else {
                 InstallStatus::Outdated
@@ -60,6 +62,19 @@ impl PinnedArchive {
             InstallStatus::Pinned
         }
     }
+}
+
+/// Returns the URL that a pipeline file sets, unless it is empty. Only that line is parsed, because
+/// each CI system has the variable in another place.
+fn find_archive_url(pipeline: &str) -> Option<String> {
+    const VARIABLE: &str = "LEEWARD_ARCHIVE_URL";
+    let line = pipeline
+        .lines()
+        .map(str::trim)
+        .find(|line| line.starts_with(VARIABLE))?;
+    let documents = yaml::parse_documents(line).ok()?;
+    let url = documents.first()?[VARIABLE].as_str()?;
+    (!url.is_empty()).then(|| url.to_owned())
 }
 
 impl ReleaseUrl {
@@ -136,15 +151,17 @@ mod tests {
         use InstallStatus::{Outdated, Pinned, SameVersion, Unpinned};
 
         const URL: &str = "https://example.test/leeward.tar.gz";
-        let downloads = Some("LEEWARD_ARCHIVE_URL: https://example.test/v1.0.0 111");
+        let downloads = Some("LEEWARD_ARCHIVE_URL: https://example.test/v1.0.0\n111");
         let downloads_older = Some("# 1.0.0\nLEEWARD_ARCHIVE_URL: https://example.test/v0.9.0");
-        let fetches = Some("LEEWARD_ARCHIVE_URL: \"\" 111 refs/programs/leeward");
-        let cannot_fetch = Some("LEEWARD_ARCHIVE_URL: \"\" 111");
+        let fetches = Some("LEEWARD_ARCHIVE_URL: \"\"\n111 refs/programs/leeward");
+        let cannot_fetch = Some("LEEWARD_ARCHIVE_URL: \"\"\n111");
+        let reformatted = Some("  LEEWARD_ARCHIVE_URL: '' # unset\r\n111 refs/programs/leeward");
 
         for (url, sha256, existing, expected) in [
             ("", "111", None, Pinned),
             ("", "", None, Unpinned),
             ("", "111", fetches, Pinned),
+            ("", "111", reformatted, Pinned),
             ("", "222", fetches, Unpinned),
             ("", "222", downloads, SameVersion),
             ("", "222", downloads_older, Outdated),
