@@ -200,17 +200,23 @@ impl SetupState<'_> {
     /// Returns an object from each site that only the script of `rbac` creates for these jobs.
     /// Returns `None` if the script has to run, or an edit will outdate its roles.
     fn read_deployed_objects(&self) -> Option<Vec<Value>> {
-        let (group, kind, name) = match (&self.cronjob, &self.pipeline) {
-            _ if self.lacks_context() => return None,
-            (Some(_), _) => ("batch", "CronJob", "leeward-advance"),
-            (None, Some(_)) => ("", "ServiceAccount", "leeward-preview"),
-            (None, None) => return None,
+        let read = |group: &str, kind: &str, name: &str| {
+            let id = ObjectId::namespaced(group, "v1", kind, self.account_namespace, name);
+            let configured = self.config.clusters.values().map(|entry| &entry.context);
+            let contexts = configured.chain([&self.config.context]).flatten();
+            self.progress
+                .read_from_sites(&id, contexts.map(String::as_str).collect())
         };
-        let id = ObjectId::namespaced(group, "v1", kind, self.account_namespace, name);
-        let configured = self.config.clusters.values().map(|entry| &entry.context);
-        let contexts = configured.chain([&self.config.context]).flatten();
-        self.progress
-            .read_from_sites(&id, contexts.map(String::as_str).collect())
+        match (&self.cronjob, &self.pipeline) {
+            _ if self.lacks_context() => None,
+            (Some(_), _) => {
+                // The account may have been deleted to revoke the token of a pipeline.
+                read("", "ServiceAccount", "leeward-advance")?;
+                read("batch", "CronJob", "leeward-advance")
+            }
+            (None, Some(_)) => read("", "ServiceAccount", "leeward-preview"),
+            (None, None) => None,
+        }
     }
 
     fn lacks_context(&self) -> bool {
@@ -316,7 +322,7 @@ impl SetupState<'_> {
             delete.push(format!("Remove its `include` from {GITLAB_ENTRY_FILE}, or delete that file if nothing else is in it."));
         }
         let revoke = format!(
-            "Delete the CI secrets LEEWARD_*_KUBECONFIG. To revoke their tokens, delete the ServiceAccounts `leeward-advance` and `leeward-preview` in the namespace `{}` of each site. The CronJobs then need a new account, which the script of `leeward rbac` creates.",
+            "Delete the CI secrets LEEWARD_*_KUBECONFIG. To revoke their tokens, delete the ServiceAccounts `leeward-advance` and `leeward-preview` in the namespace `{}` of each site.",
             self.account_namespace
         );
         Some([

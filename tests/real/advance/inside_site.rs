@@ -185,6 +185,14 @@ impl<'a> Site<'a> {
         let remaining = list_commands(&self.init("--cronjob"));
         assert_eq!(remaining, [&*commands[1], &commands[4]]);
 
+        // The CronJobs cannot start without their account, so the script has to run again.
+        let account = "serviceaccount/leeward-advance";
+        kubernetes
+            .kubectl(&["delete", account, "--namespace", namespace])
+            .unwrap();
+        assert!(list_commands(&self.init("--cronjob")).contains(&commands[2]));
+        self.run_script(&commands[2]);
+
         // A Job that has succeeded shows that the image is there.
         let status = r#"--patch={"status": {"lastSuccessfulTime": "2026-01-01T00:00:00Z"}}"#;
         let cronjob = ["cronjob/leeward-advance", "--namespace", namespace];
