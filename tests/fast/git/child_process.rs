@@ -22,7 +22,7 @@ const REPO_VARIABLE: &str = "LEEWARD_TEST_CHILD_REPO";
 /// Marks the line of the child's output that holds the result as JSON.
 const RESULT_PREFIX: &str = "child result: ";
 
-pub(crate) const PROPOSE_TEST: &str = "git::child_process::a_child_process_commits_the_proposal";
+const PROPOSE_TEST: &str = "git::child_process::a_child_process_commits_the_proposal";
 const PUSH_TEST: &str = "git::child_process::a_child_process_pushes_the_proposal";
 
 /// An error that the adapter returned in the child.
@@ -56,28 +56,19 @@ impl ChildRun {
 /// Prepares a child that commits the sample proposal. `wrapper` is a command such as `strace`, or
 /// empty.
 pub(crate) fn propose_command(wrapper: &[&str], repo: &Path) -> Command {
-    child_command(
-        wrapper,
-        &std::env::current_exe().unwrap(),
-        PROPOSE_TEST,
-        repo,
-    )
+    child_command(wrapper, PROPOSE_TEST, repo)
 }
 
 /// Prepares a child that commits and pushes the sample proposal.
 pub(crate) fn push_command(wrapper: &[&str], repo: &Path) -> Command {
-    let mut command = child_command(wrapper, &std::env::current_exe().unwrap(), PUSH_TEST, repo);
+    let mut command = child_command(wrapper, PUSH_TEST, repo);
     command.current_dir(repo);
     command
 }
 
 /// Prepares a child whose Git settings, including the identity, come only from the repository.
-pub(crate) fn child_command(
-    wrapper: &[&str],
-    test_binary: &Path,
-    test: &str,
-    repo: &Path,
-) -> Command {
+fn child_command(wrapper: &[&str], test: &str, repo: &Path) -> Command {
+    let test_binary = std::env::current_exe().unwrap();
     let argv = [
         wrapper,
         &[

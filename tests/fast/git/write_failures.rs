@@ -1,15 +1,15 @@
 //! Tests proposals that hit a read-only repository, a full disk or SIGKILL. The repository must
 //! stay intact, and the next run must succeed.
 
-use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use leeward::git::BranchUpdate;
 
-use crate::git::child_process::{PROPOSE_TEST, child_command, propose_command, run_child};
+use crate::git::child_process::{propose_command, run_child};
 use crate::git::fixture::{BRANCH, TestRepoExt as _, propose, sample_changes, sample_repo};
+use crate::support::permissions;
 use crate::support::repo::TestRepo;
 
 fn run_shell(dir: &Path, line: &str) {
@@ -43,37 +43,7 @@ fn assert_write_fails(child: &mut Command, expected: &str) {
 fn reports_a_read_only_repository() {
     let repo = sample_repo();
     let branches = repo.git(&["for-each-ref"]);
-    let temp_dir = repo.temp_dir();
-    let is_root = std::fs::metadata(temp_dir).unwrap().uid() == 0;
-
-    let mut child = if is_root {
-        // Root ignores permission bits, so the child runs as the user `nobody`. It needs a readable
-        // copy of this binary.
-        let binary = temp_dir.join("test-binary");
-        assert!(
-            Command::new("cp")
-                .arg(std::env::current_exe().unwrap())
-                .arg(&binary)
-                .status()
-                .unwrap()
-                .success()
-        );
-
-        run_shell(
-            temp_dir,
-            "chown -R 65534:65534 repo && chmod 755 . test-binary",
-        );
-
-        let setpriv = [
-            "setpriv",
-            "--reuid=65534",
-            "--regid=65534",
-            "--clear-groups",
-        ];
-        child_command(&setpriv, &binary, PROPOSE_TEST, &repo.path())
-    } else {
-        propose_command(&[], &repo.path())
-    };
+    let mut child = propose_command(permissions::enforcing_wrapper(), &repo.path());
 
     // First the objects are read-only, and then only the branches.
     run_shell(
@@ -89,9 +59,6 @@ fn reports_a_read_only_repository() {
     assert_write_fails(&mut child, &format!("failed to move branch `{BRANCH}`"));
 
     run_shell(&repo.path(), "chmod u+w .git/refs/heads");
-    if is_root {
-        run_shell(temp_dir, "chown -R 0:0 repo");
-    }
     assert_unchanged(&repo, &branches);
 
     propose(&repo.open(), "main", &sample_changes()).unwrap();

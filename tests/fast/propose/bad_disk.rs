@@ -3,11 +3,11 @@
 //! `FAILOVER` proposes to move the backups of `pxc-a/cluster1` from the storage `minio-a` to the
 //! target `minio-b`. In expected errors, `@` stands for the temporary directory.
 
-use std::os::unix::fs::MetadataExt as _;
 use std::process::Command;
 
 use crate::support::exit_code::{EXTERNAL, REFUSED};
 use crate::support::gitops::FAILOVER;
+use crate::support::permissions;
 use crate::support::repo::{Run, TestRepo};
 
 /// Runs a shell line that must succeed.
@@ -48,21 +48,11 @@ fn reports_a_conflicting_branch_name() {
 #[test]
 fn reports_a_read_only_repository() {
     let repo = TestRepo::gitops();
-    let mut wrapper: Vec<&str> = Vec::new();
-    if std::fs::metadata(repo.temp_dir()).unwrap().uid() == 0 {
-        // Root ignores permission bits, so run as `nobody`.
-        sh(&repo, "chmod 755 .. && chown -R 65534:65534 .");
-        wrapper = vec![
-            "setpriv",
-            "--reuid=65534",
-            "--regid=65534",
-            "--clear-groups",
-        ];
-    }
+    let wrapper = permissions::enforcing_wrapper();
 
     sh(&repo, "find .git -type d -exec chmod a-w {} +");
     repo.assert_refuses_through(
-        &wrapper,
+        wrapper,
         &FAILOVER,
         EXTERNAL,
         "error: failed to prepare `leeward/minio-a-1122/protect`\ncaused by: failed to write the object of `clusters/prod-a/pxc/kustomization.yaml`\ncaused by: permission denied: cannot write to `@/repo/.git/objects`\nhint: chmod -R u+w @/repo/.git/objects\n",
@@ -70,7 +60,7 @@ fn reports_a_read_only_repository() {
 
     // The failed run left nothing behind that blocks the next one.
     sh(&repo, "find .git -type d -exec chmod u+w {} +");
-    let run = repo.leeward_through(&wrapper, &FAILOVER, &[]);
+    let run = repo.leeward_through(wrapper, &FAILOVER, &[]);
 
     run.assert_clean_exit();
 }
