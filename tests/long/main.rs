@@ -25,21 +25,6 @@ use std::process::Command;
 
 use crate::support::repo::Run;
 
-/// Returns the number in an environment variable, or `None` if it is not set. Panics on any other
-/// text.
-fn env_number(name: &str) -> Option<u64> {
-    let text = support::repo::env_var(name)?.into_string().unwrap();
-    Some(
-        text.parse()
-            .unwrap_or_else(|_| panic!("{name}={text} is not a number")),
-    )
-}
-
-/// Returns the seed of the first generated case. The scheduled run changes it.
-fn first_seed() -> u64 {
-    env_number("LEEWARD_FIRST_SEED").unwrap_or(0)
-}
-
 /// Runs leeward without also running the commands that it suggests. Use it when another run has
 /// already checked them.
 fn run_without_suggestion_check(command: &mut Command) -> Run {

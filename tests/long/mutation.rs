@@ -12,8 +12,8 @@ use std::time::{Duration, Instant};
 use leeward::kustomize::{Cache, Limits, Memory, Options, build};
 
 use crate::support::kustomize_input::load_tree;
-use crate::support::random::Random;
-use crate::{env_number, first_seed};
+use crate::support::random::{Random, first_seed};
+use crate::support::repo::env_number;
 
 /// Fragments that are likely to reach rare branches of the YAML parser and the builder.
 const FRAGMENTS: [&str; 34] = [

@@ -3,6 +3,13 @@
 //! An update of `fastrand` may change the sequence, so a regression test must not depend on a
 //! particular seed.
 
+use crate::support::repo::env_number;
+
+/// Returns the seed of the first generated case. The nightly run changes it.
+pub(crate) fn first_seed() -> u64 {
+    env_number("LEEWARD_FIRST_SEED").unwrap_or(0)
+}
+
 /// A seeded random number generator.
 pub(crate) struct Random(fastrand::Rng);
 

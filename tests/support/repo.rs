@@ -408,6 +408,16 @@ pub(crate) fn env_var(name: &str) -> Option<OsString> {
     std::env::var_os(name)
 }
 
+/// Returns the number in an environment variable, or `None` if it is not set. Panics on any other
+/// text.
+pub(crate) fn env_number(name: &str) -> Option<u64> {
+    let text = env_var(name)?.into_string().unwrap();
+    Some(
+        text.parse()
+            .unwrap_or_else(|_| panic!("{name}={text} is not a number")),
+    )
+}
+
 /// Reads all files below a folder, keyed by their relative path. A missing folder has no files.
 pub(crate) fn files_below(folder: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
     let mut files = BTreeMap::new();

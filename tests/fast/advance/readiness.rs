@@ -9,9 +9,9 @@ use super::world::{LOST_BUCKET, World};
 use crate::forge::fake::endpoints;
 use crate::forge::fixture::ALL_KINDS;
 use crate::support::http::Response;
-use crate::support::random::Random;
+use crate::support::random::{Random, first_seed};
 use crate::support::readiness::{checks_in_state, site_entry};
-use crate::support::repo::{TestRepo, env_var};
+use crate::support::repo::{TestRepo, env_number};
 use crate::support::two_sites::{MANIFEST, SITES};
 
 const DEFAULT_CASES: u64 = 10;
@@ -95,9 +95,7 @@ fn generate_root(repo: &TestRepo, site: &str, other_server: &Value, random: &mut
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn a_cluster_gets_its_pull_request_exactly_if_it_was_ready() {
-    let cases = env_var("LEEWARD_READINESS_CASES").map_or(DEFAULT_CASES, |text| {
-        text.to_str().unwrap().parse().unwrap()
-    });
+    let cases = env_number("LEEWARD_READINESS_CASES").unwrap_or(DEFAULT_CASES);
     let default_class = json!({
         "apiVersion": "storage.k8s.io/v1",
         "kind": "StorageClass",
@@ -105,7 +103,7 @@ fn a_cluster_gets_its_pull_request_exactly_if_it_was_ready() {
     });
 
     let mut ready_count = 0;
-    for seed in 0..cases {
+    for seed in first_seed()..first_seed() + cases {
         let mut random = Random::new(seed);
         let mut world =
             World::on_forge(random.pick(&ALL_KINDS), |repo| generate(repo, &mut random));

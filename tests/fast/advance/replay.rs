@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 
 use super::world::World;
 use crate::support::random::Random;
-use crate::support::repo::env_var;
+use crate::support::repo::env_number;
 use crate::support::two_sites::MANIFEST;
 use model::{Condition, Event, Place, Setup};
 
@@ -22,9 +22,8 @@ const RUNS: usize = 12;
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn the_program_decides_as_the_model_does() {
-    let number = |name| env_var(name).map(|value| value.to_str().unwrap().parse::<u64>().unwrap());
-    let first = number("LEEWARD_LAWS_SEED").unwrap_or(0);
-    for seed in first..first + number("LEEWARD_REPLAY_CASES").unwrap_or(DEFAULT_CASES) {
+    let first = env_number("LEEWARD_LAWS_SEED").unwrap_or(0);
+    for seed in first..first + env_number("LEEWARD_REPLAY_CASES").unwrap_or(DEFAULT_CASES) {
         replay(seed);
     }
 }

@@ -12,7 +12,7 @@ use crate::git::fixture::{
     BRANCH, Changes, KUSTOMIZATION, OVERLAY, TestRepoExt as _, changes_for_kustomization,
     file_changes, propose, sample_repo,
 };
-use crate::support::random::Random;
+use crate::support::random::{Random, first_seed};
 use crate::support::repo::TestRepo;
 
 /// Something that a person does between two proposals.
@@ -187,7 +187,7 @@ impl History {
 #[test]
 fn proposals_keep_all_commits_in_random_histories() {
     let mut proposals = 0;
-    for seed in 0..8 {
+    for seed in first_seed()..first_seed() + 8 {
         let mut random = Random::new(seed);
         let kustomization = "resources:\n  - cr.yaml\n".to_owned();
         let mut history = History {

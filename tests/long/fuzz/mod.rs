@@ -22,10 +22,9 @@ use std::path::{Path, PathBuf};
 
 use leeward::kustomize::{BuildError, Cache, Memory, Options, Version, build_as};
 
-use crate::env_number;
 use crate::fuzz::oracle::Oracle;
 use crate::support::random::Random;
-use crate::support::repo::env_var;
+use crate::support::repo::{env_number, env_var};
 
 /// The result of building one case with both builders.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -8,9 +8,9 @@ use leeward::model::helm::values::{apply_defaults, merge_release, parameter_laye
 use serde_json::{Map, Value, json};
 use tempfile::TempDir;
 
-use crate::env_number;
 use crate::support::helm_chart;
-use crate::support::random::Random;
+use crate::support::random::{Random, first_seed};
+use crate::support::repo::env_number;
 
 /// The keys that hold a mapping, and those that hold any other value. Helm rejects or ignores a
 /// layer that confuses the two.

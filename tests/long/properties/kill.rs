@@ -8,12 +8,11 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Stdio};
 use std::time::{Duration, Instant};
 
-use crate::env_number;
 use crate::properties::proposal::{leeward_branches, snapshot_user_state};
 use crate::run_without_suggestion_check;
 use crate::support::exit_code::EXTERNAL;
-use crate::support::random::Random;
-use crate::support::repo::{Run, TestRepo, copy_dir};
+use crate::support::random::{Random, first_seed};
+use crate::support::repo::{Run, TestRepo, copy_dir, env_number};
 
 /// The default number of killed runs. A run that finishes before the signal does not count.
 const DEFAULT_KILLS: u64 = 15;
@@ -300,8 +299,7 @@ fn remove_lock_as_hinted(repo: &TestRepo, lock: &Path) {
 fn a_killed_run_leaves_a_valid_repository_and_the_next_one_converges() {
     let rounds = env_number("LEEWARD_LAWS_KILLS").unwrap_or(DEFAULT_KILLS);
     let baselines = [Baseline::without_branch(), Baseline::with_outdated_branch()];
-    let mut random =
-        Random::new(env_number("LEEWARD_LAWS_SEED").unwrap_or(crate::first_seed() + 5));
+    let mut random = Random::new(env_number("LEEWARD_LAWS_SEED").unwrap_or(first_seed() + 5));
     let mut counts = KillCounts::default();
     while counts.killed < rounds {
         println!("{counts:?}");

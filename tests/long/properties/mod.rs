@@ -39,8 +39,8 @@ mod yaml_style;
 use std::ops::Range;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use crate::support::repo::{Run, TestRepo};
-use crate::{env_number, first_seed};
+use crate::support::random::first_seed;
+use crate::support::repo::{Run, TestRepo, env_number};
 
 /// Returns the number of repositories that each test generates.
 fn case_count() -> u64 {

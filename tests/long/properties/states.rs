@@ -8,12 +8,11 @@ use std::collections::{BTreeMap, HashSet};
 
 use serde_json::Value;
 
-use crate::env_number;
 use crate::properties::for_each_seed;
 use crate::properties::simulation::Simulation;
 use crate::reference_build::build_root;
 use crate::support::random::Random;
-use crate::support::repo::{Run, TestRepo};
+use crate::support::repo::{Run, TestRepo, env_number};
 use crate::support::suggestions::{apply_flag_hint, parse_leeward_args};
 
 /// The number of different [`StartState`]s.

@@ -1,4 +1,4 @@
-//! Seeded property tests for the parsers, and for the comparison of binlogs against a model that
+//! Property tests for the parsers, and for the comparison of binlogs against a model that
 //! counts single transactions. `PROPTEST_CASES` and `PROPTEST_RNG_SEED` make a longer run.
 
 use std::collections::BTreeSet;
@@ -8,7 +8,6 @@ use md5::{Digest as _, Md5};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::Index;
-use proptest::test_runner::RngSeed;
 
 use super::manifest::Manifest;
 use super::metadata::Encoding;
@@ -17,14 +16,6 @@ use crate::model::stored_object::{Md5Digest, StoredObject};
 
 const UUID: &str = "3e11fa47-71ca-11e1-9e33-c80aa9429562";
 const PATH: &str = "shop/orders.ibd";
-
-fn config() -> ProptestConfig {
-    let mut config = ProptestConfig::default();
-    if config.rng_seed == RngSeed::Random {
-        config.rng_seed = RngSeed::Fixed(1);
-    }
-    config
-}
 
 fn payload_chunk(data: &[u8]) -> Vec<u8> {
     let path_length = u32::try_from(PATH.len()).unwrap();
@@ -113,8 +104,6 @@ fn intervals() -> impl Strategy<Value = Vec<(u64, u64)>> {
 }
 
 proptest! {
-    #![proptest_config(config())]
-
     #[test]
     fn an_intact_chunk_verifies_however_it_arrives(
         data in vec(any::<u8>(), 0..1500),

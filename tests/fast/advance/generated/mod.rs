@@ -14,7 +14,7 @@ use self::fixture::Fixture;
 use self::round::Disturbance;
 use self::start::Start;
 use crate::support::random::Random;
-use crate::support::repo::env_var;
+use crate::support::repo::env_number;
 
 const DEFAULT_CASES: u64 = 4;
 /// The rounds in which things go wrong at random.
@@ -47,10 +47,9 @@ enum Ending {
 #[test]
 #[ignore = "group generated"]
 fn repeated_runs_end_the_incident_or_name_a_decision() {
-    let number = |name| env_var(name).map(|value| value.to_str().unwrap().parse::<u64>().unwrap());
-    let first = number("LEEWARD_LAWS_SEED").unwrap_or(0);
+    let first = env_number("LEEWARD_LAWS_SEED").unwrap_or(0);
 
-    for seed in first..first + number("LEEWARD_ADVANCE_CASES").unwrap_or(DEFAULT_CASES) {
+    for seed in first..first + env_number("LEEWARD_ADVANCE_CASES").unwrap_or(DEFAULT_CASES) {
         play(seed);
     }
 }

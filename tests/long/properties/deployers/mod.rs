@@ -9,12 +9,11 @@ mod deployer;
 
 use serde_json::Value;
 
-use crate::env_number;
 use crate::properties::expected_build::writes_to_failed_endpoint;
 use crate::properties::for_each_seed;
 use crate::support::exit_code::{REFUSED, SUCCESS, USAGE};
 use crate::support::random::Random;
-use crate::support::repo::TestRepo;
+use crate::support::repo::{TestRepo, env_number};
 use decoy::DECOYS;
 use deployer::DEPLOYERS;
 
