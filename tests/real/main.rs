@@ -30,6 +30,7 @@ mod direct;
 #[path = "../fast/advance"]
 #[expect(dead_code, reason = "`gitlab_ci` uses a part of these fakes")]
 mod fake_sites {
+    mod checkpoint;
     mod site;
     pub(crate) mod world;
 }

@@ -37,8 +37,7 @@ fn merge_and_keep_branch(world: &mut World, method: Method) -> StoredPull {
 }
 
 fn after_first_merge(method: Method) -> (World, StoredPull) {
-    let mut world = World::in_outage();
-    world.advance();
+    let mut world = World::with_open_failover();
     let pull = merge_and_keep_branch(&mut world, method);
     (world, pull)
 }
@@ -199,12 +198,12 @@ fn a_refused_deletion_is_only_a_warning() {
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn closed_and_reverted_changes_stay_declined() {
-    let mut world = World::in_outage();
-    world.advance();
+    let mut world = World::with_open_failover();
     let pull = world.only_open_pull();
     world.close(&pull);
     world.advance().assert_reasons(["declined"; 2]);
     assert_eq!(branches(&world), pull.head);
+    drop(world);
 
     for is_deleted_first in [false, true] {
         let (mut world, _) = after_first_merge(Method::Squash);

@@ -1,15 +1,20 @@
 //! When `advance` brings the backups back to the original storage.
 
+use super::checkpoint::Checkpoint;
 use super::world::{LOST_BUCKET, World};
 use crate::support::two_sites::MANIFEST;
 
 /// Returns a world in which `old` is back, and has just taken its test backups.
 fn after_test_at_home() -> World {
-    let mut world = World::failed_over();
-    world.old.set_down(false);
-    world.advance().assert_reasons(["backup"; 2]);
-    world.run_backups();
-    world
+    static TESTED_AT_HOME: Checkpoint = Checkpoint::new(|| {
+        let mut world = World::in_outage();
+        world.fail_over();
+        world.old.set_down(false);
+        world.advance().assert_reasons(["backup"; 2]);
+        world.run_backups();
+        world
+    });
+    TESTED_AT_HOME.restore()
 }
 
 #[test_with::executable(kustomize || kubectl)]

@@ -257,9 +257,7 @@ fn an_unreachable_site_does_not_hold_up_the_other() {
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn a_slow_backup_delays_the_other_site_for_an_hour_at_most() {
-    let mut world = World::in_outage();
-    world.advance();
-    world.merge_and_apply();
+    let mut world = World::with_merged_failover();
     world.advance();
     world.run_backups_of(&["eu"]);
 
@@ -285,8 +283,7 @@ fn a_slow_backup_delays_the_other_site_for_an_hour_at_most() {
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn a_merge_that_is_never_applied_needs_a_person() {
-    let mut world = World::in_outage();
-    world.advance();
+    let mut world = World::with_open_failover();
     world.merge(&world.only_open_pull());
 
     world.advance().assert_reasons(["rollout"; 2]);

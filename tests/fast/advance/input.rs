@@ -108,8 +108,7 @@ fn a_stale_clone_is_fetched_and_an_unreachable_remote_stops_the_run() {
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn a_forge_that_fails_is_not_taken_for_one_without_pull_requests() {
-    let mut world = World::in_outage();
-    world.advance();
+    let mut world = World::with_open_failover();
     let list_pulls = endpoints::list_pulls(world.hosted.forge.kind);
     let forbidden = Response::json(403, r#"{"message": "forbidden"}"#);
     world.hosted.forge.fail_next(&list_pulls, forbidden);

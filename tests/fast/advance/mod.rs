@@ -4,6 +4,7 @@
 mod branches;
 mod builds;
 mod central_controller;
+pub(crate) mod checkpoint;
 mod cronjob;
 mod failback;
 mod generated;

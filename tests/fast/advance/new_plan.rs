@@ -6,8 +6,7 @@ use super::world::World;
 #[test]
 fn a_push_is_announced_and_a_refused_request_is_a_warning() {
     for (approver, is_refused) in [("alice", false), ("nobody", true)] {
-        let mut world = World::in_outage();
-        world.advance();
+        let mut world = World::with_open_failover();
         world
             .hosted
             .forge

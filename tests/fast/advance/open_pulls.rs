@@ -6,12 +6,6 @@ use crate::support::two_sites::MANIFEST;
 
 const KUSTOMIZATION: &str = "eu/kustomization.yaml";
 
-fn with_open_failover() -> World {
-    let mut world = World::in_outage();
-    world.advance().assert_reasons(["approval"; 2]);
-    world
-}
-
 fn tip(world: &World) -> String {
     world.hosted.origin.rev_parse(&world.only_open_pull().head)
 }
@@ -91,7 +85,7 @@ fn no_stage_is_written_again_after_an_unrelated_commit() {
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn a_new_backup_is_no_reason_for_a_push() {
-    let mut world = with_open_failover();
+    let mut world = World::with_open_failover();
     world.merge_and_apply();
     world.advance();
     world.run_backups();
@@ -147,7 +141,7 @@ fn a_refresh_keeps_the_evidence_and_the_edits_of_people() {
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn a_description_without_its_saved_evidence_is_not_replaced() {
-    let mut world = with_open_failover();
+    let mut world = World::with_open_failover();
     world.hosted.forge.edit(|state| {
         let body = &mut state.pulls[0].body;
         *body = body.replace("leeward-evidence {", "leeward-evidence [");
@@ -164,7 +158,7 @@ fn a_description_without_its_saved_evidence_is_not_replaced() {
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn a_conflict_is_resolved_on_top_of_the_commits_of_people() {
-    let mut world = with_open_failover();
+    let mut world = World::with_open_failover();
     let commit = push_to_branch(&world, &world.only_open_pull(), "NOTES.md", "Ticket 7\n");
     create_conflict(&world);
 
@@ -196,7 +190,7 @@ fn a_conflict_is_resolved_on_top_of_the_commits_of_people() {
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn a_schedule_that_the_base_adds_is_moved_too() {
-    let mut world = with_open_failover();
+    let mut world = World::with_open_failover();
     let weekly = "    - {name: weekly, schedule: 0 5 * * 0, keep: 2, storageName: old}\n";
     world.person.replace(
         MANIFEST,
@@ -225,7 +219,7 @@ fn a_schedule_that_the_base_adds_is_moved_too() {
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn a_conflict_with_a_persons_commit_needs_that_person() {
-    let mut world = with_open_failover();
+    let mut world = World::with_open_failover();
     let pull = world.only_open_pull();
     let commit = push_to_branch(&world, &pull, "NOTES.md", "Ticket 7\n");
     world.person.write("NOTES.md", "Ticket 8\n");
@@ -244,7 +238,7 @@ fn a_conflict_with_a_persons_commit_needs_that_person() {
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn a_patch_that_a_person_has_edited_is_never_overwritten() {
-    let mut world = with_open_failover();
+    let mut world = World::with_open_failover();
     let pull = world.only_open_pull();
     let path = format!(
         "us/recovery/{}/backup-patch.yaml",
@@ -348,7 +342,7 @@ fn a_site_that_was_not_read_stays_in_the_pull_request() {
         (&["--context", "eu"][..], "other-site"),
         (&[], "request-failed"),
     ] {
-        let mut world = with_open_failover();
+        let mut world = World::with_open_failover();
         world.sites[1].api.set_down(flags.is_empty());
         advance_without_writes(&mut world, flags);
 
@@ -365,7 +359,7 @@ fn a_site_that_was_not_read_stays_in_the_pull_request() {
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn the_approver_learns_that_a_guard_refuses_the_change_now() {
-    let mut world = with_open_failover();
+    let mut world = World::with_open_failover();
     world.merge_and_apply();
     world.advance();
     world.run_backups();
@@ -389,7 +383,7 @@ fn the_approver_learns_that_a_guard_refuses_the_change_now() {
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn the_approver_learns_that_the_storage_has_recovered() {
-    let mut world = with_open_failover();
+    let mut world = World::with_open_failover();
     let commit = tip(&world);
     let count = |world: &World, text: &str| comments(world).concat().matches(text).count();
 
@@ -419,7 +413,7 @@ fn the_approver_learns_that_the_storage_has_recovered() {
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn a_person_decides_on_a_target_that_was_redefined() {
-    let mut world = with_open_failover();
+    let mut world = World::with_open_failover();
     let commit = tip(&world);
     world
         .person

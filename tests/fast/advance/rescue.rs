@@ -180,8 +180,7 @@ fn a_choice_of_targets_is_left_to_a_person() {
 #[test]
 fn a_closed_rescue_is_not_proposed_again() {
     for deletes_branch in [false, true] {
-        let mut world = World::in_outage();
-        world.advance();
+        let mut world = World::with_open_failover();
         let pull = world.only_open_pull();
         world.close(&pull);
         if deletes_branch {
@@ -204,8 +203,7 @@ fn a_closed_rescue_is_not_proposed_again() {
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn a_closed_rescue_does_not_block_the_next_outage() {
-    let mut world = World::in_outage();
-    world.advance();
+    let mut world = World::with_open_failover();
     world.old.set_down(false);
     world.run_schedules();
 
@@ -224,8 +222,7 @@ fn a_closed_rescue_does_not_block_the_next_outage() {
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn a_withdrawn_rescue_blocks_only_until_the_next_good_backup() {
-    let mut world = World::in_outage();
-    world.advance();
+    let mut world = World::with_open_failover();
     let created_at = Some(world.now.to_string());
     world
         .hosted
@@ -245,9 +242,7 @@ fn a_withdrawn_rescue_blocks_only_until_the_next_good_backup() {
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn a_closed_later_stage_is_not_proposed_again() {
-    let mut world = World::in_outage();
-    world.advance();
-    world.merge_and_apply();
+    let mut world = World::with_merged_failover();
     world.advance();
     world.run_backups();
     world.advance();

@@ -12,9 +12,7 @@ fn status(world: &mut World, flags: &[&str]) -> Value {
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn a_good_backup_ends_the_warning() {
-    let mut world = World::in_outage();
-    world.advance();
-    world.merge_and_apply();
+    let mut world = World::with_merged_failover();
     world
         .person
         .git(&["revert", "--no-edit", "-m", "1", "HEAD"]);

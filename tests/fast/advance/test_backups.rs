@@ -2,17 +2,10 @@
 
 use super::world::World;
 
-fn after_failover() -> World {
-    let mut world = World::in_outage();
-    world.advance();
-    world.merge_and_apply();
-    world
-}
-
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn a_scheduled_backup_is_proof_enough() {
-    let mut world = after_failover();
+    let mut world = World::with_merged_failover();
     world.run_schedules();
 
     world.advance().assert_reasons(["approval"; 2]);
@@ -27,7 +20,7 @@ fn a_scheduled_backup_is_proof_enough() {
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn failed_test_backups_are_retried_twice_with_growing_pauses() {
-    let mut world = after_failover();
+    let mut world = World::with_merged_failover();
     let fail_backups = |world: &mut World| {
         world.pass_minutes(1);
         for site in &world.sites {
@@ -59,7 +52,7 @@ fn failed_test_backups_are_retried_twice_with_growing_pauses() {
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn a_test_backup_that_never_starts_needs_a_person() {
-    let mut world = after_failover();
+    let mut world = World::with_merged_failover();
     world.advance().assert_reasons(["backup"; 2]);
 
     world.pass_minutes(31);
@@ -70,7 +63,7 @@ fn a_test_backup_that_never_starts_needs_a_person() {
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn a_missing_right_is_named() {
-    let mut world = after_failover();
+    let mut world = World::with_merged_failover();
     world.sites[0]
         .api
         .deny("create", "perconaxtradbclusterbackups");

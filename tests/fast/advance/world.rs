@@ -10,6 +10,7 @@ use jiff::{SignedDuration, Timestamp};
 use leeward::forge::ForgeKind;
 use serde_json::{Value, json};
 
+use super::checkpoint::{Checkpoint, Lease};
 use super::site::Site;
 use crate::forge::fake::state::StoredPull;
 use crate::forge::hosted_repo::{HostedRepo, run_without_leak};
@@ -48,6 +49,7 @@ pub(super) fn list_backup(request: &Request) -> Option<Response> {
 
 /// An S3 server that denies anonymous requests, as MinIO does, unless it is down. A probe with keys
 /// passes only for the bucket `pxc`.
+#[derive(Clone)]
 pub(crate) struct Storage {
     pub(crate) server: Server,
     is_down: Arc<AtomicBool>,
@@ -88,6 +90,10 @@ impl Storage {
         self.server.url()
     }
 
+    pub(crate) fn is_down(&self) -> bool {
+        self.is_down.load(Ordering::SeqCst)
+    }
+
     pub(crate) fn set_down(&self, is_down: bool) {
         self.is_down.store(is_down, Ordering::SeqCst);
     }
@@ -106,6 +112,8 @@ pub(crate) struct World {
     /// Whether the jobs clone only the newest commit of `main`.
     pub(crate) has_shallow_clones: bool,
     clone_count: usize,
+    /// Set in a copy of a [`Checkpoint`].
+    pub(super) lease: Option<Lease>,
 }
 
 impl World {
@@ -128,7 +136,7 @@ impl World {
     /// Starts a world without backups on a forge of this kind.
     pub(crate) fn on_forge(kind: ForgeKind, edit: impl FnOnce(&TestRepo)) -> Self {
         let (old, new) = (Storage::start(), Storage::start());
-        let mut repo = TestRepo::empty();
+        let repo = TestRepo::empty();
         for (path, text) in files(&format!("forge: {}\n{CONTEXTS}", kind.name())) {
             let text = (text.replace("'http://127.0.0.1:1'", &format!("'{}'", old.url())))
                 .replace("'http://127.0.0.1:2'", &format!("'{}'", new.url()));
@@ -137,6 +145,13 @@ impl World {
         edit(&repo);
         repo.commit_at("Add two sites", LONG_AGO);
 
+        let world = Self::from_repo(kind, repo, [old, new, Storage::start()]);
+        world.apply();
+        world
+    }
+
+    /// Hosts `repo` on a new forge, and starts two empty sites.
+    pub(super) fn from_repo(kind: ForgeKind, mut repo: TestRepo, storages: [Storage; 3]) -> Self {
         let sites = SITES.map(Site::start);
         let kubeconfig = repo.temp_dir().join("kubeconfig");
         let texts = sites.each_ref().map(|site| site.api.kubeconfig());
@@ -144,19 +159,19 @@ impl World {
         repo.set_env("KUBECONFIG", kubeconfig.to_str().unwrap());
 
         let hosted = HostedRepo::with_local(kind, repo);
-        let world = Self {
+        let [old, new, spare] = storages;
+        Self {
             person: hosted.origin.clone_to("person", &[]),
             hosted,
             sites,
             old,
             new,
-            spare: Storage::start(),
+            spare,
             now: NOW.parse().unwrap(),
             has_shallow_clones: false,
             clone_count: 0,
-        };
-        world.apply();
-        world
+            lease: None,
+        }
     }
 
     /// Starts a world in which `old` is down, and the last backup of both clusters has failed.
@@ -166,11 +181,35 @@ impl World {
         world
     }
 
+    /// Starts a world in which `advance` has opened the pull request of stage protect.
+    pub(crate) fn with_open_failover() -> Self {
+        static PROPOSED: Checkpoint = Checkpoint::new(|| {
+            let mut world = World::in_outage();
+            world.advance().assert_reasons(["approval"; 2]);
+            world
+        });
+        PROPOSED.restore()
+    }
+
+    /// Starts a world in which stage protect is merged and applied, and no backup has run since.
+    pub(crate) fn with_merged_failover() -> Self {
+        static MERGED: Checkpoint = Checkpoint::new(|| {
+            let mut world = World::in_outage();
+            world.advance();
+            world.merge_and_apply();
+            world
+        });
+        MERGED.restore()
+    }
+
     /// Starts a world in which backups and binlogs go to `new`, and `old` is still down.
     pub(crate) fn failed_over() -> Self {
-        let mut world = Self::in_outage();
-        world.fail_over();
-        world
+        static FAILED_OVER: Checkpoint = Checkpoint::new(|| {
+            let mut world = World::in_outage();
+            world.fail_over();
+            world
+        });
+        FAILED_OVER.restore()
     }
 
     /// Takes an outage through the stages protect and resume.
@@ -249,8 +288,7 @@ impl World {
         let find_error = |s3: &Value| {
             let url = s3["endpointUrl"].as_str()?;
             let works = |storage: &&Storage| {
-                storage.url() == url.replace("localhost", "127.0.0.1")
-                    && !storage.is_down.load(Ordering::SeqCst)
+                storage.url() == url.replace("localhost", "127.0.0.1") && !storage.is_down()
             };
             let is_down = ![&self.old, &self.new, &self.spare].iter().any(works);
             is_down.then(|| {
@@ -270,8 +308,7 @@ impl World {
             let spec = site.backup_spec();
             let storage = &spec["storages"][spec["pitr"]["storageName"].as_str().unwrap()];
             let is_down = |server: &&&Storage| {
-                storage["s3"]["endpointUrl"] == server.url()
-                    && server.is_down.load(Ordering::SeqCst)
+                storage["s3"]["endpointUrl"] == server.url() && server.is_down()
             };
             match [&self.old, &self.new, &self.spare].iter().find(is_down) {
                 Some(server) if spec["pitr"]["enabled"] == true => {

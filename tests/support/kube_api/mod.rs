@@ -87,6 +87,9 @@ impl ServerState {
     }
 }
 
+/// A copy of the objects, pod logs and permissions of a server.
+pub(crate) struct StoredObjects(ObjectStore);
+
 /// A running server, and a temporary folder with a kubeconfig for it.
 pub(crate) struct FakeKubeApi {
     pub(crate) port: u16,
@@ -221,6 +224,15 @@ impl FakeKubeApi {
         // An object's path ends with `RESOURCE/NAME`.
         objects.retain(|path, _| path.rsplit('/').nth(1) == Some(resource));
         objects.into_values().collect()
+    }
+
+    pub(crate) fn save_objects(&self) -> StoredObjects {
+        StoredObjects(self.state().store.clone())
+    }
+
+    /// Replaces everything that the server stores. Routes and hooks stay.
+    pub(crate) fn restore_objects(&self, saved: &StoredObjects) {
+        self.state().store.clone_from(&saved.0);
     }
 
     pub(crate) fn requests(&self) -> Vec<Request> {

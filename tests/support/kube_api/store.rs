@@ -51,7 +51,7 @@ const KINDS: [(&str, &str, &str); 15] = [
     ("v1", "secrets", "Secret"),
 ];
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct ObjectStore {
     pub(super) objects: Objects,
     /// Logs by pod name.
