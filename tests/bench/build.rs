@@ -1,6 +1,6 @@
 //! Benchmarks `leeward build` against `kustomize build` 5.6.0 and `kubectl kustomize`.
 //!
-//! Run `cargo bench --bench build`. Add `-- NAME` for a single part:
+//! Run `cargo bench --profile optimized --bench build`. Add `-- NAME` for a single part:
 //!
 //! - `small`: one small root.
 //! - `sample`: the operator's sample cluster.

@@ -1,7 +1,7 @@
 //! Benchmarks the leeward binary on large generated repositories, with `kubectl kustomize` as the
 //! baseline.
 //!
-//! Run `cargo bench --bench main_job`. Add `-- NAME` for a single part:
+//! Run `cargo bench --profile optimized --bench main_job`. Add `-- NAME` for a single part:
 //!
 //! - `one`: `plan` for one cluster, in a repository with 1,000 kustomizations and 20,000 files.
 //! - `plans` and `incidents`: many clusters at once, see [`fleet`].
