@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::steps::step;
-use crate::drill::supports_drills;
+use crate::drill::{install_operator_command, supports_drills};
 use crate::model::cluster::Cluster;
 use crate::model::drill_settings::DrillSettings;
 use crate::model::version::Version;
@@ -45,9 +45,12 @@ pub(super) fn steps(settings: &DrillSettings, contexts: &[&str]) -> [SetupStep; 
 
     let key = "Supply a read-only key for the drills, unless you have. It needs s3:ListBucket and s3:GetObject on the storages and targets. FILE sets AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Also copy the clusters' CA and image pull Secrets there.";
     let operator = format!(
-        "Let an operator watch namespace {namespace}. Unless yours watches all namespaces, install a second one there that watches only its own. After the merge, `leeward drill --dry-run` tests the key."
+        "Let an operator watch namespace {namespace}. Unless yours watches all namespaces, install a second one there. VERSION is the version of yours. Do not set watchNamespace or watchAllNamespaces, which can block all changes to your clusters. After the merge, `leeward drill --dry-run` tests the key."
     );
-    [step(key, commands), step(operator, [])]
+    let installations = contexts
+        .iter()
+        .map(|&context| install_operator_command(namespace, Some(context)).into());
+    [step(key, commands), step(operator, installations)]
 }
 
 /// Names the clusters whose drills would be refused for the `crVersion` in Git.

@@ -17,6 +17,8 @@ const SPELLING_MODULES: [&str; 4] = ["cli", "commands", "main", "suggestion"];
 const FOREIGN_ARGUMENTS: &[(&str, &[&str])] = &[
     // helm and kubectl in the scripts of a repository
     ("discovery/script/mod.rs", &["--dry-run", "--kubeconfig"]),
+    // helm
+    ("drill/operator.rs", &["--repo"]),
     // git
     ("git/remote_urls.rs", &["--all", "--push"]),
     // kustomize

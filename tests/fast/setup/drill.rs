@@ -111,6 +111,7 @@ fn an_earlier_setup_gets_the_cronjob_by_the_printed_steps() {
             "rbac --script | sh",
             "generic leeward-drill-key",
             "watch namespace drills",
+            "--skip-crds --namespace drills --kube-context eu",
         ] {
             assert!(report.stdout.contains(step), "{step}: {report:?}");
         }

@@ -3,7 +3,7 @@
 use jiff::{SignedDuration, Timestamp};
 
 use super::objects::{STATEFUL_SET, is_drill_job};
-use super::{DrillCause, DrillObjects};
+use super::{DrillCause, DrillObjects, install_operator_command};
 use crate::model::drill::{DrillFailure, Fault};
 use crate::model::observed::{ClusterState, Meta, ObservedEvent, PodState};
 
@@ -20,10 +20,11 @@ pub(super) fn find_obstacle(objects: &DrillObjects, now: Timestamp) -> Option<Dr
     let copy = ClusterState::from_value(objects.copy()?);
     if copy.state.is_empty() && has_elapsed(REACTION_LIMIT, copy.meta.created_at, now) {
         let namespace = &copy.meta.namespace;
+        let install = install_operator_command(namespace, None);
         return Some(DrillCause::NamespaceUnwatched.failure(
             Fault::Setup,
             format!("no operator has reacted to the copy, so none seems to watch namespace `{namespace}`"),
-            format!("install a second operator in `{namespace}`, or add that namespace to the operator's `WATCH_NAMESPACE`"),
+            format!("install a second operator of the same version, and set no chart value that selects namespaces: `{install}`"),
         ));
     }
     if let Some((since, message)) = find_rejection(objects)

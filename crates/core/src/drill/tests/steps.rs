@@ -242,6 +242,18 @@ fn a_lasting_obstacle_ends_the_drill_early() {
 }
 
 #[test]
+fn an_unwatched_namespace_gets_an_operator_without_rights_elsewhere() {
+    let failure = Site::with_copy("").result(4).unwrap_err();
+
+    assert_eq!(
+        failure.hint.unwrap().to_string(),
+        "install a second operator of the same version, and set no chart value that selects namespaces: \
+         `helm install drill-operator pxc-operator --repo https://percona.github.io/percona-helm-charts/ \
+         --version VERSION --skip-crds --namespace drills --kube-context CONTEXT`"
+    );
+}
+
+#[test]
 fn the_progress_shows_a_rejection_at_once() {
     let site = with_rejection(Site::with_copy("initializing"), 1);
     assert!(matches!(site.step(1), Step::Wait { event, .. } if event.contains("exceeded quota")));
