@@ -8,8 +8,8 @@ use std::sync::LazyLock;
 
 use serde_json::{Value, json};
 
-use super::KindSchema;
 use super::defaults::UndeclaredField;
+use super::{KindSchema, SchemaNode};
 use crate::integrity::RestoreVersions;
 use crate::model::cluster::Cluster;
 use crate::model::finding::{Finding, Level, ids};
@@ -23,13 +23,17 @@ use crate::preview::changed_roots::ChangedRoot;
 /// A newer operator is unlikely to add a field that is so close to an existing one.
 const MAX_TYPO_DISTANCE: usize = 2;
 
+/// These fields describe the block that holds them, so the same name in another block means something
+/// else. For example, `backup.enabled` of the Helm chart is not `backup.pitr.enabled`.
+const GENERIC_NAMES: [&str; 3] = ["enabled", "key", "name"];
+
 static NEWEST_CLUSTER: LazyLock<KindSchema> = LazyLock::new(|| newest_schema(PXC_KIND));
 static NEWEST_RESTORE: LazyLock<KindSchema> = LazyLock::new(|| newest_schema(RESTORE_KIND));
 
-/// The known field that an unknown one probably stands for.
+/// What to do with an unknown field, which usually stands for a known one.
 struct Correction {
     hint: String,
-    /// Whether the known field is not set either.
+    /// Whether it stands for a known field that is not set either.
     is_missing: bool,
 }
 
@@ -176,6 +180,9 @@ fn find_correction(field: &UndeclaredField<'_>, is_operator_newer: bool) -> Opti
     if let Some(known) = siblings().min_by_key(distance).filter(is_typo) {
         return Some(rename(known));
     }
+    if GENERIC_NAMES.contains(&name) {
+        return correct_generic_field(field, is_operator_newer);
+    }
     if let Some(mut correction) = find_other_level(field) {
         correction.is_missing &= !is_operator_newer;
         return Some(correction);
@@ -183,6 +190,40 @@ fn find_correction(field: &UndeclaredField<'_>, is_operator_newer: bool) -> Opti
     closest_name(name, siblings())
         .filter(|_| !is_operator_newer)
         .map(rename)
+}
+
+/// Moves a field with a generic name only into a block that it completes. Any other move would
+/// override a setting, or turn on a feature that is not set up.
+fn correct_generic_field(
+    field: &UndeclaredField<'_>,
+    is_operator_newer: bool,
+) -> Option<Correction> {
+    let completes = |block: &str, node: &SchemaNode| {
+        let Some(settings) = field.object.get(block) else {
+            return false;
+        };
+        let is_unset = |value: &Value| value.is_null() || value == "";
+        let lacks = |name: &str| node.declares(name) && is_unset(&settings[name]);
+        // The operator rejects a cluster with an enabled block that names no storage.
+        let lacks_storage = lacks("storageName") && is_unset(&field.object["storageName"]);
+        lacks(field.name) && !lacks_storage
+    };
+
+    match field
+        .node
+        .fields()
+        .find(|(block, node)| completes(block, node))
+    {
+        Some((block, _)) => Some(Correction {
+            hint: format!("move it into `{block}`"),
+            is_missing: !is_operator_newer,
+        }),
+        None if is_operator_newer => None,
+        None => Some(Correction {
+            hint: "remove it".to_owned(),
+            is_missing: false,
+        }),
+    }
 }
 
 /// Looks for the same name one level further down, and then further up.
@@ -228,7 +269,11 @@ mod tests {
     use super::*;
 
     fn check_storage(version: &str, storage: &Value) -> Vec<(Level, String)> {
-        let spec = json!({"crVersion": version, "backup": {"storages": {"any.name": storage}}});
+        check_backup(version, &json!({"storages": {"any.name": storage}}))
+    }
+
+    fn check_backup(version: &str, backup: &Value) -> Vec<(Level, String)> {
+        let spec = json!({"crVersion": version, "backup": backup});
         check_cluster_spec(&spec, None)
             .into_iter()
             .map(|finding| {
@@ -300,6 +345,57 @@ mod tests {
                 .map(|finding| finding.hint)
                 .collect();
             assert_eq!(hints, [Some(hint.into())]);
+        }
+    }
+
+    #[test]
+    fn a_generic_field_that_completes_no_block_is_removed() {
+        for backup in [
+            json!({"enabled": true}),
+            json!({"enabled": false}),
+            json!({"enabled": true, "pitr": {"timeBetweenUploads": 60}}),
+            json!({"enabled": true, "pitr": {"enabled": false, "storageName": "a"}}),
+            json!({"enabled": true, "pitr": {"storageName": ""}}),
+            json!({"name": "daily", "schedule": [{"name": "daily"}]}),
+            json!({"storages": {"a": {"s3": {"key": "backups"}}}}),
+            json!({"pitr": {"resources": {"enabled": true}}}),
+        ] {
+            assert_eq!(
+                check_backup("1.19.0", &backup),
+                [(Level::Warn, "remove it".to_owned())],
+                "{backup}"
+            );
+        }
+
+        assert_eq!(
+            check_backup("1.21.0", &json!({"enabled": true})),
+            [(Level::Note, String::new())]
+        );
+    }
+
+    #[test]
+    fn a_generic_field_moves_into_the_block_that_it_completes() {
+        let s3 = json!({"caBundle": {"name": "ca"}, "key": "ca.crt"});
+
+        for (backup, hint) in [
+            (
+                json!({"pitr": {"storageName": "a"}, "enabled": true}),
+                "move it into `pitr`",
+            ),
+            (
+                json!({"pitr": null, "enabled": true, "storageName": "a"}),
+                "move it into `pitr`",
+            ),
+            (
+                json!({"storages": {"a": {"s3": s3}}}),
+                "move it into `caBundle`",
+            ),
+        ] {
+            assert_eq!(
+                check_backup("1.19.0", &backup)[0],
+                (Level::Refuse, hint.to_owned()),
+                "{backup}"
+            );
         }
     }
 
