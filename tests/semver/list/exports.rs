@@ -1,4 +1,4 @@
-//! Finds the items that another crate can name without using a hidden item.
+//! Finds the items that `cargo doc` shows.
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -62,6 +62,24 @@ pub(crate) fn is_documented(item: &Item) -> bool {
     item.visibility == Visibility::Public && !is_hidden(item)
 }
 
+/// Whose documentation shows a module.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum ShownIn {
+    OwnCrate,
+    /// A crate that re-exports the module. There, rustdoc ignores `#[doc(hidden)]` on a `pub use`,
+    /// and honours it only on the item itself.
+    OtherCrate,
+}
+
+impl ShownIn {
+    fn shows(self, item: &Item) -> bool {
+        if self == Self::OtherCrate && matches!(item.inner, ItemEnum::Use(_)) {
+            return item.visibility == Visibility::Public;
+        }
+        is_documented(item)
+    }
+}
+
 pub(crate) struct Workspace<'a> {
     crates: &'a [Crate],
     definitions: HashMap<ItemKey<'a>, Definition<'a>>,
@@ -90,7 +108,7 @@ impl<'a> Workspace<'a> {
             let item = &source.index[&source.root];
             let name = item.name.as_deref().unwrap_or_default();
             self.add(Definition { source, item }, name);
-            self.visit_module(Definition { source, item }, name);
+            self.visit_module(Definition { source, item }, name, ShownIn::OwnCrate);
         }
 
         let mut counts: HashMap<String, usize> = HashMap::new();
@@ -107,14 +125,14 @@ impl<'a> Workspace<'a> {
     }
 
     /// Adds the documented items of a module. Does nothing for other items.
-    fn visit_module(&mut self, module: Definition<'a>, path: &str) {
+    fn visit_module(&mut self, module: Definition<'a>, path: &str, shown_in: ShownIn) {
         let ItemEnum::Module(content) = &module.item.inner else {
             return;
         };
         let source = module.source;
 
         let items = content.items.iter().map(|id| &source.index[id]);
-        for item in items.filter(|item| is_documented(item)) {
+        for item in items.filter(|item| shown_in.shows(item)) {
             let mut definition = Definition { source, item };
             let mut name = item.name.as_deref().unwrap_or_default();
 
@@ -125,7 +143,13 @@ impl<'a> Workspace<'a> {
                 name = &import.name;
 
                 if import.is_glob && matches!(definition.item.inner, ItemEnum::Module(_)) {
-                    self.visit_module(definition, path);
+                    let is_local = std::ptr::eq(definition.source, source);
+                    let shown_in = if is_local {
+                        shown_in
+                    } else {
+                        ShownIn::OtherCrate
+                    };
+                    self.visit_module(definition, path, shown_in);
                     continue;
                 }
             }
@@ -135,9 +159,11 @@ impl<'a> Workspace<'a> {
 
             let path = format!("{path}::{name}");
             self.add(definition, &path);
-            // The content of another crate's module is listed under that crate.
             if std::ptr::eq(definition.source, source) {
-                self.visit_module(definition, &path);
+                self.visit_module(definition, &path, shown_in);
+            } else if let Some(key) = definition.key() {
+                // The content of another crate's module is listed under that crate.
+                self.visit_module(definition, &key.path.join("::"), ShownIn::OtherCrate);
             }
         }
     }
