@@ -19,7 +19,6 @@ use crate::discovery::{Sealing, SecretForm, SecretLookup, SecretSource};
 use crate::model::path::RepoPath;
 use crate::model::shell::quoted_operand;
 use crate::suggestion::quoted;
-#[doc(hidden)]
 pub use encryption::{Encryption, SopsValue};
 
 /// The fields of a Secret that the operator reads (docs/internals/operator.md 8).

@@ -27,13 +27,10 @@ mod tests;
 pub use batch::should_wait_for_others;
 pub use failback::{DEFAULT_STABLE_PERIOD, FailbackStep, OriginalStorage};
 pub use progress::{AdvanceState, Progress, Reason};
-#[doc(hidden)]
 pub use refused_key::KeyState;
 pub(crate) use refused_key::needs_collector_restart;
-#[doc(hidden)]
 pub use rescue::buffer_flags;
 pub use rescue::{Outage, Rescue, RescueEvidence, SiteLocation};
-#[doc(hidden)]
 pub use stage::MAX_ROLLOUT_TIME;
 pub use stage::{MergedStage, StageStep};
 pub use symptoms::has_symptoms;

@@ -16,11 +16,9 @@ use crate::model::backup::BackupSpec;
 use crate::model::cron::Cron;
 use crate::model::observed::{BackupObject, BackupState, ClusterState};
 use crate::model::version::{Quirk, Version, VersionRules};
-#[doc(hidden)]
 pub use data_deletion::{DeletionDecision, DeletionRequest, KeptRestorePoints};
 pub use deletion::{BackupDeletion, DeletionBlocker, deletion_hint, plan_deletions};
 pub(crate) use rclone::{delete_binlogs_command, rclone_command};
-#[doc(hidden)]
 pub use volume::BackupVolume;
 pub(crate) use volume::describe_volumes;
 

@@ -41,14 +41,12 @@ pub use context::failure_context::{
 };
 pub use diagnosis::{Diagnosis, OtherFailure, diagnose, diagnose_probe, failing_storage};
 pub use evidence::{ContainerLogId, Evidence, Log, LogContext, LogOrigin, PodRole};
-#[doc(hidden)]
 pub use kubectl::Inspection;
 pub(crate) use kubectl::InspectionTarget;
 pub use objects::log_selection::OperatorLogFilter;
 pub use objects::observed::{
     BACKUPS_LABEL, ClusterSnapshot, FailedRead, JOBS_LABEL, LEASE_LABEL, Observed,
 };
-#[doc(hidden)]
 pub use parse::Peer;
 pub use parse::{Client, ErrorFields, Step};
 pub use probe::comparison::{Contradiction, Mismatch, ProbeSummary};

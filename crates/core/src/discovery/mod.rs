@@ -66,18 +66,13 @@ mod tests;
 
 pub use crate::model::argo::argo_sources;
 pub use build_inputs::list_build_inputs;
-#[doc(hidden)]
 pub use build_inputs::{FOLDER_FIELDS, list_local_inputs};
-#[doc(hidden)]
 pub use classify::Tool;
 pub use created::CreatedKustomization;
-#[doc(hidden)]
 pub use gaps::Gaps;
-#[doc(hidden)]
 pub use incident::follow_moved_root;
 pub use incident::{IncidentFile, find_incident_files};
 pub use inventory::{Installation, Inventory};
-#[doc(hidden)]
 pub use read_error::UnreadableFile;
 pub use resolve::{PathKind, ResolvedPath, read_build_input, resolve};
 pub use root::{Controller, Owner, Root, Transform, TransformEffect};

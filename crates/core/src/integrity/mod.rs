@@ -57,7 +57,6 @@ pub use pairing::{FoundBackup, FoundCluster, PairedBinlogs, pair_with_binlogs};
 pub use recoverer::{BinlogComparison, Recoverer};
 pub use restorability::{BinlogCheck, Restorability, Unchecked};
 pub use timeline::{RestorableRange, Timeline, best_backup};
-#[doc(hidden)]
 pub use upload_times::UploadTimes;
 pub(crate) use versions::parse_operator_image;
 pub use versions::{OPERATOR_SELECTOR, RestoreVersions, operator_image_version};

@@ -52,17 +52,14 @@ pub use drift::{
 };
 pub(crate) use failover::POD_FIELDS;
 pub use failover::target_from_patch;
-#[doc(hidden)]
 pub use guard::installations::{check_revisions, warn_shared_root};
 pub(crate) use guard::schedule::check_cron;
 pub use guard::shared_root::{ClusterInstance, check_instances, describe_instances};
 pub(crate) use guard::storage::check_storage_references;
 pub use hints::{new_incident_command, protect_command, repair_command, revoke_command};
 pub use incident_id::{find_open_incident, generate_incident_id};
-#[doc(hidden)]
 pub use leftover_binlogs::LeftoverBinlogs;
 pub use live_records::LiveRecords;
-#[doc(hidden)]
 pub use live_storages::has_storages_of_git;
 pub use repair::{
     AddressEvidence, ClusterReadiness, OtherServer, ReadinessSource, RepairFacts,

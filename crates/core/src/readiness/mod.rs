@@ -25,41 +25,29 @@ mod versions;
 mod warnings;
 
 pub use access::{check_access, check_write};
-#[doc(hidden)]
 pub use drill::{DrillAssessment, DrillStanding, SiteDrills};
-#[doc(hidden)]
 pub use expiring_keys::warn_expiring_keys;
 pub use expiry::{KeyExpiry, check_certificate, check_key_expiry, describe_key_expiry};
-#[doc(hidden)]
 pub use expiry::{check_forge_token, check_site_token};
 pub use failover::{
     OutageRehearsal, ProvenRecovery, RehearsalError, check_missing_target, check_target_choice,
 };
-#[doc(hidden)]
 pub use health::Health;
-#[doc(hidden)]
 pub use new_key::{KeyRehearsal, has_key_settings};
-#[doc(hidden)]
 pub use restore::check_uploads;
 pub use restore::{RestoreFacts, check_paused_binlogs};
-#[doc(hidden)]
 pub use restore_rehearsal::{RestoreRehearsal, judge_spelling};
 pub use result::{CheckKind, CheckResult, Question, Readiness};
 pub use schedule::{check_backup_age, check_schedules, missing_schedule};
-#[doc(hidden)]
 pub use silence::{ExpectedActivity, UploadSample};
-#[doc(hidden)]
 pub use source::{check_source, warn_assumed_source};
 pub use storage_class::check_storage_class;
 pub(crate) use storage_class::find_storage_class;
 pub use target::{judge_target, judge_volume_target, unchecked_target};
-#[doc(hidden)]
 pub use target_choice::{
     TargetCandidate, TargetChoice, TargetObstacle, choose_target, keep_better_targets,
 };
-#[doc(hidden)]
 pub use versions::judge_versions;
-#[doc(hidden)]
 pub use warnings::{
     warn_ambiguous_target, warn_damaged_backups, warn_drift, warn_excluded_from_flux,
     warn_failing_backups,

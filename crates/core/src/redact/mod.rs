@@ -30,12 +30,10 @@ use serde_json::Value;
 
 pub(crate) use declaration::Declaration;
 use encoding::{decodings, encodings};
-#[doc(hidden)]
 pub use filter::SecretFilter;
 use find::SecretFinder;
 pub use line::redact_lines;
 pub use names::is_sensitive_key;
-#[doc(hidden)]
 pub use sanitize::sanitize_line;
 pub use secrets::{FORGE_TOKENS, is_secret, secret_values};
 

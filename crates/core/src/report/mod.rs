@@ -57,9 +57,7 @@ pub use init::{
 };
 pub use json::failure_json;
 pub use key::{KeyCall, KeyFolder, KeyOperation, KeyReport};
-#[doc(hidden)]
 pub use manual_steps::list_manual_steps;
-#[doc(hidden)]
 pub use next_advice::suggest_after_verify;
 pub use overview::{Overview, OverviewError, render_overview};
 pub use phrases::abbreviate_list;
@@ -69,7 +67,6 @@ pub use plan::{
     RefusalReport, changed_lines, unified_diff,
 };
 pub use preview::{PreviewReport, PreviewSummary};
-#[doc(hidden)]
 pub use pull::new_plan_comment;
 pub use pull::{FollowUp, PullRequestBody, hold_comment};
 #[doc(hidden)]
@@ -78,7 +75,6 @@ pub use readiness::{
     BackupHistory, BackupSummary, ClusterIdentity, ClusterReadiness, DataState, IncidentSummary,
     ReadinessReport,
 };
-#[doc(hidden)]
 pub use readiness::{CheckReport, ClusterDrills};
 pub use revision::NamedCommit;
 pub use status::{

@@ -15,17 +15,12 @@ mod schedule;
 mod sources;
 mod warnings;
 
-#[doc(hidden)]
 pub use access::MIN_TOKEN_DAYS;
 pub use access::{Account, NamespaceAccess, account_namespace, namespace_access, to_label};
-#[doc(hidden)]
 pub use buffer::BufferDraft;
 pub use contexts::{ContextChoice, ContextSource, Sighting, choose_contexts};
-#[doc(hidden)]
 pub use distribution::{Program, Registry};
-#[doc(hidden)]
 pub use drill::{DrillSite, check_drill_settings};
-#[doc(hidden)]
 pub use environment::GitHubEnvironment;
 pub use pipeline::{
     CHECK_SCHEDULE, CiSystem, GITLAB_ENTRY_FILE, GITLAB_JOBS_FILE, gitlab_stage, parse_branch,
@@ -33,14 +28,9 @@ pub use pipeline::{
 };
 pub use preview_access::DeployedKinds;
 pub use release::{InstallStatus, PinnedArchive, ReleaseUrl};
-#[doc(hidden)]
 pub use resources::ResourceCatalog;
-#[doc(hidden)]
 pub use schedule::{AdvanceSchedule, Interval, Scheduler};
-#[doc(hidden)]
 pub use sources::{FoundSource, SourceKind, combine_provenances, declare_from_sites};
+pub use warnings::{warn_deployed_top_folder, warn_ignored_schedule, warn_unwatched_clusters};
 #[doc(hidden)]
-pub use warnings::{
-    warn_deployed_top_folder, warn_ignored_schedule, warn_internal_storages, warn_plain_folders,
-    warn_unwatched_clusters,
-};
+pub use warnings::{warn_internal_storages, warn_plain_folders};

@@ -16,7 +16,6 @@ mod tests;
 pub use arguments::{ArgumentValue, Arguments, placeholder};
 pub use command::{Subcommand, SuggestedCommand};
 pub use effects::{Writes, writing_flags};
-#[doc(hidden)]
 pub use flag::Flag;
 pub use hint::Hint;
 pub use quote::quoted;

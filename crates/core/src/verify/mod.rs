@@ -49,7 +49,6 @@ pub use applied::{ControllerState, check_applied};
 pub use argo::ArgoApplication;
 pub use backup::{BackupPods, FailingPod, FollowedBackup, check_backup, describe_progress};
 pub use binlogs::check_binlogs;
-#[doc(hidden)]
 pub use claim::{OverlayHistory, VerdictClaim};
 pub use collector::{
     CollectorDeployment, CollectorFailure, CollectorPod, ExpectedCollector, MIN_COLLECTOR_UPTIME,
@@ -68,22 +67,16 @@ pub use merged::{MergedState, ProposalMerge, check_merged};
 pub use missing_change::find_missing_change;
 pub use objects::check_objects;
 pub use observed::{ObservedCheckInput, UnfinishedRestore, check_observed};
-#[doc(hidden)]
 pub use overlay_effect::check_overlay_effect;
-#[doc(hidden)]
 pub use patch_reach::{Writers, check_shared_location, check_values_text};
 pub use pod_health::{PodHealth, explain_crash};
 pub use proof::ProofCriteria;
 pub use remote_controller::RemoteRollout;
-#[doc(hidden)]
 pub use renamed_cluster::check_renamed_cluster;
-#[doc(hidden)]
 pub use requirement::{BackupRequirement, check_without_api_server};
 pub use restore_selection::{RestoreCandidate, select_restores};
 pub use revert_effects::describe_revert_effects;
-#[doc(hidden)]
 pub use revert_end::RemovedIncident;
-#[doc(hidden)]
 pub use revert_warnings::{HarmfulRevert, revert_warnings};
 pub use revision::{ContainsChange, commit_id};
 pub use secret::{ObservedSecret, REQUIRED_SECRET_KEYS, SecretState, check_secrets};

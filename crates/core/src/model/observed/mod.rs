@@ -9,7 +9,6 @@ mod cluster;
 mod namespace_backups;
 mod workload;
 
-#[doc(hidden)]
 pub use backup::TestedChange;
 pub(crate) use backup::backup_job_name;
 pub use backup::{
