@@ -14,25 +14,26 @@
 //! No decision depends on an earlier run, except through Git, the forge and the cluster.
 
 mod batch;
+mod compat;
 mod failback;
 mod progress;
-mod refused_key;
+pub(crate) mod refused_key;
 mod rescue;
 mod stage;
-mod symptoms;
+pub(crate) mod symptoms;
 mod test_backups;
 #[cfg(test)]
 mod tests;
 
 pub use batch::should_wait_for_others;
+pub use compat::{KeyTest, has_failed_last_backup, needs_collector_restart};
 pub use failback::{DEFAULT_STABLE_PERIOD, FailbackStep, OriginalStorage};
 pub use progress::{AdvanceState, Progress, Reason};
 pub use refused_key::KeyState;
-pub(crate) use refused_key::needs_collector_restart;
 pub use rescue::buffer_flags;
 pub use rescue::{Outage, Rescue, RescueEvidence, SiteLocation};
 pub use stage::MAX_ROLLOUT_TIME;
 pub use stage::{MergedStage, StageStep};
 pub use symptoms::has_symptoms;
-pub(crate) use symptoms::{has_failed_last_backup, is_stuck};
+pub(crate) use symptoms::is_stuck;
 pub(crate) use test_backups::Attempts;

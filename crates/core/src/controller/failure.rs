@@ -9,10 +9,9 @@ use super::fleet::{OutageEvidence, find_blamed_storage};
 use super::symptoms::Symptom;
 use super::way_out::FailedStorage;
 use super::{Diagnosed, DiagnosisRef, IncidentPlan, Interrupt, NewIncident, Reconciler, Step};
-use crate::advance::{
-    AdvanceState, KeyState, Progress, Reason, Rescue, has_failed_last_backup,
-    needs_collector_restart,
-};
+use crate::advance::refused_key::needs_collector_restart;
+use crate::advance::symptoms::has_failed_last_backup;
+use crate::advance::{AdvanceState, KeyState, Progress, Reason, Rescue};
 use crate::diagnose::{Cause, Remedy};
 use crate::model::backup::Storage;
 use crate::model::incident::Action;

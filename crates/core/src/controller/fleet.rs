@@ -8,7 +8,7 @@ use super::facts::{is_bucket_fault, is_outage};
 use super::observed::WRITE_FAULTS;
 use super::probe_backups::{can_take_backup, is_probe_backup};
 use super::{Diagnosed, DiagnosisRef, ObservedCluster, OpenIncident};
-use crate::advance::has_failed_last_backup;
+use crate::advance::symptoms::has_failed_last_backup;
 use crate::diagnose::{Cause, Confidence};
 use crate::lifecycle::{NextStep, Rollout};
 use crate::model::backup::Storage;

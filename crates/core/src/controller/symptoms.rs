@@ -1,7 +1,7 @@
 //! Decides whether a cluster needs a diagnosis.
 
 use super::{Interrupt, Reconciler};
-use crate::advance::{has_failed_last_backup, has_symptoms};
+use crate::advance::symptoms::{has_failed_last_backup, has_symptoms};
 use crate::integrity::OPERATOR_SELECTOR;
 use crate::model::backup::Storage;
 use crate::readiness::ExpectedActivity;

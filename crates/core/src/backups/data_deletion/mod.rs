@@ -1,6 +1,8 @@
 //! Decides whether the Backups on unused storages may be deleted, and extends their deletion to the
 //! data that would outlive them: volume claims, and the objects of test backups.
 
+mod compat;
+
 use std::fmt;
 use std::ops::RangeInclusive;
 

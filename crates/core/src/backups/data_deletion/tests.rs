@@ -85,6 +85,10 @@ impl Case {
     }
 
     fn decide(&self) -> DeletionDecision {
+        self.with_request(|request| request.decide())
+    }
+
+    fn with_request<T>(&self, call: impl FnOnce(DeletionRequest<'_>) -> T) -> T {
         let spec = json!({"schedule": self.schedules});
         let request = DeletionRequest {
             backups: &self.backups,
@@ -95,7 +99,7 @@ impl Case {
             access_flags: &Arguments::new(),
             now: "2026-11-25T12:00:00Z".parse().unwrap(),
         };
-        request.decide()
+        call(request)
     }
 
     #[track_caller]
@@ -297,4 +301,56 @@ fn data_that_may_be_shared_stays() {
     ];
     assert!(!deletes_data(&backups, true));
     assert!(!deletes_data(&backups[..1], false));
+}
+
+/// Returns a case with a backup on a volume from the 22nd, and an older one on S3.
+fn case_with_volume() -> Case {
+    Case::new()
+        .backup("old", 20, &complete())
+        .backup("new", 22, &unreadable())
+        .edit_backup(|backup| backup.destination = "pvc/xb-new-22".to_owned())
+}
+
+#[test]
+#[expect(deprecated, reason = "it tests the deprecated method")]
+fn plan_needs_a_complete_replacement_only_for_a_volume() {
+    let plan = |case: Case| {
+        let deletions = case.with_request(|request| request.plan())?;
+        Ok(deletions[0].lost_restore_points.clone())
+    };
+    let on_s3 = || Case::new().backup("new", 22, &complete());
+
+    assert_eq!(
+        plan(on_s3().backup("old", 24, &unreadable())),
+        Ok(Vec::new())
+    );
+    assert_eq!(
+        plan(on_s3().backup("old", 24, &gone())),
+        Err(DeletionBlocker::OnlyBackups)
+    );
+    assert_eq!(
+        plan(case_with_volume().backup("old", 24, &complete())),
+        Ok(vec!["the end of `new-22`".to_owned()])
+    );
+    assert_eq!(
+        plan(case_with_volume().backup("old", 24, &unreadable())),
+        Err(DeletionBlocker::NoCompleteBackup)
+    );
+}
+
+#[test]
+fn the_replacements_of_a_volume_are_newer_and_sorted() {
+    let names = |case: Case| {
+        case.with_request(|request| {
+            let backups = request.volume_replacements()?;
+            let names = backups.iter().map(|backup| backup.meta.name.as_str());
+            Some(names.collect::<Vec<_>>().join(" "))
+        })
+    };
+    let replaced = case_with_volume()
+        .backup("old", 23, &complete())
+        .backup("old", 24, &complete());
+
+    assert_eq!(names(replaced).as_deref(), Some("old-24 old-23"));
+    assert_eq!(names(Case::new().backup("new", 22, &complete())), None);
 }
