@@ -1,30 +1,31 @@
-//! The cases in `secrets-and-text`. Each of their secrets contains [`CANARY`].
+//! Ways in which a secret can reach the output. Each secret contains [`CANARY`].
 
-use serde::Deserialize as _;
-use serde_json::Value;
+use serde_json::{Value, json};
 
-use crate::support::data;
+use super::site::{
+    FLUX, MANIFEST, application, cluster_with, encryption, helm_release, live_cluster_with, parse,
+    read_fixture, repo_with, to_yaml, values_string,
+};
 use crate::support::exit_code::REFUSED;
 use crate::support::kube_api::FakeKubeApi;
 use crate::support::leaks::assert_no_file_contains;
-use crate::support::repo::{Run, TestRepo, copy_dir};
+use crate::support::repo::{Run, TestRepo, files_below};
 
 const CANARY: &str = "Canary";
 const PROPOSE: [&str; 5] = ["propose", "--storage", "main", "--incident", "main-1122"];
 const BRANCH: &str = "leeward/main-1122/protect";
+const MANUAL_CHANGE: &str = "effective-beyond-intended";
+const SUBSTITUTION: &str = "  postBuild: {substituteFrom: [{kind: Secret, name: variables}]}\n";
 
-fn load(case: &str) -> TestRepo {
-    let repo = TestRepo::empty();
-    copy_dir(&data::folder("secrets-and-text").join(case), &repo.path());
-    repo.commit("Add the case");
-    repo
+fn repo_with_manifest(object: &Value) -> TestRepo {
+    repo_with(|repo| repo.write(MANIFEST, &to_yaml(object)))
 }
 
-/// Previews the replacement of the manifest with `change.txt`.
-fn preview_change(case: &str, format: &str) -> Run {
-    let repo = load(case);
+/// Previews the replacement of the manifest with `text`.
+fn preview_change(text: &str, format: &str) -> Run {
+    let repo = repo_with(|_| {});
     repo.git(&["branch", "change"]);
-    repo.commit_on("change", "site/db.yaml", &repo.read("change.txt"));
+    repo.commit_on("change", MANIFEST, text);
     repo.leeward_details(&[
         "preview",
         "--head",
@@ -35,34 +36,111 @@ fn preview_change(case: &str, format: &str) -> Run {
     ])
 }
 
+/// Previews the proposed failover against these objects and the repository's Flux Kustomization.
+fn preview_failover(repo: &TestRepo, live: &[Value], format: &str) -> Run {
+    let mut documents: Vec<String> = live.iter().map(to_yaml).collect();
+    documents.push(repo.read(FLUX));
+    repo.write("../live.yaml", &documents.join("---\n"));
+
+    let flags = [
+        "--head",
+        BRANCH,
+        "--live",
+        "../live.yaml",
+        "--format",
+        format,
+    ];
+    repo.leeward_details(&[&["preview"], &flags[..]].concat())
+}
+
+/// Returns the number of the first line that has a secret.
+fn line_of_canary(text: &str) -> usize {
+    text.lines().position(|line| line.contains(CANARY)).unwrap() + 1
+}
+
 #[track_caller]
 fn assert_no_canary(run: &Run) {
     assert!(!format!("{run:?}").contains(CANARY), "{run:?}");
 }
 
-#[test_with::path(../shared/data/secrets-and-text)]
-#[test]
-fn a_substituted_or_decrypted_value_is_neither_shown_nor_a_manual_change() {
-    for case in ["substituted-secret", "decrypted-value"] {
-        let repo = load(case);
-        repo.leeward(&PROPOSE).success();
+/// Asserts that the preview of a failover neither shows a live value nor calls it a manual change.
+fn assert_value_is_hidden(repo: &TestRepo, live: &[Value]) {
+    assert!(json!(live).to_string().contains(CANARY));
+    repo.leeward(&PROPOSE).success();
 
-        for format in ["text", "markdown", "json"] {
-            let flags = ["--head", BRANCH, "--live", "live.txt", "--format", format];
-            let run = repo.leeward_details(&[&["preview"], &flags[..]].concat());
+    for format in ["text", "markdown", "json"] {
+        let run = preview_failover(repo, live, format);
 
-            assert_no_canary(&run);
-            assert!(run.stdout.contains("spare-binlogs"), "{run:?}");
-            assert!(!run.stdout.contains("effective-beyond-intended"), "{run:?}");
-        }
+        assert_no_canary(&run);
+        assert!(run.stdout.contains("spare-binlogs"), "{run:?}");
+        assert!(!run.stdout.contains(MANUAL_CHANGE), "{run:?}");
     }
 }
 
-#[test_with::path(../shared/data/secrets-and-text)]
+/// Asserts that the preview of a failover does compare the live value with the one in Git.
+fn assert_value_is_a_manual_change(repo: &TestRepo, live: &[Value]) {
+    repo.leeward(&PROPOSE).success();
+
+    let run = preview_failover(repo, live, "json");
+
+    assert!(run.stdout.contains(MANUAL_CHANGE), "{run:?}");
+}
+
+#[test]
+fn a_substituted_value_is_neither_shown_nor_a_manual_change() {
+    // Neither the name nor the value of `AUDIENCE` looks like a secret.
+    let sidecar = |value: &str| {
+        let env = json!([
+            {"name": "DATA_SOURCE_NAME", "value": format!("monitor:{value}@(localhost:3306)/")},
+            {"name": "AUDIENCE", "value": value},
+        ]);
+        json!({"spec": {"pxc": {"sidecars": [{"name": "exporter", "env": env}]}}})
+    };
+    let repo_with_value = |value: &str| {
+        repo_with(|repo| {
+            repo.write(MANIFEST, &to_yaml(&cluster_with(&sidecar(value))));
+            repo.append(FLUX, SUBSTITUTION);
+        })
+    };
+    let live = [live_cluster_with(&sidecar("Canary7substituted"))];
+
+    assert_value_is_hidden(&repo_with_value("${MONITOR}"), &live);
+    assert_value_is_a_manual_change(&repo_with_value("plain"), &live);
+}
+
+#[test]
+fn a_decrypted_value_is_neither_shown_nor_a_manual_change() {
+    let config_map = |value: &str| {
+        json!({
+            "apiVersion": "v1",
+            "kind": "ConfigMap",
+            "metadata": {"name": "reports", "namespace": "shop"},
+            "data": {"EDITION": value},
+        })
+    };
+    let repo_with_file = |text: &str| {
+        repo_with(|repo| {
+            repo.write("site/reports.yaml", text);
+            repo.append("site/kustomization.yaml", "  - reports.yaml\n");
+            repo.append(FLUX, "  decryption: {provider: sops}\n");
+        })
+    };
+    let live = [
+        live_cluster_with(&json!({})),
+        config_map("Canary7decrypted"),
+    ];
+
+    let encrypted = read_fixture("encrypted-config-map.yaml");
+    assert_value_is_hidden(&repo_with_file(&encrypted), &live);
+    assert_value_is_a_manual_change(&repo_with_file(&to_yaml(&config_map("plain"))), &live);
+}
+
 #[test]
 fn passwords_in_git_are_masked() {
+    let manifest = to_yaml(&cluster_with(&parse(&read_fixture("passwords.yaml"))));
+
     for format in ["text", "markdown", "json"] {
-        let run = preview_change("password-in-preview", format);
+        let run = preview_change(&manifest, format);
 
         assert_no_canary(&run);
         assert!(
@@ -70,34 +148,58 @@ fn passwords_in_git_are_masked() {
             "{run:?}"
         );
         assert!(run.stdout.contains("max_connections=200"), "{run:?}");
+        assert!(
+            run.stdout.matches("***").count() >= manifest.matches(CANARY).count(),
+            "{run:?}"
+        );
     }
 }
 
-#[test_with::path(../shared/data/secrets-and-text)]
 #[test]
 fn passwords_in_a_log_are_not_saved() {
-    let repo = load("password-in-log");
+    let log = read_fixture("backup.txt");
+    let repo = TestRepo::with_files([("job.log", &log)]);
 
     let run = repo.leeward(&["diagnose", "job.log", "--save", "../saved"]);
 
     assert_no_canary(&run);
-    assert_no_file_contains(&repo.temp_dir().join("saved"), &[CANARY]);
+    let folder = repo.temp_dir().join("saved");
+    assert_no_file_contains(&folder, &[CANARY]);
+
+    // Each line is saved, with a mask in place of its secret.
+    let saved = files_below(&folder).into_values().flatten().collect();
+    let saved = String::from_utf8(saved).unwrap();
+    let masked_lines = saved.lines().filter(|line| line.contains("***"));
+    assert_eq!(masked_lines.count(), log.matches(CANARY).count(), "{saved}");
 }
 
-#[test_with::path(../shared/data/secrets-and-text)]
 #[test]
 fn a_syntax_error_names_the_line_but_not_the_password() {
-    let run = preview_change("password-in-error", "text");
+    // Without quotes, a password that starts with `*` is an alias of an unknown anchor.
+    let mut release = helm_release();
+    release["spec"]["values"]["secrets"] = json!({"passwords": {"root": "PASSWORD"}});
+    let release = to_yaml(&release).replace("PASSWORD", "*Canary7alias");
+    let manifest = format!("{}---\n{release}", to_yaml(&cluster_with(&json!({}))));
+
+    let run = preview_change(&manifest, "text");
 
     assert_no_canary(&run);
     assert!(run.stderr.contains("`site/db.yaml`"), "{run:?}");
-    assert!(run.stderr.contains("line 51 "), "{run:?}");
+    let line = format!("line {} ", line_of_canary(&manifest));
+    assert!(run.stderr.contains(&line), "{run:?}");
 }
 
-#[test_with::path(../shared/data/secrets-and-text)]
 #[test]
 fn the_name_of_a_restore_stays_text_in_the_heading() {
-    let run = preview_change("restore-heading", "markdown");
+    let restore = json!({
+        "apiVersion": "pxc.percona.com/v1",
+        "kind": "PerconaXtraDBClusterRestore",
+        "metadata": {"name": "restore-<date>", "namespace": "shop"},
+        "spec": {"pxcCluster": "db", "backupName": "daily"},
+    });
+    let documents = [cluster_with(&json!({})), restore].map(|object| to_yaml(&object));
+
+    let run = preview_change(&documents.join("---\n"), "markdown");
 
     let heading = run.stdout.lines().find(|line| line.starts_with("## "));
     assert!(
@@ -106,10 +208,15 @@ fn the_name_of_a_restore_stays_text_in_the_heading() {
     );
 }
 
-#[test_with::path(../shared/data/secrets-and-text)]
 #[test]
 fn a_failover_keeps_the_variable_of_an_encryption_key() {
-    let repo = load("key-variable-refused");
+    let repo = repo_with(|repo| {
+        repo.write(
+            MANIFEST,
+            &to_yaml(&cluster_with(&encryption("${BACKUP_KEY}"))),
+        );
+        repo.append(FLUX, SUBSTITUTION);
+    });
 
     let run = repo.leeward(&PROPOSE).success();
 
@@ -124,25 +231,37 @@ fn a_failover_keeps_the_variable_of_an_encryption_key() {
     assert!(!script.stdout.contains("BACKUP_KEY"), "{script:?}");
 }
 
-#[test_with::path(../shared/data/secrets-and-text)]
 #[test]
 fn a_values_string_is_refused_only_for_a_password() {
-    load("values-string-refused").leeward(&PROPOSE).success();
+    // These options only mention a password or a key.
+    let options = "[mysqld]\n\
+        default_authentication_plugin=mysql_native_password\n\
+        ssl-key=/etc/mysql/certs/server.key\n";
+    let harmless = values_string(json!({"configuration": options}));
+    let repo = repo_with_manifest(&application(&harmless));
+    repo.leeward(&PROPOSE).success();
+    let patch = repo.git(&["show", BRANCH]);
+    assert!(patch.contains("mysql_native_password"), "{patch}");
 
-    let run = load("values-string-copied").leeward(&PROPOSE);
+    let env = json!([{"name": "DATABASE_URL", "value": "mysql://orders:Canary7url@db/orders"}]);
+    let values = values_string(json!({"sidecars": [{"name": "worker", "env": env}]}));
+
+    let run = repo_with_manifest(&application(&values)).leeward(&PROPOSE);
 
     assert_no_canary(&run);
     assert_eq!(run.code, REFUSED, "{run:?}");
-    assert!(format!("{run:?}").contains("in its line 32"), "{run:?}");
+    let line = format!("in its line {}", line_of_canary(&values));
+    assert!(format!("{run:?}").contains(&line), "{run:?}");
 }
 
-#[test_with::path(../shared/data/secrets-and-text)]
 #[test]
 fn a_failover_names_the_encryption_that_it_cannot_carry_over() {
-    let repo = load("encryption-dropped");
-    let text = repo.read("live.txt");
-    let objects = serde_yaml::Deserializer::from_str(&text).map(Value::deserialize);
-    let api = FakeKubeApi::start(objects.map(Result::unwrap).collect());
+    // Only the live cluster has the options, which come from the Secret of the release.
+    let repo = repo_with_manifest(&helm_release());
+    let mut cluster = live_cluster_with(&encryption("Canary7encryption"));
+    cluster["metadata"]["annotations"] =
+        json!({"meta.helm.sh/release-name": "db", "meta.helm.sh/release-namespace": "shop"});
+    let api = FakeKubeApi::start(vec![cluster, helm_release(), parse(&repo.read(FLUX))]);
     repo.write("../kubeconfig", &api.kubeconfig());
 
     let run = repo.leeward(&[&PROPOSE[..], &["--kubeconfig", "../kubeconfig"]].concat());
