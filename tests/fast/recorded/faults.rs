@@ -1,6 +1,6 @@
 //! What each command does if it cannot read a root or a site, or if a storage refuses the key.
 
-use super::transcript::assert_recorded;
+use super::transcript::Format::{Json, Text};
 use super::world::RecordedWorld;
 use crate::advance::world::World;
 use crate::support::s3::{KEY_FILE, is_signed, minio_header_error};
@@ -42,7 +42,7 @@ fn run_outage_commands(sites: &mut RecordedWorld) {
     sites.run("backups");
     sites.run("status");
     sites.run("plan --all --storage old --to new");
-    sites.run_as_text("plan --cluster us:shop/db --storage old --to new");
+    sites.run("plan --cluster us:shop/db --storage old --to new");
     sites.run("advance --dry-run");
 }
 
@@ -63,59 +63,55 @@ fn merge_failover(world: &mut World) {
 #[test]
 #[ignore = "group variants"]
 fn broken_root() {
-    assert_recorded("broken_root", |format| {
-        let mut sites = RecordedWorld::start(format);
-        sites.transcript.repo.write("../key.env", KEY_FILE);
-        sites.event("the storage is down", World::start_outage);
-        sites.event("the root `eu` is broken", break_root);
-        run_outage_commands(&mut sites);
-        sites.run("build eu");
-        sites.run("init");
-        sites.run("rbac --context us --account advance");
-        sites.run("key --storage old --credentials ../key.env");
+    let mut sites = RecordedWorld::start();
+    sites.transcript.repo.write("../key.env", KEY_FILE);
+    sites.event("the storage is down", World::start_outage);
+    sites.event("the root `eu` is broken", break_root);
+    run_outage_commands(&mut sites);
+    sites.run_as(Text, "build eu");
+    sites.run("init");
+    sites.run("key --storage old --credentials ../key.env");
 
-        sites.event("the root is repaired", |world| {
-            replace_and_push(world, "eu/kustomization.yaml", "\n  - missing.yaml", "");
-        });
-        sites.event("a failover is applied", merge_failover);
-        sites.event("the root is broken again", break_root);
-        run_incident_commands(&mut sites);
-        sites.transcript
+    sites.event("the root is repaired", |world| {
+        replace_and_push(world, "eu/kustomization.yaml", "\n  - missing.yaml", "");
     });
+    sites.event("a failover is applied", merge_failover);
+    sites.event("the root is broken again", break_root);
+    run_incident_commands(&mut sites);
+
+    sites.transcript.assert_recorded("broken_root");
 }
 
 #[test]
 #[ignore = "group variants"]
 fn unreachable_site() {
-    assert_recorded("unreachable_site", |format| {
-        let mut sites = RecordedWorld::start(format);
-        sites.event("the storage is down", World::start_outage);
-        sites.event("`eu` is down", |world| world.sites[0].api.set_down(true));
-        run_outage_commands(&mut sites);
+    let mut sites = RecordedWorld::start();
+    sites.event("the storage is down", World::start_outage);
+    sites.event("`eu` is down", |world| world.sites[0].api.set_down(true));
+    run_outage_commands(&mut sites);
 
-        sites.event("`eu` is back", |world| world.sites[0].api.set_down(false));
-        sites.event("a failover is applied", merge_failover);
-        sites.event("`eu` is down", |world| world.sites[0].api.set_down(true));
-        run_incident_commands(&mut sites);
-        sites.transcript
-    });
+    sites.event("`eu` is back", |world| world.sites[0].api.set_down(false));
+    sites.event("a failover is applied", merge_failover);
+    sites.event("`eu` is down", |world| world.sites[0].api.set_down(true));
+    run_incident_commands(&mut sites);
+
+    sites.transcript.assert_recorded("unreachable_site");
 }
 
 #[test_with::executable(kustomize || kubectl)]
 #[test_with::executable(helm)]
 #[test]
 fn refused_key() {
-    assert_recorded("refused_key", |format| {
-        let mut sites = RecordedWorld::start(format);
-        sites.transcript.repo.write("../key.env", KEY_FILE);
-        sites.event("the storage refuses the key", refuse_key);
-        sites.run("diagnose --read-secrets");
-        sites.run("check --read-secrets");
-        sites.run("advance");
-        sites.run("key --storage old --credentials ../key.env");
-        sites.run("propose --all --storage old --action rotate --credentials-secret keys --pr");
-        sites.run("advance");
-        sites.run("withdraw old-1122");
-        sites.transcript
-    });
+    let mut sites = RecordedWorld::start();
+    sites.transcript.repo.write("../key.env", KEY_FILE);
+    sites.event("the storage refuses the key", refuse_key);
+    sites.run("diagnose --read-secrets");
+    sites.run("check --read-secrets");
+    sites.run("advance");
+    sites.run("key --storage old --credentials ../key.env");
+    sites.run("propose --all --storage old --action rotate --credentials-secret keys --pr");
+    sites.run("advance");
+    sites.run_as(Json, "withdraw old-1122");
+
+    sites.transcript.assert_recorded("refused_key");
 }

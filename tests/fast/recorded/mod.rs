@@ -1,8 +1,10 @@
-//! Compares everything that each command prints and changes with a recording.
+//! Compares what each command prints and changes with a recording.
 //!
 //! Other tests check single facts. These show that a refactoring changed nothing else. Each scenario
-//! has a recording of its text and one of its JSON in `snapshots/`. To rewrite them, run the tests
-//! with `INSTA_UPDATE=always`.
+//! has one recording in `snapshots/`. To rewrite them, run the tests with `INSTA_UPDATE=always`.
+//!
+//! A reviewer has to read the recordings. So they have one text report of each command and one whole
+//! JSON document of each kind, and only a [summary] of every other run.
 
 mod faults;
 mod git_only;
@@ -10,6 +12,7 @@ mod incidents;
 mod keys;
 mod masks;
 mod stored_backups;
+mod summary;
 mod transcript;
 mod verdicts;
 mod world;

@@ -3,40 +3,32 @@
 use std::fmt::Write as _;
 
 use super::masks::Masks;
+use super::summary::summarize;
 use crate::forge::hosted_repo::run_without_leak;
 use crate::support::http::Server;
 use crate::support::programs;
 use crate::support::repo::{LEEWARD, Run, TestRepo};
 
+/// How much of a run the transcript shows.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Format {
-    Text,
+    /// The results in the JSON document, and the names of what the run changed.
+    Summary,
+    /// The whole JSON document, and the names of what the run changed.
     Json,
-}
-
-/// Plays a scenario once in each format, and compares the transcripts with the recordings.
-///
-/// A command that changes something prints its result only once, so the formats cannot share a run.
-pub(super) fn assert_recorded(name: &str, scenario: impl Fn(Format) -> Transcript) {
-    for (format, suffix) in [(Format::Text, "text"), (Format::Json, "json")] {
-        let transcript = scenario(format);
-        let text = transcript.masks.apply(&transcript.text);
-        insta::with_settings!({prepend_module_to_snapshot => false, omit_expression => true}, {
-            insta::assert_snapshot!(format!("{name}.{suffix}"), text);
-        });
-    }
+    /// The whole text report, and the content of what the run changed.
+    Text,
 }
 
 pub(super) struct Transcript {
     /// The repository that leeward runs in.
     pub(super) repo: TestRepo,
-    format: Format,
-    pub(super) masks: Masks,
+    masks: Masks,
     text: String,
 }
 
 impl Transcript {
-    pub(super) fn new(repo: &TestRepo, format: Format) -> Self {
+    pub(super) fn new(repo: &TestRepo) -> Self {
         let mut repo = repo.sibling(repo.path().file_name().unwrap().to_str().unwrap());
 
         // The output must not depend on which other programs are installed.
@@ -48,9 +40,9 @@ impl Transcript {
         let mut masks = Masks::default();
         masks.add(repo.temp_dir().to_str().unwrap(), "home");
         masks.add(LEEWARD, "program");
+        masks.add(env!("CARGO_PKG_VERSION"), "version");
         Self {
             repo,
-            format,
             masks,
             text: String::new(),
         }
@@ -68,58 +60,60 @@ impl Transcript {
         writeln!(self.text, "\n======== {description}").unwrap();
     }
 
-    /// Records a command in the format of the transcript. Spaces separate the arguments.
+    /// Records the summary of a command.
     pub(super) fn run(&mut self, line: &str) -> Run {
-        match self.format {
-            Format::Text => self.record(line),
-            Format::Json => self.record(&format!("{line} --format json")),
+        self.run_as(Format::Summary, line)
+    }
+
+    /// Records a command. Spaces separate the arguments.
+    pub(super) fn run_as(&mut self, format: Format, line: &str) -> Run {
+        let mut args: Vec<&str> = line.split_whitespace().collect();
+        if format != Format::Text {
+            args.extend(["--format", "json"]);
         }
-    }
-
-    /// Records a command only in the text transcript, because it has no JSON of its own.
-    pub(super) fn run_as_text(&mut self, line: &str) {
-        if self.format == Format::Text {
-            self.record(line);
-        }
-    }
-
-    /// Records something that a command changed. Only the text transcript has these.
-    pub(super) fn effect(&mut self, title: &str, content: &str) {
-        if self.format == Format::Text {
-            self.section(title, content);
-        }
-    }
-
-    /// Records a file that a command wrote.
-    pub(super) fn file(&mut self, path: &str) {
-        self.effect(path, &self.repo.read(path));
-    }
-
-    fn record(&mut self, line: &str) -> Run {
-        let args: Vec<&str> = line.split_whitespace().collect();
         self.find_new_commits();
         let branches_before = self.branches();
 
         let run = run_without_leak(&mut self.repo.leeward_command(&args));
 
+        let line = args.join(" ");
         writeln!(self.text, "\n$ leeward {line}\n[exit code {}]", run.code).unwrap();
-        self.section("stdout", &run.stdout);
-        self.section("stderr", &run.stderr);
+        if format == Format::Summary {
+            self.text += &summarize(&run.json());
+        } else {
+            self.section("stdout", &run.stdout);
+            self.section("stderr", &run.stderr);
+        }
+
         let branches = self.branches();
         if branches != branches_before {
             for id in self.find_new_commits() {
-                self.effect(&id, &self.describe_commit(&id));
+                self.section(&id, &self.describe_commit(&id, format));
             }
             self.section("branches", &branches);
         }
         run
     }
 
-    fn section(&mut self, title: &str, content: &str) {
+    /// Records a file that a command wrote.
+    pub(super) fn file(&mut self, path: &str) {
+        self.section(path, &self.repo.read(path));
+    }
+
+    /// Records something that a command changed, unless `content` is empty.
+    pub(super) fn section(&mut self, title: &str, content: &str) {
         if !content.is_empty() {
             let content = content.strip_suffix('\n').unwrap_or(content);
             writeln!(self.text, "[{title}]\n{content}").unwrap();
         }
+    }
+
+    /// Compares the transcript with the recording `name`.
+    pub(super) fn assert_recorded(&self, name: &str) {
+        let text = self.masks.apply(&self.text);
+        insta::with_settings!({prepend_module_to_snapshot => false, omit_expression => true}, {
+            insta::assert_snapshot!(name, text);
+        });
     }
 
     fn branches(&self) -> String {
@@ -141,15 +135,18 @@ impl Transcript {
 
     /// Returns the message and the changed files. Unlike a diff, these are the same in every
     /// version of Git.
-    fn describe_commit(&self, id: &str) -> String {
-        let format = "--format=parent %P%nauthor %an <%ae> %ai%n%n%B";
-        let mut text = self.repo.git(&["log", "-1", format, id]) + "\n";
+    fn describe_commit(&self, id: &str, format: Format) -> String {
+        let fields = match format {
+            Format::Text => "--format=parent %P%nauthor %an <%ae> %ai%n%n%B",
+            Format::Summary | Format::Json => "--format=%s",
+        };
+        let mut text = self.repo.git(&["log", "-1", fields, id]) + "\n";
 
         let changes = ["diff-tree", "-r", "--no-commit-id", "--name-status", id];
         for change in self.repo.git(&changes).lines() {
             let (status, path) = change.split_once('\t').unwrap();
             writeln!(text, "[{status} {path}]").unwrap();
-            if status != "D" {
+            if format == Format::Text && status != "D" {
                 text += &self.repo.show(id, path);
             }
         }

@@ -17,14 +17,14 @@ pub(super) struct RecordedWorld {
 impl RecordedWorld {
     /// Starts two healthy sites with a cluster `shop/db` each. `eu` has a manifest, and `us` has a
     /// HelmRelease.
-    pub(super) fn start(format: Format) -> Self {
+    pub(super) fn start() -> Self {
         let world = World::healthy_with(install_us_with_helm);
         world
             .hosted
             .local
             .git(&["branch", "-q", "-u", "origin/main"]);
 
-        let mut transcript = Transcript::new(&world.hosted.local, format);
+        let mut transcript = Transcript::new(&world.hosted.local);
         transcript.name_server("old", &world.old.server);
         transcript.name_server("new", &world.new.server);
         transcript.name_server("forge", &world.hosted.forge.server);
@@ -47,55 +47,69 @@ impl RecordedWorld {
         repo.git(&["pull", "-q", "--ff-only", "--prune"]);
     }
 
-    /// Like [`Transcript::run`], and also records what the command changes on the servers.
+    /// Records the summary of a command.
     pub(super) fn run(&mut self, line: &str) -> Run {
-        let before = self.server_contents();
-        let run = self.transcript.run(line);
+        self.run_as(Format::Summary, line)
+    }
+
+    /// Like [`Transcript::run_as`], and also records what the command changes on the servers.
+    pub(super) fn run_as(&mut self, format: Format, line: &str) -> Run {
+        let before = self.server_objects();
+        let run = self.transcript.run_as(format, line);
         self.world.date_new_backups();
 
-        for (title, content) in self.server_contents() {
-            if before.get(&title) != Some(&content) {
-                self.transcript.effect(&title, &content);
+        for (title, object) in self.server_objects() {
+            if before.get(&title) != Some(&object) {
+                let content = match format {
+                    Format::Text => format!("{}\n{}", object.summary, object.body),
+                    Format::Summary | Format::Json => object.summary,
+                };
+                self.transcript.section(&title, &content);
             }
         }
         run
     }
 
-    pub(super) fn run_as_text(&mut self, line: &str) {
-        self.transcript.run_as_text(line);
-    }
-
     /// Returns the pull requests, comments and test backups, by a title for the transcript.
-    fn server_contents(&self) -> BTreeMap<String, String> {
-        let mut contents = BTreeMap::new();
+    fn server_objects(&self) -> BTreeMap<String, ServerObject> {
+        let mut objects = BTreeMap::new();
         let forge = self.world.hosted.forge.state();
         for pull in forge.pulls {
-            let title = format!("pull request {}", pull.number);
             let state = if pull.is_open { "open" } else { "closed" };
-            contents.insert(
-                format!("{title}: state"),
-                format!(
-                    "{state}, {} into {}, {:?}",
-                    pull.head, pull.base, pull.labels
-                ),
+            let summary = format!(
+                "{}\n{state}, {} into {}, {:?}",
+                pull.title, pull.head, pull.base, pull.labels
             );
-            contents.insert(title, format!("{}\n\n{}", pull.title, pull.body));
+            let body = pull.body;
+            let title = format!("pull request {}", pull.number);
+            objects.insert(title, ServerObject { summary, body });
         }
+
         for comment in forge.comments {
-            let title = format!(
-                "comment {} on pull request {}",
-                comment.id, comment.pull_number
-            );
-            contents.insert(title, comment.body);
+            let summary = format!("on pull request {}", comment.pull_number);
+            let body = comment.body;
+            let title = format!("comment {}", comment.id);
+            objects.insert(title, ServerObject { summary, body });
         }
+
         for site in &self.world.sites {
             for backup in site.test_backups() {
+                let summary = format!("to storage {}", backup["spec"]["storageName"]);
+                let body = serde_yaml::to_string(&backup).unwrap();
                 let title = format!("Backup {} on {}", backup["metadata"]["name"], site.name);
-                contents.insert(title, serde_yaml::to_string(&backup).unwrap());
+                objects.insert(title, ServerObject { summary, body });
             }
         }
-        contents
+        objects
     }
+}
+
+/// A pull request, a comment or a test backup.
+#[derive(PartialEq, Eq)]
+struct ServerObject {
+    summary: String,
+    /// The part that only [`Format::Text`] shows.
+    body: String,
 }
 
 fn install_us_with_helm(repo: &TestRepo) {
