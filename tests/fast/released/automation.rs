@@ -7,9 +7,10 @@ use serde_json::{Value, json};
 
 use super::json::find_lost_value;
 use super::recording::{read_or_record, run};
-use super::{V0_1_THIRD, V0_2};
+use super::{V0_1_THIRD, V0_2, V0_3};
 use crate::advance::pipelines::{Job, Pipeline, resumes_point_in_time_recovery};
 use crate::advance::world::World;
+use crate::support::exit_code::FOUND;
 use crate::support::repo::{LEEWARD, TestRepo};
 use crate::support::two_sites::{MANIFEST, SITES};
 
@@ -49,6 +50,7 @@ fn assert_settings_reach_each_site(release: &str) {
 fn the_settings_lead_advance_to_each_site() {
     assert_settings_reach_each_site(V0_1_THIRD);
     assert_settings_reach_each_site(V0_2);
+    assert_settings_reach_each_site(V0_3);
 }
 
 /// Returns the pipeline of a release, after an upgrade that changed only the archive.
@@ -61,6 +63,9 @@ fn released_pipeline(release: &str, kind: ForgeKind) -> Pipeline {
         ],
     };
 
+    // Since 0.3.0, `init` writes the checksum of its own program.
+    let checksum = Regex::new(r#"(LEEWARD_ARCHIVE_SHA256: )"[0-9a-f]{64}""#).unwrap();
+
     let mut pipeline = Pipeline::in_outage(kind);
     for path in paths {
         let name = format!("{}-{}", kind.name(), path.rsplit('/').next().unwrap());
@@ -69,7 +74,7 @@ fn released_pipeline(release: &str, kind: ForgeKind) -> Pipeline {
             run(&world, program, &["init", "--ci", kind.name()]).success();
             world.hosted.local.read(path)
         });
-        pipeline.replace_file(path, &released);
+        pipeline.replace_file(path, &checksum.replace(&released, r#"$1"""#));
     }
     pipeline
 }
@@ -110,6 +115,23 @@ fn each_job_of_0_2_runs() {
         pipeline.run(Job::Advance).success();
         let preview = pipeline.run(Job::Preview).success();
         assert!(preview.stdout.contains("Merging changes 2"), "{preview:?}");
+    }
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test_with::executable(curl)]
+#[test]
+fn each_job_of_0_3_runs() {
+    for kind in [ForgeKind::GitHub, ForgeKind::GitLab] {
+        let pipeline = released_pipeline(V0_3, kind);
+
+        let check = pipeline.run(Job::Check);
+        assert_eq!(check.code, FOUND, "{check:?}");
+        assert!(check.stdout.contains("EndpointUnreachable"), "{check:?}");
+
+        pipeline.run(Job::Advance).success();
+        let preview = pipeline.run(Job::Preview).success();
+        assert!(preview.stdout.contains("new-binlogs"), "{preview:?}");
     }
 }
 
@@ -188,7 +210,11 @@ fn advance_and_check_keep_their_json() {
     let reports = play_outage(LEEWARD);
 
     // The recording of 0.1.0 ends at stage resume.
-    for (release, count) in [(V0_1_THIRD, 8), (V0_2, reports.len())] {
+    for (release, count) in [
+        (V0_1_THIRD, 8),
+        (V0_2, reports.len()),
+        (V0_3, reports.len()),
+    ] {
         let recording = read_or_record(release, "outage.jsonl", |program| {
             let reports = play_outage(program).into_iter();
             reports.map(|report| report.to_string() + "\n").collect()

@@ -9,7 +9,7 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use super::json::find_lost_value;
-use super::{V0_1_SECOND, V0_1_THIRD, V0_2, fixture};
+use super::{V0_1_SECOND, V0_1_THIRD, V0_2, V0_3, fixture};
 use crate::support::repo::{TestRepo, copy_dir, kustomize_build};
 
 /// One run of the released program.
@@ -53,7 +53,10 @@ fn assert_same_commit(repo: &TestRepo, release: &str, step: &RecordedStep) {
 }
 
 fn replay(release: &str, scenario: &str) {
-    let repo = TestRepo::empty();
+    replay_in(&TestRepo::empty(), release, scenario);
+}
+
+fn replay_in(repo: &TestRepo, release: &str, scenario: &str) {
     let bundle = fixture(release, "repository.bundle");
     repo.git(&["fetch", "-q", bundle.to_str().unwrap(), scenario]);
     let live_files = Path::new(env!("CARGO_MANIFEST_DIR")).join("overlays/live");
@@ -76,7 +79,7 @@ fn replay(release: &str, scenario: &str) {
         let branches = repo.git(&["branch", "--list", "leeward/*", "--format=%(refname:short)"]);
         assert_eq!(branches, step.branch, "{args:?}");
         if !step.branch.is_empty() {
-            assert_same_commit(&repo, release, &step);
+            assert_same_commit(repo, release, &step);
             repo.git(&["branch", "-q", "-D", &step.branch]);
         }
     }
@@ -131,4 +134,59 @@ fn ordered_targets_choose_a_buffer() {
 #[test]
 fn the_sources_that_init_settled_select_the_cluster() {
     replay(V0_2, "sources");
+}
+
+#[test]
+fn failover_and_failback_of_0_3() {
+    replay(V0_3, "failover");
+}
+
+#[test]
+fn buffer_and_failback_of_0_3() {
+    replay(V0_3, "buffer");
+}
+
+#[test]
+fn planned_move_and_cleanup_of_0_3() {
+    replay(V0_3, "move");
+}
+
+#[test]
+fn key_rotation_and_failback_of_0_3() {
+    replay(V0_3, "rotate");
+}
+
+#[test]
+fn repair_and_cleanup_of_0_3() {
+    replay(V0_3, "repair");
+}
+
+#[test]
+fn helm_release_of_0_3() {
+    replay(V0_3, "helm_release");
+}
+
+#[test]
+fn values_file_of_0_3() {
+    replay(V0_3, "helm_values");
+}
+
+#[test]
+fn ordered_targets_of_0_3() {
+    replay(V0_3, "ordered_targets");
+}
+
+#[test]
+fn settled_sources_of_0_3() {
+    replay(V0_3, "sources");
+}
+
+#[test]
+fn failover_and_failback_on_a_remote_base() {
+    // As in `record.sh`, the repository's own first commit plays the remote.
+    let repo = TestRepo::empty();
+    let setting = format!("url.{}.insteadOf", repo.path().display());
+    repo.git(&["config", &setting, "https://git.example/dba/bases.git"]);
+
+    replay_in(&repo, V0_3, "remote_base");
 }

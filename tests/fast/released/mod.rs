@@ -22,6 +22,7 @@ const V0_1_FIRST: &str = "c53f25b";
 const V0_1_SECOND: &str = "a4733b46";
 const V0_1_THIRD: &str = "d70c08c5";
 const V0_2: &str = "6516bf4e";
+const V0_3: &str = "880db46f";
 
 /// Returns the path of a file that `release` wrote.
 fn fixture(release: &str, name: &str) -> PathBuf {
