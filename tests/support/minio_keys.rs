@@ -28,6 +28,11 @@ impl MinioKeys {
         self.0.lock().unwrap().keys().cloned().collect()
     }
 
+    pub(crate) fn description(&self, access_key: &str) -> String {
+        let keys = self.0.lock().unwrap();
+        keys[access_key]["description"].as_str().unwrap().to_owned()
+    }
+
     pub(crate) fn add(&self, owner: &str, access_key: &str, description: &str) {
         let account = json!({
             "accessKey": access_key,

@@ -14,6 +14,12 @@ const TEXT_FIELDS: [&str; 8] = [
     "waiting_for",
 ];
 
+/// Asserts that `current` has every value of `released`.
+#[track_caller]
+pub(super) fn assert_nothing_lost(released: &Value, current: &Value) {
+    assert_eq!(find_lost_value(released, current, ""), None, "{current}");
+}
+
 /// Returns the JSON pointer of the first value of `released` that `current` lacks. New fields,
 /// findings and checks are allowed.
 pub(super) fn find_lost_value(released: &Value, current: &Value, pointer: &str) -> Option<String> {

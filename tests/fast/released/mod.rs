@@ -11,6 +11,7 @@ mod first_release;
 mod flags;
 mod incidents;
 mod json;
+mod key_file;
 mod library;
 mod recording;
 mod rotation;

@@ -1,9 +1,12 @@
 //! Records the fixtures that need servers. With `LEEWARD_RECORD_RELEASE=PROGRAM`, that program writes
 //! each fixture that is missing.
 
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
 use super::fixture;
 use crate::advance::world::World;
-use crate::support::repo::{Run, env_var};
+use crate::support::repo::{Run, TestRepo, env_var};
 
 /// Reads a fixture. If it is missing, `record` gets the released program and returns the content.
 pub(super) fn read_or_record(
@@ -20,8 +23,25 @@ pub(super) fn read_or_record(
     std::fs::read_to_string(path).unwrap()
 }
 
+/// Like [`read_or_record`], for a fixture that is one JSON document.
+pub(super) fn read_or_record_json<T: Serialize + DeserializeOwned>(
+    release: &str,
+    name: &str,
+    record: impl FnOnce(&str) -> T,
+) -> T {
+    let text = read_or_record(release, name, |program| {
+        serde_json::to_string_pretty(&record(program)).unwrap() + "\n"
+    });
+    serde_json::from_str(&text).unwrap()
+}
+
 pub(super) fn run(world: &World, program: &str, args: &[&str]) -> Run {
-    let mut command = world.hosted.local.command_in_repo(program);
-    command.args(args).env("LEEWARD_NOW", world.now.to_string());
+    run_in(&world.hosted.local, program, &world.now.to_string(), args)
+}
+
+/// Runs today's program or a released one at the time `now`.
+pub(super) fn run_in(repo: &TestRepo, program: &str, now: &str, args: &[&str]) -> Run {
+    let mut command = repo.command_in_repo(program);
+    command.args(args).env("LEEWARD_NOW", now);
     Run::from_output(command.output().unwrap())
 }
