@@ -23,8 +23,10 @@ pub(super) fn assert_nothing_lost(released: &Value, current: &Value) {
 /// Returns the JSON pointer of the first value of `released` that `current` lacks. New fields,
 /// findings and checks are allowed.
 pub(super) fn find_lost_value(released: &Value, current: &Value, pointer: &str) -> Option<String> {
-    let field = pointer.rsplit('/').next().unwrap();
-    let is_text = TEXT_FIELDS.contains(&field) || pointer.starts_with("/warnings/");
+    let (parent, field) = pointer.rsplit_once('/').unwrap_or_default();
+    // The steps of a drill are sentences. Those of other reports are objects.
+    let is_text_item = pointer.starts_with("/warnings/") || parent.ends_with("/steps");
+    let is_text = TEXT_FIELDS.contains(&field) || is_text_item;
     // A commit id depends on the wording of the message. `assert_same_commit` checks the rest.
     let may_differ = is_text || pointer == "/proposal/commit";
 

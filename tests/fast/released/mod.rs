@@ -7,6 +7,7 @@
 //! the same objects from it.
 
 mod automation;
+mod drills;
 mod first_release;
 mod flags;
 mod incidents;
