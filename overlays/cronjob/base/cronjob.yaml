@@ -28,7 +28,7 @@ spec:
               type: RuntimeDefault
           containers:
             - name: advance
-              image: "leeward:0.3.0"
+              image: "leeward:0.4.0"
               command: [/bin/sh, -ec]
               args:
                 - |
@@ -136,7 +136,7 @@ spec:
               type: RuntimeDefault
           containers:
             - name: check
-              image: "leeward:0.3.0"
+              image: "leeward:0.4.0"
               command: [/bin/sh, -ec]
               args:
                 - |
