@@ -3,14 +3,11 @@
 use leeward::model::yaml;
 use serde_json::{Value, json};
 
+use crate::support::drill::{CLUSTERS, create_namespace, play_controllers};
 use crate::support::exit_code::{EXTERNAL, FOUND, REFUSED, SUCCESS};
-use crate::support::kube_api::{FakeKubeApi, object_path, pxc_path, responses};
+use crate::support::kube_api::{FakeKubeApi, object_path, pxc_path};
 use crate::support::stored_sites::{StoredSites, unwrapped};
 use crate::support::two_sites::SITES;
-
-const NAME: &str = "leeward-drill";
-const CLUSTERS: &str = "perconaxtradbclusters";
-const RESTORES: &str = "perconaxtradbclusterrestores";
 const KEY_PATH: &str = "/api/v1/namespaces/drills/secrets/leeward-drill-key";
 
 /// Returns sites that are set up for drills, each with a backup and its binlogs.
@@ -41,52 +38,6 @@ fn set_up_site(api: &FakeKubeApi) {
     api.remove(&object_path(&key));
     create_namespace(api, key);
     api.put(json!({"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "metadata": {"name": "ssd"}}));
-}
-
-/// Creates the objects of the namespace `drills`, with a copy of the Secret `key`.
-pub(crate) fn create_namespace(api: &FakeKubeApi, mut key: Value) {
-    key["metadata"] = json!({"name": "leeward-drill-key", "namespace": "drills"});
-    api.put(key);
-    api.put(json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": NAME, "namespace": "drills"}}));
-
-    // The fake has no events of its own.
-    let kinds = [
-        "ConfigMap",
-        "Event",
-        "PersistentVolumeClaim",
-        "Pod",
-        "Secret",
-    ];
-    let resources =
-        kinds.map(|kind| responses::api_resource(&format!("{}s", kind.to_lowercase()), kind));
-    api.add_route("/api/v1", responses::resource_list("v1", &resources));
-    api.add_route(
-        "/api/v1/namespaces/drills/events",
-        responses::object_list("v1", "Event", &[]),
-    );
-}
-
-/// Completes each object of a drill as soon as it exists.
-pub(crate) fn play_controllers(api: &FakeKubeApi, verdict: &'static str) {
-    api.before_request(move |_, objects| {
-        for (resource, state) in [(CLUSTERS, "ready"), (RESTORES, "Succeeded")] {
-            if let Some(object) = objects.get_mut(&pxc_path("drills", resource, NAME)) {
-                object["status"] = json!({"state": state});
-            }
-        }
-
-        let pod_path = "/api/v1/namespaces/drills/pods/check";
-        let Some(job) = objects.get_mut("/apis/batch/v1/namespaces/drills/jobs/leeward-drill") else {
-            objects.remove(pod_path);
-            return;
-        };
-        job["status"] = json!({"conditions": [{"type": "Complete", "status": "True"}]});
-        let pod = json!({
-            "metadata": {"name": "check", "namespace": "drills", "ownerReferences": [{"uid": job["metadata"]["uid"]}]},
-            "status": {"containerStatuses": [{"state": {"terminated": {"exitCode": 0, "message": verdict}}}]},
-        });
-        objects.insert(pod_path.to_owned(), pod);
-    });
 }
 
 fn causes(report: &Value) -> [Option<&str>; 2] {

@@ -1,7 +1,8 @@
-//! The everyday test suite. It runs the leeward binary on whole repositories, and its adapters
-//! against real `git` and against fake API servers, forges and storages.
+//! The main story and the main refusals of each command, and the tests of the adapters. They use
+//! real `git`, and fake API servers, forges and storages.
 //!
-//! `cargo test --test fast plan::` runs the tests of one folder.
+//! `cargo test` runs them, and must end within five minutes on two cores. Further cases belong in
+//! `tests/long`. `cargo test --test fast plan::` runs the tests of one folder.
 
 #![expect(
     clippy::unwrap_used,
@@ -15,7 +16,6 @@ mod build;
 mod check;
 mod cli;
 mod demo;
-mod deployers;
 mod diagnose;
 mod drill;
 mod forge;
@@ -26,10 +26,6 @@ mod plan;
 mod preview;
 mod project;
 mod propose;
-mod provenance;
-mod reads;
-mod recorded;
-mod released;
 mod secrets;
 mod setup;
 mod status;

@@ -1,8 +1,11 @@
-//! Tests with many inputs: generated repositories, fuzzed files, public corpora and every operator
-//! version.
+//! The tests without real components that `.ci/run` adds to those of `cargo test`.
 //!
-//! By default each test runs a few fixed seeds. Each module names the environment variables for a
-//! longer run.
+//! A folder that also exists in `tests/fast` has the further cases of that command or adapter.
+//! The others run whole incidents, recordings, generated repositories, fuzzed files, public corpora
+//! and every operator version.
+//!
+//! `cargo test --test long plan::` runs the tests of one folder. A test that generates its input
+//! runs a few fixed seeds, and its module names the environment variables for a longer run.
 
 #![expect(
     clippy::unwrap_used,
@@ -10,15 +13,38 @@
     reason = "a panic in a helper fails the test"
 )]
 
+mod advance;
+mod backups;
+mod build;
+mod check;
+mod cli;
 mod corpus;
 mod corpus_edit;
+mod demo;
+mod deployers;
+mod diagnose;
+mod forge;
 mod fuzz;
+mod git;
 mod helm;
+mod key;
 mod mutation;
+mod plan;
+mod preview;
+mod project;
 mod properties;
+mod propose;
+mod provenance;
+mod reads;
+mod recorded;
 mod reference_build;
+mod released;
+mod secrets;
+mod setup;
+mod status;
 #[path = "../support/mod.rs"]
 mod support;
+mod verify;
 mod versions;
 
 use std::process::Command;

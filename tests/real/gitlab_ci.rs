@@ -1,7 +1,7 @@
 //! Runs the generated GitLab jobs under `gitlab-ci-local`, which evaluates their rules and stages.
 //!
 //! The jobs use its shell executor. GitLab's API, the sites and the storages are the fakes of
-//! `tests/fast`.
+//! `tests/support`.
 
 use std::time::Duration;
 
@@ -9,10 +9,10 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use leeward::forge::ForgeKind;
 
-use crate::fake_sites::world::World;
-use crate::forge::fixture::CANARY;
-use crate::forge::hosted_repo::run_without_leak;
 use crate::helm_charts::{KUSTOMIZATION, add_chart, path_with};
+use crate::support::advance::world::World;
+use crate::support::forge::fixture::CANARY;
+use crate::support::forge::hosted_repo::run_without_leak;
 use crate::support::http::Response;
 use crate::support::release::ReleaseServer;
 use crate::support::repo::{Run, isolated_command};

@@ -2,7 +2,7 @@
 //! Gitea, S3 servers, MySQL and the PXC operator.
 //!
 //! Run them with `tests/real/run`, which installs the programs and isolates the network. A plain
-//! `cargo test` ignores them. To add a test, write a function that takes a `&Testbed` and list it
+//! `cargo test` leaves them out. To add a test, write a function that takes a `&Testbed` and list it
 //! in [`groups`].
 
 #![expect(
@@ -27,21 +27,7 @@ mod copy_two_sites;
 mod deployers;
 mod diagnose_cluster;
 mod direct;
-#[path = "../fast/advance"]
-#[expect(dead_code, reason = "`gitlab_ci` uses a part of these fakes")]
-mod fake_sites {
-    mod checkpoint;
-    mod site;
-    pub(crate) mod world;
-}
 mod fidelity;
-#[path = "../fast/forge"]
-#[expect(dead_code, reason = "`gitlab_ci` uses a part of these fakes")]
-mod forge {
-    pub(crate) mod fake;
-    pub(crate) mod fixture;
-    pub(crate) mod hosted_repo;
-}
 mod generated_files;
 mod gitlab_ci;
 mod groups;

@@ -1,6 +1,6 @@
 //! Small repositories that each deploy the cluster `shop` in another way, or only seem to.
 //!
-//! `tests/fast/deployers` reads them from Git. `tests/real/deployers` deploys them with Flux,
+//! `tests/long/deployers` reads them from Git. `tests/real/deployers` deploys them with Flux,
 //! Argo CD and Helm, after it has replaced the `.example` addresses.
 
 use std::collections::BTreeMap;

@@ -4,9 +4,9 @@ use std::process::Stdio;
 
 use serde_json::Value;
 
-use super::world::World;
-use crate::forge::fake::endpoints;
+use crate::support::advance::world::World;
 use crate::support::exit_code::{EXTERNAL, REFUSED};
+use crate::support::forge::fake::endpoints;
 use crate::support::http::Response;
 use crate::support::repo::Run;
 use crate::support::two_sites::CONTEXTS;

@@ -2,10 +2,10 @@
 
 use serde_json::{Value, json};
 
-use super::verify_url::{Fixture, NEW, OLD};
 use crate::support::exit_code::{FOUND, REFUSED, SUCCESS};
 use crate::support::object_store::ObjectStore;
 use crate::support::stored_backup::{BackupFiles, Objects, binlog};
+use crate::support::url_backups::{Fixture, NEW, OLD};
 
 const CLUSTER_FLAGS: [&str; 4] = ["--cluster", "shop/db", "--credentials-secret", "keys"];
 

@@ -1,36 +1,17 @@
 //! `check` with fake API servers and storages on two sites.
 
-use serde_json::{Value, json};
+use serde_json::json;
 
+use crate::support::check::{check, healthy_sites};
 use crate::support::exit_code::{EXTERNAL, FOUND, SUCCESS};
 use crate::support::object_store::ObjectStore;
 use crate::support::readiness::{checks_in_state, problems, site_entry};
 use crate::support::restore::restore;
 use crate::support::s3::{FakeS3, is_signed, s3_error};
 use crate::support::stored_backup::Objects;
-use crate::support::stored_sites::StoredSites;
 use crate::support::two_sites::SITES;
 
 const CLUSTER_PATH: &str = "/apis/pxc.percona.com/v1/namespaces/shop/perconaxtradbclusters/db";
-
-pub(super) fn healthy_sites() -> StoredSites {
-    let stored = StoredSites::start();
-    stored
-        .sites
-        .edit("leeward.yaml", "targets:", "readSecrets: true\ntargets:");
-    for name in SITES {
-        stored.site(name).add_backup("daily", "03:00", 100);
-        stored.site(name).add_binlog("09:00", "91-150");
-    }
-    stored
-}
-
-#[track_caller]
-pub(super) fn check(stored: &StoredSites, flags: &[&str], exit_code: i32) -> Value {
-    let run = stored.leeward(&[&["check", "--format", "json"], flags].concat());
-    assert_eq!(run.code, exit_code, "{run:?}");
-    run.json()
-}
 
 #[test_with::executable(kustomize || kubectl)]
 #[test]

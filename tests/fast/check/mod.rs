@@ -1,9 +1,6 @@
 //! Tests of `leeward check`. `tests/real/check` produces each problem on real servers.
 
-mod drills;
 mod example_report;
 mod formats;
 mod from_git;
 mod live;
-mod tokens;
-mod versions;

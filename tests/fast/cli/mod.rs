@@ -3,11 +3,7 @@
 mod bad_flags;
 mod completion;
 mod default_output;
-mod hints;
-mod inferred_flags;
 mod interrupted_writes;
-mod output;
 mod overview;
 mod scripting;
-mod settings;
 mod variables;

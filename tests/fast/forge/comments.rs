@@ -6,8 +6,8 @@
 
 use leeward::forge::CommentCounts;
 
-use crate::forge::fake::FakeForge;
-use crate::forge::fixture::{ErrorText, preview_parts};
+use crate::support::forge::fake::FakeForge;
+use crate::support::forge::fixture::{ErrorText, preview_parts};
 
 /// Returns the last line of each comment, which leaves out the marker.
 fn comment_texts(fake: &FakeForge) -> Vec<String> {

@@ -6,14 +6,14 @@ use leeward::failure::kind_of;
 use leeward::forge::{Forge, ForgeKind, ReopenPolicy};
 use serde_json::json;
 
-use crate::forge::fake::responses::{
+use crate::support::exit_code::EXTERNAL;
+use crate::support::forge::fake::responses::{
     error_response, html_response, json_response, page_link, truncated_response,
 };
-use crate::forge::fake::{FakeForge, endpoints};
-use crate::forge::fixture::{
+use crate::support::forge::fake::{FakeForge, endpoints};
+use crate::support::forge::fixture::{
     BRANCH, ErrorText, connect, connect_with_timeout, marker, sample_spec,
 };
-use crate::support::exit_code::EXTERNAL;
 use crate::support::http::{Response, Server, closed_port};
 
 /// Returns the error for a server that gives every request the same response.

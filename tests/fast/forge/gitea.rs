@@ -4,9 +4,9 @@
 use leeward::forge::{ForgeKind, PullRequestSpec, ReopenPolicy};
 use serde_json::json;
 
-use crate::forge::fake::FakeForge;
-use crate::forge::fake::state::StoredPull;
-use crate::forge::fixture::{marker, preview_parts, sample_spec};
+use crate::support::forge::fake::FakeForge;
+use crate::support::forge::fake::state::StoredPull;
+use crate::support::forge::fixture::{marker, preview_parts, sample_spec};
 
 #[test]
 fn the_first_run_sends_these_requests_in_order() {

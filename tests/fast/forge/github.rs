@@ -3,8 +3,8 @@
 use leeward::forge::{ForgeKind, PullRequestSpec, ReopenPolicy};
 use serde_json::json;
 
-use crate::forge::fake::FakeForge;
-use crate::forge::fixture::{BRANCH, marker, preview_parts, sample_spec};
+use crate::support::forge::fake::FakeForge;
+use crate::support::forge::fixture::{BRANCH, marker, preview_parts, sample_spec};
 
 #[test]
 fn the_first_run_sends_these_requests_in_order() {

@@ -4,8 +4,8 @@
 use leeward::forge::{ForgeKind, PullRequestSpec, ReopenPolicy};
 use serde_json::json;
 
-use crate::forge::fake::FakeForge;
-use crate::forge::fixture::{BRANCH, marker, preview_parts, sample_spec};
+use crate::support::forge::fake::FakeForge;
+use crate::support::forge::fixture::{BRANCH, marker, preview_parts, sample_spec};
 
 // The ids that the fake gives to these users.
 const ANN_ID: u64 = 1003;

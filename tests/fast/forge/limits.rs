@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use leeward::forge::ForgeKind;
 
-use crate::forge::fake::state::StoredPull;
-use crate::forge::fake::{FakeForge, endpoints};
-use crate::forge::fixture::{BRANCH, connect_with_timeout, marker, sample_spec};
+use crate::support::forge::fake::state::StoredPull;
+use crate::support::forge::fake::{FakeForge, endpoints};
+use crate::support::forge::fixture::{BRANCH, connect_with_timeout, marker, sample_spec};
 
 #[test]
 fn time_between_requests_does_not_count_against_the_limit() {

@@ -6,10 +6,10 @@
 
 use leeward::forge::{PullRequestAction, PullRequestSpec, PullRequestState, ReopenPolicy};
 
-use crate::forge::fake::FakeForge;
-use crate::forge::fake::state::StoredPull;
-use crate::forge::fixture::{BRANCH, marker, sample_spec};
 use crate::support::exit_code::REFUSED;
+use crate::support::forge::fake::FakeForge;
+use crate::support::forge::fake::state::StoredPull;
+use crate::support::forge::fixture::{BRANCH, marker, sample_spec};
 
 #[test]
 fn opens_a_pull_request_and_a_rerun_writes_nothing() {

@@ -5,9 +5,11 @@ use std::time::{Duration, Instant};
 
 use leeward::forge::{ForgeKind, PullRequestAction, ReopenPolicy};
 
-use crate::forge::fake::FakeForge;
-use crate::forge::fake::responses::error_response;
-use crate::forge::fixture::{ErrorText, connect_with_timeout, in_parallel, marker, sample_spec};
+use crate::support::forge::fake::FakeForge;
+use crate::support::forge::fake::responses::error_response;
+use crate::support::forge::fixture::{
+    ErrorText, connect_with_timeout, in_parallel, marker, sample_spec,
+};
 use crate::support::http::{Response, Server};
 
 const PRIMARY_LIMIT: &str = "API rate limit exceeded for user";

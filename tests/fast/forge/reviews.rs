@@ -2,9 +2,9 @@
 
 use leeward::forge::ForgeKind;
 
-use crate::forge::fake::FakeForge;
-use crate::forge::fake::state::StoredPull;
-use crate::forge::fixture::BRANCH;
+use crate::support::forge::fake::FakeForge;
+use crate::support::forge::fake::state::StoredPull;
+use crate::support::forge::fixture::BRANCH;
 
 #[test]
 fn nothing_is_written_without_reviewers() {

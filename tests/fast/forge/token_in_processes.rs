@@ -9,8 +9,10 @@ use std::path::Path;
 use leeward::forge::ForgeKind;
 use tempfile::TempDir;
 
-use crate::forge::fixture::CANARY;
-use crate::forge::hosted_repo::{HostedRepo, PROPOSE_PR, contains_token, run_without_leak};
+use crate::support::forge::fixture::CANARY;
+use crate::support::forge::hosted_repo::{
+    HostedRepo, PROPOSE_PR, contains_token, run_without_leak,
+};
 use crate::support::http::closed_port;
 use crate::support::kube_api::kubeconfig_for;
 use crate::support::repo::{LEEWARD, search_path_with_leeward};

@@ -8,9 +8,9 @@ use std::time::Duration;
 use leeward::forge::{Forge, ForgeEnvironment, ForgeKind, Project, ReopenPolicy, Token};
 use serde_json::json;
 
-use crate::forge::fake::FakeForge;
-use crate::forge::fake::responses::{html_response, json_response};
-use crate::forge::fixture::{
+use crate::support::forge::fake::FakeForge;
+use crate::support::forge::fake::responses::{html_response, json_response};
+use crate::support::forge::fixture::{
     ALL_KINDS, CANARY, ErrorText, connect, in_parallel, marker, preview_parts, sample_spec,
 };
 use crate::support::http::{Response, Server, closed_port};

@@ -3,11 +3,11 @@
 
 use leeward::forge::ForgeKind;
 
-use crate::forge::fake::endpoints;
-use crate::forge::fake::responses::error_response;
-use crate::forge::fixture::BRANCH;
-use crate::forge::hosted_repo::HostedRepo;
 use crate::support::exit_code::EXTERNAL;
+use crate::support::forge::fake::endpoints;
+use crate::support::forge::fake::responses::error_response;
+use crate::support::forge::fixture::BRANCH;
+use crate::support::forge::hosted_repo::HostedRepo;
 
 #[test]
 fn another_base_is_not_pushed_into_the_branch_if_the_forge_fails() {

@@ -6,7 +6,7 @@
 
 use leeward::failure::FailureKind;
 
-use crate::git::fixture::{
+use crate::support::git_adapter::fixture::{
     BRANCH, TestRepoExt as _, assert_fails, propose, sample_changes, sample_repo,
 };
 use crate::support::repo::TestRepo;

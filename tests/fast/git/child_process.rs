@@ -12,9 +12,9 @@ use leeward::failure::{hint_of, kind_of};
 use leeward::git::Repository;
 use serde::{Deserialize, Serialize};
 
-use crate::git::fixture::{BRANCH, now, propose, sample_changes, sample_repo};
-use crate::git::push::setup::{GIT_TIMEOUT, PushSetup, publish_at};
 use crate::support::git;
+use crate::support::git_adapter::fixture::{BRANCH, now, propose, sample_changes, sample_repo};
+use crate::support::git_adapter::push_setup::{GIT_TIMEOUT, PushSetup, publish_at};
 use crate::support::repo::{env_var, isolated_command};
 
 /// Passes the repository's path to the child.

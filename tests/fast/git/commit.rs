@@ -9,7 +9,7 @@ use leeward::failure::FailureKind;
 use leeward::git::{CommitRequest, Signing};
 
 use crate::git::child_process::{propose_command, run_child};
-use crate::git::fixture::{
+use crate::support::git_adapter::fixture::{
     BRANCH, INCIDENT, MESSAGE, TestRepoExt as _, assert_fails, file_changes, now, propose,
     sample_changes, sample_repo,
 };

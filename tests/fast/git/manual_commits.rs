@@ -8,7 +8,7 @@
 use leeward::failure::FailureKind;
 use leeward::git::BranchUpdate;
 
-use crate::git::fixture::{
+use crate::support::git_adapter::fixture::{
     BRANCH, Changes, KUSTOMIZATION, OVERLAY, TestRepoExt as _, assert_fails,
     changes_for_kustomization, changes_with_overlay, file_changes, propose, sample_changes,
     sample_repo,

@@ -3,7 +3,7 @@
 
 use leeward::git::{ChangeStatus, Repository};
 
-use crate::git::fixture::{
+use crate::support::git_adapter::fixture::{
     BRANCH, INCIDENT, OVERLAY, TestRepoExt as _, propose, sample_changes, sample_repo,
 };
 use crate::support::repo::TestRepo;

@@ -4,11 +4,9 @@
 mod base;
 mod child_process;
 mod commit;
-mod fixture;
 mod manual_commits;
 mod merge_history;
 mod open;
-mod properties;
 mod propose;
 mod push;
 mod signing;

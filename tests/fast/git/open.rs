@@ -7,7 +7,7 @@ use std::process::Command;
 use leeward::failure::{FailureKind, hint_of};
 use leeward::git::{BranchUpdate, Repository};
 
-use crate::git::fixture::{
+use crate::support::git_adapter::fixture::{
     BRANCH, OVERLAY, TestRepoExt as _, assert_fails, file_changes, propose, sample_changes,
     sample_repo,
 };

@@ -10,7 +10,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use leeward::failure::FailureKind;
 use leeward::git::{BranchUpdate, CommitRequest};
 
-use crate::git::fixture::{
+use crate::support::git_adapter::fixture::{
     BRANCH, INCIDENT, KUSTOMIZATION, MESSAGE, OVERLAY, TestRepoExt as _, assert_fails,
     changes_for_kustomization, file_changes, propose, sample_changes, sample_repo,
 };

@@ -8,7 +8,7 @@ use std::process::Command;
 use leeward::failure::FailureKind;
 use leeward::git::{CommitRequest, Signing};
 
-use crate::git::fixture::{
+use crate::support::git_adapter::fixture::{
     BRANCH, INCIDENT, MESSAGE, TestRepoExt as _, assert_fails, now, propose, sample_changes,
     sample_repo,
 };

@@ -5,8 +5,8 @@ use std::process::Command;
 
 use leeward::kustomize::files::{Entry, Files as _};
 
-use crate::git::fixture::{TestRepoExt as _, sample_repo};
 use crate::support::git;
+use crate::support::git_adapter::fixture::{TestRepoExt as _, sample_repo};
 use crate::support::repo::{Run, TestRepo};
 
 /// Creates a repository with regular files, an executable, a symbolic link and a submodule.

@@ -8,7 +8,9 @@ use std::time::Duration;
 use leeward::git::BranchUpdate;
 
 use crate::git::child_process::{propose_command, run_child};
-use crate::git::fixture::{BRANCH, TestRepoExt as _, propose, sample_changes, sample_repo};
+use crate::support::git_adapter::fixture::{
+    BRANCH, TestRepoExt as _, propose, sample_changes, sample_repo,
+};
 use crate::support::permissions;
 use crate::support::repo::TestRepo;
 

@@ -2,8 +2,5 @@
 
 mod create;
 mod expiry;
-mod external_secrets;
 mod partial_revoke;
 pub(crate) mod revoke;
-mod secret_commands;
-mod sites;

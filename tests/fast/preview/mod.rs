@@ -3,7 +3,4 @@
 mod from_files;
 mod git_only;
 mod helm_secrets;
-mod restore_controllers;
-mod restores;
 mod sites;
-mod variables;

@@ -18,7 +18,6 @@ mod flag_reference;
 mod flags;
 mod generated_page;
 mod layers;
-mod manual;
 mod pages;
 mod sources;
 mod test_groups;

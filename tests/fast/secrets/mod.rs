@@ -1,5 +1,4 @@
 //! Tests that no command shows a secret, and that this caution does not block a rescue.
 
 mod cases;
-mod planted;
 mod site;

@@ -1,32 +1,13 @@
 //! Tests which files `leeward init` writes, and what it finds in a repository and a kubeconfig.
 
-use serde_json::{Value, json};
+use serde_json::json;
 
-use super::{add_origin, unconfigured_repo};
 use crate::support::exit_code::{EXTERNAL, REFUSED, USAGE};
 use crate::support::kube_api::FakeKubeApi;
 use crate::support::release::ReleaseServer;
 use crate::support::repo::{TestRepo, kustomize_build};
+use crate::support::setup::{add_origin, init, list_commands, read_yaml, unconfigured_repo};
 use crate::support::two_sites::{CLUSTER, CONFIG, CONTEXTS, flux_kustomization, merge_kubeconfigs};
-
-fn init(repo: &TestRepo, flags: &[&str]) -> Value {
-    let args = [&["init", "--format", "json"], flags].concat();
-    repo.leeward(&args).success().json()
-}
-
-fn list_commands(report: &Value) -> Vec<String> {
-    let steps = report["steps"].as_array().unwrap();
-    let commands = steps
-        .iter()
-        .flat_map(|step| step["commands"].as_array().unwrap());
-    commands
-        .map(|line| line.as_str().unwrap().to_owned())
-        .collect()
-}
-
-fn read_yaml(repo: &TestRepo, path: &str) -> Value {
-    serde_yaml::from_str(&repo.read(path)).unwrap()
-}
 
 fn cluster_with_bucket(bucket: &str) -> String {
     CLUSTER.replace("bucket: pxc/", &format!("bucket: {bucket}/"))
@@ -184,44 +165,6 @@ fn gitlab_jobs_join_an_existing_pipeline() {
     ] {
         assert!(run.stdout.contains(expected), "{run:?}");
     }
-}
-
-#[test]
-fn without_a_release_the_program_goes_into_the_repository() {
-    let repo = unconfigured_repo();
-    let remote = repo.add_remote("origin");
-    let find_upload = || {
-        let report = init(&repo, &["--ci", "gitea"]);
-        let commands = list_commands(&report);
-        commands
-            .into_iter()
-            .find(|line| line.contains("git mktree"))
-    };
-
-    let output = repo
-        .shell_command(&find_upload().unwrap())
-        .output()
-        .unwrap();
-
-    assert!(output.status.success(), "{output:?}");
-    let workflow = read_yaml(&repo, ".gitea/workflows/leeward.yml");
-    assert_eq!(workflow["env"]["LEEWARD_ARCHIVE_URL"], "");
-    let checksum = workflow["env"]["LEEWARD_ARCHIVE_SHA256"].as_str().unwrap();
-    let file = format!("refs/programs/leeward/{checksum}:leeward");
-    let script = format!("git cat-file blob {file} | sha256sum");
-    let output = remote.shell_command(&script).output().unwrap();
-    assert!(output.stdout.starts_with(checksum.as_bytes()), "{output:?}");
-    assert_eq!(
-        remote.git(&["branch", "--format=%(refname)"]),
-        "refs/heads/main"
-    );
-    assert_eq!(find_upload(), None);
-
-    let release = ReleaseServer::start();
-    let again = repo.leeward(&["init", "--ci", "gitea", "--release-url", &release.url()]);
-    let line = format!("LEEWARD_ARCHIVE_URL: \"{}/leeward-", release.url());
-    assert!(again.stdout.contains(&line), "{again:?}");
-    assert_eq!(read_yaml(&repo, ".gitea/workflows/leeward.yml"), workflow);
 }
 
 #[test]

@@ -1,34 +1,13 @@
 //! Tests which rights `leeward rbac` grants. The tests in `tests/real/accounts` work with them.
 
-use std::os::unix::fs::PermissionsExt as _;
-
 use serde_json::{Value, json};
 
-use super::{add_origin, unconfigured_repo};
 use crate::support::exit_code::{REFUSED, USAGE};
 use crate::support::http::{Response, Server};
-use crate::support::repo::{Run, TestRepo, search_path};
+use crate::support::repo::{Run, TestRepo};
+use crate::support::setup::{add_origin, run_script, unconfigured_repo};
 use crate::support::two_sites::{CONFIG, CONTEXTS, flux_kustomization};
-
-const FAKE_GH_FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/accounts");
 const TOKEN: &str = "c4nary-of-the-site";
-
-/// Stands in for `kubectl`. It logs its arguments and its input.
-const FAKE_KUBECTL: &str = r#"#!/bin/sh
-echo "$*" >>"$HOME/arguments"
-case "$*" in
-    "--context ${UNREACHABLE-} "*) exit 1 ;;
-    *'get secret'*) printf c4nary-of-the-site ;;
-    *'config view'*) printf '{"server": "https://site.example"}' ;;
-    *'get namespace'*) echo "${SERVER_UID-$2}" ;;
-    *'get serviceaccount'*) echo "${PREVIOUS_DAYS-}" ;;
-    *'create token'*) echo 86400 2026-11-23T10:00:00Z c4nary-of-the-site ;;
-    *'get roles,rolebindings'*) echo blog ;;
-    *'get clusterrole'*) echo "${DRILL_ROLE-}" ;;
-    '--context us get perconaxtradbclusters'*) printf %s "${OCCUPANT-}" ;;
-    *apply*) cat >>"$HOME/applied" ;;
-esac
-"#;
 
 /// Returns a repository whose `leeward.yaml` is not committed yet.
 fn repo_with_config(extra: &str) -> TestRepo {
@@ -43,24 +22,6 @@ fn rules(repo: &TestRepo, account: &str) -> Vec<Value> {
     let objects = leeward::model::yaml::parse_documents(&run.success().stdout).unwrap();
     let rules = objects.iter().filter_map(|role| role["rules"].as_array());
     rules.flatten().cloned().collect()
-}
-
-/// Pipes the script into a shell that has fakes of `kubectl` and `gh`.
-pub(super) fn run_script(repo: &TestRepo, env: &[(&str, &str)]) -> Run {
-    let bin = repo.temp_dir().join("bin");
-    std::fs::create_dir_all(&bin).unwrap();
-    std::fs::write(bin.join("kubectl"), FAKE_KUBECTL).unwrap();
-    std::fs::set_permissions(bin.join("kubectl"), std::fs::Permissions::from_mode(0o755)).unwrap();
-
-    let path = format!(
-        "{}:{FAKE_GH_FOLDER}:{}",
-        bin.display(),
-        search_path().display()
-    );
-    let mut shell = repo.shell_command(&format!("leeward rbac --script | PATH='{path}' sh"));
-    let run = Run::from_command(shell.envs(env.iter().copied()));
-    assert!(!format!("{run:?}").contains("c4nary"), "{run:?}");
-    run
 }
 
 #[test]

@@ -5,13 +5,13 @@
 //! message (with `ID` for each commit id) and the suggested command. The state `in-base` means
 //! merged into `main`.
 
-use crate::status::fixture::{
-    OVERLAY, PROTECT_BRANCH, StatusRow, assert_status, first_row, incidents, mask_commit_ids,
-    propose_and_squash, repo_with_merged_proposal, repo_with_proposal, squash_merge, status_rows,
-};
 use crate::support::exit_code::REFUSED;
 use crate::support::gitops::FAILOVER;
 use crate::support::repo::TestRepo;
+use crate::support::status::{
+    OVERLAY, PROTECT_BRANCH, StatusRow, assert_status, first_row, incidents, mask_commit_ids,
+    propose_and_squash, repo_with_merged_proposal, repo_with_proposal, squash_merge, status_rows,
+};
 
 /// Restores the cluster's kustomization to its state before the last commit, the proposal. The
 /// overlay, the folder with the incident's patch, stays in Git.

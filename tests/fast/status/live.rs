@@ -6,9 +6,9 @@
 
 use serde_json::{Value, json};
 
-use crate::status::fixture::repo_with_merged_proposal;
 use crate::support::exit_code::{EXTERNAL, REFUSED, USAGE};
 use crate::support::kube_api::{backup_list, pxc_path, serve_json};
+use crate::support::status::repo_with_merged_proposal;
 
 #[test]
 fn retention_flags_replace_the_assumed_times() {

@@ -4,11 +4,11 @@
 //! The fixture has a merged failover of `pxc-a/cluster1`. `OVERLAY` is the folder that it added,
 //! with a patch and an `incident.yaml`.
 
-use crate::status::fixture::{
-    OVERLAY, PROTECT_BRANCH, StatusRow, assert_status, repo_with_merged_proposal, status_rows,
-};
 use crate::support::exit_code::REFUSED;
 use crate::support::repo::TestRepo;
+use crate::support::status::{
+    OVERLAY, PROTECT_BRANCH, StatusRow, assert_status, repo_with_merged_proposal, status_rows,
+};
 
 #[test]
 fn an_invalid_incident_file_is_reported_as_unreadable() {

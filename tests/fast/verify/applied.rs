@@ -7,12 +7,12 @@
 
 use serde_json::{Value, json};
 
-use super::helpers::{ReportedCheck, find_check};
 use crate::support::merged_incident::{
     IncidentFixture, KUSTOMIZATION_PATH, SOURCE_PATH, applied_cluster, flux_kustomization,
     flux_source,
 };
 use crate::support::repo::TestRepo;
+use crate::support::verify::helpers::{ReportedCheck, find_check};
 
 /// Runs `verify` once and returns a check in which commit ids are replaced by `MERGE`, `OURS` and
 /// `BASE`.

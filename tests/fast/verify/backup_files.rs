@@ -2,8 +2,6 @@
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use super::helpers::find_check;
-use super::stored_incident::{NEW_BUCKET, StoredIncident};
 use crate::support::exit_code::{EXTERNAL, FOUND};
 use crate::support::http::Response;
 use crate::support::object_store::ObjectStore;
@@ -11,6 +9,8 @@ use crate::support::s3::{FakeS3, KEY_FILE, s3_error, url_contains};
 use crate::support::stored_backup::{
     BackupFiles, Objects, chunk_key, chunk_prefix, payload_chunk, write_manifest,
 };
+use crate::support::verify::helpers::find_check;
+use crate::support::verify::stored_incident::{NEW_BUCKET, StoredIncident};
 
 const SIZE: &str = "20 chunks, 3.1 KiB";
 

@@ -6,8 +6,10 @@
 
 use serde_json::{Value, json};
 
-use super::helpers::{BACKUP_RESOURCE, ReportedCheck, find_check, succeeded_status};
 use crate::support::merged_incident::{IncidentFixture, TEST_BACKUP_PATH};
+use crate::support::verify::helpers::{
+    BACKUP_RESOURCE, ReportedCheck, find_check, succeeded_status,
+};
 
 /// Selects the first Backup that `--test-backup` creates.
 const SELECT_TEST_BACKUP: [&str; 2] = ["--backup", "leeward-minio-a-1122-1"];

@@ -10,7 +10,6 @@ use std::time::{Duration, Instant};
 
 use serde_json::json;
 
-use super::helpers::find_check;
 use crate::support::exit_code::{EXTERNAL, FOUND};
 use crate::support::git;
 use crate::support::http::{Response, Server};
@@ -19,6 +18,7 @@ use crate::support::merged_incident::{
     CLUSTER_PATH, IncidentFixture, KUSTOMIZATION_PATH, SOURCE_PATH, TEST_BACKUP_PATH,
     applied_cluster, flux_kustomization, flux_source,
 };
+use crate::support::verify::helpers::find_check;
 
 #[test]
 fn a_server_that_is_down_from_the_start_ends_the_run() {

@@ -6,11 +6,11 @@
 
 use serde_json::{Value, json};
 
-use super::helpers::{BACKUP_RESOURCE, find_check, succeeded_status};
 use crate::support::exit_code::{EXTERNAL, FOUND};
 use crate::support::merged_incident::{
     CLUSTER_PATH, IncidentFixture, KUSTOMIZATION_PATH, TEST_BACKUP_PATH,
 };
+use crate::support::verify::helpers::{BACKUP_RESOURCE, find_check, succeeded_status};
 
 /// Gives the test backup the next of these statuses each time that leeward lists Backups.
 fn simulate_operator(fixture: &IncidentFixture, statuses: &[Value]) {

@@ -9,7 +9,7 @@ use serde_json::{Map, Value, json};
 use tempfile::TempDir;
 
 use crate::support::helm_chart;
-use crate::support::random::{Random, first_seed};
+use crate::support::random::Random;
 use crate::support::repo::env_number;
 
 /// The keys that hold a mapping, and those that hold any other value. Helm rejects or ignores a

@@ -378,8 +378,8 @@ fn check_recovery(seed: u64) {
     assert_eq!(user.simulation.repo.git(&["ls-files", "*/recovery/*"]), "");
 }
 
+#[test_with::executable(kustomize || kubectl)]
 #[test]
-#[ignore = "group ci"]
 fn suggestions_close_all_incidents_from_a_pairwise_sample_of_states() {
     for_each_seed(
         0..env_number("LEEWARD_LAWS_STATES").unwrap_or(PAIRWISE_STATES),

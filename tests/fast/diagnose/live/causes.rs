@@ -8,27 +8,15 @@
 
 use serde_json::{Value, json};
 
-use super::helpers::{cause_and_confidence, cause_name, diagnosed_cause, field, finding_ids};
+use crate::support::diagnose::live::{
+    cause_and_confidence, cause_name, diagnosed_cause, field, finding_ids,
+    ready_cluster_with_failed_backup,
+};
 use crate::support::exit_code::EXTERNAL;
 use crate::support::live_cluster::{
-    COLLECTOR_POD, ContainerLog, FAILED_BACKUP, LiveCluster, backup_job, backup_pod, collector_pod,
+    ContainerLog, FAILED_BACKUP, LiveCluster, backup_job, backup_pod, collector_pod,
     failed_container, scheduled_backup,
 };
-
-/// Returns a cluster in which last night's failed backup is the only sign of the outage.
-pub(super) fn ready_cluster_with_failed_backup() -> LiveCluster {
-    let mut live = LiveCluster::during_outage();
-    live.set_ready();
-    live.logs.retain(|log| log.container != "pitr");
-    live.logs.push(ContainerLog::new(
-        COLLECTOR_POD,
-        "pitr",
-        "successfully wrote binlog file binlog.000007\n",
-    ));
-    // Drop the old Backup that is stuck in deletion.
-    live.backups.remove(0);
-    live
-}
 
 #[test]
 fn the_report_shows_the_cause_its_start_and_the_data_at_risk() {

@@ -5,7 +5,7 @@
 
 use serde_json::{Value, json};
 
-use super::helpers::{cause_and_confidence, diagnosed_cause, field, finding_ids};
+use crate::support::diagnose::live::{cause_and_confidence, diagnosed_cause, field, finding_ids};
 use crate::support::exit_code::EXTERNAL;
 use crate::support::live_cluster::{
     COLLECTOR_POD, ContainerLog, LiveCluster, backup_job, backup_lease, backup_pod,

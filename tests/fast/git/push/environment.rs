@@ -6,8 +6,8 @@
 use base64::Engine as _;
 
 use crate::git::child_process::{push_command, run_child};
-use crate::git::push::server::ServerAction;
-use crate::git::push::setup::{PushSetup, install_hook};
+use crate::support::git_adapter::push_server::ServerAction;
+use crate::support::git_adapter::push_setup::{PushSetup, install_hook};
 use crate::support::leaks::assert_no_file_contains;
 use crate::support::script::write_script;
 

@@ -6,8 +6,10 @@
 use leeward::failure::FailureKind;
 use leeward::git::PushOutcome;
 
-use crate::git::fixture::{BRANCH, OVERLAY, TestRepoExt as _, assert_fails, changes_with_overlay};
-use crate::git::push::setup::{PushSetup, assert_push, commit_at, publish};
+use crate::support::git_adapter::fixture::{
+    BRANCH, OVERLAY, TestRepoExt as _, assert_fails, changes_with_overlay,
+};
+use crate::support::git_adapter::push_setup::{PushSetup, assert_push, commit_at, publish};
 
 fn remote_branch_contains(setup: &PushSetup, id: &str) -> bool {
     setup.origin.is_ancestor(id, BRANCH)

@@ -8,9 +8,11 @@ use std::time::{Duration, Instant};
 
 use leeward::git::PushOutcome;
 
-use crate::git::fixture::{BRANCH, TestRepoExt as _, now};
-use crate::git::push::server::ServerAction;
-use crate::git::push::setup::{PushError, PushSetup, assert_push, publish_at, push_error};
+use crate::support::git_adapter::fixture::{BRANCH, TestRepoExt as _, now};
+use crate::support::git_adapter::push_server::ServerAction;
+use crate::support::git_adapter::push_setup::{
+    PushError, PushSetup, assert_push, publish_at, push_error,
+};
 use crate::support::git_http::{is_push, is_push_handshake};
 use crate::support::http::{Request, closed_port};
 

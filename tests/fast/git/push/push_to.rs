@@ -4,13 +4,13 @@
 use leeward::failure::FailureKind;
 use leeward::git::{CommitRequest, Publication, PushDestination, PushOutcome, Repository, Signing};
 
-use crate::git::fixture::{
+use crate::support::colleague::commit_and_push;
+use crate::support::git_adapter::fixture::{
     BRANCH, INCIDENT, MESSAGE, OVERLAY, TestRepoExt as _, assert_fails, changes_with_overlay, now,
 };
-use crate::git::push::setup::{
+use crate::support::git_adapter::push_setup::{
     GIT_TIMEOUT, PushSetup, assert_push, assert_push_with_attempts, candidate_without_inputs,
 };
-use crate::support::colleague::commit_and_push;
 use crate::support::git_http::is_push_handshake;
 
 /// Commits the sample change on top of `base` and pushes it to the remote's `branch`.

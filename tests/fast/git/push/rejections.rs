@@ -3,8 +3,8 @@
 
 use leeward::git::{PushDestination, PushOutcome, PushRejection};
 
-use crate::git::fixture::{BRANCH, TestRepoExt as _, changes_with_overlay, now};
-use crate::git::push::setup::{
+use crate::support::git_adapter::fixture::{BRANCH, TestRepoExt as _, changes_with_overlay, now};
+use crate::support::git_adapter::push_setup::{
     GIT_TIMEOUT, PushError, PushSetup, assert_push, candidate_without_inputs, commit_at,
     install_hook, proposal_destination, publish, push_error,
 };

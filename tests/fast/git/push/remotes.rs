@@ -6,10 +6,10 @@
 use leeward::failure::FailureKind;
 use leeward::git::{PushDestination, PushOutcome};
 
-use crate::git::fixture::{
+use crate::support::git_adapter::fixture::{
     BRANCH, MESSAGE, TestRepoExt as _, assert_fails, changes_with_overlay, now, sample_repo,
 };
-use crate::git::push::setup::{
+use crate::support::git_adapter::push_setup::{
     GIT_TIMEOUT, PushError, PushSetup, assert_push, candidate_without_inputs, commit_at,
     proposal_destination, publish, push_error,
 };

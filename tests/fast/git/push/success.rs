@@ -7,8 +7,10 @@ use std::fmt::Write as _;
 
 use leeward::git::PushOutcome;
 
-use crate::git::fixture::{BRANCH, KUSTOMIZATION, OVERLAY, TestRepoExt as _};
-use crate::git::push::setup::{GIT_TIMEOUT, PushSetup, assert_push, proposal_destination};
+use crate::support::git_adapter::fixture::{BRANCH, KUSTOMIZATION, OVERLAY, TestRepoExt as _};
+use crate::support::git_adapter::push_setup::{
+    GIT_TIMEOUT, PushSetup, assert_push, proposal_destination,
+};
 use crate::support::random::Random;
 
 fn assert_push_rerun_and_update(setup: &PushSetup) {

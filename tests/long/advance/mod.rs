@@ -1,0 +1,32 @@
+//! Further tests of `leeward advance`, on the two sites of `support::advance`.
+
+mod branches;
+mod builds;
+mod central_controller;
+mod cronjob;
+mod failback;
+mod generated;
+mod hanging;
+pub(crate) mod helm;
+mod helm_commands;
+mod incident;
+mod leftovers;
+mod monitoring;
+mod moved;
+mod new_plan;
+mod open_pulls;
+mod parallel_sites;
+pub(crate) mod pipelines;
+mod readiness;
+pub(crate) mod refused_key;
+mod rehearsal;
+mod replay;
+mod rescue;
+mod reverts;
+mod rules;
+mod server_keys;
+mod silence;
+mod target_order;
+mod targets;
+mod test_backups;
+mod unmanaged;

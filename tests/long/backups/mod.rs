@@ -1,0 +1,11 @@
+//! Further tests of `leeward backups`.
+
+mod certificates;
+mod cloud_credentials;
+mod listings;
+mod many_binlogs;
+mod operator_version;
+mod proxies;
+mod recoverers;
+mod stored_objects;
+mod two_clusters;

@@ -1,0 +1,5 @@
+//! Further tests of `leeward check`.
+
+mod drills;
+mod tokens;
+mod versions;

@@ -1,0 +1,4 @@
+//! Further tests of the Git adapter.
+
+mod properties;
+mod push;

@@ -1,0 +1,5 @@
+//! Further tests of `leeward preview`.
+
+mod restore_controllers;
+mod restores;
+mod variables;

@@ -1,0 +1,3 @@
+//! Further tests of the promise that no command shows a secret.
+
+mod planted;

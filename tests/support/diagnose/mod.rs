@@ -1,0 +1,4 @@
+//! Evidence for `diagnose`.
+
+pub(crate) mod live;
+pub(crate) mod logs;

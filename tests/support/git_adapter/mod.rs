@@ -1,0 +1,5 @@
+//! Repositories and remotes for the tests of `leeward::git`.
+
+pub(crate) mod fixture;
+pub(crate) mod push_server;
+pub(crate) mod push_setup;
