@@ -206,3 +206,60 @@ fn back_off(attempt: u32) {
     let _timer = tracing::info_span!("wait for the pull request of another run");
     std::thread::sleep(BACKOFF.delay(attempt) + jitter(BACKOFF.initial));
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::forge::body::new_description;
+    use crate::model::incident::Stage;
+    use crate::model::name::IncidentId;
+
+    fn marker(plan: &str) -> Marker {
+        Marker::new(&IncidentId::parse("minio-a-1122").unwrap(), Stage::Protect).with_plan(plan)
+    }
+
+    fn pull_request(plan: &str, state: PullRequestState) -> PullRequest {
+        let spec = PullRequestSpec {
+            title: "Fail over".to_owned(),
+            body: "The storage is down.".to_owned(),
+            head: "leeward/minio-a-1122/protect".to_owned(),
+            base: "main".to_owned(),
+            labels: Vec::new(),
+            reviewers: Vec::new(),
+            is_draft: false,
+            moved_branch: false,
+        };
+        PullRequest {
+            number: 1,
+            url: String::new(),
+            body: new_description(&spec, &marker(plan)),
+            title: spec.title,
+            state,
+            head: spec.head,
+            base: spec.base,
+            labels: Vec::new(),
+            reviewers: Vec::new(),
+            author: Author {
+                name: "bot".to_owned(),
+                is_bot: true,
+            },
+            created_at: None,
+            is_ours: true,
+        }
+    }
+
+    #[test]
+    fn a_closed_pull_request_counts_only_for_its_own_plan() {
+        let closed = pull_request("to minio-b", PullRequestState::Closed);
+
+        assert!(is_for_proposal(&closed, &marker("to minio-b")));
+        assert!(!is_for_proposal(&closed, &marker("to minio-c")));
+    }
+
+    #[test]
+    fn an_open_pull_request_counts_for_any_plan() {
+        let open = pull_request("to minio-b", PullRequestState::Open);
+
+        assert!(is_for_proposal(&open, &marker("to minio-c")));
+    }
+}

@@ -97,3 +97,49 @@ impl Remote<'_> {
         Ok(true)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Creates a commit that has these files, each with its name as its content.
+    fn commit(raw: &git2::Repository, parent: Option<Oid>, files: &[&str], message: &str) -> Oid {
+        let mut builder = raw.treebuilder(None).unwrap();
+        for name in files {
+            let blob = raw.blob(name.as_bytes()).unwrap();
+            builder
+                .insert(name, blob, git2::FileMode::Blob.into())
+                .unwrap();
+        }
+
+        let tree = raw.find_tree(builder.write().unwrap()).unwrap();
+        let parent = parent.map(|id| raw.find_commit(id).unwrap());
+        let author = git2::Signature::now("Ann", "ann@example.com").unwrap();
+        let parents = Vec::from_iter(&parent);
+        raw.commit(None, &author, &author, message, &tree, &parents)
+            .unwrap()
+    }
+
+    #[test]
+    fn a_squashed_branch_is_merged_only_if_the_base_has_all_its_changes() {
+        let folder = tempfile::tempdir().unwrap();
+        let raw = git2::Repository::init(folder.path()).unwrap();
+        let start = commit(&raw, None, &["cluster"], "Start");
+        let proposal = commit(&raw, Some(start), &["cluster", "overlay"], "Propose");
+        let squash = commit(&raw, Some(start), &["cluster", "overlay"], "Squash");
+        let later = commit(
+            &raw,
+            Some(proposal),
+            &["cluster", "overlay", "patch"],
+            "Edit",
+        );
+
+        let repository = Repository::open(folder.path()).unwrap();
+        let find = |id: Oid| repository.commit_by_id(&id.to_string()).unwrap();
+        let is_merged = |tip, base| repository.is_fully_merged(&find(tip), &find(base)).unwrap();
+
+        assert!(is_merged(proposal, squash));
+        assert!(!is_merged(later, squash));
+        assert!(!is_merged(proposal, start));
+    }
+}

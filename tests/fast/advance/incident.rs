@@ -1,4 +1,4 @@
-//! An outage from the failover to the cleanup, and a dry run of it.
+//! An outage and a rotation up to their cleanup, and a dry run.
 
 use std::fmt::Write as _;
 
@@ -84,4 +84,28 @@ fn a_dry_run_changes_nothing() {
             world.merge_and_apply();
         }
     }
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn ends_a_rotation_with_the_revocation_and_respects_a_reverted_cleanup() {
+    let mut world = World::healthy();
+    world
+        .follow("leeward propose --storage old --action rotate --pr")
+        .success();
+    world.merge_and_apply();
+    world.run_schedules();
+
+    let report = world.advance();
+    report.assert_reasons(["approval"; 2]);
+    assert!(report.hints()[0].ends_with("--revoke"), "{:#}", report.0);
+    world.merge_and_apply();
+
+    world
+        .person
+        .git(&["revert", "-m", "1", "--no-edit", "main"]);
+    world.push();
+    world.apply();
+    world.run_schedules();
+    world.advance().assert_reasons(["declined"; 2]);
 }

@@ -7,6 +7,7 @@
 mod applied;
 mod backup_files;
 mod backup_validity;
+mod binlogs;
 mod faults;
 mod invalid_input;
 mod merged;

@@ -121,30 +121,6 @@ fn continues_a_move_that_a_person_started() {
 
 #[test_with::executable(kustomize || kubectl)]
 #[test]
-fn ends_a_rotation_with_the_revocation_and_respects_a_reverted_cleanup() {
-    let mut world = World::healthy();
-    world
-        .follow("leeward propose --storage old --action rotate --pr")
-        .success();
-    world.merge_and_apply();
-    world.run_schedules();
-
-    let report = world.advance();
-    report.assert_reasons(["approval"; 2]);
-    assert!(report.hints()[0].ends_with("--revoke"), "{:#}", report.0);
-    world.merge_and_apply();
-
-    world
-        .person
-        .git(&["revert", "-m", "1", "--no-edit", "main"]);
-    world.push();
-    world.apply();
-    world.run_schedules();
-    world.advance().assert_reasons(["declined"; 2]);
-}
-
-#[test_with::executable(kustomize || kubectl)]
-#[test]
 fn an_unreachable_site_does_not_hold_up_the_other() {
     let mut world = World::in_outage();
     world.sites[1].api.set_down(true);

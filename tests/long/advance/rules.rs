@@ -268,8 +268,16 @@ fn test_backups_find_the_return_of_a_storage_that_only_pods_reach() {
     world.pass_minutes(110);
     world.advance().assert_reasons(["original-storage"; 2]);
 
+    // A failure after a success starts the stable period again.
+    world.pass_minutes(10);
+    world.advance().assert_reasons(["backup"; 2]);
+    complete_backups(&mut world);
+    world.pass_minutes(60);
+    world.advance().assert_reasons(["backup"; 2]);
+    world.run_backups();
+
     for (minutes, reason) in [
-        (10, "backup"),
+        (240, "backup"),
         (30, "stabilizing"),
         (30, "backup"),
         (1, "approval"),

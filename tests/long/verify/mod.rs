@@ -2,7 +2,6 @@
 
 mod after_buffer;
 mod all_clusters;
-mod binlogs;
 mod collector;
 mod fetch;
 mod lock;

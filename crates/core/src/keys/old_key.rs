@@ -85,3 +85,37 @@ fn last_modified(object: &Value) -> Option<Timestamp> {
         .filter_map(|time| time.as_str()?.parse().ok())
         .max()
 }
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_collector_must_have_started_after_the_last_write_of_any_manager() {
+        let cluster =
+            ClusterState::from_value(&json!({"metadata": {"name": "db", "namespace": "shop"}}));
+        let secret = json!({"metadata": {
+            "creationTimestamp": "2026-01-01T00:00:00Z",
+            "managedFields": [
+                {"manager": "helm", "time": "2026-01-01T00:00:00Z"},
+                {"manager": "kubectl", "time": "2026-11-22T09:00:00Z"},
+                {"manager": "reloader", "time": "2026-06-01T00:00:00Z"},
+            ],
+        }});
+
+        for (started_at, is_allowed) in [
+            ("2026-11-22T08:59:59Z", false),
+            ("2026-11-22T09:00:01Z", true),
+        ] {
+            let pod = json!({"status": {"containerStatuses": [
+                {"name": "pitr", "state": {"running": {"startedAt": started_at}}},
+            ]}});
+
+            let result = check_collector(&cluster, &[pod], &secret, &Arguments::default());
+
+            assert_eq!(result.is_ok(), is_allowed, "{started_at}");
+        }
+    }
+}

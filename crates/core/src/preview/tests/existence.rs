@@ -129,6 +129,31 @@ fn an_object_that_leaves_git_is_deleted_only_where_its_controller_prunes_it() {
 }
 
 #[test]
+fn argo_cd_prunes_an_object_that_it_tracks_only_by_label() {
+    let method = ApplyMethod::ArgoCd;
+    let claim = json!({"apiVersion": "v1", "kind": "PersistentVolumeClaim",
+        "metadata": {"name": "buffer", "namespace": "pxc"}});
+
+    for (application, expected) in [
+        ("pxc", ObjectAction::Delete),
+        ("other", ObjectAction::Unchanged),
+    ] {
+        let mut object = applied(&claim, method);
+        object["metadata"]["annotations"] = Value::Null;
+        object["metadata"]["labels"] = json!({"app.kubernetes.io/instance": application});
+
+        let preview = run_preview(
+            &changed_root(&[&claim], &[]),
+            &live_state(&[object], owner(method)),
+            method,
+            &default_options(),
+        );
+
+        assert_eq!(preview.objects[0].action, expected, "{application}");
+    }
+}
+
+#[test]
 fn absent_object_is_created_with_warnings_about_missing_prerequisites() {
     let manifest = cluster(3, &json!({}));
     for (absence, ids) in [
