@@ -1,4 +1,4 @@
-//! Makes file permissions apply to a child process, whoever runs the tests.
+//! Enforces file permissions for a child process, even if the tests run as root.
 
 /// Returns a wrapper command under which a program cannot write to read-only files and folders.
 ///

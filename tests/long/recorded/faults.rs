@@ -1,4 +1,4 @@
-//! What each command does if it cannot read a root or a site, or if a storage refuses the key.
+//! Records each command with a broken root, an unreachable site, and a refused storage key.
 
 use super::transcript::Format::{Json, Text};
 use super::world::RecordedWorld;

@@ -30,10 +30,10 @@ const GENERIC_NAMES: [&str; 3] = ["enabled", "key", "name"];
 static NEWEST_CLUSTER: LazyLock<KindSchema> = LazyLock::new(|| newest_schema(PXC_KIND));
 static NEWEST_RESTORE: LazyLock<KindSchema> = LazyLock::new(|| newest_schema(RESTORE_KIND));
 
-/// What to do with an unknown field, which usually stands for a known one.
+/// The suggested fix for an unknown field: rename, merge, move or remove it.
 struct Correction {
     hint: String,
-    /// Whether it stands for a known field that is not set either.
+    /// Whether the field that the user probably meant is unset.
     is_missing: bool,
 }
 
