@@ -1,6 +1,6 @@
 //! `check` predicts whether `advance` opens a pull request.
 //!
-//! `LEEWARD_READINESS_CASES` sets the number of generated repositories.
+//! `LEEWARD_READINESS_CASES` sets the minimum number of generated repositories.
 
 use leeward::forge::ForgeKind;
 use serde_json::{Value, json};
@@ -15,6 +15,7 @@ use crate::support::repo::{TestRepo, env_number};
 use crate::support::two_sites::{MANIFEST, SITES};
 
 const DEFAULT_CASES: u64 = 10;
+const MAX_EXTRA_CASES: u64 = 40;
 
 /// Varies the manifest, the kustomization and the targets of each site.
 fn generate(repo: &TestRepo, random: &mut Random) {
@@ -92,51 +93,67 @@ fn generate_root(repo: &TestRepo, site: &str, other_server: &Value, random: &mut
     );
 }
 
-#[test_with::executable(kustomize || kubectl)]
-#[test]
-fn a_cluster_gets_its_pull_request_exactly_if_it_was_ready() {
-    let cases = env_number("LEEWARD_READINESS_CASES").unwrap_or(DEFAULT_CASES);
+/// Plays an outage in a generated repository, and asserts that exactly the clusters that `check`
+/// called ready have moved. Returns their number.
+fn assert_ready_clusters_move(seed: u64) -> u64 {
+    let mut random = Random::new(seed);
+    let mut world = World::on_forge(random.pick(&ALL_KINDS), |repo| generate(repo, &mut random));
+    world.run_schedules();
+
     let default_class = json!({
         "apiVersion": "storage.k8s.io/v1",
         "kind": "StorageClass",
         "metadata": {"name": "disk", "annotations": {"storageclass.kubernetes.io/is-default-class": "true"}},
     });
+    for site in &world.sites {
+        let classes = json!({"apiVersion": "storage.k8s.io/v1", "kind": "StorageClassList", "metadata": {}, "items": [default_class]});
+        site.api.respond_once(
+            "/apis/storage.k8s.io/v1/storageclasses?limit=500",
+            Response::json(200, &classes),
+        );
+    }
+    let check = world.run(&["check", "--format", "json"]).json();
+
+    world.start_outage();
+    let advance = world.advance();
+    for pull in world.open_pulls() {
+        world.merge(&pull);
+    }
+    world.apply();
 
     let mut ready_count = 0;
-    for seed in first_seed()..first_seed() + cases {
-        let mut random = Random::new(seed);
-        let mut world =
-            World::on_forge(random.pick(&ALL_KINDS), |repo| generate(repo, &mut random));
-        world.run_schedules();
-        for site in &world.sites {
-            let classes = json!({"apiVersion": "storage.k8s.io/v1", "kind": "StorageClassList", "metadata": {}, "items": [default_class]});
-            site.api.respond_once(
-                "/apis/storage.k8s.io/v1/storageclasses?limit=500",
-                Response::json(200, &classes),
-            );
-        }
-        let check = world.run(&["check", "--format", "json"]).json();
+    for site in &world.sites {
+        let entry = site_entry(&check, site.name);
+        let is_ready = entry["failover"] == "ready";
+        let endpoint =
+            &site.backup_spec()["storages"][site.scheduled_storage()]["s3"]["endpointUrl"];
+        let has_moved = *endpoint != world.old.url();
+        assert_eq!(is_ready, has_moved, "seed {seed}\n{entry}\n{}", advance.0);
+        ready_count += u64::from(is_ready);
+    }
+    ready_count
+}
 
-        world.start_outage();
-        let advance = world.advance();
-        for pull in world.open_pulls() {
-            world.merge(&pull);
-        }
-        world.apply();
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_cluster_gets_its_pull_request_exactly_if_it_was_ready() {
+    let min_cases = env_number("LEEWARD_READINESS_CASES").unwrap_or(DEFAULT_CASES);
+    let mut ready_count = 0;
+    let mut not_ready_count = 0;
 
-        for site in &world.sites {
-            let entry = site_entry(&check, site.name);
-            let is_ready = entry["failover"] == "ready";
-            let endpoint =
-                &site.backup_spec()["storages"][site.scheduled_storage()]["s3"]["endpointUrl"];
-            let has_moved = *endpoint != world.old.url();
-            assert_eq!(is_ready, has_moved, "seed {seed}\n{entry}\n{}", advance.0);
-            ready_count += u64::from(is_ready);
+    // By chance, the first cases can have too few clusters of one kind. Further cases then follow.
+    for case in 0..min_cases + MAX_EXTRA_CASES {
+        let ready_in_case = assert_ready_clusters_move(first_seed() + case);
+        ready_count += ready_in_case;
+        not_ready_count += SITES.len() as u64 - ready_in_case;
+
+        let covers_both = ready_count >= min_cases / 2 && not_ready_count > 0;
+        if case + 1 >= min_cases && covers_both {
+            return;
         }
     }
-    assert!(
-        (cases / 2..cases * 2).contains(&ready_count),
-        "{ready_count}"
+    panic!(
+        "the generator is one-sided: {ready_count} clusters were ready, {not_ready_count} were not"
     );
 }
 

@@ -15,6 +15,8 @@ use crate::support::git_adapter::fixture::{
 use crate::support::random::{Random, first_seed};
 use crate::support::repo::TestRepo;
 
+const PROPOSALS_PER_HISTORY: usize = 7;
+
 /// Something that a person does between two proposals.
 #[derive(Clone, Copy)]
 enum Event {
@@ -186,7 +188,6 @@ impl History {
 
 #[test]
 fn proposals_keep_all_commits_in_random_histories() {
-    let mut proposals = 0;
     for seed in first_seed()..first_seed() + 8 {
         let mut random = Random::new(seed);
         let kustomization = "resources:\n  - cr.yaml\n".to_owned();
@@ -197,16 +198,14 @@ fn proposals_keep_all_commits_in_random_histories() {
             step: 0,
         };
 
-        for _ in 0..14 {
-            history.apply_random_event(&mut random);
-            if random.one_in(2) {
-                history.propose_and_check(&mut random);
-                proposals += 1;
+        for _ in 0..PROPOSALS_PER_HISTORY {
+            let event_count = random.pick(&[1, 1, 1, 2, 2, 3, 5]);
+            for _ in 0..event_count {
+                history.apply_random_event(&mut random);
             }
+            history.propose_and_check(&mut random);
         }
 
         history.repo.assert_fsck_passes();
     }
-
-    assert!(proposals > 40, "{proposals}");
 }
