@@ -215,7 +215,7 @@ fn correct_generic_field(
         .find(|(block, node)| completes(block, node))
     {
         Some((block, _)) => Some(Correction {
-            hint: format!("move it into `{block}`"),
+            hint: move_hint(field, &[block]),
             is_missing: !is_operator_newer,
         }),
         None if is_operator_newer => None,
@@ -235,7 +235,8 @@ fn find_other_level(field: &UndeclaredField<'_>) -> Option<Correction> {
         .filter(|(_, node)| node.item().or(node.values()).unwrap_or(node).declares(name))
         .map(|(block, _)| block)
         .collect();
-    let is_used = |block: &&str| !field.object[block].is_null();
+    // The `type` of a storage names its block, even if that block is still missing.
+    let is_used = |block: &&str| !field.object[block].is_null() || field.object["type"] == *block;
     if blocks.iter().any(is_used) {
         blocks.retain(is_used);
     }
@@ -250,9 +251,31 @@ fn find_other_level(field: &UndeclaredField<'_>) -> Option<Correction> {
         field.node.child_or_any(block).declares(name) && field.object[block][name].is_null()
     };
     Some(Correction {
-        hint: format!("move it into `{}`", blocks.join("` or `")),
+        hint: move_hint(field, &blocks),
         is_missing: blocks.into_iter().all(lacks_field),
     })
+}
+
+/// Advises moving a field into one of the blocks beside it.
+///
+/// The hint has the whole path, because a name alone is ambiguous: a storage can be called `s3`,
+/// and a field directly below `storages` would become a storage.
+fn move_hint(field: &UndeclaredField<'_>, blocks: &[&str]) -> String {
+    let prefix = field.path.strip_suffix(field.name).unwrap_or_default();
+    let destination = |block: &&str| {
+        let node = field.node.child_or_any(block);
+        let element = if node.item().is_some() {
+            "[]"
+        } else if node.values().is_some() {
+            ".NAME"
+        } else {
+            ""
+        };
+        format!("`{}{block}{element}`", prefix.escape_debug())
+    };
+
+    let destinations: Vec<String> = blocks.iter().map(destination).collect();
+    format!("move it into {}", destinations.join(" or "))
 }
 
 fn embedded_schema(kind: &str, version: Version) -> Option<KindSchema> {
@@ -304,7 +327,12 @@ mod tests {
             (
                 json!({"s3": {}, "endpointUrl": "x"}),
                 Level::Refuse,
-                "move it into `s3`",
+                "move it into `spec.backup.storages.any.name.s3`",
+            ),
+            (
+                json!({"type": "s3", "endpointUrl": "x"}),
+                Level::Refuse,
+                "move it into `spec.backup.storages.any.name.s3`",
             ),
             (
                 json!({"s3": {"verifyTLS": false}}),
@@ -333,12 +361,22 @@ mod tests {
     #[test]
     fn finds_backup_settings_beside_their_block() {
         for (spec, hint) in [
-            (json!({"pitr": {}, "backup": {}}), "move it into `backup`"),
+            (
+                json!({"pitr": {}, "backup": {}}),
+                "move it into `spec.backup`",
+            ),
             (
                 json!({"backups": {}, "unrelated": 1}),
                 "rename it to `backup`",
             ),
-            (json!({"backup": {"keep": 3}}), "move it into `schedule`"),
+            (
+                json!({"backup": {"keep": 3}}),
+                "move it into `spec.backup.schedule[]`",
+            ),
+            (
+                json!({"backup": {"containerSecurityContext": {}}}),
+                "move it into `spec.backup.storages.NAME`",
+            ),
         ] {
             let hints: Vec<_> = check_cluster_spec(&spec, None)
                 .into_iter()
@@ -380,15 +418,15 @@ mod tests {
         for (backup, hint) in [
             (
                 json!({"pitr": {"storageName": "a"}, "enabled": true}),
-                "move it into `pitr`",
+                "move it into `spec.backup.pitr`",
             ),
             (
                 json!({"pitr": null, "enabled": true, "storageName": "a"}),
-                "move it into `pitr`",
+                "move it into `spec.backup.pitr`",
             ),
             (
                 json!({"storages": {"a": {"s3": s3}}}),
-                "move it into `caBundle`",
+                "move it into `spec.backup.storages.a.s3.caBundle`",
             ),
         ] {
             assert_eq!(
