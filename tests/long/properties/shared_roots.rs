@@ -127,10 +127,17 @@ fn generate_case(seed: u64) -> SharedRootsCase {
             "apps/broken/kustomization.yaml".to_owned(),
             format!("resources:\n{base}- missing.yaml\n"),
         );
-        files.insert(
-            "flux/broken.yaml".to_owned(),
-            flux_kustomization("broken", Some("apps/broken"), "flux-system"),
-        );
+        if !base.is_empty() {
+            included_folders.push("base".to_owned());
+        }
+
+        // Without other Flux objects, this one would make the broken folder the base's only root.
+        if has_flux_objects || base.is_empty() {
+            files.insert(
+                "flux/broken.yaml".to_owned(),
+                flux_kustomization("broken", Some("apps/broken"), "flux-system"),
+            );
+        }
     }
 
     let mut foreign_path = None;
