@@ -28,16 +28,18 @@ const REPOSITORIES: [([Layout; 2], ForgeKind); 3] = [
 /// The message of a server that fails.
 const SERVER_MESSAGE: &str = "the disk is on fire";
 /// A part of a request, and a text by which a message can refer to that request.
-const SUBJECTS: [(&str, &str); 14] = [
+const SUBJECTS: [(&str, &str); 16] = [
     (".git/", "`origin`"),
     ("/secrets/", "Secret"),
     ("/perconaxtradbclusters", "the cluster"),
     ("/perconaxtradbclusterbackups", "the Backups"),
+    ("/perconaxtradbclusterrestores", "another Restore"),
     ("/pods", "pod"),
     ("/pulls", "pull request"),
     ("/merge_requests", "pull request"),
     ("GET /pxc", "InternalError"),
     ("HEAD /pxc/", "from this machine"),
+    ("/minio/health/", "from this machine"),
     ("list-type=", "list"),
     (".md5", ".md5"),
     ("_info.0", "_info.0"),

@@ -115,7 +115,7 @@ impl PendingRestore {
     }
 
     /// Checks whether the operator can carry out the Restore. Returns the findings, and the errors of
-    /// the reads that have failed.
+    /// the reads that have failed. Each error starts with the condition that was left unchecked.
     pub(crate) fn review_execution(
         &self,
         live: &LiveData,
@@ -206,10 +206,14 @@ impl<'a> Review<'a> {
     }
 
     fn skip_unread(&mut self, condition: &str, error: &RequestError) {
-        let note = Finding::note(ids::NOT_CHECKED, format!("{condition}: {}", error.message));
+        let message = format!("{condition}: {}", error.message);
+        let note = Finding::note(ids::NOT_CHECKED, message.clone());
         self.findings.push(note.optional_hint(error.hint.as_ref()));
         if error.reason.is_failure() {
-            self.failed_reads.push(error.clone());
+            self.failed_reads.push(RequestError {
+                message,
+                ..error.clone()
+            });
         }
     }
 

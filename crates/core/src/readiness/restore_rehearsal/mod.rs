@@ -91,7 +91,10 @@ impl RestoreRehearsal {
             results.push(CHECK.not_checked("a Restore may fail; see the warning"));
         }
         for error in failed_reads {
-            let message = format!("the Restore was not fully rehearsed: {}", error.message);
+            let message = format!(
+                "the rehearsal of the Restore did not show {}",
+                error.message
+            );
             // The generated roles cover neither other teams' namespaces nor encryption keys.
             let result = match error.reason {
                 ErrorReason::Forbidden => CHECK.not_checked(message),

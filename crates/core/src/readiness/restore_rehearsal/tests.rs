@@ -189,6 +189,23 @@ fn an_unread_secret_is_neither_missing_nor_present() {
 }
 
 #[test]
+fn a_failed_read_names_the_condition_that_it_leaves_unchecked() {
+    let manifest = cluster(&[]);
+    let mut evidence = RestoreEvidence::from_git(None);
+    evidence.restores = Err(RequestError::new(ErrorReason::TimedOut, "no response"));
+
+    let (results, _) = rehearse(&manifest, &manifest).judge(&evidence);
+
+    let messages: Vec<&str> = results.iter().map(|result| &*result.message).collect();
+    assert_eq!(
+        messages,
+        [
+            "the rehearsal of the Restore did not show whether another Restore is running: no response"
+        ]
+    );
+}
+
+#[test]
 fn a_ca_needs_an_operator_that_mounts_it() {
     let manifest = cluster(&[("full.s3.caBundle", ca("a"))]);
     let rehearsal = rehearse(&manifest, &manifest);
