@@ -11,6 +11,7 @@ use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::config::Config;
 use crate::model::incident::Incident;
 use crate::model::name::closest_cluster_name;
+use crate::model::placement::assign_sites;
 use crate::model::selector::Selector;
 use crate::model::target_entry::TargetEntry;
 use crate::parallel;
@@ -83,6 +84,8 @@ impl Deployment {
                 }),
             }
         }
+
+        assign_sites(&mut clusters, self.config()?, None);
 
         let mut by_name: BTreeMap<String, Vec<usize>> = BTreeMap::new();
         for (index, cluster) in clusters.iter().enumerate() {

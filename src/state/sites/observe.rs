@@ -8,10 +8,12 @@ use super::{Connection, access_for, check_identity, cluster_request};
 use crate::failure::{Failure, external, hint_of, refused};
 use crate::fleet::{Fleet, context_hint};
 use crate::kubernetes::{KubeOptions, ReadRequest};
-use crate::model::cluster::{ClusterId, NAMESPACE_HINT};
+use crate::model::cluster::{Cluster, ClusterId, NAMESPACE_HINT};
 use crate::model::config::Config;
 use crate::model::live::{ErrorReason, ReadResult, RequestError};
 use crate::model::observed::{BackupObject, ClusterState, NamespaceBackups};
+use crate::model::placement::Placement;
+use crate::model::server_id::SiteId;
 use crate::parallel;
 use crate::state::Sites;
 use crate::suggestion::{Flag, Hint, placeholder};
@@ -73,6 +75,27 @@ impl From<Failure> for Unobserved {
 }
 
 impl Observation {
+    /// Returns where `cluster` runs, as far as this observation of it shows.
+    pub(crate) fn place(
+        &self,
+        cluster: &Cluster,
+        config: &Config,
+        flags: &KubeOptions,
+    ) -> Placement {
+        let id = &cluster.id;
+        match &self.state {
+            Ok(state) => Placement::from_live(
+                config.resolve_context(id, flags.context.as_deref()),
+                cluster,
+                state,
+            ),
+            Err(reason) if reason.is_outside_selected_site(config, id, flags) => {
+                Placement::new(SiteId::Root(id.root.clone()))
+            }
+            Err(_) => cluster.placement().clone(),
+        }
+    }
+
     fn unknown(reason: impl Into<Unobserved>) -> Self {
         let reason = reason.into();
         Self {

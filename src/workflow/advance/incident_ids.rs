@@ -1,6 +1,6 @@
 //! Assigns failovers to incidents.
 //!
-//! By itself, `propose` continues the newest incident with the same action and failed endpoint. That
+//! By itself, `propose` continues the newest incident with the same action and failed server. That
 //! is wrong if the clusters of one server have different targets, or if that incident's branch has a
 //! cluster that cannot be planned now.
 
@@ -11,14 +11,15 @@ use crate::controller::{NewIncident, OpenIncident};
 use crate::lifecycle::Rollout;
 use crate::model::cluster::ClusterId;
 use crate::model::incident::{Action, Stage};
+use crate::model::server_id::ServerId;
 use crate::plan::generate_incident_id;
 
 pub(super) struct IncidentIds<'a> {
     snapshot: &'a Snapshot<'a>,
     /// The ids that this run has used or suggested.
     used: BTreeSet<String>,
-    /// The failed endpoints for which this run has made a proposal.
-    proposed_endpoints: BTreeSet<String>,
+    /// The failed servers for which this run has made a proposal.
+    proposed_servers: BTreeSet<ServerId>,
 }
 
 impl<'a> IncidentIds<'a> {
@@ -26,7 +27,7 @@ impl<'a> IncidentIds<'a> {
         Self {
             snapshot,
             used: BTreeSet::new(),
-            proposed_endpoints: BTreeSet::new(),
+            proposed_servers: BTreeSet::new(),
         }
     }
 
@@ -40,9 +41,10 @@ impl<'a> IncidentIds<'a> {
     ) -> anyhow::Result<Option<String>> {
         let incidents = self.snapshot.incidents.values().flatten();
         let related: Vec<&OpenIncident> = incidents
-            .filter(|OpenIncident { incident, .. }| {
+            .filter(|open| {
+                let incident = &open.incident;
                 incident.action == action
-                    && incident.affected.endpoint == new.endpoint
+                    && self.snapshot.is_about_server(open, &new.server)
                     && !incident.stage.has_reached(Stage::Failback)
             })
             .collect();
@@ -65,7 +67,7 @@ impl<'a> IncidentIds<'a> {
         }
         if unsuitable.is_empty()
             && new.earlier_ids.is_empty()
-            && !self.proposed_endpoints.contains(&new.endpoint)
+            && !self.proposed_servers.contains(&new.server)
         {
             return Ok(None);
         }
@@ -81,9 +83,9 @@ impl<'a> IncidentIds<'a> {
         Ok(id)
     }
 
-    /// Records a proposal of this run that leaves `endpoint`.
-    pub(super) fn record(&mut self, endpoint: &str, id: Option<String>) {
-        self.proposed_endpoints.insert(endpoint.to_owned());
+    /// Records a proposal of this run that leaves `server`.
+    pub(super) fn record(&mut self, server: &ServerId, id: Option<String>) {
+        self.proposed_servers.insert(server.clone());
         self.record_all(id);
     }
 

@@ -19,6 +19,7 @@ use crate::lifecycle::Rollout;
 use crate::model::backup::Storage;
 use crate::model::duration::format_time;
 use crate::model::incident::{Action, Incident, Stage};
+use crate::model::server_id::ServerId;
 use crate::readiness::TargetObstacle;
 use crate::report::{AdvanceStep, DiagnosisReport, StepKind};
 use crate::s3::S3Location;
@@ -42,9 +43,9 @@ pub(super) fn open_all(observer: &Observer<'_>, tasks: &mut [Task<'_>], log: &mu
     let mut groups = collect_groups(observer, tasks);
     // The commands for the clusters that are left out depend on the ids that the others get.
     groups.sort_by_key(|group| matches!(group.incident.plan, IncidentPlan::Blocked(_)));
-    let endpoints: Vec<String> = groups
+    let servers: Vec<ServerId> = groups
         .iter()
-        .map(|group| group.incident.endpoint.clone())
+        .map(|group| group.incident.server.clone())
         .collect();
 
     let mut ids = IncidentIds::new(observer.snapshot);
@@ -101,8 +102,8 @@ pub(super) fn open_all(observer: &Observer<'_>, tasks: &mut [Task<'_>], log: &mu
                 Ok(())
             }
             IncidentPlan::Blocked(obstacle) => {
-                let endpoint = &group.incident.endpoint;
-                let has_others = endpoints.iter().filter(|other| *other == endpoint).count() > 1
+                let server = &group.incident.server;
+                let has_others = servers.iter().filter(|other| *other == server).count() > 1
                     || tasks
                         .iter()
                         .any(|task| group.proposed_incident(task).is_some());
@@ -227,7 +228,7 @@ impl Group<'_> {
             // A new key finds its clusters by their Secrets.
             _ => false,
         };
-        has_same_plan && first.endpoint == second.endpoint && first.replaces == second.replaces
+        has_same_plan && first.server == second.server && first.replaces == second.replaces
     }
 
     fn absorb(&mut self, other: Self) {
@@ -248,8 +249,8 @@ impl Group<'_> {
 
         (is_same_kind
             && proposed.cause.new_key.is_none()
-            && proposed.affected.endpoint == self.incident.endpoint)
-            .then_some(proposed)
+            && self.snapshot.is_about_server(open, &self.incident.server))
+        .then_some(proposed)
     }
 
     /// Returns the members, and the other clusters of the open pull requests that `is_extended` accepts.
@@ -376,7 +377,7 @@ impl Group<'_> {
             }
             used_id = task.new_incident.clone().or(used_id);
         }
-        ids.record(&self.incident.endpoint, used_id);
+        ids.record(&self.incident.server, used_id);
         Ok(())
     }
 

@@ -56,7 +56,7 @@ pub(super) fn probe_storages(observer: &mut Observer<'_>, first: usize) {
             let writes = needs_write && may_write;
             let key = (
                 storage.url_and_bucket().0,
-                storage.server(Some(&site.state.meta.namespace)),
+                storage.qualified_endpoint(Some(&site.state.meta.namespace)),
                 storage.verifies_tls(),
                 has_key.then(|| (index, secret, storage.bucket_and_prefix().0, writes)),
             );

@@ -111,9 +111,11 @@ pub(super) fn delete_unused(observer: &Observer<'_>, remote: &Remote<'_>, log: &
                 Health::CannotJudge(_) | Health::NotProbed => false,
             };
             let storage = cluster.declared.storages.get(name).filter(|_| responds);
-            let namespace = cluster.location.namespace;
-            servers
-                .extend(storage.map(|storage| (storage.server(namespace), (storage, namespace))));
+            let namespace = cluster.id.namespace.as_deref();
+            servers.extend(
+                storage
+                    .map(|storage| (storage.qualified_endpoint(namespace), (storage, namespace))),
+            );
         }
     }
 

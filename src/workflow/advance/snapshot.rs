@@ -18,6 +18,9 @@ use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::config::Config;
 use crate::model::finding::{Finding, ids};
 use crate::model::observed::{BackupObject, ClusterState};
+use crate::model::placement::Placement;
+use crate::model::server_id::ServerId;
+use crate::model::server_id::SiteId;
 use crate::report::FindingReport;
 use crate::state::incidents::{incident_id_of, read_removed_ids};
 use crate::state::settings::Settings;
@@ -51,6 +54,7 @@ pub(super) struct Snapshot<'a> {
     /// The sources whose clusters only the sites can show.
     pub(super) unmanaged_sources: Vec<UnreadSource>,
     pub(super) observations: BTreeMap<ClusterId, Observation>,
+    pub(super) placements: BTreeMap<ClusterId, Placement>,
     taken_ids: OnceCell<BTreeSet<String>>,
 }
 
@@ -114,6 +118,15 @@ impl<'a> Snapshot<'a> {
             .observe(fleet, &ids, &request.access)?
             .clusters;
 
+        let place = |cluster: &Cluster| {
+            let placement = match observations.get(&cluster.id) {
+                Some(observation) => observation.place(cluster, config, &request.access),
+                None => cluster.placement().clone(),
+            };
+            (cluster.id.clone(), placement)
+        };
+        let placements = declared.clusters.iter().map(place).collect();
+
         let mut snapshot = Self {
             request,
             workspace,
@@ -134,6 +147,7 @@ impl<'a> Snapshot<'a> {
             incidents: BTreeMap::new(),
             unmanaged_sources,
             observations,
+            placements,
             taken_ids: OnceCell::new(),
         };
         snapshot.read_incidents(log)?;
@@ -235,6 +249,16 @@ impl<'a> Snapshot<'a> {
         let mut ids = read_removed_ids(self.repository, &self.base, self.now)?;
         ids.extend(branch_ids.chain(open_ids).map(str::to_owned));
         Ok(self.taken_ids.get_or_init(|| ids))
+    }
+
+    /// Returns whether an incident is about `server`.
+    pub(super) fn is_about_server(&self, open: &OpenIncident, server: &ServerId) -> bool {
+        let endpoint = &open.incident.affected.endpoint;
+        let namespace = open.cluster.namespace.as_deref();
+        // The root of the incident's cluster may not build.
+        let unknown = Placement::new(SiteId::Root(open.cluster.root.clone()));
+        let placement = self.placements.get(&open.cluster).unwrap_or(&unknown);
+        placement.server_at(endpoint, namespace) == *server
     }
 
     pub(super) fn config(&self) -> &Config {

@@ -3,13 +3,14 @@
 use std::collections::BTreeMap;
 
 use super::snapshot::Snapshot;
-use crate::advance::SiteLocation;
 use crate::controller::{Commands, Facts, LiveCluster, ObservedCluster};
 use crate::kubernetes::KubeOptions;
 use crate::model::backup::BackupSpec;
 use crate::model::cluster::Cluster;
 use crate::model::incident::Stage;
 use crate::model::observed::{BackupObject, ClusterState};
+use crate::model::placement::Placement;
+use crate::model::server_id::SiteId;
 use crate::suggestion::{Arguments, Flag, Subcommand, SuggestedCommand};
 use crate::workflow::recovery::WatchedCluster;
 
@@ -86,9 +87,10 @@ impl<'a> Subject<'a> {
         ObservedCluster {
             id,
             name: &self.name,
-            location: SiteLocation {
-                context: self.access.context.as_deref(),
-                namespace: id.namespace.as_deref(),
+            placement: if is_managed {
+                self.snapshot.placements[id].clone()
+            } else {
+                Placement::new(SiteId::Context(self.access.context.clone()))
             },
             is_managed,
             declared: &self.cluster.backup,

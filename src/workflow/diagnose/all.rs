@@ -1,5 +1,6 @@
 //! Diagnoses every live cluster, and combines their recoveries.
 
+use std::collections::BTreeMap;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -11,8 +12,10 @@ use super::{DiagnoseOutcome, DiagnoseRequest, diagnose_subject, run_for_one};
 use crate::diagnose::{DeclaredEndpoints, RecoveryNeed, group_recoveries};
 use crate::failure::{Failure, external, refused};
 use crate::kubernetes::KubeOptions;
+use crate::model::cluster::Cluster;
 use crate::model::cluster::ClusterId;
 use crate::model::name::closest_name;
+use crate::model::server_id::ServerId;
 use crate::report::{DiagnosedCluster, DiagnosisList, SuggestedRecovery};
 use crate::state::Workspace;
 use crate::state::deployment::ClusterSet;
@@ -60,8 +63,8 @@ pub(crate) fn run_all(
         diagnose_subject(&request, &shared, Some(live), now)
     });
 
-    let mut notes = clusters.notes;
-    let recoveries = suggest_recoveries(request, &shared, &results, &mut notes);
+    let mut notes = std::mem::take(&mut clusters.notes);
+    let recoveries = suggest_recoveries(request, &shared, &clusters, &results, &mut notes);
     let mut rows = Vec::new();
     for Visited { row, value, .. } in results {
         let own_notes = value.iter().flat_map(|outcome| &outcome.notes);
@@ -103,6 +106,7 @@ fn keep_clusters_with(clusters: &mut AllClusters, storage: &str) -> Result<(), F
 fn suggest_recoveries(
     request: &DiagnoseRequest,
     shared: &SharedReads<'_>,
+    live: &AllClusters,
     results: &[Visited<DiagnoseOutcome>],
     notes: &mut Vec<String>,
 ) -> Vec<SuggestedRecovery> {
@@ -113,6 +117,8 @@ fn suggest_recoveries(
         .filter(|declared| !declared.clusters.is_empty());
     let name_in_git = |id: &ClusterId| declared.map(|declared| declared.selector(id));
 
+    let placed = live.place(declared.map_or(&[], |declared| &declared.clusters));
+    let mut keys = ServerKeys::default();
     let mut needs = Vec::new();
     for Visited { row, id, value } in results {
         let Some((outcome, action_flags)) =
@@ -128,9 +134,17 @@ fn suggest_recoveries(
             continue;
         }
         let name = id.as_ref().and_then(name_in_git).or(row.cluster.clone());
+        let in_git = id.as_ref().and_then(|id| placed.get(id));
+        let server = outcome
+            .report
+            .failing_endpoint()
+            .map(|endpoint| match in_git {
+                Some(cluster) => keys.insert(cluster, endpoint),
+                None => endpoint.to_owned(),
+            });
         needs.extend(name.map(|cluster| RecoveryNeed {
             cluster,
-            endpoint: outcome.report.failing_endpoint().map(str::to_owned),
+            endpoint: server,
             storages: outcome.report.subject.storages.clone(),
             action_flags,
         }));
@@ -138,25 +152,51 @@ fn suggest_recoveries(
 
     let invocation = invocation(&request.options, shared.is_on_forge);
     let complete = declared.filter(|declared| declared.broken_roots.is_empty());
-    let endpoints = complete.map(list_endpoints).unwrap_or_default();
+    let endpoints = complete
+        .map(|declared| list_servers(declared, &placed, &mut keys))
+        .unwrap_or_default();
     let groups = group_recoveries(&needs, &endpoints).into_iter();
     groups
         .map(|group| SuggestedRecovery {
             next: Some(invocation.recovery_command(&group.flags).into()),
             clusters: group.clusters,
-            endpoint: group.endpoint,
+            endpoint: group.endpoint.as_deref().map(ServerKeys::endpoint),
             left_out: group.left_out,
         })
         .collect()
 }
 
-fn list_endpoints(declared: &ClusterSet) -> DeclaredEndpoints {
+/// Gives each server one key of the form `ENDPOINT#NUMBER`, because the released [`group_recoveries`]
+/// compares strings.
+#[derive(Default)]
+struct ServerKeys(BTreeMap<ServerId, String>);
+
+impl ServerKeys {
+    fn insert(&mut self, cluster: &Cluster, endpoint: &str) -> String {
+        let number = self.0.len();
+        let entry = self.0.entry(cluster.server_at(endpoint));
+        entry
+            .or_insert_with(|| format!("{endpoint}#{number}"))
+            .clone()
+    }
+
+    fn endpoint(key: &str) -> String {
+        key.split('#').next().unwrap_or_default().to_owned()
+    }
+}
+
+fn list_servers(
+    declared: &ClusterSet,
+    placed: &BTreeMap<ClusterId, Cluster>,
+    keys: &mut ServerKeys,
+) -> DeclaredEndpoints {
     let mut endpoints = DeclaredEndpoints::default();
-    for cluster in &declared.clusters {
+    for cluster in placed.values() {
         let name = declared.display_name(&cluster.id);
         for storage in cluster.backup.storages.values() {
             let is_in_use = cluster.backup.uses(&storage.name);
-            endpoints.add(&name, &storage.name, &storage.endpoint(), is_in_use);
+            let server = keys.insert(cluster, &storage.endpoint());
+            endpoints.add(&name, &storage.name, &server, is_in_use);
         }
     }
     endpoints

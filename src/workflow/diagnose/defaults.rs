@@ -12,6 +12,7 @@ use crate::model::backup::Storage;
 use crate::model::cluster::Cluster;
 use crate::model::incident::Incident;
 use crate::model::observed::BackupState;
+use crate::model::server_id::ServerMatch;
 use crate::model::target_entry::TargetType;
 use crate::plan::selection::storages_in_use;
 use crate::state::deployment::ClusterSet;
@@ -57,6 +58,7 @@ pub(super) fn complete_subject(
 
     let mut advice = TargetAdvice::default();
     let history = OutageHistory {
+        clusters: &clusters,
         diagnosis,
         observed,
         declared,
@@ -104,10 +106,9 @@ fn find_incident_that_left<'a>(
     declared: &'a ClusterSet,
 ) -> Option<&'a Incident> {
     let has_left = |cluster: &&Cluster| {
-        let spec = &cluster.backup;
-        let endpoint = spec.storages.get(storage).map(Storage::endpoint);
-        !(spec.storages.values())
-            .any(|other| spec.uses(&other.name) && Some(other.endpoint()) == endpoint)
+        cluster
+            .storage_server(storage)
+            .is_none_or(|server| !cluster.writes_to(&server))
     };
     if !clusters.iter().all(has_left) {
         return None;
@@ -162,15 +163,23 @@ fn list_s3_targets<'a>(
     history: &OutageHistory<'a>,
     notes: &mut Vec<String>,
 ) -> Vec<&'a str> {
-    let storages = &cluster.backup.storages;
-    let failing_storage = subject.storage.as_ref().and_then(|name| storages.get(name));
-    let failing_endpoint = failing_storage
+    // The live settings have the values of variables.
+    let live_spec = history
+        .observed
+        .and_then(|observed| observed.backup_spec.as_ref());
+    let resolved = cluster.backup_on_site(live_spec.unwrap_or(&cluster.backup));
+    let failing_storage = subject
+        .storage
+        .as_ref()
+        .and_then(|name| resolved.storages.get(name));
+    let failing_server = failing_storage
         .map(Storage::endpoint)
-        .or_else(|| history.diagnosis.leading_suspect.endpoint.clone());
+        .or_else(|| history.diagnosis.leading_suspect.endpoint.clone())
+        .map(|endpoint| cluster.server_at(&endpoint));
 
     // Returns whether a candidate is usable. If an earlier outage rules it out, adds a note.
     let mut accept_or_note = |name: &str, endpoint: &str, bucket: Option<&str>| {
-        if failing_endpoint.as_deref() == Some(endpoint) {
+        if failing_server == Some(cluster.server_at(endpoint)) {
             return false;
         }
         let Some(incident) = history.find_ongoing_outage(endpoint, bucket) else {
@@ -207,11 +216,13 @@ fn list_s3_targets<'a>(
         return names;
     }
 
-    for storage in storages.values().filter(|storage| storage.kind() == "s3") {
-        if !has_failed_probe(&storage.name, history.diagnosis)
-            && accept_or_note(&storage.name, &storage.endpoint(), storage.bucket())
+    for name in cluster.backup.storages.keys() {
+        let storage = &resolved.storages[name];
+        if storage.kind() == "s3"
+            && !has_failed_probe(name, history.diagnosis)
+            && accept_or_note(name, &storage.endpoint(), storage.bucket())
         {
-            names.push(&storage.name);
+            names.push(name);
         }
     }
     names
@@ -269,6 +280,8 @@ fn choose_target(
 /// The open incidents in Git, with the probes and Backups that can show that their storage works
 /// again.
 struct OutageHistory<'a> {
+    /// The diagnosed clusters.
+    clusters: &'a [&'a Cluster],
     diagnosis: &'a Diagnosis,
     observed: Option<&'a Observed>,
     declared: &'a ClusterSet,
@@ -280,11 +293,29 @@ impl OutageHistory<'_> {
     fn find_ongoing_outage(&self, endpoint: &str, bucket: Option<&str>) -> Option<&Incident> {
         self.declared.incidents.iter().find(|incident| {
             incident.action.is_outage()
-                && incident.affected.endpoint == endpoint
+                && self.may_be_about(incident, endpoint)
                 && bucket.is_none_or(|bucket| self.may_affect_bucket(incident, bucket))
                 && !self.has_successful_write_probe(endpoint)
                 && !self.has_backup_since(endpoint, &incident.opened_at)
         })
+    }
+
+    /// Returns whether an incident may be about the server that a diagnosed cluster reaches at `endpoint`.
+    fn may_be_about(&self, incident: &Incident, endpoint: &str) -> bool {
+        let recorded = &incident.affected.endpoint;
+        let owners = self.declared.select(&[incident.cluster.to_selector()]);
+        let Some(owner) = owners.first().filter(|_| !self.clusters.is_empty()) else {
+            return recorded == endpoint;
+        };
+
+        let failed = owner.server_at(recorded);
+        self.clusters.iter().any(
+            |cluster| match cluster.server_at(endpoint).compare(&failed) {
+                ServerMatch::Same => true,
+                ServerMatch::Unknown => recorded == endpoint,
+                ServerMatch::Different => false,
+            },
+        )
     }
 
     /// Returns whether `bucket` failed in an incident, or Git no longer shows which buckets did.

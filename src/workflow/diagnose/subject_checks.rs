@@ -237,17 +237,16 @@ pub(super) fn describe_refused_key_file(
 pub(super) fn describe_left_out(workspace: &Workspace, report: &DiagnosisReport) -> Option<String> {
     let endpoint = report.failing_endpoint()?;
     let declared = workspace.load_clusters(&report.subject.clusters).ok()?;
-    let diagnosed = &declared.select_one(&report.subject.clusters).ok()?.id;
+    let diagnosed = declared.select_one(&report.subject.clusters).ok()?;
+    let server = diagnosed.server_at(endpoint);
 
     let mut others = Vec::new();
     for cluster in declared
         .clusters
         .iter()
-        .filter(|other| other.id != *diagnosed)
+        .filter(|other| other.id != diagnosed.id)
     {
-        let spec = &cluster.backup;
-        let mut storages = spec.storages.values();
-        if storages.any(|storage| spec.uses(&storage.name) && storage.endpoint() == endpoint) {
+        if cluster.writes_to(&server) {
             others.push(declared.display_name(&cluster.id));
         }
     }

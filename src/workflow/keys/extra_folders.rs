@@ -92,7 +92,7 @@ impl ExtraFolders {
                 .credentials_secret()
                 .and_then(|name| cluster.secrets.get(name)?.as_ref().ok());
             let holds_key = secret.is_some_and(|secret| secrets::contains_key(secret, access_keys));
-            storage.endpoint() == scope.endpoint && (holds_key || gets_new_key(storage))
+            scope.may_be_on_server(storage) && (holds_key || gets_new_key(storage))
         };
 
         for storage in cluster
@@ -160,7 +160,7 @@ impl ExtraFolders {
                     .iter()
                     .any(|storage| storage.credentials_secret() == copies.credentials_secret());
 
-                if uses_key && copies.endpoint() == scope.endpoint {
+                if uses_key && scope.may_be_on_server(&copies) {
                     self.add(
                         scope,
                         backup_location(&copies).map(|location| vec![location]),

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use crate::advance::{Outage, SiteLocation};
 use crate::failure::{external, refused};
 use crate::files::decode_secret_entry;
 use crate::kubernetes::{KubeOptions, ReadDetail, ReadRequest};
@@ -10,6 +9,7 @@ use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::config::Config;
 use crate::model::live::ReadResult;
 use crate::model::object::ObjectId;
+use crate::model::server_id::ServerMatch;
 use crate::state::Workspace;
 use crate::state::sites::{Observation, access_for};
 use crate::suggestion::Flag;
@@ -36,19 +36,14 @@ impl KeyHolders<'_> {
             return Err(refused(format!("Git has no storage `{storage}`")).into());
         };
         let endpoint = source.endpoint();
-        let server = Outage {
-            endpoint: &endpoint,
-            seen_from: self.location(&cluster.id),
-            started_at: None,
-            is_confirmed_by_probe: true,
-        };
+        let server = cluster.server_of(source);
 
         let mut groups: BTreeMap<_, Vec<ClusterId>> = BTreeMap::new();
         for other in &self.workspace.base()?.clusters()?.clusters {
             if !has_same_key_source(cluster, other, storage) {
                 continue;
             }
-            if !server.is_same_server_from(self.location(&other.id)) {
+            if other.storage_server(storage).as_ref() != Some(&server) {
                 let message = format!("`{endpoint}` may be another server for `{}`", other.id);
                 return Err(refused(message)
                     .hint(Flag::CLUSTER.with(&cluster.id))
@@ -58,14 +53,6 @@ impl KeyHolders<'_> {
             groups.entry(key).or_default().push(other.id.clone());
         }
         Ok(groups.into_values().collect())
-    }
-
-    fn location<'s>(&'s self, id: &'s ClusterId) -> SiteLocation<'s> {
-        let selected = self.access.context.as_deref();
-        SiteLocation {
-            context: self.config.resolve_context(id, selected),
-            namespace: id.namespace.as_deref(),
-        }
     }
 
     /// Returns `None` if the Secret or its entry does not exist.
@@ -100,12 +87,13 @@ impl KeyHolders<'_> {
     }
 }
 
-/// Returns whether `storage` has the same server and Secret name in both clusters.
+/// Returns whether `storage` has the same Secret name in both clusters, and may be on one server.
 pub(crate) fn has_same_key_source(cluster: &Cluster, other: &Cluster, storage: &str) -> bool {
-    let [first, second] = [cluster, other].map(|cluster| {
-        let storage = cluster.backup.storages.get(storage)?;
-        let server = storage.server(cluster.id.namespace.as_deref());
-        Some((server, storage.credentials_secret()))
-    });
-    first == second
+    let [Some(first), Some(second)] =
+        [cluster, other].map(|cluster| cluster.backup.storages.get(storage))
+    else {
+        return false;
+    };
+    first.credentials_secret() == second.credentials_secret()
+        && cluster.server_of(first).compare(&other.server_of(second)) != ServerMatch::Different
 }

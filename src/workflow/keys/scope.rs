@@ -11,7 +11,7 @@ use crate::failure::{Failure, refused};
 use crate::keys::{OtherCluster, ScopedCluster, SecretRef, find_groups, list_secrets};
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::cluster::Cluster;
-use crate::model::service;
+use crate::model::server_id::ServerId;
 use crate::model::target::S3Target;
 use crate::s3::{S3Location, UnsupportedStorage};
 
@@ -28,6 +28,8 @@ pub(super) struct KeyScope {
     pub(super) unchecked_messages: Vec<String>,
     /// The host and port of the server according to Git.
     pub(super) endpoint: String,
+    /// `None` only while the scope has no cluster.
+    pub(super) server_id: Option<ServerId>,
     /// The namespace in which a short Service name is resolved.
     pub(super) namespace: Option<String>,
     /// The clusters that were not selected, but get the key through a shared Secret.
@@ -40,6 +42,12 @@ impl KeyScope {
     /// Returns a location whose endpoint and TLS settings stand for all, as they share one server.
     pub(super) fn server(&self) -> &S3Location {
         &self.locations[0]
+    }
+
+    /// Returns whether a storage has one of the names of the server. Its site is not compared, because
+    /// a policy with a spare folder breaks no backup.
+    pub(super) fn may_be_on_server(&self, storage: &Storage) -> bool {
+        storage.is_on_server_at(&self.endpoint, self.namespace.as_deref())
     }
 
     /// Returns the names of the Secrets that get the key, each with its cluster.
@@ -58,16 +66,11 @@ impl KeyScope {
             .zip(0..)
             .collect();
 
-        let server = service::qualify(&self.endpoint, self.namespace.as_deref());
-
         // The storages of a group always have the same key. Each is a "reader" of a shared Secret.
         for group in find_groups(&git.sources, &git.declared.clusters, &selected) {
             let (on_same_server, on_other_servers): (Vec<_>, Vec<_>) =
                 group.into_iter().partition(|reader| {
-                    reader
-                        .storage
-                        .server(reader.cluster.id.namespace.as_deref())
-                        == server
+                    Some(reader.cluster.server_of(reader.storage)) == self.server_id
                 });
             let conflict = on_other_servers.first().map(|reader| {
                 format!(
@@ -75,7 +78,7 @@ impl KeyScope {
                      give it a Secret of its own",
                     reader.storage.name,
                     git.declared.display_name(&reader.cluster.id),
-                    reader.storage.server(reader.cluster.id.namespace.as_deref())
+                    reader.storage.qualified_endpoint(reader.cluster.id.namespace.as_deref())
                 )
             });
 
@@ -119,9 +122,7 @@ impl KeyScope {
         let Some(backup) = &other.backup else { return };
 
         for storage in backup.storages.values() {
-            if storage.endpoint() != self.endpoint
-                || !other.may_share_secret(storage, &self.clusters)
-            {
+            if !self.may_be_on_server(storage) || !other.may_share_secret(storage, &self.clusters) {
                 continue;
             }
             match storage_locations(storage, backup) {

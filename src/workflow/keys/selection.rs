@@ -9,11 +9,11 @@ use super::{KeyRequest, KeyStorage};
 use crate::failure::{Failure, refused};
 use crate::files::read_ca_file;
 use crate::keys::ScopedCluster;
-use crate::model::backup::{BackupSpec, Storage};
+use crate::model::backup::Storage;
 use crate::model::cluster::Cluster;
 use crate::model::location::Endpoint;
 use crate::model::name::closest_name;
-use crate::model::service;
+use crate::model::server_id::ServerId;
 use crate::model::target::Target;
 use crate::model::target_entry::TargetSyntax;
 use crate::plan::selection::storages_in_use;
@@ -189,20 +189,17 @@ pub(super) fn scope_of_storage(
         return Err(unknown_storage_error(&name, clusters));
     };
 
-    // A key belongs to one server, so the name has to mean the same endpoint in every cluster.
+    // A key belongs to one server, so the name has to mean the same server in every cluster.
     let endpoint = storage_endpoint(first_cluster, &name).unwrap_or_default();
     let namespace = first_cluster.id.namespace.clone();
-    let server = service::qualify(&endpoint, namespace.as_deref());
-    let is_elsewhere = |cluster: &Cluster, storage: &Storage| {
-        storage.server(cluster.id.namespace.as_deref()) != server
-    };
+    let server = first_cluster.server_at(&endpoint);
     if let Some(other) =
-        with_storage.find(|cluster| is_elsewhere(cluster, &cluster.backup.storages[&name]))
+        with_storage.find(|cluster| cluster.server_of(&cluster.backup.storages[&name]) != server)
     {
         let first_name = declared.display_name(&first_cluster.id);
         let other_name = declared.display_name(&other.id);
         let message = format!(
-            "storage `{name}` of `{first_name}` is on another endpoint than that of `{other_name}`"
+            "storage `{name}` of `{first_name}` is not known to be on the same server as that of `{other_name}`"
         );
         return Err(refused(message).hint(Hint::flag(Flag::CLUSTER, first_name)));
     }
@@ -211,11 +208,11 @@ pub(super) fn scope_of_storage(
         name,
         endpoint,
         namespace,
+        server_id: Some(server.clone()),
         ..KeyScope::default()
     };
     for cluster in clusters {
-        let mut storages = storages_sharing_key(&cluster.backup, &scope.name, &scope.endpoint);
-        storages.retain(|storage| !is_elsewhere(cluster, storage));
+        let storages = storages_sharing_key(cluster, &scope.name, &server);
         for storage in &storages {
             for location in storage_locations(storage, &cluster.backup)? {
                 scope.add_location(location);
@@ -234,24 +231,25 @@ pub(super) fn scope_of_storage(
     Ok(scope)
 }
 
-/// Returns the storages on `endpoint` that have the same Secret as the storage `name`. If the
-/// cluster has no storage of that name, the first one on that endpoint is the reference, preferably
+/// Returns the storages on `server` that have the same Secret as the storage `name`. If the
+/// cluster has no storage of that name, the first one on that server is the reference, preferably
 /// one in use.
-fn storages_sharing_key(spec: &BackupSpec, name: &str, endpoint: &str) -> Vec<Storage> {
-    let on_endpoint = || {
+fn storages_sharing_key(cluster: &Cluster, name: &str, server: &ServerId) -> Vec<Storage> {
+    let spec = &cluster.backup;
+    let on_server = || {
         spec.storages
             .values()
-            .filter(|storage| storage.endpoint() == endpoint)
+            .filter(|storage| cluster.server_of(storage) == *server)
     };
-    let reference = on_endpoint()
+    let reference = on_server()
         .find(|storage| storage.name == name)
-        .or_else(|| on_endpoint().find(|storage| spec.uses(&storage.name)))
-        .or_else(|| on_endpoint().next());
+        .or_else(|| on_server().find(|storage| spec.uses(&storage.name)))
+        .or_else(|| on_server().next());
     let Some(reference) = reference else {
         return Vec::new();
     };
 
-    on_endpoint()
+    on_server()
         .filter(|storage| storage.credentials_secret() == reference.credentials_secret())
         .cloned()
         .collect()
@@ -285,6 +283,7 @@ fn scope_of_target(
 
         let storage = target_storage(target_name, &target, "");
         scope.endpoint = storage.endpoint();
+        scope.server_id = Some(cluster.server_of(&storage));
         scope.namespace.clone_from(&cluster.id.namespace);
         scope.add_location(backup_location(&storage)?);
         scope.clusters.push(ScopedCluster {
@@ -295,9 +294,9 @@ fn scope_of_target(
     }
 
     let servers: BTreeSet<_> = scope
-        .locations
+        .clusters
         .iter()
-        .map(|location| location.endpoint.server())
+        .map(|scoped| scoped.cluster.server_of(&scoped.storages[0]))
         .collect();
     if servers.len() > 1 {
         let message =

@@ -208,6 +208,7 @@ pub(crate) fn plan_with_key(
     let builder = workspace.builder();
     let mut state = PlanContext::read(workspace, &tree, request, &builder)?;
 
+    state.resolve_servers();
     state.requested = resolve_requested_incident(&state)?;
     let selection = narrow_to_repairable(&state, select_clusters(&state)?)?;
     let selected = &start_at_buffer(&state, &selection.selected);

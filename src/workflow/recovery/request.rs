@@ -48,6 +48,11 @@ pub struct RecoveryRequest {
 }
 
 impl RecoveryRequest {
+    /// Returns the value of `--context`.
+    pub(super) fn context(&self) -> Option<&str> {
+        self.access.as_ref()?.context.as_deref()
+    }
+
     /// Returns the first verdict for a cluster.
     pub(super) fn find_verdict(&self, id: &ClusterId) -> Option<&VerdictReport> {
         let mut reports = self.verdicts.iter().map(|saved| &saved.report);

@@ -11,6 +11,8 @@ use crate::model::incident::Stage;
 use crate::model::new_key::fingerprint;
 use crate::model::object::ObjectId;
 use crate::model::observed::{BackupObject, BackupState, ClusterState};
+use crate::model::placement::Placement;
+use crate::model::server_id::SiteId;
 use crate::model::version::VersionRules;
 use crate::suggestion::SuggestedCommand;
 use crate::verify::{ProofCriteria, TestBackup};
@@ -97,6 +99,54 @@ impl KeyTest<'_> {
             rules: self.rules,
         };
         Ok(test.manifest(&name))
+    }
+}
+
+/// Where a cluster runs. The meaning of a host name can depend on it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct SiteLocation<'a> {
+    pub context: Option<&'a str>,
+    pub namespace: Option<&'a str>,
+}
+
+/// A storage server that has failed for one cluster.
+#[derive(Debug, Clone, Copy)]
+pub struct Outage<'a> {
+    /// `host:port`.
+    pub endpoint: &'a str,
+    pub seen_from: SiteLocation<'a>,
+    pub started_at: Option<Timestamp>,
+    /// Whether leeward's own probe found the same fault, so that it is not limited to one site.
+    pub is_confirmed_by_probe: bool,
+}
+
+impl Outage<'_> {
+    /// Returns whether another cluster that uses the same endpoint should be rescued too, even if it
+    /// has not tried to back up yet. `backups` are its Backups on that endpoint.
+    pub fn also_affects<'a>(
+        &self,
+        location: SiteLocation<'_>,
+        backups: impl IntoIterator<Item = &'a BackupObject>,
+    ) -> bool {
+        let last_success = backups
+            .into_iter()
+            .filter(|backup| backup.state == BackupState::Succeeded)
+            .filter_map(|backup| backup.meta.created_at)
+            .max();
+        let has_worked_only_before = last_success
+            .is_some_and(|success| self.started_at.is_some_and(|start| success <= start));
+
+        has_worked_only_before && self.is_same_server_from(location)
+    }
+
+    /// Returns whether the outage can reach a cluster with the same endpoint at `location`.
+    fn is_same_server_from(&self, location: SiteLocation<'_>) -> bool {
+        let [failed, other] = [self.seen_from, location].map(|location| {
+            let site = SiteId::Context(location.context.map(str::to_owned));
+            Placement::new(site).server_at(self.endpoint, location.namespace)
+        });
+        failed == other
+            && (location.context == self.seen_from.context || self.is_confirmed_by_probe)
     }
 }
 

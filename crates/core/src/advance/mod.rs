@@ -26,12 +26,12 @@ mod test_backups;
 mod tests;
 
 pub use batch::should_wait_for_others;
-pub use compat::{KeyTest, has_failed_last_backup, needs_collector_restart};
+pub use compat::{KeyTest, Outage, SiteLocation, has_failed_last_backup, needs_collector_restart};
 pub use failback::{DEFAULT_STABLE_PERIOD, FailbackStep, OriginalStorage};
 pub use progress::{AdvanceState, Progress, Reason};
 pub use refused_key::KeyState;
 pub use rescue::buffer_flags;
-pub use rescue::{Outage, Rescue, RescueEvidence, SiteLocation};
+pub use rescue::{Rescue, RescueEvidence};
 pub use stage::MAX_ROLLOUT_TIME;
 pub use stage::{MergedStage, StageStep};
 pub use symptoms::has_symptoms;

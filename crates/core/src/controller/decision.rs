@@ -10,6 +10,7 @@ use crate::model::backup::Storage;
 use crate::model::finding::{Finding, Level, ids};
 use crate::model::incident::{Action, Stage};
 use crate::model::name::abbreviate_list;
+use crate::model::server_id::ServerId;
 use crate::readiness::TargetObstacle;
 
 #[derive(Default)]
@@ -94,7 +95,7 @@ pub struct NextStage {
 pub struct NewIncident {
     pub action: Action,
     pub storage: String,
-    pub endpoint: String,
+    pub server: ServerId,
     /// `None` if no diagnosis shows the failure, or if backups leave a storage that works.
     pub diagnosis: Option<DiagnosisRef>,
     /// If there are any, the incident needs an id that is none of these.

@@ -7,10 +7,10 @@ use jiff::Timestamp;
 use super::fleet::{KnownOutage, OutageEvidence};
 use super::observed::{WRITE_FAULTS, needs_write_probe};
 use super::{OpenIncident, Reconciler};
-use crate::advance::Outage;
 use crate::diagnose::Cause;
 use crate::model::backup::Storage;
 use crate::model::observed::BackupState;
+use crate::model::server_id::ServerId;
 use crate::readiness::Health;
 
 /// A storage in use whose server has an outage.
@@ -42,7 +42,7 @@ impl<'a> Reconciler<'a> {
         let mut best: Option<Exposure<'a>> = None;
         let storages = self.cluster.scheduled_storages();
         for storage in storages.chain(self.cluster.used_storages()) {
-            for outage in self.fleet.outages(&storage.endpoint()) {
+            for outage in self.fleet.outages(&self.cluster.server_of(storage)) {
                 // Only the reach of an outage with stronger evidence has to be computed.
                 let mut exposure = Exposure {
                     storage,
@@ -88,16 +88,12 @@ impl<'a> Reconciler<'a> {
         // A full storage passes a probe that only reads.
         let may_fail = is_write_fault || !health.has_passed();
 
-        let endpoint = storage.endpoint();
-        let server = Outage {
-            endpoint: &endpoint,
-            seen_from: self.fleet.clusters[outage.cluster].location,
-            started_at,
-            is_confirmed_by_probe,
-        };
+        // Without a probe, the fault may lie in the network of the other site.
+        let is_same_site =
+            self.fleet.clusters[outage.cluster].placement.site == self.cluster.placement.site;
 
         let is_other_bucket = outage.storage.bucket_and_prefix().0 != storage.bucket_and_prefix().0;
-        if !server.is_same_server_from(self.cluster.location)
+        if !(is_same_site || is_confirmed_by_probe)
             || (outage.is_limited_to_bucket && is_other_bucket)
             || storage.is_volume()
         {
@@ -105,7 +101,7 @@ impl<'a> Reconciler<'a> {
         }
 
         // A backup that has succeeded since shows that the server works for this cluster.
-        let is_affected = match self.last_success_on(&endpoint) {
+        let is_affected = match self.last_success_on(&self.cluster.server_of(storage)) {
             Some(success) => started_at.is_some_and(|start| success <= start),
             None => may_fail,
         };
@@ -117,10 +113,10 @@ impl<'a> Reconciler<'a> {
     }
 
     /// Returns when the newest successful Backup on a server was created.
-    pub(super) fn last_success_on(&self, endpoint: &str) -> Option<Timestamp> {
+    pub(super) fn last_success_on(&self, server: &ServerId) -> Option<Timestamp> {
         let storages = self.cluster.declared.storages.values();
         let names: BTreeSet<&String> = storages
-            .filter(|storage| storage.endpoint() == endpoint)
+            .filter(|storage| self.cluster.server_of(storage) == *server)
             .map(|storage| &storage.name)
             .collect();
 

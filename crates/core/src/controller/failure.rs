@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use super::ObservedCluster;
 use super::exposure::{Exposure, Reach};
 use super::facts::is_outage;
 use super::fleet::{OutageEvidence, find_blamed_storage};
@@ -100,6 +101,7 @@ impl<'a> Reconciler<'a> {
             (_, _, None) => return Step::Report(self.explain(symptom, diagnosed)),
         };
         Step::OpenIncident(new_incident(
+            self.cluster,
             action,
             storage,
             reference,
@@ -143,9 +145,9 @@ impl<'a> Reconciler<'a> {
         if let Some(storage) = blamed.filter(|_| !has_tried)
             && let Some((action, plan)) = self.choose_change(storage, diagnosed)
         {
-            let endpoint = storage.endpoint();
+            let server = self.cluster.server_of(storage);
             let (rejection, earlier_ids) =
-                self.find_rejection(&storage.name, &endpoint, diagnosed.last_good_backup)?;
+                self.find_rejection(&storage.name, &server, diagnosed.last_good_backup)?;
             let plan = match rejection {
                 Some(rejection) => IncidentPlan::Declined {
                     rejection,
@@ -155,7 +157,7 @@ impl<'a> Reconciler<'a> {
                 None => plan,
             };
 
-            let mut incident = new_incident(action, storage, reference, plan);
+            let mut incident = new_incident(self.cluster, action, storage, reference, plan);
             incident.earlier_ids = earlier_ids;
             return Ok(Some(Step::OpenIncident(incident)));
         }
@@ -268,6 +270,7 @@ impl<'a> Reconciler<'a> {
 }
 
 fn new_incident(
+    cluster: &ObservedCluster<'_>,
     action: Action,
     storage: &Storage,
     diagnosis: DiagnosisRef,
@@ -276,7 +279,7 @@ fn new_incident(
     Box::new(NewIncident {
         action,
         storage: storage.name.clone(),
-        endpoint: storage.endpoint(),
+        server: cluster.server_of(storage),
         diagnosis: Some(diagnosis),
         earlier_ids: BTreeSet::new(),
         replaces: None,

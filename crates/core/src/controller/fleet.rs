@@ -14,19 +14,20 @@ use crate::lifecycle::{NextStep, Rollout};
 use crate::model::backup::Storage;
 use crate::model::incident::{Action, Stage};
 use crate::model::observed::BackupObject;
+use crate::model::server_id::{ServerId, SiteId};
 
 /// A storage server as the pods of one site reach it.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Server<'a> {
-    endpoint: String,
-    context: Option<&'a str>,
+pub(super) struct Route {
+    server: ServerId,
+    site: SiteId,
 }
 
-impl<'a> Server<'a> {
-    pub(super) fn new(cluster: &ObservedCluster<'a>, storage: &Storage) -> Self {
+impl Route {
+    pub(super) fn new(cluster: &ObservedCluster<'_>, storage: &Storage) -> Self {
         Self {
-            endpoint: storage.server(cluster.location.namespace),
-            context: cluster.location.context,
+            server: cluster.server_of(storage),
+            site: cluster.placement.site.clone(),
         }
     }
 }
@@ -64,14 +65,13 @@ pub(super) enum OutageEvidence<'a> {
 
 pub(super) struct Fleet<'a> {
     pub(super) clusters: &'a [&'a ObservedCluster<'a>],
-    /// By endpoint.
-    outages: BTreeMap<String, Vec<KnownOutage<'a>>>,
+    outages: BTreeMap<ServerId, Vec<KnownOutage<'a>>>,
     /// By server and by the name of the cause.
-    doubts: BTreeMap<(Server<'a>, &'a str), Doubt<'a>>,
+    doubts: BTreeMap<(Route, &'a str), Doubt<'a>>,
     /// The first cluster that waits to return to each server, and can take a test backup.
-    return_testers: BTreeMap<Server<'a>, usize>,
+    return_testers: BTreeMap<Route, usize>,
     /// When the newest successful Backup was created, for each server that an incident has left.
-    last_successes: BTreeMap<Server<'a>, Timestamp>,
+    last_successes: BTreeMap<Route, Timestamp>,
 }
 
 impl<'a> Fleet<'a> {
@@ -95,26 +95,26 @@ impl<'a> Fleet<'a> {
         fleet
     }
 
-    pub(super) fn outages(&self, endpoint: &str) -> &[KnownOutage<'a>] {
-        self.outages.get(endpoint).map_or(&[], Vec::as_slice)
+    pub(super) fn outages(&self, server: &ServerId) -> &[KnownOutage<'a>] {
+        self.outages.get(server).map_or(&[], Vec::as_slice)
     }
 
-    pub(super) fn doubt(&self, server: Server<'a>, cause: Cause) -> Option<&Doubt<'a>> {
+    pub(super) fn doubt(&self, server: Route, cause: Cause) -> Option<&Doubt<'a>> {
         self.doubts.get(&(server, cause.name()))
     }
 
-    pub(super) fn return_tester(&self, server: &Server<'a>) -> Option<usize> {
+    pub(super) fn return_tester(&self, server: &Route) -> Option<usize> {
         self.return_testers.get(server).copied()
     }
 
-    pub(super) fn last_success(&self, server: &Server<'a>) -> Option<Timestamp> {
+    pub(super) fn last_success(&self, server: &Route) -> Option<Timestamp> {
         self.last_successes.get(server).copied()
     }
 
     /// Returns the target that other clusters already have for an outage, possibly by a person's choice.
-    pub(super) fn chosen_target(&self, endpoint: &str, action: Action) -> Option<&'a String> {
+    pub(super) fn chosen_target(&self, server: &ServerId, action: Action) -> Option<&'a String> {
         let incidents = self
-            .outages(endpoint)
+            .outages(server)
             .iter()
             .filter_map(|outage| match outage.evidence {
                 OutageEvidence::Incident(open) if open.is_active() => Some(&open.incident),
@@ -136,7 +136,7 @@ impl<'a> Fleet<'a> {
                     cluster: index,
                     storage: key.clone(),
                 };
-                let outages = self.outages.entry(storage.endpoint()).or_default();
+                let outages = self.outages.entry(cluster.server_of(storage)).or_default();
                 outages.push(KnownOutage {
                     cluster: index,
                     action,
@@ -158,7 +158,7 @@ impl<'a> Fleet<'a> {
             if let Some(storage) = cluster.declared.storages.get(&backup.storage)
                 && let Some(tested) = &backup.tested_change
             {
-                let key = (Server::new(cluster, storage), tested.digest.as_str());
+                let key = (Route::new(cluster, storage), tested.digest.as_str());
                 self.doubts.entry(key).or_default().tests.push(backup);
             }
         }
@@ -167,7 +167,7 @@ impl<'a> Fleet<'a> {
             let Some(cause) = cluster.health(&storage.name).fault() else {
                 continue;
             };
-            let key = (Server::new(cluster, storage), cause.name());
+            let key = (Route::new(cluster, storage), cause.name());
             let doubt = self.doubts.entry(key).or_default();
             let there = live
                 .backups
@@ -198,7 +198,7 @@ impl<'a> Fleet<'a> {
             .filter(|backup| backup.is_restorable() && storages.contains(&backup.storage))
             .filter_map(|backup| backup.meta.created_at);
         if let Some(newest) = successes.max() {
-            let known = self.last_successes.entry(Server::new(cluster, storage));
+            let known = self.last_successes.entry(Route::new(cluster, storage));
             let time = known.or_insert(newest);
             *time = newest.max(*time);
         }
@@ -210,7 +210,7 @@ impl<'a> Fleet<'a> {
         };
         let is_ready = cluster.live.is_some_and(|live| live.state.is_ready());
         if is_ready && cluster.incidents.iter().any(awaits_return) {
-            let server = Server::new(cluster, storage);
+            let server = Route::new(cluster, storage);
             self.return_testers.entry(server).or_insert(index);
         }
 
@@ -219,7 +219,9 @@ impl<'a> Fleet<'a> {
             let cause = Cause::ALL
                 .iter()
                 .find(|cause| cause.name() == incident.cause.name);
-            let outages = self.outages.entry(incident.affected.endpoint.clone());
+            let outages = self
+                .outages
+                .entry(cluster.server_at(&incident.affected.endpoint));
             outages.or_default().push(KnownOutage {
                 cluster: index,
                 action: Action::Failover,

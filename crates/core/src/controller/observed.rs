@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use jiff::{SignedDuration, Timestamp};
 
 use super::Facts;
-use crate::advance::{DEFAULT_STABLE_PERIOD, SiteLocation};
+use crate::advance::DEFAULT_STABLE_PERIOD;
 use crate::diagnose::Cause;
 use crate::lifecycle::{BackupEvidence, IncidentState, NextStep, Rollout, next_step};
 use crate::model::backup::{BackupSpec, Storage};
@@ -14,6 +14,8 @@ use crate::model::config::Config;
 use crate::model::incident::{Action, Incident, Stage};
 use crate::model::observed::{BackupObject, ClusterState};
 use crate::model::path::RepoPath;
+use crate::model::placement::Placement;
+use crate::model::server_id::ServerId;
 use crate::readiness::Health;
 use crate::report::{ProposalStatus, PullRequestStatus};
 use crate::suggestion::{Arguments, Subcommand, SuggestedCommand};
@@ -43,7 +45,7 @@ pub struct ObservedCluster<'a> {
     pub id: &'a ClusterId,
     /// The name for people, with the site.
     pub name: &'a str,
-    pub location: SiteLocation<'a>,
+    pub placement: Placement,
     /// False if another tool deploys the cluster. leeward creates nothing for it then.
     pub is_managed: bool,
     /// The backup settings in Git.
@@ -84,6 +86,16 @@ pub trait Commands {
 }
 
 impl<'a> ObservedCluster<'a> {
+    /// Identifies the server that the cluster's pods reach at an endpoint from Git.
+    pub fn server_at(&self, endpoint: &str) -> ServerId {
+        self.placement
+            .server_at(endpoint, self.id.namespace.as_deref())
+    }
+
+    pub fn server_of(&self, storage: &Storage) -> ServerId {
+        self.server_at(&storage.endpoint())
+    }
+
     /// Returns the storages in use and those that backups may return to, each with whether only a
     /// write can show that it works.
     pub fn storages_to_probe(&self) -> BTreeMap<&'a str, bool> {

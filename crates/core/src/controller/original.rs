@@ -4,7 +4,7 @@
 
 use jiff::{SignedDuration, Timestamp};
 
-use super::fleet::Server;
+use super::fleet::Route;
 use super::probe_backups::ended_at;
 use super::{NextStage, OpenIncident, ProbeRecord, Reconciler, Step, Verification};
 use crate::advance::{FailbackStep, OriginalStorage, Progress, Reason, is_stuck};
@@ -271,7 +271,7 @@ impl<'a> Reconciler<'a> {
 
         // One cluster tests the server for all clusters of its site.
         let declared = self.cluster.declared.storages.get(name);
-        if let Some(server) = declared.map(|storage| Server::new(self.cluster, storage))
+        if let Some(server) = declared.map(|storage| Route::new(self.cluster, storage))
             && count == 0
         {
             if self.fleet.last_success(&server) > storage.left_at {

@@ -5,7 +5,7 @@
 
 use jiff::{SignedDuration, Timestamp};
 
-use super::fleet::{Doubt, Server};
+use super::fleet::{Doubt, Route};
 use super::{NewBackup, ObservedCluster, ProbeRecord, Reconciler, Step};
 use crate::advance::{Attempts, Progress, Reason, is_stuck};
 use crate::diagnose::Cause;
@@ -59,7 +59,7 @@ impl Doubt<'_> {
 
 impl<'a> Reconciler<'a> {
     fn doubt(&self, storage: &Storage, cause: Cause) -> Option<&'a Doubt<'a>> {
-        self.fleet.doubt(Server::new(self.cluster, storage), cause)
+        self.fleet.doubt(Route::new(self.cluster, storage), cause)
     }
 
     /// Returns the result of a probe, but no failure that a probe backup has refuted.

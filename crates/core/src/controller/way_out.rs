@@ -20,6 +20,7 @@ use crate::lifecycle::Rollout;
 use crate::model::backup::Storage;
 use crate::model::finding::Level;
 use crate::model::incident::{Action, Incident, Stage};
+use crate::model::server_id::ServerId;
 use crate::readiness::{
     Health, TargetObstacle, check_target_choice, choose_target, keep_better_targets,
 };
@@ -148,17 +149,17 @@ impl<'a> Reconciler<'a> {
         current: Option<&OpenIncident>,
     ) -> Result<NewIncident, Interrupt> {
         let storage = failed.storage.name.clone();
-        let endpoint = failed.storage.endpoint();
-        let since = self.last_success_on(&endpoint).max(failed.last_good_backup);
-        let (rejection, mut earlier_ids) = self.find_rejection(&storage, &endpoint, since)?;
+        let server = self.cluster.server_of(failed.storage);
+        let since = self.last_success_on(&server).max(failed.last_good_backup);
+        let (rejection, mut earlier_ids) = self.find_rejection(&storage, &server, since)?;
         // The incidents of a chain are ordered by the times at which they were opened.
         earlier_ids.extend(current.map(|open| open.incident.id.clone()));
 
         let find_target = || {
             // With `targetOrder`, the probes decide again for each cluster that fails later.
-            let chosen = self.fleet.chosen_target(&endpoint, failed.action);
+            let chosen = self.fleet.chosen_target(&server, failed.action);
             let targets = self.targets(TargetQuery {
-                endpoint: endpoint.clone(),
+                endpoint: failed.storage.endpoint(),
                 chosen: chosen
                     .filter(|_| !self.run.config.has_target_order())
                     .cloned(),
@@ -182,7 +183,7 @@ impl<'a> Reconciler<'a> {
         Ok(NewIncident {
             action: failed.action,
             storage,
-            endpoint,
+            server,
             diagnosis: failed.diagnosis.clone(),
             earlier_ids,
             replaces: None,
@@ -223,14 +224,14 @@ impl<'a> Reconciler<'a> {
     pub(super) fn find_rejection(
         &self,
         storage: &str,
-        endpoint: &str,
+        server: &ServerId,
         since: Option<Timestamp>,
     ) -> Result<(Option<Rejection>, BTreeSet<String>), Interrupt> {
         let mut earlier_ids = BTreeSet::new();
         for open in self.cluster.incidents {
             let incident = &open.incident;
             let is_rejected = open.is_declined() || open.rollout == Rollout::Reverted;
-            if !is_rejected || incident.affected.endpoint != endpoint {
+            if !is_rejected || self.cluster.server_at(&incident.affected.endpoint) != *server {
                 continue;
             }
 
@@ -286,16 +287,16 @@ impl<'a> Reconciler<'a> {
         };
 
         // The buffer keeps receiving backups, so staying there needs no further decision.
-        let endpoint = storage.endpoint();
+        let server = self.cluster.server_of(storage);
         let opened_at = incident.opened_at.parse().ok();
-        let (None, mut earlier_ids) = self.find_rejection(&storage.name, &endpoint, opened_at)?
+        let (None, mut earlier_ids) = self.find_rejection(&storage.name, &server, opened_at)?
         else {
             return Ok(None);
         };
         earlier_ids.insert(incident.id.clone());
 
         let targets = self.targets(TargetQuery {
-            endpoint: endpoint.clone(),
+            endpoint: storage.endpoint(),
             chosen: None,
             prefers_buffer: false,
         })?;
@@ -304,7 +305,7 @@ impl<'a> Reconciler<'a> {
             Step::OpenIncident(Box::new(NewIncident {
                 action: Action::Failover,
                 storage: storage.name.clone(),
-                endpoint,
+                server,
                 diagnosis: None,
                 earlier_ids,
                 replaces: None,
@@ -347,7 +348,7 @@ impl<'a> Reconciler<'a> {
             return Ok(Err(Step::OpenIncident(Box::new(NewIncident {
                 action: incident.action,
                 storage,
-                endpoint: endpoint.clone(),
+                server: self.cluster.server_at(endpoint),
                 diagnosis: Some(DiagnosisRef {
                     cluster: self.index,
                     storage: subject,

@@ -246,7 +246,7 @@ fn relocate(storage: &mut Storage, namespace: &str, settings: &DrillSettings) {
     }
     storage.value["s3"]["credentialsSecret"] = json!(settings.secret_for(storage, namespace));
 
-    let is_short_name = storage.server(Some(namespace)) != storage.endpoint();
+    let is_short_name = storage.qualified_endpoint(Some(namespace)) != storage.endpoint();
     if let Some(url) = storage
         .string_field("endpointUrl")
         .filter(|_| is_short_name)

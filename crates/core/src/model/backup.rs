@@ -272,8 +272,8 @@ impl Storage {
         (bucket.to_owned(), folder.trim_matches('/').to_owned())
     }
 
-    /// Returns the canonical `host:port`, or `type:name` for a storage without a URL. Storages with
-    /// the same endpoint fail together.
+    /// Returns the canonical `host:port`, or `type:name` for a storage without a URL. One server
+    /// can have several endpoints, and the same endpoint can be another server on each site.
     pub fn endpoint(&self) -> String {
         let (url, _) = self.url_and_bucket();
         match (self.kind(), url) {
@@ -286,9 +286,10 @@ impl Storage {
         }
     }
 
-    /// Like [`Self::endpoint`], with a short Service name completed by the cluster's `namespace`.
+    /// Returns the address to which this machine connects: [`Self::endpoint`], with a short Service
+    /// name completed by the cluster's `namespace`.
     #[doc(hidden)]
-    pub fn server(&self, namespace: Option<&str>) -> String {
+    pub fn qualified_endpoint(&self, namespace: Option<&str>) -> String {
         super::service::qualify(&self.endpoint(), namespace)
     }
 

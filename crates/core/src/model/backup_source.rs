@@ -13,6 +13,7 @@ use super::helm::{Installer, Release, ValuesLocation};
 use super::json_pointer;
 use super::location_template::WrittenStorages;
 use super::object::{Object, ObjectId};
+use super::placement::Placement;
 use crate::failure::Failure;
 
 /// The JSON pointer to the backup settings of a cluster object.
@@ -30,6 +31,9 @@ pub struct BackupSource {
     form: Form,
     #[serde(skip)]
     written_storages: Arc<WrittenStorages>,
+    /// It belongs to the cluster, whose released struct cannot gain a field.
+    #[serde(skip)]
+    pub(super) placement: Arc<Placement>,
 }
 
 #[derive(Debug, Clone, PartialEq)]
@@ -55,6 +59,7 @@ impl BackupSource {
             json_pointer: BACKUP_POINTER.to_owned(),
             form: Form::Manifest,
             written_storages: Arc::default(),
+            placement: Arc::default(),
         }
     }
 
@@ -90,6 +95,7 @@ impl BackupSource {
                 storages_with_keys: prediction.storages_with_keys,
             })),
             written_storages: Arc::default(),
+            placement: Arc::default(),
         };
         Ok((backup_source, prediction.backup_settings))
     }

@@ -80,7 +80,10 @@ impl DrillSettings {
 
     /// Returns the Secret for a storage of a cluster in `namespace`.
     pub fn secret_for(&self, storage: &Storage, namespace: &str) -> &str {
-        let servers = [storage.server(Some(namespace)), storage.endpoint()];
+        let servers = [
+            storage.qualified_endpoint(Some(namespace)),
+            storage.endpoint(),
+        ];
         let find_entry = |server: &String| {
             self.endpoint_secrets.iter().find(|(url, _)| {
                 canonical_endpoint_in_region(url, storage.string_field("region")) == *server

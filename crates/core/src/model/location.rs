@@ -1,8 +1,7 @@
 //! Parses S3 endpoint URLs and reduces them to a canonical `host:port`.
 //!
-//! Storages on the same endpoint fail together, but their URLs can be spelled differently. Compare
-//! the results of [`canonical_endpoint_in_region`] instead of URLs. Print URLs through
-//! [`mask_user_info`], since they can contain a key.
+//! An endpoint is an address, and `ServerId` decides whether two addresses lead to one server. Print
+//! URLs through [`mask_user_info`], since they can contain a key.
 
 use serde::Serialize;
 

@@ -48,6 +48,8 @@ pub mod observed;
 pub mod path;
 pub mod percent;
 pub mod permission;
+#[doc(hidden)]
+pub mod placement;
 pub mod probe;
 pub mod probe_result;
 pub mod quantity;
@@ -62,6 +64,8 @@ pub mod selector;
 mod selector_index;
 #[doc(hidden)]
 pub mod server;
+#[doc(hidden)]
+pub mod server_id;
 #[doc(hidden)]
 pub mod server_key;
 #[doc(hidden)]

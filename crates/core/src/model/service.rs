@@ -2,6 +2,88 @@
 //!
 //! The functions take an endpoint in the form `host:port`.
 
+/// The last labels that make `NAME.LABEL` a DNS name that all sites share. Any other may be a namespace.
+const COMMON_DOMAINS: [&str; 26] = [
+    "cloud",
+    "cn",
+    "co",
+    "com",
+    "corp",
+    "de",
+    "eu",
+    "example",
+    "fr",
+    "home",
+    "in",
+    "internal",
+    "invalid",
+    "io",
+    "jp",
+    "lan",
+    "local",
+    "localdomain",
+    "localhost",
+    "net",
+    "nl",
+    "org",
+    "ru",
+    "test",
+    "uk",
+    "us",
+];
+
+/// A host name that is, or may be, that of a Service.
+#[derive(Debug, Clone)]
+pub(super) struct ServiceName {
+    /// `NAME.NAMESPACE` for all usual spellings, and otherwise the host as it is written.
+    pub(super) host: String,
+    /// False if a DNS server outside the site could have this name too.
+    pub(super) is_certain: bool,
+    name: String,
+    namespace: Option<String>,
+}
+
+impl ServiceName {
+    /// Parses `host` as a pod in `own_namespace` resolves it.
+    pub(super) fn parse(host: &str, own_namespace: Option<&str>) -> Option<Self> {
+        let labels: Vec<&str> = host.split('.').collect();
+        match labels[..] {
+            ["localhost"] => None,
+            [name] => Some(Self::new(name, own_namespace)),
+            [name, namespace, "svc"] => Some(Self::new(name, Some(namespace))),
+            [name, namespace] => {
+                let is_certain = is_service(host, |label| Some(label) == own_namespace);
+                (is_certain || !COMMON_DOMAINS.contains(&namespace)).then(|| Self {
+                    is_certain,
+                    ..Self::new(name, Some(namespace))
+                })
+            }
+            // Another cluster domain, or one pod of a headless Service.
+            [name, namespace, "svc", ..] | [_, name, namespace, "svc", ..] => Some(Self {
+                host: host.to_owned(),
+                is_certain: labels.last() == Some(&"svc"),
+                ..Self::new(name, Some(namespace))
+            }),
+            _ => None,
+        }
+    }
+
+    fn new(name: &str, namespace: Option<&str>) -> Self {
+        Self {
+            host: format!("{name}.{}", namespace.unwrap_or_default()),
+            is_certain: true,
+            name: name.to_owned(),
+            namespace: namespace.map(str::to_owned),
+        }
+    }
+
+    /// Returns whether both names can lead to the same pods, if they are resolved on one site.
+    pub(super) fn may_share_pods(&self, other: &Self) -> bool {
+        let namespaces = self.namespace.as_ref().zip(other.namespace.as_ref());
+        self.name == other.name && namespaces.is_none_or(|(first, second)| first == second)
+    }
+}
+
 /// Returns the host of an endpoint that has no domain. A pod looks for it in its own namespace.
 fn short_name(endpoint: &str) -> Option<&str> {
     let (host, port) = endpoint.split_once(':')?;

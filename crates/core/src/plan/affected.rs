@@ -50,9 +50,11 @@ pub(super) fn find_affected(
         refuse_encrypted_endpoint(backup)?;
     }
 
+    let cluster = &subject.without_overlay;
+    let server = cluster.server_of(failed_storage);
     // A key rotation only affects the storages that use the same Secret.
     let shares_failure = |storage: &&Storage| {
-        storage.endpoint() == endpoint
+        cluster.server_of(storage) == server
             && (request.action != Action::Rotate
                 || storage.credentials_secret() == failed_storage.credentials_secret())
     };

@@ -18,6 +18,7 @@ use super::desired::BackupDraft;
 use super::request::{PlanSubject, StageRequest};
 use super::{retention, schedule_name};
 use crate::model::backup::{Schedule, Storage};
+use crate::model::cluster::Cluster;
 use crate::model::cron;
 use crate::model::finding::{Finding, ids};
 use crate::model::incident::{Action, MovedSchedule};
@@ -37,7 +38,13 @@ pub(super) fn move_to_target(
         return Err(Finding::refuse(ids::TARGET_MISSING, "the target is missing").hint(hint));
     };
     let cluster_target = entry::ClusterTarget::new(subject, target, &affected.storages)?;
-    refuse_same_endpoint(request.action, affected, target.name(), &cluster_target)?;
+    refuse_same_server(
+        request.action,
+        &subject.without_overlay,
+        affected,
+        target.name(),
+        &cluster_target,
+    )?;
     target.name().clone_into(&mut draft.destination.target);
 
     let backup = &subject.without_overlay.backup;
@@ -71,14 +78,18 @@ pub(super) fn move_to_target(
     Ok(draft)
 }
 
-/// Refuses a target on the endpoint that the backups leave.
-fn refuse_same_endpoint(
+/// Refuses a target on the server that the backups leave.
+fn refuse_same_server(
     action: Action,
+    cluster: &Cluster,
     affected: &AffectedSet,
     name: &str,
     cluster_target: &entry::ClusterTarget,
 ) -> Result<(), Finding> {
-    if cluster_target.endpoint().as_deref() != Some(&affected.endpoint) {
+    let target_server = cluster_target
+        .endpoint()
+        .map(|endpoint| cluster.server_at(&endpoint));
+    if target_server != Some(cluster.server_at(&affected.endpoint)) {
         return Ok(());
     }
 

@@ -1,4 +1,4 @@
-//! Finds the open incident that a run continues, or generates the id for a new one.
+//! Generates the id of a new incident.
 
 use std::collections::BTreeSet;
 
@@ -6,19 +6,7 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
 use crate::failure::Failure;
-use crate::model::incident::{Action, Incident};
 use crate::model::name::{INCIDENT_ID_MAX, IncidentId};
-
-/// Returns the newest incident with this action and endpoint.
-pub fn find_open_incident<'a>(
-    known: impl Iterator<Item = &'a Incident>,
-    action: Action,
-    endpoint: &str,
-) -> Option<&'a Incident> {
-    let matching = known
-        .filter(|incident| incident.action == action && incident.affected.endpoint == endpoint);
-    matching.max_by(|a, b| a.opened_at.cmp(&b.opened_at))
-}
 
 /// Returns `<storage>-<MMDD>` for the UTC date, shortened to fit. If that is taken, `-2`, `-3` and
 /// so on is appended.

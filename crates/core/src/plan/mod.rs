@@ -12,6 +12,7 @@ mod affected;
 mod binlog_switch;
 mod binlogs;
 mod changes;
+mod compat;
 mod desired;
 mod drift;
 mod failback_rehearsal;
@@ -47,6 +48,7 @@ pub use binlog_switch::{
     cache_key, find_next_binlog_storage,
 };
 pub use changes::{BackupChange, StorageRole};
+pub use compat::find_open_incident;
 pub use drift::{
     check_added_schedules, check_binlogs_away, check_inherited_schedules, find_returned_schedule,
 };
@@ -57,7 +59,7 @@ pub(crate) use guard::schedule::check_cron;
 pub use guard::shared_root::{ClusterInstance, check_instances, describe_instances};
 pub(crate) use guard::storage::check_storage_references;
 pub use hints::{new_incident_command, protect_command, repair_command, revoke_command};
-pub use incident_id::{find_open_incident, generate_incident_id};
+pub use incident_id::generate_incident_id;
 pub use leftover_binlogs::LeftoverBinlogs;
 pub use live_records::LiveRecords;
 pub use live_storages::has_storages_of_git;

@@ -176,6 +176,10 @@ impl OutageRehearsal {
             ));
         }
 
+        if let Some(doubt) = proven.with_ids(&[ids::SAME_SERVER_NOT_CHECKED]).next() {
+            return check.not_checked(&doubt.message);
+        }
+
         let source = spec.storages.get(storage);
         let Some(source) = source.filter(|source| !source.has_unresolved_endpoint()) else {
             return check.not_checked(format!("the address of `{storage}` is not known"));

@@ -15,8 +15,10 @@ use crate::errors::to_external_failure;
 use crate::failure::refused;
 use crate::fleet::Fleet;
 use crate::kubernetes::KubeOptions;
+use crate::model::cluster::Cluster;
 use crate::model::cluster::ClusterId;
 use crate::model::config::Config;
+use crate::model::placement::Placement;
 use crate::parallel;
 use crate::report::ClusterRow;
 use crate::state::Sites;
@@ -160,6 +162,26 @@ impl AllClusters {
             _ => return Ok(None),
         };
         Ok(Some(self.connect(site, cluster)?))
+    }
+
+    /// Returns the `declared` clusters, each placed on the site where it was found.
+    pub(crate) fn place(&self, declared: &[Cluster]) -> BTreeMap<ClusterId, Cluster> {
+        let mut placed: BTreeMap<ClusterId, Cluster> = declared
+            .iter()
+            .map(|cluster| (cluster.id.clone(), cluster.clone()))
+            .collect();
+
+        for site in &self.sites {
+            for found in &site.clusters {
+                if let Some(state) = &found.state
+                    && let Some(cluster) = found.id.as_ref().and_then(|id| placed.get_mut(id))
+                {
+                    let context = site.access.context.as_deref();
+                    cluster.set_placement(Placement::from_live(context, cluster, state));
+                }
+            }
+        }
+        placed
     }
 
     /// Returns the storage names of all cluster objects that were read.

@@ -116,7 +116,7 @@ impl ChangePlanner<'_> {
             snapshot.config(),
             &[self.subject.cluster],
             None,
-            &self.incident.endpoint,
+            &[self.incident.server.clone()].into(),
         );
         ranking
             .preferred

@@ -9,6 +9,7 @@ use crate::discovery::Root;
 use crate::model::cluster::Cluster;
 use crate::model::incident::FoundIncident;
 use crate::model::path::RepoPath;
+use crate::model::placement::assign_sites;
 use crate::plan::LiveRecords;
 use crate::state::incidents::IncidentBranches;
 
@@ -65,6 +66,7 @@ impl PlanContext<'_> {
             self.roots.insert(path, root);
         }
 
+        assign_sites(&mut self.clusters, &self.config, self.request.context());
         Ok(declared)
     }
 }

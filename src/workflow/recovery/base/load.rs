@@ -2,6 +2,7 @@
 
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::sync::Arc;
 
 use super::incidents::parse_incidents;
 use super::root::LoadedRoot;
@@ -12,6 +13,7 @@ use crate::git::Tree;
 use crate::model::config::{self, Config};
 use crate::model::finding::{Finding, ids};
 use crate::model::path::RepoPath;
+use crate::model::placement::assign_sites;
 use crate::model::selector::Selector;
 use crate::parallel;
 use crate::state::changes::FileChanges;
@@ -87,6 +89,7 @@ impl<'a> PlanContext<'a> {
             config,
             roots: BTreeMap::new(),
             clusters: Vec::new(),
+            observations: Arc::default(),
             short_name_counts: HashMap::new(),
             has_all_roots: named.is_none(),
             incidents,
@@ -108,6 +111,7 @@ impl<'a> PlanContext<'a> {
         };
 
         state.build_roots(roots);
+        assign_sites(&mut state.clusters, &state.config, request.context());
         let ids = state.clusters.iter().map(|cluster| &cluster.id);
         if state.has_all_roots {
             for name in state.config.list_unbuilt_names(ids.clone()) {

@@ -12,6 +12,7 @@ mod load;
 mod observe;
 mod prerequisites;
 pub(super) mod root;
+mod servers;
 mod stale_overlay;
 pub(super) mod without_incident;
 
@@ -39,6 +40,7 @@ use crate::model::path::RepoPath;
 use crate::state::changes::FileChanges;
 use crate::state::deployment::{BrokenRoot, ReaderIndex};
 use crate::state::incidents::IncidentBranches;
+use crate::state::sites::Observations;
 use crate::state::unread::UnreadSource;
 use crate::state::{Deployment, Sites};
 use crate::suggestion::{Flag, Hint};
@@ -76,6 +78,8 @@ pub(crate) struct PlanContext<'a> {
     pub roots: BTreeMap<RepoPath, BuiltRoot>,
     /// All clusters, grouped by root.
     pub clusters: Vec<Cluster>,
+    /// The clusters that were read to identify their servers.
+    pub observations: Arc<Observations>,
     /// The number of clusters with each `namespace/name`.
     short_name_counts: HashMap<String, usize>,
     /// False if only the roots named by `--cluster ROOT:NAME` were read.

@@ -9,6 +9,25 @@ use crate::model::cluster::ClusterId;
 use crate::state::sites::Observations;
 
 impl PlanContext<'_> {
+    /// Returns the access that the flags select. A context in `leeward.yaml` takes precedence.
+    pub(crate) fn access(&self) -> KubeOptions {
+        let request = self.request;
+        let default = || KubeOptions::new(None, None, request.build.timeout);
+        request.access.clone().unwrap_or_else(default)
+    }
+
+    /// Returns whether an API server is selected for a cluster.
+    pub(crate) fn may_observe(&self, id: &ClusterId) -> bool {
+        let request = self.request;
+        // `--confirmed-backup` and `--verdict` name a successful backup. Contexts from
+        // `leeward.yaml` are then not contacted, so that the command also works offline, unless
+        // the user asks for their Secrets.
+        let names_backup =
+            request.incident.confirmed_backup.is_some() || !request.verdicts.is_empty();
+        let uses_configured = !names_backup || request.keys.reads_secrets;
+        request.access.is_some() || (uses_configured && self.config.context(id).is_some())
+    }
+
     pub(crate) fn observe(
         &self,
         ids: &BTreeSet<ClusterId>,

@@ -63,7 +63,7 @@ pub(crate) fn find_left_behind(
             // A cluster that has the new key or settings keeps its endpoint, but is not left behind.
             let is_done = plan.action.is_in_place()
                 && state.merged_overlay(&plan.incident, &cluster.id).is_some();
-            if is_done || old.needs_no_repair(&cluster.backup, &state.request.repair.settings) {
+            if is_done || old.needs_no_repair(cluster, &state.request.repair.settings) {
                 continue;
             }
 
@@ -129,7 +129,12 @@ fn read_other_roots(state: &PlanContext, findings: &mut Vec<Finding>) -> Vec<Loa
     let mut built = Vec::new();
     for (root, result) in roots.into_iter().zip(results) {
         match result {
-            Ok(root) => built.push(root),
+            Ok(mut root) => {
+                for cluster in &mut root.clusters {
+                    cluster.set_placement(state.place_unloaded(&cluster.id));
+                }
+                built.push(root);
+            }
             Err(error) => {
                 let source = UnreadSource {
                     name: root.path.to_string(),

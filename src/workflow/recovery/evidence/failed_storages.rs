@@ -9,19 +9,21 @@ use super::live_backups::{BackupLookup, LiveBackups};
 use crate::model::cluster::Cluster;
 use crate::model::incident::Incident;
 use crate::model::observed::BackupState;
+use crate::model::server_id::ServerId;
 use crate::plan::{PriorStorageFailure, StorageRecovery};
 use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::recovery::selection::incident::ResolvedIncident;
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 struct BucketLocation {
-    endpoint: String,
+    server: ServerId,
     bucket: Option<String>,
 }
 
 /// A storage that an open incident moved backups away from.
 pub(crate) struct FailedStorage<'a> {
     pub storage: PriorStorageFailure,
+    pub server: ServerId,
     pub incident: &'a Incident,
 }
 
@@ -31,9 +33,10 @@ pub(crate) fn find_failed_storages<'a>(
     current: &'a ResolvedIncident,
 ) -> Vec<FailedStorage<'a>> {
     let locate = |incident: &Incident, name: &String| {
-        let storage = state.find_cluster(incident)?.backup.storages.get(name)?;
+        let cluster = state.find_cluster(incident)?;
+        let storage = cluster.backup.storages.get(name)?;
         Some(BucketLocation {
-            endpoint: storage.endpoint(),
+            server: cluster.server_of(storage),
             bucket: storage.bucket().map(str::to_owned),
         })
     };
@@ -62,13 +65,13 @@ pub(crate) fn find_failed_storages<'a>(
 
     for incident in other_incidents.filter(|incident| incident.action.is_outage()) {
         for name in &incident.affected.storages {
-            let endpoint = incident.affected.endpoint.clone();
+            let server = state.failed_server(incident);
             // The incident records only the endpoint. Take the bucket from the cluster's storage,
             // unless that storage points to another endpoint by now.
             let bucket = locate(incident, name)
-                .filter(|location| location.endpoint == endpoint)
+                .filter(|location| location.server == server)
                 .and_then(|location| location.bucket);
-            let location = BucketLocation { endpoint, bucket };
+            let location = BucketLocation { server, bucket };
 
             let is_used_again = last_moved_to
                 .get(&location)
@@ -76,16 +79,20 @@ pub(crate) fn find_failed_storages<'a>(
             if is_used_again {
                 continue;
             }
-            let is_new = seen.insert(location.clone());
+            let is_new = seen.insert((location.clone(), &incident.affected.endpoint));
             if is_new {
-                let BucketLocation { endpoint, bucket } = location;
+                let BucketLocation { server, bucket } = location;
                 let storage = PriorStorageFailure {
-                    endpoint,
+                    endpoint: incident.affected.endpoint.clone(),
                     bucket,
                     incident: incident.id.clone(),
                     recovery: StorageRecovery::Unproven,
                 };
-                failed_storages.push(FailedStorage { storage, incident });
+                failed_storages.push(FailedStorage {
+                    storage,
+                    server,
+                    incident,
+                });
             }
         }
     }

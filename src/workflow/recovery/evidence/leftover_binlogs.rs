@@ -59,7 +59,7 @@ fn check_cluster(
 
     let mut client = state
         .sites
-        .connect(&access_for(&state.config, id, &live.access()))?;
+        .connect(&access_for(&state.config, id, &state.access()))?;
     client.restart_time_limit();
     let cluster = ClusterStorages {
         client: &client,

@@ -8,7 +8,6 @@ use std::sync::Arc;
 use anyhow::Context as _;
 
 use crate::failure::{Failure, refused};
-use crate::kubernetes::KubeOptions;
 use crate::model::backup::BackupSpec;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::incident::{Action, Stage};
@@ -38,20 +37,16 @@ pub(crate) struct LiveBackups<'a> {
 
 impl<'a> LiveBackups<'a> {
     pub(crate) fn new(state: &'a PlanContext<'a>, ids: &BTreeSet<ClusterId>) -> Self {
-        let request = state.request;
-        // `--confirmed-backup` and `--verdict` name a successful backup. Contexts from
-        // `leeward.yaml` are then not contacted, so that the command also works offline, unless
-        // the user asks for their Secrets.
-        let names_backup =
-            request.incident.confirmed_backup.is_some() || !request.verdicts.is_empty();
-        let uses_configured = !names_backup || request.keys.reads_secrets;
-        let is_requested = |id: &&ClusterId| {
-            request.access.is_some() || (uses_configured && state.config.context(id).is_some())
-        };
+        let mut requested = ids.clone();
+        requested.retain(|id| state.may_observe(id));
 
+        let is_observed = |id| state.observations.clusters.contains_key(id);
+        if !requested.is_empty() && requested.iter().all(is_observed) {
+            return Self::from_observations(state, &requested, Arc::clone(&state.observations));
+        }
         Self {
             state,
-            requested: ids.iter().filter(is_requested).cloned().collect(),
+            requested,
             observations: OnceCell::new(),
         }
     }
@@ -67,13 +62,6 @@ impl<'a> LiveBackups<'a> {
             requested: ids.clone(),
             observations: OnceCell::from(observations),
         }
-    }
-
-    /// Returns the access that the flags select. A context in `leeward.yaml` takes precedence.
-    pub(crate) fn access(&self) -> KubeOptions {
-        let request = self.state.request;
-        let default = || KubeOptions::new(None, None, request.build.timeout);
-        request.access.clone().unwrap_or_else(default)
     }
 
     /// Returns the Backups that are known to belong to a cluster.
@@ -109,7 +97,7 @@ impl<'a> LiveBackups<'a> {
         subjects: &mut [PlanSubject],
         stage: Stage,
     ) -> anyhow::Result<()> {
-        let flags = self.access();
+        let flags = self.state.access();
         let current_context = OnceCell::new();
         for subject in subjects {
             let lookup = match stage {
@@ -210,7 +198,7 @@ impl<'a> LiveBackups<'a> {
             return Ok(observations.clusters.get(id));
         }
 
-        let observations = self.state.observe(&self.requested, &self.access())?;
+        let observations = self.state.observe(&self.requested, &self.state.access())?;
 
         Ok(self
             .observations

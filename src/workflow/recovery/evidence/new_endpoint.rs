@@ -47,13 +47,14 @@ impl EndpointCheck<'_> {
     /// Returns the storages to check. Those with schedules come first, because only they have
     /// backups to look for.
     fn storages(&self) -> Vec<&Storage> {
-        let spec = &self.subject.current.backup;
+        let cluster = &self.subject.current;
+        let spec = &cluster.backup;
         let Some(selected) = spec.storages.get(&self.subject.storage) else {
             return Vec::new();
         };
         let moves_too = |other: &Storage| {
             self.scope == StorageScope::Endpoint
-                && other.endpoint() == selected.endpoint()
+                && cluster.server_of(other) == cluster.server_of(selected)
                 && shares_setting(selected, other, Setting::Endpoint)
                 && spec.uses(&other.name)
         };

@@ -37,13 +37,13 @@ pub(crate) fn find_provenances(
     let observations = live.observations().unwrap_or(&nothing_read);
     let mut provenances = state
         .sites
-        .find_provenances(&sources, observations, &live.access())?;
+        .find_provenances(&sources, observations, &state.access())?;
     for (id, provenance) in &mut provenances {
         if let Provenance::Contradicted(contradiction) = provenance {
             contradiction
                 .refusal
                 .hint
-                .get_or_insert_with(|| manual_plan_command(state, live, id).into());
+                .get_or_insert_with(|| manual_plan_command(state, id).into());
         }
     }
     Ok(provenances)
@@ -60,12 +60,8 @@ pub(crate) fn has_other_source(state: &PlanContext, id: &ClusterId) -> anyhow::R
     )
 }
 
-fn manual_plan_command(
-    state: &PlanContext,
-    live: &LiveBackups,
-    id: &ClusterId,
-) -> SuggestedCommand {
-    let mut access = access_for(&state.config, id, &live.access());
+fn manual_plan_command(state: &PlanContext, id: &ClusterId) -> SuggestedCommand {
+    let mut access = access_for(&state.config, id, &state.access());
     access.context = access.context.clone().or_else(|| access.current_context());
 
     let request = state.request;

@@ -60,7 +60,7 @@ pub(crate) fn attach_repair_facts(
         if let BackupLookup::Found(backups) = live.find(&id)? {
             subject.repair.backups = Some(backups.to_vec());
         }
-        let access = access_for(&state.config, &id, &live.access());
+        let access = access_for(&state.config, &id, &state.access());
         subject.repair.context.clone_from(&access.context);
         if incident.stage == Stage::Cleanup {
             continue;

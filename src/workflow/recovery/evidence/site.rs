@@ -59,7 +59,7 @@ pub(crate) fn check_sites(
                         cluster.check_prediction(current, live_cluster);
                     }
 
-                    let access = access_for(&state.config, &cluster.cluster.id, &live.access());
+                    let access = access_for(&state.config, &cluster.cluster.id, &state.access());
                     let clusters = by_context.entry(access.context).or_default();
                     clusters.push((cluster, observation));
                     continue;
@@ -75,7 +75,7 @@ pub(crate) fn check_sites(
 
     let mut last_backups = BTreeMap::new();
     for mut clusters in by_context.into_values() {
-        let access = access_for(&state.config, &clusters[0].0.cluster.id, &live.access());
+        let access = access_for(&state.config, &clusters[0].0.cluster.id, &state.access());
         let mut client = state.sites.connect(&access)?;
         reader.check_objects(&client, access.context.as_deref(), &mut clusters)?;
 
@@ -239,7 +239,7 @@ impl<'a> SiteReader<'a> {
             Some(Err(error)) => return cluster.check_binlog_folder(Err(error.clone())),
             _ => return,
         };
-        let server = storage.server(cluster.cluster.id.namespace.as_deref());
+        let server = storage.qualified_endpoint(cluster.cluster.id.namespace.as_deref());
         if let Some(error) = self.outages.get(&server) {
             return cluster.check_binlog_folder(Err(error.clone()));
         }

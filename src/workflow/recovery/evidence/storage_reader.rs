@@ -70,7 +70,7 @@ pub(crate) fn attach_storage_evidence(
             continue;
         };
 
-        let access = access_for(&state.config, id, &live.access());
+        let access = access_for(&state.config, id, &state.access());
         let mut client = state.sites.connect(&access)?;
         let live_cluster = live
             .observation(id)?

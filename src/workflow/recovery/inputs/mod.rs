@@ -27,6 +27,7 @@ use crate::model::cluster::Cluster;
 use crate::model::incident::{Action, Incident, Stage};
 use crate::model::name::parse_object_name;
 use crate::model::object::Object;
+use crate::model::server_id::ServerMatch;
 use crate::model::target::Target;
 use crate::plan::{
     self, BackupProof, BinlogEvidence, PlanSubject, PriorStorageFailure, RepairFacts,
@@ -109,6 +110,7 @@ pub(super) fn build_subject(
         .context("the cluster is gone without the overlay")?;
     let written = read_written_storages(state, &this_incident.id, &current)?;
     without_overlay.backup_source.set_written_storages(written);
+    without_overlay.set_placement(current.placement().clone());
 
     let BuiltRoot { root, built, .. } = state.root(&selected_cluster.id.root)?;
     let objects: Vec<&Object> = built.objects.iter().map(|built| &built.object).collect();
@@ -130,7 +132,15 @@ pub(super) fn build_subject(
     let renamed_secrets = find_renamed_secrets(&secrets, target.as_ref(), &this_incident.settings);
 
     let mut prior_failures = Vec::new();
-    for FailedStorage { storage, incident } in failed_storages {
+    for FailedStorage {
+        storage,
+        server,
+        incident,
+    } in failed_storages
+    {
+        if current.server_at(&storage.endpoint).compare(server) == ServerMatch::Different {
+            continue;
+        }
         prior_failures.push(PriorStorageFailure {
             recovery: find_recovery_evidence(state, live, storage, incident, &current)?,
             ..storage.clone()

@@ -33,7 +33,7 @@ use crate::state::Workspace;
 use crate::state::provenance::Provenances;
 use crate::state::sites::Observations;
 use crate::state::unread::UnreadSource;
-use outages::{EndpointIndex, group_by_outage};
+use outages::{ServerIndex, group_by_outage};
 use runner::OutageRunner;
 
 pub(crate) struct Rehearsal {
@@ -73,6 +73,7 @@ impl RehearsedCluster {
 
 /// The failure of a server that a cluster writes to.
 pub(crate) struct ServerFailure {
+    /// As the cluster has it in Git.
     pub endpoint: String,
     /// The target of an open incident for this failure. It is used if the cluster has it too.
     pub chosen_target: Option<String>,
@@ -201,6 +202,7 @@ fn rehearse_clusters(
     observations: &Arc<Observations>,
     now: Timestamp,
 ) -> anyhow::Result<BTreeMap<ClusterId, RehearsedCluster>> {
+    state.place_clusters(observations);
     let live = LiveBackups::from_observations(state, ids, Arc::clone(observations));
     let provenances = find_provenances(state, &live, ids)?;
     let mut clusters = describe_clusters(state, &provenances);
@@ -208,15 +210,15 @@ fn rehearse_clusters(
     // open pull request together.
     state.branches.open.clear();
 
-    let endpoints = EndpointIndex::new(&state.clusters);
-    for (outage, selected) in group_by_outage(state, &endpoints, failures, &mut clusters) {
+    let servers = ServerIndex::new(&state.clusters);
+    for (outage, selected) in group_by_outage(state, &servers, failures, &mut clusters) {
         state.target = Some(outage.target.clone());
         let runner = OutageRunner {
             state,
             tree,
             observations,
             provenances: &provenances,
-            others: endpoints.find_possible_conflicts(state, &outage, &selected),
+            others: servers.find_possible_conflicts(state, &outage, &selected),
             now,
         };
 

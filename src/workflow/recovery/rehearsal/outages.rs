@@ -6,6 +6,7 @@ use super::{RehearsedCluster, ServerFailure, ServerFailures};
 use crate::model::backup::Storage;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::incident::Action;
+use crate::model::server_id::ServerId;
 use crate::plan::selection::storages_in_use;
 use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::recovery::selection::clusters::SelectedCluster;
@@ -14,30 +15,32 @@ use crate::workflow::recovery::selection::target::rank_targets;
 /// The failure of one server, with the target for its backups.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct AssumedOutage {
-    endpoint: String,
+    server: ServerId,
     pub target: String,
     /// `None` for volumes. Clusters can define different targets under one name.
-    target_endpoint: Option<String>,
+    target_server: Option<ServerId>,
 }
 
 /// Returns the clusters of each outage, and records the storages that have no target.
 pub(super) fn group_by_outage(
     state: &PlanContext,
-    endpoints: &EndpointIndex,
+    servers: &ServerIndex,
     failures: &ServerFailures,
     clusters: &mut BTreeMap<ClusterId, RehearsedCluster>,
 ) -> BTreeMap<AssumedOutage, Vec<SelectedCluster>> {
     let mut groups: BTreeMap<_, Vec<_>> = BTreeMap::new();
     let mut targets = TargetFinder {
         state,
-        endpoints,
+        servers,
         common: BTreeMap::new(),
     };
     for rehearsed in clusters.values_mut() {
         let cluster = &rehearsed.cluster;
         let failure = failures.get(&cluster.id);
         let fails = |storage: &&Storage| {
-            failure.is_none_or(|failure| failure.endpoint == storage.endpoint())
+            failure.is_none_or(|failure| {
+                cluster.server_at(&failure.endpoint) == cluster.server_of(storage)
+            })
         };
         for storage in storages_at_risk(cluster).filter(fails) {
             let selected = SelectedCluster {
@@ -73,9 +76,9 @@ fn storages_at_risk(cluster: &Cluster) -> impl Iterator<Item = &Storage> {
 /// Decides which targets a cluster would fail over to.
 struct TargetFinder<'a> {
     state: &'a PlanContext<'a>,
-    endpoints: &'a EndpointIndex,
-    /// The targets that all clusters on a server have, by its endpoint.
-    common: BTreeMap<String, Vec<String>>,
+    servers: &'a ServerIndex,
+    /// The targets that all clusters on a server have.
+    common: BTreeMap<ServerId, Vec<String>>,
 }
 
 impl TargetFinder<'_> {
@@ -91,9 +94,9 @@ impl TargetFinder<'_> {
             return vec![name.clone()];
         }
 
-        let endpoint = storage.endpoint();
+        let server = cluster.server_of(storage);
         let rank = |ids: &[ClusterId], action| -> Vec<String> {
-            let ranking = rank_targets(state, ids, action, &endpoint);
+            let ranking = rank_targets(state, ids, action, &BTreeSet::from([server.clone()]));
             ranking
                 .preferred
                 .into_iter()
@@ -113,7 +116,7 @@ impl TargetFinder<'_> {
             }
         }
         if let Some(chosen) = failure.and_then(|failure| failure.chosen_target.as_ref())
-            && (own.contains(chosen) || target_endpoint(state, cluster, chosen).is_some())
+            && (own.contains(chosen) || target_server(state, cluster, chosen).is_some())
         {
             return vec![chosen.clone()];
         }
@@ -123,8 +126,8 @@ impl TargetFinder<'_> {
 
         let common = self
             .common
-            .entry(endpoint.clone())
-            .or_insert_with(|| rank(&self.endpoints.0[&endpoint], None));
+            .entry(server.clone())
+            .or_insert_with(|| rank(&self.servers.0[&server], None));
         match common.as_slice() {
             [only] if own.contains(only) => common.clone(),
             _ => own,
@@ -139,53 +142,53 @@ fn list_outages(
     storage: &Storage,
     targets: Vec<String>,
 ) -> Vec<AssumedOutage> {
-    let endpoint = storage.endpoint();
+    let server = cluster.server_of(storage);
     targets
         .into_iter()
         .map(|target| AssumedOutage {
-            endpoint: endpoint.clone(),
-            target_endpoint: target_endpoint(state, cluster, &target),
+            server: server.clone(),
+            target_server: target_server(state, cluster, &target),
             target,
         })
-        .filter(|outage| outage.target_endpoint != server_endpoint(storage))
+        .filter(|outage| outage.target_server != server_unless_volume(cluster, storage))
         .collect()
 }
 
 /// Returns `None` for volumes, and for a name that the cluster does not know.
-fn target_endpoint(state: &PlanContext, cluster: &Cluster, target: &str) -> Option<String> {
+fn target_server(state: &PlanContext, cluster: &Cluster, target: &str) -> Option<ServerId> {
     match state.config.target(&cluster.id, target) {
-        Some(entry) => entry.canonical_endpoint(),
+        Some(entry) => Some(cluster.server_at(&entry.canonical_endpoint()?)),
         None => cluster
             .backup
             .storages
             .get(target)
-            .and_then(server_endpoint),
+            .and_then(|storage| server_unless_volume(cluster, storage)),
     }
 }
 
 /// Returns whether an open incident has moved backups away from a target's server.
 fn has_failed(state: &PlanContext, cluster: &Cluster, target: &str) -> bool {
-    target_endpoint(state, cluster, target).is_some_and(|endpoint| {
+    target_server(state, cluster, target).is_some_and(|server| {
         state
             .incidents_in_base()
-            .any(|incident| incident.action.is_outage() && incident.affected.endpoint == endpoint)
+            .any(|incident| incident.action.is_outage() && state.failed_server(incident) == server)
     })
 }
 
-fn server_endpoint(storage: &Storage) -> Option<String> {
-    (!storage.is_volume()).then(|| storage.endpoint())
+fn server_unless_volume(cluster: &Cluster, storage: &Storage) -> Option<ServerId> {
+    (!storage.is_volume()).then(|| cluster.server_of(storage))
 }
 
-/// The clusters that write to each endpoint.
-pub(super) struct EndpointIndex(BTreeMap<String, Vec<ClusterId>>);
+/// The clusters that write to each server.
+pub(super) struct ServerIndex(BTreeMap<ServerId, Vec<ClusterId>>);
 
-impl EndpointIndex {
+impl ServerIndex {
     pub(super) fn new(clusters: &[Cluster]) -> Self {
         let mut index: BTreeMap<_, Vec<_>> = BTreeMap::new();
         for cluster in clusters {
             for storage in storages_at_risk(cluster) {
                 index
-                    .entry(storage.endpoint())
+                    .entry(cluster.server_of(storage))
                     .or_default()
                     .push(cluster.id.clone());
             }
@@ -201,9 +204,9 @@ impl EndpointIndex {
         outage: &AssumedOutage,
         selected: &[SelectedCluster],
     ) -> Vec<Cluster> {
-        let endpoints = outage.target_endpoint.iter().chain([&outage.endpoint]);
-        let mut ids: BTreeSet<&ClusterId> = endpoints
-            .filter_map(|endpoint| self.0.get(endpoint))
+        let servers = outage.target_server.iter().chain([&outage.server]);
+        let mut ids: BTreeSet<&ClusterId> = servers
+            .filter_map(|server| self.0.get(server))
             .flatten()
             .collect();
         let roots: BTreeSet<_> = selected.iter().map(|member| &member.id.root).collect();

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 
 use anyhow::Context as _;
 
-use super::outage::infer_outage;
+use super::outage::{find_named_outage, infer_outage};
 use super::undecided::Question;
 use super::unmanaged::{live_plan_command, mention_unmanaged, refuse_unmanaged, unreadable_suffix};
 use crate::errors::to_failure;
@@ -91,16 +91,12 @@ pub(crate) fn select_clusters(state: &PlanContext) -> anyhow::Result<ClusterSele
         Some(storage) if are_named => (
             Outage {
                 storage,
-                endpoint: None,
+                servers: BTreeSet::new(),
             },
             None,
         ),
-        Some(storage) => {
-            let outage = Outage::from_name(&state.clusters, &storage)
-                .map_err(|failure| mention_unmanaged(state, failure))?;
-            (outage, None)
-        }
-        None => infer_outage(state, &clusters)?,
+        Some(storage) => (find_named_outage(state, &clusters, &storage)?, None),
+        None => infer_outage(state, &clusters, are_named)?,
     };
 
     let mut affected = Vec::new();

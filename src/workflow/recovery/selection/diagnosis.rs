@@ -1,7 +1,7 @@
 //! A saved report of `leeward diagnose`. Its cause and evidence are recorded in the incident, and
 //! the plan gets a warning if it does not fit the diagnosis.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use serde_json::Value;
 
@@ -22,7 +22,7 @@ use crate::plan::selection::{
 use crate::plan::{ClusterReadiness, ReadinessSource};
 use crate::redact::redact_lines;
 use crate::report::{ClockReport, DiagnosisFilter, DiagnosisReport, select_supporting};
-use crate::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
+use crate::suggestion::SuggestedCommand;
 use crate::workflow::recovery::base::PlanContext;
 
 /// The findings of a diagnosis that show a failing binlog collector or a cluster that is not ready.
@@ -163,50 +163,41 @@ impl SavedDiagnosis {
     /// Finds the diagnosed storage in `clusters`, by name or else by endpoint.
     ///
     /// # Errors
-    /// Refuses if sites have that name on different endpoints, and the diagnosis fits several.
+    /// Refuses a diagnosis that fits storages on several servers.
     pub(crate) fn outage(&self, clusters: &[&Cluster]) -> Result<Option<Outage>, Failure> {
         let mut clusters = clusters.to_vec();
         if clusters.iter().any(|cluster| self.is_about(&cluster.id)) {
             clusters.retain(|cluster| self.is_about(&cluster.id));
         }
-        let all_storages = || {
+
+        let is_on_endpoint = |storage: &Storage| {
+            let endpoint = self.report.leading_suspect.endpoint.as_ref();
+            endpoint.is_some_and(|endpoint| is_host_of(endpoint, &storage.endpoint()))
+        };
+        let storages = || {
             clusters
                 .iter()
                 .flat_map(|cluster| cluster.backup.storages.values())
         };
-        let is_on_endpoint = |storage: &&Storage| {
-            let endpoint = self.report.leading_suspect.endpoint.as_ref();
-            endpoint.is_some_and(|endpoint| is_host_of(endpoint, &storage.endpoint()))
-        };
-        let to_outage = |storage: &Storage| Outage {
-            storage: storage.name.clone(),
-            endpoint: Some(storage.endpoint()),
-        };
-
-        let names = &self.report.subject.storages;
-        let Some(name) = names
-            .iter()
-            .find(|name| all_storages().any(|storage| storage.name == **name))
+        let mut names = self.report.subject.storages.iter();
+        let named = names.find_map(|name| storages().find(|storage| storage.name == *name));
+        let Some(Storage { name, .. }) =
+            named.or_else(|| storages().find(|storage| is_on_endpoint(storage)))
         else {
-            return Ok(all_storages().find(is_on_endpoint).map(to_outage));
+            return Ok(None);
         };
-        let mut named = all_storages().filter(|storage| storage.name == *name);
-        if let Some(storage) = named.clone().find(is_on_endpoint) {
-            return Ok(Some(to_outage(storage)));
-        }
 
-        let endpoints: BTreeSet<String> = named.clone().map(Storage::endpoint).collect();
-        if endpoints.len() > 1 {
-            let message = format!(
-                "the diagnosis does not show which storage `{name}` failed, the one on `{}`: name its cluster",
-                Vec::from_iter(endpoints).join("` or on `")
-            );
-            return Err(refused(message).hint(Hint::flag(
-                Flag::CLUSTER,
-                placeholder("ROOT:NAMESPACE/NAME"),
-            )));
+        let has_endpoint = |cluster: &&Cluster| {
+            cluster
+                .backup
+                .storages
+                .get(name)
+                .is_some_and(is_on_endpoint)
+        };
+        if clusters.iter().any(has_endpoint) {
+            clusters.retain(has_endpoint);
         }
-        Ok(named.next().map(to_outage))
+        Outage::from_name(&clusters, name).map(Some)
     }
 
     /// Returns the deadlines, such as the expiry of binlogs, as of the time of the diagnosis.

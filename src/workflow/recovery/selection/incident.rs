@@ -17,11 +17,12 @@ use crate::model::finding::Finding;
 use crate::model::incident::{Action, Incident, IncidentCause, IncidentCluster, Stage};
 use crate::model::name::IncidentId;
 use crate::model::repair::RepairSettings;
+use crate::model::server_id::ServerId;
 use crate::model::target::Target;
 use crate::model::target_entry::TargetType;
 use crate::output_filter;
 use crate::plan::selection::describe_open_incidents;
-use crate::plan::{find_open_incident, generate_incident_id, storage_endpoint};
+use crate::plan::{generate_incident_id, storage_endpoint};
 use crate::redact::sanitize_line;
 use crate::report::ClockReport;
 use crate::state::incidents::branch_name;
@@ -62,7 +63,8 @@ pub(crate) fn resolve_incident(
     let branches = &state.branches;
     let open_incidents: Vec<Incident> = state.known_incidents().cloned().collect();
     let action = resolve_action(state, selected)?;
-    let endpoint = find_failed_endpoint(state, selected)?;
+    let servers = find_failed_servers(state, selected)?;
+    let is_same_server = |incident: &Incident| servers.contains(&state.failed_server(incident));
 
     let failed_storages: BTreeSet<&String> = selected
         .iter()
@@ -86,13 +88,13 @@ pub(crate) fn resolve_incident(
             state,
             open_incidents.iter().filter(is_candidate),
             selected,
-            &endpoint,
+            &servers,
         ),
-        None => find_open_incident(
-            open_incidents.iter().filter(is_candidate),
-            action,
-            &endpoint,
-        ),
+        None => open_incidents
+            .iter()
+            .filter(is_candidate)
+            .filter(|incident| incident.action == action && is_same_server(incident))
+            .max_by_key(|incident| &incident.opened_at),
     };
     let requested_id = state
         .requested
@@ -121,7 +123,7 @@ pub(crate) fn resolve_incident(
     refuse_dropping_clusters(state, &id, selected)?;
 
     let settings = resolve_settings(state, action, continued, selected)?;
-    let mut findings = describe_open_incidents(&open_incidents, continued, &endpoint);
+    let mut findings = describe_open_incidents(&open_incidents, continued, is_same_server);
     findings.extend(branches.findings.iter().cloned());
     let diagnosis = state.request.diagnosis.as_ref();
     findings.extend(diagnosis.and_then(|diagnosis| diagnosis.check_action(action, &settings)));
@@ -375,30 +377,38 @@ pub(crate) fn target_action(state: &PlanContext, cluster: &Cluster) -> Option<Ac
     })
 }
 
-/// Returns the endpoint of the failed storage. Ignores clusters without that storage, which the
-/// planner refuses later. The result is empty if no cluster has the storage.
-pub(crate) fn find_failed_endpoint(
+/// Returns the servers of the failed storage. Ignores clusters without that storage, which the planner
+/// refuses later.
+///
+/// # Errors
+/// Refuses several servers, unless they have one endpoint or already share an incident. A person
+/// may know that such sites fail together.
+pub(crate) fn find_failed_servers(
     state: &PlanContext,
     selected: &[SelectedCluster],
-) -> anyhow::Result<String> {
-    let find_endpoint = |selected_cluster: &SelectedCluster| {
-        storage_endpoint(
-            state.cluster(&selected_cluster.id)?,
-            &selected_cluster.storage,
-        )
-    };
-    let mut endpoints: Vec<String> = selected.iter().filter_map(find_endpoint).collect();
-    endpoints.sort();
-    endpoints.dedup();
-
-    match endpoints.as_slice() {
-        [] => Ok(String::new()),
-        [endpoint] => Ok(endpoint.clone()),
-        several => Err(refused(format!(
-            "the clusters' storages have different endpoints: `{}`",
-            several.join("`, `")
-        ))
-        .hint("one run for each endpoint")
-        .into()),
+) -> anyhow::Result<BTreeSet<ServerId>> {
+    let mut servers = BTreeSet::new();
+    let mut endpoints = BTreeSet::new();
+    for SelectedCluster { id, storage } in selected {
+        if let Some(cluster) = state.cluster(id) {
+            servers.extend(cluster.storage_server(storage));
+            endpoints.extend(storage_endpoint(cluster, storage));
+        }
     }
+
+    // Only the live clusters may have shown that two endpoints are one server.
+    let incidents: BTreeSet<&String> = state
+        .candidate_incidents()
+        .into_iter()
+        .map(|incident| &incident.id)
+        .collect();
+    let shares_incident = state.request.incident.stage != Stage::Protect && incidents.len() == 1;
+    if servers.len() > 1 && endpoints.len() > 1 && !shares_incident {
+        let message = format!(
+            "the clusters' storages have different endpoints: `{}`",
+            Vec::from_iter(endpoints).join("`, `")
+        );
+        return Err(refused(message).hint("one run for each endpoint").into());
+    }
+    Ok(servers)
 }

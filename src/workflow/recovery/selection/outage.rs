@@ -16,12 +16,45 @@ use crate::plan::selection::{
 use crate::suggestion::{Arguments, Flag, Subcommand, SuggestedCommand};
 use crate::workflow::recovery::base::PlanContext;
 
+/// Returns the outage of the storage that the user has named. If the name stands for several servers,
+/// `--exclude` and `--context` can choose one.
+pub(crate) fn find_named_outage(
+    state: &PlanContext,
+    clusters: &[&Cluster],
+    storage: &str,
+) -> Result<Outage, Failure> {
+    let mut candidates = clusters.to_vec();
+    candidates.retain(|cluster| cluster.backup.storages.contains_key(storage));
+    let candidates = if candidates.is_empty() {
+        state.clusters.iter().collect()
+    } else {
+        state.prefer_selected_site(&candidates)
+    };
+
+    Outage::from_name(&candidates, storage).map_err(|failure| mention_unmanaged(state, failure))
+}
+
 /// Infers the failed storage. If that is ambiguous, returns the most used one and a question
 /// for the user.
 pub(crate) fn infer_outage(
     state: &PlanContext,
     clusters: &[&Cluster],
+    are_named: bool,
 ) -> Result<(Outage, Option<Question>), Failure> {
+    // `--context` says whose storage has failed, unless the request or its diagnosis names clusters.
+    let is_diagnosed = |cluster: &&Cluster| {
+        let diagnosis = state.request.diagnosis.as_ref();
+        diagnosis.is_some_and(|diagnosis| diagnosis.is_about(&cluster.id))
+    };
+    let on_site = state.prefer_selected_site(clusters);
+    let is_other_site_diagnosed =
+        clusters.iter().any(is_diagnosed) && !on_site.iter().any(is_diagnosed);
+    let clusters = if are_named || is_other_site_diagnosed {
+        clusters
+    } else {
+        &on_site
+    };
+
     if let Some(diagnosis) = &state.request.diagnosis
         && let Some(outage) = diagnosis.outage(clusters)?
     {
@@ -68,7 +101,7 @@ fn storage_question(usages: &[EndpointUsage]) -> Question {
             })
             .collect();
         format!(
-            "`{name}` ({}; a run handles one endpoint)",
+            "`{name}` ({}; a run handles one server)",
             endpoints.join("; ")
         )
     };
@@ -152,5 +185,10 @@ fn outage_of_open_incident(
     }
 
     let merged: Vec<&Incident> = state.incidents_in_base().collect();
-    Outage::from_incidents(&incidents, &merged, state.request.incident.stage)
+    Outage::from_incidents(
+        &incidents,
+        &merged,
+        state.request.incident.stage,
+        |incident| state.failed_server(incident),
+    )
 }

@@ -8,6 +8,7 @@ use crate::model::backup::Storage;
 use crate::model::incident::{Action, Incident, Stage};
 use crate::model::location::canonical_endpoint;
 use crate::model::repair::RepairSettings;
+use crate::model::server_id::ServerId;
 use crate::model::setting::Setting;
 use crate::plan::{depends_on_bucket, would_change};
 use crate::suggestion::{Arguments, Flag, Hint};
@@ -36,10 +37,9 @@ pub(crate) fn narrow_to_repairable(
                 && incident.affected.storages.contains(&selected.storage)
         };
         let is_paused = || overlays.iter().any(|open| open.incident.pitr.was_enabled);
-        let is_in_use = storage_of(state, selected).is_some_and(|storage| {
-            let mut others = spec.storages.values();
-            others.any(|other| other.endpoint() == storage.endpoint() && spec.uses(&other.name))
-        });
+        let is_in_use = cluster
+            .storage_server(&selected.storage)
+            .is_some_and(|server| cluster.writes_to(&server));
         let lacks_collector = settings.are_all_of_collector() && !spec.pitr.enabled && !is_paused();
 
         overlays.iter().any(|open| is_open_repair(&open.incident))
@@ -111,20 +111,23 @@ fn choose_bucket<'a>(
 
 /// Returns the newest of the `candidates` that is a repair of this server and can still change.
 ///
-/// `endpoint` is the storage's endpoint in the base, which a merged repair may have changed.
+/// `servers` are those of the storage in the base, which a merged repair may have changed.
 pub(super) fn find_open_repair<'a>(
     state: &PlanContext,
     candidates: impl Iterator<Item = &'a Incident>,
     selected: &[SelectedCluster],
-    endpoint: &str,
+    servers: &BTreeSet<ServerId>,
 ) -> Option<&'a Incident> {
     let is_same_server = |incident: &&Incident| {
         let is_selected = |selected: &SelectedCluster| incident.cluster.matches_id(&selected.id);
         let settings = RepairSettings::from_recorded(&incident.settings);
         let new_endpoint = settings.get(Setting::Endpoint).map(canonical_endpoint);
 
-        incident.affected.endpoint == endpoint
-            || new_endpoint.as_deref() == Some(endpoint)
+        let has_failed =
+            |endpoint: &String| servers.contains(&state.incident_server_at(incident, endpoint));
+
+        has_failed(&incident.affected.endpoint)
+            || new_endpoint.iter().any(has_failed)
             || selected.iter().any(is_selected)
     };
     let is_superseded = |incident: &&Incident| {

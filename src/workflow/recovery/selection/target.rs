@@ -1,11 +1,14 @@
 //! Chooses the target, the new destination of backups, if the request has none: that of the open
 //! incident, else the first or only suitable one in `leeward.yaml`.
 
+use std::collections::BTreeSet;
+
 use super::clusters::SelectedCluster;
-use super::incident::{find_failed_endpoint, known_action};
+use super::incident::{find_failed_servers, known_action};
 use super::undecided::{MissingOption, PossibleAnswer, Question, Undecided};
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::incident::{Action, Incident, Stage};
+use crate::model::server_id::ServerId;
 use crate::plan::selection::TargetRanking;
 use crate::suggestion::{Arguments, Flag, placeholder};
 use crate::workflow::recovery::base::PlanContext;
@@ -27,13 +30,13 @@ fn infer_target_name(
         return Ok(request.target.name.clone());
     }
 
-    let failed_endpoint = find_failed_endpoint(state, selected).unwrap_or_default();
-    if let Some(name) = target_of_open_incident(state, selected, action, &failed_endpoint) {
+    let failed_servers = find_failed_servers(state, selected).unwrap_or_default();
+    if let Some(name) = target_of_open_incident(state, selected, action, &failed_servers) {
         return Ok(Some(name));
     }
 
     let ids: Vec<ClusterId> = selected.iter().map(|cluster| cluster.id.clone()).collect();
-    let TargetRanking { preferred, others } = rank_targets(state, &ids, action, &failed_endpoint);
+    let TargetRanking { preferred, others } = rank_targets(state, &ids, action, &failed_servers);
     match (preferred.as_slice(), others.as_slice()) {
         ([only], _) => Ok(Some(only.name.clone())),
         ([first, ..], _) if state.config.has_target_order() => Ok(Some(first.name.clone())),
@@ -62,10 +65,10 @@ pub(crate) fn rank_targets(
     state: &PlanContext,
     ids: &[ClusterId],
     action: Option<Action>,
-    failed_endpoint: &str,
+    failed_servers: &BTreeSet<ServerId>,
 ) -> TargetRanking {
     let clusters: Vec<&Cluster> = ids.iter().filter_map(|id| state.cluster(id)).collect();
-    TargetRanking::new(&state.config, &clusters, action, failed_endpoint)
+    TargetRanking::new(&state.config, &clusters, action, failed_servers)
 }
 
 /// Asks the user to define a target with flags, because `leeward.yaml` has no suitable one.
@@ -96,13 +99,13 @@ fn target_of_open_incident(
     state: &PlanContext,
     selected: &[SelectedCluster],
     action: Option<Action>,
-    failed_endpoint: &str,
+    failed_servers: &BTreeSet<ServerId>,
 ) -> Option<String> {
     let requested_id = state.requested.id.as_deref();
     let is_continued = |incident: &&Incident| {
         let is_same_outage = match requested_id {
             Some(id) => incident.id == id,
-            None => incident.affected.endpoint == failed_endpoint,
+            None => failed_servers.contains(&state.failed_server(incident)),
         };
         is_same_outage
             && !incident.action.is_in_place()

@@ -278,7 +278,7 @@ impl BackupChecker {
                 .optional_hint(outage.hint.as_ref());
             let server = backup
                 .recorded_storage(cluster.spec)
-                .server(Some(cluster.namespace));
+                .qualified_endpoint(Some(cluster.namespace));
             self.unreachable.insert(server, error);
         }
         inspected
@@ -310,7 +310,7 @@ impl BackupChecker {
         storage: &Storage,
         bucket_name: &str,
     ) -> Result<Rc<Bucket>, RequestError> {
-        let server = storage.server(Some(cluster.namespace));
+        let server = storage.qualified_endpoint(Some(cluster.namespace));
         if let Some(error) = self.unreachable.get(&server) {
             return Err(error.clone());
         }

@@ -174,11 +174,12 @@ fn missing_target_finding(subject: &PlanSubject, name: &str) -> Finding {
     let message = format!(
         "there is no target `{name}` in leeward.yaml, and no storage of that name in the cluster"
     );
-    let storages = &subject.without_overlay.backup.storages;
-    let failed_endpoint = storages.get(&subject.storage).map(Storage::endpoint);
+    let cluster = &subject.without_overlay;
+    let storages = &cluster.backup.storages;
+    let failed_server = cluster.storage_server(&subject.storage);
     let other_storages = storages
         .iter()
-        .filter(|(_, storage)| Some(storage.endpoint()) != failed_endpoint)
+        .filter(|(_, storage)| Some(cluster.server_of(storage)) != failed_server)
         .map(|(name, _)| name);
     let candidates = subject.target_names.iter().chain(other_storages);
     let hint = match closest_name(name, candidates.map(String::as_str)) {

@@ -32,10 +32,14 @@ fn check_failed_storages(context: &GuardContext, merged: &Incident) -> Vec<Findi
             None => format!(
                 "the failed storage `{name}` is no longer in Git, but Backups may still use it"
             ),
-            Some(endpoint) if endpoint != merged.affected.endpoint => format!(
-                "storage `{name}` failed on `{}` and is now on `{endpoint}`: its backups are still on the old one",
-                merged.affected.endpoint
-            ),
+            Some(endpoint)
+                if cluster.server_at(&endpoint) != cluster.server_at(&merged.affected.endpoint) =>
+            {
+                format!(
+                    "storage `{name}` failed on `{}` and is now on `{endpoint}`: its backups are still on the old one",
+                    merged.affected.endpoint
+                )
+            }
             Some(_) => continue,
         };
 

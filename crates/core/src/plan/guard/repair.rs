@@ -206,8 +206,9 @@ fn check_binlogs_left_out(context: &GuardContext) -> Option<Finding> {
     let backup = &context.desired.backup;
     let affected = &context.desired.affected;
     let storage = backup.storages.get(backup.active_pitr_storage()?)?;
+    let cluster = &context.subject.current;
     let is_left_out = context.request.scope == StorageScope::OnlyStorage
-        && storage.endpoint() == affected.endpoint
+        && cluster.server_of(storage) == cluster.server_at(&affected.endpoint)
         && !affected.contains(&storage.name);
     let (field, _) = (context.subject.repair.settings.iter())
         .find(|(field, value)| is_left_out && !field.is_set_in_storage(storage, value))?;

@@ -11,6 +11,7 @@ use crate::model::finding::{Finding, Level, ids};
 use crate::model::incident::Action;
 use crate::model::location::{Endpoint, mask_user_info, region_from_url};
 use crate::model::name::is_dns_label;
+use crate::model::server_id::ServerMatch;
 use crate::model::target::{DEFAULT_REGION, Target};
 use crate::model::version::Quirk;
 use crate::plan::request::StorageRecovery;
@@ -42,8 +43,30 @@ pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
     findings.extend(check_copied_options(context));
     findings.extend(check_copied_secrets(context));
     findings.extend(check_failed_before(context));
+    findings.extend(check_independent_target(context));
     findings.extend(check_storage_references(&context.desired.backup));
     findings
+}
+
+/// Notes a target that may be the server which the backups leave.
+fn check_independent_target(context: &GuardContext) -> Option<Finding> {
+    let incident = &context.desired.incident;
+    if incident.action.is_in_place() {
+        return None;
+    }
+
+    let cluster = &context.subject.without_overlay;
+    let old_server = cluster.server_at(&incident.affected.endpoint);
+    let may_be_same = context
+        .target_storages()
+        .any(|storage| cluster.server_of(storage).compare(&old_server) == ServerMatch::Unknown);
+    may_be_same.then(|| {
+        let message = format!(
+            "cannot tell whether `{}` is on another server than `{}`",
+            incident.destination.target, context.subject.storage
+        );
+        Finding::note(ids::SAME_SERVER_NOT_CHECKED, message)
+    })
 }
 
 /// Keeps only the first refusal with each id. Warnings and notes all stay.

@@ -23,8 +23,9 @@ pub fn find_other_server<'a>(
     before: &Storage,
     after: &Storage,
 ) -> Option<OtherServer<'a>> {
-    let endpoint = after.endpoint();
-    if before.endpoint() == endpoint || are_both_amazon(before, after) {
+    let cluster = &subject.current;
+    let server = cluster.server_of(after);
+    if cluster.server_of(before) == server || are_both_amazon(before, after) {
         return None;
     }
     if let Some(target) = &subject.repair.target_on_endpoint {
@@ -34,7 +35,8 @@ pub fn find_other_server<'a>(
     let mut storages = subject.current.backup.storages.values();
     storages
         .find(|other| {
-            other.endpoint() == endpoint && other.credentials_secret() != after.credentials_secret()
+            cluster.server_of(other) == server
+                && other.credentials_secret() != after.credentials_secret()
         })
         .map(|other| OtherServer::Storage(&other.name))
 }

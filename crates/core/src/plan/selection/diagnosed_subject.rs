@@ -4,6 +4,7 @@ use crate::model::cause::Cause;
 use crate::model::cluster::Cluster;
 use crate::model::finding::{Finding, ids};
 use crate::model::name::abbreviate_list;
+use crate::model::server_id::ServerId;
 use crate::plan::storage_endpoint;
 use crate::redact;
 use crate::suggestion::{Arguments, Flag, Subcommand, SuggestedCommand};
@@ -72,7 +73,7 @@ impl DiagnosedSubject<'_> {
             let host = self.host?;
             let endpoints: Vec<String> = diagnosed
                 .iter()
-                .filter_map(|cluster| cluster.endpoint_of(cluster.storage))
+                .filter_map(|compared| storage_endpoint(compared.cluster?, compared.storage))
                 .collect();
             if endpoints.iter().any(|endpoint| is_host_of(host, endpoint)) {
                 return None;
@@ -91,15 +92,14 @@ impl DiagnosedSubject<'_> {
 }
 
 impl ComparedCluster<'_> {
-    fn endpoint_of(&self, storage: &str) -> Option<String> {
-        storage_endpoint(self.cluster?, storage)
+    fn server_of(&self, storage: &str) -> Option<ServerId> {
+        self.cluster?.storage_server(storage)
     }
 
-    /// Returns whether `storage` is the failed storage, or another one on its endpoint.
+    /// Returns whether `storage` is the failed storage, or another one on its server.
     fn has_failed(&self, storage: &str) -> bool {
-        let endpoint = self.endpoint_of(storage);
-        storage == self.storage
-            || (endpoint.is_some() && endpoint == self.endpoint_of(self.storage))
+        let server = self.server_of(storage);
+        storage == self.storage || (server.is_some() && server == self.server_of(self.storage))
     }
 }
 

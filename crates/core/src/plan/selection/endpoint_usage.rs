@@ -8,11 +8,13 @@ use super::outage::Outage;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::finding::{Finding, ids};
 use crate::model::repair::RepairSettings;
+use crate::model::server_id::ServerId;
 use crate::suggestion::{Flag, Hint};
 
-/// The clusters and schedules that write to an endpoint.
-#[derive(Default)]
+/// The clusters and schedules that write to one server.
 pub struct EndpointUsage {
+    server: ServerId,
+    /// The address of the server, as its first cluster has it in Git.
     pub endpoint: String,
     pub clusters: BTreeSet<ClusterId>,
     /// The number of schedules for each storage on the endpoint.
@@ -31,7 +33,7 @@ impl EndpointUsage {
             .max_by_key(|(_, count)| **count);
         Outage {
             storage: busiest.map(|(name, _)| name.clone()).unwrap_or_default(),
-            endpoint: Some(self.endpoint.clone()),
+            servers: BTreeSet::from([self.server.clone()]),
         }
     }
 
@@ -86,7 +88,7 @@ fn rank_endpoints(clusters: &[&Cluster]) -> Vec<EndpointUsage> {
             .any(|name| is_used(cluster, name))
     });
 
-    let mut usages: BTreeMap<String, EndpointUsage> = BTreeMap::new();
+    let mut usages: BTreeMap<ServerId, EndpointUsage> = BTreeMap::new();
     for cluster in clusters {
         let counted = cluster
             .backup
@@ -94,8 +96,16 @@ fn rank_endpoints(clusters: &[&Cluster]) -> Vec<EndpointUsage> {
             .iter()
             .filter(|(name, _)| !is_any_used || is_used(cluster, name));
         for (name, storage) in counted {
-            let endpoint_usage = usages.entry(storage.endpoint()).or_default();
-            endpoint_usage.endpoint = storage.endpoint();
+            let endpoint_usage =
+                usages
+                    .entry(cluster.server_of(storage))
+                    .or_insert_with_key(|server| EndpointUsage {
+                        server: server.clone(),
+                        endpoint: storage.endpoint(),
+                        clusters: BTreeSet::new(),
+                        schedule_counts: BTreeMap::new(),
+                        has_binlogs: false,
+                    });
             *endpoint_usage
                 .schedule_counts
                 .entry(name.clone())

@@ -8,7 +8,8 @@ use crate::model::cluster::Cluster;
 use crate::model::finding::{Finding, ids};
 use crate::model::incident::{Action, Stage};
 use crate::model::repair::RepairSettings;
-use crate::model::service;
+use crate::model::server_id::ServerId;
+use crate::model::server_id::ServerMatch;
 use crate::plan::{ClusterInstance, Plan, would_change};
 use crate::redact;
 use crate::suggestion::Hint;
@@ -28,8 +29,7 @@ pub struct OldStorage<'a> {
     names: BTreeSet<&'a str>,
     /// Empty if no selected cluster has the storage. Its name then identifies it.
     endpoints: BTreeSet<String>,
-    /// The same, with short Service names completed by the namespaces of the selected clusters.
-    servers: BTreeSet<String>,
+    servers: BTreeSet<ServerId>,
     /// For a rotation, the Secrets that have the old key.
     secrets: BTreeSet<&'a str>,
     is_repaired: bool,
@@ -62,8 +62,7 @@ impl<'a> OldStorage<'a> {
             old.names.insert(name);
             if let Some(storage) = planned.cluster.backup.storages.get(name) {
                 old.endpoints.insert(storage.endpoint());
-                old.servers
-                    .insert(storage.server(planned.cluster.id.namespace.as_deref()));
+                old.servers.insert(planned.cluster.server_of(storage));
                 if plan.action == Action::Rotate {
                     old.secrets.extend(storage.credentials_secret());
                 }
@@ -73,10 +72,12 @@ impl<'a> OldStorage<'a> {
         Some(old)
     }
 
-    /// Returns whether the plan is a repair whose `settings` would change nothing in `backup`.
-    pub fn needs_no_repair(&self, backup: &BackupSpec, settings: &RepairSettings) -> bool {
+    /// Returns whether the plan is a repair whose `settings` would change nothing in `cluster`.
+    pub fn needs_no_repair(&self, cluster: &Cluster, settings: &RepairSettings) -> bool {
+        let backup = &cluster.backup;
         let is_outdated = |storage: &Storage| {
-            self.compare(storage).is_some() && would_change(settings, backup, &storage.name)
+            self.compare(storage, Some(cluster)).is_some()
+                && would_change(settings, backup, &storage.name)
         };
         self.is_repaired && !backup.storages.values().any(is_outdated)
     }
@@ -155,26 +156,13 @@ impl<'a> OldStorage<'a> {
     }
 
     fn usage_by_unselected(&self, unselected: &UnselectedCluster<'_>) -> Option<Usage> {
-        // Each namespace has its own Service of a short name.
-        let namespace = unselected.cluster.id.namespace.as_deref();
-        let is_other_service = |endpoint: &String| {
-            !self.servers.contains(endpoint)
-                && !self
-                    .servers
-                    .contains(&service::qualify(endpoint, namespace))
-        };
-        if namespace.is_some()
-            && unselected.instances.is_empty()
-            && !self.endpoints.is_empty()
-            && self.endpoints.iter().all(is_other_service)
-        {
-            return None;
-        }
+        // The instances of a cluster run on several sites or in several namespaces.
+        let placed = Some(unselected.cluster).filter(|_| unselected.instances.is_empty());
 
         let of_instances = unselected.instances.iter().map(|instance| &instance.backup);
         let usage = of_instances
             .chain([&unselected.cluster.backup])
-            .filter_map(|backup| self.usage_by(backup))
+            .filter_map(|backup| self.usage_by(backup, placed))
             .min()?;
         Some(if unselected.is_deployed {
             usage
@@ -197,7 +185,7 @@ impl<'a> OldStorage<'a> {
                 | ClusterOrigin::Spec(_)
                 | ClusterOrigin::Applied(_)
         );
-        self.usage_by(backup).map(|usage| {
+        self.usage_by(backup, None).map(|usage| {
             if may_not_be_deployed {
                 Usage::Possible
             } else {
@@ -206,28 +194,39 @@ impl<'a> OldStorage<'a> {
         })
     }
 
-    fn usage_by(&self, backup: &BackupSpec) -> Option<Usage> {
+    fn usage_by(&self, backup: &BackupSpec, cluster: Option<&Cluster>) -> Option<Usage> {
         let used = backup
             .schedules
             .iter()
             .map(|schedule| schedule.storage.as_str())
             .chain(backup.active_pitr_storage());
         used.filter_map(|name| match backup.storages.get(name) {
-            Some(storage) if !storage.kind().is_empty() => self.compare(storage),
+            Some(storage) if !storage.kind().is_empty() => self.compare(storage, cluster),
             // The storage is used but not fully defined in Git, so it could point anywhere.
             _ => Some(Usage::Possible),
         })
         .min()
     }
 
-    /// Returns `None` if `storage` is known to differ from the old storage.
-    fn compare(&self, storage: &Storage) -> Option<Usage> {
+    /// Returns `None` if `storage` is known to differ from the old storage. Without its `cluster`, the
+    /// site is unknown, and only the endpoint can be compared.
+    fn compare(&self, storage: &Storage, cluster: Option<&Cluster>) -> Option<Usage> {
         let is_rotation = !self.secrets.is_empty();
         let has_other_secret = storage
             .credentials_secret()
             .is_some_and(|name| !self.secrets.contains(name));
         if is_rotation && has_other_secret {
             return None;
+        }
+
+        if let Some(server) = cluster.map(|cluster| cluster.server_of(storage))
+            && let Some(closest) = self.servers.iter().map(|old| old.compare(&server)).min()
+        {
+            return match closest {
+                ServerMatch::Same => Some(Usage::Certain),
+                ServerMatch::Unknown => Some(Usage::Possible),
+                ServerMatch::Different => None,
+            };
         }
 
         let has_name = self.names.contains(storage.name.as_str());

@@ -8,7 +8,7 @@ use crate::model::incident::{Incident, Stage};
 pub fn describe_open_incidents(
     open_incidents: &[Incident],
     continued: Option<&Incident>,
-    endpoint: &str,
+    is_same_server: impl Fn(&Incident) -> bool,
 ) -> Vec<Finding> {
     let continued_note = continued.map(|incident| {
         Finding::note(
@@ -21,7 +21,7 @@ pub fn describe_open_incidents(
     });
 
     let is_other = |incident: &&Incident| {
-        incident.affected.endpoint == endpoint
+        is_same_server(incident)
             && !incident.stage.has_reached(Stage::Failback)
             && continued.is_none_or(|continued| continued.id != incident.id)
     };

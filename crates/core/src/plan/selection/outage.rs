@@ -1,12 +1,13 @@
 //! Identifies the storage that failed, by its name or by the incidents that record it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::failure::{Failure, refused, usage};
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::incident::{FoundIncident, Incident, Stage};
 use crate::model::name::{abbreviate_list, closest_name};
-use crate::plan::storage_endpoint;
+use crate::model::server_id::ServerId;
+use crate::model::server_id::ServerMatch;
 use crate::suggestion::{ArgumentValue, Arguments, Flag, Hint};
 
 /// The storage that failed.
@@ -14,48 +15,60 @@ use crate::suggestion::{ArgumentValue, Arguments, Flag, Hint};
 pub struct Outage {
     /// The storage's name. Other clusters may call it differently.
     pub storage: String,
-    /// Every storage on this endpoint counts as failed. `None` restricts the outage to the name.
-    pub endpoint: Option<String>,
+    /// Every storage on these servers counts as failed. Without any, only the name counts. There are
+    /// several if a person has put their clusters into one incident.
+    pub servers: BTreeSet<ServerId>,
 }
 
 impl Outage {
-    /// Looks up a storage by name. It has to have the same endpoint in all clusters.
-    pub fn from_name(clusters: &[Cluster], storage: &str) -> Result<Self, Failure> {
-        let mut by_endpoint: BTreeMap<String, Vec<&ClusterId>> = BTreeMap::new();
+    /// Returns the outage of the server that one storage of `cluster` is on.
+    pub fn from_storage(cluster: &Cluster, storage: &str) -> Self {
+        Self {
+            storage: storage.to_owned(),
+            servers: cluster.storage_server(storage).into_iter().collect(),
+        }
+    }
+
+    /// Looks up a storage by name. It has to be on the same server in all clusters.
+    pub fn from_name(clusters: &[&Cluster], storage: &str) -> Result<Self, Failure> {
+        let mut by_server: BTreeMap<ServerId, Vec<&Cluster>> = BTreeMap::new();
         for cluster in clusters {
-            if let Some(endpoint) = storage_endpoint(cluster, storage) {
-                by_endpoint.entry(endpoint).or_default().push(&cluster.id);
+            if let Some(server) = cluster.storage_server(storage) {
+                by_server.entry(server).or_default().push(cluster);
             }
         }
 
-        let Some((first_endpoint, first_clusters)) = by_endpoint.first_key_value() else {
+        let Some((first_server, first_clusters)) = by_server.first_key_value() else {
             if clusters
                 .iter()
                 .all(|cluster| cluster.backup.storages.is_empty())
             {
-                return Err(no_storage_error(&Vec::from_iter(clusters)));
+                return Err(no_storage_error(clusters));
             }
-            return Err(unknown_storage_error(storage, clusters));
+            return Err(unknown_storage_error(storage, clusters.iter().copied()));
         };
-        if by_endpoint.len() == 1 {
-            return Ok(Self {
-                storage: storage.to_owned(),
-                endpoint: Some(first_endpoint.clone()),
-            });
+        if by_server.len() == 1 {
+            return Ok(Self::from_storage(first_clusters[0], storage));
         }
 
-        let groups: Vec<String> = by_endpoint
-            .iter()
-            .map(|(endpoint, ids)| {
-                format!("`{endpoint}` in {}", list_cluster_ids(ids.iter().copied()))
-            })
-            .collect();
+        let describe = |members: &Vec<&Cluster>| {
+            let endpoint = members[0].backup.storages[storage].endpoint();
+            let ids = list_cluster_ids(members.iter().map(|cluster| &cluster.id));
+            format!("`{endpoint}` in {ids}")
+        };
+        let groups: Vec<String> = by_server.values().map(describe).collect();
+        let is_certain = by_server
+            .keys()
+            .any(|server| server.compare(first_server) == ServerMatch::Different);
+        let verb = if is_certain { "is" } else { "may be" };
         let message = format!(
-            "storage `{storage}` has different endpoints in different clusters: {}; \
-             a run handles one endpoint, and the hint selects the first",
+            "storage `{storage}` {verb} on different servers: {}; \
+             name the clusters whose server has failed, as the hint does for the first",
             groups.join("; ")
         );
-        Err(refused(message).hint(cluster_flags(first_clusters.iter().copied())))
+        Err(refused(message).hint(cluster_flags(
+            first_clusters.iter().map(|cluster| &cluster.id),
+        )))
     }
 
     /// Returns the outage that open `incidents` record, or `None` if there are none or they
@@ -67,6 +80,7 @@ impl Outage {
         incidents: &[&Incident],
         merged: &[&Incident],
         stage: Stage,
+        failed_server: impl Fn(&Incident) -> ServerId,
     ) -> Result<Option<Self>, Failure> {
         let Some(first) = incidents.first() else {
             return Ok(None);
@@ -85,22 +99,19 @@ impl Outage {
                 .hint(Hint::flag(Flag::INCIDENT, &suggested.unwrap_or(first).id)));
         }
 
-        if incidents
-            .iter()
-            .any(|incident| incident.affected.endpoint != first.affected.endpoint)
-        {
+        let servers: BTreeSet<ServerId> = incidents.iter().copied().map(failed_server).collect();
+        if servers.len() > 1 && incidents.iter().any(|incident| incident.id != first.id) {
             return Ok(None);
         }
 
-        let endpoint = Some(first.affected.endpoint.clone());
         Ok(first
             .original_storages()
             .into_iter()
             .next()
-            .map(|storage| Self { storage, endpoint }))
+            .map(|storage| Self { storage, servers }))
     }
 
-    /// Returns this cluster's name for the failed storage, or `None` if the outage has no endpoint
+    /// Returns this cluster's name for the failed storage, or `None` if the outage has no server
     /// or does not affect the cluster. `merged` are the cluster's incidents in the base.
     pub fn failed_storage_in(
         &self,
@@ -110,18 +121,22 @@ impl Outage {
         merged: &[&FoundIncident],
         requested_id: Option<&str>,
     ) -> Option<String> {
+        if self.servers.is_empty() {
+            return None;
+        }
+
         let backup = &cluster.backup;
-        let endpoint = self.endpoint.as_ref()?;
-        let is_on_endpoint = |name: &&String| backup.storages[*name].endpoint() == *endpoint;
+        let has_failed = |endpoint: &str| self.servers.contains(&cluster.server_at(endpoint));
+        let is_on_server = |name: &&String| has_failed(&backup.storages[*name].endpoint());
         let used_storage = backup
             .storages
             .keys()
-            .filter(is_on_endpoint)
+            .filter(is_on_server)
             .find(|name| backup.uses(name));
         let named_storage = backup
             .storages
             .keys()
-            .filter(is_on_endpoint)
+            .filter(is_on_server)
             .find(|name| **name == self.storage);
         // Any storage in use on the endpoint makes the cluster affected. Prefer the outage's name.
         if let Some(used_storage) = used_storage {
@@ -138,7 +153,7 @@ impl Outage {
             .iter()
             .map(|overlay| &overlay.incident)
             .find(|incident| {
-                requested_id == Some(&*incident.id) || incident.affected.endpoint == *endpoint
+                requested_id == Some(&*incident.id) || has_failed(&incident.affected.endpoint)
             })?;
         incident.original_storages().into_iter().next()
     }

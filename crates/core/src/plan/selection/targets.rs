@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use crate::model::cluster::Cluster;
 use crate::model::config::Config;
 use crate::model::incident::Action;
+use crate::model::server_id::ServerId;
 use crate::model::target_entry::{TargetEntry, TargetType};
 
 /// A target that every selected cluster has.
@@ -28,10 +29,10 @@ impl TargetRanking {
         config: &Config,
         clusters: &[&Cluster],
         action: Option<Action>,
-        failed_endpoint: &str,
+        failed_servers: &BTreeSet<ServerId>,
     ) -> Self {
-        let s3 = suitable_targets(config, clusters, TargetType::S3, failed_endpoint);
-        let volumes = suitable_targets(config, clusters, TargetType::Filesystem, failed_endpoint);
+        let s3 = suitable_targets(config, clusters, TargetType::S3, failed_servers);
+        let volumes = suitable_targets(config, clusters, TargetType::Filesystem, failed_servers);
         let (preferred, others) = match action {
             Some(Action::Buffer) => (volumes, Vec::new()),
             Some(_) => (s3, Vec::new()),
@@ -53,13 +54,13 @@ impl TargetRanking {
     }
 }
 
-/// Returns the targets of one type that are configured for every cluster and are not on the failed
-/// endpoint.
+/// Returns the targets of one type that are configured for every cluster and are not on a failed
+/// server.
 fn suitable_targets(
     config: &Config,
     clusters: &[&Cluster],
     target_type: TargetType,
-    failed_endpoint: &str,
+    failed_servers: &BTreeSet<ServerId>,
 ) -> Vec<RankedTarget> {
     let cluster_targets = |cluster: &&Cluster| {
         config
@@ -72,11 +73,11 @@ fn suitable_targets(
         .keys()
         .chain(clusters.iter().filter_map(cluster_targets).flatten())
         .collect();
-    let is_suitable = |entry: &&TargetEntry| {
+    let is_suitable = |cluster: &Cluster, entry: &TargetEntry| {
         entry.r#type == target_type
             && entry
                 .canonical_endpoint()
-                .is_none_or(|endpoint| endpoint != failed_endpoint)
+                .is_none_or(|endpoint| !failed_servers.contains(&cluster.server_at(&endpoint)))
     };
 
     let mut targets = Vec::new();
@@ -84,7 +85,11 @@ fn suitable_targets(
         // This is `None` as soon as one cluster has no suitable target of that name.
         let entries: Option<Vec<&TargetEntry>> = clusters
             .iter()
-            .map(|cluster| config.target(&cluster.id, name).filter(is_suitable))
+            .map(|cluster| {
+                config
+                    .target(&cluster.id, name)
+                    .filter(|entry| is_suitable(cluster, entry))
+            })
             .collect();
         if let Some(entries) = entries {
             let description = entries

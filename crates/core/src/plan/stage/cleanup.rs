@@ -245,9 +245,8 @@ fn find_vacated_storages(
             }),
         None if scope == StorageScope::OnlyStorage => *name == subject.storage,
         None => {
-            let selected = current.storages.get(&subject.storage);
-            selected
-                .is_some_and(|selected| selected.endpoint() == current.storages[name].endpoint())
+            subject.current.storage_server(&subject.storage)
+                == Some(subject.current.server_of(&current.storages[name]))
         }
     };
 

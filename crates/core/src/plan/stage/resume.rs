@@ -15,6 +15,7 @@ use serde_json::{Value, json};
 
 use crate::lifecycle::has_resume_stage;
 use crate::model::backup::{BackupSpec, Storage};
+use crate::model::cluster::Cluster;
 use crate::model::finding::{Finding, ids};
 use crate::model::incident::{Action, Incident, MovedSchedule, Stage};
 use crate::plan::affected::AffectedSet;
@@ -60,7 +61,7 @@ pub(super) fn desired_state(
         switch_to_target(&mut block, merged, &subject.other_incidents);
     } else {
         refuse_if_later_incident_moved_binlogs(merged, current, &subject.other_incidents)?;
-        refuse_wrong_binlog_storage(merged, current)?;
+        refuse_wrong_binlog_storage(merged, &subject.current)?;
         refuse_returned_schedule(merged, current, &subject.other_incidents)?;
         if let Some(enabled) = block.pointer_mut("/pitr/enabled") {
             *enabled = Value::Bool(true);
@@ -299,7 +300,8 @@ fn refuse_if_later_incident_moved_binlogs(
 }
 
 /// Refuses if binlogs would go to a storage other than the incident's, or to the failed endpoint.
-fn refuse_wrong_binlog_storage(merged: &Incident, current: &BackupSpec) -> Result<(), Finding> {
+fn refuse_wrong_binlog_storage(merged: &Incident, cluster: &Cluster) -> Result<(), Finding> {
+    let current = &cluster.backup;
     let pitr_storage = current.pitr.storage.as_deref().unwrap_or_default();
     if pitr_storage != merged.destination.binlog_storage {
         let message = format!(
@@ -319,7 +321,7 @@ fn refuse_wrong_binlog_storage(merged: &Incident, current: &BackupSpec) -> Resul
         .get(pitr_storage)
         .map(Storage::endpoint)
         .unwrap_or_default();
-    if endpoint == merged.affected.endpoint {
+    if cluster.server_at(&endpoint) == cluster.server_at(&merged.affected.endpoint) {
         let message = format!(
             "point-in-time recovery would go to `{pitr_storage}` on `{endpoint}`, the failed endpoint"
         );

@@ -5,7 +5,9 @@ use crate::model::cause::{Cause, Confidence};
 use crate::model::cluster::Cluster;
 use crate::model::config::Config;
 use crate::model::incident::{Action, Incident, Stage};
+use crate::model::placement::Placement;
 use crate::model::repair::RepairSettings;
+use crate::model::server_id::SiteId;
 use crate::model::setting::Setting;
 use crate::plan::plan;
 use crate::plan::selection::{
@@ -28,17 +30,17 @@ fn settings(setting: Setting, value: &str) -> RepairSettings {
 
 #[test]
 fn a_named_storage_needs_the_same_endpoint_in_all_clusters() {
-    let outage = Outage::from_name(&[cluster("{}")], "minio-a").unwrap();
-    assert_eq!(outage.endpoint.as_deref(), Some("a:9000"));
+    let outage = Outage::from_name(&[&cluster("{}")], "minio-a").unwrap();
+    assert_eq!(outage.servers, [cluster("{}").server_at("a:9000")].into());
 
     let clusters = [cluster("{}"), cluster(ON_OTHER_ENDPOINT)];
-    let failure = Outage::from_name(&clusters, "minio-a").unwrap_err();
-    assert!(failure.message.contains("has different endpoints"));
+    let failure = Outage::from_name(&clusters.each_ref(), "minio-a").unwrap_err();
+    assert!(failure.message.contains("is on different servers"));
 }
 
 #[test]
 fn an_unknown_storage_gets_the_closest_name_as_a_hint() {
-    let failure = Outage::from_name(&[cluster("{}")], "minio-x").unwrap_err();
+    let failure = Outage::from_name(&[&cluster("{}")], "minio-x").unwrap_err();
     assert_eq!(
         failure.message,
         "no storage `minio-x`; the clusters have `archive`, `minio-a`"
@@ -48,7 +50,7 @@ fn an_unknown_storage_gets_the_closest_name_as_a_hint() {
 
 #[test]
 fn an_unused_storage_counts_as_failed_only_in_a_cleanup() {
-    let outage = Outage::from_name(&[cluster("{}")], "minio-a").unwrap();
+    let outage = Outage::from_name(&[&cluster("{}")], "minio-a").unwrap();
     let moved = cluster(&format!(
         "{ONLY_ON_ARCHIVE}\npitr: {{storageName: archive}}"
     ));
@@ -66,7 +68,11 @@ fn a_failback_of_several_incidents_suggests_the_oldest() {
         opened_at: "2026-11-23T10:00:00Z".to_owned(),
         ..older.clone()
     };
-    let outage_at = |stage| Outage::from_incidents(&[&newer, &older], &[], stage);
+    let outage_at = |stage| {
+        Outage::from_incidents(&[&newer, &older], &[], stage, |incident| {
+            cluster("{}").server_at(&incident.affected.endpoint)
+        })
+    };
 
     assert_eq!(
         outage_at(Stage::Protect).unwrap().unwrap().storage,
@@ -98,7 +104,9 @@ targets:
     )
     .unwrap();
     let preferred = |action, failed_endpoint| -> Vec<String> {
-        let ranking = TargetRanking::new(&config, &[&cluster("{}")], action, failed_endpoint);
+        let cluster = cluster("{}");
+        let failed = [cluster.server_at(failed_endpoint)].into();
+        let ranking = TargetRanking::new(&config, &[&cluster], action, &failed);
         ranking
             .preferred
             .into_iter()
@@ -198,8 +206,10 @@ fn a_diagnosis_without_a_cause_does_not_contradict_an_action() {
 #[test]
 fn an_open_incident_of_the_endpoint_is_either_continued_or_warned_about() {
     let open = [PlanCase::failover().plan().incident.unwrap()];
-    let ids = |continued, endpoint| -> Vec<&str> {
-        let findings = describe_open_incidents(&open, continued, endpoint);
+    let ids = |continued, endpoint: &str| -> Vec<&str> {
+        let findings = describe_open_incidents(&open, continued, |incident| {
+            incident.affected.endpoint == endpoint
+        });
         findings.iter().map(|finding| finding.id).collect()
     };
 
@@ -214,4 +224,24 @@ fn an_assumed_storage_gets_the_busiest_one_as_a_hint() {
 
     assert_eq!(finding.id, "storage-assumed");
     assert_eq!(finding.hint.unwrap().to_string(), "--storage archive");
+}
+
+#[test]
+fn the_outage_of_a_service_covers_its_spellings_but_no_other_site() {
+    let on_site = |context: &str, host: &str| {
+        let mut cluster = cluster(&format!(
+            "storages: {{minio-a: {{s3: {{endpointUrl: 'http://{host}'}}}}}}"
+        ));
+        cluster.set_placement(Placement::new(SiteId::Context(Some(context.to_owned()))));
+        cluster
+    };
+    let outage = Outage::from_storage(&on_site("eu", "minio.s3.svc"), "minio-a");
+    let is_affected = |cluster| {
+        outage
+            .failed_storage_in(&cluster, Stage::Protect, &[], None)
+            .is_some()
+    };
+
+    assert!(is_affected(on_site("eu", "minio.s3")));
+    assert!(!is_affected(on_site("us", "minio.s3.svc")));
 }

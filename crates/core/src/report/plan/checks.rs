@@ -36,7 +36,7 @@ const SKIPPED: [(&str, &str); 10] = [
     (ids::COLLECTOR_NOT_CHECKED, "whether the cluster is ready"),
     (
         ids::SAME_SERVER_NOT_CHECKED,
-        "whether it is the same server",
+        "whether both addresses are the same server",
     ),
     (
         ids::SIDECAR_NOT_CHECKED,

@@ -240,7 +240,7 @@ impl World {
             },
             affected: AffectedStorages {
                 storages: affected,
-                endpoint: new.endpoint.clone(),
+                endpoint: cluster.git().spec().storages[&new.storage].endpoint(),
             },
             destination: IncidentTarget {
                 target: to.name().to_owned(),

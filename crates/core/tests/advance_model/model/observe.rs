@@ -11,6 +11,8 @@ use leeward_core::lifecycle::{BackupEvidence, IncidentState, Rollout, first_in_c
 use leeward_core::model::incident::{Incident, Stage};
 use leeward_core::model::observed::ClusterState;
 use leeward_core::model::path::RepoPath;
+use leeward_core::model::placement::Placement;
+use leeward_core::model::server_id::SiteId;
 use leeward_core::readiness::Health;
 use leeward_core::report::{ProposalStatus, PullRequestStatus};
 use leeward_core::suggestion::{Arguments, Flag, Subcommand, SuggestedCommand};
@@ -121,10 +123,7 @@ impl World {
         let mut observed = ObservedCluster {
             id: &cluster.id,
             name: cluster.site,
-            location: SiteLocation {
-                context: Some(cluster.site),
-                namespace: Some("shop"),
-            },
+            placement: Placement::new(SiteId::Context(Some(cluster.site.to_owned()))),
             is_managed: true,
             declared: cluster.git().spec(),
             incidents,

@@ -108,8 +108,10 @@ findings! {
     }
 
     SAME_SERVER_NOT_CHECKED = "same-server-not-checked" {
-        meaning: "The new endpoint of a repair may be another server.",
-        action: "Add `--read-secrets`, or [confirm a backup there](steps.md#repairs).",
+        meaning: "The new endpoint of a repair may be another server, or a target may be [the \
+            failed one](repositories.md#which-storages-share-a-server).",
+        action: "Add `--context` and `--read-secrets`. For a repair, you can also \
+            [confirm a backup there](steps.md#repairs).",
     }
 
     SETTING_INAPPLICABLE = "setting-inapplicable" {
