@@ -47,7 +47,7 @@ pub use backups::BackupsArgs;
 pub use build::{BuildArgs, BuilderArgs, LoadRestrictor};
 pub use check::CheckArgs;
 #[doc(hidden)]
-pub use command_line::{CommandLine, GlobalFlags};
+pub use command_line::{AddedFlags, CommandLine, GlobalFlags};
 pub use diagnose::{AccessArgs, DiagnoseArgs, EvidenceArgs, SubjectArgs};
 #[doc(hidden)]
 pub use drill::DrillArgs;

@@ -2,7 +2,7 @@
 
 use std::process::ExitCode;
 
-use leeward::cli::{Cli, Color, CommandLine, Format};
+use leeward::cli::{AddedFlags, Cli, Color, CommandLine, Format};
 use leeward::console::{Choice, Console, progress, to_ansi};
 use leeward::failure::{FailureKind, hint_of, kind_of};
 use leeward::workflow::recovery::Undecided;
@@ -33,9 +33,9 @@ fn main() -> ExitCode {
     let now = flags.now.unwrap_or_else(jiff::Timestamp::now);
     let result = match &mut line {
         CommandLine::Drill(args, _) => commands::run_drill(args, flags, now, &progress::show),
-        CommandLine::Other(cli) => {
+        CommandLine::Other(cli, added) => {
             commands::apply_settings(cli);
-            run(cli, &console, now)
+            run(cli, *added, &console, now)
         }
     };
     match result {
@@ -53,7 +53,7 @@ fn parse_command_line() -> Result<CommandLine, clap::Error> {
     CommandLine::parse_args(std::env::args_os()).or_else(|error| {
         Cli::parse_overview(std::env::args_os(), &error)
             .filter(commands::has_repository)
-            .map(CommandLine::Other)
+            .map(|cli| CommandLine::Other(cli, AddedFlags::default()))
             .ok_or(error)
     })
 }
@@ -182,13 +182,14 @@ fn is_json_requested() -> bool {
 /// terminal for the value and runs the command again.
 fn run(
     cli: &mut Cli,
+    added: AddedFlags,
     console: &Console,
     now: jiff::Timestamp,
 ) -> anyhow::Result<commands::CommandOutput> {
     // Without `/proc`, the executable can only be found through `PATH`.
     let program = std::env::current_exe().unwrap_or_else(|_| "leeward".into());
     loop {
-        let result = commands::run_as(&program, cli, now, &progress::show);
+        let result = commands::run_as(&program, cli, added, now, &progress::show);
         let undecided = result
             .as_ref()
             .err()

@@ -1,10 +1,11 @@
 //! The whole command line. [`CliCommand`] is released and cannot gain a variant, so `drill` is added
-//! around it.
+//! around it, like the flags in [`AddedFlags`].
 
 use std::ffi::OsString;
 use std::path::Path;
+use std::time::Duration;
 
-use clap::{ArgMatches, Command, CommandFactory as _, FromArgMatches as _};
+use clap::{Arg, ArgMatches, Command, CommandFactory as _, FromArgMatches as _};
 use jiff::Timestamp;
 
 use super::flag_rules::is_on_command_line;
@@ -13,12 +14,51 @@ use super::parse::attach_cluster_names;
 use super::shared_variables::ignore_values_of_other_commands;
 use super::{Cli, CliCommand, Color, DrillArgs, Format};
 
+const BACKUPS: &str = "backups";
 const DRILL: &str = "drill";
 
 #[derive(Debug)]
 pub enum CommandLine {
     Drill(Box<DrillArgs>, GlobalFlags),
-    Other(Cli),
+    Other(Cli, AddedFlags),
+}
+
+/// The flags that the released struct of their command cannot gain.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct AddedFlags {
+    /// `--timeout` of `backups`.
+    pub backups_timeout: Option<Duration>,
+}
+
+impl AddedFlags {
+    fn add_to(program: Command) -> Command {
+        let timeout = Arg::new("timeout")
+            .long("timeout")
+            .env("LEEWARD_TIMEOUT")
+            .value_name("SECONDS")
+            .value_parser(clap::value_parser!(u64).range(1..=86_400))
+            .help("Timeout in seconds for each external call [default: 60]")
+            .help_heading("Backups")
+            .hide_short_help(true)
+            .hide_env(true)
+            .display_order(usize::MAX);
+        program.mut_subcommands(|command| {
+            if command.get_name() == BACKUPS {
+                command.arg(timeout.clone())
+            } else {
+                command
+            }
+        })
+    }
+
+    fn from_matches(matches: &ArgMatches) -> Self {
+        let seconds = matches
+            .subcommand_matches(BACKUPS)
+            .and_then(|backups| backups.get_one("timeout"));
+        Self {
+            backups_timeout: seconds.copied().map(Duration::from_secs),
+        }
+    }
 }
 
 /// The values of the flags that [`Cli`] defines for every command.
@@ -34,7 +74,7 @@ pub struct GlobalFlags {
 impl CommandLine {
     /// Returns the definition of all commands.
     pub fn command() -> Command {
-        Cli::command()
+        AddedFlags::add_to(Cli::command())
             .subcommand(help::arrange(DrillArgs::command()))
             .group_commands()
     }
@@ -52,7 +92,8 @@ impl CommandLine {
     pub(super) fn parse_with(program: Command, args: &[OsString]) -> Result<Self, clap::Error> {
         let matches = program.clone().try_get_matches_from(args)?;
         let Some(matches) = matches.subcommand_matches(DRILL) else {
-            return Cli::from_matches(program, args, &matches).map(Self::Other);
+            let cli = Cli::from_matches(program, args, &matches)?;
+            return Ok(Self::Other(cli, AddedFlags::from_matches(&matches)));
         };
 
         let mut flags = GlobalFlags::from_matches(matches);
@@ -68,7 +109,7 @@ impl CommandLine {
     pub fn flags(&self) -> GlobalFlags {
         match self {
             Self::Drill(_, flags) => *flags,
-            Self::Other(cli) => GlobalFlags::from_cli(cli),
+            Self::Other(cli, _) => GlobalFlags::from_cli(cli),
         }
     }
 
@@ -76,21 +117,21 @@ impl CommandLine {
     pub fn reports_own_progress(&self) -> bool {
         match self {
             Self::Drill(args, _) => args.wait,
-            Self::Other(cli) => matches!(cli.command, CliCommand::Verify(_)),
+            Self::Other(cli, _) => matches!(cli.command, CliCommand::Verify(_)),
         }
     }
 
     pub fn name(&self) -> &'static str {
         match self {
             Self::Drill(..) => DRILL,
-            Self::Other(cli) => cli.command.name(),
+            Self::Other(cli, _) => cli.command.name(),
         }
     }
 
     pub fn repo_and_base(&self) -> (&Path, Option<&str>) {
         match self {
             Self::Drill(args, _) => (&args.repo, args.base.as_deref()),
-            Self::Other(cli) => cli.command.repo_and_base(),
+            Self::Other(cli, _) => cli.command.repo_and_base(),
         }
     }
 }

@@ -87,7 +87,7 @@ pub(super) fn parse_without_variables(args: &[&str]) -> Result<CommandLine, clap
 fn parse(line: &str) -> CliCommand {
     let words: Vec<&str> = line.split(' ').collect();
     match parse_without_variables(&words).unwrap() {
-        CommandLine::Other(cli) => cli.command,
+        CommandLine::Other(cli, _) => cli.command,
         CommandLine::Drill(..) => panic!("{line}"),
     }
 }

@@ -18,17 +18,16 @@ use crate::workflow::backups::verify::{
 use crate::workflow::backups::{self, AllOutcome, BackupsRequest};
 use crate::workflow::shared::integrity::CheckOptions;
 
-/// The time limit for all requests to the API server together.
-const KUBERNETES_TIMEOUT: Duration = Duration::from_mins(1);
-
 pub(super) fn run(
     args: &BackupsArgs,
+    timeout: Option<Duration>,
     format: Format,
     now: Timestamp,
 ) -> anyhow::Result<CommandOutput> {
-    let workspace = Workspace::new(&repository_options(args), BuildOptions::default());
+    let timeout = timeout.unwrap_or(BuildOptions::default().timeout);
+    let workspace = Workspace::with_timeout(&repository_options(args), timeout);
     if args.verification.verify {
-        return run_verification(&workspace, args, format, now);
+        return run_verification(&workspace, args, timeout, format, now);
     }
 
     // `--copy-to` must not rely on the current kubeconfig context.
@@ -40,7 +39,7 @@ pub(super) fn run(
         copy_to: args.copy_to.clone(),
         endpoints: args.endpoint.clone(),
         reads_secrets: args.read_secrets,
-        access: args.api_server.to_kube_options(KUBERNETES_TIMEOUT),
+        access: args.api_server.to_kube_options(timeout),
         repository: repository_options(args),
     };
 
@@ -64,6 +63,7 @@ pub(super) fn run(
 fn run_verification(
     workspace: &Workspace,
     args: &BackupsArgs,
+    timeout: Duration,
     format: Format,
     now: Timestamp,
 ) -> anyhow::Result<CommandOutput> {
@@ -83,7 +83,7 @@ fn run_verification(
         None => VerificationSource::Live(LiveSource {
             storages: args.storage.clone(),
             reads_secrets: args.read_secrets,
-            access: args.api_server.to_kube_options(KUBERNETES_TIMEOUT),
+            access: args.api_server.to_kube_options(timeout),
         }),
     };
     // Variables can set the flags of `--url` without it, and then they must not be repeated.
@@ -113,6 +113,7 @@ fn run_verification(
             now,
             on_progress: progress::show_download,
         },
+        timeout,
         rerun_flags: repeat_flags(Subcommand::Backups, args).without(unused_flags),
     };
 

@@ -10,7 +10,7 @@ use super::CommandOutput;
 use crate::cli::{DiagnoseArgs, Format, ProbeArgs, repeat_flags};
 use crate::kubernetes::KubeOptions;
 use crate::state::credentials_file::CredentialsFile;
-use crate::state::{BuildOptions, RepositoryOptions, Workspace};
+use crate::state::{RepositoryOptions, Workspace};
 use crate::suggestion::Subcommand;
 use crate::workflow::diagnose::{
     self, AllOutcome, DiagnoseRequest, DiagnosisOptions, DiagnosisSubject, ProbeOptions, ProbeScope,
@@ -22,7 +22,8 @@ pub(super) fn run(
     now: Timestamp,
 ) -> anyhow::Result<CommandOutput> {
     let mut request = to_request(args);
-    let workspace = create_workspace(&request);
+    let workspace =
+        Workspace::with_timeout(&request.options.repository, request.options.probe.timeout);
     if !request.has_evidence() {
         let has_contexts = workspace.has_configured_contexts();
         // CI jobs and `ssh` attach a pipe even if nothing is written to it.
@@ -51,13 +52,6 @@ pub(super) fn run(
             failure,
         } => CommandOutput::from_outcome(&report, format, failure, notes),
     })
-}
-
-/// A long `--timeout` extends the time for a build. A short one limits only the requests.
-fn create_workspace(request: &DiagnoseRequest) -> Workspace {
-    let mut build = BuildOptions::default();
-    build.timeout = build.timeout.max(request.options.probe.timeout);
-    Workspace::new(&request.options.repository, build)
 }
 
 fn to_request(args: &DiagnoseArgs) -> DiagnoseRequest {

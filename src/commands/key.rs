@@ -22,7 +22,7 @@ const KEY_DOES_NOT_WORK: u8 = 1;
 pub(super) fn run(args: &KeyArgs, format: Format, now: Timestamp) -> anyhow::Result<CommandOutput> {
     check_key_file(args)?;
     let request = to_request(args);
-    let workspace = Workspace::new(&request.settings.repository, BuildOptions::default());
+    let workspace = Workspace::with_timeout(&request.settings.repository, request.settings.timeout);
 
     // `--revoke` and `--read-secrets` must not rely on the current kubeconfig context.
     require_configured_context(args.flag_without_context.as_deref(), &workspace)?;
@@ -110,7 +110,10 @@ fn to_request(args: &KeyArgs) -> KeyRequest {
             forge: args.forge,
             reviewers: Vec::new(),
             signing: Signing::AsConfigured,
-            build: BuildOptions::default(),
+            build: BuildOptions {
+                timeout: Duration::from_secs(args.timeout),
+                ..BuildOptions::default()
+            },
             incident: None,
             diagnosis: None,
         }),

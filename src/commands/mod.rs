@@ -37,7 +37,7 @@ use std::path::Path;
 
 use jiff::Timestamp;
 
-use crate::cli::{Cli, CliCommand, CommandLine, Format, GlobalFlags};
+use crate::cli::{AddedFlags, Cli, CliCommand, CommandLine, Format, GlobalFlags};
 use crate::console::Console;
 use crate::failure::{Failure, usage};
 use crate::output_filter;
@@ -132,7 +132,13 @@ pub fn run(
     now: Timestamp,
     show_progress: &dyn Fn(&str),
 ) -> anyhow::Result<CommandOutput> {
-    run_as(Path::new("leeward"), cli, now, show_progress)
+    run_as(
+        Path::new("leeward"),
+        cli,
+        AddedFlags::default(),
+        now,
+        show_progress,
+    )
 }
 
 /// Like [`run`], with the path of the executable, which the demo starts and `init` offers to upload.
@@ -140,6 +146,7 @@ pub fn run(
 pub fn run_as(
     program: &Path,
     cli: &Cli,
+    added: AddedFlags,
     now: Timestamp,
     show_progress: &dyn Fn(&str),
 ) -> anyhow::Result<CommandOutput> {
@@ -162,7 +169,7 @@ pub fn run_as(
         CliCommand::Propose(args) => propose::run(args, format, now),
         CliCommand::Preview(args) => preview::run(args, format, now),
         CliCommand::Status(args) => status::run(args, format, now),
-        CliCommand::Backups(args) => backups::run(args, format, now),
+        CliCommand::Backups(args) => backups::run(args, added.backups_timeout, format, now),
         CliCommand::Key(args) => key::run(args, format, now),
         CliCommand::Verify(args) => verify::run(args, format, now, show_progress),
         CliCommand::Withdraw(args) => withdraw::run(args, format),

@@ -110,6 +110,10 @@ impl KubeClient {
         self.transport.set_time_limit(time_limit);
     }
 
+    pub(crate) fn time_limit(&self) -> Duration {
+        self.transport.time_limit
+    }
+
     /// Returns the kubeconfig context, or `None` for the service account of a pod.
     pub fn context(&self) -> Option<&str> {
         self.context.as_deref()

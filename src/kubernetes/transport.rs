@@ -98,7 +98,7 @@ pub(super) struct Transport {
     /// The instant at which `time_limit` runs out.
     deadline: Instant,
     /// The time limit for all requests together.
-    time_limit: Duration,
+    pub(super) time_limit: Duration,
     /// The time limit for one request, including its retries.
     request_timeout: Duration,
     /// The number of requests sent, including retries.

@@ -1,19 +1,22 @@
 //! The repository, the builder and the connections of one command.
 
 use std::sync::{Arc, LazyLock, Mutex, OnceLock, PoisonError, Weak};
+use std::time::Duration;
 
 use super::deployment::{ClusterSet, SurveyedFleet};
 use super::remotes::{BaseRemotes, Fetcher, NoRemotes};
 use super::shared_repository::SharedRepository;
-use super::sites::{ClusterSelector, ConnectedCluster};
+use super::sites::{BackupCache, ClusterSelector, ConnectedCluster, LiveCluster};
 use super::unread::{UnreadReason, UnreadSource};
 use super::{BuildOptions, Deployment, RepositoryOptions, Sites};
 use crate::builder::{Builder, BuilderChoice};
 use crate::errors::{borrow_result, clone_error, to_failure};
 use crate::git::{Base, Repository};
 use crate::kubernetes::KubeOptions;
+use crate::model::cluster::ClusterId;
 use crate::model::config::Config;
 use crate::model::selector::Selector;
+use crate::model::version::Version;
 
 /// Opens nothing until it is needed, because some commands also work outside a repository.
 pub(crate) struct Workspace {
@@ -30,8 +33,24 @@ pub(crate) struct Workspace {
 
 impl Workspace {
     pub(crate) fn new(repository: &RepositoryOptions, build: BuildOptions) -> Self {
+        Self::with_fetch_timeout(repository, build, build.timeout)
+    }
+
+    /// Like [`Self::new`], for a command without flags for the builder. `timeout` limits each fetch of
+    /// a remote base. A build waits for no server, so it gets at least the default time.
+    pub(crate) fn with_timeout(repository: &RepositoryOptions, timeout: Duration) -> Self {
+        let mut build = BuildOptions::default();
+        build.timeout = build.timeout.max(timeout);
+        Self::with_fetch_timeout(repository, build, timeout)
+    }
+
+    fn with_fetch_timeout(
+        repository: &RepositoryOptions,
+        build: BuildOptions,
+        timeout: Duration,
+    ) -> Self {
         let shared = Arc::new(SharedRepository::new(repository.path.clone()));
-        let fetcher = Arc::new(Fetcher::new(Arc::clone(&shared), build.timeout));
+        let fetcher = Arc::new(Fetcher::new(Arc::clone(&shared), timeout));
         let remotes = BaseRemotes::new(Arc::clone(&fetcher), repository.base.clone());
         let workspace = Self {
             repository: shared,
@@ -203,6 +222,11 @@ impl Workspace {
         }
     }
 
+    /// Returns the version of the operator that the base declares for a cluster.
+    pub(crate) fn operator_version(&self, id: &ClusterId) -> Option<Version> {
+        self.base().ok()?.operator_version(id)
+    }
+
     /// Returns whether `leeward.yaml` can be read and names a kubeconfig context.
     pub(crate) fn has_configured_contexts(&self) -> bool {
         self.config().is_ok_and(Config::has_contexts)
@@ -221,6 +245,31 @@ impl Workspace {
             access: access.clone(),
         };
         selector.connect()
+    }
+
+    /// Reads a cluster and its Backups. `flags` are those that selected it.
+    pub(crate) fn read_cluster(
+        &self,
+        connected: &ConnectedCluster,
+        flags: &KubeOptions,
+        lists: &BackupCache,
+    ) -> anyhow::Result<LiveCluster> {
+        let ConnectedCluster {
+            client,
+            namespace,
+            name,
+            id,
+            ..
+        } = connected;
+        // Another site can have a cluster of this name, so never rely on the current context.
+        let access = KubeOptions {
+            context: client.context().map(str::to_owned),
+            ..flags.clone()
+        };
+
+        let mut cluster = lists.read_cluster(client, access, namespace, name)?;
+        cluster.selector = connected.qualified_name().unwrap_or(cluster.selector);
+        Ok(cluster.run_by(id.as_ref().and_then(|id| self.operator_version(id))))
     }
 
     /// Returns the fleet of the base. A repository that cannot be read becomes an unread source.

@@ -17,7 +17,7 @@ use crate::plan::new_incident_command;
 use crate::redact;
 use crate::report::{RemoteRemoval, Removal, WithdrawalReport};
 use crate::state::incidents::{IncidentBranches, IncidentStages, Incidents, branch_name};
-use crate::state::{BuildOptions, RepositoryOptions, Workspace};
+use crate::state::{RepositoryOptions, Workspace};
 use crate::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand};
 use crate::workflow::shared::forges::{connect, detect_project, pull_request_result};
 
@@ -42,7 +42,7 @@ pub(crate) struct WithdrawOutcome {
 }
 
 pub(crate) fn withdraw(request: &WithdrawRequest) -> anyhow::Result<WithdrawOutcome> {
-    let workspace = Workspace::new(&request.repository, BuildOptions::default());
+    let workspace = Workspace::with_timeout(&request.repository, request.timeout);
     let repository = workspace.repository()?;
     let remote = fetch_remote(repository, request)?;
     let base = workspace.base()?;

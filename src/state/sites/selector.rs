@@ -44,12 +44,6 @@ pub(crate) struct ConnectedCluster {
 }
 
 impl ConnectedCluster {
-    /// Returns the version that `leeward.yaml` gives for the cluster's operator.
-    pub(crate) fn operator_version(&self) -> Option<&str> {
-        let entry = self.fleet.config().cluster(self.id.as_ref()?)?;
-        entry.operator_version.as_deref()
-    }
-
     /// Returns `ROOT:NAMESPACE/NAME` if later commands need the root to select this cluster.
     pub(crate) fn qualified_name(&self) -> Option<String> {
         self.id

@@ -102,7 +102,7 @@ fn describe_storages(
     // More clusters can join this pull request, so the site's first cluster names the comment.
     let context = &members.first()?.subject.access.context;
     let first = snapshot.clusters.iter().find(|cluster| {
-        snapshot.access(cluster).context == *context && snapshot.live(cluster).is_ok()
+        snapshot.access(cluster).context == *context && snapshot.observation(cluster).is_ok()
     })?;
     let name = comment_name(COMMENT_KIND, &first.id.to_string());
     let with_backup = names(Review::StorageHasBackup);

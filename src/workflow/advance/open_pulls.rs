@@ -170,7 +170,7 @@ impl PullRefresh<'_> {
         if !has_conflict
             && clusters
                 .iter()
-                .any(|cluster| snapshot.live(cluster).is_err())
+                .any(|cluster| snapshot.observation(cluster).is_err())
         {
             return Ok(PullState::Unknown);
         }

@@ -4,17 +4,15 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::observer::Observer;
-use super::subject::OnSite;
-use crate::kubernetes::KubeOptions;
+use crate::state::sites::LiveCluster;
+
 use crate::model::backup::Storage;
 use crate::readiness::Health;
-use crate::suggestion::{Flag, Hint};
-use crate::workflow::shared::integrity::{ClusterStorages, StorageKeys};
+use crate::workflow::shared::integrity::StorageKeys;
 use crate::workflow::shared::probes::{Prober, map_by_server};
 
 struct StorageProbe<'a> {
-    access: &'a KubeOptions,
-    site: &'a OnSite<'a>,
+    live: &'a LiveCluster,
     storage: &'a Storage,
     writes: bool,
     /// The position of each cluster that shares the result, and its name for the storage.
@@ -25,8 +23,7 @@ impl Observer<'_> {
     pub(super) fn prober(&self) -> Prober {
         let reads_secrets = self.snapshot.reads_secrets();
         Prober::new(
-            StorageKeys::from_secrets(reads_secrets, Hint::switch(Flag::READ_SECRETS)),
-            self.snapshot.request.build.timeout,
+            StorageKeys::new(reads_secrets, self.snapshot.request.build.timeout),
             self.clock,
             Arc::clone(&self.probes),
         )
@@ -41,11 +38,11 @@ pub(super) fn probe_storages(observer: &mut Observer<'_>, first: usize) {
 
     let mut probes = BTreeMap::new();
     for (index, subject) in observer.subjects.iter().enumerate().skip(first) {
-        let Some(site) = &subject.site else {
+        let Some(live) = &subject.live else {
             continue;
         };
         for (name, needs_write) in observer.clusters[index].storages_to_probe() {
-            let storage = site.intended.storages.get(name);
+            let storage = live.intended.storages.get(name);
             let Some(storage) = storage.filter(|storage| storage.kind() == "s3") else {
                 continue;
             };
@@ -56,13 +53,12 @@ pub(super) fn probe_storages(observer: &mut Observer<'_>, first: usize) {
             let writes = needs_write && may_write;
             let key = (
                 storage.url_and_bucket().0,
-                storage.qualified_endpoint(Some(&site.state.meta.namespace)),
+                storage.qualified_endpoint(Some(&live.namespace)),
                 storage.verifies_tls(),
                 has_key.then(|| (index, secret, storage.bucket_and_prefix().0, writes)),
             );
             let probe = probes.entry(key).or_insert_with(|| StorageProbe {
-                access: &subject.access,
-                site,
+                live,
                 storage,
                 writes,
                 users: Vec::new(),
@@ -74,13 +70,8 @@ pub(super) fn probe_storages(observer: &mut Observer<'_>, first: usize) {
     let probes: Vec<StorageProbe<'_>> = probes.into_values().collect();
     let (prober, sites) = (observer.prober(), snapshot.workspace.sites());
     let run = |probe: &StorageProbe<'_>| {
-        let client = sites.connect(probe.access).ok()?;
-        let cluster = ClusterStorages {
-            client: &client,
-            namespace: &probe.site.state.meta.namespace,
-            spec: &probe.site.intended,
-            cr_version: probe.site.state.version(),
-        };
+        let client = sites.connect(&probe.live.access).ok()?;
+        let cluster = probe.live.intended_storages(&client);
         let probed = prober.probe(cluster, probe.storage, probe.writes).ok()?;
         Some(probed.health())
     };

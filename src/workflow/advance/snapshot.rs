@@ -17,7 +17,6 @@ use crate::kubernetes::KubeOptions;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::config::Config;
 use crate::model::finding::{Finding, ids};
-use crate::model::observed::{BackupObject, ClusterState};
 use crate::model::placement::Placement;
 use crate::model::server_id::ServerId;
 use crate::model::server_id::SiteId;
@@ -56,13 +55,6 @@ pub(super) struct Snapshot<'a> {
     pub(super) observations: BTreeMap<ClusterId, Observation>,
     pub(super) placements: BTreeMap<ClusterId, Placement>,
     taken_ids: OnceCell<BTreeSet<String>>,
-}
-
-/// A cluster as its API server shows it.
-#[derive(Clone, Copy)]
-pub(super) struct LiveObjects<'a> {
-    pub(super) state: &'a ClusterState,
-    pub(super) backups: &'a [BackupObject],
 }
 
 /// The reason why a cluster has no live state.
@@ -157,7 +149,7 @@ impl<'a> Snapshot<'a> {
     /// A run that covers no cluster must not report that all is well.
     pub(super) fn refuse_empty_selection(&self) -> Result<(), Failure> {
         let is_elsewhere =
-            |cluster: &Cluster| matches!(self.live(cluster), Err(NotRead::OtherSite));
+            |cluster: &Cluster| matches!(self.observation(cluster), Err(NotRead::OtherSite));
         if self.is_site_incomplete || !self.clusters.iter().all(is_elsewhere) {
             return Ok(());
         }
@@ -278,13 +270,14 @@ impl<'a> Snapshot<'a> {
         access_for(self.config(), &cluster.id, &self.request.access)
     }
 
-    pub(super) fn live(&self, cluster: &Cluster) -> Result<LiveObjects<'_>, NotRead<'_>> {
+    /// Returns the observation of a cluster whose object and Backups were both read.
+    pub(super) fn observation(&self, cluster: &Cluster) -> Result<&Observation, NotRead<'_>> {
         let Some(observation) = self.observations.get(&cluster.id) else {
             return Err(NotRead::OtherSite);
         };
 
         match (&observation.state, &observation.backups) {
-            (Ok(state), Ok(backups)) => Ok(LiveObjects { state, backups }),
+            (Ok(_), Ok(_)) => Ok(observation),
             (Err(reason), _) | (_, Err(reason)) if self.is_on_other_site(cluster, reason) => {
                 Err(NotRead::OtherSite)
             }

@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 
 use super::snapshot::Snapshot;
-use crate::controller::{Commands, Facts, LiveCluster, ObservedCluster};
+use crate::controller::{ClusterObjects, Commands, Facts, ObservedCluster};
 use crate::kubernetes::KubeOptions;
-use crate::model::backup::BackupSpec;
 use crate::model::cluster::Cluster;
 use crate::model::incident::Stage;
-use crate::model::observed::{BackupObject, ClusterState};
+use crate::model::observed::BackupObject;
 use crate::model::placement::Placement;
 use crate::model::server_id::SiteId;
+use crate::state::sites::LiveCluster;
 use crate::suggestion::{Arguments, Flag, Subcommand, SuggestedCommand};
 use crate::workflow::recovery::WatchedCluster;
 
@@ -20,42 +20,30 @@ pub(super) struct Subject<'a> {
     pub(super) name: String,
     pub(super) access: KubeOptions,
     /// `None` if its site was not read.
-    pub(super) site: Option<OnSite<'a>>,
+    pub(super) live: Option<LiveCluster>,
     /// Set if another tool deploys the cluster.
     watched: Option<&'a WatchedCluster>,
 }
 
-/// A cluster as its API server shows it.
-pub(super) struct OnSite<'a> {
-    pub(super) state: &'a ClusterState,
-    pub(super) backups: &'a [BackupObject],
-    pub(super) spec: BackupSpec,
-    /// The settings in Git, completed from the live ones.
-    pub(super) intended: BackupSpec,
-}
-
-impl<'a> OnSite<'a> {
-    fn new(cluster: &Cluster, state: &'a ClusterState, backups: &'a [BackupObject]) -> Self {
-        // If the live settings are invalid, Git still says which backups are due.
-        let spec = state.backup().unwrap_or_else(|_| cluster.backup.clone());
-        Self {
-            state,
-            backups,
-            intended: cluster.backup_on_site(&spec),
-            spec,
-        }
-    }
-}
-
 impl<'a> Subject<'a> {
     pub(super) fn from_git(snapshot: &'a Snapshot<'a>, cluster: &'a Cluster) -> Self {
-        let live = snapshot.live(cluster).ok();
+        let access = snapshot.access(cluster);
+        let live = snapshot.observation(cluster).ok().map(|observation| {
+            let mut live = LiveCluster::from_observation(&cluster.id, observation, access.clone());
+            // If the live settings are invalid, Git still says which backups are due.
+            if !live.unchecked.is_empty() {
+                live.spec = cluster.backup.clone();
+            }
+            live.declared_as(cluster)
+                .run_by(snapshot.workspace.operator_version(&cluster.id))
+        });
+
         Self {
             snapshot,
             cluster,
             name: snapshot.display_name(cluster),
-            access: snapshot.access(cluster),
-            site: live.map(|live| OnSite::new(cluster, live.state, live.backups)),
+            access,
+            live,
             watched: None,
         }
     }
@@ -72,9 +60,18 @@ impl<'a> Subject<'a> {
             cluster,
             name: watched.display_name(),
             access: watched.live.access.clone(),
-            site: Some(OnSite::new(cluster, &watched.live.state, backups)),
+            live: Some(LiveCluster::new(
+                watched.live.access.clone(),
+                &watched.live.state,
+                backups,
+            )),
             watched: Some(watched),
         }
+    }
+
+    /// Returns the live cluster for a fact, which only a cluster that was read can request.
+    pub(super) fn expect_live(&self) -> &LiveCluster {
+        self.live.as_ref().expect("only a live cluster needs facts")
     }
 
     /// Returns the cluster without any probe or costly fact.
@@ -95,11 +92,11 @@ impl<'a> Subject<'a> {
             is_managed,
             declared: &self.cluster.backup,
             incidents: incidents.map_or(&[], Vec::as_slice),
-            live: self.site.as_ref().map(|site| LiveCluster {
-                state: site.state,
-                backups: site.backups,
-                spec: &site.spec,
-                intended: is_complete.then_some(&site.intended),
+            live: self.live.as_ref().map(|live| ClusterObjects {
+                state: &live.state,
+                backups: &live.backups,
+                spec: &live.spec,
+                intended: is_complete.then_some(&live.intended),
             }),
             health: BTreeMap::new(),
             facts: Facts::default(),

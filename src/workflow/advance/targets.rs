@@ -9,26 +9,22 @@ use super::task::{report_error, report_failure};
 use crate::controller::{Commands as _, TargetQuery, Targets};
 use crate::errors::to_failure;
 use crate::failure::refused;
-use crate::kubernetes::{KubeClient, KubeOptions};
+use crate::kubernetes::KubeClient;
 use crate::model::backup::Storage;
-use crate::model::cluster::Cluster;
 use crate::model::finding::Finding;
-use crate::model::version::Version;
 use crate::readiness::{
     OutageRehearsal, check_target_choice, judge_target, judge_volume_target, unchecked_target,
 };
+use crate::state::sites::LiveCluster;
 use crate::suggestion::Subcommand;
 use crate::workflow::recovery::{KeyOptions, ServerFailure, ServerFailures, rehearse_failures};
-use crate::workflow::shared::integrity::ClusterStorages;
 use crate::workflow::shared::probes::{Prober, list_storage_classes, map_by_server};
 
 /// The storages that one cluster would write to.
 struct TargetProbe<'a> {
     /// The position among the probed clusters.
     position: usize,
-    cluster: &'a Cluster,
-    cr_version: Option<Version>,
-    access: &'a KubeOptions,
+    live: &'a LiveCluster,
     target: &'a str,
     storages: &'a [Storage],
 }
@@ -110,9 +106,7 @@ pub(super) fn probe_targets(
             {
                 probes.push(TargetProbe {
                     position,
-                    cluster: subject.cluster,
-                    cr_version: subject.site.as_ref().and_then(|site| site.state.version()),
-                    access: &subject.access,
+                    live: subject.expect_live(),
                     target: &rehearsal.target,
                     storages: &recovery.storages,
                 });
@@ -121,7 +115,7 @@ pub(super) fn probe_targets(
     }
 
     let (prober, sites) = (observer.prober(), snapshot.workspace.sites());
-    let run = |probe: &TargetProbe<'_>| match sites.connect(probe.access) {
+    let run = |probe: &TargetProbe<'_>| match sites.connect(&probe.live.access) {
         Ok(mut client) => probe.run(&prober, &mut client),
         Err(error) => Some(unchecked_target(probe.target, &to_failure(&error).message)),
     };
@@ -147,13 +141,7 @@ impl TargetProbe<'_> {
                 };
             }
 
-            let cluster = ClusterStorages {
-                client,
-                // Only clusters with a known namespace are read.
-                namespace: self.cluster.id.namespace.as_deref().unwrap_or_default(),
-                spec: &self.cluster.backup,
-                cr_version: self.cr_version,
-            };
+            let cluster = self.live.storages(client);
             match prober.probe(cluster, storage, false) {
                 Ok(probed) => judge_target(self.target, storage, &probed.log),
                 Err(error) => Some(unchecked_target(self.target, &error.message)),

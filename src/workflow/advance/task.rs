@@ -40,7 +40,7 @@ pub(super) fn list_tasks<'a>(
     for (subject, mut decision) in subjects.iter().zip(decisions) {
         let incidents = snapshot.incidents.get(&subject.cluster.id);
         let incidents = incidents.map_or(&[][..], Vec::as_slice);
-        if let Err(reason) = snapshot.live(subject.cluster) {
+        if let Err(reason) = snapshot.observation(subject.cluster) {
             let current = incidents
                 .iter()
                 .rposition(|open| open.is_merged() || open.rollout == Rollout::Proposed);
@@ -49,7 +49,7 @@ pub(super) fn list_tasks<'a>(
         }
 
         for entry in decision.entries {
-            let is_read = subject.site.is_some();
+            let is_read = subject.live.is_some();
             let incident = entry.incident.map(|index| &incidents[index]);
             let pull = incident.and_then(OpenIncident::pull_request);
             tasks.push(Task {

@@ -155,7 +155,7 @@ fn find_started_backup(
     command: &SuggestedCommand,
 ) -> Result<Progress, Progress> {
     let existed = |name: &str| {
-        let mut backups = subject.site.iter().flat_map(|site| site.backups);
+        let mut backups = subject.live.iter().flat_map(|live| &live.backups);
         backups.any(|backup| backup.meta.name == name)
     };
     if let Some(backup) = (report.backup.as_ref()).filter(|backup| !existed(&backup.name)) {

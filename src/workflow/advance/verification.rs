@@ -59,10 +59,7 @@ fn add_history(
     report: VerdictReport,
 ) -> anyhow::Result<Verification> {
     let incident = &open.incident;
-    let site = subject
-        .site
-        .as_ref()
-        .expect("only a live cluster needs facts");
+    let live = subject.expect_live();
     let bounds = find_backup_bounds(
         snapshot.repository,
         &snapshot.base.commit,
@@ -75,10 +72,10 @@ fn add_history(
         storages: &incident.destination_storages(),
         merged_at: bounds.merged_at,
         change_digest: &bounds.change_digest,
-        spec: &site.intended,
+        spec: &live.intended,
         settings: incident.settings_in_use(),
     };
-    let proofs = criteria.proofs(site.backups);
+    let proofs = criteria.proofs(&live.backups);
 
     Ok(Verification {
         first_proof_at: proofs.filter_map(|backup| backup.completed_at).min(),

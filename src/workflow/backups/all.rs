@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use jiff::Timestamp;
 
+use super::SharedReads;
 use super::{BackupsOutcome, BackupsRequest, UnknownStorage, check_storage_names, report_cluster};
 use crate::failure::{Failure, external};
 use crate::report::{BackupsList, ClusterBackups};
@@ -29,8 +30,16 @@ pub(crate) fn run_all(
     now: Timestamp,
 ) -> anyhow::Result<AllOutcome> {
     let clusters = AllClusters::find(workspace.sites(), workspace.survey_fleet(), &request.access)?;
+    let shared = SharedReads::new(request);
     if let Some(only) = clusters.connect_if_only()? {
-        let outcome = report_cluster(workspace, request, &only, UnknownStorage::Refuse, now)?;
+        let outcome = report_cluster(
+            workspace,
+            request,
+            &shared,
+            &only,
+            UnknownStorage::Refuse,
+            now,
+        )?;
         return Ok(AllOutcome::One(Box::new(outcome)));
     }
 
@@ -39,7 +48,14 @@ pub(crate) fn run_all(
             access: access.clone(),
             ..request.clone()
         };
-        let outcome = report_cluster(workspace, &request, live, UnknownStorage::Ignore, now)?;
+        let outcome = report_cluster(
+            workspace,
+            &request,
+            &shared,
+            live,
+            UnknownStorage::Ignore,
+            now,
+        )?;
         let show = SuggestedCommand::leeward(Subcommand::Backups)
             .flag(Flag::CLUSTER, selector)
             .append(&access.to_flags());

@@ -5,45 +5,29 @@
 
 use std::ops::ControlFlow;
 
-use jiff::Timestamp;
-
 use crate::backups::RetainedBackup;
-use crate::integrity::{Restorability, RestoreVersions, binlog_key_prefix};
-use crate::model::backup::{BackupSpec, Storage};
+use crate::integrity::{Restorability, binlog_key_prefix};
+use crate::model::backup::Storage;
 use crate::model::live::RequestError;
 use crate::render::copy::{ContinuingBinlogs, CopyScript, listing_digest};
 use crate::s3::ListQuery;
-use crate::state::sites::ConnectedCluster;
-use crate::suggestion::{Flag, Hint};
-use crate::workflow::shared::integrity::{
-    BackupChecker, CheckOptions, ClusterStorages, StorageKeys,
-};
+use crate::state::sites::ClusterStorages;
+use crate::workflow::shared::integrity::BackupChecker;
 
 /// Records in `script` which backups are damaged and which binlogs continue the others. Returns a
 /// note for each damaged backup and for each one whose manifest will have no `pitr`.
 pub(super) fn check_sources(
     script: &mut CopyScript,
-    live: &ConnectedCluster,
-    versions: RestoreVersions,
-    spec: &BackupSpec,
+    cluster: ClusterStorages<'_>,
+    mut checker: BackupChecker,
     retained: &[RetainedBackup],
-    now: Timestamp,
 ) -> Vec<String> {
-    let cluster = ClusterStorages {
-        client: &live.client,
-        namespace: &live.namespace,
-        spec,
-        // The copy script sends the session token.
-        cr_version: None,
-    };
-    let keys = StorageKeys::from_secrets(true, Hint::switch(Flag::READ_SECRETS));
-    let mut checker = BackupChecker::new(keys, CheckOptions::quick(now)).with_versions(versions);
     let mut notes = Vec::new();
 
     // The digests come first. If binlogs change during the check, no copy matches them.
     let mut storages = Vec::new();
     for copy in &mut script.binlogs {
-        match digest_binlogs(&mut checker, cluster, &spec.storages[&copy.storage]) {
+        match digest_binlogs(&mut checker, cluster, &cluster.spec.storages[&copy.storage]) {
             Ok(Some(digest)) => {
                 copy.checked_digest = digest;
                 storages.push(copy.storage.as_str());

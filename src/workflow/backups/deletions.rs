@@ -5,33 +5,30 @@ use std::collections::BTreeSet;
 use jiff::Timestamp;
 
 use super::BackupsRequest;
-use crate::backups::{DeletionDecision, DeletionRequest, RetainedBackup};
-use crate::integrity::RestoreVersions;
-use crate::kubernetes::KubeOptions;
-use crate::model::backup::{BackupSpec, Storage};
-use crate::model::observed::BackupObject;
+use crate::backups::{DeletionDecision, DeletionRequest};
+use crate::kubernetes::KubeClient;
+use crate::model::backup::Storage;
 use crate::report::DeletionsReport;
-use crate::state::sites::ConnectedCluster;
-use crate::suggestion::{Flag, Hint};
-use crate::workflow::shared::integrity::{
-    BackupChecker, CheckOptions, ClusterStorages, StorageKeys,
-};
+use crate::state::sites::LiveCluster;
+use crate::workflow::shared::integrity::BackupChecker;
 
 const RESTORE_POINTS_KEPT: &str = "only these Backups restore certain times, which your retention \
     would still keep. To give those up, name the storage with `--storage`";
 
-/// `retained` has to include the backups on all storages, not only on the selected ones.
-///
 /// Also returns a note on the restore points that retention would keep, or on a failed check.
 pub(super) fn suggest_deletions(
     request: &BackupsRequest,
-    live: &ConnectedCluster,
-    retained: &[RetainedBackup],
-    spec: &BackupSpec,
-    versions: RestoreVersions,
+    live: &LiveCluster,
+    client: &KubeClient,
+    mut checker: BackupChecker,
     now: Timestamp,
 ) -> (DeletionsReport, Vec<String>) {
-    let backups: Vec<BackupObject> = retained.iter().map(|entry| entry.backup.clone()).collect();
+    let LiveCluster {
+        access,
+        spec,
+        backups,
+        ..
+    } = live;
     let is_selected =
         |name: &String| request.storages.is_empty() || request.storages.contains(name);
     // leeward cannot verify a volume, so backups on a buffer do not replace those on S3.
@@ -50,13 +47,8 @@ pub(super) fn suggest_deletions(
         .filter(|name| !spec.uses(name) && is_selected(name))
         .collect();
 
-    // Another site can have Backups with the same names, so never rely on the current context.
-    let access = KubeOptions {
-        context: live.client.context().map(str::to_owned),
-        ..request.access.clone()
-    };
     let mut deletion = DeletionRequest {
-        backups: &backups,
+        backups,
         spec,
         storages: &Vec::from_iter(unused),
         checked: &[],
@@ -67,16 +59,7 @@ pub(super) fn suggest_deletions(
 
     let mut checked = Vec::new();
     if deletion.needs_checks() && request.reads_secrets && request.copy_to.is_none() {
-        let cluster = ClusterStorages {
-            client: &live.client,
-            namespace: &live.namespace,
-            spec,
-            cr_version: versions.cr_version,
-        };
-        let keys = StorageKeys::from_secrets(true, Hint::switch(Flag::READ_SECRETS));
-        checked = BackupChecker::new(keys, CheckOptions::quick(now))
-            .with_versions(versions)
-            .check_all(cluster, &backups);
+        checked = checker.check_all(live.storages(client), backups);
     }
     deletion.checked = &checked;
 

@@ -19,22 +19,22 @@ use jiff::Timestamp;
 
 use crate::backups::{RetainedBackup, list_retained};
 use crate::failure::{Failure, external, refused};
-use crate::integrity::{RestoreVersions, StoredBackup};
+use crate::integrity::StoredBackup;
 use crate::kubernetes::KubeOptions;
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::live::RequestError;
 use crate::model::name::closest_name;
 use crate::model::observed::BackupObject;
-use crate::model::version::Version;
 use crate::output_filter;
 use crate::report::{BackupsReport, RetainedBackupReport, StorageSummary};
-use crate::state::sites::{ConnectedCluster, cluster_lookup};
+use crate::state::sites::BackupCache;
+use crate::state::sites::ClusterStorages;
+use crate::state::sites::ConnectedCluster;
+use crate::state::sites::LiveCluster;
 use crate::state::{RepositoryOptions, Workspace};
 use crate::suggestion::{ArgumentValue, Flag, Hint, Subcommand, SuggestedCommand};
 use crate::verify::BackupDestination;
-use crate::workflow::shared::integrity::{
-    BackupChecker, CheckOptions, ClusterStorages, StorageKeys,
-};
+use crate::workflow::shared::integrity::{BackupChecker, CheckOptions, StorageKeys};
 use deletions::suggest_deletions;
 use local_endpoints::LocalEndpoints;
 
@@ -53,6 +53,7 @@ pub(crate) struct BackupsRequest {
     /// Whether to use the keys in the cluster's Secrets, to measure the size of each backup or to
     /// check the sources of a copy.
     pub(crate) reads_secrets: bool,
+    /// Its time limit also applies to each response of a storage.
     pub(crate) access: KubeOptions,
     pub(crate) repository: RepositoryOptions,
 }
@@ -74,7 +75,30 @@ pub(crate) fn run(
     now: Timestamp,
 ) -> anyhow::Result<BackupsOutcome> {
     let live = workspace.connect_to_cluster(request.cluster.as_slice(), &request.access)?;
-    report_cluster(workspace, request, &live, UnknownStorage::Refuse, now)
+    let shared = SharedReads::new(request);
+    report_cluster(
+        workspace,
+        request,
+        &shared,
+        &live,
+        UnknownStorage::Refuse,
+        now,
+    )
+}
+
+/// What the clusters of a run share, so that it lists a namespace or waits for a server only once.
+struct SharedReads {
+    lists: BackupCache,
+    keys: StorageKeys,
+}
+
+impl SharedReads {
+    fn new(request: &BackupsRequest) -> Self {
+        Self {
+            lists: BackupCache::default(),
+            keys: StorageKeys::new(request.reads_secrets, request.access.time_limit),
+        }
+    }
 }
 
 /// What to do with a name in `--storage` that a cluster does not have.
@@ -88,6 +112,7 @@ enum UnknownStorage {
 fn report_cluster(
     workspace: &Workspace,
     request: &BackupsRequest,
+    shared: &SharedReads,
     live: &ConnectedCluster,
     unknown_storage: UnknownStorage,
     now: Timestamp,
@@ -99,21 +124,19 @@ fn report_cluster(
         ..
     } = live;
 
-    let (state, backups) = cluster_lookup::read(client, namespace, name)?
-        .ok_or_else(|| cluster_lookup::not_found_error(client, namespace, name))?;
-    let spec = state.backup()?;
+    let cluster = workspace.read_cluster(live, &request.access, &shared.lists)?;
+    let LiveCluster {
+        state,
+        spec,
+        backups,
+        ..
+    } = &cluster;
+    let mut retained = list_retained(state, backups, cluster.versions.operator, now)?;
 
-    // Retention depends on the operator's version, which `leeward.yaml` can state per cluster.
-    let operator_version = live.operator_version();
-    let mut retained = list_retained(
-        &state,
-        &backups,
-        operator_version.map(Version::parse).transpose()?,
-        now,
-    )?;
-
-    let versions = RestoreVersions::parse(operator_version, &state.cr_version);
-    let (deletions, mut notes) = suggest_deletions(request, live, &retained, &spec, versions, now);
+    let new_checker = || BackupChecker::new(shared.keys.clone(), CheckOptions::quick(now));
+    let (deletions, mut notes) = suggest_deletions(request, &cluster, client, new_checker(), now);
+    // The copy script sends the session token, and a size does not depend on what backups can use.
+    let storages = cluster.storages(client).with_session_token();
     let of_backups = retained.iter().map(|entry| &entry.backup.storage);
     let storage_names: BTreeSet<String> = spec.storages.keys().chain(of_backups).cloned().collect();
     if !request.storages.is_empty() {
@@ -128,20 +151,18 @@ fn report_cluster(
     let mut script = None;
     let mut sizes = BackupSizes::default();
     if let Some(target) = &request.copy_to {
-        let destination = target::find(workspace, live, &spec, target)?;
+        let destination = target::find(workspace, live, spec, target)?;
         let mut copies =
-            copy::plan_copies(request, live, &state, &spec, &retained, &destination, now)?;
+            copy::plan_copies(request, live, state, spec, &retained, &destination, now)?;
         let endpoints =
-            LocalEndpoints::parse(&request.endpoints, target, &copies, &spec, &retained)?;
+            LocalEndpoints::parse(&request.endpoints, target, &copies, spec, &retained)?;
         if request.reads_secrets {
-            let (spec, retained) = endpoints.apply_to_objects(&spec, &retained);
+            let (local_spec, retained) = endpoints.apply_to_objects(spec, &retained);
             notes.extend(copy_check::check_sources(
                 &mut copies,
-                live,
-                versions,
-                &spec,
+                storages.with_spec(&local_spec),
+                new_checker(),
                 &retained,
-                now,
             ));
         }
         endpoints.apply_to_script(&mut copies);
@@ -153,7 +174,7 @@ fn report_cluster(
             &copies,
         )?)?);
     } else if request.reads_secrets {
-        sizes = measure_sizes(live, &retained, &spec, now);
+        sizes = measure_sizes(storages, new_checker(), &retained);
     }
 
     let storages: BTreeSet<&str> = retained
@@ -172,10 +193,10 @@ fn report_cluster(
             .iter()
             .map(|entry| {
                 RetainedBackupReport::new(entry, sizes.bytes.get(&entry.backup.meta.name).copied())
-                    .with_volume(&entry.backup, &spec)
+                    .with_volume(&entry.backup, spec)
             })
             .collect::<anyhow::Result<_>>()?,
-        next: suggest_copy(request, live, &retained, &backups, &spec).map(Into::into),
+        next: suggest_copy(request, live, &retained, backups, spec).map(Into::into),
         read_errors: sizes
             .errors
             .values()
@@ -229,21 +250,10 @@ struct BackupSizes {
 
 /// Adds up the S3 objects of each backup. A storage is not contacted again after its first error.
 fn measure_sizes(
-    live: &ConnectedCluster,
+    cluster: ClusterStorages<'_>,
+    mut checker: BackupChecker,
     retained: &[RetainedBackup],
-    spec: &BackupSpec,
-    now: Timestamp,
 ) -> BackupSizes {
-    let cluster = ClusterStorages {
-        client: &live.client,
-        namespace: &live.namespace,
-        spec,
-        // A size does not depend on what backups can use.
-        cr_version: None,
-    };
-    let keys = StorageKeys::from_secrets(true, Hint::switch(Flag::READ_SECRETS));
-    let mut checker = BackupChecker::new(keys, CheckOptions::quick(now));
-
     let mut sizes = BackupSizes::default();
     for RetainedBackup { backup, .. } in retained {
         if sizes.errors.contains_key(&backup.storage) {
@@ -253,7 +263,11 @@ fn measure_sizes(
             continue;
         };
 
-        let bucket = checker.open(cluster, &backup.recorded_storage(spec), &destination.bucket);
+        let bucket = checker.open(
+            cluster,
+            &backup.recorded_storage(cluster.spec),
+            &destination.bucket,
+        );
         match bucket.and_then(|bucket| bucket.list(&destination.path)) {
             Ok(objects) => {
                 sizes.bytes.insert(
@@ -297,8 +311,10 @@ fn suggest_copy(
         .filter_map(|name| spec.storages.get(*name));
     let endpoints: BTreeSet<String> = sources.map(Storage::endpoint).collect();
     for (name, storage) in &spec.storages {
+        let is_on_server =
+            |endpoint: &String| storage.is_on_server_at(endpoint, Some(&live.namespace));
         let has_backups = all_backups.iter().any(|backup| backup.storage == *name);
-        if !spec.uses(name) && !has_backups && endpoints.contains(&storage.endpoint()) {
+        if !spec.uses(name) && !has_backups && endpoints.iter().any(is_on_server) {
             unused_storages.insert(name);
         }
     }

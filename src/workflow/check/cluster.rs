@@ -19,12 +19,13 @@ use crate::readiness::{
 };
 use crate::report::{ClusterIdentity, ClusterReadiness, FindingReport, IncidentSummary};
 use crate::state::deployment::resolve_operator_rules;
+use crate::state::sites::ClusterStorages;
+use crate::state::sites::LiveCluster;
 use crate::state::sites::{Connection, access_for};
 use crate::state::{Sites, Workspace};
 use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand};
-use crate::workflow::backups::verify::SelectedCluster;
 use crate::workflow::recovery::{Rehearsal, RehearsedCluster};
-use crate::workflow::shared::integrity::{ClusterStorages, StorageKeys};
+use crate::workflow::shared::integrity::StorageKeys;
 use crate::workflow::shared::probes::{ProbeCache, Prober, RunClock};
 
 /// The state that the checks of all clusters share.
@@ -47,14 +48,14 @@ pub(super) struct Checker<'a> {
 
 /// A cluster that was read, with a connection to its site.
 pub(super) struct ReadCluster {
-    pub(super) cluster: SelectedCluster,
+    pub(super) cluster: LiveCluster,
     pub(super) client: Connection,
 }
 
 impl ReadCluster {
     /// # Errors
     /// Fails if the cluster or its Backups were not read.
-    pub(super) fn connect(sites: &Sites, mut cluster: SelectedCluster) -> Result<Self, Unchecked> {
+    pub(super) fn connect(sites: &Sites, mut cluster: LiveCluster) -> Result<Self, Unchecked> {
         if cluster.unchecked.is_empty() {
             match sites.connect(&cluster.access) {
                 Ok(client) => return Ok(Self { cluster, client }),
@@ -76,12 +77,7 @@ impl ReadCluster {
     /// Restarts the time limit of the client, which a slow storage may have used up.
     pub(super) fn storages(&mut self) -> ClusterStorages<'_> {
         self.client.restart_time_limit();
-        ClusterStorages {
-            client: &self.client,
-            namespace: &self.cluster.namespace,
-            spec: &self.cluster.spec,
-            cr_version: self.cluster.versions().cr_version,
-        }
+        self.cluster.storages(&self.client)
     }
 }
 
@@ -94,15 +90,14 @@ impl<'a> Checker<'a> {
         clock: RunClock,
     ) -> Self {
         let probes = Arc::new(ProbeCache::default());
-        let keys =
-            StorageKeys::from_secrets(request.reads_secrets, Hint::switch(Flag::READ_SECRETS))
-                .with_stalled_servers(probes.stalled.clone());
+        let keys = StorageKeys::new(request.reads_secrets, request.build.timeout)
+            .with_stalled_servers(probes.stalled.clone());
         Self {
             workspace,
             request,
             rehearsal,
             clock,
-            prober: Prober::new(keys.clone(), request.build.timeout, clock, probes),
+            prober: Prober::new(keys.clone(), clock, probes),
             forge,
             new_keys: KeyResults::new(),
             keys,
@@ -138,10 +133,9 @@ impl<'a> Checker<'a> {
             restore.results.push(problem);
         }
 
-        let observation = self.rehearsal.observations.clusters.get(&cluster.id);
-        if let (Ok(live), Some(Ok(state))) = (&mut live, observation.map(|found| &found.state)) {
-            restore.add(operator.check_live(self, live, state));
-            rehearse_live(self, live, state, operator.version, &mut restore);
+        if let Ok(live) = &mut live {
+            restore.add(operator.check_live(self, live));
+            rehearse_live(self, live, operator.version, &mut restore);
         } else {
             restore.add(operator.check_declared(cluster));
             let evidence = RestoreEvidence::from_git(operator.version);
@@ -205,7 +199,7 @@ impl<'a> Checker<'a> {
     pub(super) fn command(
         &self,
         subcommand: Subcommand,
-        cluster: &SelectedCluster,
+        cluster: &LiveCluster,
     ) -> SuggestedCommand {
         let command = SuggestedCommand::leeward(subcommand)
             .flag(Flag::CLUSTER, &cluster.selector)
@@ -230,7 +224,7 @@ impl<'a> Checker<'a> {
         let id = &rehearsed.cluster.id;
         let observation = &self.rehearsal.observations.clusters[id];
         let mut cluster =
-            SelectedCluster::from_observation(id, observation, access_for(config, id, flags));
+            LiveCluster::from_observation(id, observation, access_for(config, id, flags));
         cluster.selector = id.to_string();
 
         let is_absent = observation

@@ -15,7 +15,6 @@ use crate::readiness::{
     warn_damaged_backups,
 };
 use crate::report::{BackupHistory, BackupSummary, VerifiedBackup};
-use crate::s3::TimeLimits;
 use crate::suggestion::{Flag, Subcommand, SuggestedCommand};
 use crate::workflow::backups::verify::{suggest_full_backup, verify_connected};
 use crate::workflow::shared::integrity::{BackupChecker, CheckOptions};
@@ -85,11 +84,11 @@ pub(super) fn check_live(
     live: &mut ReadCluster,
     rules: Option<VersionRules>,
 ) -> RestoreOutcome {
-    live.cluster.operator_version = rules
-        .and_then(|rules| RestoreVersions::from_rules(rules).operator)
-        .map(|version| version.to_string());
-    let mut backup_checker = create_backup_checker(checker, live);
-    let verification = verify_connected(&live.cluster, &mut live.client, &mut backup_checker);
+    live.cluster.versions.operator =
+        rules.and_then(|rules| RestoreVersions::from_rules(rules).operator);
+    let mut backup_checker = create_backup_checker(checker);
+    let verification =
+        verify_connected(&live.cluster, false, &mut live.client, &mut backup_checker);
     let mut finished: Vec<&VerifiedBackup> = verification.backups.iter().collect();
     finished.retain(|backup| backup.restorability.data != Completeness::Uploading);
     finished.sort_by_key(|backup| backup.restorability.finished_at);
@@ -109,7 +108,7 @@ pub(super) fn check_live(
         results.push(check_backup_age(
             &cluster.spec,
             &cluster.backups,
-            cluster.is_paused,
+            cluster.state.is_paused,
             now,
         ));
     }
@@ -140,14 +139,9 @@ pub(super) fn check_live(
     }
 }
 
-pub(super) fn create_backup_checker(checker: &Checker<'_>, live: &ReadCluster) -> BackupChecker {
+pub(super) fn create_backup_checker(checker: &Checker<'_>) -> BackupChecker {
     let options = CheckOptions::quick(checker.clock.now());
-    live.cluster
-        .create_checker(checker.keys.clone(), options)
-        .with_time_limits(TimeLimits {
-            response: checker.request.build.timeout,
-            deadline: Instant::now() + VERIFICATION_LIMIT,
-        })
+    BackupChecker::new(checker.keys.clone(), options).until(Instant::now() + VERIFICATION_LIMIT)
 }
 
 fn check_newest(
@@ -160,7 +154,7 @@ fn check_newest(
     let facts = RestoreFacts {
         spec,
         newest: newest.map(|backup| (backup.name.as_str(), &backup.restorability)),
-        is_in_error: cluster.is_in_error,
+        is_in_error: cluster.state.state == "error",
         take_backup: suggest_full_backup(cluster).into(),
         now: checker.clock.started_at,
     };

@@ -2,9 +2,7 @@
 
 use super::cluster::{Checker, ReadCluster};
 use super::restore::{RestoreOutcome, create_backup_checker};
-use crate::kubernetes::{ListRequest, ReadDetail, ReadRequest};
-use crate::model::object::{PXC_GROUP, RESTORE_KIND};
-use crate::model::observed::ClusterState;
+use crate::kubernetes::{ReadDetail, ReadRequest};
 use crate::model::version::Version;
 use crate::preview::restore::{BucketEvidence, RestoreEvidence};
 use crate::readiness::RestoreRehearsal;
@@ -14,7 +12,7 @@ use crate::suggestion::Subcommand;
 pub(super) fn rehearse_live(
     checker: &Checker<'_>,
     live: &mut ReadCluster,
-    state: &ClusterState,
+
     operator: Option<Version>,
     outcome: &mut RestoreOutcome,
 ) {
@@ -22,13 +20,12 @@ pub(super) fn rehearse_live(
         .best_backup
         .as_ref()
         .map(|(backup, result)| (backup, result));
-    let mut rehearsal = RestoreRehearsal::from_live(&state.value, &live.cluster.spec, best);
+    let mut rehearsal =
+        RestoreRehearsal::from_live(&live.cluster.state.value, &live.cluster.spec, best);
     let mut evidence = RestoreEvidence::from_git(operator);
 
     live.client.restart_time_limit();
-    let restores =
-        ListRequest::in_namespace(PXC_GROUP, "v1", RESTORE_KIND, &live.cluster.namespace);
-    evidence.restores = live.client.list(&restores);
+    evidence.restores = live.cluster.list_restores(&live.client);
 
     // Otherwise Secrets may not be read, or another check has reported what these reads would find.
     if let Some((backup, restorability)) = best
@@ -50,7 +47,7 @@ pub(super) fn rehearse_live(
         let storages = rehearsal.restore.storages_to_probe(&rehearsal.live);
         evidence.bucket = Ok(BucketEvidence {
             restorability: restorability.clone(),
-            series: create_backup_checker(checker, live).read_series(live.storages(), backup),
+            series: create_backup_checker(checker).read_series(live.storages(), backup),
             tls_probes: checker.prober.probe_tls(live.storages(), storages),
         });
     }

@@ -18,10 +18,10 @@ use crate::model::object::ObjectId;
 use crate::parallel;
 use crate::readiness::{CheckKind, CheckResult, missing_schedule};
 use crate::report::{ClusterIdentity, ClusterReadiness, FindingReport};
-use crate::state::sites::{Observation, UnlistedSite};
+use crate::state::sites::LiveCluster;
+use crate::state::sites::UnlistedSite;
 use crate::state::unread::{UnreadReason, UnreadSource};
 use crate::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand, placeholder};
-use crate::workflow::backups::verify::SelectedCluster;
 use crate::workflow::recovery::WatchedCluster;
 use crate::workflow::shared::integrity::StorageKeys;
 use crate::workflow::shared::probes::Prober;
@@ -204,10 +204,10 @@ fn check_watched(
     } else {
         restore::check_live(checker, &mut live, None)
     };
-    let state = &watched.live.state;
+
     let mut operator = Operator::default();
-    outcome.add(operator.check_live(checker, &mut live, state));
-    rehearse_live(checker, &mut live, state, operator.version, &mut outcome);
+    outcome.add(operator.check_live(checker, &mut live));
+    rehearse_live(checker, &mut live, operator.version, &mut outcome);
 
     results.extend(outcome.results);
     if let Some(problem) = check_paused_binlogs(checker, watched) {
@@ -232,11 +232,7 @@ fn connect(checker: &Checker<'_>, watched: &WatchedCluster) -> Result<ReadCluste
         message: error.message,
         hint: error.hint,
     })?;
-    let observation = Observation {
-        state: Ok(live.state.clone()),
-        backups: Ok(backups),
-    };
-    let cluster = SelectedCluster::from_observation(&watched.id, &observation, live.access.clone());
+    let cluster = LiveCluster::new(live.access.clone(), &live.state, &backups);
     ReadCluster::connect(checker.workspace.sites(), cluster)
 }
 
@@ -286,9 +282,9 @@ fn without_keys<'a>(checker: &Checker<'a>) -> Checker<'a> {
         ..
     } = *checker;
     let hint = Hint::from("grant `get` on the Secrets of the cluster's storages");
-    let keys = StorageKeys::from_secrets(false, hint);
+    let keys = StorageKeys::new(false, request.build.timeout).with_hint(hint);
     Checker {
-        prober: Prober::new(keys.clone(), request.build.timeout, clock, Arc::default()),
+        prober: Prober::new(keys.clone(), clock, Arc::default()),
         keys,
         ..Checker::new(workspace, request, rehearsal, None, clock)
     }

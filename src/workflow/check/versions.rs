@@ -9,7 +9,6 @@ use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::finding::Finding;
 use crate::model::live::RequestError;
 use crate::model::object::PXC_GROUP;
-use crate::model::observed::ClusterState;
 use crate::model::server::ServerSettings;
 use crate::model::version::Version;
 use crate::readiness::{CheckResult, judge_versions};
@@ -98,17 +97,16 @@ impl Operator {
         &mut self,
         checker: &Checker<'_>,
         live: &mut ReadCluster,
-        state: &ClusterState,
     ) -> (Vec<CheckResult>, Vec<Finding>) {
         live.client.restart_time_limit();
         self.read_site(&checker.site_versions, live);
         let setup = Setup {
             name: &live.cluster.name,
-            server: &ServerSettings::from_cluster(&state.value),
+            server: &ServerSettings::from_cluster(&live.cluster.state.value),
             backup: &live.cluster.spec,
             versions: RestoreVersions {
                 operator: self.version,
-                ..RestoreVersions::parse(None, &state.cr_version)
+                ..live.cluster.versions
             },
             crds: &self.crds,
             has_namesake: self.has_namesake,

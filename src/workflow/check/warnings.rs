@@ -6,14 +6,14 @@ use crate::readiness::{
     ProvenRecovery, warn_ambiguous_target, warn_drift, warn_excluded_from_flux,
     warn_failing_backups,
 };
+use crate::state::sites::LiveCluster;
 use crate::suggestion::Subcommand;
-use crate::workflow::backups::verify::SelectedCluster;
 use crate::workflow::recovery::RehearsedCluster;
 
 pub(super) fn collect(
     checker: &Checker<'_>,
     rehearsed: &RehearsedCluster,
-    live: Option<&SelectedCluster>,
+    live: Option<&LiveCluster>,
 ) -> Vec<Finding> {
     let mut warnings = Vec::new();
     let recoveries = rehearsed.outages.iter().flat_map(|outage| &outage.outcome);
@@ -30,15 +30,14 @@ pub(super) fn collect(
 
     if let Some(live) = live {
         let declared = &rehearsed.cluster;
-        warnings.extend(warn_drift(declared, &live.spec, &live.cr_version));
-        if let Ok(state) = &checker.rehearsal.observations.clusters[&declared.id].state {
-            warnings.extend(warn_excluded_from_flux(state));
-            let warning =
-                warn_failing_backups(state, &live.backups, &live.spec, checker.clock.started_at);
-            warnings.extend(
-                warning.map(|warning| warning.hint(checker.command(Subcommand::Diagnose, live))),
-            );
-        }
+        warnings.extend(warn_drift(declared, &live.spec, &live.state.cr_version));
+        let state = &live.state;
+        warnings.extend(warn_excluded_from_flux(state));
+        let warning =
+            warn_failing_backups(state, &live.backups, &live.spec, checker.clock.started_at);
+        warnings.extend(
+            warning.map(|warning| warning.hint(checker.command(Subcommand::Diagnose, live))),
+        );
     }
     warnings
 }

@@ -85,7 +85,10 @@ pub(super) fn collect(
     };
     if let Some(cluster) = cluster.or(connected.as_mut()) {
         let id = cluster.id.clone();
-        let operator_version = cluster.operator_version().map(str::to_owned);
+        let operator_version = cluster
+            .id
+            .as_ref()
+            .and_then(|id| shared.workspace.operator_version(id));
         let mut live = live::collect(options, cluster, subject, now, bundle.as_mut())?;
         live.access.operator_version = operator_version;
         if let Some(id) = id {

@@ -8,14 +8,15 @@ use jiff::Timestamp;
 use super::probe::load_keys;
 use super::{DiagnosisOptions, ProbeScope, SharedReads};
 use crate::diagnose::Observed;
-use crate::integrity::{CheckedBackups, RestoreVersions};
+use crate::integrity::CheckedBackups;
 use crate::kubernetes::KubeClient;
+use crate::kubernetes::KubeOptions;
 use crate::model::cluster::ClusterId;
-use crate::s3::TimeLimits;
+use crate::model::version::Version;
 use crate::state::Workspace;
-use crate::suggestion::{Flag, Hint};
+use crate::state::sites::LiveCluster;
 use crate::workflow::shared::integrity::{
-    BackupChecker, CheckOptions, ClusterStorages, StorageKeys, StorageSecrets,
+    BackupChecker, CheckOptions, StorageKeys, StorageSecrets,
 };
 
 /// The access to a live cluster that the check needs.
@@ -24,8 +25,7 @@ pub(super) struct ClusterAccess<'a> {
     pub(super) client: &'a mut KubeClient,
     /// The objects before masking, which could change the location of a backup.
     pub(super) unmasked: Observed,
-    /// `operatorVersion` in `leeward.yaml`.
-    pub(super) operator_version: Option<String>,
+    pub(super) operator_version: Option<Version>,
 }
 
 impl ClusterAccess<'_> {
@@ -47,7 +47,8 @@ impl ClusterAccess<'_> {
 pub(super) struct StoredBackupCheck<'a> {
     access: ClusterAccess<'a>,
     keys: StorageKeys,
-    limits: TimeLimits,
+    flags: KubeOptions,
+    deadline: Instant,
 }
 
 impl<'a> StoredBackupCheck<'a> {
@@ -80,22 +81,20 @@ impl<'a> StoredBackupCheck<'a> {
             return Ok(None);
         }
 
-        let mut keys =
-            StorageKeys::from_secrets(options.reads_secrets, Hint::switch(Flag::READ_SECRETS))
-                .with_files(None, probe.ca_file.as_deref())?
-                .with_storage_keys(storage_keys);
+        // A storage that hangs has to leave time for the others.
+        let response_timeout = probe.timeout * 2 / 5;
+        let mut keys = StorageKeys::new(options.reads_secrets, response_timeout)
+            .with_files(None, probe.ca_file.as_deref())?
+            .with_storage_keys(storage_keys);
         if let Some(probes) = &shared.probes {
             keys = keys.with_stalled_servers(probes.stalled.clone());
         }
-        let limits = TimeLimits {
-            // A storage that hangs has to leave time for the others.
-            response: probe.timeout * 2 / 5,
-            deadline: started + probe.timeout,
-        };
+
         Ok(Some(Self {
             access,
             keys,
-            limits,
+            flags: options.live.clone().unwrap_or_default(),
+            deadline: started + probe.timeout,
         }))
     }
 
@@ -109,19 +108,9 @@ impl<'a> StoredBackupCheck<'a> {
             return CheckedBackups::default();
         };
 
-        let cluster = ClusterStorages {
-            client,
-            namespace: &unmasked.namespace,
-            spec,
-            cr_version: state.version(),
-        };
+        let live = LiveCluster::new(self.flags, state, &unmasked.backups).run_by(*operator_version);
         BackupChecker::new(self.keys, CheckOptions::quick(now))
-            .with_versions(RestoreVersions::parse(
-                operator_version.as_deref(),
-                &state.cr_version,
-            ))
-            .with_paused_cluster(state.is_paused)
-            .with_time_limits(self.limits)
-            .check_newest(cluster, &unmasked.backups, &[])
+            .until(self.deadline)
+            .check_newest(live.storages(client).with_spec(spec), &live.backups, &[])
     }
 }

@@ -13,11 +13,8 @@ use crate::integrity::CheckedBackup;
 use crate::model::cluster::ClusterId;
 use crate::model::drill::DrillFailure;
 use crate::model::observed::{BackupObject, ClusterState};
-use crate::s3::TimeLimits;
-use crate::suggestion::{Flag, Hint};
-use crate::workflow::shared::integrity::{
-    BackupChecker, CheckOptions, ClusterStorages, StorageKeys,
-};
+use crate::state::sites::ClusterStorages;
+use crate::workflow::shared::integrity::{BackupChecker, CheckOptions, StorageKeys};
 use crate::workflow::shared::probes::list_storage_classes;
 
 /// The time for reading one backup and its binlogs.
@@ -147,19 +144,15 @@ impl DrilledCluster<'_> {
         source: &DrillSource,
     ) -> BackupEvidence {
         // The key exists only for drills, so it does not depend on `readSecrets`.
-        let keys = StorageKeys::from_secrets(true, Hint::switch(Flag::READ_SECRETS));
-        let storages = ClusterStorages {
-            client: namespace.client(),
-            namespace: &self.scope.settings.namespace,
-            spec: &source.spec,
-            cr_version: source.versions.cr_version,
-        };
+        let keys = StorageKeys::new(true, self.scope.request.build.timeout);
+        let storages = ClusterStorages::detached(
+            namespace.client(),
+            &self.scope.settings.namespace,
+            &source.spec,
+            source.versions,
+        );
         BackupChecker::new(keys, CheckOptions::quick(self.scope.clock.now()))
-            .with_versions(source.versions)
-            .with_time_limits(TimeLimits {
-                response: self.scope.request.build.timeout,
-                deadline: Instant::now() + VERIFICATION_LIMIT,
-            })
+            .until(Instant::now() + VERIFICATION_LIMIT)
             .collect_evidence(storages, &source.backup)
     }
 }

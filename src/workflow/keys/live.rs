@@ -6,7 +6,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
-use std::time::Duration;
 
 use serde_json::Value;
 
@@ -24,9 +23,6 @@ use crate::model::observed::{BackupObject, ClusterState};
 use crate::state::Sites;
 use crate::state::sites::{Connection, access_for, check_identity, cluster_lookup};
 use crate::suggestion::{Flag, Hint, placeholder};
-
-/// The time limit for all requests to one API server.
-const DEADLINE: Duration = Duration::from_mins(1);
 
 /// One deployment of a cluster that Git declares.
 pub(super) struct DeployedCluster {
@@ -288,7 +284,11 @@ impl ClusterReader<'_> {
 
         let mut servers: Vec<KubeOptions> = Vec::new();
         for context in contexts {
-            let flags = KubeOptions::new(context, self.settings.kubeconfig.as_ref(), DEADLINE);
+            let flags = KubeOptions::new(
+                context,
+                self.settings.kubeconfig.as_ref(),
+                self.settings.timeout,
+            );
             let server = access_for(self.git.fleet.config(), id, &flags);
             let is_listed = servers
                 .iter()

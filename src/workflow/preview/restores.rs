@@ -21,12 +21,11 @@ use crate::model::version::Version;
 use crate::preview::restore::{
     BackupLocation, BucketEvidence, DeclaredCluster, PendingRestore, RestoreEvidence,
 };
-use crate::s3::TimeLimits;
 use crate::state::Deployment;
+use crate::state::sites::ClusterStorages;
 use crate::suggestion::{Flag, Hint};
 use crate::workflow::shared::integrity::{
-    BackupChecker, CheckOptions, ClusterStorages, REQUEST_TIMEOUT, StorageKeys,
-    has_same_connection, list_operator_pods,
+    BackupChecker, CheckOptions, StorageKeys, has_same_connection, list_operator_pods,
 };
 use crate::workflow::shared::probes::{Prober, RunClock};
 
@@ -213,30 +212,16 @@ fn read_bucket(
         schedules: Vec::new(),
         pitr: PitrSpec::default(),
     };
-    let cluster = ClusterStorages {
-        client,
-        namespace,
-        spec: &spec,
-        cr_version: versions.cr_version,
-    };
+    let cluster = ClusterStorages::detached(client, namespace, &spec, versions);
     // The checker has to connect exactly as the storage that was compared above.
     let mut backup = location.backup.clone();
     backup.s3 = location.storage.value["s3"].clone();
     backup.verifies_tls = Some(location.storage.verifies_tls());
 
-    let keys = StorageKeys::from_secrets(true, secrets_hint());
-    let prober = Prober::new(
-        keys.clone(),
-        REQUEST_TIMEOUT,
-        RunClock::start(now),
-        Arc::default(),
-    );
-    let mut checker = BackupChecker::new(keys, CheckOptions::quick(now))
-        .with_versions(versions)
-        .with_time_limits(TimeLimits {
-            response: REQUEST_TIMEOUT,
-            deadline: Instant::now() + BUCKET_LIMIT,
-        });
+    let keys = StorageKeys::new(true, client.time_limit());
+    let prober = Prober::new(keys.clone(), RunClock::start(now), Arc::default());
+    let mut checker =
+        BackupChecker::new(keys, CheckOptions::quick(now)).until(Instant::now() + BUCKET_LIMIT);
     let binlog_storages: Vec<&str> = spec.storages.keys().map(String::as_str).collect();
     Ok(BucketEvidence {
         tls_probes: prober.probe_tls(cluster, storages_to_probe),

@@ -22,11 +22,13 @@ use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::finding::Finding;
 use crate::model::incident::{Action, Incident};
 use crate::model::observed::{BackupObject, BackupState, ClusterState};
+use crate::model::version::Version;
 use crate::next::status::StageEvidence;
 use crate::plan::failback_proof_storages;
 use crate::report::{LiveBackup, LiveStatus};
 use crate::state::config::config_or_warning;
 use crate::state::incidents::{BackupBounds, IncidentRecord};
+use crate::state::sites::LiveCluster;
 use crate::state::sites::{Observation, Observations, Unobserved, access_for};
 use crate::state::{Sites, Workspace};
 use crate::suggestion::{Arguments, Flag, placeholder};
@@ -42,6 +44,7 @@ pub(super) struct LiveClusters {
     pub(super) config_warning: Option<Finding>,
     access: KubeOptions,
     fleet: Fleet,
+    operators: BTreeMap<ClusterId, Version>,
     clusters: BTreeMap<ClusterId, Observation>,
     checked_backups: BTreeMap<ClusterId, CheckedBackups>,
 }
@@ -77,6 +80,10 @@ impl LiveClusters {
             config_warning,
             access,
             fleet,
+            operators: ids
+                .iter()
+                .filter_map(|id| Some((id.clone(), base.operator_version(id)?)))
+                .collect(),
             clusters,
             checked_backups: BTreeMap::new(),
         })
@@ -102,14 +109,12 @@ impl LiveClusters {
 
         let clusters: Vec<ClusterToCheck<'_>> = (self.clusters.iter())
             .filter_map(|(id, observation)| {
-                let state = observation.state.as_ref().ok()?;
-                Some(ClusterToCheck {
+                let access = access_for(self.fleet.config(), id, &self.access);
+                let live = LiveCluster::from_observation(id, observation, access)
+                    .run_by(self.operators.get(id).copied());
+                live.unchecked.is_empty().then(|| ClusterToCheck {
                     id,
-                    access: access_for(self.fleet.config(), id, &self.access),
-                    versions: self.restore_versions(id, state),
-                    is_paused: state.is_paused,
-                    spec: state.backup().ok()?,
-                    backups: observation.backups.as_ref().ok()?,
+                    live,
                     incidents: incidents.remove(id).unwrap_or_default(),
                 })
             })
@@ -120,9 +125,10 @@ impl LiveClusters {
     }
 
     pub(super) fn restore_versions(&self, id: &ClusterId, state: &ClusterState) -> RestoreVersions {
-        let configured = self.fleet.config().cluster(id);
-        let operator = configured.and_then(|entry| entry.operator_version.as_deref());
-        RestoreVersions::parse(operator, &state.cr_version)
+        RestoreVersions {
+            operator: self.operators.get(id).copied(),
+            cr_version: state.version(),
+        }
     }
 
     /// Returns the Backups of a cluster, if they were read.

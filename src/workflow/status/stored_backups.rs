@@ -7,20 +7,17 @@ use std::time::{Duration, Instant};
 use jiff::Timestamp;
 
 use crate::failure::{Failure, refused};
-use crate::integrity::{CheckedBackups, RestoreVersions};
-use crate::kubernetes::KubeOptions;
-use crate::model::backup::{BackupSpec, Storage};
+use crate::integrity::CheckedBackups;
+use crate::model::backup::Storage;
 use crate::model::cluster::ClusterId;
 use crate::model::incident::Incident;
-use crate::model::observed::BackupObject;
 use crate::next::Keys;
-use crate::s3::{S3Credentials, TimeLimits};
+use crate::s3::S3Credentials;
 use crate::state::Sites;
 use crate::state::credentials_file::{CredentialsFile, find_key_file};
+use crate::state::sites::LiveCluster;
 use crate::suggestion::{Flag, Hint, placeholder};
-use crate::workflow::shared::integrity::{
-    BackupChecker, CheckOptions, ClusterStorages, StorageKeys,
-};
+use crate::workflow::shared::integrity::{BackupChecker, CheckOptions, StorageKeys};
 use crate::{files, parallel};
 
 /// During an incident, a storage that hangs is the normal case.
@@ -63,11 +60,7 @@ impl KeyOptions {
 /// A cluster that was read and identified on its API server.
 pub(super) struct ClusterToCheck<'a> {
     pub(super) id: &'a ClusterId,
-    pub(super) access: KubeOptions,
-    pub(super) versions: RestoreVersions,
-    pub(super) is_paused: bool,
-    pub(super) spec: BackupSpec,
-    pub(super) backups: &'a [BackupObject],
+    pub(super) live: LiveCluster,
     /// Its incidents, oldest first.
     pub(super) incidents: Vec<&'a Incident>,
 }
@@ -82,9 +75,8 @@ pub(super) fn check_clusters(
     options: &KeyOptions,
     now: Timestamp,
 ) -> anyhow::Result<BTreeMap<ClusterId, CheckedBackups>> {
-    let secret_keys =
-        StorageKeys::from_secrets(options.reads_secrets, Hint::switch(Flag::READ_SECRETS))
-            .with_files(None, options.ca_file.as_deref())?;
+    let secret_keys = StorageKeys::new(options.reads_secrets, RESPONSE_TIMEOUT)
+        .with_files(None, options.ca_file.as_deref())?;
     if options
         .credentials
         .iter()
@@ -113,7 +105,7 @@ fn ensure_one_destination(clusters: &[ClusterToCheck<'_>]) -> Result<(), Failure
         let names = cluster.destination_storages();
         let storages = names
             .iter()
-            .filter_map(|name| cluster.spec.storages.get(name));
+            .filter_map(|name| cluster.live.spec.storages.get(name));
         endpoints.extend(
             storages
                 .filter(|storage| !storage.is_volume())
@@ -145,17 +137,8 @@ impl ClusterToCheck<'_> {
         keys: StorageKeys,
         now: Timestamp,
     ) -> anyhow::Result<CheckedBackups> {
-        let limits = TimeLimits {
-            response: RESPONSE_TIMEOUT,
-            deadline: Instant::now() + self.access.time_limit,
-        };
-        let client = sites.connect(&self.access)?;
-        let cluster = ClusterStorages {
-            client: &client,
-            namespace: self.id.namespace.as_deref().unwrap_or_default(),
-            spec: &self.spec,
-            cr_version: self.versions.cr_version,
-        };
+        let deadline = Instant::now() + self.live.access.time_limit;
+        let client = sites.connect(&self.live.access)?;
         let binlog_storages: Vec<&str> = (self.incidents.iter())
             .flat_map(|incident| {
                 [
@@ -166,10 +149,12 @@ impl ClusterToCheck<'_> {
             .collect();
 
         Ok(BackupChecker::new(keys, CheckOptions::quick(now))
-            .with_versions(self.versions)
-            .with_paused_cluster(self.is_paused)
-            .with_time_limits(limits)
-            .check_newest(cluster, self.backups, &binlog_storages))
+            .until(deadline)
+            .check_newest(
+                self.live.storages(&client),
+                &self.live.backups,
+                &binlog_storages,
+            ))
     }
 
     /// Gives each storage the keys of the file that names it. Otherwise it gets those of a storage
@@ -180,7 +165,7 @@ impl ClusterToCheck<'_> {
     ) -> Vec<(&Storage, S3Credentials)> {
         let current = self.destination_storages();
         let shares_keys = |storage: &Storage, other: &str| {
-            self.spec.storages.get(other).is_some_and(|other| {
+            self.live.spec.storages.get(other).is_some_and(|other| {
                 other.endpoint() == storage.endpoint()
                     && other.credentials_secret() == storage.credentials_secret()
             })
@@ -194,7 +179,7 @@ impl ClusterToCheck<'_> {
             });
             own.or(shared).map(|(_, keys)| keys.clone())
         };
-        (self.spec.storages.values())
+        (self.live.spec.storages.values())
             .filter_map(|storage| Some((storage, keys_of(storage)?)))
             .collect()
     }

@@ -17,11 +17,14 @@ use super::reader::PollReader;
 use super::stored_backup::StoredBackupCheck;
 use super::{BackupSelection, PollOptions, controller, lock, operator};
 use crate::integrity::Restorability;
+use crate::integrity::RestoreVersions;
+use crate::kubernetes::KubeOptions;
 use crate::kubernetes::{KubeClient, WatchedObject};
 use crate::model::live::{ReadResult, RequestError};
 use crate::model::object::BACKUP_KIND;
 use crate::model::observed::{BackupObject, ClusterState};
 use crate::report::CheckedBackup;
+use crate::state::sites::LiveCluster;
 use crate::state::sites::check_identity;
 use crate::verify::{
     self, ApplyStatus, BackupCreation, BackupPods, Check, CollectorDeployment, CollectorPod,
@@ -46,6 +49,8 @@ pub(super) struct PollHistory {
     has_awaited_backup: bool,
     /// The last successful listing of the namespace's Backups.
     pub(super) backups: Option<Vec<BackupObject>>,
+    /// The cluster as the last poll that reached the operator has found it.
+    pub(super) live: Option<LiveCluster>,
     /// The results of asking the controller to sync, which happens only once.
     pub(super) sync_notes: Vec<String>,
 }
@@ -70,6 +75,7 @@ pub(super) struct PollResult {
 
 pub(super) struct Poll<'a> {
     pub(super) options: &'a PollOptions,
+    pub(super) access: &'a KubeOptions,
     pub(super) git: &'a GitSnapshot<'a>,
     /// The start of the whole run.
     pub(super) started_at: Timestamp,
@@ -117,10 +123,9 @@ impl Poll<'_> {
                 .get_or_insert(applied_at.unwrap_or(self.started_at));
 
             // Only the live cluster shows the variables and Helm values that are not in Git.
+            let live = self.to_live_cluster(live_cluster);
             let mut on_site = desired.clone();
-            if let Ok(live_spec) = live_cluster.backup() {
-                on_site.cluster.backup = desired.cluster.backup_on_site(&live_spec);
-            }
+            on_site.cluster.backup = live.intended.clone();
             let git = GitSnapshot {
                 desired: &on_site,
                 ..*self.git
@@ -129,7 +134,7 @@ impl Poll<'_> {
 
             let followed = poll.check_operator(
                 &mut reader,
-                live_cluster,
+                &live,
                 applied_at,
                 history,
                 checker,
@@ -138,7 +143,7 @@ impl Poll<'_> {
             if let Some(backup) =
                 followed.and_then(|followed| poll.check_backup(followed, history, &mut result))
             {
-                poll.stored_backup_check(client).run(
+                poll.stored_backup_check(&live, client).run(
                     &backup,
                     checker,
                     applied_at,
@@ -146,12 +151,24 @@ impl Poll<'_> {
                     &mut result,
                 );
             }
+            history.live = Some(live);
         }
 
         result.transient_error = reader.first_transient_error().cloned();
         result.has_response = reader.has_response();
         result.watched = reader.watched;
         Ok(result)
+    }
+
+    /// Leaves out the Backups, which have to be read after the backup lock.
+    fn to_live_cluster(&self, state: &ClusterState) -> LiveCluster {
+        let desired = self.git.desired;
+        let operator = RestoreVersions::from_rules(desired.rules)
+            .operator
+            .or_else(|| self.git.workspace.operator_version(&desired.cluster.id));
+        LiveCluster::new(self.access.clone(), state, &[])
+            .declared_as(&desired.cluster)
+            .run_by(operator)
     }
 
     /// Returns whether Flux or Argo CD reports only commits that the base contains.
@@ -254,13 +271,14 @@ impl Poll<'_> {
     fn check_operator(
         &self,
         reader: &mut PollReader<'_>,
-        live_cluster: &ClusterState,
+        live: &LiveCluster,
         applied_at: Timestamp,
         history: &mut PollHistory,
         checker: &mut BackupChecker,
         result: &mut PollResult,
     ) -> Option<FollowedBackup> {
         let change = self.git.expected_change();
+        let live_cluster = &live.state;
         let grace_end = change.collector_grace_end(applied_at);
 
         let restores = operator::read_unfinished_restores(reader, change.desired.name());
@@ -329,7 +347,7 @@ impl Poll<'_> {
                 if !may_create_backup {
                     return Some(followed);
                 }
-                Some(self.replace_unusable(reader, &tracker, followed, history, checker))
+                Some(self.replace_unusable(reader, live, &tracker, followed, history, checker))
             }
             Err(error) => Some(FollowedBackup::Unread {
                 subject: format!("the list of Backups in `{}`", reader.namespace),
@@ -342,6 +360,7 @@ impl Poll<'_> {
     fn replace_unusable(
         &self,
         reader: &mut PollReader<'_>,
+        live: &LiveCluster,
         tracker: &BackupTracker<'_>,
         mut followed: FollowedBackup,
         history: &PollHistory,
@@ -354,7 +373,7 @@ impl Poll<'_> {
         };
 
         let change = self.git.expected_change();
-        let check = self.stored_backup_check(reader.client);
+        let check = self.stored_backup_check(live, reader.client);
 
         // A good test backup must not hide that a later scheduled one is damaged.
         let criteria = change.proof_criteria();
@@ -382,11 +401,15 @@ impl Poll<'_> {
         followed
     }
 
-    fn stored_backup_check<'a>(&'a self, client: &'a KubeClient) -> StoredBackupCheck<'a> {
+    fn stored_backup_check<'a>(
+        &'a self,
+        live: &'a LiveCluster,
+        client: &'a KubeClient,
+    ) -> StoredBackupCheck<'a> {
         StoredBackupCheck {
             options: self.options,
             git: self.git,
-            client,
+            cluster: live.intended_storages(client),
         }
     }
 

@@ -2,36 +2,38 @@
 
 use std::path::Path;
 
+use super::poll::PollHistory;
 use crate::kubernetes::KubeClient;
 use crate::model::cluster::Cluster;
 use crate::model::deployer::Deployer;
 use crate::model::object::{Object, ObjectId};
 use crate::model::observed::BackupObject;
+use crate::model::observed::ClusterState;
 use crate::preview::restore::RestoreEvidence;
 use crate::readiness::RestoreRehearsal;
 use crate::render::restore::render_restores_with_comments;
 use crate::render::restore_steps::restore_steps;
-use crate::state::sites;
+use crate::state::sites::ClusterStorages;
 use crate::verify::{DesiredCluster, ExpectedChange, RestoreCandidate, select_restores};
-use crate::workflow::shared::integrity::{BackupChecker, ClusterStorages};
+use crate::workflow::shared::integrity::BackupChecker;
 use crate::workflow::shared::output_files::{self, OutputKind};
 
-/// Writes restores of the best among `backups`, if there are any. Returns notes for the user.
+/// Writes restores of the best backups that the polls have found, if there are any. Returns notes for the user.
 pub(super) fn write(
     file: &Path,
     change: &ExpectedChange<'_>,
-    backups: Option<&[BackupObject]>,
+    history: &PollHistory,
     client: &KubeClient,
     checker: &mut BackupChecker,
 ) -> anyhow::Result<Vec<String>> {
     let path = file.display();
-    let Some(backups) = backups else {
+    let (Some(live), Some(backups)) = (&history.live, &history.backups) else {
         return Ok(vec![format!(
             "no restore was written to `{path}`: no backup was read"
         )]);
     };
 
-    let candidates = check_newest_backups(change, backups, client, checker);
+    let candidates = check_newest_backups(change, backups, live.intended_storages(client), checker);
     let mut notes: Vec<String> = candidates
         .iter()
         .filter_map(|candidate| {
@@ -55,6 +57,7 @@ pub(super) fn write(
     }
 
     let desired = change.desired;
+    let on_site = desired.cluster.on_site(Some(&live.state));
     let is_selected = |candidate: &&RestoreCandidate<'_>| {
         restores
             .iter()
@@ -63,11 +66,11 @@ pub(super) fn write(
     let mut comments: Vec<String> = candidates
         .iter()
         .filter(is_selected)
-        .flat_map(|candidate| find_faults(&desired.cluster, candidate))
+        .flat_map(|candidate| find_faults(&on_site, candidate))
         .collect();
     notes.extend_from_slice(&comments);
 
-    let controller = find_controller(desired, client);
+    let controller = find_controller(desired, &live.state);
     comments.extend(restore_steps(
         &desired.namespace,
         desired.name(),
@@ -95,9 +98,8 @@ pub(super) fn write(
 
 /// Returns the object that applies the cluster. The live cluster shows its name, but only Git shows
 /// the namespace of Argo CD.
-fn find_controller(desired: &DesiredCluster, client: &KubeClient) -> Option<ObjectId> {
-    let live = sites::find_live(client, &desired.namespace, desired.name())
-        .and_then(|cluster| Deployer::from_object(&cluster.value).controller_id());
+fn find_controller(desired: &DesiredCluster, state: &ClusterState) -> Option<ObjectId> {
+    let live = Deployer::from_object(&state.value).controller_id();
     let owners = desired
         .root
         .owners()
@@ -132,15 +134,9 @@ fn find_faults(cluster: &Cluster, candidate: &RestoreCandidate<'_>) -> Vec<Strin
 fn check_newest_backups<'a>(
     change: &ExpectedChange<'_>,
     backups: &'a [BackupObject],
-    client: &KubeClient,
+    cluster: ClusterStorages<'_>,
     checker: &mut BackupChecker,
 ) -> Vec<RestoreCandidate<'a>> {
-    let cluster = ClusterStorages {
-        client,
-        namespace: &change.desired.namespace,
-        spec: change.backup_spec(),
-        cr_version: Some(change.desired.rules.cr_version),
-    };
     let former_binlog_storages = [
         change.incident.pitr.original_storage.as_str(),
         change.incident.destination.binlog_storage.as_str(),

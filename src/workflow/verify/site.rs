@@ -10,7 +10,6 @@ use super::proposals::{ClusterInGit, ProposalState};
 use super::wait::PollTimer;
 use super::{PollOptions, stored_backup};
 use crate::failure::{Failure, external};
-use crate::integrity::RestoreVersions;
 use crate::kubernetes::{KubeClient, KubeOptions};
 use crate::s3::StalledServers;
 use crate::state::Workspace;
@@ -122,12 +121,12 @@ impl Site<'_> {
                 ..self.check
             };
             BackupChecker::new(self.keys.clone(), options)
-                .with_versions(RestoreVersions::from_rules(git.desired.rules))
         });
         checker.refresh(stored_backup::keys_for_change(keys, &git));
         client.set_time_limit(self.timer.poll_timeout());
 
         let poll = Poll {
+            access: self.access,
             options: self.options,
             git: &git,
             started_at: self.check.now,

@@ -130,8 +130,8 @@ impl SiteWatch<'_, '_> {
         {
             client.set_time_limit(STEP_TIMEOUT);
             let git = self.site.snapshot(&polled.git);
-            let backups = history.backups.as_deref();
-            match restores::write(file, &git.expected_change(), backups, client, &mut checker) {
+
+            match restores::write(file, &git.expected_change(), &history, client, &mut checker) {
                 Ok(notes) => polled.notes.extend(notes),
                 Err(error) => polled.restore_error = Some(error),
             }

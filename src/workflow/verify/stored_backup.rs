@@ -7,16 +7,18 @@ use super::PollOptions;
 use super::git_snapshot::GitSnapshot;
 use super::poll::PollResult;
 use crate::integrity::Restorability;
-use crate::kubernetes::{KubeClient, ReadDetail};
+use crate::kubernetes::ReadDetail;
 use crate::model::observed::BackupObject;
+use crate::state::sites::ClusterStorages;
 use crate::suggestion::{Flag, Hint};
 use crate::verify::{self, Check, CheckName};
-use crate::workflow::shared::integrity::{BackupChecker, ClusterStorages, StorageKeys};
+use crate::workflow::shared::integrity::{BackupChecker, StorageKeys};
 
 /// Returns the keys that a poll may take from the Secrets of a cluster.
 pub(super) fn keys_from_secrets(options: &PollOptions) -> StorageKeys {
     let reads_secrets = options.secrets == Some(ReadDetail::Whole);
-    StorageKeys::from_secrets(reads_secrets, Hint::flag(Flag::SECRETS, "values"))
+    StorageKeys::new(reads_secrets, options.access.time_limit)
+        .with_hint(Hint::flag(Flag::SECRETS, "values"))
 }
 
 /// Assigns the keys from the file or the environment to the storages that are being verified.
@@ -30,7 +32,7 @@ pub(super) fn keys_for_change(keys: &StorageKeys, git: &GitSnapshot<'_>) -> Stor
 pub(super) struct StoredBackupCheck<'a> {
     pub(super) options: &'a PollOptions,
     pub(super) git: &'a GitSnapshot<'a>,
-    pub(super) client: &'a KubeClient,
+    pub(super) cluster: ClusterStorages<'a>,
 }
 
 impl StoredBackupCheck<'_> {
@@ -74,22 +76,14 @@ impl StoredBackupCheck<'_> {
         backup: &BackupObject,
         checker: &mut BackupChecker,
     ) -> Restorability {
-        let desired = self.git.desired;
-        let cluster = ClusterStorages {
-            client: self.client,
-            namespace: &desired.namespace,
-            spec: &desired.cluster.backup,
-            cr_version: Some(desired.rules.cr_version),
-        };
-
         // Before a failback, no binlogs go to the original storage, so only the data is checked.
         let original_storages = &self.git.proposal.original_storages;
         let is_on_original = (self.options.storage.as_ref())
             .is_some_and(|storage| original_storages.contains_key(storage));
         if is_on_original {
-            checker.check_data(cluster, backup)
+            checker.check_data(self.cluster, backup)
         } else {
-            checker.check(cluster, backup)
+            checker.check(self.cluster, backup)
         }
     }
 }

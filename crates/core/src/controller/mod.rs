@@ -37,7 +37,7 @@ pub use facts::{
     Verification, recommend_move,
 };
 pub use incidents::await_approval;
-pub use observed::{Commands, LiveCluster, ObservedCluster, OpenIncident, Run};
+pub use observed::{ClusterObjects, Commands, ObservedCluster, OpenIncident, Run};
 
 /// Returns one decision for each cluster. That of a cluster which was not read is empty.
 ///
@@ -89,7 +89,7 @@ struct Reconciler<'a> {
     /// The cluster's position in the fleet.
     index: usize,
     cluster: &'a ObservedCluster<'a>,
-    live: LiveCluster<'a>,
+    live: ClusterObjects<'a>,
     decision: Decision,
 }
 

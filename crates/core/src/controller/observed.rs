@@ -52,16 +52,16 @@ pub struct ObservedCluster<'a> {
     pub declared: &'a BackupSpec,
     pub incidents: &'a [OpenIncident],
     /// `None` if its site was not read.
-    pub live: Option<LiveCluster<'a>>,
+    pub live: Option<ClusterObjects<'a>>,
     /// The results for [`Self::storages_to_probe`].
     pub health: BTreeMap<String, Health>,
     pub facts: Facts,
     pub commands: &'a dyn Commands,
 }
 
-/// A cluster as its API server shows it.
+/// The parts of a live cluster that a decision reads.
 #[derive(Clone, Copy)]
-pub struct LiveCluster<'a> {
+pub struct ClusterObjects<'a> {
     pub state: &'a ClusterState,
     pub backups: &'a [BackupObject],
     pub spec: &'a BackupSpec,

@@ -3,57 +3,37 @@
 use std::collections::BTreeSet;
 
 use anyhow::Context as _;
-use serde_json::Value;
 
 use super::LiveSource;
 use crate::errors::to_external_failure;
-use crate::failure::{Failure, FailureKind, refused};
+use crate::failure::refused;
 use crate::fleet::Fleet;
-use crate::integrity::{RestoreVersions, Unchecked};
-use crate::kubernetes::{KubeClient, KubeOptions};
-use crate::model::backup::BackupSpec;
+use crate::kubernetes::KubeOptions;
 use crate::model::cluster::ClusterId;
-use crate::model::live::ErrorReason;
-use crate::model::observed::{BackupObject, ClusterState};
 use crate::parallel;
 use crate::state::deployment::SurveyedFleet;
+use crate::state::sites::BackupCache;
+use crate::state::sites::LiveCluster;
 use crate::state::sites::cluster_lookup::{self, NamespacedName};
 use crate::state::sites::{AllClusters, Connection, Observation, access_for};
 use crate::state::unread::UnreadSource;
 use crate::state::{Sites, Workspace};
 use crate::suggestion::{Flag, Subcommand, SuggestedCommand, placeholder};
-use crate::workflow::shared::integrity::{BackupChecker, CheckOptions, StorageKeys};
 
-/// A cluster with the parts of it that could be read.
-#[derive(Clone)]
-pub(crate) struct SelectedCluster {
-    /// The value of `--cluster` that selects it.
-    pub(crate) selector: String,
-    pub(crate) namespace: String,
-    pub(crate) name: String,
-    pub(crate) access: KubeOptions,
-    /// Empty if the cluster object was not read. Backups record their own storage.
-    pub(crate) spec: BackupSpec,
-    /// Empty if the cluster object was not read.
-    pub(crate) cr_version: String,
-    /// `operatorVersion` in `leeward.yaml`.
-    pub(crate) operator_version: Option<String>,
-    pub(crate) is_paused: bool,
-    /// Whether `status.state` is `error`.
-    pub(crate) is_in_error: bool,
-    /// Oldest first.
-    pub(crate) backups: Vec<BackupObject>,
+/// A cluster to verify.
+pub(super) struct SelectedCluster {
+    pub(super) live: LiveCluster,
     /// Whether `--storage` leaves out the newest backup.
-    pub(crate) has_newer_backup: bool,
-    pub(crate) unchecked: Vec<Unchecked>,
+    pub(super) has_newer_backup: bool,
+
     /// The servers of its storages according to Git, if the cluster object was not read.
-    pub(crate) declared_endpoints: BTreeSet<String>,
+    pub(super) declared_endpoints: BTreeSet<String>,
 }
 
 /// The clusters to verify, and the sources whose clusters may be missing among them.
-pub(crate) struct Selection {
-    pub(crate) clusters: Vec<SelectedCluster>,
-    pub(crate) unread: Vec<UnreadSource>,
+pub(super) struct Selection {
+    pub(super) clusters: Vec<SelectedCluster>,
+    pub(super) unread: Vec<UnreadSource>,
 }
 
 /// Reads the cluster that `--cluster` names. Without it, reads every cluster in Git from its site,
@@ -87,7 +67,7 @@ pub(super) fn read(
         return Ok(Selection { clusters, unread });
     }
 
-    let mut clusters = read_fleet(sites, &fleet, &source.access, notes)?;
+    let mut clusters = read_fleet(workspace, &fleet, &source.access, notes)?;
     if has_failed_read || unread.iter().any(UnreadSource::is_generated) {
         let mut listed = AllClusters::list(sites, &fleet, &source.access);
         notes.append(&mut listed.notes);
@@ -116,18 +96,20 @@ fn read_each(
     access: &KubeOptions,
     names: &[NamespacedName],
 ) -> Vec<SelectedCluster> {
+    let lists = BackupCache::default();
     let read_one = |NamespacedName { namespace, name }: &NamespacedName| {
-        let mut cluster = SelectedCluster::new(namespace, name, access.clone());
-        match &mut connection {
+        let result = match &mut connection {
             Ok(client) => {
                 client.restart_time_limit();
-                if let Err(error) = cluster.read_from(client) {
-                    cluster.record(to_external_failure(&error));
-                }
+                lists
+                    .read_cluster(client, access.clone(), namespace, name)
+                    .map_err(|error| to_external_failure(&error))
             }
-            Err(error) => cluster.record(to_external_failure(error)),
-        }
-        cluster
+            Err(error) => Err(to_external_failure(error)),
+        };
+        result
+            .unwrap_or_else(|reason| LiveCluster::unread(access.clone(), namespace, name, reason))
+            .into()
     };
     names.iter().map(read_one).collect()
 }
@@ -140,16 +122,9 @@ fn read_named(
 ) -> anyhow::Result<SelectedCluster> {
     let live = workspace.connect_to_cluster(&[name.to_owned()], flags)?;
     notes.extend(live.identity_note.clone());
-    let access = KubeOptions {
-        context: live.client.context().map(str::to_owned),
-        ..flags.clone()
-    };
-
-    let mut cluster = SelectedCluster::new(&live.namespace, &live.name, access);
-    cluster.selector = live.qualified_name().unwrap_or(cluster.selector);
-    cluster.operator_version = live.operator_version().map(str::to_owned);
-    cluster.read_from(&live.client)?;
-    Ok(cluster)
+    Ok(workspace
+        .read_cluster(&live, flags, &BackupCache::default())?
+        .into())
 }
 
 fn read_server(sites: &Sites, access: &KubeOptions) -> anyhow::Result<Vec<SelectedCluster>> {
@@ -168,13 +143,13 @@ fn read_server(sites: &Sites, access: &KubeOptions) -> anyhow::Result<Vec<Select
 }
 
 fn read_fleet(
-    sites: &Sites,
+    workspace: &Workspace,
     fleet: &Fleet,
     flags: &KubeOptions,
     notes: &mut Vec<String>,
 ) -> anyhow::Result<Vec<SelectedCluster>> {
     let ids = fleet.clusters().cloned().collect();
-    let mut observations = sites.observe(fleet, &ids, flags)?;
+    let mut observations = workspace.sites().observe(fleet, &ids, flags)?;
 
     // `--context` asks for one site, unless `leeward.yaml` says where the others are.
     observations.clusters.retain(|id, observation| {
@@ -189,11 +164,11 @@ fn read_fleet(
 
     let convert = |(id, observation): (ClusterId, Observation)| {
         let access = access_for(fleet.config(), &id, flags);
-        let mut cluster = SelectedCluster::from_observation(&id, &observation, access);
-        let configured = fleet.config().cluster(&id);
-        cluster.operator_version = configured.and_then(|entry| entry.operator_version.clone());
+        let live = LiveCluster::from_observation(&id, &observation, access)
+            .run_by(workspace.operator_version(&id));
+        let mut cluster = SelectedCluster::from(live);
         if fleet.has_name_clash(&id) {
-            cluster.selector = id.to_string();
+            cluster.live.selector = id.to_string();
         }
         if observation.state.is_err() {
             cluster.declared_endpoints = fleet.storage_endpoints(&id);
@@ -203,88 +178,12 @@ fn read_fleet(
     Ok(observations.clusters.into_iter().map(convert).collect())
 }
 
-impl SelectedCluster {
-    fn new(namespace: &str, name: &str, access: KubeOptions) -> Self {
+impl From<LiveCluster> for SelectedCluster {
+    fn from(live: LiveCluster) -> Self {
         Self {
-            selector: format!("{namespace}/{name}"),
-            namespace: namespace.to_owned(),
-            name: name.to_owned(),
-            access,
-            spec: BackupSpec::from_value(&Value::Null).expect("a missing block is valid"),
-            cr_version: String::new(),
-            operator_version: None,
-            is_paused: false,
-            is_in_error: false,
-            backups: Vec::new(),
+            live,
             has_newer_backup: false,
-            unchecked: Vec::new(),
             declared_endpoints: BTreeSet::new(),
-        }
-    }
-
-    pub(crate) fn from_observation(
-        id: &ClusterId,
-        observation: &Observation,
-        access: KubeOptions,
-    ) -> Self {
-        let mut cluster = Self::new(id.namespace.as_deref().unwrap_or("-"), &id.name, access);
-        match &observation.state {
-            Ok(state) => cluster.set_spec(state),
-            Err(reason) => cluster.record(reason.failure.clone()),
-        }
-        match &observation.backups {
-            Ok(backups) => cluster.set_backups(backups.clone()),
-            Err(reason) => cluster.record(reason.failure.clone()),
-        }
-        cluster
-    }
-
-    pub(crate) fn versions(&self) -> RestoreVersions {
-        RestoreVersions::parse(self.operator_version.as_deref(), &self.cr_version)
-    }
-
-    pub(crate) fn create_checker(&self, keys: StorageKeys, options: CheckOptions) -> BackupChecker {
-        BackupChecker::new(keys, options)
-            .with_versions(self.versions())
-            .with_paused_cluster(self.is_paused)
-    }
-
-    fn read_from(&mut self, client: &KubeClient) -> anyhow::Result<()> {
-        let (state, backups) = cluster_lookup::read(client, &self.namespace, &self.name)?
-            .ok_or_else(|| cluster_lookup::not_found_error(client, &self.namespace, &self.name))?;
-        self.set_spec(&state);
-        self.set_backups(backups);
-        Ok(())
-    }
-
-    fn set_spec(&mut self, state: &ClusterState) {
-        self.cr_version.clone_from(&state.cr_version);
-        self.is_paused = state.is_paused;
-        self.is_in_error = state.state == "error";
-        match state.backup() {
-            Ok(spec) => self.spec = spec,
-            Err(failure) => self.record(failure),
-        }
-    }
-
-    fn set_backups(&mut self, mut backups: Vec<BackupObject>) {
-        backups.retain(|backup| backup.cluster == self.name);
-        backups.sort_by_cached_key(|backup| (backup.meta.created_at, backup.meta.name.clone()));
-        self.backups = backups;
-    }
-
-    /// Records the reason why a part of the cluster was not read.
-    pub(crate) fn record(&mut self, failure: Failure) {
-        let unchecked = Unchecked {
-            reason: match failure.kind {
-                FailureKind::External => ErrorReason::CannotTell,
-                FailureKind::Usage | FailureKind::Refused => ErrorReason::Rejected,
-            },
-            message: failure.message,
-            hint: failure.hint,
-        };
-        if !self.unchecked.contains(&unchecked) {
-            self.unchecked.push(unchecked);
         }
     }
 }

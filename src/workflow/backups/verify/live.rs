@@ -17,11 +17,12 @@ use crate::next::full_backup_command;
 use crate::report::{
     BackupVerificationReport, CheckedCluster, ClusterVerification, SkippedBackup, VerifiedBackup,
 };
+use crate::state::sites::LiveCluster;
 use crate::state::unread::UnreadSource;
 use crate::state::{Sites, Workspace};
 use crate::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
 use crate::workflow::backups::check_storage_names;
-use crate::workflow::shared::integrity::{BackupChecker, ClusterStorages, StorageKeys, uses_role};
+use crate::workflow::shared::integrity::{BackupChecker, StorageKeys, uses_role};
 
 /// The state of a skipped Backup that is being deleted.
 const DELETING: &str = "Deleting";
@@ -33,11 +34,10 @@ pub(super) fn verify(
 ) -> anyhow::Result<VerificationOutcome> {
     let has_given_keys =
         request.credentials_file.is_some() || files::keys_from_environment().is_some();
-    let keys = StorageKeys::from_secrets(source.reads_secrets, Hint::switch(Flag::READ_SECRETS))
-        .with_files(
-            request.credentials_file.as_deref(),
-            request.ca_file.as_deref(),
-        )?;
+    let keys = StorageKeys::new(source.reads_secrets, request.timeout).with_files(
+        request.credentials_file.as_deref(),
+        request.ca_file.as_deref(),
+    )?;
 
     let mut notes = Vec::new();
     let selection = clusters::read(workspace, source, request.cluster.as_ref(), &mut notes);
@@ -64,15 +64,15 @@ pub(super) fn verify(
 
     let mut results = Vec::new();
     for cluster in &mut clusters {
-        let checker = cluster.create_checker(keys.clone(), request.options);
+        let checker = BackupChecker::new(keys.clone(), request.options);
         let mut result = verify_cluster(workspace.sites(), cluster, checker);
-        result.next = (result.needs_full_backup).then(|| suggest_full_backup(cluster).into());
+        result.next = (result.needs_full_backup).then(|| suggest_full_backup(&cluster.live).into());
         results.push(result);
 
         if cluster.has_newer_backup {
             notes.push(format!(
                 "`--storage` leaves out the newest backup of `{}`, so the result does not say whether its current data can be restored",
-                cluster.selector
+                cluster.live.selector
             ));
         }
     }
@@ -84,7 +84,7 @@ pub(super) fn verify(
 
 fn has_role_storage(selection: &Selection) -> bool {
     let mut clusters = selection.clusters.iter();
-    clusters.any(|cluster| cluster.spec.storages.values().any(uses_role))
+    clusters.any(|cluster| cluster.live.spec.storages.values().any(uses_role))
 }
 
 fn refuse_without_keys(workspace: &Workspace) -> Failure {
@@ -113,30 +113,34 @@ fn to_unchecked(source: &UnreadSource) -> Option<Unchecked> {
 /// Drops the Backups on other storages, and the clusters that have none of these storages.
 fn keep_storages(clusters: &mut Vec<SelectedCluster>, storages: &[String]) -> Result<(), Failure> {
     // A cluster that was not read may have any storage.
-    if clusters.iter().all(|cluster| cluster.unchecked.is_empty()) {
+    if clusters
+        .iter()
+        .all(|cluster| cluster.live.unchecked.is_empty())
+    {
         let names = clusters.iter().flat_map(storage_names);
         check_storage_names(storages, &names.collect())?;
     }
 
     clusters.retain(|cluster| {
         let has_storage = storage_names(cluster).any(|name| storages.iter().any(|s| s == name));
-        has_storage || !cluster.unchecked.is_empty()
+        has_storage || !cluster.live.unchecked.is_empty()
     });
     for cluster in clusters {
         let is_selected = |backup: &BackupObject| storages.contains(&backup.storage);
         let newest = cluster
+            .live
             .backups
             .iter()
             .rfind(|backup| backup.is_restorable());
         cluster.has_newer_backup = newest.is_some_and(|backup| !is_selected(backup));
-        cluster.backups.retain(is_selected);
+        cluster.live.backups.retain(is_selected);
     }
     Ok(())
 }
 
 fn storage_names(cluster: &SelectedCluster) -> impl Iterator<Item = &str> {
-    let of_backups = cluster.backups.iter().map(|backup| &backup.storage);
-    let names = cluster.spec.storages.keys().chain(of_backups);
+    let of_backups = cluster.live.backups.iter().map(|backup| &backup.storage);
+    let names = cluster.live.spec.storages.keys().chain(of_backups);
     names.map(String::as_str)
 }
 
@@ -151,8 +155,8 @@ fn find_key_owners(
 ) -> Result<Vec<Storage>, Failure> {
     let mut owners: Vec<(&SelectedCluster, Storage)> = Vec::new();
     for cluster in clusters {
-        let spec = &cluster.spec;
-        let of_backups = (cluster.backups.iter().rev())
+        let spec = &cluster.live.spec;
+        let of_backups = (cluster.live.backups.iter().rev())
             .filter(|backup| backup.is_restorable())
             .map(|backup| backup.recorded_storage(spec));
         let of_binlogs = (spec.active_pitr_storage())
@@ -171,7 +175,7 @@ fn find_key_owners(
         .collect();
     for (cluster, storage) in &owners {
         let example = servers.entry(storage.endpoint()).or_default();
-        example.get_or_insert_with(|| format!("`{}` of `{}`", storage.name, cluster.selector));
+        example.get_or_insert_with(|| format!("`{}` of `{}`", storage.name, cluster.live.selector));
     }
     if owners.is_empty() || servers.len() == 1 {
         return Ok(owners.into_iter().map(|(_, storage)| storage).collect());
@@ -198,22 +202,33 @@ fn verify_cluster(
     cluster: &mut SelectedCluster,
     mut checker: BackupChecker,
 ) -> ClusterVerification {
-    match sites.connect(&cluster.access) {
-        Ok(mut client) => return verify_connected(cluster, &mut client, &mut checker),
-        Err(error) if cluster.unchecked.is_empty() => cluster.record(to_external_failure(&error)),
+    match sites.connect(&cluster.live.access) {
+        Ok(mut client) => {
+            return verify_connected(
+                &cluster.live,
+                cluster.has_newer_backup,
+                &mut client,
+                &mut checker,
+            );
+        }
+        Err(error) if cluster.live.unchecked.is_empty() => {
+            cluster.live.record(to_external_failure(&error))
+        }
         Err(_) => {}
     }
 
     ClusterVerification::new(CheckedCluster {
-        cluster: cluster.selector.clone(),
-        unchecked: cluster.unchecked.clone(),
+        cluster: cluster.live.selector.clone(),
+        unchecked: cluster.live.unchecked.clone(),
         ..CheckedCluster::default()
     })
 }
 
-/// Verifies all Backups of a cluster. `client` is connected to its site.
+/// Verifies all Backups of a cluster. `client` is connected to its site. `has_newer_backup` says
+/// that the caller has removed the newest one.
 pub(crate) fn verify_connected(
-    cluster: &SelectedCluster,
+    cluster: &LiveCluster,
+    has_newer_backup: bool,
     client: &mut KubeClient,
     checker: &mut BackupChecker,
 ) -> ClusterVerification {
@@ -230,26 +245,26 @@ pub(crate) fn verify_connected(
         cluster: cluster.selector.clone(),
         source: Some(client.describe()),
         backups,
-        has_newer_backup: cluster.has_newer_backup,
+        has_newer_backup,
         skipped,
         unchecked: cluster.unchecked.clone(),
     });
-    result.failed_backup = latest_failure(cluster);
+    result.failed_backup = latest_failure(cluster).filter(|_| !has_newer_backup);
     result
 }
 
 /// Returns the name of the newest finished Backup, if it failed.
-fn latest_failure(cluster: &SelectedCluster) -> Option<String> {
+fn latest_failure(cluster: &LiveCluster) -> Option<String> {
     let latest = cluster
         .backups
         .iter()
         .rfind(|backup| matches!(backup.state, BackupState::Succeeded | BackupState::Failed))?;
-    let has_failed = latest.state == BackupState::Failed && !cluster.has_newer_backup;
+    let has_failed = latest.state == BackupState::Failed;
     has_failed.then(|| latest.meta.name.clone())
 }
 
 fn verify_backup(
-    cluster: &SelectedCluster,
+    cluster: &LiveCluster,
     backup: &BackupObject,
     client: &mut KubeClient,
     checker: &mut BackupChecker,
@@ -264,12 +279,7 @@ fn verify_backup(
 
     let restorability = match backup.state {
         BackupState::Succeeded => {
-            let storages = ClusterStorages {
-                client,
-                namespace: &cluster.namespace,
-                spec: &cluster.spec,
-                cr_version: cluster.versions().cr_version,
-            };
+            let storages = cluster.storages(client);
             let former = former_binlog_storages(&cluster.spec);
             (checker.check_with_former_binlogs(storages, backup, &former)).without_unused_binlogs()
         }
@@ -294,7 +304,7 @@ fn verify_backup(
 }
 
 /// Reads a Backup again, and returns whether it is gone or being deleted.
-fn is_deleted(client: &KubeClient, cluster: &SelectedCluster, backup: &BackupObject) -> bool {
+fn is_deleted(client: &KubeClient, cluster: &LiveCluster, backup: &BackupObject) -> bool {
     let id = ObjectId::namespaced(
         PXC_GROUP,
         "v1",
@@ -329,7 +339,7 @@ fn former_binlog_storages(spec: &BackupSpec) -> Vec<&str> {
 }
 
 /// Returns the command that creates a Backup on the storage of the cluster's first schedule.
-pub(crate) fn suggest_full_backup(cluster: &SelectedCluster) -> SuggestedCommand {
+pub(crate) fn suggest_full_backup(cluster: &LiveCluster) -> SuggestedCommand {
     let scheduled = (cluster.spec.schedules.first()).map(|schedule| &schedule.storage);
     let storage = scheduled.or(cluster.backups.last().map(|backup| &backup.storage));
     full_backup_command(

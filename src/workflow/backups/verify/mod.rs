@@ -9,6 +9,7 @@ mod search;
 mod url;
 
 use std::path::PathBuf;
+use std::time::Duration;
 
 use crate::integrity::IntegrityVerdict;
 use crate::kubernetes::KubeOptions;
@@ -17,7 +18,6 @@ use crate::state::Workspace;
 use crate::suggestion::{Arguments, Flag, Subcommand, SuggestedCommand};
 use crate::workflow::shared::integrity::CheckOptions;
 
-pub(crate) use clusters::SelectedCluster;
 pub(crate) use live::{suggest_full_backup, verify_connected};
 pub(crate) use restores::RestoreRequest;
 pub(crate) use url::UrlSource;
@@ -29,6 +29,8 @@ pub(crate) struct VerificationRequest {
     pub(crate) credentials_file: Option<PathBuf>,
     pub(crate) ca_file: Option<PathBuf>,
     pub(crate) options: CheckOptions,
+    /// How long a storage may take for one response.
+    pub(crate) timeout: Duration,
     /// The flags of this run, for the commands that the report suggests.
     pub(crate) rerun_flags: Arguments,
 }

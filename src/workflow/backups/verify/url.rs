@@ -4,8 +4,6 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::rc::Rc;
 
-use jiff::Timestamp;
-
 use anyhow::Context as _;
 
 use super::restores::{RestoreRequest, RestoreWriter};
@@ -24,7 +22,7 @@ use crate::report::{
 use crate::s3::{Bucket, S3Credentials, S3Location, TlsTrust, cloud_credentials};
 use crate::suggestion::{Flag, Hint, placeholder};
 use crate::workflow::shared::integrity::{
-    BinlogFolder, CheckOptions, InspectedBackup, REQUEST_TIMEOUT, read_binlogs_for,
+    BinlogFolder, CheckOptions, InspectedBackup, read_binlogs_for,
 };
 
 /// The backups below a URL.
@@ -202,7 +200,7 @@ fn open_urls(
     let parse =
         |flag, url| S3Location::from_url(flag, url, source.region.as_deref(), trust.clone());
     let open = |location: S3Location, keys: Option<&S3Credentials>| {
-        let bucket = Rc::new(open_bucket(&location, keys, request.options.now)?);
+        let bucket = Rc::new(open_bucket(&location, keys, request)?);
         Ok::<_, Failure>(OpenUrl { location, bucket })
     };
 
@@ -233,10 +231,10 @@ fn open_urls(
 fn open_bucket(
     location: &S3Location,
     keys: Option<&S3Credentials>,
-    now: Timestamp,
+    request: &VerificationRequest,
 ) -> Result<Bucket, Failure> {
     let open = |keys: &S3Credentials| {
-        Bucket::open(location, keys, REQUEST_TIMEOUT, now)
+        Bucket::open(location, keys, request.timeout, request.options.now)
             .map_err(|error| refused(error.message).optional_hint(error.hint))
     };
     if let Some(keys) = keys {

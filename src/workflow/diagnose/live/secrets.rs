@@ -3,11 +3,13 @@
 use std::collections::BTreeSet;
 
 use crate::diagnose::{FailedRead, Observed};
+use crate::integrity::RestoreVersions;
 use crate::kubernetes::KubeClient;
 use crate::model::backup::Storage;
 use crate::model::live::ErrorReason;
 use crate::model::observed::ClusterState;
-use crate::workflow::shared::integrity::{ClusterStorages, StorageSecrets, read_secrets};
+use crate::state::sites::ClusterStorages;
+use crate::workflow::shared::integrity::{StorageSecrets, read_secrets};
 
 /// Returns the Secrets that were found or are absent, and an entry for each of the others.
 pub(super) fn read(client: &KubeClient, observed: &Observed) -> (StorageSecrets, Vec<FailedRead>) {
@@ -17,12 +19,11 @@ pub(super) fn read(client: &KubeClient, observed: &Observed) -> (StorageSecrets,
         return (secrets, gaps);
     };
 
-    let cluster = ClusterStorages {
-        client,
-        namespace: &observed.namespace,
-        spec,
+    let versions = RestoreVersions {
+        operator: None,
         cr_version: observed.cluster.as_ref().and_then(ClusterState::version),
     };
+    let cluster = ClusterStorages::detached(client, &observed.namespace, spec, versions);
     let names: BTreeSet<&str> = spec.storages.values().flat_map(secret_names).collect();
     for (name, result) in read_secrets(cluster, names) {
         match result {

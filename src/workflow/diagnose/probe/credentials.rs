@@ -4,7 +4,6 @@ use std::path::Path;
 
 use crate::files;
 use crate::model::backup::{BackupSpec, Storage};
-use crate::suggestion::{Flag, Hint};
 use crate::workflow::diagnose::ProbeOptions;
 use crate::workflow::shared::integrity::{StorageKeys, StorageSecrets};
 
@@ -26,7 +25,7 @@ pub(in crate::workflow::diagnose) fn load_keys(
 
     let failing = failing_storage.and_then(|name| spec.storages.get(name));
     let storages = spec.storages.values();
-    let keys = StorageKeys::from_secrets(false, Hint::switch(Flag::READ_SECRETS))
+    let keys = StorageKeys::new(false, options.timeout)
         .with_files(find_file(options, None), options.ca_file.as_deref())?
         .only_for(storages.filter(|storage| gets_default_keys(spec, storage, failing)));
     Ok(keys.with_storage_keys(named).with_secrets(secrets.clone()))

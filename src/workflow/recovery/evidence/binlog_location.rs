@@ -15,7 +15,8 @@ use crate::plan::{
     PlanSubject, cache_key,
 };
 use crate::s3::Bucket;
-use crate::workflow::shared::integrity::{ClusterStorages, StorageKeys};
+use crate::state::sites::ClusterStorages;
+use crate::workflow::shared::integrity::StorageKeys;
 
 /// A cache grows by about 70 bytes a minute, and is never pruned.
 const MAX_CACHE_BYTES: usize = 256 << 20;

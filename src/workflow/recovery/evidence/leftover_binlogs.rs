@@ -5,18 +5,14 @@ use anyhow::Context as _;
 use jiff::Timestamp;
 
 use super::live_backups::LiveBackups;
-use crate::integrity::{CheckedBackup, RestoreVersions, binlog_key_prefix};
+use crate::integrity::{CheckedBackup, binlog_key_prefix};
 use crate::model::backup::Storage;
 use crate::model::cluster::ClusterId;
 use crate::model::finding::{Finding, Level, ids};
 use crate::model::live::{ErrorReason, RequestError};
 use crate::plan::{ClusterPlan, LeftoverBinlogs, Plan, PlanSubject};
-use crate::state::sites::access_for;
-use crate::suggestion::{Flag, Hint};
 use crate::workflow::recovery::base::PlanContext;
-use crate::workflow::shared::integrity::{
-    BackupChecker, CheckOptions, ClusterStorages, StorageKeys,
-};
+use crate::workflow::shared::integrity::{BackupChecker, CheckOptions, StorageKeys};
 
 /// Adds each folder that has, or may have, such binlogs to the findings of a cleanup. `subjects` are
 /// in the order of the plan.
@@ -47,32 +43,23 @@ fn check_cluster(
         return Ok(());
     }
     let (live_cluster, backups) = live
-        .find_cluster(id)?
+        .cluster(&subject.current, plan.rules)?
         .zip(subject.live_backups.as_ref())
         .context("a storage is removed although its cluster was not read")?;
 
-    let spec = subject.current.backup_on_site(&live_cluster.backup()?);
+    let spec = &live_cluster.intended;
     let binlog_storages = list_binlog_storages(state, id);
     let storages = spec.storages.values().filter(|storage| {
         abandoned.contains(&storage.name) && binlog_storages.contains(&storage.name)
     });
 
-    let mut client = state
-        .sites
-        .connect(&access_for(&state.config, id, &state.access()))?;
-    client.restart_time_limit();
-    let cluster = ClusterStorages {
-        client: &client,
-        namespace: &live_cluster.meta.namespace,
-        spec: &spec,
-        cr_version: live_cluster.version(),
-    };
+    let client = state.sites.connect(&live_cluster.access)?;
+    let cluster = live_cluster.intended_storages(&client);
     // The comparison needs the keys of two servers, and `--credentials` has those of only one.
     let options = &state.request.keys;
-    let keys = StorageKeys::from_secrets(options.reads_secrets, Hint::switch(Flag::READ_SECRETS))
+    let keys = StorageKeys::new(options.reads_secrets, state.request.build.timeout)
         .with_files(None, options.ca_file.as_deref())?;
-    let mut checker = BackupChecker::new(keys, CheckOptions::quick(now))
-        .with_versions(RestoreVersions::from_rules(plan.rules));
+    let mut checker = BackupChecker::new(keys, CheckOptions::quick(now));
 
     for storage in storages {
         let (bucket, folder) = storage.binlog_folder();

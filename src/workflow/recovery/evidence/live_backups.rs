@@ -8,11 +8,14 @@ use std::sync::Arc;
 use anyhow::Context as _;
 
 use crate::failure::{Failure, refused};
+use crate::integrity::RestoreVersions;
 use crate::model::backup::BackupSpec;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::incident::{Action, Stage};
 use crate::model::observed::{BackupObject, ClusterState};
+use crate::model::version::VersionRules;
 use crate::plan::{PlanSubject, has_storages_of_git};
+use crate::state::sites::LiveCluster;
 use crate::state::sites::{Observation, Observations, Unobserved, access_for};
 use crate::suggestion::{Flag, Hint, placeholder};
 use crate::workflow::recovery::base::PlanContext;
@@ -88,6 +91,34 @@ impl<'a> LiveBackups<'a> {
     pub(crate) fn find_cluster(&self, id: &ClusterId) -> anyhow::Result<Option<&ClusterState>> {
         let observation = self.observation(id)?;
         Ok(observation.and_then(|observation| observation.state.as_ref().ok()))
+    }
+
+    /// Returns a cluster as its API server shows it, or `None` if nothing of it was read.
+    pub(crate) fn cluster(
+        &self,
+        declared: &Cluster,
+        rules: VersionRules,
+    ) -> anyhow::Result<Option<LiveCluster>> {
+        let id = &declared.id;
+        let observation = self.observation(id)?;
+        let Some(observation) =
+            observation.filter(|found| found.state.is_ok() || found.backups.is_ok())
+        else {
+            return Ok(None);
+        };
+
+        let access = access_for(&self.state.config, id, &self.state.access());
+        let mut cluster =
+            LiveCluster::from_observation(id, observation, access).declared_as(declared);
+        let planned = RestoreVersions::from_rules(rules);
+        cluster.versions.cr_version = cluster.versions.cr_version.or(planned.cr_version);
+        Ok(Some(
+            cluster.run_by(
+                planned
+                    .operator
+                    .or_else(|| self.state.deployment.operator_version(id)),
+            ),
+        ))
     }
 
     /// Records in each subject (the planner's input for one cluster) the Backups on each

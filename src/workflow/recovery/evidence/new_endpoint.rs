@@ -3,7 +3,6 @@
 use jiff::Timestamp;
 
 use crate::integrity::{FolderContents, binlog_key_prefix, binlog_start_time, cluster_in_name};
-use crate::kubernetes::KubeClient;
 use crate::model::backup::Storage;
 use crate::model::live::{ErrorReason, RequestError};
 use crate::model::observed::BackupState;
@@ -12,8 +11,9 @@ use crate::plan::{
     AddressEvidence, PlanSubject, StorageScope, find_other_server, has_same_host, shares_setting,
 };
 use crate::s3::Bucket;
+use crate::state::sites::ClusterStorages;
 use crate::verify::BackupDestination;
-use crate::workflow::shared::integrity::{ClusterStorages, StorageKeys};
+use crate::workflow::shared::integrity::StorageKeys;
 
 /// Compares the old and the new endpoint for one cluster.
 pub(super) struct EndpointCheck<'a> {
@@ -22,7 +22,7 @@ pub(super) struct EndpointCheck<'a> {
     /// Whether the user gave the endpoint. A diagnosis or a branch may come from anyone.
     pub(super) is_endpoint_trusted: bool,
     pub(super) keys: &'a StorageKeys,
-    pub(super) client: Option<&'a KubeClient>,
+    pub(super) cluster: Option<ClusterStorages<'a>>,
     pub(super) now: Timestamp,
 }
 
@@ -84,19 +84,8 @@ impl EndpointCheck<'_> {
 
         let (bucket, folder) = old.bucket_and_prefix();
         let keys = self.keys.clone().for_storages([old, &new]);
-        let cluster = self.client.map(|client| ClusterStorages {
-            client,
-            namespace: self
-                .subject
-                .current
-                .id
-                .namespace
-                .as_deref()
-                .unwrap_or_default(),
-            spec: &self.subject.current.backup,
-            cr_version: Some(self.subject.rules.cr_version),
-        });
-        let open = |storage: &Storage| keys.open(cluster, storage, &bucket, self.now);
+
+        let open = |storage: &Storage| keys.open(self.cluster, storage, &bucket, self.now);
         let list_backups = |bucket: Bucket| -> Result<Vec<String>, RequestError> {
             let binlogs = binlog_key_prefix(&folder);
             let listing = bucket.list_folder_matching(&folder, |object| {

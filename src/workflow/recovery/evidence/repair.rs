@@ -11,7 +11,6 @@ use crate::model::observed::ClusterState;
 use crate::model::setting::Setting;
 use crate::plan::{ClusterReadiness, PlanSubject, ReadinessSource};
 use crate::state::sites::access_for;
-use crate::suggestion::{Flag, Hint};
 use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::recovery::selection::incident::ResolvedIncident;
 use crate::workflow::shared::integrity::StorageKeys;
@@ -45,7 +44,7 @@ pub(crate) fn attach_repair_facts(
     let new_url = incident.settings.get(Setting::Endpoint);
     let keys = (new_url.is_some() && options.has_keys())
         .then(|| {
-            StorageKeys::from_secrets(options.reads_secrets, Hint::switch(Flag::READ_SECRETS))
+            StorageKeys::new(options.reads_secrets, state.request.build.timeout)
                 .with_files(options.credentials.as_deref(), options.ca_file.as_deref())
         })
         .transpose()?;
@@ -79,12 +78,16 @@ pub(crate) fn attach_repair_facts(
             let client = (options.reads_secrets && subject.repair.backups.is_some())
                 .then(|| state.sites.connect(&access))
                 .transpose()?;
+            let cluster = live.cluster(&subject.current, subject.rules)?;
             let check = EndpointCheck {
                 subject,
                 scope: state.request.selection.scope,
                 is_endpoint_trusted,
                 keys,
-                client: client.as_deref(),
+                cluster: cluster
+                    .as_ref()
+                    .zip(client.as_deref())
+                    .map(|(cluster, client)| cluster.intended_storages(client)),
                 now,
             };
             subject.repair.address = check.run();

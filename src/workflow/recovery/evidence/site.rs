@@ -17,10 +17,10 @@ use crate::model::object::{Object, ObjectId, PXC_GROUP, RESTORE_KIND};
 use crate::plan::{ClusterPlan, Plan, RequiredSecret, SecretContent, SecretState, SiteFacts};
 use crate::render::proof::produced_secrets;
 use crate::s3::S3Credentials;
+use crate::state::sites::ClusterStorages;
 use crate::state::sites::{Observation, access_for};
-use crate::suggestion::{Flag, Hint};
 use crate::workflow::recovery::base::PlanContext;
-use crate::workflow::shared::integrity::{ClusterStorages, StorageKeys};
+use crate::workflow::shared::integrity::StorageKeys;
 
 /// The clusters of one API server, each with its live state.
 type SiteClusters<'a> = Vec<(&'a mut ClusterPlan, &'a Observation)>;
@@ -82,7 +82,9 @@ pub(crate) fn check_sites(
         for (cluster, observation) in clusters {
             // Reading a bucket can outlast the API server's time limit.
             client.restart_time_limit();
-            reader.check_binlog_folder(Some(&client), cluster);
+            let found = live.cluster(&cluster.cluster, cluster.rules)?;
+            reader
+                .check_binlog_folder(found.as_ref().map(|found| found.storages(&client)), cluster);
 
             let backups = observation.backups.as_deref().unwrap_or_default();
             let time = cluster.last_backup_at(backups);
@@ -121,7 +123,7 @@ impl<'a> SiteReader<'a> {
         let uses_key_file = options.credentials.is_some() && endpoints.len() == 1;
 
         let load_keys = || {
-            StorageKeys::from_secrets(options.reads_secrets, Hint::switch(Flag::READ_SECRETS))
+            StorageKeys::new(options.reads_secrets, state.request.build.timeout)
                 .with_files(options.credentials.as_deref(), options.ca_file.as_deref())
                 .map(|keys| keys.for_storages(storages.iter().copied().filter(|_| uses_key_file)))
                 .map_err(|error| RequestError::new(ErrorReason::Rejected, format!("{error:#}")))
@@ -226,8 +228,12 @@ impl<'a> SiteReader<'a> {
         Ok(produced_secrets(&objects, id.namespace.as_deref()))
     }
 
-    /// Without a `client`, only the keys from a file are used.
-    fn check_binlog_folder(&mut self, client: Option<&KubeClient>, cluster: &mut ClusterPlan) {
+    /// Without `storages`, only the keys from a file are used.
+    fn check_binlog_folder(
+        &mut self,
+        storages: Option<ClusterStorages<'_>>,
+        cluster: &mut ClusterPlan,
+    ) {
         let Some(storage) = cluster.binlog_storage_to_list() else {
             return;
         };
@@ -244,12 +250,6 @@ impl<'a> SiteReader<'a> {
             return cluster.check_binlog_folder(Err(error.clone()));
         }
 
-        let storages = client.map(|client| ClusterStorages {
-            client,
-            namespace: namespace(cluster),
-            spec: &cluster.desired_spec,
-            cr_version: Some(cluster.rules.cr_version),
-        });
         let (bucket_name, folder) = storage.binlog_folder();
         // There are no keys, or the check of the Secret has reported the problem.
         let Ok(bucket) = keys.open(storages, storage, &bucket_name, self.now) else {

@@ -9,18 +9,15 @@ use jiff::Timestamp;
 
 use super::binlog_location::LocationReader;
 use super::live_backups::{BackupLookup, LiveBackups};
-use crate::integrity::{CheckedBackup, Restorability, RestoreVersions};
-use crate::kubernetes::KubeClient;
-use crate::model::backup::{BackupSpec, Storage};
+use crate::integrity::{CheckedBackup, Restorability};
+use crate::model::backup::Storage;
 use crate::model::incident::Stage;
-use crate::model::observed::{BackupObject, BackupState, ClusterState};
+use crate::model::observed::{BackupObject, BackupState};
 use crate::plan::{BackupProof, PlanSubject, find_next_binlog_storage};
-use crate::state::sites::access_for;
-use crate::suggestion::{Flag, Hint};
+use crate::state::sites::ClusterStorages;
+use crate::state::sites::LiveCluster;
 use crate::workflow::recovery::base::PlanContext;
-use crate::workflow::shared::integrity::{
-    BackupChecker, CheckOptions, ClusterStorages, StorageKeys,
-};
+use crate::workflow::shared::integrity::{BackupChecker, CheckOptions, StorageKeys};
 
 /// Sets `inspected_backups` and `binlogs` of each subject. Their `proof` has to be set already.
 ///
@@ -39,7 +36,7 @@ pub(crate) fn attach_storage_evidence(
     }
 
     let options = &state.request.keys;
-    let keys = StorageKeys::from_secrets(options.reads_secrets, Hint::switch(Flag::READ_SECRETS))
+    let keys = StorageKeys::new(options.reads_secrets, state.request.build.timeout)
         .with_files(options.credentials.as_deref(), options.ca_file.as_deref())?;
     // One file holds the keys of one server.
     let storages = subjects
@@ -65,18 +62,11 @@ pub(crate) fn attach_storage_evidence(
             BackupLookup::NotRequested
         };
         // Backups are found only on an API server that is known to run this cluster.
-        let BackupLookup::Found(backups) = lookup else {
-            reader.attach(subject, None, None, &[]);
-            continue;
+        let cluster = match lookup {
+            BackupLookup::Found(_) => live.cluster(&subject.current, subject.rules)?,
+            BackupLookup::NotRequested | BackupLookup::Unknown(_) => None,
         };
-
-        let access = access_for(&state.config, id, &state.access());
-        let mut client = state.sites.connect(&access)?;
-        let live_cluster = live
-            .observation(id)?
-            .and_then(|observation| observation.state.as_ref().ok());
-        let live_spec = live_cluster.map(ClusterState::backup).transpose()?;
-        reader.attach(subject, Some(&mut client), live_spec.as_ref(), backups);
+        reader.attach(subject, cluster.as_ref())?;
     }
 
     Ok(())
@@ -92,32 +82,19 @@ struct StorageReader<'a> {
 }
 
 impl StorageReader<'_> {
-    fn attach(
-        &self,
-        subject: &mut PlanSubject,
-        mut client: Option<&mut KubeClient>,
-        live_spec: Option<&BackupSpec>,
-        backups: &[BackupObject],
-    ) {
+    fn attach(&self, subject: &mut PlanSubject, live: Option<&LiveCluster>) -> anyhow::Result<()> {
         let keys = self.keys_for(subject);
-        let spec = match live_spec {
-            Some(live_spec) => subject.current.backup_on_site(live_spec),
-            None => subject.current.backup.clone(),
-        };
-        let namespace = subject.current.id.namespace.clone().unwrap_or_default();
+        let spec = live.map_or(&subject.current.backup, |live| &live.intended);
+        let backups = live.map_or(&[][..], |live| &live.backups);
+        let mut client = live
+            .map(|live| self.state.sites.connect(&live.access))
+            .transpose()?;
 
-        // Reading a bucket can outlast the API server's time limit, so each step gets a new one.
-        if let Some(client) = &mut client {
-            client.restart_time_limit();
-        }
         if let Some(storage) = find_next_binlog_storage(self.stage, subject) {
             let reader = LocationReader {
-                cluster: client.as_deref().map(|client| ClusterStorages {
-                    client,
-                    namespace: &namespace,
-                    spec: &spec,
-                    cr_version: Some(subject.rules.cr_version),
-                }),
+                cluster: live
+                    .zip(client.as_deref())
+                    .map(|(live, client)| live.intended_storages(client)),
                 secret_keys: &self.keys,
                 keys: &keys,
                 now: self.now,
@@ -134,17 +111,14 @@ impl StorageReader<'_> {
             }
         }
 
+        // Reading a bucket can outlast the API server's time limit.
         if let Some(client) = &mut client {
             client.restart_time_limit();
         }
-        let cluster = client.as_deref().map(|client| ClusterStorages {
-            client,
-            namespace: &namespace,
-            spec: &spec,
-            cr_version: Some(subject.rules.cr_version),
-        });
-        let mut checker = BackupChecker::new(keys, CheckOptions::quick(self.now))
-            .with_versions(RestoreVersions::from_rules(subject.rules));
+        let cluster = live
+            .zip(client.as_deref())
+            .map(|(live, client)| live.intended_storages(client));
+        let mut checker = BackupChecker::new(keys, CheckOptions::quick(self.now));
         if self.stage != Stage::Cleanup {
             self.inspect_proof(subject, backups, |backup| {
                 Some(checker.check(cluster?, backup))
@@ -158,6 +132,7 @@ impl StorageReader<'_> {
                 inspect_newest(backups, &mut checker, cluster)
             };
         }
+        Ok(())
     }
 
     /// Assigns the keys from `--credentials` to the server that backups use after the stage.

@@ -11,31 +11,12 @@ use super::{BinlogFolder, CheckOptions, InspectedBackup, StorageKeys};
 use crate::compatibility::Series;
 use crate::drill::BackupEvidence;
 use crate::integrity::{Completeness, Continuity, Restorability, RestoreVersions};
-use crate::kubernetes::KubeClient;
-use crate::model::backup::{BackupSpec, Storage};
+use crate::model::backup::Storage;
 use crate::model::live::{ErrorReason, RequestError};
 use crate::model::observed::BackupObject;
-use crate::model::version::Version;
 use crate::s3::{Bucket, TimeLimits};
+use crate::state::sites::ClusterStorages;
 use crate::verify::BackupDestination;
-
-/// The storages of a cluster, and the API server that has their Secrets.
-#[derive(Clone, Copy)]
-pub(crate) struct ClusterStorages<'a> {
-    pub(crate) client: &'a KubeClient,
-    pub(crate) namespace: &'a str,
-    pub(crate) spec: &'a BackupSpec,
-    /// Decides which entries of a Secret are used. With `None`, all are.
-    pub(crate) cr_version: Option<Version>,
-}
-
-impl<'a> ClusterStorages<'a> {
-    /// Returns the names of the storages that nothing writes to.
-    pub(crate) fn unused_storages(self) -> Vec<&'a str> {
-        let names = self.spec.storages.keys().map(String::as_str);
-        names.filter(|name| !self.spec.uses(name)).collect()
-    }
-}
 
 /// Use one checker for each cluster. Its caches know Secrets and storages by name only, and
 /// another site can have the same names.
@@ -46,9 +27,9 @@ pub(crate) struct BackupChecker {
     has_read_versions: bool,
     /// The state of all binlogs, unless a restore is known to run the recoverer.
     replay_restriction: Option<Continuity>,
-    is_paused: bool,
+
     created: Instant,
-    time_limits: Option<TimeLimits>,
+    deadline: Option<Instant>,
     /// By the name of the bucket and the settings of the storage.
     buckets: BTreeMap<(String, String), Rc<Bucket>>,
     /// The endpoints that did not answer. They are not waited for again.
@@ -69,9 +50,9 @@ impl BackupChecker {
             versions: RestoreVersions::default(),
             has_read_versions: false,
             replay_restriction: None,
-            is_paused: false,
+
             created: Instant::now(),
-            time_limits: None,
+            deadline: None,
             buckets: BTreeMap::new(),
             unreachable: BTreeMap::new(),
             backups: BTreeMap::new(),
@@ -80,20 +61,10 @@ impl BackupChecker {
         }
     }
 
-    /// Sets the cluster's versions. Without them, only what every recoverer restores is promised.
-    pub(crate) fn with_versions(self, versions: RestoreVersions) -> Self {
-        Self { versions, ..self }
-    }
-
-    /// Sets the cluster's `spec.pause`. A paused cluster has no collector, and needs none.
-    pub(crate) fn with_paused_cluster(self, is_paused: bool) -> Self {
-        Self { is_paused, ..self }
-    }
-
-    /// Reports whatever cannot be read within `limits` as not checked.
-    pub(crate) fn with_time_limits(self, limits: TimeLimits) -> Self {
+    /// Reports whatever cannot be read by `deadline` as not checked.
+    pub(crate) fn until(self, deadline: Instant) -> Self {
         Self {
-            time_limits: Some(limits),
+            deadline: Some(deadline),
             ..self
         }
     }
@@ -140,7 +111,7 @@ impl BackupChecker {
         let mut result = inspected.restorability(selected);
         result.pitr_refused |= backup.pitr_ready == Some(false);
 
-        if !self.is_paused
+        if !cluster.is_paused
             && let Some(check) = result.binlogs.iter_mut().find(|check| check.active)
         {
             let last_write = self.binlog_folders[&check.storage].last_collector_write();
@@ -230,6 +201,7 @@ impl BackupChecker {
             return;
         }
         self.has_read_versions = true;
+        self.versions = cluster.versions;
 
         if self.versions.cr_version.is_none() {
             match read_cr_version(cluster, name) {
@@ -321,8 +293,11 @@ impl BackupChecker {
         }
 
         let mut bucket = self.keys.open(cluster, storage, bucket_name, self.now())?;
-        if let Some(limits) = self.time_limits {
-            bucket.set_time_limits(limits);
+        if let Some(deadline) = self.deadline {
+            bucket.set_time_limits(TimeLimits {
+                response: self.keys.timeout,
+                deadline,
+            });
         }
 
         let bucket = Rc::new(bucket);

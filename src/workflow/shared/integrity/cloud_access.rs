@@ -5,13 +5,13 @@
 
 use serde_json::{Value, json};
 
-use super::ClusterStorages;
 use crate::kubernetes::ListRequest;
 use crate::model::backup::Storage;
 use crate::model::live::{ErrorReason, RequestError};
 use crate::model::object::{BACKUP_KIND, PXC_GROUP, PXC_KIND};
 use crate::model::observed::BackupObject;
 use crate::s3::{S3Credentials, S3Location, cloud_credentials};
+use crate::state::sites::ClusterStorages;
 
 /// Returns whether the backup pods get their access to a storage from a role.
 pub(crate) fn uses_role(storage: &Storage) -> bool {

@@ -10,18 +10,15 @@ use std::time::Duration;
 use jiff::Timestamp;
 use serde_json::Value;
 
-use super::{ClusterStorages, cloud_access};
+use super::cloud_access;
 use crate::files;
 use crate::kubernetes::{ReadDetail, ReadRequest};
 use crate::model::backup::Storage;
 use crate::model::live::{ErrorReason, ReadResult, RequestError};
 use crate::model::object::ObjectId;
-use crate::model::version::remove_ignored_token;
 use crate::s3::{Bucket, S3Credentials, S3Location, StalledServers, TlsTrust, UnsupportedStorage};
-use crate::suggestion::Hint;
-
-/// How long a storage may take for one response.
-pub(crate) const REQUEST_TIMEOUT: Duration = Duration::from_mins(1);
+use crate::state::sites::ClusterStorages;
+use crate::suggestion::{Flag, Hint};
 
 /// Secrets by name. One that does not exist has an error with [`ErrorReason::Absent`].
 pub(crate) type StorageSecrets = BTreeMap<String, Result<Value, RequestError>>;
@@ -30,6 +27,8 @@ pub(crate) type StorageSecrets = BTreeMap<String, Result<Value, RequestError>>;
 #[derive(Clone)]
 pub(crate) struct StorageKeys {
     reads_secrets: bool,
+    /// How long a storage may take for one response.
+    pub(crate) timeout: Duration,
     /// The flag that allows reading Secrets. It is suggested if there are no keys.
     hint: Hint,
     /// By the name and the endpoint of a storage.
@@ -47,11 +46,12 @@ pub(crate) struct StorageKeys {
 }
 
 impl StorageKeys {
-    /// Uses only the storages' Secrets, if `reads_secrets` allows it. `hint` is that flag.
-    pub(crate) fn from_secrets(reads_secrets: bool, hint: Hint) -> Self {
+    /// Uses only the storages' Secrets, if `reads_secrets` allows it.
+    pub(crate) fn new(reads_secrets: bool, timeout: Duration) -> Self {
         Self {
             reads_secrets,
-            hint,
+            timeout,
+            hint: Hint::switch(Flag::READ_SECRETS),
             by_storage: BTreeMap::new(),
             file_keys: None,
             environment_keys: None,
@@ -60,6 +60,11 @@ impl StorageKeys {
             ca_pem: None,
             stalled: StalledServers::default(),
         }
+    }
+
+    /// Suggests `hint` instead of `--read-secrets`.
+    pub(crate) fn with_hint(self, hint: Hint) -> Self {
+        Self { hint, ..self }
     }
 
     /// Adds the keys of `--credentials` and of the environment, and the CA of `--ca-file`. The keys
@@ -135,13 +140,12 @@ impl StorageKeys {
 
         let bucket = if let Some(credentials) = self.cloud_credentials(cluster, storage, &location)
         {
-            Bucket::open(&location, &credentials?, REQUEST_TIMEOUT, now)?
-                .renewing_cloud_credentials()
+            Bucket::open(&location, &credentials?, self.timeout, now)?.renewing_cloud_credentials()
         } else {
             Bucket::open(
                 &location,
                 &self.credentials(cluster, storage)?,
-                REQUEST_TIMEOUT,
+                self.timeout,
                 now,
             )?
         };
@@ -289,7 +293,7 @@ pub(crate) fn read_secrets<'a>(
     let mut secrets = StorageSecrets::new();
     for (id, result) in cluster.client.read(&requests.collect::<Vec<_>>()) {
         let secret = match result {
-            ReadResult::Found(secret) => Ok(remove_ignored_token(secret, cluster.cr_version)),
+            ReadResult::Found(secret) => Ok(cluster.filter_secret(secret)),
             ReadResult::Absent(_) => Err(RequestError::new(
                 ErrorReason::Absent,
                 format!("Secret `{}` does not exist", id.name),
@@ -339,7 +343,7 @@ mod tests {
     fn with_environment() -> StorageKeys {
         StorageKeys {
             environment_keys: given("environment"),
-            ..StorageKeys::from_secrets(false, "allow it".into())
+            ..StorageKeys::new(false, Duration::ZERO).with_hint("allow it".into())
         }
     }
 

@@ -20,10 +20,10 @@ use crate::integrity::Depth;
 
 pub(crate) use backup::InspectedBackup;
 pub(crate) use binlogs::BinlogFolder;
-pub(crate) use checker::{BackupChecker, ClusterStorages};
+pub(crate) use checker::BackupChecker;
 pub(crate) use cloud_access::{has_same_connection, uses_role};
 pub(crate) use gtid_sets::read_binlogs_for;
-pub(crate) use keys::{REQUEST_TIMEOUT, StorageKeys, StorageSecrets, read_secrets};
+pub(crate) use keys::{StorageKeys, StorageSecrets, read_secrets};
 pub(crate) use versions::list_operator_pods;
 
 /// Reports the download of a backup: its name, the bytes so far, and the bytes in total.

@@ -4,9 +4,10 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use super::{BackupChecker, ClusterStorages};
+use super::BackupChecker;
 use crate::integrity::{CheckedBackup, CheckedBackups};
 use crate::model::observed::{BackupObject, BackupState};
+use crate::state::sites::ClusterStorages;
 
 impl BackupChecker {
     /// Checks every successful Backup. One on an unused storage is also compared with the binlogs on

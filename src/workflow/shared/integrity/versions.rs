@@ -1,6 +1,5 @@
 //! Reads the versions that a restore depends on, where Git and `leeward.yaml` do not settle them.
 
-use super::ClusterStorages;
 use super::objects::ObjectReader;
 use crate::compatibility::Series;
 use crate::integrity::{
@@ -11,6 +10,7 @@ use crate::model::live::{ErrorReason, ReadResult, RequestError};
 use crate::model::observed::{ClusterState, PodState};
 use crate::model::version::Version;
 use crate::s3::Bucket;
+use crate::state::sites::ClusterStorages;
 use crate::state::sites::cluster_request;
 
 /// Reads `crVersion` of the live cluster. If a manifest has none, the operator that first sees the

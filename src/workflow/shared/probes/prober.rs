@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
-use std::time::Duration;
 
 use secrecy::ExposeSecret as _;
 use sha2::{Digest as _, Sha256};
@@ -17,7 +16,8 @@ use crate::model::probe::ProbeLog;
 use crate::preview::restore::TlsProbe;
 use crate::readiness::{CheckKind, CheckResult, Health, KeyExpiry, Readiness, check_access};
 use crate::s3::{MinioAdmin, S3Credentials, S3Location, StorageProbe, TlsTrust, test_object_name};
-use crate::workflow::shared::integrity::{ClusterStorages, StorageKeys};
+use crate::state::sites::ClusterStorages;
+use crate::workflow::shared::integrity::StorageKeys;
 
 pub(crate) const SECRET_ACCESS_HINT: &str = "grant `get` on the Secrets of the storages and targets by name, or generate and apply the roles again";
 const IGNORED_TOKEN_HINT: &str =
@@ -25,7 +25,7 @@ const IGNORED_TOKEN_HINT: &str =
 
 pub(crate) struct Prober {
     keys: StorageKeys,
-    timeout: Duration,
+
     clock: RunClock,
     cache: Arc<ProbeCache>,
     /// By the server and a digest of the access key.
@@ -43,15 +43,9 @@ pub(crate) struct ProbedStorage {
 }
 
 impl Prober {
-    pub(crate) fn new(
-        keys: StorageKeys,
-        timeout: Duration,
-        clock: RunClock,
-        cache: Arc<ProbeCache>,
-    ) -> Self {
+    pub(crate) fn new(keys: StorageKeys, clock: RunClock, cache: Arc<ProbeCache>) -> Self {
         Self {
             keys,
-            timeout,
             clock,
             cache,
             key_expiries: Mutex::default(),
@@ -98,7 +92,7 @@ impl Prober {
         };
         let send = |request: &StorageProbe| {
             self.cache
-                .probe_one(request, self.timeout, self.clock.now())
+                .probe_one(request, self.keys.timeout, self.clock.now())
                 .map_err(to_error)
         };
         let mut log = send(&request)?;
@@ -115,10 +109,7 @@ impl Prober {
             log = send(&request)?;
         }
 
-        let with_token = ClusterStorages {
-            cr_version: None,
-            ..cluster
-        };
+        let with_token = cluster.with_session_token();
         let lacks_token = credentials.as_ref().is_ok_and(|sent| sent.token.is_none())
             && diagnose_probe(&log).cause.is_credential_failure()
             && self
@@ -179,7 +170,7 @@ impl Prober {
             MinioAdmin::connect(
                 &probed.location,
                 credentials,
-                self.timeout,
+                self.keys.timeout,
                 self.clock.now(),
             )
             .and_then(|admin| admin.own_expiry())

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use leeward_core::advance::SiteLocation;
 use leeward_core::controller::{
-    Commands, Decision, Facts, LiveCluster, ObservedCluster, OpenIncident, Run, decide,
+    ClusterObjects, Commands, Decision, Facts, ObservedCluster, OpenIncident, Run, decide,
 };
 use leeward_core::diagnose::Cause;
 use leeward_core::lifecycle::{BackupEvidence, IncidentState, Rollout, first_in_chain};
@@ -127,7 +127,7 @@ impl World {
             is_managed: true,
             declared: cluster.git().spec(),
             incidents,
-            live: Some(LiveCluster {
+            live: Some(ClusterObjects {
                 state,
                 backups: &cluster.backups,
                 spec: cluster.live.spec(),
