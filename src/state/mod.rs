@@ -14,6 +14,7 @@ pub(crate) mod credentials_file;
 pub(crate) mod deployment;
 pub(crate) mod incidents;
 mod options;
+mod probe_cache;
 pub(crate) mod provenance;
 mod remotes;
 pub(crate) mod settings;
@@ -24,5 +25,6 @@ mod workspace;
 
 pub(crate) use deployment::Deployment;
 pub use options::{BuildOptions, RepositoryOptions};
+pub(crate) use probe_cache::ProbeCache;
 pub(crate) use sites::Sites;
 pub(crate) use workspace::Workspace;

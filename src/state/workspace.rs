@@ -8,7 +8,7 @@ use super::remotes::{BaseRemotes, Fetcher, NoRemotes};
 use super::shared_repository::SharedRepository;
 use super::sites::{BackupCache, ClusterSelector, ConnectedCluster, LiveCluster};
 use super::unread::{UnreadReason, UnreadSource};
-use super::{BuildOptions, Deployment, RepositoryOptions, Sites};
+use super::{BuildOptions, Deployment, ProbeCache, RepositoryOptions, Sites};
 use crate::builder::{Builder, BuilderChoice};
 use crate::errors::{borrow_result, clone_error, to_failure};
 use crate::git::{Base, Repository};
@@ -25,6 +25,7 @@ pub(crate) struct Workspace {
     /// `None` if the run fetches no remote base.
     fetcher: Option<Arc<Fetcher>>,
     sites: Sites,
+    probes: Arc<ProbeCache>,
     deployments: Arc<Mutex<Vec<Weak<Deployment>>>>,
     /// The value of `--base`.
     base_revision: Option<String>,
@@ -57,6 +58,7 @@ impl Workspace {
             builder: build.create_builder().with_remotes(Arc::new(remotes)),
             fetcher: Some(fetcher),
             sites: Sites::default(),
+            probes: Arc::default(),
             deployments: Arc::default(),
             base_revision: repository.base.clone(),
             base: OnceLock::new(),
@@ -98,6 +100,7 @@ impl Workspace {
             builder,
             fetcher: self.fetcher.clone(),
             sites: self.sites.clone(),
+            probes: self.probes(),
             deployments: Arc::clone(&self.deployments),
             base_revision,
             base: OnceLock::new(),
@@ -147,6 +150,11 @@ impl Workspace {
             .map(str::to_owned);
         self.builder.enable_helm_charts(repositories.collect());
         Ok(())
+    }
+
+    /// Returns the results of the probes so far, so that a second plan does not wait for them again.
+    pub(crate) fn probes(&self) -> Arc<ProbeCache> {
+        Arc::clone(&self.probes)
     }
 
     pub(crate) fn sites(&self) -> &Sites {

@@ -4,7 +4,7 @@
 //!
 //! 1. **Observe.** It fetches, and reads Git, the forge and the sites (`snapshot`, `subject`). `observer`
 //!    adds the probes, and each costly fact that the decision asks for (`verification`, `stored_data`,
-//!    `targets`, `declined`).
+//!    `targets`, `destinations`, `declined`).
 //! 2. **Decide.** [`crate::controller::decide`] returns the actions and the result of each cluster.
 //! 3. **Act.** It starts test backups (`test_backups`), opens pull requests (`new_incidents`,
 //!    `proposals`), keeps the open ones up to date (`holds`, `open_pulls`), and deletes merged branches
@@ -14,6 +14,7 @@
 //! error that concerns one cluster becomes its entry in the report, and does not stop the others.
 
 mod declined;
+mod destinations;
 mod holds;
 mod incident_ids;
 mod merged_branches;

@@ -7,7 +7,7 @@ use super::declined::RejectionReader;
 use super::snapshot::Snapshot;
 use super::subject::Subject;
 use super::task::report_error;
-use super::{probes, stored_data, targets, verification};
+use super::{destinations, probes, stored_data, targets, verification};
 use crate::advance::MAX_ROLLOUT_TIME;
 use crate::controller::{
     Commands as _, Decision, Diagnosed, DiagnosisRef, Fact, ObservedCluster, Request, Run, decide,
@@ -15,9 +15,10 @@ use crate::controller::{
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::cluster::ClusterId;
 use crate::report::DiagnosisReport;
+use crate::state::ProbeCache;
 use crate::suggestion::Subcommand;
 use crate::workflow::diagnose::{ClusterDiagnosis, SharedReads};
-use crate::workflow::shared::probes::{ProbeCache, RunClock, map_by_server, partition_by_server};
+use crate::workflow::shared::probes::{RunClock, map_by_server, partition_by_server};
 
 /// The clusters of a run, with everything that was read for them.
 pub(super) struct Observer<'a> {
@@ -37,7 +38,7 @@ pub(super) struct Observer<'a> {
 
 impl<'a> Observer<'a> {
     pub(super) fn new(snapshot: &'a Snapshot<'a>) -> Self {
-        let probes = Arc::default();
+        let probes = snapshot.workspace.probes();
         Self {
             snapshot,
             subjects: Vec::new(),
@@ -78,6 +79,7 @@ impl<'a> Observer<'a> {
         let mut buckets = Vec::new();
         let mut settings = Vec::new();
         let mut queries = Vec::new();
+        let mut branches = Vec::new();
 
         for Request { cluster, fact } in requests {
             let facts = &mut self.clusters[cluster].facts;
@@ -88,6 +90,7 @@ impl<'a> Observer<'a> {
                 Fact::StoredData(backup) => buckets.push((cluster, backup)),
                 Fact::SettledSpec => settings.push(cluster),
                 Fact::Targets(query) => queries.push((cluster, query)),
+                Fact::Destination(incident) => branches.push((cluster, incident)),
                 Fact::ClosedRescues { storage, since } => {
                     let found = self.rejections.list_closed_rescues(&storage, since);
                     let found =
@@ -112,6 +115,7 @@ impl<'a> Observer<'a> {
         stored_data::read_buckets(self, &buckets);
         self.read_settled_specs(&settings);
         targets::rehearse_and_probe(self, queries);
+        destinations::test_branches(self, branches);
     }
 
     /// Diagnoses one cluster of each new server, if there is any, because that may cover the others.

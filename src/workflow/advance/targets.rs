@@ -7,27 +7,14 @@ use super::proposal_spec::ProposalSpec;
 use super::subject::Subject;
 use super::task::{report_error, report_failure};
 use crate::controller::{Commands as _, TargetQuery, Targets};
-use crate::errors::to_failure;
 use crate::failure::refused;
-use crate::kubernetes::KubeClient;
 use crate::model::backup::Storage;
 use crate::model::finding::Finding;
-use crate::readiness::{
-    OutageRehearsal, check_target_choice, judge_target, judge_volume_target, unchecked_target,
-};
-use crate::state::sites::LiveCluster;
+use crate::plan::destination::Destination;
+use crate::readiness::{OutageRehearsal, check_target_choice};
 use crate::suggestion::Subcommand;
 use crate::workflow::recovery::{KeyOptions, ServerFailure, ServerFailures, rehearse_failures};
-use crate::workflow::shared::probes::{Prober, list_storage_classes, map_by_server};
-
-/// The storages that one cluster would write to.
-struct TargetProbe<'a> {
-    /// The position among the probed clusters.
-    position: usize,
-    live: &'a LiveCluster,
-    target: &'a str,
-    storages: &'a [Storage],
-}
+use crate::workflow::shared::probes::{DestinationTest, map_by_server};
 
 /// Each query belongs to the cluster at a position, which has no other.
 pub(super) fn rehearse_and_probe(observer: &mut Observer<'_>, queries: Vec<(usize, TargetQuery)>) {
@@ -94,7 +81,8 @@ pub(super) fn probe_targets(
     clusters: &[(&Subject<'_>, &[OutageRehearsal])],
 ) -> Vec<BTreeMap<String, Finding>> {
     let snapshot = observer.snapshot;
-    let mut probes = Vec::new();
+    let mut owners = Vec::new();
+    let mut tests = Vec::new();
     for (position, (subject, rehearsals)) in clusters.iter().enumerate() {
         if check_target_choice(snapshot.config(), rehearsals).is_some() {
             continue;
@@ -104,49 +92,28 @@ pub(super) fn probe_targets(
             if let Ok(recovery) = &rehearsal.outcome
                 && (rehearsals.len() > 1 || !recovery.storages.iter().any(Storage::is_volume))
             {
-                probes.push(TargetProbe {
-                    position,
-                    live: subject.expect_live(),
-                    target: &rehearsal.target,
-                    storages: &recovery.storages,
+                let name = &rehearsal.target;
+                let storages = recovery.storages.iter();
+                owners.push((position, name));
+                tests.push(DestinationTest {
+                    cluster: subject.cluster,
+                    live: subject.live.as_ref(),
+                    destinations: storages
+                        .map(|storage| Destination { name, storage })
+                        .collect(),
                 });
             }
         }
     }
 
     let (prober, sites) = (observer.prober(), snapshot.workspace.sites());
-    let run = |probe: &TargetProbe<'_>| match sites.connect(&probe.live.access) {
-        Ok(mut client) => probe.run(&prober, &mut client),
-        Err(error) => Some(unchecked_target(probe.target, &to_failure(&error).message)),
-    };
-    let results = map_by_server(&probes, |probe| probe.storages, run);
+    let results = map_by_server(&tests, DestinationTest::storages, |test| {
+        test.run(&prober, sites)
+    });
 
     let mut findings = vec![BTreeMap::new(); clusters.len()];
-    for (probe, finding) in probes.iter().zip(results) {
-        findings[probe.position].extend(finding.map(|finding| (probe.target.to_owned(), finding)));
+    for ((position, target), finding) in owners.into_iter().zip(results) {
+        findings[position].extend(finding.map(|finding| (target.clone(), finding)));
     }
     findings
-}
-
-impl TargetProbe<'_> {
-    /// Returns the most severe finding among the storages.
-    fn run(&self, prober: &Prober, client: &mut KubeClient) -> Option<Finding> {
-        let findings = self.storages.iter().filter_map(|storage| {
-            // The previous probe may have used up the time for reading Secrets.
-            client.restart_time_limit();
-            if storage.is_volume() {
-                return match list_storage_classes(client) {
-                    Ok(classes) => judge_volume_target(self.target, storage, &classes),
-                    Err(error) => Some(unchecked_target(self.target, &error.message)),
-                };
-            }
-
-            let cluster = self.live.storages(client);
-            match prober.probe(cluster, storage, false) {
-                Ok(probed) => judge_target(self.target, storage, &probed.log),
-                Err(error) => Some(unchecked_target(self.target, &error.message)),
-            }
-        });
-        findings.min_by_key(|finding| finding.level)
-    }
 }

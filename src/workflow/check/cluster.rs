@@ -9,7 +9,7 @@ use super::versions::{Operator, SiteVersions};
 use super::{CheckRequest, restore, warnings};
 use crate::errors::to_external_failure;
 use crate::integrity::{RestoreVersions, Unchecked};
-use crate::kubernetes::{KubeOptions, ListResult};
+use crate::kubernetes::KubeOptions;
 use crate::memo::Memo;
 use crate::model::live::ErrorReason;
 use crate::preview::restore::RestoreEvidence;
@@ -26,7 +26,7 @@ use crate::state::{Sites, Workspace};
 use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand};
 use crate::workflow::recovery::{Rehearsal, RehearsedCluster};
 use crate::workflow::shared::integrity::StorageKeys;
-use crate::workflow::shared::probes::{ProbeCache, Prober, RunClock};
+use crate::workflow::shared::probes::{Prober, RunClock};
 
 /// The state that the checks of all clusters share.
 pub(super) struct Checker<'a> {
@@ -39,8 +39,7 @@ pub(super) struct Checker<'a> {
     /// `None` if only Git is read.
     pub(super) forge: Option<Vec<CheckResult>>,
     pub(super) new_keys: KeyResults,
-    /// By context.
-    pub(super) storage_classes: Memo<Option<String>, ListResult>,
+
     /// By context.
     pub(super) site_tokens: Memo<Option<String>, Option<CheckResult>>,
     pub(super) site_versions: SiteVersions,
@@ -89,7 +88,7 @@ impl<'a> Checker<'a> {
         forge: Option<Vec<CheckResult>>,
         clock: RunClock,
     ) -> Self {
-        let probes = Arc::new(ProbeCache::default());
+        let probes = workspace.probes();
         let keys = StorageKeys::new(request.reads_secrets, request.build.timeout)
             .with_stalled_servers(probes.stalled.clone());
         Self {
@@ -101,7 +100,7 @@ impl<'a> Checker<'a> {
             forge,
             new_keys: KeyResults::new(),
             keys,
-            storage_classes: Memo::default(),
+
             site_tokens: Memo::default(),
             site_versions: SiteVersions::default(),
         }

@@ -13,9 +13,7 @@ use crate::readiness::{
 use crate::s3::TlsTrust;
 use crate::suggestion::{Flag, Hint};
 use crate::workflow::recovery::RehearsedCluster;
-use crate::workflow::shared::probes::{
-    ProbedStorage, SECRET_ACCESS_HINT, list_storage_classes, report_unsent_probe,
-};
+use crate::workflow::shared::probes::{ProbedStorage, SECRET_ACCESS_HINT, report_unsent_probe};
 
 const BUCKET_CHECKS: [CheckKind; 4] = [
     CheckKind::Access,
@@ -139,12 +137,10 @@ impl FailoverCheck<'_> {
             Ok(live) => live,
             Err(obstacle) => return vec![check.prevented_by(obstacle)],
         };
-        let context = live.cluster.access.context.clone();
 
         if let Some(buffer) = recovery.storages.iter().find(|storage| storage.is_volume()) {
-            let list = || list_storage_classes(live.storages().client);
             return vec![
-                match &*self.checker.storage_classes.get_or_init(context, list) {
+                match &*self.checker.prober.storage_classes(live.storages().client) {
                     Ok(classes) => check_storage_class(buffer, classes),
                     Err(error) => check
                         .prevented_by(&error.clone().into())

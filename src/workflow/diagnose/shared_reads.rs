@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use super::git_history::HistoryCache;
+use crate::state::ProbeCache;
 use crate::state::Workspace;
 use crate::workflow::shared::forges::is_on_forge;
-use crate::workflow::shared::probes::ProbeCache;
 
 pub(crate) struct SharedReads<'a> {
     pub(super) workspace: &'a Workspace,

@@ -25,7 +25,7 @@ use crate::state::Deployment;
 use crate::state::sites::ClusterStorages;
 use crate::suggestion::{Flag, Hint};
 use crate::workflow::shared::integrity::{
-    BackupChecker, CheckOptions, StorageKeys, has_same_connection, list_operator_pods,
+    BackupChecker, CheckOptions, StorageKeys, list_operator_pods,
 };
 use crate::workflow::shared::probes::{Prober, RunClock};
 
@@ -233,7 +233,7 @@ fn read_bucket(
 /// An unmerged change must not direct a key to a server of its own choice.
 fn is_live(storage: &Storage, location: &BackupLocation) -> bool {
     location.live_storages.iter().any(|live| {
-        has_same_connection(live, storage)
+        live.has_same_connection(storage)
             && live.credentials_secret() == storage.credentials_secret()
     })
 }

@@ -3,6 +3,7 @@
 use crate::forge::{ForgeKind, Marker};
 use crate::model::finding::Finding;
 use crate::model::incident::Stage;
+use crate::plan::destination::is_destination_result;
 use crate::report::{PlanReport, PreviewReport, PullRequestBody, SavedEvidence};
 use crate::workflow::recovery::{
     ClusterFindings, Recovery, RecoveryRequest, pull_request_follow_up,
@@ -51,7 +52,8 @@ pub(super) fn collect_evidence(
     let mut incidents = plans.iter().filter_map(|plan| plan.incident.as_ref());
     let is_diagnosed = recovery.plan.stage == Stage::Protect
         && incidents.any(|incident| !incident.cause.name.is_empty());
-    if !is_diagnosed && added.is_empty() {
+    let mut findings = plans.iter().flat_map(|plan| &plan.findings);
+    if !is_diagnosed && added.is_empty() && !findings.any(is_destination_result) {
         return None;
     }
 
@@ -65,7 +67,7 @@ pub(super) fn collect_evidence(
         };
         let pairs = plan.findings.iter().zip(&cluster.findings);
         let redacted = pairs
-            .filter(|(finding, _)| is_added(finding))
+            .filter(|(finding, _)| is_added(finding) || is_destination_result(finding))
             .map(|(_, redacted)| redacted);
         probes.push(redacted.collect());
     }

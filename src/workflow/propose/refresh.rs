@@ -25,7 +25,7 @@ use crate::report::SavedEvidence;
 use crate::state::Workspace;
 use crate::suggestion::Flag;
 use crate::workflow::recovery::{
-    Recovery, RecoveryRequest, build_report, failure_if_refused, plan_recovery,
+    Recovery, RecoveryRequest, build_report, failure_if_refused, replan_recovery,
 };
 
 /// An open pull request whose branch is at `tip`.
@@ -85,12 +85,12 @@ impl OpenProposal<'_> {
         }
 
         // Most proposals have the default options and are up to date, which one plan shows.
-        let (recovery, needs_commit) = match plan_recovery(self.workspace, &request, self.now) {
+        let (recovery, needs_commit) = match replan_recovery(self.workspace, &request, self.now) {
             Ok(recovery) if self.is_up_to_date(&recovery, &files)? => (recovery, false),
             Err(error) if is_external(&error) => return Err(error),
             _ => {
                 let original = self.restore_options(&files, &mut request)?;
-                let recovery = plan_recovery(self.workspace, &request, self.now)?;
+                let recovery = replan_recovery(self.workspace, &request, self.now)?;
                 if let Some(refusal) = failure_if_refused(&recovery, &request) {
                     return Ok(Replanned::Refused(refusal));
                 }
@@ -129,7 +129,7 @@ impl OpenProposal<'_> {
         let mut is_plannable = false;
 
         loop {
-            match plan_recovery(&earlier, request, self.now) {
+            match replan_recovery(&earlier, request, self.now) {
                 Ok(recovery) if self.gives_plan(&tree, &recovery, files)? => {
                     return Ok(Some(recovery));
                 }

@@ -11,7 +11,7 @@
 //! 5. `checks` looks for effects on other clusters.
 //!
 //! Nothing is written. Kubernetes is read only if a context is given or configured, and S3 only
-//! with keys that the user has allowed.
+//! then or with a file of keys.
 
 mod base;
 mod checks;
@@ -58,6 +58,7 @@ use checks::left_behind::find_left_behind;
 use checks::neighbours::Neighbours;
 use checks::nested_roots::refuse_roots_in_plain_folders;
 use cleanup::prove_cleanup;
+use evidence::destination::DestinationEvidence;
 use evidence::leftover_binlogs::check_leftover_binlogs;
 use evidence::live_backups::LiveBackups;
 use evidence::provenance::find_provenances;
@@ -146,8 +147,7 @@ impl Recovery {
     pub(crate) fn add_findings(&mut self, findings: &ClusterFindings) {
         for plan in &mut self.plan.clusters {
             if let Some(added) = findings.get(&plan.cluster.id) {
-                plan.findings.splice(..0, added.iter().cloned());
-                plan.findings.sort_by_key(|finding| finding.level);
+                plan.add_probe_findings(added);
             }
         }
     }
@@ -201,6 +201,36 @@ pub(crate) fn plan_with_key(
     key: Option<&ProposedKey>,
     now: Timestamp,
 ) -> anyhow::Result<Recovery> {
+    let destination = match key {
+        Some(_) => DestinationEvidence::NewKey,
+        None => DestinationEvidence::Probe,
+    };
+    plan_stage(workspace, request, key, destination, now)
+}
+
+/// Like [`plan_recovery`], with options that come from a branch. Anyone may push one, so its
+/// destination is not contacted.
+pub(crate) fn replan_recovery(
+    workspace: &Workspace,
+    request: &RecoveryRequest,
+    now: Timestamp,
+) -> anyhow::Result<Recovery> {
+    plan_stage(
+        workspace,
+        request,
+        None,
+        DestinationEvidence::FromCaller,
+        now,
+    )
+}
+
+fn plan_stage(
+    workspace: &Workspace,
+    request: &RecoveryRequest,
+    key: Option<&ProposedKey>,
+    destination: DestinationEvidence,
+    now: Timestamp,
+) -> anyhow::Result<Recovery> {
     let repository = workspace.repository()?;
     let deployment = workspace.base()?;
     let branch_heads = list_branch_heads(repository)?;
@@ -239,7 +269,7 @@ pub(crate) fn plan_with_key(
     );
     ineffective.add_to_plan(&mut plan);
     add_installation_findings(&state, &mut plan)?;
-    let last_backups = check_sites(&state, &live, &mut plan, now)?;
+    let last_backups = check_sites(&state, &live, &mut plan, destination, now)?;
 
     let mut findings = plan.check_sources(&find_provenances(&state, &live, &ids)?);
     findings.extend(state.findings.iter().cloned());

@@ -47,6 +47,8 @@ pub enum Fact {
         stage: Stage,
     },
     Targets(TargetQuery),
+    /// The destination on the branch of the unmerged incident with this id.
+    Destination(String),
 }
 
 impl Fact {
@@ -58,7 +60,7 @@ impl Fact {
             Self::Diagnosis(_) => 2,
             Self::StoredData(_) => 3,
             Self::ClosedRescues { .. } | Self::StageRejection { .. } => 4,
-            Self::Targets(_) => 5,
+            Self::Targets(_) | Self::Destination(_) => 5,
         }
     }
 }
@@ -77,6 +79,8 @@ pub struct Facts {
     /// By the id of the incident and the name of the stage.
     pub stage_rejections: BTreeMap<(String, &'static str), Read<Option<Rejection>>>,
     pub targets: BTreeMap<TargetQuery, Read<Targets>>,
+    /// The worst result of each test, or `None` if the branch changes no destination.
+    pub destinations: BTreeMap<String, Option<Finding>>,
 }
 
 impl Facts {
@@ -307,6 +311,13 @@ impl<'a> Reconciler<'a> {
         let known = &self.cluster.facts.stage_rejections;
         let known = known.get(&(incident.clone(), stage.as_str()));
         require(known, || Fact::StageRejection { incident, stage }).map(Option::as_ref)
+    }
+
+    pub(super) fn destination(&self, incident: &str) -> Result<Option<&'a Finding>, Interrupt> {
+        let known = self.cluster.facts.destinations.get(incident);
+        known
+            .map(Option::as_ref)
+            .ok_or_else(|| Interrupt::Missing(Fact::Destination(incident.to_owned())))
     }
 
     pub(super) fn targets(&self, query: TargetQuery) -> Result<&'a Targets, Interrupt> {

@@ -5,11 +5,13 @@ use jiff::Timestamp;
 use super::facts::is_outage;
 use super::observed::needs_write_probe;
 use super::{
-    Entry, Fact, Interrupt, NextStage, OpenIncident, Reconciler, Review, Step, Verification,
+    Entry, Fact, Interrupt, NextStage, OpenIncident, Reconciler, Review, Step, Unchecked,
+    Verification,
 };
 use crate::advance::{MergedStage, Progress, Reason, StageStep};
 use crate::lifecycle::{NextStep, Rollout};
 use crate::model::backup::Storage;
+use crate::model::finding::{Level, ids};
 use crate::model::incident::{Action, Incident, Stage};
 use crate::readiness::Health;
 use crate::report::PullRequestStatus;
@@ -103,27 +105,34 @@ impl<'a> Reconciler<'a> {
     }
 
     fn review_first_stage(
-        &self,
+        &mut self,
         open: &OpenIncident,
         pull: &PullRequestStatus,
     ) -> Result<Entry, Interrupt> {
         let incident = &open.incident;
         let mut entry = Entry::new(None, Step::Report(await_approval("", pull)));
-        if !incident.action.is_outage() {
-            return Ok(entry);
-        }
+        let is_outage = incident.action.is_outage();
 
-        match self.review_target(incident, pull)? {
-            Ok(is_extendable) => entry.is_extendable = is_extendable,
-            Err(step) => {
-                entry.step = step;
-                entry.review = Some(Review::DestinationFails);
-                return Ok(entry);
+        let mut failure = None;
+        if is_outage {
+            match self.review_target(incident, pull)? {
+                Ok(is_extendable) => entry.is_extendable = is_extendable,
+                Err(step) => failure = Some(step),
             }
+        }
+        // Only the branch shows the destination of other actions, or a target that a person has defined.
+        if failure.is_none() && (!entry.is_extendable || incident.cause.name.is_empty()) {
+            failure = self.review_destination(incident, pull)?;
+        }
+        if let Some(step) = failure {
+            return Ok(Entry {
+                review: Some(Review::DestinationFails),
+                ..Entry::new(None, step)
+            });
         }
 
         entry.review = Some(Review::Unchanged);
-        if let Some((review, evidence)) = self.find_recovery(incident) {
+        if is_outage && let Some((review, evidence)) = self.find_recovery(incident) {
             let message = format!("{evidence}, so the proposal may not be needed");
             let mut progress = await_approval(message, pull);
             // Without a new backup, a withdrawal would also block the rescue if the storage fails again.
@@ -135,6 +144,27 @@ impl<'a> Reconciler<'a> {
             entry.review = Some(review);
         }
         Ok(entry)
+    }
+
+    /// Returns the step that holds the merge if the destination on the branch fails its test.
+    fn review_destination(
+        &mut self,
+        incident: &Incident,
+        pull: &PullRequestStatus,
+    ) -> Result<Option<Step>, Interrupt> {
+        let Some(result) = self.destination(&incident.id)? else {
+            return Ok(None);
+        };
+
+        if result.id == ids::TARGET_NOT_CHECKED {
+            self.decision.unchecked.push(Unchecked {
+                level: result.level,
+                subject: format!("the destination of {}", pull.url),
+                reason: result.message.clone(),
+            });
+        }
+        Ok((result.level == Level::Refuse)
+            .then(|| Step::Report(hold_merge(&result.message, pull).hints(result.hint.clone()))))
     }
 
     /// Returns the evidence that the storage which an unmerged incident leaves has recovered.

@@ -357,6 +357,15 @@ impl Storage {
         })
     }
 
+    /// Returns whether two storages connect to the same endpoint, with the same protection.
+    #[doc(hidden)]
+    pub fn has_same_connection(&self, other: &Self) -> bool {
+        self.endpoint() == other.endpoint()
+            && self.uses_plain_http() == other.uses_plain_http()
+            && self.verifies_tls() == other.verifies_tls()
+            && self.value["s3"]["caBundle"] == other.value["s3"]["caBundle"]
+    }
+
     /// Returns whether TLS certificates are verified; the operator's default is to verify.
     pub fn verifies_tls(&self) -> bool {
         self.value

@@ -14,6 +14,8 @@ mod binlogs;
 mod changes;
 mod compat;
 mod desired;
+#[doc(hidden)]
+pub mod destination;
 mod drift;
 mod failback_rehearsal;
 mod failover;

@@ -64,22 +64,9 @@ pub struct SiteFacts<'a> {
 impl ClusterPlan {
     /// Returns the Secrets of the storages that the stage sends backups or binlogs to.
     pub fn required_secrets(&self, stage: Stage) -> BTreeSet<RequiredSecret> {
-        let Some(incident) = &self.incident else {
-            return BTreeSet::new();
-        };
-        let destination = &incident.destination;
-        let is_relevant = |name: &String| match stage {
-            Stage::Cleanup => false,
-            _ if stage == Stage::Failback || incident.action.is_in_place() => {
-                incident.affected.storages.contains(name) && self.desired_spec.uses(name)
-                    || (stage != Stage::Failback && destination.binlog_storage == *name)
-            }
-            _ => destination.storages.contains(name) || destination.binlog_storage == *name,
-        };
-
-        (self.desired_spec.storages.values())
-            .filter(|storage| is_relevant(&storage.name))
-            .flat_map(secrets_of)
+        self.destinations(stage)
+            .into_iter()
+            .flat_map(|destination| secrets_of(destination.storage))
             .collect()
     }
 

@@ -43,7 +43,10 @@ pub use silence::{ExpectedActivity, UploadSample};
 pub use source::{check_source, warn_assumed_source};
 pub use storage_class::check_storage_class;
 pub(crate) use storage_class::find_storage_class;
-pub use target::{judge_target, judge_volume_target, unchecked_target};
+pub use target::{
+    accepted_new_key, judge_target, judge_volume_target, unchecked_target, untested_target,
+    worst_target_result,
+};
 pub use target_choice::{
     TargetCandidate, TargetChoice, TargetObstacle, choose_target, keep_better_targets,
 };

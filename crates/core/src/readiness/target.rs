@@ -1,4 +1,4 @@
-//! Decides whether the probe of a target rules out a failover.
+//! Judges the test of a destination: the storage that a change sends backups or binlogs to.
 
 use serde_json::Value;
 
@@ -8,41 +8,52 @@ use crate::model::finding::{Finding, ids};
 use crate::model::probe::ProbeLog;
 
 /// Returns a refusal if backups to `storage` would fail, a warning if this machine cannot tell, and
-/// a note if only the key was not tested.
+/// otherwise a note. `key` names the key that was sent, or says why there was none.
 #[doc(hidden)]
-pub fn judge_target(target: &str, storage: &Storage, log: &ProbeLog) -> Option<Finding> {
-    let Some(access) = check_access(CheckKind::Access, target, storage, log) else {
-        let message = format!("target `{target}` responds, but its key was not tested");
-        return Some(Finding::note(ids::TARGET_NOT_CHECKED, message));
-    };
-
-    let reason = match Health::from_probe(log) {
-        Health::Works | Health::Responds | Health::NotProbed => return None,
-        Health::CannotJudge(_) if !log.has_reached_host => {
+pub fn judge_target(
+    target: &str,
+    storage: &Storage,
+    log: &ProbeLog,
+    key: Result<&str, &str>,
+) -> Finding {
+    let reason = match (
+        Health::from_probe(log),
+        check_access(CheckKind::Access, target, storage, log),
+    ) {
+        (Health::Works, _) if let Ok(key) = key => {
+            let message = format!("`{target}` accepts {key} for reading");
+            return Finding::note(ids::TARGET_CHECKED, message);
+        }
+        (Health::Fails(_), Some(access)) => {
+            let message = format!("backups would fail on {}", access.message);
+            return Finding::refuse(ids::TARGET_UNUSABLE, message).optional_hint(access.hint);
+        }
+        (Health::CannotJudge(_), Some(_)) if !log.has_reached_host => {
             format!("leeward's machine cannot reach {}", storage.endpoint())
         }
-        Health::CannotJudge(cause) => format!("from leeward's machine, {}", cause.description()),
-        Health::Fails(_) => {
-            let message = format!("no failover was proposed to {}", access.message);
-            return Some(Finding::refuse(ids::TARGET_UNUSABLE, message).optional_hint(access.hint));
+        (Health::CannotJudge(cause), Some(_)) => {
+            format!("from leeward's machine, {}", cause.description())
+        }
+        _ => {
+            let reason = key.err().unwrap_or("its response is unknown");
+            let message = format!("the key and bucket of `{target}` were not tested ({reason})");
+            return Finding::note(ids::TARGET_NOT_CHECKED, message);
         }
     };
-    Some(unchecked_target(target, &reason))
+    unchecked_target(target, &reason)
 }
 
 /// Like [`judge_target`], for a storage on volumes. `classes` are the `StorageClasses` of its site.
 #[doc(hidden)]
-pub fn judge_volume_target(target: &str, storage: &Storage, classes: &[Value]) -> Option<Finding> {
+pub fn judge_volume_target(target: &str, storage: &Storage, classes: &[Value]) -> Finding {
     let result = check_storage_class(storage, classes);
     match result.state {
-        Readiness::Ready => None,
+        Readiness::Ready => Finding::note(ids::TARGET_CHECKED, result.message),
         Readiness::NotReady => {
-            let message = format!("no buffer was proposed on `{target}`: {}", result.message);
-            Some(Finding::refuse(ids::TARGET_UNUSABLE, message).optional_hint(result.hint))
+            let message = format!("backups would fail on `{target}`: {}", result.message);
+            Finding::refuse(ids::TARGET_UNUSABLE, message).optional_hint(result.hint)
         }
-        Readiness::NotChecked | Readiness::CannotTell => {
-            Some(unchecked_target(target, &result.message))
-        }
+        Readiness::NotChecked | Readiness::CannotTell => unchecked_target(target, &result.message),
     }
 }
 
@@ -53,6 +64,32 @@ pub fn unchecked_target(target: &str, reason: &str) -> Finding {
     Finding::warn(ids::TARGET_NOT_CHECKED, message).hint(format!(
         "before you merge, make sure that the pods can write to `{target}`"
     ))
+}
+
+/// Returns the note for a destination to which no request was sent.
+#[doc(hidden)]
+pub fn untested_target(target: &str, reason: &str) -> Finding {
+    Finding::note(
+        ids::TARGET_NOT_CHECKED,
+        format!("`{target}` was not tested ({reason})"),
+    )
+}
+
+/// Returns the note for a storage on which `key` has tested the key that a rotation delivers.
+#[doc(hidden)]
+pub fn accepted_new_key(storage: &str) -> Finding {
+    Finding::note(
+        ids::TARGET_CHECKED,
+        format!("`{storage}` has accepted the new key"),
+    )
+}
+
+/// Returns the result for a destination with several storages. It passes only if all of them do.
+#[doc(hidden)]
+pub fn worst_target_result(results: impl IntoIterator<Item = Finding>) -> Option<Finding> {
+    results
+        .into_iter()
+        .min_by_key(|finding| (finding.level, finding.id == ids::TARGET_CHECKED))
 }
 
 #[cfg(test)]
@@ -79,7 +116,7 @@ mod tests {
             ));
             log.has_reached_host = has_reached_host;
             assert_eq!(
-                judge_target("dr", &storage, &log).unwrap().level,
+                judge_target("dr", &storage, &log, Err("no key")).level,
                 expected,
                 "{error}"
             );

@@ -81,6 +81,7 @@ impl<'a> PlanContext<'a> {
             builder,
             deployment,
             sites: workspace.sites(),
+            probes: workspace.probes(),
             repository: deployment.repository()?,
             base: &deployment.revision,
             files: tree,

@@ -37,6 +37,7 @@ use crate::model::config::Config;
 use crate::model::finding::Finding;
 use crate::model::incident::FoundIncident;
 use crate::model::path::RepoPath;
+use crate::state::ProbeCache;
 use crate::state::changes::FileChanges;
 use crate::state::deployment::{BrokenRoot, ReaderIndex};
 use crate::state::incidents::IncidentBranches;
@@ -64,6 +65,7 @@ pub(crate) struct PlanContext<'a> {
     pub builder: &'a Builder,
     pub deployment: &'a Arc<Deployment>,
     pub sites: &'a Sites,
+    pub probes: Arc<ProbeCache>,
     pub repository: &'a Repository,
     pub base: &'a Base,
     /// The files of the base.

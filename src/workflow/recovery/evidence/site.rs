@@ -1,5 +1,5 @@
 //! Reads what a finished plan needs from each site: the Secrets of its storages, running Backups
-//! and Restores, and the new binlog folder.
+//! and Restores, the destination and its binlog folder.
 //!
 //! A read that fails is recorded as not checked, and does not end the run.
 
@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
 
+use super::destination::{DestinationEvidence, test_destinations};
 use super::live_backups::LiveBackups;
 use crate::kubernetes::{KubeClient, ListRequest, ListResult, ReadDetail, ReadRequest};
 use crate::model::backup::Storage;
@@ -31,12 +32,16 @@ pub(crate) fn check_sites(
     state: &PlanContext,
     live: &LiveBackups,
     plan: &mut Plan,
+    evidence: DestinationEvidence,
     now: Timestamp,
 ) -> anyhow::Result<BTreeMap<ClusterId, Timestamp>> {
     // A cleanup sends nothing to a new place.
     if plan.is_refused() || plan.stage == Stage::Cleanup {
         return Ok(BTreeMap::new());
     }
+
+    // This comes first, so that no later read waits for a server that hangs.
+    let results = test_destinations(state, live, plan, evidence, now)?;
 
     let mut reader = SiteReader::new(state, plan, now);
     let mut by_context: BTreeMap<Option<String>, SiteClusters> = BTreeMap::new();
@@ -95,6 +100,9 @@ pub(crate) fn check_sites(
         reader.check_binlog_folder(None, cluster);
     }
 
+    for (cluster, result) in plan.clusters.iter_mut().zip(results) {
+        cluster.add_probe_findings(result.as_slice());
+    }
     for cluster in &mut plan.clusters {
         cluster.findings.sort_by_key(|finding| finding.level);
     }
@@ -124,6 +132,7 @@ impl<'a> SiteReader<'a> {
 
         let load_keys = || {
             StorageKeys::new(options.reads_secrets, state.request.build.timeout)
+                .with_stalled_servers(state.probes.stalled.clone())
                 .with_files(options.credentials.as_deref(), options.ca_file.as_deref())
                 .map(|keys| keys.for_storages(storages.iter().copied().filter(|_| uses_key_file)))
                 .map_err(|error| RequestError::new(ErrorReason::Rejected, format!("{error:#}")))

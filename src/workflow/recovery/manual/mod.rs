@@ -50,6 +50,7 @@ use crate::render::manual_findings::{refuse_inline_keys, warn_about_omitted, war
 use crate::report::{ManualChange, ManualForm, list_manual_steps};
 use crate::state::Workspace;
 use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
+use crate::workflow::recovery::evidence::destination::DestinationEvidence;
 use clusters::{ManualCluster, find_live_clusters};
 
 pub(crate) use survey::{LiveSurvey, WatchedCluster};
@@ -295,7 +296,7 @@ fn plan_stage(
     let mut others = state.clusters_except(&ids);
     others.extend(declared);
     let mut plan = plan::plan(&planner_request(request, &incident)?, subjects, &others);
-    let last_backups = check_sites(state, &live, &mut plan, now)?;
+    let last_backups = check_sites(state, &live, &mut plan, DestinationEvidence::Probe, now)?;
 
     let mut incidents = (plan.clusters.iter()).filter_map(|cluster| cluster.incident.as_ref());
     let target = (incidents.next()).map(|incident| incident.destination.target.clone());

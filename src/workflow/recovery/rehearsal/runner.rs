@@ -18,6 +18,7 @@ use crate::state::sites::Observations;
 use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::recovery::base::without_incident::BaseWithoutIncident;
 use crate::workflow::recovery::checks::installations::add_installation_findings;
+use crate::workflow::recovery::evidence::destination::DestinationEvidence;
 use crate::workflow::recovery::evidence::failed_storages::find_failed_storages;
 use crate::workflow::recovery::evidence::live_backups::LiveBackups;
 use crate::workflow::recovery::evidence::site::check_sites;
@@ -96,7 +97,13 @@ impl OutageRunner<'_> {
         add_installation_findings(state, &mut plan)?;
         plan.check_sources(self.provenances);
         remove_refused(&mut plan, outcomes);
-        check_sites(state, &live, &mut plan, now)?;
+        check_sites(
+            state,
+            &live,
+            &mut plan,
+            DestinationEvidence::FromCaller,
+            now,
+        )?;
         remove_refused(&mut plan, outcomes);
 
         // An error of the proof does not say which clusters it affects, so the parts are retried.

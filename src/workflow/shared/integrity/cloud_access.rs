@@ -59,7 +59,7 @@ fn is_live(cluster: ClusterStorages<'_>, storage: &Storage) -> Result<bool, Requ
             result => result,
         }
     };
-    let matches = |live: Storage| uses_role(&live) && has_same_connection(&live, storage);
+    let matches = |live: Storage| uses_role(&live) && live.has_same_connection(storage);
 
     if list(PXC_KIND)?
         .iter()
@@ -88,12 +88,4 @@ fn declared_storages(cluster: &Value) -> impl Iterator<Item = Storage> {
         name: name.clone(),
         value: value.clone(),
     })
-}
-
-/// Returns whether two storages reach the same server, with the same protection.
-pub(crate) fn has_same_connection(first: &Storage, second: &Storage) -> bool {
-    first.endpoint() == second.endpoint()
-        && first.uses_plain_http() == second.uses_plain_http()
-        && first.verifies_tls() == second.verifies_tls()
-        && first.value["s3"]["caBundle"] == second.value["s3"]["caBundle"]
 }

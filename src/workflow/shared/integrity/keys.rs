@@ -26,7 +26,7 @@ pub(crate) type StorageSecrets = BTreeMap<String, Result<Value, RequestError>>;
 /// The sources of access keys that the user has allowed.
 #[derive(Clone)]
 pub(crate) struct StorageKeys {
-    reads_secrets: bool,
+    pub(crate) reads_secrets: bool,
     /// How long a storage may take for one response.
     pub(crate) timeout: Duration,
     /// The flag that allows reading Secrets. It is suggested if there are no keys.

@@ -21,7 +21,7 @@ use crate::integrity::Depth;
 pub(crate) use backup::InspectedBackup;
 pub(crate) use binlogs::BinlogFolder;
 pub(crate) use checker::BackupChecker;
-pub(crate) use cloud_access::{has_same_connection, uses_role};
+pub(crate) use cloud_access::uses_role;
 pub(crate) use gtid_sets::read_binlogs_for;
 pub(crate) use keys::{StorageKeys, StorageSecrets, read_secrets};
 pub(crate) use versions::list_operator_pods;

@@ -6,9 +6,11 @@ use std::sync::{Arc, Mutex};
 use secrecy::ExposeSecret as _;
 use sha2::{Digest as _, Sha256};
 
-use super::{ProbeCache, RunClock};
+use super::{RunClock, list_storage_classes};
 use crate::diagnose::{Cause, diagnose_probe};
 use crate::failure::{Failure, FailureKind};
+use crate::kubernetes::{KubeClient, ListResult};
+use crate::memo::Memo;
 use crate::model::backup::Storage;
 use crate::model::finding::ids;
 use crate::model::live::{ErrorReason, RequestError};
@@ -16,6 +18,7 @@ use crate::model::probe::ProbeLog;
 use crate::preview::restore::TlsProbe;
 use crate::readiness::{CheckKind, CheckResult, Health, KeyExpiry, Readiness, check_access};
 use crate::s3::{MinioAdmin, S3Credentials, S3Location, StorageProbe, TlsTrust, test_object_name};
+use crate::state::ProbeCache;
 use crate::state::sites::ClusterStorages;
 use crate::workflow::shared::integrity::StorageKeys;
 
@@ -24,10 +27,12 @@ const IGNORED_TOKEN_HINT: &str =
     "use a key without `AWS_SESSION_TOKEN`, which backups ignore before `crVersion` 1.20.0";
 
 pub(crate) struct Prober {
-    keys: StorageKeys,
+    pub(super) keys: StorageKeys,
 
     clock: RunClock,
     cache: Arc<ProbeCache>,
+    /// By context.
+    storage_classes: Memo<Option<String>, ListResult>,
     /// By the server and a digest of the access key.
     key_expiries: Mutex<BTreeMap<(String, Vec<u8>), KeyExpiry>>,
 }
@@ -48,6 +53,7 @@ impl Prober {
             keys,
             clock,
             cache,
+            storage_classes: Memo::default(),
             key_expiries: Mutex::default(),
         }
     }
@@ -56,12 +62,13 @@ impl Prober {
     ///
     /// # Errors
     /// Fails if no request can be sent.
-    pub(crate) fn probe(
+    pub(crate) fn probe<'a>(
         &self,
-        cluster: ClusterStorages<'_>,
+        cluster: impl Into<Option<ClusterStorages<'a>>>,
         storage: &Storage,
         writes: bool,
     ) -> Result<ProbedStorage, RequestError> {
+        let cluster = cluster.into();
         let to_error = |failure: Failure| {
             let reason = match failure.kind {
                 FailureKind::External => ErrorReason::CannotTell,
@@ -69,16 +76,13 @@ impl Prober {
             };
             RequestError::new(reason, failure.message)
         };
-        let location = self.keys.locate(Some(cluster), storage)?;
-        let from_cloud = self
-            .keys
-            .cloud_credentials(Some(cluster), storage, &location);
+        let location = self.keys.locate(cluster, storage)?;
+        let from_cloud = self.keys.cloud_credentials(cluster, storage, &location);
         let uses_cloud_credentials = matches!(from_cloud, Some(Ok(_)));
-        let mut credentials =
-            from_cloud.unwrap_or_else(|| self.keys.credentials(Some(cluster), storage));
+        let mut credentials = from_cloud.unwrap_or_else(|| self.keys.credentials(cluster, storage));
         if let TlsTrust::UnreadBundle { secret, key } = &location.trust
             && location.uses_tls()
-            && let Some(Err(error)) = self.keys.read_ca(Some(cluster), secret, key)
+            && let Some(Err(error)) = self.keys.read_ca(cluster, secret, key)
         {
             credentials = Err(error);
         }
@@ -109,12 +113,12 @@ impl Prober {
             log = send(&request)?;
         }
 
-        let with_token = cluster.with_session_token();
+        let with_token = cluster.map(ClusterStorages::with_session_token);
         let lacks_token = credentials.as_ref().is_ok_and(|sent| sent.token.is_none())
             && diagnose_probe(&log).cause.is_credential_failure()
             && self
                 .keys
-                .credentials(Some(with_token), storage)
+                .credentials(with_token, storage)
                 .is_ok_and(|keys| keys.token.is_some());
 
         Ok(ProbedStorage {
@@ -124,6 +128,13 @@ impl Prober {
             uses_cloud_credentials,
             lacks_token,
         })
+    }
+
+    /// Lists the `StorageClasses` of a site once.
+    pub(crate) fn storage_classes(&self, client: &KubeClient) -> Arc<ListResult> {
+        let context = client.context().map(str::to_owned);
+        self.storage_classes
+            .get_or_init(context, || list_storage_classes(client))
     }
 
     /// Tests the certificates of storages. A probe that fails for another reason has no result.
@@ -182,6 +193,16 @@ impl Prober {
 }
 
 impl ProbedStorage {
+    /// Names the key that was sent, or says why there was none.
+    pub(super) fn describe_key(&self, is_from_secret: bool) -> Result<&str, &str> {
+        match &self.credentials {
+            Ok(_) if self.uses_cloud_credentials => Ok("this machine's cloud identity"),
+            Ok(_) if is_from_secret => Ok("the Secret's key"),
+            Ok(_) => Ok("the key of `--credentials`"),
+            Err(error) => Err(&error.message),
+        }
+    }
+
     pub(crate) fn health(&self) -> Health {
         let lacks_key = self.credentials.as_ref().is_err_and(|error| {
             matches!(error.reason, ErrorReason::Absent | ErrorReason::Rejected)

@@ -18,8 +18,15 @@ const PASSED: [(&str, &str); 3] = [
         "no running restore or backup is in the way",
     ),
 ];
-/// The messages of `secret-found` name the Secrets, so up to this many are quoted.
-const MAX_QUOTED_SECRETS: usize = 3;
+/// The ids of notes whose messages name an object. Each is its own phrase.
+const QUOTED: [&str; 3] = [
+    ids::SECRET_FOUND,
+    ids::TARGET_CHECKED,
+    ids::TARGET_NOT_CHECKED,
+];
+
+/// Beyond this many messages with one id, they are only counted.
+const MAX_QUOTED: usize = 3;
 
 /// The ids of findings about skipped checks, each with its phrase.
 const SKIPPED: [(&str, &str); 10] = [
@@ -50,7 +57,7 @@ const SKIPPED: [(&str, &str); 10] = [
 /// Returns whether a phrase of this module stands for the finding.
 pub(in crate::report) fn is_summarized(finding: &Finding) -> bool {
     let is_listed = |(id, _): &(&str, &str)| *id == finding.id;
-    finding.id == ids::SECRET_FOUND
+    (QUOTED.contains(&finding.id) && is_plain_note(finding))
         || PASSED.iter().any(is_listed)
         || (SKIPPED.iter().any(is_listed) && is_plain_note(finding))
 }
@@ -63,30 +70,38 @@ fn is_plain_note(finding: &Finding) -> bool {
 impl PlanReport {
     /// Lists the checks of the live clusters and their storages that have passed.
     pub(in crate::report) fn passed_checks(&self) -> Vec<String> {
-        let mut secrets: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
-        for cluster in &self.clusters {
-            for finding in &cluster.findings {
-                if finding.id == ids::SECRET_FOUND {
-                    let clusters = secrets.entry(&finding.message).or_default();
-                    clusters.insert(&cluster.cluster);
-                }
-            }
-        }
-
-        let mut phrases: Vec<String> = if secrets.len() > MAX_QUOTED_SECRETS {
-            let count: usize = secrets.values().map(BTreeSet::len).sum();
-            vec![format!("{count} Secrets exist")]
-        } else {
-            (secrets.into_iter())
-                .map(|(message, clusters)| self.qualify(message, &Vec::from_iter(clusters)))
-                .collect()
-        };
+        let mut phrases = self.quote_notes(ids::SECRET_FOUND, "Secrets exist");
+        phrases.extend(self.quote_notes(ids::TARGET_CHECKED, "destinations pass their test"));
         phrases.extend(self.find_phrases(&PASSED));
         phrases
     }
 
     pub(in crate::report) fn skipped_checks(&self) -> Vec<String> {
-        self.find_phrases(&SKIPPED)
+        let mut phrases = self.quote_notes(ids::TARGET_NOT_CHECKED, "destinations");
+        phrases.extend(self.find_phrases(&SKIPPED));
+        phrases
+    }
+
+    /// Returns the messages of the notes with this id, or their number followed by `summary`.
+    fn quote_notes(&self, id: &str, summary: &str) -> Vec<String> {
+        let mut by_message: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
+        for cluster in &self.clusters {
+            for finding in &cluster.findings {
+                if finding.id == id && is_plain_note(finding) {
+                    let clusters = by_message.entry(&finding.message).or_default();
+                    clusters.insert(&cluster.cluster);
+                }
+            }
+        }
+
+        if by_message.len() > MAX_QUOTED {
+            let count: usize = by_message.values().map(BTreeSet::len).sum();
+            return vec![format!("{count} {summary}")];
+        }
+        by_message
+            .into_iter()
+            .map(|(message, clusters)| self.qualify(message, &Vec::from_iter(clusters)))
+            .collect()
     }
 
     /// Returns a phrase for the assumed sources that no warning states.

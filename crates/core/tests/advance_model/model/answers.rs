@@ -77,6 +77,10 @@ impl World {
                     .stage_rejections
                     .insert((incident, stage.as_str()), Ok(rejection));
             }
+            // The model has only the targets of `leeward.yaml`, which `Fact::Targets` probes.
+            Fact::Destination(incident) => {
+                facts.destinations.insert(incident, None);
+            }
             Fact::Targets(query) => {
                 let targets = self.rehearse(cluster, &query);
                 facts.targets.insert(query, Ok(targets));

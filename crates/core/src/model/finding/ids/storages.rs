@@ -183,6 +183,11 @@ findings! {
         action: "[Move the backups](../guides/leave-storage.md) first.",
     }
 
+    TARGET_CHECKED = "target-checked" {
+        meaning: "The destination has passed [its test](steps.md#the-test-of-the-destination).",
+        action: "Nothing.",
+    }
+
     TARGET_ENDPOINT_FAILED_BEFORE = "target-endpoint-failed-before" {
         meaning: "Another bucket on this endpoint failed before.",
         action: "Check the target with `diagnose --probe`.",
@@ -206,8 +211,8 @@ findings! {
     }
 
     TARGET_NOT_CHECKED = "target-not-checked" {
-        meaning: "The probe of the target was [inconclusive](advance.md#several-targets). This is \
-            a note if only the key is untested.",
+        meaning: "The [test of the destination](steps.md#the-test-of-the-destination) was \
+            inconclusive. This is a note if the test or a part of it did not run.",
         action: "Before you merge, run `diagnose --probe` from the site's network.",
     }
 
@@ -228,8 +233,7 @@ findings! {
     }
 
     TARGET_UNUSABLE = "target-unusable" {
-        meaning: "The target's bucket does not exist, it refuses the keys, or it fails the probe \
-            of `advance`.",
+        meaning: "The destination is down, refuses the key, or lacks its bucket or StorageClass.",
         action: "Repair the target before the merge.",
     }
 

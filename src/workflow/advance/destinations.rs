@@ -1,0 +1,119 @@
+//! Tests the destinations of open pull requests, as their branches define them.
+
+use std::collections::BTreeMap;
+
+use anyhow::Context as _;
+
+use super::observer::Observer;
+use super::subject::Subject;
+use crate::controller::OpenIncident;
+use crate::errors::to_failure;
+use crate::git::Base;
+use crate::model::backup::BackupSpec;
+use crate::model::config::Config;
+use crate::model::finding::Finding;
+use crate::model::incident::{Action, Incident, Stage};
+use crate::plan::destination::{Destination, list_destinations};
+use crate::readiness::{unchecked_target, untested_target};
+use crate::state::Deployment;
+use crate::workflow::shared::probes::{DestinationTest, map_by_server};
+
+/// Each request has the position of a cluster, and the id of its unmerged incident.
+pub(super) fn test_branches(observer: &mut Observer<'_>, requests: Vec<(usize, String)>) {
+    let snapshot = observer.snapshot;
+    let mut branches = BTreeMap::new();
+    let mut proposed = Vec::new();
+    for (index, id) in &requests {
+        let mut incidents = observer.clusters[*index].incidents.iter();
+        let (open, proposal) = incidents
+            .find(|open| open.incident.id == *id)
+            .and_then(|open| Some((open, open.proposal.as_ref()?)))
+            .expect("the incident has a pull request");
+        // The workspace of the base builds it, so that the branch cannot choose a remote.
+        let branch = branches.entry(&proposal.commit).or_insert_with(|| {
+            let commit = snapshot.repository.commit_by_id(&proposal.commit)?;
+            Some(snapshot.workspace.deployment(&Base {
+                commit,
+                name: proposal.branch.clone(),
+            }))
+        });
+        let spec = branch
+            .as_ref()
+            .context("its commit was not fetched")
+            .and_then(|branch| build_spec(branch, open));
+        proposed.push((observer.subjects[*index], &open.incident, spec));
+    }
+
+    let tests: Vec<_> = proposed
+        .iter()
+        .map(|(subject, incident, spec)| match spec {
+            Ok(spec) => prepare_test(subject, incident, spec, snapshot.config()),
+            Err(error) => Err(unchecked_target(
+                &incident.destination.target,
+                &to_failure(error).message,
+            )),
+        })
+        .collect();
+    let prober = observer.prober();
+    let sites = snapshot.workspace.sites();
+    let results = map_by_server(
+        &tests,
+        |test| test.iter().flat_map(DestinationTest::storages),
+        |test| match test {
+            Ok(test) => test.run(&prober, sites),
+            Err(result) => Some(result.clone()),
+        },
+    );
+
+    for ((index, id), result) in requests.into_iter().zip(results) {
+        observer.clusters[index]
+            .facts
+            .destinations
+            .insert(id, result);
+    }
+}
+
+/// Returns the backup settings that the incident's cluster has on the `branch`.
+fn build_spec(branch: &Deployment, open: &OpenIncident) -> anyhow::Result<BackupSpec> {
+    let root = branch.root_at(&open.cluster.root)?;
+    let mut clusters = branch.load_clusters_unrestricted(&root)?.into_iter();
+    let cluster = clusters.find(|cluster| open.incident.cluster.matches_id(&cluster.id));
+    Ok(cluster
+        .context("its branch does not build the cluster")?
+        .backup)
+}
+
+/// Returns the result instead if no request may be sent.
+fn prepare_test<'a>(
+    subject: &'a Subject<'_>,
+    incident: &'a Incident,
+    spec: &'a BackupSpec,
+    config: &Config,
+) -> Result<DestinationTest<'a>, Finding> {
+    let cluster = subject.cluster;
+    let mut destinations = list_destinations(incident, Stage::Protect, spec);
+
+    // A rotation that keeps its Secret may bring the new key with the merge.
+    if incident.action == Action::Rotate {
+        destinations.retain(|Destination { storage, .. }| {
+            let before = cluster.backup.storages.get(&storage.name);
+            before.is_none_or(|before| before.credentials_secret() != storage.credentials_secret())
+        });
+    }
+    // Anyone may push a branch, so it cannot choose the server that gets a request.
+    if let Some(unknown) = destinations
+        .iter()
+        .find(|destination| !destination.is_known_to(cluster, config))
+    {
+        return Err(untested_target(
+            unknown.name,
+            "only the branch has its address or TLS settings",
+        ));
+    }
+
+    Ok(DestinationTest {
+        cluster,
+        live: subject.live.as_ref(),
+        destinations,
+    })
+}
