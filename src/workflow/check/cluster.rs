@@ -141,6 +141,9 @@ impl<'a> Checker<'a> {
             restore.add(RestoreRehearsal::from_git(cluster, None).judge(&evidence));
         }
         restore.add(judge_spelling(cluster, operator.version));
+        if let Some(conflicts) = self.rehearsal.folder_conflicts.get(&cluster.id) {
+            restore.add(conflicts.clone());
+        }
 
         let mut warnings = restore.warnings;
         warnings.extend(warnings::collect(

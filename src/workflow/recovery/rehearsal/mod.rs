@@ -27,7 +27,9 @@ use crate::model::config::Config;
 use crate::model::finding::{Finding, Level};
 use crate::model::incident::Incident;
 use crate::provenance::Provenance;
-use crate::readiness::{OutageRehearsal, RehearsalError, warn_assumed_source};
+use crate::readiness::{
+    FolderConflicts, OutageRehearsal, RehearsalError, SharedFolders, warn_assumed_source,
+};
 use crate::setup::warn_plain_folders;
 use crate::state::Workspace;
 use crate::state::provenance::Provenances;
@@ -43,6 +45,8 @@ pub(crate) struct Rehearsal {
     /// Empty if the request has no access to the sites.
     pub observations: Arc<Observations>,
     pub unread: Vec<UnreadSource>,
+    /// They can involve clusters that are not selected.
+    pub folder_conflicts: FolderConflicts,
     /// The selected live clusters that leeward cannot change.
     pub survey: LiveSurvey,
     /// The warnings of discovery.
@@ -125,7 +129,17 @@ pub(crate) fn rehearse(
     state.findings.retain(|finding| {
         finding.level != Level::Note && !unread::REPLACED_FINDINGS.contains(&finding.id)
     });
+    let mut folders = SharedFolders::default();
+    for cluster in &state.clusters {
+        let observation = observations.clusters.get(&cluster.id);
+        folders.add(
+            cluster,
+            observation.and_then(|found| found.state.as_ref().ok()),
+        );
+    }
+
     Ok(Rehearsal {
+        folder_conflicts: folders.find_conflicts(),
         config: state.config,
         findings: state.findings,
         clusters: clusters.into_values().collect(),

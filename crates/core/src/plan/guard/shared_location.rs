@@ -8,12 +8,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::PlanFinding;
-use crate::model::backup::{BackupSpec, Storage};
+use crate::model::backup::BackupSpec;
 use crate::model::cluster::Cluster;
 use crate::model::cron;
 use crate::model::finding::{Finding, Level, ids};
 use crate::model::incident::Action;
-use crate::model::service;
+use crate::model::placement::Placement;
+use crate::model::server_id::{ServerId, ServerMatch};
 use crate::plan::{BackupChange, ClusterPlan};
 
 /// Limits how many clusters each cluster is compared with, because a whole fleet may share one
@@ -33,9 +34,16 @@ struct WriterId {
 struct LocationWriter<'a> {
     id: WriterId,
     description: String,
+    server: ServerId,
+    /// As Git has it.
+    location: String,
     /// `None` for the binlog collector.
     cron: Option<&'a str>,
 }
+
+/// A bucket and its folder, on a server as one site would see it. Writers on other sites share the key,
+/// because leeward may not know whether they have another server.
+type LocationKey = (ServerId, (String, String));
 
 /// The writers to one location, by cluster index.
 type WritersByCluster<'a> = BTreeMap<usize, Vec<LocationWriter<'a>>>;
@@ -100,7 +108,11 @@ pub(super) fn check(plans: &[ClusterPlan], others: &[Cluster]) -> Vec<PlanFindin
             });
         }
 
-        findings.extend(check_location(location, &sharers, plans.len()));
+        findings.extend(check_location(
+            &sharers[0].after[0].location,
+            &sharers,
+            plans.len(),
+        ));
     }
 
     findings.sort_by_key(|clash| clash.writers);
@@ -241,6 +253,10 @@ fn find_clashes<'a>(
 }
 
 fn clash_kind(first: &LocationWriter, second: &LocationWriter) -> Option<ClashKind> {
+    if first.server.compare(&second.server) == ServerMatch::Different {
+        return None;
+    }
+
     let is_same_cluster = first.id.cluster_index == second.id.cluster_index;
     match (first.cron, second.cron) {
         // Two schedules. Within one cluster, they only clash if they can start together.
@@ -281,7 +297,7 @@ fn writers_by_location<'a>(
     plans: &'a [ClusterPlan],
     others: &'a [Cluster],
     select: impl Fn(&'a ClusterPlan) -> (&'a BackupSpec, Option<&'a str>),
-) -> BTreeMap<String, WritersByCluster<'a>> {
+) -> BTreeMap<LocationKey, WritersByCluster<'a>> {
     let clusters: Vec<&Cluster> = plans
         .iter()
         .map(|plan| &plan.cluster)
@@ -292,7 +308,7 @@ fn writers_by_location<'a>(
         *name_counts.entry(cluster.id.namespaced_name()).or_default() += 1;
     }
 
-    let mut locations: BTreeMap<String, WritersByCluster> = BTreeMap::new();
+    let mut locations: BTreeMap<LocationKey, WritersByCluster> = BTreeMap::new();
     for (index, cluster) in clusters.into_iter().enumerate() {
         let (backup, binlog_storage) = match plans.get(index) {
             Some(plan) => select(plan),
@@ -307,19 +323,25 @@ fn writers_by_location<'a>(
             short_name
         };
 
-        let mut add_writer = |position, storage: &str, description, cron| {
-            if let Some(location) = backup.storages.get(storage).and_then(Storage::location) {
+        let mut add_writer = |position, storage: &str, description, cron: Option<&'a str>| {
+            if let Some(storage) = backup.storages.get(storage)
+                && let Some(location) = storage.location()
+            {
+                let server = Placement::default()
+                    .server_at(&storage.endpoint(), cluster.id.namespace.as_deref());
                 let writer = LocationWriter {
                     id: WriterId {
                         cluster_index: index,
                         position,
                     },
                     description,
+                    server: cluster.server_of(storage),
+                    location,
                     cron,
                 };
 
                 locations
-                    .entry(service::qualify(&location, cluster.id.namespace.as_deref()))
+                    .entry((server, storage.bucket_and_prefix()))
                     .or_default()
                     .entry(index)
                     .or_default()

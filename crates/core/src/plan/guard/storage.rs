@@ -382,6 +382,12 @@ pub(crate) fn check_storage_references(backup: &BackupSpec) -> Vec<Finding> {
     }
     if let Some(name) = backup.active_pitr_storage() {
         require_storage("point-in-time recovery", name);
+    } else if backup.pitr.enabled {
+        let message = "point-in-time recovery is on but names no storage, so the operator rejects the cluster";
+        findings.push(
+            Finding::refuse(ids::STORAGE_DANGLING, message)
+                .hint("set `pitr.storageName`, or remove `pitr.enabled`"),
+        );
     }
 
     findings

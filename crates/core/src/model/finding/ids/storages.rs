@@ -63,7 +63,8 @@ findings! {
     PLACE_SHARED = "place-shared" {
         meaning: "Two writers use the same location and can overwrite each other's data. For each \
             cluster, leeward names ten of the others.",
-        action: "Use a target from `leeward.yaml`, which gives each cluster its own folder.",
+        action: "Give each writer its own folder in `bucket`. A target from `leeward.yaml` does so \
+            by itself.",
     }
 
     PREFIX_DROPPED = "prefix-dropped" {
@@ -143,7 +144,7 @@ findings! {
     }
 
     STORAGE_DANGLING = "storage-dangling" {
-        meaning: "A schedule or point-in-time recovery uses a storage that does not exist.",
+        meaning: "A schedule or point-in-time recovery names no storage, or one that does not exist.",
         action: "Correct its name.",
     }
 
