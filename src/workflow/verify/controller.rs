@@ -16,20 +16,8 @@ pub(super) fn read_controller_and_cluster(
     reader: &mut PollReader<'_>,
     desired: &DesiredCluster,
 ) -> Option<ClusterState> {
-    // Read the controller before the cluster. In the other order, a sync between the two reads
-    // would pair the new revision with the old cluster. `owners` are the controller objects in Git.
-    for owner in desired.root.owners() {
-        let ids = preview::controller_objects_to_read(
-            &desired.empty_change,
-            Some(&owner.manifest),
-            &reader.cache,
-        );
-        reader.load(ids, ReadDetail::Whole);
-    }
-    reader.load(flux_source_ids(&reader.cache), ReadDetail::Whole);
-
+    read_controllers_and_clusters(reader, &[desired]);
     let installer = desired.installer_id();
-    reader.load(installer.clone(), ReadDetail::Whole);
     let cluster = reader.get(&desired.object_id());
 
     // If Git declares no controller, the metadata of the live cluster or its installer may name one.
@@ -53,6 +41,31 @@ pub(super) fn read_controller_and_cluster(
     reader.watch_cached(&desired.object_id());
 
     cluster.found().map(ClusterState::from_value)
+}
+
+/// Loads the controller objects that Git declares, and then the clusters. In the other order, a sync
+/// between the two reads would pair the new revision with the old cluster.
+pub(super) fn read_controllers_and_clusters(
+    reader: &mut PollReader<'_>,
+    clusters: &[&DesiredCluster],
+) {
+    let mut controllers = Vec::new();
+    for desired in clusters {
+        for owner in desired.root.owners() {
+            controllers.extend(preview::controller_objects_to_read(
+                &desired.empty_change,
+                Some(&owner.manifest),
+                &reader.cache,
+            ));
+        }
+    }
+    reader.load(controllers, ReadDetail::Whole);
+    reader.load(flux_source_ids(&reader.cache), ReadDetail::Whole);
+
+    let installers = clusters.iter().filter_map(|desired| desired.installer_id());
+    reader.load(installers, ReadDetail::Whole);
+    let objects = clusters.iter().map(|desired| desired.object_id());
+    reader.load(objects, ReadDetail::Whole);
 }
 
 /// Annotates the cached Flux and Argo CD objects so that they sync now. Returns a note for each of

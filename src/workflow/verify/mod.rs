@@ -27,6 +27,7 @@ mod report;
 mod request;
 mod restores;
 mod run;
+mod shared_reads;
 mod site;
 mod site_watch;
 mod stored_backup;

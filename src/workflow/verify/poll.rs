@@ -8,12 +8,12 @@
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;
-use serde_json::Value;
 
 use super::backup::{self, BackupTracker};
 use super::collector::{self, ObservedRun};
 use super::git_snapshot::GitSnapshot;
 use super::reader::PollReader;
+use super::shared_reads::SharedReads;
 use super::stored_backup::StoredBackupCheck;
 use super::{BackupSelection, PollOptions, controller, lock, operator};
 use crate::integrity::Restorability;
@@ -36,8 +36,6 @@ use crate::workflow::shared::integrity::BackupChecker;
 /// The state that is carried from one poll to the next.
 #[derive(Default)]
 pub(super) struct PollHistory {
-    /// The schemas of the operator's kinds, which are read only once.
-    schemas: Option<BTreeMap<String, Value>>,
     /// The first sync time that the controller reported. Later syncs must not restart the
     /// collector's grace period.
     applied_at: Option<Timestamp>,
@@ -76,6 +74,7 @@ pub(super) struct PollResult {
 pub(super) struct Poll<'a> {
     pub(super) options: &'a PollOptions,
     pub(super) access: &'a KubeOptions,
+    pub(super) shared: &'a SharedReads,
     pub(super) git: &'a GitSnapshot<'a>,
     /// The start of the whole run.
     pub(super) started_at: Timestamp,
@@ -101,9 +100,9 @@ impl Poll<'_> {
 
         let desired = self.git.desired;
         let mut reader = PollReader::new(client, &desired.namespace);
+        reader.prefetched = Some(&self.shared.objects);
         let live_cluster = controller::read_controller_and_cluster(&mut reader, desired);
-        let applied_at =
-            self.check_rollout(&reader, live_cluster.as_ref(), history, &mut result.verdict)?;
+        let applied_at = self.check_rollout(&reader, live_cluster.as_ref(), &mut result.verdict)?;
 
         if result.verdict.outcome() == Outcome::Waiting {
             result.may_be_ahead_of_base = !self.is_controller_within_base(&reader)?;
@@ -190,7 +189,6 @@ impl Poll<'_> {
         &self,
         reader: &PollReader<'_>,
         live_cluster: Option<&ClusterState>,
-        history: &mut PollHistory,
         verdict: &mut Verdict,
     ) -> anyhow::Result<Option<Timestamp>> {
         let GitSnapshot {
@@ -227,9 +225,7 @@ impl Poll<'_> {
             return Ok(applied_at);
         }
 
-        let schemas = history
-            .schemas
-            .get_or_insert_with(|| operator::read_schemas(reader.client));
+        let schemas = self.shared.schemas(reader.client);
         let comparison = desired.compare_with_live(&reader.cache, schemas)?;
         let has_drift = match &comparison {
             SpecComparison::Compared { drifted, .. } => !drifted.is_empty(),

@@ -3,7 +3,7 @@
 //! watch and the errors that call for a retry.
 
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
@@ -24,6 +24,8 @@ pub(super) struct PollReader<'a> {
     pub(super) namespace: &'a str,
     /// The objects that were read so far.
     pub(super) cache: LiveData,
+    /// The objects that were read for all clusters of the site.
+    pub(super) prefetched: Option<&'a BTreeMap<ObjectId, ReadResult>>,
     /// The objects whose change should start the next poll.
     pub(super) watched: Vec<WatchedObject>,
     recorded_error: Option<RequestError>,
@@ -35,6 +37,7 @@ impl<'a> PollReader<'a> {
             client,
             namespace,
             cache: LiveData::default(),
+            prefetched: None,
             watched: Vec::new(),
             recorded_error: None,
         }
@@ -51,10 +54,14 @@ impl<'a> PollReader<'a> {
             .into_iter()
             .filter(|id| !self.cache.objects.contains_key(id))
             .collect();
-        let requests: Vec<ReadRequest> = uncached
-            .into_iter()
-            .map(|id| ReadRequest { id, detail })
-            .collect();
+        let mut requests = Vec::new();
+        for id in uncached {
+            if let Some(result) = self.prefetched.and_then(|objects| objects.get(&id)) {
+                self.cache.objects.insert(id, result.clone());
+            } else {
+                requests.push(ReadRequest { id, detail });
+            }
+        }
         self.cache.objects.extend(self.client.read(&requests));
     }
 

@@ -7,6 +7,7 @@ use jiff::Timestamp;
 use super::git_snapshot::GitSnapshot;
 use super::poll::{Poll, PollHistory, PollResult};
 use super::proposals::{ClusterInGit, ProposalState};
+use super::shared_reads::SharedReads;
 use super::wait::PollTimer;
 use super::{PollOptions, stored_backup};
 use crate::failure::{Failure, external};
@@ -43,6 +44,7 @@ pub(super) struct Site<'a> {
     pub(super) access: &'a KubeOptions,
     pub(super) timer: PollTimer,
     pub(super) state: Arc<ProposalState>,
+    pub(super) shared: SharedReads,
 }
 
 /// A cluster whose verdict can still change.
@@ -127,6 +129,7 @@ impl Site<'_> {
 
         let poll = Poll {
             access: self.access,
+            shared: &self.shared,
             options: self.options,
             git: &git,
             started_at: self.check.now,

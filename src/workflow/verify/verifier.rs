@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, mpsc};
 
 use super::PollOptions;
+use super::options::BackupSelection;
 use super::proposals::ProposalState;
+use super::shared_reads::SharedReads;
 use super::site::{IndexedResult, PendingCluster, PolledCluster, Site};
 use super::wait::PollTimer;
 use crate::errors::to_failure;
@@ -37,6 +39,13 @@ impl Verifier<'_> {
         state: &Arc<ProposalState>,
     ) -> Vec<anyhow::Result<PolledCluster>> {
         self.visit_sites(state, &|_| {}, |mut site, client, mut pending, _| {
+            if self.options.backup == BackupSelection::NewestProof {
+                let in_git = pending
+                    .iter()
+                    .flat_map(|cluster| &state.clusters[cluster.index]);
+                site.shared
+                    .prefetch(client, in_git.map(|cluster| &*cluster.desired).collect());
+            }
             site.poll_round(client, &mut pending, |_, _| true);
             let polled = pending.into_iter();
             polled
@@ -85,6 +94,7 @@ impl Verifier<'_> {
                 access,
                 timer: self.timer.clone(),
                 state: Arc::clone(state),
+                shared: SharedReads::default(),
             };
             let pending = indices.map(PendingCluster::new).collect();
             visit(site, &mut client, pending, on_progress)
