@@ -11,6 +11,15 @@
 //! - [`cli`] parses the command line, [`commands`] calls the workflows, and [`console`] prints the
 //!   results.
 //!
+//! The other modules support these:
+//!
+//! - `http_client`, `small_request`, `download`, `pushgateway` and `backoff` send HTTP requests.
+//! - `files` reads the user's files, `atomic_file` writes them, and `process` runs other programs.
+//! - `parallel` and `memo` share work between threads.
+//! - `errors` converts errors, `output_filter` hides secrets, and [`verbose`] logs each request.
+//! - `stand_ins` has the servers of the demo.
+//! - `compat` has the released items that leeward no longer uses.
+//!
 //! Items that are hidden from this documentation are not an interface, and can change in any release.
 
 mod atomic_file;
@@ -43,6 +52,6 @@ pub use leeward_core::{
     advance, backups, diagnose, discovery, failure, fleet, integrity, lifecycle, model, plan,
     preview, publish, readiness, redact, render, report, setup, suggestion, verify,
 };
-use leeward_core::{compatibility, controller, direct, drill, keys, next, provenance};
+use leeward_core::{compatibility, direct_script, drill, keys, next, provenance};
 /// The built-in implementation of kustomize.
 pub use leeward_kustomize as kustomize;

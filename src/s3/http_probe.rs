@@ -17,7 +17,7 @@ use super::request_kind::RequestKind;
 use super::response::ServerKind;
 use super::send::send;
 use super::{
-    ProbeRecorder, S3Credentials, S3Location, StorageProbe, TlsTrust, multipart, write_test,
+    ProbeRecorder, S3Credentials, S3Location, StorageProbe, TlsTrust, multipart, write_probe,
 };
 use crate::failure::Failure;
 use crate::model::probe::ProbeFinding;
@@ -62,7 +62,7 @@ pub(super) async fn run(
         && is_safe_to_write(&exchanges)
     {
         exchanges
-            .extend(write_test::run(&client, location, &signer, name, deadline, recorder).await);
+            .extend(write_probe::run(&client, location, &signer, name, deadline, recorder).await);
 
         if probe.is_new_target && exchanges.iter().all(Exchange::is_ok) {
             let object_key = signer.object_key(&format!("{name}-parts"));

@@ -34,7 +34,7 @@ mod send;
 mod sign;
 mod stalled;
 mod tls;
-mod write_test;
+mod write_probe;
 mod xml;
 
 use std::time::{Duration, Instant};

@@ -19,7 +19,11 @@
 //! - [`integrity`] decides whether a backup can be restored, and up to which time.
 //! - [`readiness`] decides before an outage whether a restore and a failover would work.
 //! - [`setup`] prepares a repository: contexts, rights and the release that a pipeline installs.
-//! - [`publish`] generates the commands that store a new S3 key in a Secret.
+//! - `keys` decides which Secrets get a new S3 key, and how. [`publish`] is its released part.
+//! - `drill` decides the steps of a test restore.
+//! - `provenance` decides who deploys a cluster, and `compatibility` whether its versions fit.
+//! - `direct_script` turns a plan into `kubectl` commands.
+//! - `next` chooses the command that a report suggests.
 //! - [`failure`] has the errors that the user can fix, and [`suggestion`] the hints for them.
 //! - [`report`] formats the results, and [`redact`] removes secrets from them.
 //!
@@ -42,11 +46,10 @@ pub mod advance;
 pub mod backups;
 #[doc(hidden)]
 pub mod compatibility;
-#[doc(hidden)]
-pub mod controller;
+
 pub mod diagnose;
 #[doc(hidden)]
-pub mod direct;
+pub mod direct_script;
 pub mod discovery;
 #[doc(hidden)]
 pub mod drill;

@@ -12,6 +12,19 @@
 //! 3. `hash`, `name_reference` and `variable` finalise names and the references to them.
 //! 4. `order` sorts the objects, and `emit` writes them.
 //!
+//! | Subject | Modules |
+//! | --- | --- |
+//! | The interface | [`files`], `options`, [`restrict`], `version`, `cache`, `budget`, `error` |
+//! | Reading | [`encoding`], `documents`, `parse`, `merge_key`, `resolve`, `folded`, `manifest` |
+//! | Kustomization files | `kustomization`, `decode`, `configuration`, `remote` |
+//! | Objects | `node`, `json`, `object`, `id`, `collection`, `index` |
+//! | Selecting objects | `selector`, `label_selector`, `pattern` |
+//! | Fields | `field_path`, `field_match`, `field_spec`, `field_write` |
+//! | Generators | `generator`, `generator_behavior`, `generator_data` |
+//! | Transformers | `transform`, `plugin`, `affix`, `image`, `label`, `namespace`, `replacement`, `replica` |
+//! | Patches | `patch`, `json_patch`, `strategic_merge`, `merge_directive`, `merge_list`, `schema` |
+//! | Writing | `key_order`, `number`, `scalar_form` |
+//!
 //! ```
 //! use leeward_kustomize::{Cache, Memory, Options, build};
 //!

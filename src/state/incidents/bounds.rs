@@ -45,7 +45,7 @@ pub fn find_backup_bounds(
     incident: &Incident,
 ) -> anyhow::Result<BackupBounds> {
     let tree = repository.tree(base)?;
-    let mut merged_at: Option<Timestamp> = incident.opened_at.parse().ok();
+    let mut merged_at: Option<Timestamp> = incident.opening_time();
     for name in CONTENT_FILES {
         let file = folder.join(name)?;
 

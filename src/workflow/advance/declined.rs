@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use jiff::{SignedDuration, Timestamp};
 
 use super::snapshot::Snapshot;
+use crate::advance::controller::Rejection;
 use crate::advance::{Progress, Reason};
-use crate::controller::Rejection;
 use crate::forge::{Marker, PullRequest, PullRequestState};
 use crate::model::cluster::Cluster;
 use crate::model::incident::Stage;

@@ -6,7 +6,7 @@ use anyhow::Context as _;
 
 use super::observer::Observer;
 use super::subject::Subject;
-use crate::controller::OpenIncident;
+use crate::advance::controller::OpenIncident;
 use crate::errors::to_failure;
 use crate::git::Base;
 use crate::model::backup::BackupSpec;

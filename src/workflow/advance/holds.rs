@@ -7,7 +7,7 @@ use super::RunLog;
 use super::snapshot::Snapshot;
 use super::task::Task;
 use crate::advance::Reason;
-use crate::controller::Review;
+use crate::advance::controller::Review;
 use crate::errors::to_failure;
 use crate::forge::comment_name;
 use crate::model::finding::{Finding, ids};

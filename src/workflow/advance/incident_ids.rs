@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 
 use super::snapshot::Snapshot;
-use crate::controller::{NewIncident, OpenIncident};
+use crate::advance::controller::{NewIncident, OpenIncident};
 use crate::lifecycle::Rollout;
 use crate::model::cluster::ClusterId;
 use crate::model::incident::{Action, Stage};

@@ -5,7 +5,7 @@
 //! 1. **Observe.** It fetches, and reads Git, the forge and the sites (`snapshot`, `subject`). `observer`
 //!    adds the probes, and each costly fact that the decision asks for (`verification`, `stored_data`,
 //!    `targets`, `destinations`, `declined`).
-//! 2. **Decide.** [`crate::controller::decide`] returns the actions and the result of each cluster.
+//! 2. **Decide.** [`crate::advance::controller::decide`] returns the actions and the result of each cluster.
 //! 3. **Act.** It starts test backups (`test_backups`), opens pull requests (`new_incidents`,
 //!    `proposals`), keeps the open ones up to date (`holds`, `open_pulls`), and deletes merged branches
 //!    (`merged_branches`) and unused keys (`server_keys`).
@@ -45,7 +45,7 @@ use std::time::{Duration, Instant};
 use jiff::Timestamp;
 
 use crate::advance::AdvanceState;
-use crate::controller::Unchecked;
+use crate::advance::controller::Unchecked;
 use crate::failure::refused;
 use crate::report::{AdvanceReport, AdvanceStep, FindingReport, StepKind};
 use crate::state::Workspace;

@@ -11,10 +11,10 @@ use super::proposal_spec::{ProbedTarget, ProposalSpec, RescueSpec};
 use super::proposals::{self, finish_all, report_refusal};
 use super::snapshot::Snapshot;
 use super::task::{Task, report_error, report_failure};
-use crate::advance::{KeyState, Progress, Reason, buffer_flags};
-use crate::controller::{
+use crate::advance::controller::{
     ChosenTarget, DiagnosisRef, IncidentPlan, NewIncident, Review, Step, recommend_move,
 };
+use crate::advance::{KeyState, Progress, Reason, buffer_flags};
 use crate::lifecycle::Rollout;
 use crate::model::backup::Storage;
 use crate::model::duration::format_time;

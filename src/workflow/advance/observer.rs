@@ -9,7 +9,7 @@ use super::subject::Subject;
 use super::task::report_error;
 use super::{destinations, probes, stored_data, targets, verification};
 use crate::advance::MAX_ROLLOUT_TIME;
-use crate::controller::{
+use crate::advance::controller::{
     Commands as _, Decision, Diagnosed, DiagnosisRef, Fact, ObservedCluster, Request, Run, decide,
 };
 use crate::model::backup::{BackupSpec, Storage};

@@ -8,7 +8,7 @@ use jiff::Timestamp;
 
 use super::settings::{check_config, connect_forge, warn_unread};
 use super::{AdvanceRequest, RunLog};
-use crate::controller::OpenIncident;
+use crate::advance::controller::OpenIncident;
 use crate::failure::{Failure, FailureKind, refused};
 use crate::fleet::Fleet;
 use crate::forge::{Forge, ForgeKind};

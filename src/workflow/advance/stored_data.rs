@@ -7,7 +7,7 @@ use jiff::Timestamp;
 use super::observer::Observer;
 use crate::state::sites::ClusterStorages;
 
-use crate::controller::StoredData;
+use crate::advance::controller::StoredData;
 use crate::errors::to_failure;
 use crate::integrity::Unchecked;
 use crate::model::live::ErrorReason;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::snapshot::Snapshot;
-use crate::controller::{ClusterObjects, Commands, Facts, ObservedCluster};
+use crate::advance::controller::{ClusterObjects, Commands, Facts, ObservedCluster};
 use crate::kubernetes::KubeOptions;
 use crate::model::cluster::Cluster;
 use crate::model::incident::Stage;

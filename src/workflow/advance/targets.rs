@@ -6,7 +6,7 @@ use super::observer::Observer;
 use super::proposal_spec::ProposalSpec;
 use super::subject::Subject;
 use super::task::{report_error, report_failure};
-use crate::controller::{Commands as _, TargetQuery, Targets};
+use crate::advance::controller::{Commands as _, TargetQuery, Targets};
 use crate::failure::refused;
 use crate::model::backup::Storage;
 use crate::model::finding::Finding;

@@ -3,8 +3,10 @@
 use super::RunLog;
 use super::snapshot::{NotRead, Snapshot};
 use super::subject::Subject;
+use crate::advance::controller::{
+    Decision, Entry, NewBackup, OpenIncident, ProbeRecord, Review, Step,
+};
 use crate::advance::{Progress, Reason};
-use crate::controller::{Decision, Entry, NewBackup, OpenIncident, ProbeRecord, Review, Step};
 use crate::errors::to_failure;
 use crate::failure::{Failure, FailureKind, external};
 use crate::lifecycle::Rollout;

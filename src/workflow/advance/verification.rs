@@ -8,7 +8,7 @@ use super::observer::Observer;
 use super::snapshot::Snapshot;
 use super::subject::Subject;
 use super::task::report_error;
-use crate::controller::{Commands as _, OpenIncident, Verification};
+use crate::advance::controller::{Commands as _, OpenIncident, Verification};
 use crate::failure::Failure;
 use crate::git::ChangeStatus;
 use crate::kustomize::files::Files as _;

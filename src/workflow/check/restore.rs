@@ -154,7 +154,7 @@ fn check_newest(
     let facts = RestoreFacts {
         spec,
         newest: newest.map(|backup| (backup.name.as_str(), &backup.restorability)),
-        is_in_error: cluster.state.state == "error",
+        is_in_error: cluster.state.is_in_error(),
         take_backup: suggest_full_backup(cluster).into(),
         now: checker.clock.started_at,
     };

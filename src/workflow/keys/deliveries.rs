@@ -3,7 +3,7 @@
 use super::KeyContext;
 use super::users::KeyUsers;
 use crate::keys::DeliveryPlanner;
-use crate::publish::Delivery;
+use crate::keys::delivery::Delivery;
 
 impl KeyContext<'_> {
     /// Returns the commands or the advice for each Secret.

@@ -12,10 +12,10 @@ use serde_json::{Value, json};
 
 use crate::atomic_file::{self, WriteMode};
 use crate::failure::{Failure, external, refused};
+use crate::keys::delivery::{Encryption, KEY_FIELDS, SopsValue};
 use crate::kustomize::files::Files;
 use crate::model::path::RepoPath;
 use crate::process::{self, ExitReason};
-use crate::publish::{Encryption, KEY_FIELDS, SopsValue};
 use crate::redact::Redactor;
 use crate::s3::S3Credentials;
 use crate::workflow::recovery::EncryptedFile;

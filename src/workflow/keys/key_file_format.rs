@@ -7,7 +7,7 @@ use std::path::Path;
 
 use secrecy::ExposeSecret as _;
 
-use crate::publish::KEY_FIELDS;
+use crate::keys::delivery::KEY_FIELDS;
 use crate::s3::S3Credentials;
 
 /// Checks that the printed commands would store exactly `keys`. The error says what to change in

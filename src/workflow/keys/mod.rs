@@ -11,11 +11,11 @@
 //! there, through [`KeyReplacement`], and finds leftover keys through [`OwnedKeys`]. `check`
 //! takes the same steps up to the pull request (`rehearsal`).
 
-mod access_test;
 mod admins;
 mod deliveries;
 mod encrypt;
 mod extra_folders;
+mod folder_access;
 mod holders;
 mod key_file;
 mod key_file_format;

@@ -6,7 +6,7 @@ use jiff::tz::TimeZone;
 use secrecy::ExposeSecret as _;
 
 use super::KeyContext;
-use super::access_test::{FolderTest, PolicyKind, list_locations};
+use super::folder_access::{FolderTest, PolicyKind, list_locations};
 use crate::failure::{Failure, external};
 use crate::model::live::RequestError;
 use crate::s3::{MinioAdmin, S3Credentials};

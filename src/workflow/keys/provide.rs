@@ -9,7 +9,7 @@ use std::path::Path;
 use jiff::SignedDuration;
 use jiff::tz::TimeZone;
 
-use super::access_test::{FolderTest, MISSING_BUCKET, PolicyKind};
+use super::folder_access::{FolderTest, MISSING_BUCKET, PolicyKind};
 use super::users::KeyUsers;
 use super::{KeyContext, KeyOutcome, KeyRequest, key_file, key_file_format, new_key, secrets};
 use crate::failure::{Failure, external, refused};

@@ -1,6 +1,6 @@
 //! Turns the test results of a key into a report, and suggests the next command.
 
-use super::access_test::FolderTest;
+use super::folder_access::FolderTest;
 use super::{KeyContext, KeyRequest, KeyStorage, key_file};
 use crate::next::key::{KeyPurpose, WorkingKey};
 use crate::report::{KeyCall, KeyFolder, KeyOperation, KeyReport};

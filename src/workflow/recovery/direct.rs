@@ -1,9 +1,9 @@
-//! Reads what [`crate::direct`] needs for the script of `plan --direct`.
+//! Reads what [`crate::direct_script`] needs for the script of `plan --direct`.
 
 use std::collections::BTreeMap;
 
 use super::Recovery;
-use crate::direct::{DirectScript, Kubectl, Parents, Suspender, check_changes_cluster};
+use crate::direct_script::{DirectScript, Kubectl, Parents, Suspender, check_changes_cluster};
 use crate::discovery;
 use crate::kubernetes::KubeOptions;
 use crate::state::deployment::read_clusters;

@@ -291,9 +291,7 @@ impl LiveClusters {
         let incident = record.incident.as_ref()?;
 
         // New schedules start to run with the merge. The opening time is only a fallback.
-        let started_at = record
-            .merged_at
-            .or_else(|| incident.opened_at.parse::<Timestamp>().ok());
+        let started_at = record.merged_at.or_else(|| incident.opening_time());
         let renamed_schedules = incident
             .schedules
             .iter()

@@ -2,7 +2,7 @@
 
 use super::review::IncidentReview;
 use super::rollout::rollout_in_base;
-use crate::controller::OpenIncident;
+use crate::advance::controller::OpenIncident;
 use crate::git::Repository;
 use crate::lifecycle::{BackupEvidence, Rollout, first_in_chain};
 use crate::model::incident::Stage;

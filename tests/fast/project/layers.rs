@@ -44,9 +44,7 @@ fn may_import(importer: &str, imported: &str) -> bool {
         "files" => &["kustomize", "s3"],
         "atomic_file" | "backoff" | "errors" | "memo" | "parallel" | "process" | "http_client"
         | "output_filter" | "stand_ins" | "verbose" | "integrity" => &[],
-        "advance" => &["diagnose", "integrity", "verify"],
-        "controller" => &[
-            "advance",
+        "advance" => &[
             "diagnose",
             "integrity",
             "plan",
@@ -55,7 +53,6 @@ fn may_import(importer: &str, imported: &str) -> bool {
             "verify",
         ],
         "readiness" => &[
-            "advance",
             "compatibility",
             "diagnose",
             "integrity",
@@ -79,24 +76,23 @@ fn may_import(importer: &str, imported: &str) -> bool {
         "plan" => &["backups", "discovery", "integrity", "provenance"],
         "provenance" => &["discovery", "kustomize"],
         "preview" => &["compatibility", "discovery", "integrity"],
-        "publish" => &["discovery"],
+        "publish" => &["keys"],
         "setup" => &["discovery", "kustomize", "preview", "provenance"],
         "render" => &["kustomize", "plan", "provenance", "setup"],
         "fleet" => &["discovery", "preview"],
-        "direct" => &["discovery", "fleet", "kustomize", "plan", "render"],
-        "keys" => &["discovery", "fleet", "publish"],
+        "direct_script" => &["discovery", "fleet", "kustomize", "plan", "render"],
+        "keys" => &["discovery", "fleet"],
         "next" => &["diagnose", "fleet", "integrity", "keys", "plan", "verify"],
         "report" => &[
-            "advance",
             "backups",
             "diagnose",
             "integrity",
+            "keys",
             "kustomize",
             "next",
             "plan",
             "preview",
             "provenance",
-            "publish",
             "readiness",
             "render",
             "setup",
@@ -283,6 +279,21 @@ fn suggested_commands_and_flags_are_not_written_as_strings() {
 
     // A sentence may mention a command, but not build one from values.
     assert_absent(&format!(r"`leeward {subcommand} [^`]*\{{"), |_| true);
+}
+
+#[test]
+fn the_overview_of_each_crate_names_all_its_modules() {
+    let declaration = Regex::new(r"(?m)^(?:pub )?mod (\w+);").unwrap();
+    for file in source_files()
+        .iter()
+        .filter(|file| file.path.ends_with("lib.rs"))
+    {
+        let modules = declaration
+            .captures_iter(&file.text)
+            .map(|found| format!("`{}`", &found[1]));
+        let missing: Vec<String> = modules.filter(|name| !file.text.contains(name)).collect();
+        assert!(missing.is_empty(), "{}: {missing:?}", file.path.display());
+    }
 }
 
 #[test]

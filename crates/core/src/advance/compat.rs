@@ -4,7 +4,7 @@
 use jiff::Timestamp;
 use serde_json::Value;
 
-use super::{Attempts, Progress, Reason, is_stuck, refused_key, symptoms};
+use super::{Attempts, Progress, Reason, is_stuck, refused_key};
 use crate::model::backup::BackupSpec;
 use crate::model::cluster::Cluster;
 use crate::model::incident::Stage;
@@ -13,6 +13,7 @@ use crate::model::object::ObjectId;
 use crate::model::observed::{BackupObject, BackupState, ClusterState};
 use crate::model::placement::Placement;
 use crate::model::server_id::SiteId;
+use crate::model::symptoms;
 use crate::model::version::VersionRules;
 use crate::suggestion::SuggestedCommand;
 use crate::verify::{ProofCriteria, TestBackup};

@@ -6,11 +6,11 @@
 
 use jiff::{SignedDuration, Timestamp};
 
-use super::symptoms::is_stuck;
 use super::test_backups::Attempts;
 use super::{Progress, Reason};
 use crate::model::duration::{format_duration, format_time};
 use crate::model::observed::{BackupObject, BackupState};
+use crate::model::symptoms::is_stuck;
 use crate::suggestion::SuggestedCommand;
 
 /// How long the original storage has to work, unless `leeward.yaml` sets another period.
@@ -123,11 +123,13 @@ impl<'a> OriginalStorage<'a> {
     /// Returns the start of the stable period.
     fn works_since(&self, good_backup: &BackupObject) -> Option<Timestamp> {
         let failures = self.new_backups().flat_map(|backup| {
-            let failed_at = ended_at(backup).filter(|_| backup.state == BackupState::Failed);
+            let failed_at = backup
+                .ended_at()
+                .filter(|_| backup.state == BackupState::Failed);
             [failed_at, backup.storage_failed_at]
         });
         failures
-            .chain([ended_at(good_backup), self.watched_since])
+            .chain([good_backup.ended_at(), self.watched_since])
             .flatten()
             .max()
     }
@@ -202,8 +204,4 @@ impl<'a> OriginalStorage<'a> {
             _ => backup.meta.created_at > self.left_at,
         }
     }
-}
-
-fn ended_at(backup: &BackupObject) -> Option<Timestamp> {
-    backup.completed_at.or(backup.meta.created_at)
 }

@@ -1,8 +1,7 @@
 //! Judges a merged stage of one cluster by the checks of `verify`.
 
-use jiff::{SignedDuration, Timestamp};
+use jiff::Timestamp;
 
-use super::symptoms::is_stuck;
 use super::test_backups::Attempts;
 use super::{Progress, Reason};
 use crate::integrity::{Continuity, Restorability};
@@ -10,11 +9,10 @@ use crate::lifecycle::{self, BackupEvidence, IncidentState, NextStep, Rollout};
 use crate::model::duration::{format_duration, format_time};
 use crate::model::incident::Stage;
 use crate::model::observed::BackupObject;
+use crate::model::symptoms::MAX_ROLLOUT_TIME;
+use crate::model::symptoms::is_stuck;
 use crate::suggestion::{Flag, Hint, SuggestedCommand};
 use crate::verify::{Check, CheckName, Outcome, Verdict};
-
-/// A rollout that is still waiting this long after the merge does not finish by itself.
-pub const MAX_ROLLOUT_TIME: SignedDuration = SignedDuration::from_hours(1);
 
 /// A merged stage and the result of verifying it with the existing Backups.
 #[derive(Debug, Clone, Copy)]

@@ -37,7 +37,7 @@ impl<'a> Attempts<'a> {
             return Err(Progress::new(Reason::TooManyAttempts, message).hint(test_backup.clone()));
         }
 
-        let ended_at = |backup: &&BackupObject| backup.completed_at.or(backup.meta.created_at);
+        let ended_at = |backup: &&BackupObject| backup.ended_at();
         let Some(last_attempt) = self.0.iter().filter_map(ended_at).max() else {
             return Ok(());
         };

@@ -42,7 +42,7 @@ pub(super) fn possible_period(
     result: Option<&Restorability>,
     replaced_at: Timestamp,
 ) -> Option<Period> {
-    let from = end_time(backup).unwrap_or(replaced_at);
+    let from = backup.ended_at().unwrap_or(replaced_at);
     let Some(result) = result.filter(|_| !backup.is_on_volume()) else {
         return Some(from..=from);
     };
@@ -61,10 +61,6 @@ pub(super) fn possible_period(
     };
     let proven_until = result.restorable_until().unwrap_or(from);
     Some(from..=assumed_until.max(proven_until))
-}
-
-pub(super) fn end_time(backup: &BackupObject) -> Option<Timestamp> {
-    backup.completed_at.or(backup.meta.created_at)
 }
 
 /// Returns the parts of `period` outside `others`, which are sorted by their start.

@@ -16,13 +16,13 @@
 use memchr::memmem;
 
 use crate::kustomize::files::{Entry, Files};
-use crate::model::path::RepoPath;
 
 mod advice;
 mod application_set;
 pub(crate) mod argo;
 mod build_inputs;
 mod classify;
+mod compat;
 mod config_objects;
 mod created;
 mod deploy_source;
@@ -68,6 +68,7 @@ pub use crate::model::argo::argo_sources;
 pub use build_inputs::list_build_inputs;
 pub use build_inputs::{FOLDER_FIELDS, list_local_inputs};
 pub use classify::Tool;
+pub use compat::{find_deployed_roots, find_root_at};
 pub use created::CreatedKustomization;
 pub use gaps::Gaps;
 pub use incident::follow_moved_root;
@@ -118,30 +119,4 @@ pub fn discover(
     remotes: &[String],
 ) -> anyhow::Result<RepoDiscovery> {
     IndexedTree::read(files, paths, remotes)?.discover()
-}
-
-/// Returns every root that a controller deploys or that contains a cluster, sorted by path.
-///
-/// # Errors
-/// Fails when a file cannot be read.
-pub fn find_deployed_roots(
-    files: &dyn Files,
-    paths: &[(String, Entry)],
-    remotes: &[String],
-) -> anyhow::Result<Vec<Root>> {
-    IndexedTree::read(files, paths, remotes)?.deployed_roots()
-}
-
-/// Returns the root at `path`, with its owners.
-///
-/// # Errors
-/// Fails if `path` is not a folder, has two kustomization files, or has neither a kustomization nor
-/// a cluster.
-pub fn find_root_at(
-    files: &dyn Files,
-    paths: &[(String, Entry)],
-    remotes: &[String],
-    path: &RepoPath,
-) -> anyhow::Result<Root> {
-    IndexedTree::read(files, paths, remotes)?.root_at(path)
 }

@@ -34,7 +34,7 @@ pub(super) fn find_obstacle(objects: &DrillObjects, now: Timestamp) -> Option<Dr
     }
 
     let is_overdue = |meta: &Meta| has_elapsed(START_LIMIT, meta.created_at, now);
-    let reason = if copy.state == "error" && objects.restore().is_none() && is_overdue(&copy.meta) {
+    let reason = if copy.is_in_error() && objects.restore().is_none() && is_overdue(&copy.meta) {
         format!(
             "the operator cannot start the copy: {}",
             copy.messages.join("; ")

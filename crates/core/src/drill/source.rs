@@ -182,12 +182,7 @@ fn newest_on_s3<'a>(
         .iter()
         .filter(|backup| backup.is_restorable())
         .collect();
-    successful.sort_by_key(|backup| {
-        (
-            backup.completed_at.or(backup.meta.created_at),
-            &backup.meta.name,
-        )
-    });
+    successful.sort_by_key(|backup| (backup.ended_at(), &backup.meta.name));
 
     let Some(newest) = successful.last() else {
         return Err(DrillCause::NoBackup.failure(

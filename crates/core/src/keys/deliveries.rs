@@ -10,10 +10,10 @@ use super::scoped_cluster::{ScopedCluster, list_secrets};
 use super::sharing::SecretRef;
 use crate::discovery::{Inventory, SecretLookup, SecretSources};
 use crate::fleet::Fleet;
+use crate::keys::delivery::{Delivery, DeliveryRequest, KubeContext, SecretManagement};
 use crate::model::backup::Storage;
 use crate::model::cluster::ClusterId;
 use crate::model::finding::{Finding, ids};
-use crate::publish::{Delivery, DeliveryRequest, KubeContext, SecretManagement};
 
 /// Plans how a new key reaches its Secrets, based on Git, the API servers and the user's options.
 pub struct DeliveryPlanner<'a> {

@@ -2,6 +2,7 @@
 //! keys are left over.
 
 mod deliveries;
+pub mod delivery;
 mod old_key;
 mod other_cluster;
 mod scoped_cluster;

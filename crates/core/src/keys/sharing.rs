@@ -8,9 +8,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::scoped_cluster::ScopedCluster;
 use crate::discovery::{SecretLookup, SecretSources};
+use crate::keys::delivery::source_id;
 use crate::model::backup::Storage;
 use crate::model::cluster::{Cluster, ClusterId};
-use crate::publish::source_id;
 
 /// A Secret as one cluster reads it.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]

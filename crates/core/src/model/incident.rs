@@ -309,6 +309,12 @@ impl FoundIncident {
 }
 
 impl Incident {
+    /// Parses `opened_at`, which is valid in any incident that was read from a file.
+    #[doc(hidden)]
+    pub fn opening_time(&self) -> Option<jiff::Timestamp> {
+        self.opened_at.parse().ok()
+    }
+
     /// Returns whether this incident replaces `earlier`. It does if it is a later incident of the
     /// same cluster, and it redirects or edits a storage that `earlier` still uses, or if its
     /// cleanup ends `earlier` too.

@@ -52,6 +52,7 @@ pub mod permission;
 pub mod placement;
 pub mod probe;
 pub mod probe_result;
+pub(crate) mod progress;
 pub mod quantity;
 pub mod region;
 #[doc(hidden)]
@@ -74,6 +75,7 @@ pub mod setting;
 pub mod shell;
 pub mod stored_object;
 pub mod substitution;
+pub(crate) mod symptoms;
 pub mod target;
 pub mod target_entry;
 mod unread_settings;

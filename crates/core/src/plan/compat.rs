@@ -1,6 +1,10 @@
 //! Keeps programs compiling that were written against an earlier release. leeward uses none of these
 //! items.
 
+use serde_json::Value;
+
+use super::{ClusterPlan, LiveRecords};
+use crate::model::finding::{Finding, ids};
 use crate::model::incident::{Action, Incident};
 
 /// Returns the newest incident with this action and endpoint.
@@ -12,4 +16,29 @@ pub fn find_open_incident<'a>(
     let matching = known
         .filter(|incident| incident.action == action && incident.affected.endpoint == endpoint);
     matching.max_by(|a, b| a.opened_at.cmp(&b.opened_at))
+}
+
+impl LiveRecords {
+    /// Returns the backup settings after `plan`, with the records.
+    pub fn settings_after(&self, plan: &ClusterPlan) -> Value {
+        self.filtered_settings_after(plan, str::to_owned)
+    }
+}
+
+impl ClusterPlan {
+    /// Refuses the plan if the cluster's name is only assumed. Call this if no live cluster has it.
+    pub fn refuse_assumed_name(&mut self) {
+        let release = self.cluster.backup_source.release();
+        if !release.is_some_and(|release| release.is_name_assumed) {
+            return;
+        }
+
+        let message = format!(
+            "no live cluster has the assumed name `{}`",
+            self.cluster.id.name
+        );
+        let hint = "name the release and its namespace under `helmValues` in leeward.yaml";
+        self.findings
+            .push(Finding::refuse(ids::HELM_LIVE_DIFFERS, message).hint(hint));
+    }
 }

@@ -157,11 +157,6 @@ impl LiveRecords {
         chain
     }
 
-    /// Returns the backup settings after `plan`, with the records.
-    pub fn settings_after(&self, plan: &ClusterPlan) -> Value {
-        self.filtered_settings_after(plan, str::to_owned)
-    }
-
     /// Like [`Self::settings_after`], but passes the text of a new record through `filter`.
     #[doc(hidden)]
     pub fn filtered_settings_after(&self, plan: &ClusterPlan, filter: fn(&str) -> String) -> Value {

@@ -76,22 +76,6 @@ impl ClusterPlan {
         };
         self.findings.push(finding);
     }
-
-    /// Refuses the plan if the cluster's name is only assumed. Call this if no live cluster has it.
-    pub fn refuse_assumed_name(&mut self) {
-        let release = self.cluster.backup_source.release();
-        if !release.is_some_and(|release| release.is_name_assumed) {
-            return;
-        }
-
-        let message = format!(
-            "no live cluster has the assumed name `{}`",
-            self.cluster.id.name
-        );
-        let hint = "name the release and its namespace under `helmValues` in leeward.yaml";
-        self.findings
-            .push(Finding::refuse(ids::HELM_LIVE_DIFFERS, message).hint(hint));
-    }
 }
 
 /// Returns the paths in `spec.backup` at which `live` differs from `predicted`.

@@ -3,12 +3,12 @@
 use jiff::Timestamp;
 
 use super::{CheckKind, CheckResult};
-use crate::advance::is_stuck;
 use crate::diagnose::clock::BACKUP_CREATION_GRACE;
 use crate::model::backup::{BackupSpec, Schedule};
 use crate::model::cron::Cron;
 use crate::model::duration::format_time;
 use crate::model::observed::BackupObject;
+use crate::model::symptoms::is_stuck;
 use crate::model::version::VersionRules;
 use crate::plan::{check_cron, check_storage_references};
 
@@ -71,7 +71,7 @@ pub(super) fn last_success(backups: &[BackupObject]) -> Option<Timestamp> {
     backups
         .iter()
         .filter(|backup| backup.is_restorable())
-        .filter_map(|backup| backup.completed_at.or(backup.meta.created_at))
+        .filter_map(|backup| backup.ended_at())
         .max()
 }
 

@@ -7,11 +7,11 @@ use jiff::Timestamp;
 
 use super::Readiness;
 use super::schedule::{check_runs_after, last_success};
-use crate::advance::{MAX_ROLLOUT_TIME, is_stuck};
 use crate::integrity::{binlog_key_prefix, gtid_cache_key, last_collector_write};
 use crate::model::backup::{BackupSpec, PitrSpec, Storage};
 use crate::model::observed::{BackupObject, ClusterState};
 use crate::model::stored_object::StoredObject;
+use crate::model::symptoms::{MAX_ROLLOUT_TIME, is_stuck};
 
 /// The name of a binlog starts with its time in seconds. Without the last four digits, it is the
 /// prefix of all binlogs in a period of this length.
@@ -59,7 +59,7 @@ impl ExpectedActivity<'_> {
             .backups
             .iter()
             .filter(|backup| backup.is_restorable())
-            .max_by_key(|backup| backup.completed_at.or(backup.meta.created_at))?;
+            .max_by_key(|backup| backup.ended_at())?;
         (storage.kind() == "s3").then_some((storage, newest))
     }
 }

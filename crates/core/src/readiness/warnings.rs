@@ -3,7 +3,6 @@
 use jiff::Timestamp;
 
 use super::failover::{OutageRehearsal, check_target_choice};
-use crate::advance::has_symptoms;
 use crate::integrity::Restorability;
 use crate::model::backup::BackupSpec;
 use crate::model::cluster::Cluster;
@@ -12,6 +11,7 @@ use crate::model::finding::{Finding, ids};
 use crate::model::name::abbreviate_list;
 use crate::model::observed::BackupObject;
 use crate::model::observed::ClusterState;
+use crate::model::symptoms::has_symptoms;
 use crate::plan::has_storages_of_git;
 use crate::preview::flux::find_exclusion;
 
@@ -64,7 +64,7 @@ pub fn warn_failing_backups(
     if !has_symptoms(state, backups, spec, None, now) {
         return None;
     }
-    let message = if state.state == "error" {
+    let message = if state.is_in_error() {
         "the cluster is in state `error`"
     } else {
         "the latest Backup on a storage in use has failed or is stuck"

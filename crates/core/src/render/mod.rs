@@ -4,6 +4,7 @@
 //! [`proof`] then checks that the build of these files matches the plan. Nothing here uses Git, the
 //! network, the clock or the terminal.
 
+mod compat;
 pub mod copy;
 pub mod json_patch;
 pub mod manual;

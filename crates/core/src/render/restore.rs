@@ -7,7 +7,7 @@
 use serde::Serialize;
 use serde_json::json;
 
-use super::restore_steps::restore_steps;
+pub use super::compat::render_restores;
 use super::template;
 use crate::model::name::MAX_RESTORE_AND_CLUSTER_CHARS;
 use crate::model::object::{Object, PXC_GROUP, RESTORE_KIND};
@@ -49,20 +49,6 @@ pub fn restore_name(label: &str, scope: &str, backup: &str) -> String {
         .collect();
 
     format!("{}{suffix}", start.trim_end_matches(['-', '.']))
-}
-
-/// Renders the restores of a cluster as one file. All but the first are commented out, so applying
-/// it starts only one.
-///
-/// # Errors
-/// Fails if a value for a comment contains a line break or another control character.
-pub fn render_restores(
-    cluster: &str,
-    namespace: &str,
-    restores: &[RestoreManifest],
-) -> anyhow::Result<Vec<u8>> {
-    let steps = restore_steps(namespace, cluster, None);
-    render_restores_with_comments(cluster, namespace, restores, &steps)
 }
 
 /// Like [`render_restores`], with `comments` in place of the steps for any controller.

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::json;
 
+pub use super::compat::{render_config, render_cronjob, render_pipeline};
 use super::template::render;
 use super::yaml_edit::YamlFile;
 use crate::failure::{Failure, refused};
@@ -92,15 +93,6 @@ pub struct CronJob<'a> {
     pub sites: &'a [(&'a str, String)],
 }
 
-/// Renders the draft of `leeward.yaml`, whose target is commented out.
-pub fn render_config(
-    forge: Option<ForgeName>,
-    reads_outside_files: bool,
-    choices: &[ContextChoice],
-) -> anyhow::Result<NewFile> {
-    render_config_with_buffers(forge, reads_outside_files, choices, &BTreeMap::new())
-}
-
 /// Like [`render_config`], with a buffer for each cluster whose id is in `buffers`.
 #[doc(hidden)]
 pub fn render_config_with_buffers(
@@ -152,12 +144,6 @@ pub fn add_declarations(config: &[u8], declarations: &[Declaration]) -> Result<V
     })
 }
 
-/// Renders the file with the jobs and, for GitLab, an entry file that includes it.
-pub fn render_pipeline(pipeline: &Pipeline<'_>) -> anyhow::Result<Vec<NewFile>> {
-    let scheduler = Scheduler::for_pipeline(pipeline.system, None);
-    render_scheduled_pipeline(pipeline, AdvanceSchedule::new(scheduler, None))
-}
-
 /// Like [`render_pipeline`], with a chosen schedule.
 #[doc(hidden)]
 pub fn render_scheduled_pipeline(
@@ -198,18 +184,6 @@ pub fn render_scheduled_pipeline(
             ]
         }
     })
-}
-
-/// Renders a Kustomize base with the `CronJob`, and an overlay for each site. Also returns the
-/// folders of the overlays, in the order of the sites.
-pub fn render_cronjob(cronjob: &CronJob<'_>) -> anyhow::Result<(Vec<NewFile>, Vec<String>)> {
-    render_scheduled_cronjob(
-        cronjob,
-        CronJobSet::AdvanceAndCheck,
-        AdvanceSchedule::new(Scheduler::Kubernetes, None),
-        None,
-        false,
-    )
 }
 
 /// Like [`render_cronjob`], with a chosen schedule and the base URL of the forge.

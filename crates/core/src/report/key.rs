@@ -8,8 +8,8 @@ use serde::Serialize;
 use super::phrases::{abbreviate_list, group_by_key, pluralize};
 use super::writer::{TextWriter, WARNING};
 use super::{ProposalReport, Report, StyledText, next_step};
+use crate::keys::delivery::Delivery;
 use crate::model::permission::Permission;
-use crate::publish::Delivery;
 use crate::suggestion::Hint;
 
 /// The most Secrets that the short output lists.

@@ -92,7 +92,7 @@ pub fn check_observed(input: &ObservedCheckInput<'_>) -> Check {
         return Check::passed(CheckName::Observed, message);
     }
 
-    if cluster.state == "error" {
+    if cluster.is_in_error() {
         return check_error_state(input, &generations);
     }
 

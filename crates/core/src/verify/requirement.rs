@@ -140,7 +140,7 @@ impl BackupRequirement<'_> {
             return Some(format!("is dated {verified_at}, which is in the future"));
         }
 
-        let opened_at: Timestamp = incident.opened_at.parse().ok()?;
+        let opened_at: Timestamp = incident.opening_time()?;
         let earliest = opened_at
             .saturating_sub(MAX_CLOCK_SKEW)
             .unwrap_or(opened_at);

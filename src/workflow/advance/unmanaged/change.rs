@@ -3,8 +3,8 @@
 
 use std::collections::BTreeMap;
 
+use crate::advance::controller::{Diagnosed, NewIncident, Targets};
 use crate::advance::{Progress, Reason, buffer_flags};
-use crate::controller::{Diagnosed, NewIncident, Targets};
 use crate::errors::to_failure;
 use crate::failure::refused;
 use crate::model::backup::Storage;

@@ -17,22 +17,22 @@ use crate::state::changes::{FileChanges, read_with_changes, with_changes};
 
 impl PermanentWriter<'_> {
     /// Edits the manifest of each cluster, unless other roots read it or its lines cannot be
-    /// edited.
+    /// edited. Returns the edits in the order of the root's overlays.
     ///
     /// The root is built once and each file is opened once, however many clusters they have.
     pub(super) fn edit_manifests(
         &self,
         strategy: Strategy,
         changes: &mut FileChanges,
-        all_edits: &mut [Edits],
-    ) -> anyhow::Result<()> {
+    ) -> anyhow::Result<Vec<Edits>> {
+        let mut all_edits = self.no_edits();
         let root = &self.editor.root.in_base.root;
         if root.is_values_file() {
             let path = self.editor.root.host.file()?;
-            for (overlay, edits) in self.editor.root.overlays.iter().zip(all_edits) {
+            for (overlay, edits) in self.editor.root.overlays.iter().zip(&mut all_edits) {
                 self.edit_values(overlay.plan, path, strategy, changes, edits)?;
             }
-            return Ok(());
+            return Ok(all_edits);
         }
 
         let options = Options {
@@ -41,13 +41,14 @@ impl PermanentWriter<'_> {
         };
 
         // Call the built-in kustomize directly, because it reports the source file of each object.
+        // If only the external program builds this root, the caller writes patches instead.
         let Ok(built) = build(
             &with_changes(self.state.files, changes),
             root.path.as_str(),
             &options,
             &Cache::new(),
         ) else {
-            return Ok(());
+            return Ok(all_edits);
         };
 
         let objects: Vec<Value> = built
@@ -60,7 +61,7 @@ impl PermanentWriter<'_> {
         let mut is_shared_by_path = BTreeMap::new();
         // `None` marks a file that could not be parsed for editing.
         let mut manifests: BTreeMap<RepoPath, Option<YamlFile>> = BTreeMap::new();
-        for (overlay, edits) in self.editor.root.overlays.iter().zip(all_edits) {
+        for (overlay, edits) in self.editor.root.overlays.iter().zip(&mut all_edits) {
             let source = &overlay.plan.cluster.backup_source;
             let id = &source.object;
             let Some(index) = find_object(&objects, id) else {
@@ -114,7 +115,7 @@ impl PermanentWriter<'_> {
         for (plan, path, edits) in releases {
             self.edit_values(plan, &path, strategy, changes, edits)?;
         }
-        Ok(())
+        Ok(all_edits)
     }
 }
 

@@ -141,6 +141,11 @@ impl PermanentWriter<'_> {
         Ok(written.collect())
     }
 
+    pub(super) fn no_edits(&self) -> Vec<Edits> {
+        let overlays = self.editor.root.overlays.iter();
+        overlays.map(|_| Edits::default()).collect()
+    }
+
     /// Writes the changes of all clusters. Returns their edits in the order of the root's overlays.
     fn write_clusters(
         &self,
@@ -148,10 +153,11 @@ impl PermanentWriter<'_> {
         changes: &mut FileChanges,
     ) -> anyhow::Result<Vec<Edits>> {
         let overlays = &self.editor.root.overlays;
-        let mut all_edits: Vec<Edits> = overlays.iter().map(|_| Edits::default()).collect();
-        if matches!(strategy, Strategy::Manifest | Strategy::ManifestAndPatch) {
-            self.edit_manifests(strategy, changes, &mut all_edits)?;
-        }
+        let mut all_edits = if matches!(strategy, Strategy::Manifest | Strategy::ManifestAndPatch) {
+            self.edit_manifests(strategy, changes)?
+        } else {
+            self.no_edits()
+        };
 
         let mut pending = Vec::new();
         for (overlay, edits) in overlays.iter().zip(&mut all_edits) {

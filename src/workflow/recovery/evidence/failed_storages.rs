@@ -114,7 +114,7 @@ pub(crate) fn find_recovery_evidence(
 ) -> anyhow::Result<StorageRecovery> {
     let confirmed_backup = state.request.incident.confirmed_backup.as_ref();
     // Always `Some`: an incident file with an invalid time is rejected when it is read.
-    let opened_at: Option<Timestamp> = incident.opened_at.parse().ok();
+    let opened_at: Option<Timestamp> = incident.opening_time();
     // `None` is less than any `Some`, so a missing or unparsable time is never after the failure.
     let is_after_failure = |time: Option<Timestamp>| time > opened_at;
     let is_failed_storage = |storage: &str| {

@@ -4,7 +4,7 @@
 use serde_json::Value;
 
 use super::{ManualClusters, create_redactor, planned_settings};
-use crate::direct::{EXIT_STATUS, ScriptBlock, patch_without_ownership, render_blocks};
+use crate::direct_script::{EXIT_STATUS, ScriptBlock, patch_without_ownership, render_blocks};
 use crate::failure::{Failure, refused};
 use crate::kubernetes::KubeOptions;
 use crate::model::object::{ObjectId, PXC_GROUP, PXC_KIND};

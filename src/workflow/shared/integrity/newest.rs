@@ -52,7 +52,7 @@ impl BackupChecker {
             })
             .collect();
         succeeded.sort_by_key(|backup| {
-            let time = backup.completed_at.or(backup.meta.created_at);
+            let time = backup.ended_at();
             Reverse((time, &backup.meta.name))
         });
 

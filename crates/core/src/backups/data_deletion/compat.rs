@@ -41,7 +41,7 @@ impl DeletionRequest<'_> {
     /// Returns the successful Backups on S3 that stay and are newer than all those on the volumes,
     /// newest first. Returns `None` if no volume of the storages has a successful backup.
     pub fn volume_replacements(&self) -> Option<Vec<&BackupObject>> {
-        let ended_at = |backup: &BackupObject| backup.completed_at.or(backup.meta.created_at);
+        let ended_at = |backup: &BackupObject| backup.ended_at();
         let newest_on_volume = self
             .successful()
             .filter(|backup| self.is_selected(backup) && backup.is_on_volume())

@@ -11,7 +11,7 @@ use jiff::Timestamp;
 use super::deletion::{BackupDeletion, DeletionBlocker, plan_deletions};
 use super::rclone::delete_data_command;
 use super::restore_points::{
-    describe_periods, end_time, merge, possible_period, proven_periods, retention_end, subtract,
+    describe_periods, merge, possible_period, proven_periods, retention_end, subtract,
 };
 use super::volume::BackupVolume;
 use crate::integrity::{CheckedBackup, Restorability};
@@ -92,7 +92,7 @@ impl DeletionRequest<'_> {
                 self.result_of(backup)
                     .is_some_and(Restorability::is_complete)
             })
-            .filter_map(end_time)
+            .filter_map(BackupObject::ended_at)
             .min();
         let Some(replaced_at) = replaced_at else {
             return DeletionDecision::Blocked(DeletionBlocker::NoCompleteBackup);
@@ -139,7 +139,7 @@ impl DeletionRequest<'_> {
 
     /// Explains why the newest Backup that could replace the others has not passed its check.
     pub fn describe_failed_check(&self) -> Option<String> {
-        let newest = self.replacements().max_by_key(|backup| end_time(backup))?;
+        let newest = self.replacements().max_by_key(|backup| backup.ended_at())?;
         let result = self.result_of(newest)?;
         (!result.is_complete()).then(|| format!("Backup `{}` is {}", newest.meta.name, result.data))
     }
@@ -171,9 +171,9 @@ impl DeletionRequest<'_> {
     /// Returns the successful Backups that are newer than all those on the storages.
     fn replacements(&self) -> impl Iterator<Item = &BackupObject> {
         let selected = self.successful().filter(|backup| self.is_selected(backup));
-        let newest = selected.filter_map(end_time).max();
+        let newest = selected.filter_map(BackupObject::ended_at).max();
         self.successful()
-            .filter(move |backup| end_time(backup) > newest)
+            .filter(move |backup| backup.ended_at() > newest)
     }
 
     fn successful(&self) -> impl Iterator<Item = &BackupObject> {

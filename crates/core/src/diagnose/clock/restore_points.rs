@@ -314,5 +314,5 @@ fn succeeded_backups<'a>(
     let usable = backups.filter(|backup| {
         backup.state == BackupState::Succeeded && backup.meta.deletion_requested_at.is_none()
     });
-    usable.filter_map(|backup| Some((backup.completed_at.or(backup.meta.created_at)?, backup)))
+    usable.filter_map(|backup| Some((backup.ended_at()?, backup)))
 }

@@ -173,12 +173,12 @@ fn last_good(observed: &Observed, location: &str) -> Option<LastGoodBackup> {
     let newest = observed
         .backups_at(location)
         .filter(is_good)
-        .max_by_key(|backup| backup.completed_at.or(backup.meta.created_at))?;
+        .max_by_key(|backup| backup.ended_at())?;
     let schedule = newest.schedule.as_deref().map(str::to_owned);
 
     Some(LastGoodBackup {
         name: newest.meta.name.clone(),
-        completed_at: newest.completed_at.or(newest.meta.created_at)?,
+        completed_at: newest.ended_at()?,
         schedule,
     })
 }

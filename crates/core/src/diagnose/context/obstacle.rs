@@ -273,7 +273,7 @@ fn check_stale_messages(observed: &Observed) -> Option<Finding> {
         .cluster
         .as_ref()
         .filter(|cluster| !cluster.messages.is_empty())?;
-    let message = if cluster.state == "error" {
+    let message = if cluster.is_in_error() {
         "the cluster's messages date from when it went to `error`: they may be about an earlier problem"
     } else {
         "the cluster's messages were ignored: they are about an earlier problem, since it is no longer in `error`"

@@ -180,7 +180,7 @@ pub(crate) fn lacks_collector(observed: &Observed) -> bool {
     let is_error = observed
         .cluster
         .as_ref()
-        .is_some_and(|cluster| cluster.state == "error");
+        .is_some_and(|cluster| cluster.is_in_error());
 
     is_pitr_enabled
         && is_error

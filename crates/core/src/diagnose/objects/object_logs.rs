@@ -122,10 +122,7 @@ impl Observed {
 
     /// Reports the error message and state of a Backup.
     fn backup_log(&self, backup: &BackupObject) -> Log {
-        let mut context = self.backup_context(
-            &backup.meta.name,
-            backup.completed_at.or(backup.meta.created_at),
-        );
+        let mut context = self.backup_context(&backup.meta.name, backup.ended_at());
         let mut lines = Vec::new();
         if !backup.error.is_empty() && backup.state != BackupState::Succeeded {
             // The name of the field marks the text as an error, whatever its wording.
@@ -278,7 +275,7 @@ impl Observed {
         }
 
         let mut lines = Vec::new();
-        if cluster.state == "error" {
+        if cluster.is_in_error() {
             lines.extend(cluster.messages.iter().cloned().map(StatusLine::Message));
         }
 

@@ -203,7 +203,7 @@ impl<'a> StorageBackups<'a> {
 
     fn compare_with_last_success(&self, history: Option<&SettingsHistory>) -> Option<WorkedBefore> {
         let success = self.last_success()?;
-        let time = (success.completed_at.or(success.meta.created_at))
+        let time = (success.ended_at())
             .map_or_else(String::new, |time| format!(" ({})", format_time(time)));
         let Some(changes) = self.changes_since(success) else {
             let reason = format!("a backup to this storage has succeeded{time}");

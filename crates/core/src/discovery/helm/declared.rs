@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use serde_json::Value;
+
 use super::inputs::HelmInputs;
 use super::layer::ValuesLayer;
 use super::release::Release;
@@ -58,13 +60,23 @@ pub(super) fn add_releases(
 
     // An entry says that only its release has the backup settings of its file.
     releases.retain(|release| {
-        let has_settings =
-            |layer: &&ValuesLayer| layer.values.to_string().contains("\"storageName\"");
+        let has_settings = |layer: &&ValuesLayer| refers_to_storage(&layer.values);
         release.installation.name.is_some()
             || (release.layers.iter().rev().find(has_settings))
                 .is_none_or(|layer| !layer.files.iter().any(|file| declared_files.contains(file)))
     });
     Ok(())
+}
+
+/// Returns whether values have a `storageName`. Those of a subchart are nested at any depth.
+fn refers_to_storage(values: &Value) -> bool {
+    match values {
+        Value::Object(fields) => {
+            fields.contains_key("storageName") || fields.values().any(refers_to_storage)
+        }
+        Value::Array(items) => items.iter().any(refers_to_storage),
+        _ => false,
+    }
 }
 
 /// Returns the release of a script or helmfile to which the file of `entry` only adds the backups.
@@ -167,4 +179,18 @@ fn read_release(scan: &TreeScan<'_>, entry: &HelmValuesEntry) -> anyhow::Result<
     release.is_declared = true;
 
     Ok(release)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn only_a_field_refers_to_a_storage() {
+        let nested = json!({"db": {"backup": {"schedule": [{"storageName": "a"}]}}});
+        assert!(refers_to_storage(&nested));
+        assert!(!refers_to_storage(&json!({"note": "storageName"})));
+    }
 }

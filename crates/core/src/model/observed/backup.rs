@@ -122,6 +122,12 @@ impl fmt::Display for BackupState {
 }
 
 impl BackupObject {
+    /// Returns when the backup ended, or when it was created if its status has no time.
+    #[doc(hidden)]
+    pub fn ended_at(&self) -> Option<Timestamp> {
+        self.completed_at.or(self.meta.created_at)
+    }
+
     /// Returns the Backup's storage in `spec`, with the settings that its status records.
     pub fn recorded_storage(&self, spec: &BackupSpec) -> Storage {
         let mut storage = match spec.storages.get(&self.storage) {

@@ -62,6 +62,11 @@ impl ClusterState {
         self.meta.generation > 0 && self.observed_generation == self.meta.generation
     }
 
+    #[doc(hidden)]
+    pub fn is_in_error(&self) -> bool {
+        self.state == "error"
+    }
+
     pub fn is_ready(&self) -> bool {
         self.state == "ready"
     }

@@ -73,7 +73,7 @@ impl BinlogSwitch<'_> {
             // The binlogs kept their location until a failback paused them, or the move resumed.
             Action::Rotate | Action::Repair => evidence.merged_at,
             Action::Move if self.merged.stage == Stage::Resume => evidence.merged_at,
-            Action::Failover | Action::Buffer | Action::Move => self.merged.opened_at.parse().ok(),
+            Action::Failover | Action::Buffer | Action::Move => self.merged.opening_time(),
         })
     }
 }

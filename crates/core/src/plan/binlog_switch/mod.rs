@@ -261,7 +261,7 @@ impl<'a> BinlogSwitch<'a> {
             return Freshness::Unknown;
         }
 
-        let opened_at = self.merged.opened_at.parse().ok();
+        let opened_at = self.merged.opening_time();
         opened_at
             .and_then(|opened_at| self.subject.binlogs.history.find_restore_after(opened_at))
             .map_or(Freshness::Unknown, |restore| {

@@ -10,7 +10,6 @@
 //! Throughout, `merged` is the incident's record on the deployed branch, and `current` is the
 //! backup spec there. Most functions refuse a `current` that has changed since stage `protect`.
 
-use jiff::Timestamp;
 use serde_json::{Value, json};
 
 use crate::lifecycle::has_resume_stage;
@@ -281,7 +280,7 @@ fn refuse_if_later_incident_moved_binlogs(
     other_incidents: &[Incident],
 ) -> Result<(), Finding> {
     // Parsing cannot fail here, because the time was validated when the record was read.
-    let opened_at = |incident: &Incident| incident.opened_at.parse::<Timestamp>().ok();
+    let opened_at = |incident: &Incident| incident.opening_time();
     let owns_binlog_storage = |incident: &&Incident| {
         !incident.destination.binlog_storage.is_empty()
             && current.pitr.storage.as_ref() == Some(&incident.destination.binlog_storage)

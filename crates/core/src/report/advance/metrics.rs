@@ -6,7 +6,7 @@ use jiff::Timestamp;
 use serde_json::{Value, json};
 
 use super::AdvanceReport;
-use crate::advance::AdvanceState;
+use crate::model::progress::AdvanceState;
 use crate::report::gauge::{Gauge, Labels, count_sample, time_sample};
 
 impl AdvanceReport {

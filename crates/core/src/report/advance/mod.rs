@@ -8,8 +8,8 @@ use serde::Serialize;
 
 use super::finding::FindingReport;
 use super::{ManualChange, PullRequestStatus, Report, StyledText};
-use crate::advance::{AdvanceState, Progress, Reason};
 use crate::model::incident::Stage;
+use crate::model::progress::{AdvanceState, Progress, Reason};
 use crate::redact::{redact_lines, redact_url_credentials};
 
 /// The steps that a run has taken, and the situation of each cluster afterwards.

@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 
 use super::{AdvanceReport, ClusterProgress};
-use crate::advance::{AdvanceState, Reason};
 use crate::model::finding::{Level, ids};
+use crate::model::progress::{AdvanceState, Reason};
 use crate::report::finding::WHOLE_RUN;
 use crate::report::phrases::{abbreviate_list, pluralize};
 use crate::report::writer::{TextWriter, WIDTH, wrapped};

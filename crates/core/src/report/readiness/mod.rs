@@ -275,7 +275,7 @@ impl IncidentSummary {
             id: incident.id.clone(),
             action: incident.action,
             stage: None,
-            opened_at: incident.opened_at.parse().ok(),
+            opened_at: incident.opening_time(),
         }
     }
 

@@ -1,9 +1,9 @@
 //! Applies the decisions of one run to the model, as the workflow and the planner would.
 
-use leeward_core::advance::{Progress, Reason};
-use leeward_core::controller::{
+use leeward_core::advance::controller::{
     Entry, IncidentPlan, NewIncident, NextStage, OpenIncident, Step, await_approval,
 };
+use leeward_core::advance::{Progress, Reason};
 use leeward_core::diagnose::Cause;
 use leeward_core::model::incident::{
     Action, AffectedStorages, Incident, IncidentCause, IncidentCluster, IncidentTarget,

@@ -1,9 +1,9 @@
 //! Answers the requests of the decision function, as `verify`, `diagnose` and the rehearsal would.
 
-use leeward_core::advance::{KeyState, MAX_ROLLOUT_TIME};
-use leeward_core::controller::{
+use leeward_core::advance::controller::{
     Diagnosed, Fact, Facts, Rejection, StoredData, TargetQuery, Targets, Verification,
 };
+use leeward_core::advance::{KeyState, MAX_ROLLOUT_TIME};
 use leeward_core::diagnose::{Cause, Confidence, Remedy, TrackRecord};
 use leeward_core::integrity::Restorability;
 use leeward_core::model::finding::{Finding, ids};

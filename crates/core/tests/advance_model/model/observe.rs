@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use leeward_core::advance::SiteLocation;
-use leeward_core::controller::{
+use leeward_core::advance::controller::{
     ClusterObjects, Commands, Decision, Facts, ObservedCluster, OpenIncident, Run, decide,
 };
 use leeward_core::diagnose::Cause;

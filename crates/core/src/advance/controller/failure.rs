@@ -11,11 +11,11 @@ use super::symptoms::Symptom;
 use super::way_out::FailedStorage;
 use super::{Diagnosed, DiagnosisRef, IncidentPlan, Interrupt, NewIncident, Reconciler, Step};
 use crate::advance::refused_key::needs_collector_restart;
-use crate::advance::symptoms::has_failed_last_backup;
 use crate::advance::{AdvanceState, KeyState, Progress, Reason, Rescue};
 use crate::diagnose::{Cause, Remedy};
 use crate::model::backup::Storage;
 use crate::model::incident::Action;
+use crate::model::symptoms::has_failed_last_backup;
 
 impl<'a> Reconciler<'a> {
     /// `has_drift` rules out a test backup, which would not try the settings in Git.

@@ -1,7 +1,5 @@
 //! Finds the next step of each open incident of a cluster, and judges its open pull request.
 
-use jiff::Timestamp;
-
 use super::facts::is_outage;
 use super::observed::needs_write_probe;
 use super::{
@@ -181,7 +179,7 @@ impl<'a> Reconciler<'a> {
             return None;
         }
 
-        let opened_at = incident.opened_at.parse::<Timestamp>().ok();
+        let opened_at = incident.opening_time();
         let backups = self.live.backups.iter();
         let newest = backups
             .filter(|backup| backup.state.is_finished() && backup.meta.created_at > opened_at)

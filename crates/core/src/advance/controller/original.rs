@@ -5,7 +5,6 @@
 use jiff::{SignedDuration, Timestamp};
 
 use super::fleet::Route;
-use super::probe_backups::ended_at;
 use super::{NextStage, OpenIncident, ProbeRecord, Reconciler, Step, Verification};
 use crate::advance::{FailbackStep, OriginalStorage, Progress, Reason, is_stuck};
 use crate::diagnose::{Cause, Remedy};
@@ -222,9 +221,9 @@ impl<'a> Reconciler<'a> {
 
         let pending = match (successes.last(), outcomes.first()) {
             (Some(first), Some(newest)) => {
-                let since = ended_at(first).unwrap_or(now);
+                let since = first.ended_at().unwrap_or(now);
                 let stable_at = since.saturating_add(storage.stable_period).unwrap_or(since);
-                if ended_at(newest) >= Some(stable_at) {
+                if newest.ended_at() >= Some(stable_at) {
                     return original.propose_stable(stable_at);
                 }
                 let message = format!("{name} has received a backup, and works again");
@@ -283,7 +282,7 @@ impl<'a> Reconciler<'a> {
             }
         }
 
-        let last_attempt = outcomes.first().and_then(|backup| ended_at(backup));
+        let last_attempt = outcomes.first().and_then(|backup| backup.ended_at());
         let since = last_attempt.or(storage.left_at)?;
         let due = since.checked_add(SignedDuration::from_hours(hours)).ok()?;
         if self.run.now >= due {

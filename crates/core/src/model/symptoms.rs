@@ -7,6 +7,9 @@ use jiff::{SignedDuration, Timestamp};
 use crate::model::backup::BackupSpec;
 use crate::model::observed::{BackupObject, BackupState, ClusterState};
 
+/// A rollout that is still waiting this long after the merge does not finish by itself.
+pub const MAX_ROLLOUT_TIME: SignedDuration = SignedDuration::from_hours(1);
+
 /// A Backup that has not begun to run after this long is stuck.
 const MAX_START_DELAY: SignedDuration = SignedDuration::from_mins(30);
 /// A Backup that has not ended after this long is stuck.
@@ -37,7 +40,7 @@ pub fn has_symptoms(
     };
 
     let mut used_storages = spec.storages.keys().filter(|name| spec.uses(name));
-    cluster.state == "error" || used_storages.any(is_failing)
+    cluster.is_in_error() || used_storages.any(is_failing)
 }
 
 /// Returns whether the newest of `backups` that has an outcome has failed or is stuck.

@@ -8,13 +8,13 @@ use super::facts::{is_bucket_fault, is_outage};
 use super::observed::WRITE_FAULTS;
 use super::probe_backups::{can_take_backup, is_probe_backup};
 use super::{Diagnosed, DiagnosisRef, ObservedCluster, OpenIncident};
-use crate::advance::symptoms::has_failed_last_backup;
 use crate::diagnose::{Cause, Confidence};
 use crate::lifecycle::{NextStep, Rollout};
 use crate::model::backup::Storage;
 use crate::model::incident::{Action, Stage};
 use crate::model::observed::BackupObject;
 use crate::model::server_id::{ServerId, SiteId};
+use crate::model::symptoms::has_failed_last_backup;
 
 /// A storage server as the pods of one site reach it.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]

@@ -26,10 +26,6 @@ pub(super) fn is_probe_backup(backup: &BackupObject) -> bool {
     tested.is_some_and(|tested| tested.incident == PROBE_PURPOSE)
 }
 
-pub(super) fn ended_at(backup: &BackupObject) -> Option<Timestamp> {
-    backup.completed_at.or(backup.meta.created_at)
-}
-
 fn is_in_progress(backup: &BackupObject, now: Timestamp) -> bool {
     !backup.state.is_finished() && !is_stuck(backup, now)
 }
@@ -136,7 +132,9 @@ impl<'a> Reconciler<'a> {
         if let Some(doubt) = doubt.filter(|_| has_schedule && self.cluster.is_managed) {
             let is_recent = |test: &&BackupObject| {
                 test.state == BackupState::Succeeded
-                    && ended_at(test).is_some_and(|end| now.duration_since(end) < PROBE_PAUSE)
+                    && test
+                        .ended_at()
+                        .is_some_and(|end| now.duration_since(end) < PROBE_PAUSE)
             };
             let is_paused = doubt.tests.iter().any(is_recent);
             let is_running = doubt.tests.iter().any(|test| is_in_progress(test, now));

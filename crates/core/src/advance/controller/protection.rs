@@ -1,7 +1,6 @@
 //! Checks the conditions of a protected cluster that leave no failed object behind, and names those
 //! that could not be checked.
 
-use super::probe_backups::ended_at;
 use super::{Fact, Interrupt, OpenIncident, Reconciler, Step, StoredData, Unchecked};
 use crate::advance::{AdvanceState, Progress, Reason};
 use crate::model::backup::BackupSpec;
@@ -148,7 +147,7 @@ impl<'a> Reconciler<'a> {
         backups
             .filter(|backup| backup.is_restorable() && self.cluster.declared.uses(&backup.storage))
             .filter(|backup| self.cluster.health(&backup.storage).has_passed())
-            .max_by_key(|backup| ended_at(backup))
+            .max_by_key(|backup| backup.ended_at())
     }
 
     /// Returns `None` if the buckets cannot or need not be read.

@@ -79,7 +79,7 @@ impl<'a> Reconciler<'a> {
                 let has_same_fault = causes
                     .any(|cause| cause != Cause::DnsFailure && cause.name() == incident.cause.name);
                 (
-                    incident.opened_at.parse().ok(),
+                    incident.opening_time(),
                     has_same_fault || health == Health::Fails(Cause::EndpointUnreachable),
                     needs_write_probe(incident),
                 )

@@ -112,7 +112,7 @@ impl<'a> Reconciler<'a> {
 
         // A collector that cannot upload blocks every backup (docs/internals/operator.md 9). The
         // failback turns it off, which an earlier plan does not.
-        if self.live.state.state == "error" && self.cluster.declared.pitr.enabled {
+        if self.live.state.is_in_error() && self.cluster.declared.pitr.enabled {
             return Some(Step::Propose(NextStage {
                 replaces_plan: proposed.is_some(),
                 ..original.propose(None, summary)
@@ -237,7 +237,7 @@ impl<'a> Reconciler<'a> {
 
             let rejection = Rejection {
                 incident: incident.id.clone(),
-                proposed_at: incident.opened_at.parse().ok(),
+                proposed_at: incident.opening_time(),
                 pull_request: open.pull_request().filter(|_| open.is_declined()).cloned(),
             };
             if rejection.proposed_at > since {
@@ -288,7 +288,7 @@ impl<'a> Reconciler<'a> {
 
         // The buffer keeps receiving backups, so staying there needs no further decision.
         let server = self.cluster.server_of(storage);
-        let opened_at = incident.opened_at.parse().ok();
+        let opened_at = incident.opening_time();
         let (None, mut earlier_ids) = self.find_rejection(&storage.name, &server, opened_at)?
         else {
             return Ok(None);

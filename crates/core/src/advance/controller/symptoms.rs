@@ -1,9 +1,9 @@
 //! Decides whether a cluster needs a diagnosis.
 
 use super::{Interrupt, Reconciler};
-use crate::advance::symptoms::{has_failed_last_backup, has_symptoms};
 use crate::integrity::OPERATOR_SELECTOR;
 use crate::model::backup::Storage;
+use crate::model::symptoms::{has_failed_last_backup, has_symptoms};
 use crate::readiness::ExpectedActivity;
 use crate::suggestion::SuggestedCommand;
 
