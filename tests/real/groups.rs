@@ -233,6 +233,18 @@ const AUTOMATION_TESTS: &[RealTest] = &[
         [OPERATOR, FLUX, MINIO]
     ),
     test!(
+        advance::servers::a_variable_leads_to_another_server_on_each_site,
+        [OPERATOR, FLUX, MINIO]
+    ),
+    test!(
+        advance::servers::a_service_belongs_to_the_site_of_the_context,
+        [OPERATOR, FLUX, MINIO]
+    ),
+    test!(
+        advance::servers::a_rotation_to_a_wrong_key_gets_a_warning_and_a_hold,
+        [OPERATOR, FLUX, MINIO]
+    ),
+    test!(
         advance::secrets::shows_no_value_that_flux_substitutes_or_decrypts,
         [OPERATOR, FLUX, MINIO, SOPS]
     ),

@@ -4,7 +4,7 @@ use serde_json::json;
 
 use crate::support::merged_incident::{applied_cluster, flux_kustomization};
 use crate::support::s3::url_contains;
-use crate::support::stored_backup::BackupFiles;
+use crate::support::stored_backup::{BackupFiles, binlog};
 use crate::support::verify::helpers::find_check;
 use crate::support::verify::stored_incident::StoredIncident;
 
@@ -83,4 +83,29 @@ fn resume_inspects_the_backup_in_the_folder_of_the_site() {
             "{folder}"
         );
     }
+}
+
+#[test]
+fn a_restore_replays_the_old_binlogs_in_the_folder_of_the_site() {
+    let incident = StoredIncident::protected();
+    let repo = &incident.fixture.repo;
+    repo.replace(
+        "base/pxc/cluster.yaml",
+        "pxc-a/cluster1-binlogs",
+        "pxc-a/${SITE}-binlogs",
+    );
+    apply_with_variable(&incident, "cluster1");
+    incident.add_old_backup("before", "03:00", &BackupFiles::new(10));
+    incident.old.put(
+        "pxc-a",
+        binlog("cluster1-binlogs", "2026-11-22T09:00:00Z", "5-50"),
+    );
+
+    let run = incident.verify(&["--restore-manifest", "../restores.yaml"]);
+
+    let restore: serde_json::Value = serde_yaml::from_str(&repo.read("../restores.yaml")).unwrap();
+    assert_eq!(
+        restore["spec"]["pitr"]["backupSource"]["storageName"], "minio-a-binlogs",
+        "{run:?}"
+    );
 }

@@ -32,6 +32,8 @@ pub(super) struct Variation {
     pub(super) keep: Option<u8>,
     /// Turns `readSecrets` off.
     pub(super) hides_secrets: bool,
+    /// The name of a server that `us` uses in place of A. Git then has one variable for both addresses.
+    pub(super) own_storage: Option<&'static str>,
 }
 
 pub(super) struct TwoSiteEnv<'a> {
@@ -46,6 +48,7 @@ pub(super) struct TwoSiteEnv<'a> {
     pub(super) clock_lead: SignedDuration,
     pub(super) storage_a: S3Server,
     pub(super) storage_b: S3Server,
+    storage_of_us: Option<S3Server>,
     pub(super) eu: OperatorSite<'a>,
     pub(super) us: PlainSite<'a>,
 }
@@ -66,11 +69,12 @@ impl<'a> TwoSiteEnv<'a> {
         storage_names: [&'static str; 2],
         variation: Variation,
     ) -> Self {
-        let [mut storage_a, storage_b] = storage_names.map(|name| {
+        let start_storage = |name| {
             let server = testbed.start_s3(name, S3Options::default());
             server.create_bucket(BUCKET).unwrap();
             server
-        });
+        };
+        let [mut storage_a, storage_b] = storage_names.map(start_storage);
         if let Some(host) = variation.pod_host {
             storage_a.set_pod_host(host);
         }
@@ -114,6 +118,7 @@ impl<'a> TwoSiteEnv<'a> {
             clock_lead: SignedDuration::ZERO,
             storage_a,
             storage_b,
+            storage_of_us: variation.own_storage.map(start_storage),
             eu: OperatorSite { pxc },
             us,
         };
@@ -131,8 +136,11 @@ impl<'a> TwoSiteEnv<'a> {
         match self.controller {
             GitOpsController::Flux => {
                 for (flux, site) in [testbed.operator_flux(), testbed.flux()].iter().zip(SITES) {
-                    flux.deploy_folders(repository, &[site], &json!({}))
-                        .unwrap();
+                    let spec = self.storage_of_us.as_ref().map_or(json!({}), |own| {
+                        let server = if site == "us" { own } else { &self.storage_a };
+                        json!({"postBuild": {"substitute": {"MINIO_URL": server.endpoint()}}})
+                    });
+                    flux.deploy_folders(repository, &[site], &spec).unwrap();
                 }
             }
             GitOpsController::Argo => {
@@ -169,7 +177,8 @@ impl<'a> TwoSiteEnv<'a> {
     pub(super) fn run_pods(&self) {
         let servers = [&self.storage_a, &self.storage_b];
         self.eu.run_pods(servers);
-        self.us.run_operator(servers);
+        let storage_of_us = self.storage_of_us.as_ref().unwrap_or(&self.storage_a);
+        self.us.run_operator([storage_of_us, &self.storage_b]);
     }
 
     /// Takes a backup of each cluster on A, in place of the daily schedule.
@@ -423,7 +432,10 @@ fn repository_files(
         if let Some(keep) = variation.keep {
             manifest["spec"]["backup"]["schedule"][0]["keep"] = keep.into();
         }
-        let yaml = serde_yaml::to_string(&manifest).unwrap();
+        let mut yaml = serde_yaml::to_string(&manifest).unwrap();
+        if variation.own_storage.is_some() {
+            yaml = yaml.replace(&storage_a.endpoint(), "${MINIO_URL}");
+        }
         files.insert(format!("{site}/cluster.yaml"), yaml);
         let kustomization = "resources:\n  - cluster.yaml\n".to_owned();
         files.insert(format!("{site}/kustomization.yaml"), kustomization);

@@ -17,6 +17,7 @@ mod pod;
 pub(crate) mod refused_key;
 pub(crate) mod rules;
 pub(crate) mod secrets;
+pub(crate) mod servers;
 pub(crate) mod sites;
 
 use serde_json::Value;

@@ -17,6 +17,7 @@ use super::*;
 use crate::failure::{FailureKind, hint_of, kind_of};
 use crate::kustomize::files::{Memory, ReadError};
 use crate::kustomize::restrict::Restrictor;
+use crate::model::path::RepoPath;
 
 const CLUSTER: &str =
     "apiVersion: pxc.percona.com/v1\nkind: PerconaXtraDBCluster\nmetadata: {name: cluster1}\n";

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use leeward_core::advance::SiteLocation;
 use leeward_core::advance::controller::{
     ClusterObjects, Commands, Decision, Facts, ObservedCluster, OpenIncident, Run, decide,
 };
