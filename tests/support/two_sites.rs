@@ -230,3 +230,12 @@ pub(crate) fn merge_kubeconfigs(texts: [String; 2]) -> String {
     });
     merged.to_string()
 }
+
+/// Gives the cluster of `us` its own folders, so that `init` can tell the sites apart.
+pub(crate) fn separate_sites(repo: &TestRepo) {
+    repo.write(
+        "us/db.yaml",
+        &repo.read(MANIFEST).replace("pxc/", "pxc/us/"),
+    );
+    repo.replace("us/kustomization.yaml", "../base", "db.yaml");
+}

@@ -14,7 +14,7 @@ use crate::model::config::Config;
 use crate::model::finding::Finding;
 use crate::model::incident::{Action, Incident, Stage};
 use crate::plan::destination::{Destination, list_destinations};
-use crate::readiness::{unchecked_target, untested_target};
+use crate::readiness::unchecked_target;
 use crate::state::Deployment;
 use crate::workflow::shared::probes::{DestinationTest, map_by_server};
 
@@ -105,7 +105,7 @@ fn prepare_test<'a>(
         .iter()
         .find(|destination| !destination.is_known_to(cluster, config))
     {
-        return Err(untested_target(
+        return Err(unchecked_target(
             unknown.name,
             "only the branch has its address or TLS settings",
         ));

@@ -4,8 +4,10 @@ use std::collections::BTreeSet;
 
 use jiff::Timestamp;
 
-use super::SharedReads;
-use super::{BackupsOutcome, BackupsRequest, UnknownStorage, check_storage_names, report_cluster};
+use super::{
+    BackupsOutcome, BackupsRequest, SharedReads, UnknownStorage, check_storage_names,
+    report_cluster,
+};
 use crate::failure::{Failure, external};
 use crate::report::{BackupsList, ClusterBackups};
 use crate::state::Workspace;

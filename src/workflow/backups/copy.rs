@@ -63,7 +63,7 @@ pub(super) fn plan_copies(
         "{}/copies/{namespace}/{cluster_name}",
         storage_folder(target)
     );
-    if collects_below(spec, &target.endpoint(), &shared_folder) {
+    if collects_below(spec, namespace, &target.endpoint(), &shared_folder) {
         return Err(unusable(format!(
             "the binlog collector writes below `{shared_folder}`, where copies go"
         ))
@@ -140,7 +140,7 @@ pub(super) fn plan_copies(
 
 /// Returns whether the collector is configured to write in or below `folder` on `endpoint`. It
 /// could mistake copied binlogs for its own there.
-fn collects_below(spec: &BackupSpec, endpoint: &str, folder: &str) -> bool {
+fn collects_below(spec: &BackupSpec, namespace: &str, endpoint: &str, folder: &str) -> bool {
     let storage = spec
         .pitr
         .storage
@@ -148,7 +148,7 @@ fn collects_below(spec: &BackupSpec, endpoint: &str, folder: &str) -> bool {
         .and_then(|name| spec.storages.get(name));
 
     storage.is_some_and(|storage| {
-        storage.endpoint() == endpoint
+        storage.is_on_server_at(endpoint, Some(namespace))
             && format!("{}/", binlog_folder(storage)).starts_with(&format!("{folder}/"))
     })
 }
@@ -220,13 +220,17 @@ fn split_destination(destination: &str) -> Result<(String, String), String> {
 }
 
 impl CopyPlanner<'_> {
+    fn is_on_target_server(&self, storage: &Storage) -> bool {
+        storage.is_on_server_at(&self.target.endpoint(), Some(self.namespace))
+    }
+
     /// Returns whether to copy from a storage. Without `requested` names, all storages on other
     /// servers are copied.
     fn is_source(&self, requested: &[String], storage: &Storage) -> bool {
         if storage.name == self.target.name {
             false
         } else if requested.is_empty() {
-            storage.endpoint() != self.target.endpoint()
+            !self.is_on_target_server(storage)
         } else {
             requested.contains(&storage.name)
         }
@@ -323,7 +327,7 @@ impl CopyPlanner<'_> {
                 .iter()
                 .any(|storage| spec.active_pitr_storage() == Some(&storage.name));
 
-            let reason = if source.is_none() && storage.endpoint() == self.target.endpoint() {
+            let reason = if source.is_none() && self.is_on_target_server(storage) {
                 continue;
             } else if is_active {
                 "they are still collected there".to_owned()

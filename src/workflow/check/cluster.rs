@@ -19,9 +19,7 @@ use crate::readiness::{
 };
 use crate::report::{ClusterIdentity, ClusterReadiness, FindingReport, IncidentSummary};
 use crate::state::deployment::resolve_operator_rules;
-use crate::state::sites::ClusterStorages;
-use crate::state::sites::LiveCluster;
-use crate::state::sites::{Connection, access_for};
+use crate::state::sites::{ClusterStorages, Connection, LiveCluster, access_for};
 use crate::state::{Sites, Workspace};
 use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand};
 use crate::workflow::recovery::{Rehearsal, RehearsedCluster};
@@ -141,9 +139,6 @@ impl<'a> Checker<'a> {
             restore.add(RestoreRehearsal::from_git(cluster, None).judge(&evidence));
         }
         restore.add(judge_spelling(cluster, operator.version));
-        if let Some(conflicts) = self.rehearsal.folder_conflicts.get(&cluster.id) {
-            restore.add(conflicts.clone());
-        }
 
         let mut warnings = restore.warnings;
         warnings.extend(warnings::collect(
@@ -153,6 +148,10 @@ impl<'a> Checker<'a> {
         ));
 
         let mut results = restore.results;
+        if let Some((problems, findings)) = self.rehearsal.folder_conflicts.get(&cluster.id) {
+            results.extend_from_slice(problems);
+            warnings.extend_from_slice(findings);
+        }
         results.extend(
             FailoverCheck {
                 checker: self,

@@ -270,16 +270,14 @@ fn live_risk_clock(
         Some(cluster) => spec.with_paused_binlog_storage(&cluster.backup),
         None => spec,
     });
-    let operator = declared.and_then(|cluster| {
-        workspace
-            .load_clusters(&[cluster.id.to_string()])
-            .ok()?
-            .operator_version(cluster)
-    });
-    spec.and_then(|spec| observed.risk_clock_with_operator(&spec, failed_storages, operator))
-        .iter()
-        .map(|clock| ClockReport::new(clock, &live.cluster))
-        .collect()
+    let operator =
+        declared.and_then(|cluster| Some(workspace.operator_version(&cluster.id)?.to_string()));
+    spec.and_then(|spec| {
+        observed.risk_clock_with_operator(&spec, failed_storages, operator.as_deref())
+    })
+    .iter()
+    .map(|clock| ClockReport::new(clock, &live.cluster))
+    .collect()
 }
 
 /// Estimates the time until backups or binlogs are lost, from the settings in Git.

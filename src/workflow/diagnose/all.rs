@@ -1,7 +1,6 @@
 //! Diagnoses every live cluster, and combines their recoveries.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use jiff::Timestamp;
@@ -12,8 +11,7 @@ use super::{DiagnoseOutcome, DiagnoseRequest, diagnose_subject, run_for_one};
 use crate::diagnose::{DeclaredEndpoints, RecoveryNeed, group_recoveries};
 use crate::failure::{Failure, external, refused};
 use crate::kubernetes::KubeOptions;
-use crate::model::cluster::Cluster;
-use crate::model::cluster::ClusterId;
+use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::name::closest_name;
 use crate::model::server_id::ServerId;
 use crate::report::{DiagnosedCluster, DiagnosisList, SuggestedRecovery};
@@ -153,7 +151,7 @@ fn suggest_recoveries(
     let invocation = invocation(&request.options, shared.is_on_forge);
     let complete = declared.filter(|declared| declared.broken_roots.is_empty());
     let endpoints = complete
-        .map(|declared| list_servers(declared, &placed, &mut keys))
+        .map(|declared| index_servers(declared, &placed, &mut keys))
         .unwrap_or_default();
     let groups = group_recoveries(&needs, &endpoints).into_iter();
     groups
@@ -185,7 +183,7 @@ impl ServerKeys {
     }
 }
 
-fn list_servers(
+fn index_servers(
     declared: &ClusterSet,
     placed: &BTreeMap<ClusterId, Cluster>,
     keys: &mut ServerKeys,

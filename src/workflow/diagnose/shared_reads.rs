@@ -3,8 +3,7 @@
 use std::sync::Arc;
 
 use super::git_history::HistoryCache;
-use crate::state::ProbeCache;
-use crate::state::Workspace;
+use crate::state::{ProbeCache, Workspace};
 use crate::workflow::shared::forges::is_on_forge;
 
 pub(crate) struct SharedReads<'a> {

@@ -213,7 +213,7 @@ impl ClusterReader<'_> {
                     .spec
                     .storages
                     .values()
-                    .any(|storage| storage.endpoint() == self.endpoint);
+                    .any(|storage| storage.is_on_server_at(self.endpoint, Some(namespace)));
                 if uses_endpoint && !mismatch.is_certain() {
                     unidentified.push(cluster);
                 }

@@ -164,7 +164,12 @@ impl<'a> OwnedKeys<'a> {
         let only_site = context.filter(|_| self.settings.is_unattended);
         for cluster in &git.declared.clusters {
             let mut storages: Vec<Storage> = cluster.backup.storages.values().cloned().collect();
-            storages.retain(|storage| storage.endpoint() == self.endpoint);
+            // A key is deleted only if no cluster may use it, on any site and under any name.
+            let namespace = cluster.id.namespace.as_deref();
+            storages.retain(|storage| {
+                storage.is_on_server_at(&self.endpoint, namespace)
+                    || storage.is_on_server_at(&self.server.endpoint.server(), namespace)
+            });
             if storages.is_empty() {
                 continue;
             }

@@ -13,11 +13,11 @@ use crate::model::backup::Storage;
 use crate::model::cluster::Cluster;
 use crate::model::location::Endpoint;
 use crate::model::name::closest_name;
+use crate::model::placement::prefer_contexts;
 use crate::model::server_id::ServerId;
 use crate::model::target::Target;
 use crate::model::target_entry::TargetSyntax;
-use crate::plan::selection::storages_in_use;
-use crate::plan::selection::unknown_storage_error;
+use crate::plan::selection::{Outage, storages_in_use, unknown_storage_error};
 use crate::plan::storage_endpoint;
 use crate::s3::{AddressingStyle, S3Location, TlsTrust};
 use crate::state::Workspace;
@@ -37,14 +37,24 @@ pub(super) fn resolve_scope<'a>(
         KeyStorage::Existing(name) => {
             let git = KeyUsers::read(workspace)?;
             (
-                scope_of_storage(&request.clusters, git.declared, name.as_ref())?,
+                scope_of_storage(
+                    &request.clusters,
+                    &request.settings.contexts,
+                    git.declared,
+                    name.as_ref(),
+                )?,
                 Some(git),
             )
         }
         KeyStorage::ConfiguredTarget(name) => {
             let git = KeyUsers::read(workspace)?;
             (
-                scope_of_target(&request.clusters, git.declared, name)?,
+                scope_of_target(
+                    &request.clusters,
+                    &request.settings.contexts,
+                    git.declared,
+                    name,
+                )?,
                 Some(git),
             )
         }
@@ -165,14 +175,18 @@ fn select_clusters<'a>(
         .collect()
 }
 
-/// Returns the scope for a storage that the clusters already have.
+/// Returns the scope for a storage that the clusters already have. If its name stands for several
+/// servers, `contexts` can choose one.
 pub(super) fn scope_of_storage(
     names: &[String],
+    contexts: &[String],
     declared: &ClusterSet,
     name: Option<&String>,
 ) -> Result<KeyScope, Failure> {
     let clusters = select_clusters(names, declared)?;
-    let name = match (name, storages_in_use(&clusters).as_slice()) {
+    let mut storage_names = storages_in_use(&clusters);
+    storage_names.dedup();
+    let name = match (name, storage_names.as_slice()) {
         (Some(name), _) => name.clone(),
         (None, [only]) => only.clone(),
         (None, []) => return Err(refused("no cluster lists a storage")),
@@ -182,27 +196,20 @@ pub(super) fn scope_of_storage(
         }
     };
 
-    let mut with_storage = clusters
-        .iter()
-        .filter(|cluster| cluster.backup.storages.contains_key(&name));
-    let Some(first_cluster) = with_storage.next() else {
+    let mut candidates = clusters.clone();
+    candidates.retain(|cluster| cluster.backup.storages.contains_key(&name));
+    if names.is_empty() {
+        candidates = prefer_contexts(&candidates, contexts);
+    }
+    let Some(first_cluster) = candidates.first() else {
         return Err(unknown_storage_error(&name, clusters));
     };
 
     // A key belongs to one server, so the name has to mean the same server in every cluster.
+    Outage::from_name(&candidates, &name)?;
     let endpoint = storage_endpoint(first_cluster, &name).unwrap_or_default();
     let namespace = first_cluster.id.namespace.clone();
     let server = first_cluster.server_at(&endpoint);
-    if let Some(other) =
-        with_storage.find(|cluster| cluster.server_of(&cluster.backup.storages[&name]) != server)
-    {
-        let first_name = declared.display_name(&first_cluster.id);
-        let other_name = declared.display_name(&other.id);
-        let message = format!(
-            "storage `{name}` of `{first_name}` is not known to be on the same server as that of `{other_name}`"
-        );
-        return Err(refused(message).hint(Hint::flag(Flag::CLUSTER, first_name)));
-    }
 
     let mut scope = KeyScope {
         name,
@@ -258,6 +265,7 @@ fn storages_sharing_key(cluster: &Cluster, name: &str, server: &ServerId) -> Vec
 /// Returns the scope for a target: a storage in `leeward.yaml` to which backups have yet to move.
 fn scope_of_target(
     names: &[String],
+    contexts: &[String],
     declared: &ClusterSet,
     target_name: &str,
 ) -> Result<KeyScope, Failure> {
@@ -267,7 +275,12 @@ fn scope_of_target(
         ..KeyScope::default()
     };
     let mut known_targets = Vec::new();
-    for cluster in select_clusters(names, declared)? {
+    let clusters = select_clusters(names, declared)?;
+    let on_site: BTreeSet<_> = prefer_contexts(&clusters, contexts)
+        .into_iter()
+        .map(|cluster| &cluster.id)
+        .collect();
+    for cluster in clusters {
         let targets = declared.targets(cluster);
         known_targets.extend(targets.iter().map(|(name, _)| (*name).to_owned()));
         let Some((_, entry)) = targets.iter().find(|(name, _)| *name == target_name) else {
@@ -282,6 +295,12 @@ fn scope_of_target(
         };
 
         let storage = target_storage(target_name, &target, "");
+        if names.is_empty()
+            && cluster.server_of(&storage).depends_on_site()
+            && !on_site.contains(&cluster.id)
+        {
+            continue;
+        }
         scope.endpoint = storage.endpoint();
         scope.server_id = Some(cluster.server_of(&storage));
         scope.namespace.clone_from(&cluster.id.namespace);

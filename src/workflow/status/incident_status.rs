@@ -128,7 +128,7 @@ impl StatusSources<'_> {
     /// Returns the fields that come from Git and the forge.
     fn git_status(&self, record: &IncidentRecord) -> anyhow::Result<IncidentStatus> {
         let incident = record.incident.as_ref();
-        let opened_at = incident.and_then(|incident| incident.opening_time());
+        let opened_at = incident.and_then(Incident::opening_time);
 
         Ok(IncidentStatus {
             incident: record.id.clone(),

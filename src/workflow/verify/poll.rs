@@ -16,16 +16,13 @@ use super::reader::PollReader;
 use super::shared_reads::SharedReads;
 use super::stored_backup::StoredBackupCheck;
 use super::{BackupSelection, PollOptions, controller, lock, operator};
-use crate::integrity::Restorability;
-use crate::integrity::RestoreVersions;
-use crate::kubernetes::KubeOptions;
-use crate::kubernetes::{KubeClient, WatchedObject};
+use crate::integrity::{Restorability, RestoreVersions};
+use crate::kubernetes::{KubeClient, KubeOptions, WatchedObject};
 use crate::model::live::{ReadResult, RequestError};
 use crate::model::object::BACKUP_KIND;
 use crate::model::observed::{BackupObject, ClusterState};
 use crate::report::CheckedBackup;
-use crate::state::sites::LiveCluster;
-use crate::state::sites::check_identity;
+use crate::state::sites::{LiveCluster, check_identity};
 use crate::verify::{
     self, ApplyStatus, BackupCreation, BackupPods, Check, CollectorDeployment, CollectorPod,
     ExpectedCollector, FollowedBackup, ObservedCheckInput, Outcome, ReleaseRollout, SpecComparison,

@@ -81,7 +81,7 @@ fn all_refuses_a_storage_name_with_different_endpoints() {
     assert_eq!(run.code, REFUSED);
     assert!(
         run.stderr
-            .contains("storage `minio-a` has different endpoints"),
+            .contains("storage `minio-a` is on different servers"),
         "{run:?}"
     );
 }
@@ -349,7 +349,7 @@ fn a_storage_name_with_an_endpoint_per_site_names_every_site() {
     );
     sites.repo.commit("Give one site its own server");
     let endpoints =
-        "`127.0.0.1:1` in `eu:shop/db`; `127.0.0.1:3` in `us:shop/db`; a run handles one endpoint";
+        "`127.0.0.1:1` in `eu:shop/db`; `127.0.0.1:3` in `us:shop/db`; a run handles one server";
 
     let missing = sites.repo.leeward(&["plan"]);
     let expected = format!(

@@ -26,9 +26,9 @@ const FOREIGN_ARGUMENTS: &[(&str, &[&str])] = &[
     // sops and kubeseal
     ("keys/encrypt.rs", &["--config", "--format"]),
     // kubectl
-    ("core/src/publish.rs", &["--context", "--kubeconfig"]),
+    ("keys/delivery/mod.rs", &["--context", "--kubeconfig"]),
     ("command/diagnosis.rs", &["--context", "--prefix"]),
-    ("direct/kubectl.rs", &["--context", "--kubeconfig"]),
+    ("direct_script/kubectl.rs", &["--context", "--kubeconfig"]),
     ("guard/repair_backups.rs", &["--context"]),
     ("plan/site_check.rs", &["--context"]),
 ];

@@ -1,7 +1,7 @@
 //! `propose` says whether its destination works, and `advance` holds a pull request whose destination
 //! does not.
 
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use crate::support::advance::world::{LOST_BUCKET, World};
 use crate::support::http::Response;
@@ -12,11 +12,7 @@ fn start() -> World {
         repo.replace("leeward.yaml", "bucket: dr", "bucket: pxc-dr");
         repo.append("leeward.yaml", "readSecrets: true\n");
     });
-    world.sites[0].api.put(json!({
-        "apiVersion": "storage.k8s.io/v1",
-        "kind": "StorageClass",
-        "metadata": {"name": "disk"},
-    }));
+    world.add_default_class("disk");
     world
 }
 

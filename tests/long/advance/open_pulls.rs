@@ -281,6 +281,7 @@ fn a_proposal_made_by_hand_keeps_its_options() {
                 );
             }
         });
+        world.add_default_class("slow");
         world
             .follow(&format!("leeward propose --all --storage old --pr {flags}"))
             .success();

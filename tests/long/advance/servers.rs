@@ -9,7 +9,9 @@ use serde_json::{Value, json};
 
 use crate::support::advance::world::{Storage, World};
 use crate::support::random::{Random, first_seed};
+use crate::support::readiness::{problems, site_entry};
 use crate::support::repo::{env_number, kustomize_build};
+use crate::support::s3::KEY_FILE;
 use crate::support::two_sites::{CLUSTER, SITES};
 
 const DEFAULT_CASES: u64 = 8;
@@ -267,16 +269,16 @@ fn assert_commands_agree(seed: u64) {
         .replace(" --pr", "");
     for line in ["leeward plan --storage old --context eu", &suggested] {
         let plan = case.report(line);
-        let planned = items(&plan["clusters"]).map(|entry| {
-            let name = entry["cluster"]
-                .as_str()
-                .unwrap()
-                .rsplit(':')
-                .next()
-                .unwrap();
-            json!({"id": format!("{}:{name}", entry["root"].as_str().unwrap())})
-        });
-        case.assert_affected(planned.collect::<Vec<_>>().iter(), "id", &plan);
+        // The folder of each new storage names its root and its cluster.
+        let changes = plan["clusters"].to_string();
+        for database in &case.databases {
+            let folder = format!("dr/{}/{}", database.site, database.name);
+            assert_eq!(
+                changes.contains(&folder),
+                database.server == case.failed,
+                "seed {seed}: {line}: {database:?}"
+            );
+        }
         assert_eq!(plan["target"], "new", "seed {seed}: {line}");
     }
 
@@ -325,4 +327,51 @@ fn all_commands_agree_on_the_affected_clusters_and_their_destination() {
     for offset in 0..env_number("LEEWARD_SERVER_CASES").unwrap_or(DEFAULT_CASES) {
         assert_commands_agree(first_seed() + offset);
     }
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_service_on_two_sites_needs_a_context_and_gets_no_guess() {
+    let mut case = Case::generate(0);
+    let key_file = case.world.person.temp_dir().join("key.env");
+    std::fs::write(&key_file, KEY_FILE).unwrap();
+    let key = format!(
+        "leeward key --credentials {} --local-endpoint {}",
+        key_file.display(),
+        case.world.old.url()
+    );
+
+    for command in ["leeward plan", &key] {
+        let refusal = case.report(&format!("{command} --storage old"));
+        assert_eq!(
+            refusal["hint"], "--cluster ROOT:NAMESPACE/NAME",
+            "{refusal:#}"
+        );
+
+        let report = case.report(&format!("{command} --storage old --context eu"));
+        assert_ne!(report["kind"], "Failure", "{report:#}");
+        assert!(!report.to_string().contains("us-db"), "{report:#}");
+    }
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_site_with_another_value_is_not_left_behind() {
+    let mut case = Case::generate(1);
+    let plan = case.report("leeward plan --storage old --cluster eu:db");
+
+    assert_eq!(plan["target"], "new");
+    assert!(
+        !plan["findings"].to_string().contains("us:shop/db"),
+        "{plan:#}"
+    );
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn two_sites_with_one_binlog_folder_fail_the_check() {
+    let report = World::healthy()
+        .follow("leeward check --format json")
+        .json();
+    assert_eq!(problems(site_entry(&report, "eu")), ["place-shared"]);
 }

@@ -95,7 +95,10 @@ fn the_pull_request_says_why_a_target_was_skipped() {
     assert_moves_to(&mut world, "spare");
 
     let body = &world.pulls()[0].body;
-    assert!(body.contains("failover was proposed to `new`"), "{body}");
+    assert!(
+        body.contains("skipped: backups would fail on `new`"),
+        "{body}"
+    );
 }
 
 #[test_with::executable(kustomize || kubectl)]

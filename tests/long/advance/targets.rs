@@ -48,6 +48,7 @@ fn the_hint_for_an_unusable_target_proposes_a_buffer() {
     world.start_outage();
 
     let hints = world.advance().assert_reasons(["refused"; 2]).hints();
+    world.add_default_class("disk");
     world
         .follow(&hints.last().unwrap().replace("QUANTITY", "10Gi"))
         .success();
@@ -202,6 +203,7 @@ fn the_hint_for_a_cluster_that_was_left_out_works_beside_the_open_pull_request()
     let hints = world.advance().hints();
     assert_eq!(world.advance().hints(), hints);
 
+    world.add_default_class("disk");
     world
         .follow(&hints.last().unwrap().replace("QUANTITY", "10Gi"))
         .success();

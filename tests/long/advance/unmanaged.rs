@@ -9,7 +9,7 @@ use crate::support::json::merge_patch;
 use crate::support::kube_api::pxc_path;
 use crate::support::kube_api::responses::failure;
 use crate::support::repo::TestRepo;
-use crate::support::two_sites::{CLUSTER, flux_kustomization};
+use crate::support::two_sites::{CLUSTER, flux_kustomization, separate_sites};
 
 const CLUSTERS: &str = "perconaxtradbclusters";
 const TEMPLATE: &str = "ansible/db.yaml.j2";
@@ -210,7 +210,7 @@ fn git_needs_no_cluster_but_a_named_one_has_to_exist() {
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn each_difference_has_its_entry_for_the_configuration() {
-    let mut world = World::healthy();
+    let mut world = World::healthy_with(separate_sites);
     change(&world, |repo| {
         for site in ["eu", "us"] {
             repo.write(
@@ -245,7 +245,7 @@ fn a_forbidden_list_is_a_warning_and_a_failed_one_an_error() {
         (failure(403, "Forbidden", "forbidden"), 0),
         (Response::Disconnect, 4),
     ] {
-        let mut world = World::healthy();
+        let mut world = World::healthy_with(separate_sites);
         world.sites[1]
             .api
             .server

@@ -2,6 +2,7 @@
 
 mod certificates;
 mod cloud_credentials;
+mod limits;
 mod listings;
 mod many_binlogs;
 mod operator_version;

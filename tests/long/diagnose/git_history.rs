@@ -215,7 +215,7 @@ fn sites_with_one_storage_name_on_two_servers_are_not_mixed_up() {
     );
     let refusal = plan_from(&ambiguous);
     assert!(
-        refusal.code != 0 && refusal.stderr.contains("name its cluster"),
+        refusal.code != 0 && refusal.stderr.contains("--cluster ROOT:NAMESPACE/NAME"),
         "{refusal:?}"
     );
 

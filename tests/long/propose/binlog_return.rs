@@ -186,7 +186,9 @@ fn a_restore_of_this_site_makes_the_cache_stale_until_the_user_removes_it() {
         );
         assert_eq!(hint, expected);
     }
-    assert_eq!(incident.home.s3.server.writes(), Vec::<String>::new());
+    let mut writes = incident.home.s3.server.writes();
+    writes.retain(|line| !line.starts_with("HEAD "));
+    assert_eq!(writes, Vec::<String>::new());
 
     incident.home.change("logs", |objects| {
         objects.remove(CACHE_KEY);

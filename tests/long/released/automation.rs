@@ -11,17 +11,8 @@ use super::{V0_1_THIRD, V0_2, V0_3};
 use crate::advance::pipelines::{Job, Pipeline, resumes_point_in_time_recovery};
 use crate::support::advance::world::World;
 use crate::support::exit_code::FOUND;
-use crate::support::repo::{LEEWARD, TestRepo};
-use crate::support::two_sites::{MANIFEST, SITES};
-
-/// Gives the cluster of `us` its own folders, so that `init` can tell the sites apart.
-fn separate_sites(repo: &TestRepo) {
-    repo.write(
-        "us/db.yaml",
-        &repo.read(MANIFEST).replace("pxc/", "pxc/us/"),
-    );
-    repo.replace("us/kustomization.yaml", "../base", "db.yaml");
-}
+use crate::support::repo::LEEWARD;
+use crate::support::two_sites::{SITES, separate_sites};
 
 fn assert_settings_reach_each_site(release: &str) {
     let settings = read_or_record(release, "leeward.yaml", |program| {

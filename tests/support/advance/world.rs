@@ -247,6 +247,18 @@ impl World {
         }
     }
 
+    /// Gives each site a default `StorageClass`.
+    pub(crate) fn add_default_class(&self, name: &str) {
+        let annotations = json!({"storageclass.kubernetes.io/is-default-class": "true"});
+        for site in &self.sites {
+            site.api.put(json!({
+                "apiVersion": "storage.k8s.io/v1",
+                "kind": "StorageClass",
+                "metadata": {"name": name, "annotations": annotations},
+            }));
+        }
+    }
+
     pub(crate) fn scheduled_storages(&self) -> [String; 2] {
         self.sites.each_ref().map(Site::scheduled_storage)
     }

@@ -9,8 +9,7 @@ use crate::lifecycle::{self, BackupEvidence, IncidentState, NextStep, Rollout};
 use crate::model::duration::{format_duration, format_time};
 use crate::model::incident::Stage;
 use crate::model::observed::BackupObject;
-use crate::model::symptoms::MAX_ROLLOUT_TIME;
-use crate::model::symptoms::is_stuck;
+use crate::model::symptoms::{MAX_ROLLOUT_TIME, is_stuck};
 use crate::suggestion::{Flag, Hint, SuggestedCommand};
 use crate::verify::{Check, CheckName, Outcome, Verdict};
 

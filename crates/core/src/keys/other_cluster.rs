@@ -51,7 +51,10 @@ impl OtherCluster {
         }
 
         let storages = || backup.storages.values();
-        if storages().any(|storage| storage.endpoint() == endpoint) {
+        let namespace = scope
+            .first()
+            .and_then(|scoped| scoped.cluster.id.namespace.as_deref());
+        if storages().any(|storage| storage.is_on_server_at(endpoint, namespace)) {
             Some(format!(
                 "{name} uses the same endpoint, and leeward cannot check it"
             ))

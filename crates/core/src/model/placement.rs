@@ -80,6 +80,24 @@ pub fn assign_sites(clusters: &mut [Cluster], config: &Config, flag: Option<&str
     }
 }
 
+/// Returns those of `clusters` that run in one of the `contexts`, or all if none does.
+pub fn prefer_contexts<'a>(
+    clusters: &[&'a Cluster],
+    contexts: &[impl AsRef<str>],
+) -> Vec<&'a Cluster> {
+    let mut selected = clusters.to_vec();
+    selected.retain(|cluster| match &cluster.placement().site {
+        SiteId::Context(Some(own)) => contexts.iter().any(|context| context.as_ref() == own),
+        SiteId::Context(None) | SiteId::Root(_) => false,
+    });
+
+    if selected.is_empty() {
+        clusters.to_vec()
+    } else {
+        selected
+    }
+}
+
 impl Cluster {
     #[doc(hidden)]
     pub fn placement(&self) -> &Placement {

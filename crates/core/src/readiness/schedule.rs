@@ -71,7 +71,7 @@ pub(super) fn last_success(backups: &[BackupObject]) -> Option<Timestamp> {
     backups
         .iter()
         .filter(|backup| backup.is_restorable())
-        .filter_map(|backup| backup.ended_at())
+        .filter_map(BackupObject::ended_at)
         .max()
 }
 

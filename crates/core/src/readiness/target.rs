@@ -6,6 +6,7 @@ use super::{CheckKind, Health, Readiness, check_access, check_storage_class};
 use crate::model::backup::Storage;
 use crate::model::finding::{Finding, ids};
 use crate::model::probe::ProbeLog;
+use crate::model::service::is_service;
 
 /// Returns a refusal if backups to `storage` would fail, a warning if this machine cannot tell, and
 /// otherwise a note. `key` names the key that was sent, or says why there was none.
@@ -21,7 +22,13 @@ pub fn judge_target(
         check_access(CheckKind::Access, target, storage, log),
     ) {
         (Health::Works, _) if let Ok(key) = key => {
-            let message = format!("`{target}` accepts {key} for reading");
+            // This machine resolves the Services of one site at most, which need not be the cluster's.
+            let caveat = if is_service(&storage.endpoint(), |_| false) {
+                " (at the Service that this machine resolves)"
+            } else {
+                ""
+            };
+            let message = format!("`{target}` accepts {key} for reading{caveat}");
             return Finding::note(ids::TARGET_CHECKED, message);
         }
         (Health::Fails(_), Some(access)) => {
@@ -51,7 +58,8 @@ pub fn judge_volume_target(target: &str, storage: &Storage, classes: &[Value]) -
         Readiness::Ready => Finding::note(ids::TARGET_CHECKED, result.message),
         Readiness::NotReady => {
             let message = format!("backups would fail on `{target}`: {}", result.message);
-            Finding::refuse(ids::TARGET_UNUSABLE, message).optional_hint(result.hint)
+            Finding::refuse(ids::TARGET_UNUSABLE, message)
+                .hint("create it, or name another with `--storage-class` or in leeward.yaml")
         }
         Readiness::NotChecked | Readiness::CannotTell => unchecked_target(target, &result.message),
     }

@@ -48,7 +48,12 @@ pub fn choose_target<'a>(
     let mut findings: Vec<Finding> = candidates[..index]
         .iter()
         .flat_map(TargetCandidate::problems)
-        .map(|problem| Finding::warn(ids::TARGET_SKIPPED, problem.message))
+        .map(|problem| {
+            Finding::warn(
+                ids::TARGET_SKIPPED,
+                format!("a preferred target was skipped: {}", problem.message),
+            )
+        })
         .collect();
     findings.extend(chosen.probe.cloned());
     Ok(TargetChoice {

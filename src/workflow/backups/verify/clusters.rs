@@ -12,10 +12,10 @@ use crate::kubernetes::KubeOptions;
 use crate::model::cluster::ClusterId;
 use crate::parallel;
 use crate::state::deployment::SurveyedFleet;
-use crate::state::sites::BackupCache;
-use crate::state::sites::LiveCluster;
 use crate::state::sites::cluster_lookup::{self, NamespacedName};
-use crate::state::sites::{AllClusters, Connection, Observation, access_for};
+use crate::state::sites::{
+    AllClusters, BackupCache, Connection, LiveCluster, Observation, access_for,
+};
 use crate::state::unread::UnreadSource;
 use crate::state::{Sites, Workspace};
 use crate::suggestion::{Flag, Subcommand, SuggestedCommand, placeholder};

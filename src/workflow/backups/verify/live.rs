@@ -212,7 +212,7 @@ fn verify_cluster(
             );
         }
         Err(error) if cluster.live.unchecked.is_empty() => {
-            cluster.live.record(to_external_failure(&error))
+            cluster.live.record(to_external_failure(&error));
         }
         Err(_) => {}
     }

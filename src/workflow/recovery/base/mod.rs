@@ -37,13 +37,12 @@ use crate::model::config::Config;
 use crate::model::finding::Finding;
 use crate::model::incident::FoundIncident;
 use crate::model::path::RepoPath;
-use crate::state::ProbeCache;
 use crate::state::changes::FileChanges;
 use crate::state::deployment::{BrokenRoot, ReaderIndex};
 use crate::state::incidents::IncidentBranches;
 use crate::state::sites::Observations;
 use crate::state::unread::UnreadSource;
-use crate::state::{Deployment, Sites};
+use crate::state::{Deployment, ProbeCache, Sites};
 use crate::suggestion::{Flag, Hint};
 
 pub(super) use load::named_roots;

@@ -2,30 +2,58 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::time::Duration;
 
 use super::PlanContext;
+use crate::kubernetes::KubeOptions;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::incident::Incident;
 use crate::model::placement::Placement;
 use crate::model::server_id::{ServerId, SiteId};
 use crate::state::sites::Observations;
 
+/// The clusters outside a plan decide only a warning, so a dead site must not hold up the rescue.
+const OTHER_SITES_LIMIT: Duration = Duration::from_secs(5);
+
 impl PlanContext<'_> {
-    /// Reads the clusters whose servers Git does not identify. One that cannot be read keeps an
-    /// identity that no other site shares.
+    /// Places the clusters of the loaded roots.
     pub(crate) fn resolve_servers(&mut self) {
-        let clusters = self
-            .clusters
-            .iter()
-            .filter(|cluster| self.needs_live_object(cluster) && self.may_observe(&cluster.id));
-        let ids: BTreeSet<ClusterId> = clusters.map(|cluster| cluster.id.clone()).collect();
+        let observations = self.observe_servers(&self.clusters, &self.access());
+        self.place_clusters(&Arc::new(observations));
+    }
+
+    /// Places clusters whose roots this plan has not loaded.
+    pub(crate) fn resolve_other_servers(&self, mut clusters: Vec<&mut Cluster>) {
+        let mut flags = self.access();
+        flags.time_limit = flags.time_limit.min(OTHER_SITES_LIMIT);
+        let observations = self.observe_servers(clusters.iter().map(|cluster| &**cluster), &flags);
+
+        for cluster in &mut clusters {
+            cluster.set_placement(self.place_unloaded(&cluster.id));
+            if let Some(observation) = observations.clusters.get(&cluster.id) {
+                cluster.set_placement(observation.place(cluster, &self.config, &flags));
+            }
+        }
+    }
+
+    /// Reads the clusters whose servers Git does not identify. One that cannot be read keeps an identity
+    /// that no other site shares.
+    fn observe_servers<'c>(
+        &self,
+        clusters: impl IntoIterator<Item = &'c Cluster>,
+        flags: &KubeOptions,
+    ) -> Observations {
+        let ids: BTreeSet<ClusterId> = clusters
+            .into_iter()
+            .filter(|cluster| self.needs_live_object(cluster) && self.may_observe(&cluster.id))
+            .map(|cluster| cluster.id.clone())
+            .collect();
+        if ids.is_empty() {
+            return Observations::default();
+        }
 
         // The checks of the plan report an unusable kubeconfig.
-        if !ids.is_empty()
-            && let Ok(observations) = self.observe(&ids, &self.access())
-        {
-            self.place_clusters(&Arc::new(observations));
-        }
+        self.observe(&ids, flags).unwrap_or_default()
     }
 
     fn needs_live_object(&self, cluster: &Cluster) -> bool {
@@ -48,7 +76,7 @@ impl PlanContext<'_> {
     }
 
     /// Places a cluster whose root this plan has not loaded.
-    pub(crate) fn place_unloaded(&self, id: &ClusterId) -> Placement {
+    fn place_unloaded(&self, id: &ClusterId) -> Placement {
         let has_namesake = self.short_name_counts.contains_key(&id.namespaced_name());
         if has_namesake && self.config.own_context(id).is_none() {
             return Placement::new(SiteId::Root(id.root.clone()));
@@ -72,21 +100,5 @@ impl PlanContext<'_> {
         let id = incident.cluster.id();
         self.place_unloaded(&id)
             .server_at(endpoint, id.namespace.as_deref())
-    }
-
-    /// Returns those of `clusters` that run on the site of `--context`, or all if none does.
-    pub(crate) fn prefer_selected_site<'c>(&self, clusters: &[&'c Cluster]) -> Vec<&'c Cluster> {
-        let selected = self
-            .request
-            .context()
-            .map(|name| SiteId::Context(Some(name.to_owned())));
-        let mut on_site = clusters.to_vec();
-        on_site.retain(|cluster| Some(&cluster.placement().site) == selected.as_ref());
-
-        if on_site.is_empty() {
-            clusters.to_vec()
-        } else {
-            on_site
-        }
     }
 }

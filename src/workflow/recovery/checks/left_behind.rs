@@ -33,7 +33,9 @@ pub(crate) fn find_left_behind(
     };
 
     let mut findings = Vec::new();
-    let other_roots = read_other_roots(state, &mut findings);
+    let mut other_roots = read_other_roots(state, &mut findings);
+    let other_clusters = other_roots.iter_mut().flat_map(|root| &mut root.clusters);
+    state.resolve_other_servers(other_clusters.collect());
     let loaded_roots = state
         .roots
         .iter()
@@ -129,12 +131,7 @@ fn read_other_roots(state: &PlanContext, findings: &mut Vec<Finding>) -> Vec<Loa
     let mut built = Vec::new();
     for (root, result) in roots.into_iter().zip(results) {
         match result {
-            Ok(mut root) => {
-                for cluster in &mut root.clusters {
-                    cluster.set_placement(state.place_unloaded(&cluster.id));
-                }
-                built.push(root);
-            }
+            Ok(root) => built.push(root),
             Err(error) => {
                 let source = UnreadSource {
                     name: root.path.to_string(),

@@ -9,6 +9,7 @@ use crate::model::incident::{Action, Stage};
 use crate::model::location::canonical_endpoint;
 use crate::model::observed::ClusterState;
 use crate::model::setting::Setting;
+use crate::model::target_entry::TargetEntry;
 use crate::plan::{ClusterReadiness, PlanSubject, ReadinessSource};
 use crate::state::sites::access_for;
 use crate::workflow::recovery::base::PlanContext;
@@ -109,10 +110,12 @@ fn live_readiness(cluster: &ClusterState) -> ClusterReadiness {
 
 /// Returns the name of a target in `leeward.yaml` that is on the server at `url`.
 fn find_target(state: &PlanContext, subject: &PlanSubject, url: &str) -> Option<String> {
-    let endpoint = canonical_endpoint(url);
+    let server = subject.current.server_at(&canonical_endpoint(url));
     let is_on_endpoint = |name: &&String| {
         let entry = state.config.target(&subject.current.id, name);
-        entry.is_some_and(|entry| entry.canonical_endpoint().as_ref() == Some(&endpoint))
+        entry
+            .and_then(TargetEntry::canonical_endpoint)
+            .is_some_and(|endpoint| subject.current.server_at(&endpoint) == server)
     };
     subject.target_names.iter().find(is_on_endpoint).cloned()
 }

@@ -18,8 +18,7 @@ use crate::model::object::{Object, ObjectId, PXC_GROUP, RESTORE_KIND};
 use crate::plan::{ClusterPlan, Plan, RequiredSecret, SecretContent, SecretState, SiteFacts};
 use crate::render::proof::produced_secrets;
 use crate::s3::S3Credentials;
-use crate::state::sites::ClusterStorages;
-use crate::state::sites::{Observation, access_for};
+use crate::state::sites::{ClusterStorages, Observation, access_for};
 use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::shared::integrity::StorageKeys;
 

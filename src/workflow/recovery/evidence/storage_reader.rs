@@ -14,8 +14,7 @@ use crate::model::backup::Storage;
 use crate::model::incident::Stage;
 use crate::model::observed::{BackupObject, BackupState};
 use crate::plan::{BackupProof, PlanSubject, find_next_binlog_storage};
-use crate::state::sites::ClusterStorages;
-use crate::state::sites::LiveCluster;
+use crate::state::sites::{ClusterStorages, LiveCluster};
 use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::shared::integrity::{BackupChecker, CheckOptions, StorageKeys};
 

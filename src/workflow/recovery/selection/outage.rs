@@ -10,6 +10,7 @@ use crate::failure::{Failure, usage};
 use crate::lifecycle::has_resume_stage;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::incident::{Incident, Stage};
+use crate::model::placement::prefer_contexts;
 use crate::plan::selection::{
     EndpointUsage, Outage, candidate_endpoints, cluster_flags, list_cluster_ids, no_storage_error,
 };
@@ -28,7 +29,7 @@ pub(crate) fn find_named_outage(
     let candidates = if candidates.is_empty() {
         state.clusters.iter().collect()
     } else {
-        state.prefer_selected_site(&candidates)
+        prefer_contexts(&candidates, state.request.context().as_slice())
     };
 
     Outage::from_name(&candidates, storage).map_err(|failure| mention_unmanaged(state, failure))
@@ -46,7 +47,7 @@ pub(crate) fn infer_outage(
         let diagnosis = state.request.diagnosis.as_ref();
         diagnosis.is_some_and(|diagnosis| diagnosis.is_about(&cluster.id))
     };
-    let on_site = state.prefer_selected_site(clusters);
+    let on_site = prefer_contexts(clusters, state.request.context().as_slice());
     let is_other_site_diagnosed =
         clusters.iter().any(is_diagnosed) && !on_site.iter().any(is_diagnosed);
     let clusters = if are_named || is_other_site_diagnosed {

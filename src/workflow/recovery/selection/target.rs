@@ -9,6 +9,7 @@ use super::undecided::{MissingOption, PossibleAnswer, Question, Undecided};
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::incident::{Action, Incident, Stage};
 use crate::model::server_id::ServerId;
+use crate::model::target_entry::TargetEntry;
 use crate::plan::selection::TargetRanking;
 use crate::suggestion::{Arguments, Flag, placeholder};
 use crate::workflow::recovery::base::PlanContext;
@@ -40,7 +41,9 @@ fn infer_target_name(
     match (preferred.as_slice(), others.as_slice()) {
         ([only], _) => Ok(Some(only.name.clone())),
         ([first, ..], _) if state.config.has_target_order() => Ok(Some(first.name.clone())),
-        ([], []) => Err(missing_target_question(action)),
+        ([], []) => find_alias_of_failed_server(state, &selected[0], action)
+            .map(Some)
+            .ok_or_else(|| missing_target_question(action)),
         ([first, ..], _) | ([], [first, ..]) => {
             let example = Arguments::new().flag(Flag::TO, &first.name);
             let answers: Vec<PossibleAnswer> = preferred
@@ -58,6 +61,32 @@ fn infer_target_name(
             })
         }
     }
+}
+
+/// Returns a target that is the failed server under another endpoint. The user may not know that, so
+/// the planner's refusal helps more than a question.
+fn find_alias_of_failed_server(
+    state: &PlanContext,
+    selected: &SelectedCluster,
+    action: Option<Action>,
+) -> Option<String> {
+    let cluster = state.cluster(&selected.id)?;
+    let failed = cluster.backup.storages.get(&selected.storage)?;
+    let is_alias = |name: &String| {
+        let entry = state.config.target(&cluster.id, name);
+        entry
+            .and_then(TargetEntry::canonical_endpoint)
+            .is_some_and(|endpoint| {
+                endpoint != failed.endpoint()
+                    && cluster.server_at(&endpoint) == cluster.server_of(failed)
+            })
+    };
+
+    let all = TargetRanking::new(&state.config, &[cluster], action, &BTreeSet::new());
+    all.preferred
+        .into_iter()
+        .map(|target| target.name)
+        .find(is_alias)
 }
 
 /// Ranks the targets of `leeward.yaml` for those of `ids` that the base has.

@@ -10,8 +10,7 @@ use crate::model::live::{ErrorReason, ReadResult, RequestError};
 use crate::model::observed::{ClusterState, PodState};
 use crate::model::version::Version;
 use crate::s3::Bucket;
-use crate::state::sites::ClusterStorages;
-use crate::state::sites::cluster_request;
+use crate::state::sites::{ClusterStorages, cluster_request};
 
 /// Reads `crVersion` of the live cluster. If a manifest has none, the operator that first sees the
 /// cluster sets its own version, which later operators keep.

@@ -194,11 +194,14 @@ impl Prober {
 
 impl ProbedStorage {
     /// Names the key that was sent, or says why there was none.
-    pub(super) fn describe_key(&self, is_from_secret: bool) -> Result<&str, &str> {
+    pub(super) fn describe_key(&self, reads_secrets: bool) -> Result<&str, &str> {
         match &self.credentials {
             Ok(_) if self.uses_cloud_credentials => Ok("this machine's cloud identity"),
-            Ok(_) if is_from_secret => Ok("the Secret's key"),
+            Ok(_) if reads_secrets => Ok("the Secret's key"),
             Ok(_) => Ok("the key of `--credentials`"),
+            Err(error) if error.reason == ErrorReason::NotRequested && !reads_secrets => {
+                Err("`readSecrets` is off")
+            }
             Err(error) => Err(&error.message),
         }
     }

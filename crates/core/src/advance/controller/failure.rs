@@ -3,13 +3,15 @@
 
 use std::collections::BTreeSet;
 
-use super::ObservedCluster;
 use super::exposure::{Exposure, Reach};
 use super::facts::is_outage;
 use super::fleet::{OutageEvidence, find_blamed_storage};
 use super::symptoms::Symptom;
 use super::way_out::FailedStorage;
-use super::{Diagnosed, DiagnosisRef, IncidentPlan, Interrupt, NewIncident, Reconciler, Step};
+use super::{
+    Diagnosed, DiagnosisRef, IncidentPlan, Interrupt, NewIncident, ObservedCluster, Reconciler,
+    Step,
+};
 use crate::advance::refused_key::needs_collector_restart;
 use crate::advance::{AdvanceState, KeyState, Progress, Reason, Rescue};
 use crate::diagnose::{Cause, Remedy};

@@ -156,7 +156,12 @@ impl<'a> Reconciler<'a> {
 
         if result.id == ids::TARGET_NOT_CHECKED {
             self.decision.unchecked.push(Unchecked {
-                level: result.level,
+                // Without `readSecrets`, the user has chosen to leave keys untested.
+                level: if self.run.reads_secrets {
+                    Level::Warn
+                } else {
+                    result.level
+                },
                 subject: format!("the destination of {}", pull.url),
                 reason: result.message.clone(),
             });

@@ -10,7 +10,7 @@ use jiff::{SignedDuration, Timestamp};
 
 use super::observed::Observed;
 use crate::diagnose::evidence::{DatedLog, Log, LogContext, PodRole};
-use crate::model::observed::{BackupObject, BackupState, ContainerState, PodState};
+use crate::model::observed::{BackupObject, BackupState, ClusterState, ContainerState, PodState};
 
 /// How long a Backup or pod may wait to start before it counts as stuck.
 const STARTUP_GRACE: SignedDuration = SignedDuration::from_mins(5);
@@ -180,7 +180,7 @@ pub(crate) fn lacks_collector(observed: &Observed) -> bool {
     let is_error = observed
         .cluster
         .as_ref()
-        .is_some_and(|cluster| cluster.is_in_error());
+        .is_some_and(ClusterState::is_in_error);
 
     is_pitr_enabled
         && is_error

@@ -10,11 +10,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::PlanFinding;
 use crate::model::backup::BackupSpec;
 use crate::model::cluster::Cluster;
-use crate::model::cron;
 use crate::model::finding::{Finding, Level, ids};
 use crate::model::incident::Action;
 use crate::model::placement::Placement;
 use crate::model::server_id::{ServerId, ServerMatch};
+use crate::model::{cron, service};
 use crate::plan::{BackupChange, ClusterPlan};
 
 /// Limits how many clusters each cluster is compared with, because a whole fleet may share one
@@ -35,7 +35,7 @@ struct LocationWriter<'a> {
     id: WriterId,
     description: String,
     server: ServerId,
-    /// As Git has it.
+    /// For messages.
     location: String,
     /// `None` for the binlog collector.
     cron: Option<&'a str>,
@@ -336,7 +336,7 @@ fn writers_by_location<'a>(
                     },
                     description,
                     server: cluster.server_of(storage),
-                    location,
+                    location: service::qualify(&location, cluster.id.namespace.as_deref()),
                     cron,
                 };
 

@@ -35,7 +35,7 @@ pub fn would_change(settings: &RepairSettings, spec: &BackupSpec, selected: &str
     };
     let on_endpoint = || {
         let storages = spec.storages.values();
-        storages.filter(|storage| storage.endpoint() == selected.endpoint())
+        storages.filter(|storage| storage.is_on_server_at(&selected.endpoint(), None))
     };
 
     settings.iter().any(|(field, value)| {

@@ -6,9 +6,8 @@ use crate::failure::{Failure, refused, usage};
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::incident::{FoundIncident, Incident, Stage};
 use crate::model::name::{abbreviate_list, closest_name};
-use crate::model::server_id::ServerId;
-use crate::model::server_id::ServerMatch;
-use crate::suggestion::{ArgumentValue, Arguments, Flag, Hint};
+use crate::model::server_id::{ServerId, ServerMatch, SiteId};
+use crate::suggestion::{ArgumentValue, Arguments, Flag, Hint, placeholder};
 
 /// The storage that failed.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -51,24 +50,28 @@ impl Outage {
             return Ok(Self::from_storage(first_clusters[0], storage));
         }
 
-        let describe = |members: &Vec<&Cluster>| {
+        let describe = |(server, members): (&ServerId, &Vec<&Cluster>)| {
             let endpoint = members[0].backup.storages[storage].endpoint();
             let ids = list_cluster_ids(members.iter().map(|cluster| &cluster.id));
-            format!("`{endpoint}` in {ids}")
+            match &members[0].placement().site {
+                SiteId::Context(Some(context)) if server.depends_on_site() => {
+                    format!("`{endpoint}` of context `{context}` in {ids}")
+                }
+                _ => format!("`{endpoint}` in {ids}"),
+            }
         };
-        let groups: Vec<String> = by_server.values().map(describe).collect();
+        let groups: Vec<String> = by_server.iter().map(describe).collect();
         let is_certain = by_server
             .keys()
             .any(|server| server.compare(first_server) == ServerMatch::Different);
         let verb = if is_certain { "is" } else { "may be" };
         let message = format!(
-            "storage `{storage}` {verb} on different servers: {}; \
-             name the clusters whose server has failed, as the hint does for the first",
+            "storage `{storage}` {verb} on different servers: {}; name the site or the clusters",
             groups.join("; ")
         );
-        Err(refused(message).hint(cluster_flags(
-            first_clusters.iter().map(|cluster| &cluster.id),
-        )))
+        // A hint that named one of them could move the backups of a healthy site.
+        let hint = Hint::flag(Flag::CLUSTER, placeholder("ROOT:NAMESPACE/NAME"));
+        Err(refused(message).hint(hint))
     }
 
     /// Returns the outage that open `incidents` record, or `None` if there are none or they

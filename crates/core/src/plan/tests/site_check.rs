@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::json;
 
 use super::fixture::PlanCase;
+use crate::model::finding::Finding;
 use crate::model::incident::Stage;
 use crate::model::live::{ErrorReason, RequestError};
 use crate::model::observed::BackupObject;
@@ -123,4 +124,21 @@ fn only_a_listing_settles_whether_the_binlog_folder_is_empty() {
             [vec![id], removed]
         );
     }
+}
+
+#[test]
+fn a_probe_never_refuses_a_plan_and_hides_no_worse_result() {
+    let mut plan = PlanCase::failover().plan();
+    plan.add_probe_findings(&[Finding::note("target-not-checked", "")]);
+    let failure = [Finding::refuse("target-unusable", "")];
+    assert_eq!(
+        changed_ids(&plan, |plan| plan.add_probe_findings(&failure)),
+        [["target-unusable"], ["target-not-checked"]]
+    );
+
+    plan.add_probe_findings(&failure);
+    let [_, removed] = changed_ids(&plan, |plan| {
+        plan.add_probe_findings(&[Finding::note("target-checked", "")]);
+    });
+    assert!(removed.is_empty());
 }

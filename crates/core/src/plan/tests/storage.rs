@@ -463,3 +463,12 @@ fn refuses_a_previously_failed_target_until_a_backup_succeeds_there() {
          Backup `x` succeeded there",
     );
 }
+
+#[test]
+fn refuses_point_in_time_recovery_without_a_storage() {
+    let plan = PlanCase::failover()
+        .patch_manifest("pitr: {storageName: ''}")
+        .plan();
+    assert_eq!(plan.findings[0].id, "storage-dangling");
+    assert!(plan.is_refused());
+}
