@@ -38,6 +38,16 @@ impl KeyContext<'_> {
 
     /// Returns the command that proposes a working key.
     pub(super) fn propose_command(&self, request: &KeyRequest) -> Option<SuggestedCommand> {
+        let requested_clusters = if self.scope.is_chosen_by_context {
+            let names = self.scope.clusters.iter().map(|scoped| &scoped.name);
+            names
+                .filter(|name| !self.scope.added_clusters.contains(name))
+                .cloned()
+                .collect()
+        } else {
+            request.clusters.clone()
+        };
+
         let key = WorkingKey {
             purpose: match request.storage {
                 KeyStorage::Existing(_) => KeyPurpose::Rotation(&self.scope.name),
@@ -46,7 +56,7 @@ impl KeyContext<'_> {
             },
             expiry: key_file::read_expiry(&request.key_file),
             clusters: &self.scope.clusters,
-            requested_clusters: &request.clusters,
+            requested_clusters: &requested_clusters,
             added_clusters: &self.scope.added_clusters,
         };
         key.propose_command(&request.propose_flags)

@@ -30,6 +30,10 @@ pub(super) struct KeyScope {
     pub(super) endpoint: String,
     /// `None` only while the scope has no cluster.
     pub(super) server_id: Option<ServerId>,
+    /// Whether `--context` chose between servers, so that later commands have to name the clusters.
+    pub(super) is_chosen_by_context: bool,
+    /// Whether Git has clusters for which `endpoint` may lead to another server.
+    pub(super) is_endpoint_ambiguous: bool,
     /// The namespace in which a short Service name is resolved.
     pub(super) namespace: Option<String>,
     /// The clusters that were not selected, but get the key through a shared Secret.

@@ -84,6 +84,11 @@ pub(super) fn resolve_scope<'a>(
 pub(super) fn add_key_users(scope: &mut KeyScope, git: &KeyUsers) -> anyhow::Result<()> {
     scope.add_sharing_storages(git)?;
     check_no_inline_keys(scope)?;
+    scope.is_endpoint_ambiguous = git
+        .declared
+        .clusters
+        .iter()
+        .any(|cluster| Some(cluster.server_at(&scope.endpoint)) != scope.server_id);
     scope
         .unchecked_messages
         .clone_from(&git.unread_folder_messages);
@@ -198,6 +203,7 @@ pub(super) fn scope_of_storage(
 
     let mut candidates = clusters.clone();
     candidates.retain(|cluster| cluster.backup.storages.contains_key(&name));
+    let is_name_ambiguous = Outage::from_name(&candidates, &name).is_err();
     if names.is_empty() {
         candidates = prefer_contexts(&candidates, contexts);
     }
@@ -216,6 +222,7 @@ pub(super) fn scope_of_storage(
         endpoint,
         namespace,
         server_id: Some(server.clone()),
+        is_chosen_by_context: is_name_ambiguous,
         ..KeyScope::default()
     };
     for cluster in clusters {
@@ -299,6 +306,7 @@ fn scope_of_target(
             && cluster.server_of(&storage).depends_on_site()
             && !on_site.contains(&cluster.id)
         {
+            scope.is_chosen_by_context = true;
             continue;
         }
         scope.endpoint = storage.endpoint();
@@ -318,9 +326,13 @@ fn scope_of_target(
         .map(|scoped| scoped.cluster.server_of(&scoped.storages[0]))
         .collect();
     if servers.len() > 1 {
-        let message =
-            format!("leeward.yaml has `{target_name}` on different servers for different clusters");
-        return Err(refused(message).hint(Hint::flag(Flag::CLUSTER, placeholder("NAMESPACE/NAME"))));
+        let message = format!(
+            "leeward.yaml has `{target_name}` on different servers for different clusters; name the clusters, or their site with `--context`"
+        );
+        return Err(refused(message).hint(Hint::flag(
+            Flag::CLUSTER,
+            placeholder("ROOT:NAMESPACE/NAME"),
+        )));
     }
 
     if scope.locations.is_empty() {

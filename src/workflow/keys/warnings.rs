@@ -8,6 +8,11 @@ use crate::s3::S3Credentials;
 impl KeyContext<'_> {
     pub(super) fn list_warnings(&self) -> Vec<String> {
         let mut warnings = Vec::new();
+        if self.scope.is_endpoint_ambiguous {
+            warnings.push(format!(
+"{} is not one server for all clusters: check that {}, where this machine tested the key, is the right one",
+self.scope.endpoint, self.scope.server().endpoint.url()));
+        }
         if !self.scope.added_clusters.is_empty() {
             warnings.push(format!(
                 "the key is also for {}, because of a shared Secret",

@@ -348,13 +348,12 @@ fn a_storage_name_with_an_endpoint_per_site_names_every_site() {
         &manifest.replace("127.0.0.1:1", "127.0.0.1:3"),
     );
     sites.repo.commit("Give one site its own server");
-    let endpoints =
-        "`127.0.0.1:1` in `eu:shop/db`; `127.0.0.1:3` in `us:shop/db`; a run handles one server";
+    let endpoints = "`127.0.0.1:1` in `eu:shop/db`; `127.0.0.1:3` in `us:shop/db`";
 
     let missing = sites.repo.leeward(&["plan"]);
     let expected = format!(
-        "error: `--storage` is missing: backups go to `old` ({endpoints})\n\
-         hint: leeward plan --storage old --cluster eu:shop/db\n"
+        "error: `--storage` is missing: backups go to `old` ({endpoints}; a run handles one server)\n\
+         hint: leeward plan --storage old --cluster ROOT:NAMESPACE/NAME\n"
     );
     assert_eq!(missing.stderr, expected);
 

@@ -21,7 +21,7 @@ const SERVICE_URLS: [&str; 3] = [
     "http://minio.shop.svc:80",
     "http://MinIO.shop.svc.cluster.local",
 ];
-const VARIABLE_URL: &str = "http://${MINIO}";
+const VARIABLE_URL: &str = "http://${HOST}:${PORT}";
 
 #[derive(Debug, Clone, Copy, PartialEq)]
 enum Server {
@@ -157,7 +157,11 @@ impl Case {
     fn build(&self, database: &Database) -> Value {
         let mut built = kustomize_build(&self.world.person.path().join(database.site));
         if let Server::Shared(number) = database.server {
-            built = built.replace(VARIABLE_URL, &shared_storage(&self.world, number).url());
+            let url = shared_storage(&self.world, number).url();
+            let (_, port) = url.rsplit_once(':').unwrap();
+            built = built
+                .replace("${HOST}", "127.0.0.1")
+                .replace("${PORT}", port);
         }
         built
             .split("\n---\n")
@@ -269,6 +273,10 @@ fn assert_commands_agree(seed: u64) {
         .replace(" --pr", "");
     for line in ["leeward plan --storage old --context eu", &suggested] {
         let plan = case.report(line);
+        assert!(
+            !plan["findings"].to_string().contains("\"refuse\""),
+            "seed {seed}: {plan:#}"
+        );
         // The folder of each new storage names its root and its cluster.
         let changes = plan["clusters"].to_string();
         for database in &case.databases {
@@ -352,6 +360,18 @@ fn a_service_on_two_sites_needs_a_context_and_gets_no_guess() {
         assert_ne!(report["kind"], "Failure", "{report:#}");
         assert!(!report.to_string().contains("us-db"), "{report:#}");
     }
+
+    let report = case.report(&format!("{key} --storage old --context eu"));
+    assert!(
+        report["next"].to_string().contains("--cluster eu:"),
+        "{report:#}"
+    );
+    assert!(
+        report["warnings"]
+            .to_string()
+            .contains("not one server for all"),
+        "{report:#}"
+    );
 }
 
 #[test_with::executable(kustomize || kubectl)]

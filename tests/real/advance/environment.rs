@@ -138,7 +138,9 @@ impl<'a> TwoSiteEnv<'a> {
                 for (flux, site) in [testbed.operator_flux(), testbed.flux()].iter().zip(SITES) {
                     let spec = self.storage_of_us.as_ref().map_or(json!({}), |own| {
                         let server = if site == "us" { own } else { &self.storage_a };
-                        json!({"postBuild": {"substitute": {"MINIO_URL": server.endpoint()}}})
+                        let variables =
+                            json!({"HOST": "127.0.0.1", "PORT": server.port().to_string()});
+                        json!({"postBuild": {"substitute": variables}})
                     });
                     flux.deploy_folders(repository, &[site], &spec).unwrap();
                 }
@@ -434,7 +436,7 @@ fn repository_files(
         }
         let mut yaml = serde_yaml::to_string(&manifest).unwrap();
         if variation.own_storage.is_some() {
-            yaml = yaml.replace(&storage_a.endpoint(), "${MINIO_URL}");
+            yaml = yaml.replace(&storage_a.endpoint(), "http://${HOST}:${PORT}");
         }
         files.insert(format!("{site}/cluster.yaml"), yaml);
         let kustomization = "resources:\n  - cluster.yaml\n".to_owned();

@@ -96,7 +96,9 @@ pub(crate) fn a_rotation_to_a_wrong_key_gets_a_warning_and_a_hold(testbed: &Test
     // The generated role covers only the Secrets that the base names.
     let report = env.advance();
     assert!(
-        report["findings"].to_string().contains("new-keys"),
+        report["findings"]
+            .to_string()
+            .contains("may not `get` `secrets`"),
         "{report:#}"
     );
     let account = env.account_namespace();

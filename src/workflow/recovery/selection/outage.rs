@@ -12,9 +12,9 @@ use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::incident::{Incident, Stage};
 use crate::model::placement::prefer_contexts;
 use crate::plan::selection::{
-    EndpointUsage, Outage, candidate_endpoints, cluster_flags, list_cluster_ids, no_storage_error,
+    EndpointUsage, Outage, candidate_endpoints, list_cluster_ids, no_storage_error,
 };
-use crate::suggestion::{Arguments, Flag, Subcommand, SuggestedCommand};
+use crate::suggestion::{Arguments, Flag, Subcommand, SuggestedCommand, placeholder};
 use crate::workflow::recovery::base::PlanContext;
 
 /// Returns the outage of the storage that the user has named. If the name stands for several servers,
@@ -76,7 +76,7 @@ pub(crate) fn infer_outage(
 }
 
 /// Asks which of several endpoints failed. Sites can use one storage name for different endpoints,
-/// and the example then selects the clusters of the first.
+/// and the example then names no cluster, because its site may be the healthy one.
 fn storage_question(usages: &[EndpointUsage]) -> Question {
     let mut by_name: Vec<(String, Vec<&EndpointUsage>)> = Vec::new();
     for usage in usages {
@@ -110,8 +110,8 @@ fn storage_question(usages: &[EndpointUsage]) -> Question {
 
     let (busiest_name, busiest_group) = &by_name[0];
     let mut example = Arguments::new().flag(Flag::STORAGE, busiest_name);
-    if let [first, _, ..] = busiest_group.as_slice() {
-        example = example.append(&cluster_flags(&first.clusters));
+    if busiest_group.len() > 1 {
+        example = example.flag(Flag::CLUSTER, placeholder("ROOT:NAMESPACE/NAME"));
     }
 
     let to_answer = |(name, group): (String, Vec<&EndpointUsage>)| {

@@ -114,7 +114,7 @@ fn missing_target_question(action: Option<Action>) -> Question {
     Question {
         option: MissingOption::Target,
         answers: Vec::new(),
-        reason: "`leeward.yaml` has no target that fits, so describe one with flags".to_owned(),
+        reason: "`leeward.yaml` has no target that fits and is on another server, so describe one with flags".to_owned(),
         example: Arguments::new()
             .flag(Flag::ENDPOINT, placeholder("URL"))
             .flag(Flag::BUCKET, placeholder("NAME"))

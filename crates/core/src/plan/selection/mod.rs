@@ -17,8 +17,6 @@ pub use left_behind::{OldStorage, UnselectedCluster, list_unmanaged};
 pub use open_incidents::describe_open_incidents;
 #[doc(hidden)]
 pub use outage::no_storage_error;
-pub use outage::{
-    Outage, cluster_flags, list_cluster_ids, resolve_storage_name, unknown_storage_error,
-};
+pub use outage::{Outage, list_cluster_ids, resolve_storage_name, unknown_storage_error};
 pub use recommendation::{Recommendation, diagnosis_command};
 pub use targets::{RankedTarget, TargetRanking};

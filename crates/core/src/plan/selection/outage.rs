@@ -7,7 +7,7 @@ use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::incident::{FoundIncident, Incident, Stage};
 use crate::model::name::{abbreviate_list, closest_name};
 use crate::model::server_id::{ServerId, ServerMatch, SiteId};
-use crate::suggestion::{ArgumentValue, Arguments, Flag, Hint, placeholder};
+use crate::suggestion::{ArgumentValue, Flag, Hint, placeholder};
 
 /// The storage that failed.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -50,23 +50,23 @@ impl Outage {
             return Ok(Self::from_storage(first_clusters[0], storage));
         }
 
-        let describe = |(server, members): (&ServerId, &Vec<&Cluster>)| {
+        let describe = |members: &Vec<&Cluster>| {
             let endpoint = members[0].backup.storages[storage].endpoint();
             let ids = list_cluster_ids(members.iter().map(|cluster| &cluster.id));
             match &members[0].placement().site {
-                SiteId::Context(Some(context)) if server.depends_on_site() => {
+                SiteId::Context(Some(context)) => {
                     format!("`{endpoint}` of context `{context}` in {ids}")
                 }
                 _ => format!("`{endpoint}` in {ids}"),
             }
         };
-        let groups: Vec<String> = by_server.iter().map(describe).collect();
+        let groups: Vec<String> = by_server.values().map(describe).collect();
         let is_certain = by_server
             .keys()
             .any(|server| server.compare(first_server) == ServerMatch::Different);
         let verb = if is_certain { "is" } else { "may be" };
         let message = format!(
-            "storage `{storage}` {verb} on different servers: {}; name the site or the clusters",
+            "storage `{storage}` {verb} on different servers: {}; name the clusters, or their site with `--context`",
             groups.join("; ")
         );
         // A hint that named one of them could move the backups of a healthy site.
@@ -235,10 +235,4 @@ pub fn unknown_storage_error<'a>(
 pub fn list_cluster_ids<'a>(ids: impl IntoIterator<Item = &'a ClusterId>) -> String {
     let names: Vec<String> = ids.into_iter().map(|id| format!("`{id}`")).collect();
     abbreviate_list(&names)
-}
-
-/// Returns the flags that select these clusters.
-pub fn cluster_flags<'a>(ids: impl IntoIterator<Item = &'a ClusterId>) -> Arguments {
-    ids.into_iter()
-        .fold(Arguments::new(), |flags, id| flags.flag(Flag::CLUSTER, id))
 }
