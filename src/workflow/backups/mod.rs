@@ -83,7 +83,7 @@ pub(crate) fn run(
     )
 }
 
-/// What the clusters of a run share, so that it lists a namespace or waits for a server only once.
+/// The caches of one run: the Backups of each namespace, and the servers that have timed out.
 struct SharedReads {
     lists: BackupCache,
     keys: StorageKeys,

@@ -37,6 +37,7 @@ pub(super) struct Checker<'a> {
     /// `None` if only Git is read.
     pub(super) forge: Option<Vec<CheckResult>>,
     pub(super) new_keys: KeyResults,
+    pub(super) has_several_sites: bool,
 
     /// By context.
     pub(super) site_tokens: Memo<Option<String>, Option<CheckResult>>,
@@ -86,6 +87,13 @@ impl<'a> Checker<'a> {
         forge: Option<Vec<CheckResult>>,
         clock: RunClock,
     ) -> Self {
+        let mut sites = rehearsal
+            .clusters
+            .iter()
+            .map(|rehearsed| &rehearsed.cluster.placement().site);
+        let first_site = sites.next();
+        let has_several_sites = sites.any(|site| Some(site) != first_site);
+
         let probes = workspace.probes();
         let keys = StorageKeys::new(request.reads_secrets, request.build.timeout)
             .with_stalled_servers(probes.stalled.clone());
@@ -97,6 +105,7 @@ impl<'a> Checker<'a> {
             prober: Prober::new(keys.clone(), clock, probes),
             forge,
             new_keys: KeyResults::new(),
+            has_several_sites,
             keys,
 
             site_tokens: Memo::default(),

@@ -7,8 +7,8 @@ use crate::integrity::Unchecked;
 use crate::model::backup::Storage;
 use crate::readiness::{
     CheckKind, CheckResult, KeyExpiry, OutageRehearsal, ProvenRecovery, Readiness,
-    check_certificate, check_key_expiry, check_missing_target, check_source, check_storage_class,
-    check_target_choice, check_write,
+    check_certificate, check_key_expiry, check_missing_target_in, check_source,
+    check_storage_class, check_target_choice, check_write, discount_service_probe,
 };
 use crate::s3::TlsTrust;
 use crate::suggestion::{Flag, Hint};
@@ -37,6 +37,7 @@ impl FailoverCheck<'_> {
             ..
         } = self.rehearsed;
         let spec = &cluster.backup;
+        let namespace = cluster.id.namespace.as_deref();
 
         let source = check_source(&self.rehearsed.provenance);
         if source.state.is_problem() {
@@ -45,7 +46,9 @@ impl FailoverCheck<'_> {
 
         let mut results: Vec<CheckResult> = storages_without_target
             .iter()
-            .map(|name| check_missing_target(spec, &spec.storages[name], !outages.is_empty()))
+            .map(|name| {
+                check_missing_target_in(namespace, spec, &spec.storages[name], !outages.is_empty())
+            })
             .map(|result| self.explain_missing_target(result))
             .collect();
         results.extend(check_target_choice(&self.checker.rehearsal.config, outages));
@@ -212,6 +215,14 @@ impl FailoverCheck<'_> {
             if !results.iter().any(|result| result.check == check) {
                 results.push(access.skip_dependent(check));
             }
+        }
+
+        if self.checker.has_several_sites {
+            let namespace = self.rehearsed.cluster.id.namespace.as_deref();
+            results = results
+                .into_iter()
+                .map(|result| discount_service_probe(result, storage, namespace))
+                .collect();
         }
         results
     }

@@ -231,9 +231,20 @@ pub fn check_missing_target(
     storage: &Storage,
     has_other_recovery: bool,
 ) -> CheckResult {
+    check_missing_target_in(None, spec, storage, has_other_recovery)
+}
+
+/// Like [`check_missing_target`], with the `namespace` that completes a short Service name.
+#[doc(hidden)]
+pub fn check_missing_target_in(
+    namespace: Option<&str>,
+    spec: &BackupSpec,
+    storage: &Storage,
+    has_other_recovery: bool,
+) -> CheckResult {
     let is_on_same_server = |name: &str| {
         let other = spec.storages.get(name);
-        other.is_some_and(|other| other.endpoint() == storage.endpoint())
+        other.is_some_and(|other| other.is_on_server_at(&storage.endpoint(), namespace))
     };
     // A failing binlog collector stops the backups to every storage.
     let has_binlogs = spec.active_pitr_storage().is_some_and(is_on_same_server);
@@ -283,5 +294,31 @@ fn adapt_hint(id: &str, hint: Option<&Hint>, plan_command: &SuggestedCommand) ->
         Some(Hint::Command(command)) if command.is_leeward(Subcommand::Propose) => plan.into(),
         Some(hint) => hint.clone(),
         None => plan.into(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::readiness::Readiness;
+
+    #[test]
+    fn another_name_of_a_service_is_no_second_server() {
+        for (url, expected) in [
+            ("http://minio.shop.svc", Readiness::NotReady),
+            ("http://minio.other.svc", Readiness::Ready),
+        ] {
+            let storage = |url| json!({"type": "s3", "s3": {"endpointUrl": url, "bucket": "b"}});
+            let spec = BackupSpec::from_value(&json!({
+                "storages": {"a": storage("http://minio"), "b": storage(url)},
+                "schedule": [{"name": "daily", "schedule": "0 3 * * *", "storageName": "b"}],
+            }))
+            .unwrap();
+
+            let result = check_missing_target_in(Some("shop"), &spec, &spec.storages["a"], true);
+            assert_eq!(result.state, expected, "{url}");
+        }
     }
 }

@@ -31,7 +31,8 @@ pub use expiring_keys::warn_expiring_keys;
 pub use expiry::{KeyExpiry, check_certificate, check_key_expiry, describe_key_expiry};
 pub use expiry::{check_forge_token, check_site_token};
 pub use failover::{
-    OutageRehearsal, ProvenRecovery, RehearsalError, check_missing_target, check_target_choice,
+    OutageRehearsal, ProvenRecovery, RehearsalError, check_missing_target, check_missing_target_in,
+    check_target_choice,
 };
 pub use health::Health;
 pub use new_key::{KeyRehearsal, has_key_settings};
@@ -46,8 +47,8 @@ pub use source::{check_source, warn_assumed_source};
 pub use storage_class::check_storage_class;
 pub(crate) use storage_class::find_storage_class;
 pub use target::{
-    accepted_new_key, judge_target, judge_volume_target, unchecked_target, untested_target,
-    worst_target_result,
+    accepted_new_key, discount_service_probe, judge_target, judge_volume_target, unchecked_target,
+    untested_target, worst_target_result,
 };
 pub use target_choice::{
     TargetCandidate, TargetChoice, TargetObstacle, choose_target, keep_better_targets,

@@ -2,11 +2,12 @@
 
 use serde_json::Value;
 
-use super::{CheckKind, Health, Readiness, check_access, check_storage_class};
+use super::{CheckKind, CheckResult, Health, Readiness, check_access, check_storage_class};
 use crate::model::backup::Storage;
 use crate::model::finding::{Finding, ids};
 use crate::model::probe::ProbeLog;
 use crate::model::service::is_service;
+use crate::suggestion::{Flag, Hint, placeholder};
 
 /// Returns a refusal if backups to `storage` would fail, a warning if this machine cannot tell, and
 /// otherwise a note. `key` names the key that was sent, or says why there was none.
@@ -74,6 +75,29 @@ pub fn unchecked_target(target: &str, reason: &str) -> Finding {
     ))
 }
 
+/// Marks the passed probe of a Service as not checked, in a run that covers several sites. This
+/// machine resolves the Services of one site at most. A problem stays, because one site has it.
+#[doc(hidden)]
+pub fn discount_service_probe(
+    result: CheckResult,
+    storage: &Storage,
+    namespace: Option<&str>,
+) -> CheckResult {
+    let endpoint = storage.endpoint();
+    if result.state != Readiness::Ready || !is_service(&endpoint, |label| Some(label) == namespace)
+    {
+        return result;
+    }
+
+    let message = format!(
+        "{endpoint} may have led to the Service of another site, so check each site from inside it"
+    );
+    result
+        .check
+        .not_checked(message)
+        .hint(Hint::flag(Flag::CONTEXT, placeholder("NAME")))
+}
+
 /// Returns the note for a destination to which no request was sent.
 #[doc(hidden)]
 pub fn untested_target(target: &str, reason: &str) -> Finding {
@@ -106,6 +130,25 @@ mod tests {
 
     use super::*;
     use crate::model::finding::Level;
+
+    #[test]
+    fn a_service_that_may_be_on_another_site_is_never_ready() {
+        let passed = CheckKind::Access.ready("");
+        let failed = CheckKind::Access.not_ready("bucket-missing", "");
+        for (url, result, expected) in [
+            ("http://minio.s3.svc", &passed, Readiness::NotChecked),
+            ("http://minio.shop", &passed, Readiness::NotChecked),
+            ("http://minio.s3.svc", &failed, Readiness::NotReady),
+            ("http://s3.example.com", &passed, Readiness::Ready),
+        ] {
+            let storage = Storage {
+                name: "dr".to_owned(),
+                value: json!({"type": "s3", "s3": {"endpointUrl": url, "bucket": "b"}}),
+            };
+            let result = discount_service_probe(result.clone(), &storage, Some("shop"));
+            assert_eq!(result.state, expected, "{url}");
+        }
+    }
 
     #[test]
     fn only_a_host_that_was_reached_can_be_dead() {

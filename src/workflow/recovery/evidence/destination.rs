@@ -101,7 +101,7 @@ pub(super) fn test_destinations(
             ));
         }
 
-        // The pods use the key in the Secret, so a file only stands in for it.
+        // Prefer the key in the Secret to `--credentials`, because the backup pods use it.
         match (test.live, &with_file) {
             (Some(_), _) if options.reads_secrets => test.run(&with_secrets, sites),
             (_, Some(with_file)) => test.run(with_file, sites),
