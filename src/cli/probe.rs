@@ -51,7 +51,7 @@ pub struct ProbeArgs {
     /// Overall time limit in seconds for cluster reads and probes [default: 10, or 30 with
     /// --as-target]
     ///
-    /// The fetch of remote bases comes first, and gets the same time.
+    /// The remote bases of a database get the same time before that, and all others a tenth of it.
     #[arg(long, env = "LEEWARD_TIMEOUT", value_name = "SECONDS")]
     #[arg(value_parser = clap::value_parser!(u64).range(1..=3_600))]
     pub timeout: Option<u64>,

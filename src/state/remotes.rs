@@ -20,10 +20,19 @@ use crate::{download, parallel};
 const BASE_ADVICE: &str = "check the address and your access to it";
 const FILE_ADVICE: &str = "check the address, which must need no login";
 
+/// How long a run waits for remotes.
+#[derive(Clone, Copy)]
+pub(super) struct FetchLimits {
+    /// For each request.
+    pub(super) request: Duration,
+    /// For all remotes of the folders in which nothing suggests a cluster, taken together.
+    pub(super) optional: Option<Duration>,
+}
+
 /// Fetches any address. Only files that the user trusts may choose one.
 pub(super) struct Fetcher {
     repository: Arc<SharedRepository>,
-    timeout: Duration,
+    limits: FetchLimits,
     files: Memo<RemoteAddress, Result<Arc<RemoteFiles>, Failure>>,
     /// By repository and revision.
     commits: Memo<(String, String), anyhow::Result<FetchedCommit>>,
@@ -32,20 +41,49 @@ pub(super) struct Fetcher {
 }
 
 impl Fetcher {
-    pub(super) fn new(repository: Arc<SharedRepository>, timeout: Duration) -> Self {
+    pub(super) fn new(repository: Arc<SharedRepository>, limits: FetchLimits) -> Self {
         Self {
             repository,
-            timeout,
+            limits,
             files: Memo::default(),
             commits: Memo::default(),
             stalled_servers: Mutex::default(),
         }
     }
 
-    fn fetch_uncached(&self, address: &RemoteAddress) -> anyhow::Result<RemoteFiles> {
+    fn fetch_until(
+        &self,
+        address: &RemoteAddress,
+        deadline: Option<Instant>,
+    ) -> Result<Arc<RemoteFiles>, Failure> {
+        let result = self.files.get_or_init(address.clone(), || {
+            self.fetch_uncached(address, deadline)
+                .map(Arc::new)
+                .map_err(|error| {
+                    let mut failure = to_failure(&error);
+                    failure.message = format!("failed to fetch `{address}`: {}", failure.message);
+                    failure
+                        .hint
+                        .get_or_insert_with(|| unreachable_hint(address).into());
+                    failure
+                })
+        });
+        Result::clone(&result)
+    }
+
+    fn prefetch_until(&self, addresses: &[RemoteAddress], deadline: Option<Instant>) {
+        let distinct = Vec::from_iter(BTreeSet::from_iter(addresses));
+        parallel::map(&distinct, |address| self.fetch_until(address, deadline));
+    }
+
+    fn fetch_uncached(
+        &self,
+        address: &RemoteAddress,
+        deadline: Option<Instant>,
+    ) -> anyhow::Result<RemoteFiles> {
         let download = |url| {
-            self.unless_stalled(address, || {
-                Ok(download::fetch(url, self.timeout, FILE_BYTES)?)
+            self.unless_stalled(address, deadline, |timeout| {
+                Ok(download::fetch(url, timeout, FILE_BYTES)?)
             })
         };
         let Some(base) = address.base() else {
@@ -58,17 +96,22 @@ impl Fetcher {
             Some(Ok(content)) if has_manifests(&content) => {
                 Ok(RemoteFiles::from_file(address, content))
             }
-            _ => self.read_base(address, base),
+            _ => self.read_base(address, base, deadline),
         }
     }
 
-    fn read_base(&self, address: &RemoteAddress, base: &GitBase) -> anyhow::Result<RemoteFiles> {
+    fn read_base(
+        &self,
+        address: &RemoteAddress,
+        base: &GitBase,
+        deadline: Option<Instant>,
+    ) -> anyhow::Result<RemoteFiles> {
         let key = (base.repository.clone(), base.revision.clone());
         let commit = self.commits.get_or_init(key, || {
             // `build` also works outside a repository.
             let clone = self.repository.handle().ok();
-            self.unless_stalled(address, || {
-                FetchedCommit::fetch(clone, &base.repository, &base.revision, self.timeout)
+            self.unless_stalled(address, deadline, |timeout| {
+                FetchedCommit::fetch(clone, &base.repository, &base.revision, timeout)
             })
         });
         borrow_result(&commit)?
@@ -78,16 +121,20 @@ impl Fetcher {
     fn unless_stalled<T>(
         &self,
         address: &RemoteAddress,
-        request: impl FnOnce() -> anyhow::Result<T>,
+        deadline: Option<Instant>,
+        request: impl FnOnce(Duration) -> anyhow::Result<T>,
     ) -> anyhow::Result<T> {
         let server = address.server();
-        if self.stalled_servers().contains(server) {
+        let timeout = deadline.map_or(self.limits.request, |deadline| {
+            deadline.saturating_duration_since(Instant::now())
+        });
+        if timeout.is_zero() || self.stalled_servers().contains(server) {
             return Err(external(format!("`{server}` did not answer in time")).into());
         }
 
         let started = Instant::now();
-        let result = request();
-        if result.is_err() && started.elapsed() >= self.timeout {
+        let result = request(timeout);
+        if result.is_err() && started.elapsed() >= self.limits.request {
             self.stalled_servers().insert(server.to_owned());
         }
         result
@@ -101,22 +148,16 @@ impl Fetcher {
 
 impl RemoteSource for Fetcher {
     fn fetch(&self, address: &RemoteAddress) -> Result<Arc<RemoteFiles>, Failure> {
-        let result = self.files.get_or_init(address.clone(), || {
-            self.fetch_uncached(address).map(Arc::new).map_err(|error| {
-                let mut failure = to_failure(&error);
-                failure.message = format!("failed to fetch `{address}`: {}", failure.message);
-                failure
-                    .hint
-                    .get_or_insert_with(|| unreachable_hint(address).into());
-                failure
-            })
-        });
-        Result::clone(&result)
+        self.fetch_until(address, None)
     }
 
     fn prefetch(&self, addresses: &[RemoteAddress]) {
-        let distinct = Vec::from_iter(BTreeSet::from_iter(addresses));
-        parallel::map(&distinct, |address| self.fetch(address));
+        self.prefetch_until(addresses, None);
+    }
+
+    fn prefetch_optional(&self, addresses: &[RemoteAddress]) {
+        let deadline = self.limits.optional.map(|limit| Instant::now() + limit);
+        self.prefetch_until(addresses, deadline);
     }
 }
 
@@ -189,6 +230,13 @@ impl BaseRemotes {
             })
     }
 
+    fn list_allowed(&self, addresses: &[RemoteAddress]) -> Vec<RemoteAddress> {
+        addresses
+            .iter()
+            .flat_map(|address| self.restrict(address))
+            .collect()
+    }
+
     fn list_direct(&self) -> anyhow::Result<Vec<RemoteAddress>> {
         let repository = self.fetcher.repository.handle()?;
         let tree = repository.tree(&repository.base(self.revision.as_deref())?.commit)?;
@@ -218,7 +266,11 @@ impl RemoteSource for BaseRemotes {
     }
 
     fn prefetch(&self, addresses: &[RemoteAddress]) {
-        let allowed = addresses.iter().flat_map(|address| self.restrict(address));
-        self.fetcher.prefetch(&allowed.collect::<Vec<_>>());
+        self.fetcher.prefetch(&self.list_allowed(addresses));
+    }
+
+    fn prefetch_optional(&self, addresses: &[RemoteAddress]) {
+        self.fetcher
+            .prefetch_optional(&self.list_allowed(addresses));
     }
 }

@@ -4,7 +4,7 @@ use std::sync::{Arc, LazyLock, Mutex, OnceLock, PoisonError, Weak};
 use std::time::Duration;
 
 use super::deployment::{ClusterSet, SurveyedFleet};
-use super::remotes::{BaseRemotes, Fetcher, NoRemotes};
+use super::remotes::{BaseRemotes, FetchLimits, Fetcher, NoRemotes};
 use super::shared_repository::SharedRepository;
 use super::sites::{BackupCache, ClusterSelector, ConnectedCluster, LiveCluster};
 use super::unread::{UnreadReason, UnreadSource};
@@ -34,24 +34,43 @@ pub(crate) struct Workspace {
 
 impl Workspace {
     pub(crate) fn new(repository: &RepositoryOptions, build: BuildOptions) -> Self {
-        Self::with_fetch_timeout(repository, build, build.timeout)
+        let limits = FetchLimits {
+            request: build.timeout,
+            optional: None,
+        };
+        Self::with_limits(repository, build, limits)
     }
 
     /// Like [`Self::new`], for a command without flags for the builder. `timeout` limits each fetch of
-    /// a remote base. A build waits for no server, so it gets at least the default time.
+    /// a remote base.
     pub(crate) fn with_timeout(repository: &RepositoryOptions, timeout: Duration) -> Self {
-        let mut build = BuildOptions::default();
-        build.timeout = build.timeout.max(timeout);
-        Self::with_fetch_timeout(repository, build, timeout)
+        let limits = FetchLimits {
+            request: timeout,
+            optional: None,
+        };
+        Self::with_limits(repository, BuildOptions::default(), limits)
     }
 
-    fn with_fetch_timeout(
+    /// Like [`Self::with_timeout`], but hardly waits for the remotes of a folder in which nothing
+    /// suggests a cluster. A diagnosis finds such a cluster on its site anyway.
+    pub(crate) fn for_diagnosis(repository: &RepositoryOptions, timeout: Duration) -> Self {
+        let limits = FetchLimits {
+            request: timeout,
+            optional: Some(timeout / 10),
+        };
+        Self::with_limits(repository, BuildOptions::default(), limits)
+    }
+
+    fn with_limits(
         repository: &RepositoryOptions,
-        build: BuildOptions,
-        timeout: Duration,
+        mut build: BuildOptions,
+        limits: FetchLimits,
     ) -> Self {
+        // A build waits for no server, so a short limit for fetches does not apply to it.
+        build.timeout = build.timeout.max(limits.request);
+
         let shared = Arc::new(SharedRepository::new(repository.path.clone()));
-        let fetcher = Arc::new(Fetcher::new(Arc::clone(&shared), timeout));
+        let fetcher = Arc::new(Fetcher::new(Arc::clone(&shared), limits));
         let remotes = BaseRemotes::new(Arc::clone(&fetcher), repository.base.clone());
         let workspace = Self {
             repository: shared,

@@ -31,10 +31,7 @@ fn the_timeout_ends_the_wait_for_a_remote_base() {
         Response::new(404, "")
     });
     let mut world = World::healthy_with(|repo| {
-        let text = format!(
-            "resources: ['{}/vendor/app//deploy?ref=v1']\n",
-            remote.url()
-        );
+        let text = format!("resources: ['{}/vendor/app/deploy']\n", remote.url());
         repo.write("apps/kustomization.yaml", &text);
     });
 
@@ -65,4 +62,32 @@ fn the_clusters_of_a_namespace_share_one_list_of_backups() {
         .iter()
         .filter(|request| request.path.ends_with("backups"));
     assert_eq!(lists.count(), 1);
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_diagnosis_waits_only_for_the_remote_base_of_a_database() {
+    for (folder, is_awaited) in [("apps", false), ("eu", true)] {
+        let remote = Server::start(|_| {
+            std::thread::sleep(DELAY);
+            Response::new(404, "")
+        });
+        let mut world = World::healthy();
+        let text = format!("bases: ['{}/vendor/app/deploy']\n", remote.url());
+        world
+            .person
+            .write("apps/kustomization.yaml", "namespace: apps\n");
+        world
+            .person
+            .append(&format!("{folder}/kustomization.yaml"), &text);
+        world.person.commit("Add a remote base");
+        world.push();
+
+        world
+            .follow("leeward diagnose --context us --timeout 30")
+            .success();
+
+        // Git sends its request only if leeward has waited for the 404 for the file.
+        assert_eq!(remote.requests().len() > 1, is_awaited, "{folder}");
+    }
 }

@@ -1,5 +1,7 @@
 //! Finds the kustomizations that get a cluster from a remote.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use super::IndexedTree;
 use super::remote::{
     RemoteFiles, RemoteReferences, RemoteSource, fetch_recursively, find_references,
@@ -24,11 +26,27 @@ impl IndexedTree<'_> {
                 .filter(|(_, roots)| !roots.is_empty())
                 .collect();
 
-        let addresses: Vec<_> = candidates
-            .iter()
-            .flat_map(|(references, _)| references.addresses.clone())
-            .collect();
-        source.prefetch(&addresses);
+        if candidates.is_empty() {
+            return;
+        }
+
+        // The required remotes come first, so that a repository in both lists gets the full time.
+        let likely_roots = self.find_likely_roots();
+        let mut required = Vec::new();
+        let mut optional = Vec::new();
+        for (references, roots) in &candidates {
+            let is_required = roots
+                .iter()
+                .any(|root| likely_roots.contains(root) || self.usage().has_incident(root));
+            let addresses = if is_required {
+                &mut required
+            } else {
+                &mut optional
+            };
+            addresses.extend_from_slice(&references.addresses);
+        }
+        source.prefetch(&required);
+        source.prefetch_optional(&optional);
 
         for (references, roots) in candidates {
             match has_remote_cluster(&references, source) {
@@ -45,6 +63,18 @@ impl IndexedTree<'_> {
                 }
             }
         }
+    }
+
+    /// Returns the roots in which the repository's own files have or suggest a cluster.
+    fn find_likely_roots(&self) -> BTreeSet<RepoPath> {
+        let gaps = self.find_gaps(&[], BTreeMap::new());
+        let manifests = self.scan.clusters.iter().map(|file| &file.path);
+        manifests
+            .chain(self.releases.keys())
+            .flat_map(|path| self.find_roots_above(path))
+            .chain(gaps.possible_roots)
+            .chain(gaps.configured_roots)
+            .collect()
     }
 
     /// Returns the roots that build `folder`, unless nothing deploys them.

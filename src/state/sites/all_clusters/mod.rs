@@ -22,7 +22,7 @@ use crate::parallel;
 use crate::report::ClusterRow;
 use crate::state::Sites;
 use crate::state::deployment::SurveyedFleet;
-use crate::state::unread::{UnreadSource, live_cluster_keys};
+use crate::state::unread::{UnreadReason, UnreadSource, live_cluster_keys};
 use crate::suggestion::{Flag, Hint, placeholder};
 use site::{FoundCluster, GitIndex, Site};
 
@@ -61,7 +61,12 @@ impl AllClusters {
         let SurveyedFleet { fleet, mut unread } = surveyed;
         let mut all = Self::list(connections, &fleet, flags);
         unread.retain(|source| !all.resolves_key(source, flags));
-        let failed = unread.iter().filter(|source| source.failure().is_some());
+        // A live cluster that Git lacks may come from a remote that was not fetched.
+        let has_undeclared = all.undeclared().any(|(_, names)| !names.is_empty());
+        let failed = unread.iter().filter(|source| match source.reason {
+            UnreadReason::Remote(_) => has_undeclared,
+            _ => source.failure().is_some(),
+        });
         all.notes
             .extend(failed.map(|source| source.to_finding().message));
 

@@ -33,6 +33,12 @@ pub trait RemoteSource: Send + Sync {
 
     /// Announces calls of [`Self::fetch`], so that the source can wait for all servers at once.
     fn prefetch(&self, addresses: &[RemoteAddress]);
+
+    /// Like [`Self::prefetch`], for the remotes of folders in which nothing suggests a cluster. The
+    /// source may give up on these sooner.
+    fn prefetch_optional(&self, addresses: &[RemoteAddress]) {
+        self.prefetch(addresses);
+    }
 }
 
 /// Returns the files at `address`, and those of all remotes that they use.
