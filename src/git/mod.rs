@@ -18,6 +18,7 @@ mod branch;
 mod change_status;
 mod commit;
 mod commit_info;
+mod compat;
 mod config;
 mod demo;
 mod diff;

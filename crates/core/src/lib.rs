@@ -23,6 +23,7 @@
 //! - `drill` decides the steps of a test restore.
 //! - `provenance` decides who deploys a cluster, and `compatibility` whether its versions fit.
 //! - `direct_script` turns a plan into `kubectl` commands.
+//! - `compat` has the methods that only the released Rust API needs.
 //! - `next` chooses the command that a report suggests.
 //! - [`failure`] has the errors that the user can fix, and [`suggestion`] the hints for them.
 //! - [`report`] formats the results, and [`redact`] removes secrets from them.
@@ -44,9 +45,9 @@ macro_rules! impl_as_str {
 
 pub mod advance;
 pub mod backups;
+mod compat;
 #[doc(hidden)]
 pub mod compatibility;
-
 pub mod diagnose;
 #[doc(hidden)]
 pub mod direct_script;

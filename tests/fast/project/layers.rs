@@ -24,6 +24,7 @@ fn may_import(importer: &str, imported: &str) -> bool {
             "errors",
             "fleet",
             "git",
+            "integrity",
             "kubernetes",
             "kustomize",
             "plan",

@@ -49,11 +49,7 @@ pub enum Recoverer {
 
 impl Recoverer {
     /// The recoverer comes from the init image, which follows `crVersion`.
-    pub fn from_cr_version(cr_version: &str) -> Self {
-        Version::parse(cr_version).map_or(Self::Unknown, Self::of_version)
-    }
-
-    pub(super) fn of_version(cr_version: Version) -> Self {
+    pub(crate) fn of_version(cr_version: Version) -> Self {
         match cr_version.minor {
             ..=18 => Self::ByName,
             19 => Self::ByNameFromFirstUuid,

@@ -297,7 +297,7 @@ impl Config {
     }
 
     /// Returns the shared targets and those of each cluster.
-    fn all_targets(&self) -> impl Iterator<Item = (&String, &TargetEntry)> {
+    pub(crate) fn all_targets(&self) -> impl Iterator<Item = (&String, &TargetEntry)> {
         let own = self.clusters.values().flat_map(|entry| &entry.targets);
         self.targets.iter().chain(own)
     }
@@ -388,11 +388,6 @@ impl Config {
     /// Returns whether the file names any context.
     pub fn has_contexts(&self) -> bool {
         self.context.is_some() || self.has_own_contexts()
-    }
-
-    /// Returns whether the file defines any target.
-    pub fn has_targets(&self) -> bool {
-        self.all_targets().next().is_some()
     }
 
     /// Returns whether any cluster has a context of its own.

@@ -56,6 +56,11 @@ pub(crate) fn has_failed_last_backup<'a>(
         .is_some_and(is_unsuccessful)
 }
 
+/// Returns whether a Backup has not ended, and still has time to.
+pub(crate) fn is_in_progress(backup: &BackupObject, now: Timestamp) -> bool {
+    !backup.state.is_finished() && !is_stuck(backup, now)
+}
+
 /// Returns whether a Backup should have begun to run or have ended by now.
 pub(crate) fn is_stuck(backup: &BackupObject, now: Timestamp) -> bool {
     let limit = match backup.state {

@@ -8,7 +8,7 @@ use crate::model::backup::{BackupSpec, Schedule};
 use crate::model::cron::Cron;
 use crate::model::duration::format_time;
 use crate::model::observed::BackupObject;
-use crate::model::symptoms::is_stuck;
+use crate::model::symptoms::is_in_progress;
 use crate::model::version::VersionRules;
 use crate::plan::{check_cron, check_storage_references};
 
@@ -97,12 +97,10 @@ pub(super) fn check_runs_after(
     }
 
     // A Backup that was created later belongs to a later run, so this run was still missed.
-    let is_in_progress = |backup: &BackupObject| {
-        !backup.state.is_finished()
-            && !is_stuck(backup, now)
-            && backup.meta.created_at <= Some(deadline)
+    let is_due_run = |backup: &BackupObject| {
+        is_in_progress(backup, now) && backup.meta.created_at <= Some(deadline)
     };
-    if backups.iter().any(is_in_progress) {
+    if backups.iter().any(is_due_run) {
         return CHECK.ready(format!("the backup that was due at {due} is in progress"));
     }
 

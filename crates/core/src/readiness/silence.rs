@@ -11,7 +11,7 @@ use crate::integrity::{binlog_key_prefix, gtid_cache_key, last_collector_write};
 use crate::model::backup::{BackupSpec, PitrSpec, Storage};
 use crate::model::observed::{BackupObject, ClusterState};
 use crate::model::stored_object::StoredObject;
-use crate::model::symptoms::{MAX_ROLLOUT_TIME, is_stuck};
+use crate::model::symptoms::{MAX_ROLLOUT_TIME, is_in_progress};
 
 /// The name of a binlog starts with its time in seconds. Without the last four digits, it is the
 /// prefix of all binlogs in a period of this length.
@@ -31,9 +31,11 @@ pub struct ExpectedActivity<'a> {
 impl ExpectedActivity<'_> {
     /// Describes the first scheduled run that has produced no backup, unless one is in progress.
     pub fn find_missed_run(&self) -> Option<String> {
-        let is_in_progress =
-            |backup: &BackupObject| !backup.state.is_finished() && !is_stuck(backup, self.now);
-        if self.cluster.is_paused || self.backups.iter().any(is_in_progress) {
+        let is_busy = self
+            .backups
+            .iter()
+            .any(|backup| is_in_progress(backup, self.now));
+        if self.cluster.is_paused || is_busy {
             return None;
         }
 

@@ -7,12 +7,13 @@ use jiff::{SignedDuration, Timestamp};
 
 use super::fleet::{Doubt, Route};
 use super::{NewBackup, ObservedCluster, ProbeRecord, Reconciler, Step};
-use crate::advance::{Attempts, Progress, Reason, is_stuck};
+use crate::advance::{Attempts, Progress, Reason};
 use crate::diagnose::Cause;
 use crate::model::backup::Storage;
 use crate::model::finding::Level;
 use crate::model::new_key::fingerprint;
 use crate::model::observed::{BackupObject, BackupState, STORAGE_PASSED_ANNOTATION};
+use crate::model::symptoms::is_in_progress;
 use crate::readiness::Health;
 
 const PROBE_PURPOSE: &str = "probe";
@@ -24,10 +25,6 @@ const DIGEST_CHARS: usize = 8;
 pub(super) fn is_probe_backup(backup: &BackupObject) -> bool {
     let tested = backup.tested_change.as_ref();
     tested.is_some_and(|tested| tested.incident == PROBE_PURPOSE)
-}
-
-fn is_in_progress(backup: &BackupObject, now: Timestamp) -> bool {
-    !backup.state.is_finished() && !is_stuck(backup, now)
 }
 
 /// Returns whether a new Backup would start, and show something about the settings in Git.
