@@ -16,9 +16,10 @@ use crate::model::selector::Selector;
 use crate::model::target_entry::TargetEntry;
 use crate::parallel;
 use crate::state::unread::UnreadSource;
-use crate::suggestion::{Flag, Hint, placeholder};
+use crate::suggestion::{ArgumentValue, Flag, Hint, placeholder};
 
 /// The clusters, configuration and incidents at one revision.
+#[derive(Clone)]
 pub(crate) struct ClusterSet {
     pub(crate) clusters: Vec<Cluster>,
     /// The indices into `clusters` for each `NAMESPACE/NAME`.
@@ -229,10 +230,13 @@ pub fn select_one_cluster<'a>(
         .map(|cluster| cluster.id.to_string())
         .collect();
     let ids: Vec<&str> = ids.iter().map(String::as_str).collect();
+    // Suggesting one of several matches could direct a change to a healthy site.
     let suggested = match name {
-        Some(name) if is_unknown => closest_cluster_name(name, &ids).unwrap_or(ids[0]),
-        _ => ids[0],
+        Some(name) if is_unknown => closest_cluster_name(name, &ids).or(Some(ids[0])),
+        Some(_) => None,
+        None => Some(ids[0]),
     };
+    let suggested = ArgumentValue::known_or(suggested, "ROOT:NAMESPACE/NAME");
 
     Err(
         refused(format!("{problem}: there are `{}`", ids.join("`, `")))

@@ -9,6 +9,7 @@ use super::read_clusters;
 use crate::builder::{BuildOutput, Builder, Extent};
 use crate::discovery::kustomization::KUSTOMIZATION_FILE_NAMES;
 use crate::discovery::{self, Root};
+use crate::errors::clone_error;
 use crate::failure::{Failure, hint_of, kind_of};
 use crate::kustomize::files::{Entry, Files};
 use crate::kustomize::restrict::Restrictor;
@@ -22,6 +23,15 @@ use crate::state::changes::{FileChanges, with_changes};
 pub(crate) struct BrokenRoot {
     pub root: Root,
     pub error: anyhow::Error,
+}
+
+impl Clone for BrokenRoot {
+    fn clone(&self) -> Self {
+        Self {
+            root: self.root.clone(),
+            error: clone_error(&self.error),
+        }
+    }
 }
 
 impl BrokenRoot {

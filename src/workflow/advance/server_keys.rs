@@ -77,8 +77,12 @@ fn read_state(
     open: &OpenIncident,
 ) -> anyhow::Result<ProposedKeyState> {
     let incident = &open.incident;
+    let live = snapshot.observation(task.cluster).ok();
+    let cluster = task
+        .cluster
+        .on_site(live.and_then(|live| live.state.as_ref().ok()));
     let mut names = incident.affected.storages.iter();
-    let storage = names.find_map(|name| task.cluster.backup.storages.get(name));
+    let storage = names.find_map(|name| cluster.backup.storages.get(name));
     let proposal = open.proposal.as_ref();
     let tip = proposal.and_then(|proposal| snapshot.repository.commit_by_id(&proposal.commit));
     let (Some(key), Some(storage), Some(tip)) = (&incident.cause.new_key, storage, tip) else {
@@ -104,13 +108,15 @@ pub(super) fn delete_unused(observer: &Observer<'_>, remote: &Remote<'_>, log: &
     }
     let mut servers = BTreeMap::new();
     for cluster in &observer.clusters {
+        let on_site = cluster.live.and_then(|live| live.intended);
+        let spec = on_site.unwrap_or(cluster.declared);
         for (name, health) in &cluster.health {
             let responds = match health {
                 Health::Works | Health::Responds => true,
                 Health::Fails(cause) => cause.is_credential_failure(),
                 Health::CannotJudge(_) | Health::NotProbed => false,
             };
-            let storage = cluster.declared.storages.get(name).filter(|_| responds);
+            let storage = spec.storages.get(name).filter(|_| responds);
             let namespace = cluster.id.namespace.as_deref();
             servers.extend(
                 storage

@@ -7,6 +7,7 @@ use anyhow::{Context as _, bail, ensure};
 use super::cluster::Checker;
 use crate::errors::{borrow_result, to_failure};
 use crate::git::Signing;
+use crate::kubernetes::KubeOptions;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::readiness::{CheckResult, KeyRehearsal, has_key_settings};
 use crate::workflow::keys::{
@@ -40,7 +41,7 @@ pub(super) fn check(checker: &Checker<'_>) -> anyhow::Result<KeyResults> {
             access,
             observations: &checker.rehearsal.observations.clusters,
         },
-        git: read_users(checker),
+        git: read_users(checker, access),
         finished: BTreeMap::new(),
     };
 
@@ -62,7 +63,7 @@ pub(super) fn check(checker: &Checker<'_>) -> anyhow::Result<KeyResults> {
     Ok(results)
 }
 
-fn read_users<'a>(checker: &Checker<'a>) -> anyhow::Result<KeyUsers<'a>> {
+fn read_users<'a>(checker: &Checker<'a>, access: &KubeOptions) -> anyhow::Result<KeyUsers<'a>> {
     let variables: Vec<String> = std::env::vars_os()
         .filter_map(|(name, _)| name.into_string().ok())
         .collect();
@@ -71,7 +72,20 @@ fn read_users<'a>(checker: &Checker<'a>) -> anyhow::Result<KeyUsers<'a>> {
         has_key_settings(&variables),
         "this run needs the `LEEWARD_MINIO_ADMINS` and the programs of `advance`"
     );
-    KeyUsers::read(checker.workspace)
+    KeyUsers::read(checker.workspace, &key_settings(checker, access))
+}
+
+/// Returns the settings with which `advance` would create a key.
+fn key_settings(checker: &Checker<'_>, access: &KubeOptions) -> KeySettings {
+    KeySettings {
+        action: KeyAction::Provide,
+        is_unattended: true,
+        timeout: checker.request.build.timeout,
+        contexts: Vec::from_iter(access.context.clone()),
+        kubeconfig: access.kubeconfig.clone(),
+        reads_current_keys: true,
+        repository: checker.request.repository.clone(),
+    }
 }
 
 fn or_skipped(result: anyhow::Result<KeyRehearsal>) -> KeyRehearsal {
@@ -114,19 +128,10 @@ impl<'a> KeyCheck<'a> {
             }
         }
 
-        let access = self.holders.access;
         let replacement = KeyReplacement {
             storage: storage.to_owned(),
             clusters: group.iter().map(ClusterId::to_string).collect(),
-            settings: KeySettings {
-                action: KeyAction::Provide,
-                is_unattended: true,
-                timeout: request.build.timeout,
-                contexts: Vec::from_iter(access.context.clone()),
-                kubeconfig: access.kubeconfig.clone(),
-                reads_current_keys: true,
-                repository: request.repository.clone(),
-            },
+            settings: key_settings(checker, self.holders.access),
             rotation: RotationOptions {
                 remote: None,
                 forge: None,

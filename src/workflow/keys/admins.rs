@@ -6,12 +6,15 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use super::scope::KeyScope;
+use super::scope::{KeyScope, backup_location};
 use super::selection::check_trust;
 use crate::failure::{Failure, refused};
 use crate::files;
+use crate::model::backup::Storage;
 use crate::model::location::Endpoint;
 use crate::s3::{S3Credentials, TlsTrust};
+use crate::state::deployment::ClusterSet;
+use crate::suggestion::{Flag, Hint, placeholder};
 
 /// Holds `SCHEME://USER:PASSWORD@HOST[:PORT]` for each server, separated by whitespace. So does each
 /// variable that adds `_` and a suffix to this name, because GitLab cannot mask whitespace.
@@ -48,6 +51,34 @@ pub(super) fn find_listed(scope: &mut KeyScope) -> Result<S3Credentials, Failure
     let url = server.endpoint.url();
     find_in_environment(&server.endpoint)?
         .ok_or_else(|| refused(format!("`{VARIABLE}` has no entry for `{url}`")))
+}
+
+/// Refuses a server that neither Git nor the environment names. Otherwise, editing a live cluster
+/// could direct the user's credentials to any address.
+pub(super) fn check_confirmed(scope: &KeyScope, in_git: &ClusterSet) -> Result<(), Failure> {
+    if scope.is_target {
+        return Ok(());
+    }
+    let address = |storage: &Storage| (storage.endpoint(), storage.uses_plain_http());
+    let known: BTreeSet<_> = in_git
+        .clusters
+        .iter()
+        .flat_map(|cluster| cluster.backup.storages.values())
+        .map(address)
+        .collect();
+
+    for storage in scope.clusters.iter().flat_map(|scoped| &scoped.storages) {
+        let endpoint = backup_location(storage)?.endpoint;
+        if !known.contains(&address(storage)) && find_in_environment(&endpoint)?.is_none() {
+            let message = format!(
+                "only the live cluster says that `{}` is at {}; confirm the address before keys are sent there",
+                storage.name,
+                endpoint.url()
+            );
+            return Err(refused(message).hint(Hint::flag(Flag::LOCAL_ENDPOINT, placeholder("URL"))));
+        }
+    }
+    Ok(())
 }
 
 /// Refuses a server that an unattended run cannot authenticate.

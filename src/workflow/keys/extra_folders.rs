@@ -96,6 +96,7 @@ impl ExtraFolders {
         };
 
         for storage in cluster
+            .live
             .spec
             .storages
             .values()
@@ -103,12 +104,12 @@ impl ExtraFolders {
         {
             self.add(
                 scope,
-                storage_locations(storage, &cluster.spec),
+                storage_locations(storage, &cluster.live.spec),
                 FolderPurpose::Live,
             );
         }
 
-        for backup in &cluster.backups {
+        for backup in &cluster.namespace_backups {
             let Some(destination) = BackupDestination::parse(&backup.destination) else {
                 continue;
             };
@@ -209,10 +210,10 @@ impl ExtraFolders {
 fn recorded_storage(backup: &BackupObject, cluster: &DeployedCluster) -> Option<Storage> {
     if backup.s3.is_null() {
         // The Backup may belong to another cluster in the namespace, which has its own storages.
-        if backup.cluster != cluster.state.meta.name {
+        if backup.cluster != cluster.live.name {
             return None;
         }
-        return cluster.spec.storages.get(&backup.storage).cloned();
+        return cluster.live.spec.storages.get(&backup.storage).cloned();
     }
 
     Some(Storage {

@@ -35,11 +35,13 @@ impl KeyHolders<'_> {
         let Some(source) = cluster.backup.storages.get(storage) else {
             return Err(refused(format!("Git has no storage `{storage}`")).into());
         };
-        let endpoint = source.endpoint();
+        let endpoint = source.display_endpoint();
+        let cluster = &self.place(cluster);
         let server = cluster.server_of(source);
 
         let mut groups: BTreeMap<_, Vec<ClusterId>> = BTreeMap::new();
         for other in &self.workspace.base()?.clusters()?.clusters {
+            let other = &self.place(other);
             if !has_same_key_source(cluster, other, storage) {
                 continue;
             }
@@ -53,6 +55,15 @@ impl KeyHolders<'_> {
             groups.entry(key).or_default().push(other.id.clone());
         }
         Ok(groups.into_values().collect())
+    }
+
+    /// Returns the cluster on the site where this run has found it.
+    fn place(&self, cluster: &Cluster) -> Cluster {
+        let mut placed = cluster.clone();
+        if let Some(observation) = self.observations.get(&cluster.id) {
+            placed.set_placement(observation.place(cluster, self.config, self.access));
+        }
+        placed
     }
 
     /// Returns `None` if the Secret or its entry does not exist.

@@ -15,23 +15,22 @@ use super::users::KeyUsers;
 use crate::failure::{Failure, external, refused};
 use crate::keys::ScopedCluster;
 use crate::kubernetes::{KubeOptions, ReadDetail, ReadRequest};
-use crate::model::backup::{BackupSpec, Storage};
+use crate::model::backup::Storage;
 use crate::model::cluster::ClusterId;
 use crate::model::live::{ReadResult, RequestError};
 use crate::model::object::ObjectId;
 use crate::model::observed::{BackupObject, ClusterState};
 use crate::state::Sites;
-use crate::state::sites::{Connection, access_for, check_identity, cluster_lookup};
+use crate::state::sites::{Connection, LiveCluster, check_identity, cluster_lookup};
 use crate::suggestion::{Flag, Hint, placeholder};
 
 /// One deployment of a cluster that Git declares.
 pub(super) struct DeployedCluster {
     pub(super) client: Rc<Connection>,
-    pub(super) state: ClusterState,
-    pub(super) spec: BackupSpec,
+    pub(super) live: LiveCluster,
     /// All Backups of the namespace: those of other and of deleted clusters can name the same
     /// Secret.
-    pub(super) backups: Vec<BackupObject>,
+    pub(super) namespace_backups: Vec<BackupObject>,
     /// The names of the Secrets that get the new key.
     pub(super) rotated_secrets: BTreeSet<String>,
     /// The existing Secrets that storages and Backups name.
@@ -195,12 +194,16 @@ impl ClusterReader<'_> {
             };
 
             let identity = check_identity(self.git.fleet, id, &client, &state);
-            let spec = state.backup()?;
+            // Invalid settings could hide a storage that uses the key.
+            state.backup()?;
+            let access = KubeOptions {
+                context: client.context().map(str::to_owned),
+                ..access
+            };
             let cluster = DeployedCluster {
                 client,
-                state,
-                spec,
-                backups,
+                live: LiveCluster::new(access, &state, &backups),
+                namespace_backups: backups,
                 rotated_secrets: rotated_secrets.clone(),
                 secrets: BTreeMap::new(),
             };
@@ -210,6 +213,7 @@ impl ClusterReader<'_> {
                 self.live.mismatched.insert(id.clone());
 
                 let uses_endpoint = cluster
+                    .live
                     .spec
                     .storages
                     .values()
@@ -220,7 +224,7 @@ impl ClusterReader<'_> {
                 continue;
             }
 
-            let uid = &cluster.state.meta.uid;
+            let uid = &cluster.live.state.meta.uid;
             let is_counted_already = !uid.is_empty() && self.seen_uids.contains(uid);
             if !is_counted_already {
                 self.seen_uids.insert(uid.clone());
@@ -273,27 +277,15 @@ impl ClusterReader<'_> {
         }))
     }
 
-    /// Returns the API servers that may run a cluster. The current context counts only with
-    /// `--kubeconfig`, or if `advance` has found the cluster there.
+    /// Returns the API servers that may run a cluster.
     fn candidate_servers(&self, id: &ClusterId) -> Vec<KubeOptions> {
-        let contexts = if self.settings.contexts.is_empty() {
-            vec![None]
-        } else {
-            self.settings.contexts.iter().map(Some).collect()
-        };
-
         let mut servers: Vec<KubeOptions> = Vec::new();
-        for context in contexts {
-            let flags = KubeOptions::new(
-                context,
-                self.settings.kubeconfig.as_ref(),
-                self.settings.timeout,
-            );
-            let server = access_for(self.git.fleet.config(), id, &flags);
-            let is_listed = servers
-                .iter()
-                .any(|listed| listed.context == server.context);
-            if (server.is_explicit() || self.settings.is_unattended) && !is_listed {
+        for flags in self.settings.site_flags() {
+            if let Some(server) = self.settings.access_to(self.git.fleet.config(), id, &flags)
+                && servers
+                    .iter()
+                    .all(|listed| listed.context != server.context)
+            {
                 servers.push(server);
             }
         }
@@ -312,12 +304,13 @@ impl ClusterReader<'_> {
 impl DeployedCluster {
     fn read_secrets(&mut self) {
         let storage_secrets = self
+            .live
             .spec
             .storages
             .values()
             .filter_map(Storage::credentials_secret);
         let backup_secrets = self
-            .backups
+            .namespace_backups
             .iter()
             .filter_map(|backup| backup.s3["credentialsSecret"].as_str());
         let names: BTreeSet<&str> = storage_secrets
@@ -325,7 +318,7 @@ impl DeployedCluster {
             .chain(self.rotated_secrets.iter().map(String::as_str))
             .collect();
 
-        let namespace = self.state.meta.namespace.as_str();
+        let namespace = self.live.namespace.as_str();
         let request = |name| ReadRequest {
             id: ObjectId::namespaced("", "v1", "Secret", namespace, name),
             detail: ReadDetail::Whole,

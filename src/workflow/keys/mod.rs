@@ -36,6 +36,7 @@ mod secrets;
 mod selection;
 mod settings;
 mod users;
+mod variables;
 mod warnings;
 mod without_file;
 

@@ -3,8 +3,6 @@
 //!
 //! A cluster or Secret that could not be read may use any key, so it fails the check.
 
-use std::path::Path;
-
 use secrecy::SecretString;
 
 use super::live::DeployedCluster;
@@ -17,7 +15,6 @@ use crate::keys::{ScopedCluster, check_backups, check_collector};
 use crate::kubernetes::ListRequest;
 use crate::model::live::RequestError;
 use crate::s3::S3Credentials;
-use crate::suggestion::{Arguments, Flag};
 
 impl KeyContext<'_> {
     /// Checks that no cluster uses an old key. Returns `NAMESPACE/NAME` of each Secret that was
@@ -57,14 +54,20 @@ impl KeyContext<'_> {
                 });
             }
 
-            for live in self.live.found.get(&cluster.id).into_iter().flatten() {
-                Self::check_secrets(request, live, old_keys, new_key)?;
-                check_backups(&live.state, &live.backups, &self.access_flags(live))?;
-                self.check_collector(live)?;
+            for deployed in self.live.found.get(&cluster.id).into_iter().flatten() {
+                let live = &deployed.live;
+                Self::check_secrets(request, deployed, old_keys, new_key)?;
+                check_backups(
+                    &live.state,
+                    &deployed.namespace_backups,
+                    &live.access.to_flags(),
+                )?;
+                Self::check_collector(deployed)?;
                 checked_secrets.extend(
-                    live.secrets
+                    deployed
+                        .secrets
                         .keys()
-                        .map(|name| format!("{}/{name}", live.state.meta.namespace)),
+                        .map(|name| format!("{}/{name}", live.namespace)),
                 );
             }
         }
@@ -104,7 +107,7 @@ impl KeyContext<'_> {
         old_keys: &[SecretString],
         new_key: &S3Credentials,
     ) -> Result<(), Failure> {
-        let namespace = &cluster.state.meta.namespace;
+        let namespace = &cluster.live.namespace;
         for (name, secret) in &cluster.secrets {
             let secret = secret.as_ref().map_err(|error| {
                 let message = format!(
@@ -140,16 +143,17 @@ impl KeyContext<'_> {
     }
 
     /// Reads the pods of the binlog collector, and refuses if one may use the old key.
-    fn check_collector(&self, cluster: &DeployedCluster) -> Result<(), Failure> {
+    fn check_collector(cluster: &DeployedCluster) -> Result<(), Failure> {
         let secret_name = cluster
+            .live
             .spec
             .active_pitr_storage()
-            .and_then(|name| cluster.spec.storages.get(name)?.credentials_secret());
+            .and_then(|name| cluster.live.spec.storages.get(name)?.credentials_secret());
         let Some(Ok(secret)) = secret_name.and_then(|name| cluster.secrets.get(name)) else {
             return Ok(());
         };
-        let namespace = &cluster.state.meta.namespace;
-        let name = &cluster.state.meta.name;
+        let namespace = &cluster.live.namespace;
+        let name = &cluster.live.name;
 
         let selector = Some(format!(
             "app.kubernetes.io/component=pitr,app.kubernetes.io/instance={name}"
@@ -166,15 +170,11 @@ impl KeyContext<'_> {
                 ..external(error.message)
             })?;
 
-        check_collector(&cluster.state, &pods, secret, &self.access_flags(cluster))
-    }
-
-    fn access_flags(&self, cluster: &DeployedCluster) -> Arguments {
-        Arguments::new()
-            .optional_flag(Flag::CONTEXT, cluster.client.context())
-            .optional_flag(
-                Flag::KUBECONFIG,
-                self.settings.kubeconfig.as_deref().map(Path::display),
-            )
+        check_collector(
+            &cluster.live.state,
+            &pods,
+            secret,
+            &cluster.live.access.to_flags(),
+        )
     }
 }

@@ -20,6 +20,7 @@ use crate::model::backup::Storage;
 use crate::model::git_address::GitAddress;
 use crate::model::live::RequestError;
 use crate::model::new_key::fingerprint;
+use crate::model::server_id::ServerMatch;
 use crate::model::server_key::ServerKey;
 use crate::s3::{MinioAdmin, S3Credentials, S3Location};
 use crate::state::Workspace;
@@ -153,7 +154,7 @@ impl<'a> OwnedKeys<'a> {
         if !self.settings.reads_secrets() {
             bail!("the live Secrets were not read");
         }
-        let git = KeyUsers::read(workspace)?;
+        let git = KeyUsers::read(workspace, self.settings)?;
         let mut scope = KeyScope {
             endpoint: self.endpoint.clone(),
             unchecked_messages: git.unread_folder_messages.clone(),
@@ -165,10 +166,13 @@ impl<'a> OwnedKeys<'a> {
         for cluster in &git.declared.clusters {
             let mut storages: Vec<Storage> = cluster.backup.storages.values().cloned().collect();
             // A key is deleted only if no cluster may use it, on any site and under any name.
-            let namespace = cluster.id.namespace.as_deref();
+            let servers = [&self.endpoint, &self.server.endpoint.server()]
+                .map(|endpoint| cluster.server_at(endpoint));
             storages.retain(|storage| {
-                storage.is_on_server_at(&self.endpoint, namespace)
-                    || storage.is_on_server_at(&self.server.endpoint.server(), namespace)
+                let own = cluster.server_of(storage);
+                servers
+                    .iter()
+                    .any(|server| own.compare(server) != ServerMatch::Different)
             });
             if storages.is_empty() {
                 continue;

@@ -20,7 +20,7 @@ pub(crate) struct KeyReplacement {
 
 impl KeyReplacement {
     pub(crate) fn run(&self, workspace: &Workspace, now: Timestamp) -> anyhow::Result<KeyOutcome> {
-        let git = KeyUsers::read(workspace)?;
+        let git = KeyUsers::read(workspace, &self.settings)?;
         let mut scope = self.resolve_scope(&git)?;
         let admin_keys = admins::find_listed(&mut scope)?;
         let mut context = self.read_context(workspace, &git, &scope, now)?;
@@ -37,7 +37,7 @@ impl KeyReplacement {
 
     pub(super) fn resolve_scope(&self, git: &KeyUsers) -> anyhow::Result<KeyScope> {
         let mut scope =
-            selection::scope_of_storage(&self.clusters, &[], git.declared, Some(&self.storage))?;
+            selection::scope_of_storage(&self.clusters, &[], &git.declared, Some(&self.storage))?;
         selection::add_key_users(&mut scope, git)?;
         admins::check_authentic(&scope)?;
         Ok(scope)

@@ -167,6 +167,14 @@ pub(super) fn storage_locations(
 
 /// Returns the folder of a storage's full backups.
 pub(super) fn backup_location(storage: &Storage) -> Result<S3Location, Failure> {
+    if let Some(variable) = storage.location_variable() {
+        let message = format!(
+            "storage `{}` uses `{variable}`, whose value was not read from a site",
+            storage.name
+        );
+        return Err(refused(message).hint("add `--context NAME`; if several sites deploy the folder, or for a target, put the value into Git"));
+    }
+
     S3Location::from_storage(storage).map_err(|error| match error {
         UnsupportedStorage::Kind(kind) => refused(format!(
             "storage `{}` is of type `{}`: only S3 has such keys",

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use super::admins;
 use super::scope::{KeyScope, backup_location, storage_locations, target_storage};
 use super::users::KeyUsers;
 use super::{KeyRequest, KeyStorage};
@@ -14,7 +15,7 @@ use crate::model::cluster::Cluster;
 use crate::model::location::Endpoint;
 use crate::model::name::closest_name;
 use crate::model::placement::prefer_contexts;
-use crate::model::server_id::ServerId;
+use crate::model::server_id::{ServerId, ServerMatch};
 use crate::model::target::Target;
 use crate::model::target_entry::TargetSyntax;
 use crate::plan::selection::{Outage, storages_in_use, unknown_storage_error};
@@ -33,47 +34,48 @@ pub(super) fn resolve_scope<'a>(
     workspace: &'a Workspace,
     request: &KeyRequest,
 ) -> anyhow::Result<(KeyScope, Option<KeyUsers<'a>>)> {
-    let (mut scope, git) = match &request.storage {
+    let settings = &request.settings;
+    let (scope, git) = match &request.storage {
         KeyStorage::Existing(name) => {
-            let git = KeyUsers::read(workspace)?;
-            (
-                scope_of_storage(
-                    &request.clusters,
-                    &request.settings.contexts,
-                    git.declared,
-                    name.as_ref(),
-                )?,
-                Some(git),
-            )
+            let git = KeyUsers::read(workspace, settings)?;
+            let scope = scope_of_storage(
+                &request.clusters,
+                &settings.contexts,
+                &git.declared,
+                name.as_ref(),
+            );
+            (scope, Some(git))
         }
         KeyStorage::ConfiguredTarget(name) => {
-            let git = KeyUsers::read(workspace)?;
-            (
-                scope_of_target(
-                    &request.clusters,
-                    &request.settings.contexts,
-                    git.declared,
-                    name,
-                )?,
-                Some(git),
-            )
+            let git = KeyUsers::read(workspace, settings)?;
+            let scope = scope_of_target(&request.clusters, &settings.contexts, &git.declared, name);
+            (scope, Some(git))
         }
         KeyStorage::NewTarget { name, url, region } => {
             let locations = vec![S3Location::parse(url, region, TlsTrust::System)?];
-            (
-                KeyScope {
-                    name: name.clone(),
-                    is_target: true,
-                    locations,
-                    ..KeyScope::default()
-                },
-                None,
-            )
+            let scope = KeyScope {
+                name: name.clone(),
+                is_target: true,
+                locations,
+                ..KeyScope::default()
+            };
+            (Ok(scope), None)
         }
     };
 
+    // A mistyped context selects no site, so report it instead of its consequence.
+    if scope.is_err() && !settings.contexts.is_empty() {
+        for flags in settings.site_flags() {
+            workspace.sites().connect(&flags)?;
+        }
+    }
+    let mut scope = scope?;
+
     if let Some(git) = &git {
         add_key_users(&mut scope, git)?;
+        if request.endpoint.is_none() {
+            admins::check_confirmed(&scope, workspace.base()?.clusters()?)?;
+        }
     }
     apply_connection_settings(request, &mut scope.locations)?;
     check_trust(&scope)?;
@@ -91,7 +93,7 @@ pub(super) fn add_key_users(scope: &mut KeyScope, git: &KeyUsers) -> anyhow::Res
         .any(|cluster| Some(cluster.server_at(&scope.endpoint)) != scope.server_id);
     scope
         .unchecked_messages
-        .clone_from(&git.unread_folder_messages);
+        .extend_from_slice(&git.unread_folder_messages);
     for other in &git.other_clusters {
         scope.add_other_cluster(other);
     }
@@ -226,6 +228,18 @@ pub(super) fn scope_of_storage(
         ..KeyScope::default()
     };
     for cluster in clusters {
+        let may_be_on_server = |storage: &Storage| {
+            storage.has_unresolved_endpoint()
+                && cluster.server_of(storage).compare(&server) == ServerMatch::Unknown
+        };
+        if cluster.backup.storages.values().any(may_be_on_server) {
+            let message = format!(
+                "`{}` may be on the same server, and its address was not read from its site",
+                cluster.id
+            );
+            scope.unchecked_messages.push(message);
+        }
+
         let storages = storages_sharing_key(cluster, &scope.name, &server);
         for storage in &storages {
             for location in storage_locations(storage, &cluster.backup)? {

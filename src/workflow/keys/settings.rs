@@ -5,7 +5,11 @@ use std::time::Duration;
 
 use crate::forge::ForgeKind;
 use crate::git::Signing;
+use crate::kubernetes::KubeOptions;
+use crate::model::cluster::ClusterId;
+use crate::model::config::Config;
 use crate::report::DiagnosisReport;
+use crate::state::sites::access_for;
 use crate::state::{BuildOptions, RepositoryOptions};
 
 pub(crate) struct KeySettings {
@@ -24,6 +28,27 @@ pub(crate) struct KeySettings {
 }
 
 impl KeySettings {
+    /// Returns the flags for each context that the user has named, or else those without a context.
+    pub(super) fn site_flags(&self) -> Vec<KubeOptions> {
+        let to_flags = |context| KubeOptions::new(context, self.kubeconfig.as_ref(), self.timeout);
+        if self.contexts.is_empty() {
+            return vec![to_flags(None)];
+        }
+        self.contexts.iter().map(Some).map(to_flags).collect()
+    }
+
+    /// Returns the API server on which to look for a cluster. The current context counts only with
+    /// `--kubeconfig`, or if `advance` has found the cluster there.
+    pub(super) fn access_to(
+        &self,
+        config: &Config,
+        id: &ClusterId,
+        flags: &KubeOptions,
+    ) -> Option<KubeOptions> {
+        let access = access_for(config, id, flags);
+        (access.is_explicit() || self.is_unattended).then_some(access)
+    }
+
     pub(super) fn reads_secrets(&self) -> bool {
         self.action == KeyAction::Revoke || self.reads_current_keys
     }

@@ -2,9 +2,12 @@
 //!
 //! A *site* is a Kubernetes API server, and a *root* is a kustomization that is deployed to one.
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 
+use super::KeySettings;
 use super::other_clusters::find_other_clusters;
+use super::variables::resolve_clusters;
 use crate::discovery::{Inventory, Root, SecretSources, SecretTree};
 use crate::fleet::Fleet;
 use crate::keys::{OtherCluster, count_deployments};
@@ -14,7 +17,8 @@ use crate::state::Workspace;
 use crate::state::deployment::{ClusterSet, apply_flux_changes};
 
 pub(crate) struct KeyUsers<'a> {
-    pub(super) declared: &'a ClusterSet,
+    /// With the values that their sites have for the variables in a storage's location.
+    pub(super) declared: Cow<'a, ClusterSet>,
     /// Tells clusters with the same name on different sites apart.
     pub(super) fleet: &'a Fleet,
     /// The files that define the Secrets.
@@ -29,9 +33,9 @@ pub(crate) struct KeyUsers<'a> {
 }
 
 impl<'a> KeyUsers<'a> {
-    pub(crate) fn read(workspace: &'a Workspace) -> anyhow::Result<Self> {
+    pub(crate) fn read(workspace: &'a Workspace, settings: &KeySettings) -> anyhow::Result<Self> {
         let base = workspace.base()?;
-        let declared = base.clusters()?;
+        let declared = resolve_clusters(workspace, settings)?;
         let inventory = base.inventory()?;
         let paths = base.paths()?;
 

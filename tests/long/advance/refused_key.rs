@@ -475,3 +475,24 @@ fn a_replaced_key_without_a_collector_gets_one_backup() {
     );
     case.assert_nothing_created();
 }
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_key_is_replaced_at_an_address_with_variables() {
+    let mut case = RefusedKey::start(|_| {});
+    let manifest = CLUSTER.replace("127.0.0.1:1", "${HOST}:${PORT}");
+    case.world.person.write(MANIFEST, &manifest);
+    case.push_comment(MANIFEST);
+
+    case.world.advance().assert_reasons(["approval"; 2]);
+    let [access_key, _] = only_encrypted_key(&case.world);
+    assert_eq!(case.keys.access_keys(), [access_key]);
+
+    let again = case.world.advance();
+    again.assert_reasons(["approval"; 2]);
+    assert!(
+        !again.0.to_string().contains("was not checked again"),
+        "{:#}",
+        again.0
+    );
+}

@@ -395,3 +395,41 @@ fn two_sites_with_one_binlog_folder_fail_the_check() {
         .json();
     assert_eq!(problems(site_entry(&report, "eu")), ["place-shared"]);
 }
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_key_goes_to_a_live_address_only_after_the_user_confirms_it() {
+    let mut case = Case::generate(1);
+    // No cluster has the address in Git.
+    for site in SITES {
+        case.world.person.write(
+            &format!("{site}/kustomization.yaml"),
+            "resources: [db.yaml]\n",
+        );
+    }
+    case.world.person.commit("Remove the other clusters");
+    case.world.push();
+    let key_file = case.world.person.temp_dir().join("key.env");
+    std::fs::write(&key_file, KEY_FILE).unwrap();
+    let key = format!(
+        "leeward key --storage old --credentials {}",
+        key_file.display()
+    );
+
+    let refusal = case.report(&format!("{key} --context ue"));
+    assert!(refusal.to_string().contains("`ue`"), "{refusal:#}");
+    let refusal = case.report(&format!("{key} --cluster shop/db"));
+    assert_eq!(refusal["hint"], "--cluster ROOT:NAMESPACE/NAME");
+    let refusal = case.report(&format!("{key} --context eu"));
+    assert_eq!(refusal["hint"], "--local-endpoint URL", "{refusal:#}");
+    assert!(case.world.old.server.requests().is_empty());
+
+    let url = case.world.old.url();
+    let report = case
+        .report(&format!("{key} --context eu --local-endpoint {url}"))
+        .to_string();
+    assert!(
+        report.contains("pxc/eu-db") && !report.contains("us-db"),
+        "{report}"
+    );
+}

@@ -3,12 +3,18 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use serde_json::Value;
+
 use super::backup::Storage;
 use super::cluster::Cluster;
 use super::config::Config;
 use super::observed::ClusterState;
 use super::path::RepoPath;
 use super::server_id::{ServerId, SiteId};
+use super::substitution::find_variable;
+
+/// The fields of an S3 storage that say where its objects are.
+const LOCATION_FIELDS: [&str; 4] = ["endpointUrl", "region", "bucket", "prefix"];
 
 /// The site of a cluster, and the addresses that only its live object shows.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -135,6 +141,37 @@ impl Cluster {
             .any(|storage| self.backup.uses(&storage.name) && self.server_of(storage) == *server)
     }
 
+    /// Returns whether only the live object shows the server or the folder of an S3 storage.
+    #[doc(hidden)]
+    pub fn has_unresolved_location(&self) -> bool {
+        self.has_unresolved_endpoint()
+            || self
+                .backup
+                .storages
+                .values()
+                .any(|storage| storage.location_variable().is_some())
+    }
+
+    /// Takes the unresolved locations of the S3 storages from the live object. The names of Secrets
+    /// keep their spelling, by which their files are found.
+    #[doc(hidden)]
+    pub fn resolve_locations(&mut self, state: &ClusterState) {
+        let resolved = self.on_site(Some(state)).backup;
+        for (name, storage) in &mut self.backup.storages {
+            let Some(live) = resolved.storages.get(name) else {
+                continue;
+            };
+            let Some(s3) = storage.value.get_mut("s3").and_then(Value::as_object_mut) else {
+                continue;
+            };
+            for field in LOCATION_FIELDS {
+                if let Some(value) = live.value["s3"].get(field) {
+                    s3.insert(field.to_owned(), value.clone());
+                }
+            }
+        }
+    }
+
     /// Returns whether only the live object shows the endpoint of one of the storages.
     #[doc(hidden)]
     pub fn has_unresolved_endpoint(&self) -> bool {
@@ -145,6 +182,14 @@ impl Cluster {
 }
 
 impl Storage {
+    /// Returns the first variable in the location of an S3 storage.
+    #[doc(hidden)]
+    pub fn location_variable(&self) -> Option<String> {
+        LOCATION_FIELDS
+            .into_iter()
+            .find_map(|field| find_variable(&self.value["s3"][field]))
+    }
+
     /// Returns whether the storage and a canonical `endpoint` are one server for a pod in `namespace`.
     #[doc(hidden)]
     pub fn is_on_server_at(&self, endpoint: &str, namespace: Option<&str>) -> bool {

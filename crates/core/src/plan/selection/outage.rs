@@ -51,7 +51,7 @@ impl Outage {
         }
 
         let describe = |members: &Vec<&Cluster>| {
-            let endpoint = members[0].backup.storages[storage].endpoint();
+            let endpoint = members[0].backup.storages[storage].display_endpoint();
             let ids = list_cluster_ids(members.iter().map(|cluster| &cluster.id));
             match &members[0].placement().site {
                 SiteId::Context(Some(context)) => {

@@ -1,0 +1,52 @@
+//! Resolves the variables in the locations of storages, so that a key is for the server and the
+//! folders that the pods use.
+
+use std::borrow::Cow;
+use std::collections::BTreeSet;
+
+use super::KeySettings;
+use crate::keys::count_deployments;
+use crate::model::cluster::Cluster;
+use crate::state::Workspace;
+use crate::state::deployment::ClusterSet;
+
+/// Returns the clusters of the base, with the locations that only their sites show. A cluster that is
+/// not read keeps its variables. So does one on several sites, because each has its own values.
+pub(super) fn resolve_clusters<'a>(
+    workspace: &'a Workspace,
+    settings: &KeySettings,
+) -> anyhow::Result<Cow<'a, ClusterSet>> {
+    let base = workspace.base()?;
+    let fleet = base.fleet()?;
+    let inventory = base.inventory()?;
+    let mut declared = Cow::Borrowed(base.clusters()?);
+
+    for flags in settings.site_flags() {
+        let needs_site = |cluster: &&Cluster| {
+            cluster.has_unresolved_location()
+                && count_deployments(inventory, &cluster.id) == Some(1)
+                && settings
+                    .access_to(fleet.config(), &cluster.id, &flags)
+                    .is_some()
+        };
+        let ids: BTreeSet<_> = declared
+            .clusters
+            .iter()
+            .filter(needs_site)
+            .map(|cluster| cluster.id.clone())
+            .collect();
+        if ids.is_empty() {
+            continue;
+        }
+
+        let observations = workspace.sites().observe(fleet, &ids, &flags)?;
+        for cluster in &mut declared.to_mut().clusters {
+            if let Some(observation) = observations.clusters.get(&cluster.id)
+                && let Ok(state) = &observation.state
+            {
+                cluster.resolve_locations(state);
+            }
+        }
+    }
+    Ok(declared)
+}
