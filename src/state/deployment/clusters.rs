@@ -97,9 +97,9 @@ impl Deployment {
         }
 
         let incidents = self
-            .incident_files()?
+            .parsed_incidents()?
             .iter()
-            .filter_map(|file| file.parse().ok())
+            .map(|found| found.incident.clone())
             .collect();
         let ids = clusters.iter().map(|cluster| &cluster.id);
         Ok(ClusterSet {

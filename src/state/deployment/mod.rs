@@ -23,6 +23,7 @@ use crate::errors::borrow_result;
 use crate::git::{Base, Repository, Tree};
 use crate::kustomize::files::Entry;
 use crate::model::config::Config;
+use crate::model::incident::FoundIncident;
 use crate::model::path::RepoPath;
 use crate::parallel;
 use builds::BuildCache;
@@ -58,6 +59,7 @@ pub(crate) struct Deployment {
     paths: Cached<Vec<(String, Entry)>>,
     config: Cached<Config>,
     incident_files: Cached<Vec<IncidentFile>>,
+    parsed_incidents: Cached<Vec<FoundIncident>>,
     inventory: Cached<Inventory>,
     deployed_roots: Cached<Vec<Root>>,
     readers: Cached<ReaderIndex>,
@@ -76,6 +78,7 @@ impl Deployment {
             paths: Cached::new(),
             config: Cached::new(),
             incident_files: Cached::new(),
+            parsed_incidents: Cached::new(),
             inventory: Cached::new(),
             deployed_roots: Cached::new(),
             readers: Cached::new(),
@@ -123,6 +126,15 @@ impl Deployment {
     pub(crate) fn incident_files(&self) -> anyhow::Result<&[IncidentFile]> {
         cached(&self.incident_files, || {
             discovery::find_incident_files(&self.tree()?, self.paths()?)
+        })
+        .map(Vec::as_slice)
+    }
+
+    /// Returns those of [`Self::incident_files`] that parse.
+    pub(crate) fn parsed_incidents(&self) -> anyhow::Result<&[FoundIncident]> {
+        cached(&self.parsed_incidents, || {
+            let files = self.incident_files()?;
+            Ok(files.iter().filter_map(IncidentFile::to_found).collect())
         })
         .map(Vec::as_slice)
     }

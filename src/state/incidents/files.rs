@@ -19,27 +19,28 @@ pub(super) fn is_in_overlay_of(path: &str, incident_id: &str) -> bool {
     format!("/{path}").contains(&format!("/recovery/{incident_id}/"))
 }
 
-/// Returns the valid incidents of a commit other than the base.
-pub(crate) fn read_valid_incidents(tree: &Tree<'_>) -> anyhow::Result<Vec<FoundIncident>> {
-    Ok(parse_valid_incidents(&discovery::find_incident_files(
-        tree,
-        &tree.walk()?,
-    )?))
+/// Returns the valid overlays of the incident `id` in a commit other than the base.
+pub(crate) fn read_overlays(tree: &Tree<'_>, id: &str) -> anyhow::Result<Vec<FoundIncident>> {
+    let mut paths = tree.walk()?;
+    paths.retain(|(path, _)| is_in_overlay_of(path, id));
+
+    let files = discovery::find_incident_files(tree, &paths)?;
+    Ok(files
+        .iter()
+        .filter_map(IncidentFile::to_found)
+        .filter(|found| {
+            found.incident.id == id && is_overlay_folder(&found.folder, &found.incident)
+        })
+        .collect())
 }
 
-/// Skips unreadable files, and files outside the folders that leeward writes to.
-pub(super) fn parse_valid_incidents(files: &[IncidentFile]) -> Vec<FoundIncident> {
-    let mut incidents = Vec::new();
-    for file in files {
-        let folder = file.path.parent();
-        if let Ok(incident) = file.parse()
-            && is_overlay_folder(&folder, &incident)
-        {
-            incidents.push(FoundIncident { folder, incident });
-        }
-    }
-
-    incidents
+/// Leaves out the incidents outside the folders that leeward writes to.
+pub(super) fn select_overlays(parsed: &[FoundIncident]) -> Vec<FoundIncident> {
+    parsed
+        .iter()
+        .filter(|found| is_overlay_folder(&found.folder, &found.incident))
+        .cloned()
+        .collect()
 }
 
 /// Fails if an incident file is unreadable. With an `incident_id`, only the files of that incident

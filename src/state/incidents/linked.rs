@@ -2,14 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use super::files::parse_valid_incidents;
+use super::files::select_overlays;
 use super::{Incidents, read_unmerged_records};
 use crate::lifecycle::BufferLinks;
 
 impl Incidents<'_> {
     /// Returns the ids of the merged or proposed incidents that are linked to the incident `id`.
     pub(crate) fn find_linked_ids(&self, id: &str) -> anyhow::Result<BTreeSet<String>> {
-        let merged = parse_valid_incidents(self.files);
+        let merged = select_overlays(self.parsed);
         let merged = merged.iter().map(|overlay| &overlay.incident);
         let proposed = self.branches.open.iter().map(|(_, incident)| incident);
         // A failback removes the files of the failover, but its id stays valid.

@@ -27,6 +27,7 @@ mod stages;
 use super::Deployment;
 use crate::discovery::IncidentFile;
 use crate::git::{Base, Repository};
+use crate::model::incident::FoundIncident;
 
 pub(crate) use bounds::overlay_digest;
 pub use bounds::{BackupBounds, find_backup_bounds};
@@ -34,7 +35,7 @@ pub(crate) use branches::IncidentBranches;
 pub(crate) use branches::{branch_name, incident_id_of, parse_branch_name};
 pub(crate) use by_cluster::IncidentsByCluster;
 pub use files::is_overlay_folder;
-pub(crate) use files::{file_history_command, read_valid_incidents};
+pub(crate) use files::{file_history_command, read_overlays};
 pub(crate) use list::IncidentList;
 pub use misplaced_overlay::describe_misplaced;
 pub(crate) use overlays::read_unmerged_records;
@@ -50,6 +51,7 @@ pub(crate) struct Incidents<'a> {
     base: &'a Base,
     /// The `incident.yaml` files of the base, including those that do not parse.
     files: &'a [IncidentFile],
+    parsed: &'a [FoundIncident],
     pub(crate) branches: IncidentBranches,
 }
 
@@ -69,6 +71,7 @@ impl<'a> Incidents<'a> {
             repository,
             base,
             files: deployment.incident_files()?,
+            parsed: deployment.parsed_incidents()?,
             branches: branches::read_branches(repository, base, required_id)?,
         })
     }

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::files::read_valid_incidents;
+use super::files::read_overlays;
 use super::{IncidentBranches, branch_name};
 use crate::git::{Base, Commit, Repository};
 use crate::model::incident::{FoundIncident, Incident, IncidentCluster, Stage};
@@ -37,7 +37,7 @@ impl IncidentOverlays {
         reads_merged_branches: bool,
     ) -> anyhow::Result<Self> {
         let read_commit = |commit: &Commit| -> anyhow::Result<OverlaysByCluster> {
-            Ok(index(&read_valid_incidents(&repository.tree(commit)?)?, id))
+            Ok(index(&read_overlays(&repository.tree(commit)?, id)?, id))
         };
 
         let mut proposed = Vec::new();

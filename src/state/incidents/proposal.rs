@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::collections::btree_map::Entry as MapEntry;
 
 use super::files::{
-    INCIDENT_FILE, ensure_readable, find_missing_include, parse_valid_incidents, read_stage,
+    INCIDENT_FILE, ensure_readable, find_missing_include, read_stage, select_overlays,
 };
 use super::history::OverlayHistory;
 use super::overlays::IncidentOverlays;
@@ -94,10 +94,11 @@ impl Proposals {
             repository,
             base,
             files,
+            parsed,
             branches,
         } = Incidents::read(deployment, requested_id)?;
         let tree = deployment.tree()?;
-        let base_overlays = parse_valid_incidents(files);
+        let base_overlays = select_overlays(parsed);
         // `base_overlays` leaves out unreadable files. Report them before the selection can fail
         // with the misleading message "no incident".
         let found_no_incident = base_overlays.is_empty() && branches.open.is_empty();

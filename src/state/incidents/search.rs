@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use jiff::{SignedDuration, Timestamp};
 
 use super::branches::{IncidentBranches, branch_name, incident_id_of};
-use super::files::{INCIDENT_FILE, read_stage};
+use super::files::{INCIDENT_FILE, read_overlays, read_stage};
 use super::history::{OverlayHistory, StageRevert, describe_commit};
 use super::open_branch::OpenBranch;
 use super::record::{IncidentRecord, ProposedBranch, RecordKey};
@@ -18,7 +18,7 @@ use crate::discovery::{self, IncidentFile};
 use crate::git::{Base, ChangeStatus, DeletedFile, Repository};
 use crate::lifecycle::has_resume_stage;
 use crate::model::finding::Finding;
-use crate::model::incident::{Incident, Stage};
+use crate::model::incident::{FoundIncident, Incident, Stage};
 use crate::model::path::RepoPath;
 use crate::report::{IncidentGitState, format_duration};
 
@@ -356,20 +356,14 @@ impl<'a> IncidentSearch<'a> {
         let mut records = BTreeMap::new();
 
         for (branch, tip) in &self.branches.merged_tips {
-            let tree = self.repository.tree(tip)?;
-            for file in discovery::find_incident_files(&tree, &tree.walk()?)? {
-                let Some(incident) = Incident::from_bytes(&file.bytes) else {
-                    continue;
-                };
-
-                let folder = file.path.parent();
+            let Some(id) = incident_id_of(branch) else {
+                continue;
+            };
+            for FoundIncident { folder, incident } in
+                read_overlays(&self.repository.tree(tip)?, id)?
+            {
                 let key = RecordKey::new(&incident);
-                let belongs_to_branch = incident_id_of(branch) == Some(incident.id.as_str())
-                    && is_overlay_folder(&folder, &incident);
-                if !belongs_to_branch
-                    || known.contains(&key)
-                    || covers_stage(records.get(&key), incident.stage)
-                {
+                if known.contains(&key) || covers_stage(records.get(&key), incident.stage) {
                     continue;
                 }
 

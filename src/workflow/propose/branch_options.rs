@@ -12,7 +12,7 @@ use crate::plan::{StorageScope, target_from_patch};
 use crate::render::json_patch;
 use crate::render::overlay::ActivationMethod;
 use crate::state::Workspace;
-use crate::state::incidents::read_valid_incidents;
+use crate::state::incidents::read_overlays;
 use crate::workflow::recovery::{KeyOptions, RecoveryRequest};
 
 /// The files of one stage on its branch.
@@ -55,11 +55,13 @@ impl<'a> BranchFiles<'a> {
         tip: &'a Commit,
         request: &RecoveryRequest,
     ) -> anyhow::Result<Self> {
-        let mut overlays = read_valid_incidents(&workspace.repository()?.tree(tip)?)?;
+        let mut overlays = match &request.incident.id {
+            Some(id) => read_overlays(&workspace.repository()?.tree(tip)?, id)?,
+            None => Vec::new(),
+        };
         overlays.retain(|FoundIncident { incident, .. }| {
             let mut names = request.selection.clusters.iter();
-            request.incident.id.as_ref() == Some(&incident.id)
-                && names.any(|name| incident.cluster.matches_selector(name))
+            names.any(|name| incident.cluster.matches_selector(name))
         });
         Ok(Self {
             workspace,

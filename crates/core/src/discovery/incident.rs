@@ -18,7 +18,7 @@ use super::kustomization;
 use crate::failure::{Failure, refused};
 use crate::kustomize::encoding;
 use crate::kustomize::files::{Entry, Files};
-use crate::model::incident::Incident;
+use crate::model::incident::{FoundIncident, Incident};
 use crate::model::path::RepoPath;
 
 const INCIDENT_FILE: &str = "incident.yaml";
@@ -54,6 +54,15 @@ impl IncidentFile {
         let text =
             encoding::text(&self.bytes).map_err(|reason| refused(format!("it is {reason}")))?;
         Incident::parse(&text)
+    }
+
+    /// Returns the incident with its folder, or `None` if the file does not parse.
+    #[doc(hidden)]
+    pub fn to_found(&self) -> Option<FoundIncident> {
+        Some(FoundIncident {
+            folder: self.path.parent(),
+            incident: self.parse().ok()?,
+        })
     }
 }
 
