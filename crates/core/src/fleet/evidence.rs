@@ -16,6 +16,7 @@ use crate::model::backup::{BackupSpec, Storage};
 use crate::model::cluster::Cluster;
 use crate::model::deployer::{self, Deployer};
 use crate::model::live::ReadResult;
+use crate::model::location_template::fill_from_live;
 use crate::model::object::{Object, ObjectId};
 use crate::model::path::RepoPath;
 use crate::preview::is_different_owner;
@@ -25,6 +26,8 @@ use crate::preview::is_different_owner;
 pub(super) struct ClusterFingerprint {
     root: Option<RepoPath>,
     pub(super) locations: BTreeSet<String>,
+    /// The backup settings, if only a live object can complete one of their locations.
+    unresolved_spec: Option<BackupSpec>,
     pub(super) owners: Vec<Owner>,
     /// The `HelmRelease` or Application that installs the cluster.
     pub(super) installer: Option<Object>,
@@ -33,6 +36,9 @@ pub(super) struct ClusterFingerprint {
 impl ClusterFingerprint {
     pub(super) fn new(root: &Root, cluster: &Cluster) -> Self {
         let installer = cluster.backup_source.installer_manifest();
+        let mut storages = cluster.backup.storages.values();
+        let is_unresolved =
+            storages.any(|storage| storage.location() != storage.resolved_location());
         Self {
             installer: installer.map(|(id, manifest)| Object {
                 id,
@@ -40,6 +46,7 @@ impl ClusterFingerprint {
             }),
             root: Some(root.path.clone()),
             locations: locations(&cluster.backup),
+            unresolved_spec: is_unresolved.then(|| cluster.backup.clone()),
             owners: root.owners().cloned().collect(),
         }
     }
@@ -63,18 +70,19 @@ pub(super) enum BetterMatch {
 /// The properties of the live object, to compare with a [`ClusterFingerprint`].
 pub(super) struct IdentityEvidence<'a> {
     facts: ServerFacts<'a>,
+    spec: Option<BackupSpec>,
     locations: BTreeSet<String>,
 }
 
 impl<'a> IdentityEvidence<'a> {
     pub(super) fn new(facts: ServerFacts<'a>) -> Self {
-        let locations = facts
-            .cluster
-            .backup()
-            .as_ref()
-            .map(locations)
-            .unwrap_or_default();
-        Self { facts, locations }
+        let spec = facts.cluster.backup().ok();
+        let locations = spec.as_ref().map(locations).unwrap_or_default();
+        Self {
+            facts,
+            spec,
+            locations,
+        }
     }
 
     /// Compares the live object with two clusters: by backup locations, then by owners.
@@ -104,16 +112,21 @@ impl<'a> IdentityEvidence<'a> {
         self.ownership(cluster) == Ownership::Confirmed
     }
 
-    /// Returns whether the live object has a location that `cluster` has and `other` lacks.
+    /// Returns whether the live object has a location that `cluster` has and `other` cannot have,
+    /// whatever the values of its variables.
     fn has_distinctive_location(
         &self,
         cluster: &ClusterFingerprint,
         other: &ClusterFingerprint,
     ) -> bool {
+        let possible = match (&other.unresolved_spec, &self.spec) {
+            (Some(template), Some(live)) => locations(&fill_from_live(template, live)),
+            _ => BTreeSet::new(),
+        };
         cluster
             .locations
             .difference(&other.locations)
-            .any(|location| self.locations.contains(location))
+            .any(|location| self.locations.contains(location) && !possible.contains(location))
     }
 
     fn ownership(&self, cluster: &ClusterFingerprint) -> Ownership {

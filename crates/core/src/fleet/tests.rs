@@ -127,3 +127,21 @@ fn a_cluster_that_may_come_from_an_unbuildable_root_does_not_count() {
     );
     assert_eq!(check_eu(&fleet, &["old", "eu"]), Ok(()));
 }
+
+#[test]
+fn a_location_that_a_variable_can_produce_identifies_no_cluster() {
+    let other_cluster = Err(IdentityMismatch::OtherCluster(id("us")));
+    for (bucket, expected) in [("${BUCKET}", Ok(())), ("eu-${BUCKET}", other_cluster)] {
+        let mut fleet = fleet("{'eu:db': {context: here}}", &[("us", &["old"])]);
+        let root = Root {
+            path: id("eu").root,
+            ..Root::default()
+        };
+        let mut manifest = manifest(&["old"]);
+        manifest["spec"]["backup"]["storages"]["old"]["s3"]["bucket"] = bucket.into();
+        let cluster = Cluster::from_object(&root.path, &Object::new(manifest), None).unwrap();
+        fleet.add_root(&root, cluster.as_slice());
+
+        assert_eq!(check_eu(&fleet, &["old"]), expected, "{bucket}");
+    }
+}

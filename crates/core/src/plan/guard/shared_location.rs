@@ -282,8 +282,13 @@ fn describe_clash(clash: &Clash, location: &str, level: Level) -> Finding {
         ClashKind::Mix => "backups and binlogs",
         ClashKind::Overwrite => "whose crons can meet",
     };
+    let condition = if location.contains("${") {
+        ", unless their variables have different values"
+    } else {
+        ""
+    };
     let message = format!(
-        "{} and {}, {relation}, write to the same place `{location}` and can overwrite each other",
+        "{} and {}, {relation}, write to the same place `{location}` and can overwrite each other{condition}",
         first.description, second.description
     );
     let hint = "add a target to leeward.yaml: there, each cluster gets its own prefix";
