@@ -252,13 +252,17 @@ fn find_config_source(options: &KubeOptions) -> anyhow::Result<ConfigSource> {
     if let Some(path) = default_path {
         return Ok(ConfigSource::Kubeconfig(vec![path]));
     }
-    if std::env::var_os(IN_POD_VARIABLE).is_some() {
+    if is_in_pod() {
         return Ok(ConfigSource::ServiceAccount);
     }
 
     Err(refused("there is no kubeconfig, and this is not a pod")
         .hint(Hint::flag(Flag::KUBECONFIG, placeholder("FILE")))
         .into())
+}
+
+pub(crate) fn is_in_pod() -> bool {
+    std::env::var_os(IN_POD_VARIABLE).is_some()
 }
 
 fn in_cluster_config() -> anyhow::Result<Config> {

@@ -37,6 +37,7 @@ use crate::failure::external;
 use crate::model::live::{ReadResult, RequestError, ResourceScope};
 use crate::model::object::ObjectId;
 pub use access::KubeOptions;
+pub(crate) use access::is_in_pod;
 use discovery::DiscoveryCache;
 pub use discovery::OpenApiDocuments;
 pub use dry_run::DryRunRequest;

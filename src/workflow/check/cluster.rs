@@ -1,5 +1,6 @@
 //! Connects to the site of one cluster, and combines both answers into its entry of the report.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::failover::FailoverCheck;
@@ -9,9 +10,10 @@ use super::versions::{Operator, SiteVersions};
 use super::{CheckRequest, restore, warnings};
 use crate::errors::to_external_failure;
 use crate::integrity::{RestoreVersions, Unchecked};
-use crate::kubernetes::KubeOptions;
+use crate::kubernetes::{KubeOptions, is_in_pod};
 use crate::memo::Memo;
 use crate::model::live::ErrorReason;
+use crate::model::server_id::SiteId;
 use crate::preview::restore::RestoreEvidence;
 use crate::readiness::{
     CheckKind, CheckResult, RestoreRehearsal, check_paused_binlogs, check_site_token,
@@ -37,7 +39,7 @@ pub(super) struct Checker<'a> {
     /// `None` if only Git is read.
     pub(super) forge: Option<Vec<CheckResult>>,
     pub(super) new_keys: KeyResults,
-    pub(super) has_several_sites: bool,
+    pub(super) may_reach_other_site: bool,
 
     /// By context.
     pub(super) site_tokens: Memo<Option<String>, Option<CheckResult>>,
@@ -79,6 +81,29 @@ impl ReadCluster {
     }
 }
 
+/// Returns whether a Service name may lead this machine to another site than the checked one.
+fn may_reach_other_site(rehearsal: &Rehearsal) -> bool {
+    let mut sites: BTreeSet<SiteId> = rehearsal
+        .clusters
+        .iter()
+        .map(|rehearsed| rehearsed.cluster.placement().site.clone())
+        .collect();
+
+    // A pod that checks one site is taken to run there.
+    if !is_in_pod() {
+        let config = &rehearsal.config;
+        let own = config
+            .clusters
+            .values()
+            .filter_map(|entry| entry.context.clone());
+        sites.extend(
+            own.chain(config.context.clone())
+                .map(|context| SiteId::Context(Some(context))),
+        );
+    }
+    sites.len() > 1
+}
+
 impl<'a> Checker<'a> {
     pub(super) fn new(
         workspace: &'a Workspace,
@@ -87,13 +112,6 @@ impl<'a> Checker<'a> {
         forge: Option<Vec<CheckResult>>,
         clock: RunClock,
     ) -> Self {
-        let mut sites = rehearsal
-            .clusters
-            .iter()
-            .map(|rehearsed| &rehearsed.cluster.placement().site);
-        let first_site = sites.next();
-        let has_several_sites = sites.any(|site| Some(site) != first_site);
-
         let probes = workspace.probes();
         let keys = StorageKeys::new(request.reads_secrets, request.build.timeout)
             .with_stalled_servers(probes.stalled.clone());
@@ -105,7 +123,7 @@ impl<'a> Checker<'a> {
             prober: Prober::new(keys.clone(), clock, probes),
             forge,
             new_keys: KeyResults::new(),
-            has_several_sites,
+            may_reach_other_site: may_reach_other_site(rehearsal),
             keys,
 
             site_tokens: Memo::default(),

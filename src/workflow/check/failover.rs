@@ -217,7 +217,7 @@ impl FailoverCheck<'_> {
             }
         }
 
-        if self.checker.has_several_sites {
+        if self.checker.may_reach_other_site {
             let namespace = self.rehearsed.cluster.id.namespace.as_deref();
             results = results
                 .into_iter()

@@ -7,7 +7,6 @@ use crate::model::backup::Storage;
 use crate::model::finding::{Finding, ids};
 use crate::model::probe::ProbeLog;
 use crate::model::service::is_service;
-use crate::suggestion::{Flag, Hint, placeholder};
 
 /// Returns a refusal if backups to `storage` would fail, a warning if this machine cannot tell, and
 /// otherwise a note. `key` names the key that was sent, or says why there was none.
@@ -75,7 +74,7 @@ pub fn unchecked_target(target: &str, reason: &str) -> Finding {
     ))
 }
 
-/// Marks the passed probe of a Service as not checked, in a run that covers several sites. This
+/// Marks the passed probe of a Service as not checked, in a repository with several sites. This
 /// machine resolves the Services of one site at most. A problem stays, because one site has it.
 #[doc(hidden)]
 pub fn discount_service_probe(
@@ -89,13 +88,11 @@ pub fn discount_service_probe(
         return result;
     }
 
-    let message = format!(
-        "{endpoint} may have led to the Service of another site, so check each site from inside it"
-    );
+    let message = format!("{endpoint} may have led to the Service of another site");
     result
         .check
         .not_checked(message)
-        .hint(Hint::flag(Flag::CONTEXT, placeholder("NAME")))
+        .hint("run the check in a pod of each site, with `--context`")
 }
 
 /// Returns the note for a destination to which no request was sent.
