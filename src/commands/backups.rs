@@ -25,10 +25,11 @@ pub(super) fn run(
     now: Timestamp,
 ) -> anyhow::Result<CommandOutput> {
     let timeout = timeout.unwrap_or(BuildOptions::default().timeout);
-    let workspace = Workspace::with_timeout(&repository_options(args), timeout);
     if args.verification.verify {
+        let workspace = Workspace::with_timeout(&repository_options(args), timeout);
         return run_verification(&workspace, args, timeout, format, now);
     }
+    let workspace = Workspace::for_live_clusters(&repository_options(args), timeout);
 
     // `--copy-to` must not rely on the current kubeconfig context.
     require_configured_context(args.flag_without_context.as_deref(), &workspace)?;

@@ -23,7 +23,7 @@ pub(super) fn run(
 ) -> anyhow::Result<CommandOutput> {
     let mut request = to_request(args);
     let workspace =
-        Workspace::for_diagnosis(&request.options.repository, request.options.probe.timeout);
+        Workspace::for_live_clusters(&request.options.repository, request.options.probe.timeout);
     if !request.has_evidence() {
         let has_contexts = workspace.has_configured_contexts();
         // CI jobs and `ssh` attach a pipe even if nothing is written to it.

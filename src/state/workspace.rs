@@ -52,8 +52,8 @@ impl Workspace {
     }
 
     /// Like [`Self::with_timeout`], but hardly waits for the remotes of a folder in which nothing
-    /// suggests a cluster. A diagnosis finds such a cluster on its site anyway.
-    pub(crate) fn for_diagnosis(repository: &RepositoryOptions, timeout: Duration) -> Self {
+    /// suggests a cluster. The command finds such a cluster on its site anyway.
+    pub(crate) fn for_live_clusters(repository: &RepositoryOptions, timeout: Duration) -> Self {
         let limits = FetchLimits {
             request: timeout,
             optional: Some(timeout / 10),

@@ -35,11 +35,10 @@ fn the_timeout_ends_the_wait_for_a_remote_base() {
         repo.write("apps/kustomization.yaml", &text);
     });
 
-    for command in ["backups", "diagnose"] {
+    for command in ["backups", "backups --verify --read-secrets", "diagnose"] {
         remote.clear_requests();
-        world
-            .run(&[command, "--context", "eu", "--timeout", "4"])
-            .success();
+        let run = world.follow(&format!("leeward {command} --context eu --timeout 4"));
+        assert!(run.stdout.contains("shop/db"), "{run:?}");
         // After the 404 for the file, Git would send a second request.
         assert_eq!(remote.requests().len(), 1, "{command}");
     }
