@@ -12,11 +12,12 @@ use serde_json::Value;
 use super::KeySettings;
 use super::scope::KeyScope;
 use super::users::KeyUsers;
+use crate::errors::to_failure;
 use crate::failure::{Failure, external, refused};
 use crate::keys::ScopedCluster;
 use crate::kubernetes::{KubeOptions, ReadDetail, ReadRequest};
 use crate::model::backup::Storage;
-use crate::model::cluster::ClusterId;
+use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::live::{ReadResult, RequestError};
 use crate::model::object::ObjectId;
 use crate::model::observed::{BackupObject, ClusterState};
@@ -58,15 +59,7 @@ impl DeployedClusters {
         git: &KeyUsers,
         scope: &KeyScope,
     ) -> anyhow::Result<Self> {
-        let mut reader = ClusterReader {
-            sites,
-            settings,
-            git,
-            endpoint: &scope.endpoint,
-            clients: BTreeMap::new(),
-            seen_uids: BTreeSet::new(),
-            live: Self::default(),
-        };
+        let mut reader = ClusterReader::new(sites, settings, git, scope);
 
         for ScopedCluster {
             cluster, storages, ..
@@ -95,6 +88,23 @@ impl DeployedClusters {
         }
 
         Ok(reader.live)
+    }
+
+    /// Reads `clusters` that are not in scope. One that cannot be read is no error.
+    pub(super) fn read_others(
+        sites: &Sites,
+        settings: &KeySettings,
+        git: &KeyUsers,
+        scope: &KeyScope,
+        clusters: &[&Cluster],
+    ) -> Self {
+        let mut reader = ClusterReader::new(sites, settings, git, scope);
+        for Cluster { id, .. } in clusters {
+            if let Err(error) = reader.read_cluster(id, &BTreeSet::new()) {
+                reader.live.unread.insert(id.clone(), to_failure(&error));
+            }
+        }
+        reader.live
     }
 
     pub(super) fn clusters(&self) -> impl Iterator<Item = &DeployedCluster> {
@@ -162,7 +172,24 @@ struct ClusterReader<'a> {
     live: DeployedClusters,
 }
 
-impl ClusterReader<'_> {
+impl<'a> ClusterReader<'a> {
+    fn new(
+        sites: &'a Sites,
+        settings: &'a KeySettings,
+        git: &'a KeyUsers<'a>,
+        scope: &'a KeyScope,
+    ) -> Self {
+        Self {
+            sites,
+            settings,
+            git,
+            endpoint: &scope.endpoint,
+            clients: BTreeMap::new(),
+            seen_uids: BTreeSet::new(),
+            live: DeployedClusters::default(),
+        }
+    }
+
     /// Looks for a cluster on each API server that may run it, and records the result in
     /// `self.live`.
     fn read_cluster(

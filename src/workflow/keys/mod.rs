@@ -22,6 +22,7 @@ mod key_file_format;
 mod live;
 mod new_key;
 mod old_key_checks;
+mod other_addresses;
 mod other_clusters;
 mod owned_keys;
 mod provide;
@@ -155,7 +156,7 @@ pub(crate) fn run(
             Ok(outcome)
         }
         (KeyAction::Revoke, _) => Ok(KeyOutcome {
-            report: context.revoke(request, new_key, old_keys, git.as_ref())?,
+            report: context.revoke(workspace.sites(), request, new_key, old_keys, git.as_ref())?,
             notes: Vec::new(),
             rotation: None,
         }),

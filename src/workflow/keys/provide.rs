@@ -97,6 +97,7 @@ impl KeyContext<'_> {
             report
                 .warnings
                 .extend([folder_warnings, self.list_warnings()].concat());
+            report.warnings.extend(self.warn_about_local_endpoint(git));
             // A delivery is the set of shell commands that stores the key in one Secret.
             report.deliveries = self.plan_deliveries(git, keys.token.is_some())?;
 

@@ -36,8 +36,7 @@ impl KeyReplacement {
     }
 
     pub(super) fn resolve_scope(&self, git: &KeyUsers) -> anyhow::Result<KeyScope> {
-        let mut scope =
-            selection::scope_of_storage(&self.clusters, &[], &git.declared, Some(&self.storage))?;
+        let mut scope = selection::scope_of_storage(&self.clusters, &[], git, Some(&self.storage))?;
         selection::add_key_users(&mut scope, git)?;
         admins::check_authentic(&scope)?;
         Ok(scope)

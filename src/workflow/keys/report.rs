@@ -2,9 +2,10 @@
 
 use super::folder_access::FolderTest;
 use super::{KeyContext, KeyRequest, KeyStorage, key_file};
+use crate::model::server_id::SiteId;
 use crate::next::key::{KeyPurpose, WorkingKey};
 use crate::report::{KeyCall, KeyFolder, KeyOperation, KeyReport};
-use crate::suggestion::SuggestedCommand;
+use crate::suggestion::{Flag, SuggestedCommand};
 
 impl KeyContext<'_> {
     pub(super) fn build_report(&self, operation: KeyOperation, tests: &[FolderTest]) -> KeyReport {
@@ -59,7 +60,20 @@ impl KeyContext<'_> {
             requested_clusters: &requested_clusters,
             added_clusters: &self.scope.added_clusters,
         };
-        key.propose_command(&request.propose_flags)
+        let command = key.propose_command(&request.propose_flags)?;
+
+        // Unless `leeward.yaml` has the context, `propose` needs it to test the key in the Secret.
+        let is_configured = self
+            .scope
+            .clusters
+            .iter()
+            .all(|scoped| matches!(scoped.cluster.placement().site, SiteId::Context(Some(_))));
+        Some(match self.settings.contexts.as_slice() {
+            [only] if !is_configured && !command.has_flag(Flag::CONTEXT) => {
+                command.flag(Flag::CONTEXT, only)
+            }
+            _ => command,
+        })
     }
 }
 

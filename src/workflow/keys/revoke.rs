@@ -11,6 +11,7 @@ use super::{KeyContext, KeyRequest, key_file, secrets};
 use crate::failure::{Failure, external, refused};
 use crate::report::{KeyOperation, KeyReport};
 use crate::s3::{Account, S3Credentials, is_access_key_rejected};
+use crate::state::Sites;
 use crate::suggestion::{Flag, Subcommand, SuggestedCommand};
 
 const USER_DISABLED_WARNING: &str = "the old key was a MinIO user, and the whole user is disabled, for every bucket. Other programs that \
@@ -23,6 +24,7 @@ impl KeyContext<'_> {
     /// Refuses while something may still use one of them.
     pub(super) fn revoke(
         &self,
+        sites: &Sites,
         request: &KeyRequest,
         new_key: Option<S3Credentials>,
         recorded: Vec<SecretString>,
@@ -53,6 +55,9 @@ impl KeyContext<'_> {
         report.secrets = checked_secrets?;
         if let Some(git) = git {
             self.check_git_secrets(git, &old_keys)?;
+            report
+                .warnings
+                .extend(self.check_other_addresses(sites, git, &old_keys)?);
         }
 
         let accounts = self.find_accounts(&old_keys, &new_key)?;

@@ -3,11 +3,10 @@
 
 use std::collections::BTreeSet;
 
-use super::admins;
 use super::scope::{KeyScope, backup_location, storage_locations, target_storage};
 use super::users::KeyUsers;
-use super::{KeyRequest, KeyStorage};
-use crate::failure::{Failure, refused};
+use super::{KeyAction, KeyRequest, KeySettings, KeyStorage, admins};
+use crate::failure::{Failure, hint_of, refused};
 use crate::files::read_ca_file;
 use crate::keys::ScopedCluster;
 use crate::model::backup::Storage;
@@ -35,20 +34,20 @@ pub(super) fn resolve_scope<'a>(
     request: &KeyRequest,
 ) -> anyhow::Result<(KeyScope, Option<KeyUsers<'a>>)> {
     let settings = &request.settings;
-    let (scope, git) = match &request.storage {
+    check_contexts(workspace, settings)?;
+
+    let (mut scope, git) = match &request.storage {
         KeyStorage::Existing(name) => {
             let git = KeyUsers::read(workspace, settings)?;
-            let scope = scope_of_storage(
-                &request.clusters,
-                &settings.contexts,
-                &git.declared,
-                name.as_ref(),
-            );
+            let scope =
+                scope_of_storage(&request.clusters, &settings.contexts, &git, name.as_ref())
+                    .map_err(|failure| adapt_hint(failure, settings.action))?;
             (scope, Some(git))
         }
         KeyStorage::ConfiguredTarget(name) => {
             let git = KeyUsers::read(workspace, settings)?;
-            let scope = scope_of_target(&request.clusters, &settings.contexts, &git.declared, name);
+            let scope =
+                scope_of_target(&request.clusters, &settings.contexts, &git.declared, name)?;
             (scope, Some(git))
         }
         KeyStorage::NewTarget { name, url, region } => {
@@ -59,17 +58,9 @@ pub(super) fn resolve_scope<'a>(
                 locations,
                 ..KeyScope::default()
             };
-            (Ok(scope), None)
+            (scope, None)
         }
     };
-
-    // A mistyped context selects no site, so report it instead of its consequence.
-    if scope.is_err() && !settings.contexts.is_empty() {
-        for flags in settings.site_flags() {
-            workspace.sites().connect(&flags)?;
-        }
-    }
-    let mut scope = scope?;
 
     if let Some(git) = &git {
         add_key_users(&mut scope, git)?;
@@ -80,6 +71,32 @@ pub(super) fn resolve_scope<'a>(
     apply_connection_settings(request, &mut scope.locations)?;
     check_trust(&scope)?;
     Ok((scope, git))
+}
+
+/// Refuses a context that the kubeconfig lacks. Other errors are left to the reads, because a key can
+/// be tested without any cluster.
+fn check_contexts(workspace: &Workspace, settings: &KeySettings) -> anyhow::Result<()> {
+    for flags in settings.site_flags() {
+        if flags.context.is_some()
+            && let Err(error) = workspace.sites().connect(&flags)
+            && suggests(hint_of(&error), Flag::CONTEXT)
+        {
+            return Err(error);
+        }
+    }
+    Ok(())
+}
+
+/// `--revoke` covers all clusters of a server, so it takes no `--cluster`.
+fn adapt_hint(failure: Failure, action: KeyAction) -> Failure {
+    if action == KeyAction::Revoke && suggests(failure.hint.as_ref(), Flag::CLUSTER) {
+        return failure.hint("give each cluster its `context` in leeward.yaml, and add `--context NAME`; for two servers of one site, disable the key with mc");
+    }
+    failure
+}
+
+fn suggests(hint: Option<&Hint>, flag: &Flag) -> bool {
+    matches!(hint, Some(Hint::Flags(flags)) if flags.has_flag(flag))
 }
 
 /// Adds the other storages and clusters in Git that depend on the key.
@@ -187,9 +204,10 @@ fn select_clusters<'a>(
 pub(super) fn scope_of_storage(
     names: &[String],
     contexts: &[String],
-    declared: &ClusterSet,
+    git: &KeyUsers,
     name: Option<&String>,
 ) -> Result<KeyScope, Failure> {
+    let declared = &git.declared;
     let clusters = select_clusters(names, declared)?;
     let mut storage_names = storages_in_use(&clusters);
     storage_names.dedup();
@@ -242,7 +260,9 @@ pub(super) fn scope_of_storage(
 
         let storages = storages_sharing_key(cluster, &scope.name, &server);
         for storage in &storages {
-            for location in storage_locations(storage, &cluster.backup)? {
+            let locations = storage_locations(storage, &cluster.backup)
+                .map_err(|failure| git.explain_unresolved(&cluster.id, failure))?;
+            for location in locations {
                 scope.add_location(location);
             }
         }

@@ -3,12 +3,13 @@
 //! A *site* is a Kubernetes API server, and a *root* is a kustomization that is deployed to one.
 
 use std::borrow::Cow;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::KeySettings;
 use super::other_clusters::find_other_clusters;
-use super::variables::resolve_clusters;
+use super::variables::{ResolvedClusters, resolve_clusters};
 use crate::discovery::{Inventory, Root, SecretSources, SecretTree};
+use crate::failure::Failure;
 use crate::fleet::Fleet;
 use crate::keys::{OtherCluster, count_deployments};
 use crate::model::cluster::ClusterId;
@@ -19,6 +20,8 @@ use crate::state::deployment::{ClusterSet, apply_flux_changes};
 pub(crate) struct KeyUsers<'a> {
     /// With the values that their sites have for the variables in a storage's location.
     pub(super) declared: Cow<'a, ClusterSet>,
+    /// Why the site of a cluster with such variables was not read.
+    unresolved: BTreeMap<ClusterId, Failure>,
     /// Tells clusters with the same name on different sites apart.
     pub(super) fleet: &'a Fleet,
     /// The files that define the Secrets.
@@ -35,7 +38,7 @@ pub(crate) struct KeyUsers<'a> {
 impl<'a> KeyUsers<'a> {
     pub(crate) fn read(workspace: &'a Workspace, settings: &KeySettings) -> anyhow::Result<Self> {
         let base = workspace.base()?;
-        let declared = resolve_clusters(workspace, settings)?;
+        let ResolvedClusters { declared, unread } = resolve_clusters(workspace, settings)?;
         let inventory = base.inventory()?;
         let paths = base.paths()?;
 
@@ -87,6 +90,7 @@ impl<'a> KeyUsers<'a> {
         let paths = paths.iter().map(|(path, _)| path.as_str()).collect();
         Ok(Self {
             declared,
+            unresolved: unread,
             fleet,
             sources,
             unread_folder_messages,
@@ -94,6 +98,19 @@ impl<'a> KeyUsers<'a> {
             other_clusters,
             inventory,
         })
+    }
+
+    /// Adds to an error in a cluster's storage why its variables have no values.
+    pub(super) fn explain_unresolved(&self, cluster: &ClusterId, failure: Failure) -> Failure {
+        let Some(reason) = self.unresolved.get(cluster) else {
+            return failure;
+        };
+        let message = format!("`{cluster}`: {}: {}", failure.message, reason.message);
+        Failure { message, ..failure }
+            .hint(
+                "restore the access to that site, or name only the other clusters with `--cluster`",
+            )
+            .optional_hint(reason.hint.clone())
     }
 
     /// See [`count_deployments`].

@@ -2,24 +2,32 @@
 //! folders that the pods use.
 
 use std::borrow::Cow;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::KeySettings;
+use crate::failure::Failure;
 use crate::keys::count_deployments;
-use crate::model::cluster::Cluster;
+use crate::model::cluster::{Cluster, ClusterId};
 use crate::state::Workspace;
 use crate::state::deployment::ClusterSet;
+
+pub(super) struct ResolvedClusters<'a> {
+    pub(super) declared: Cow<'a, ClusterSet>,
+    /// Why the site of a cluster with variables was not read.
+    pub(super) unread: BTreeMap<ClusterId, Failure>,
+}
 
 /// Returns the clusters of the base, with the locations that only their sites show. A cluster that is
 /// not read keeps its variables. So does one on several sites, because each has its own values.
 pub(super) fn resolve_clusters<'a>(
     workspace: &'a Workspace,
     settings: &KeySettings,
-) -> anyhow::Result<Cow<'a, ClusterSet>> {
+) -> anyhow::Result<ResolvedClusters<'a>> {
     let base = workspace.base()?;
     let fleet = base.fleet()?;
     let inventory = base.inventory()?;
     let mut declared = Cow::Borrowed(base.clusters()?);
+    let mut unread = BTreeMap::new();
 
     for flags in settings.site_flags() {
         let needs_site = |cluster: &&Cluster| {
@@ -41,12 +49,21 @@ pub(super) fn resolve_clusters<'a>(
 
         let observations = workspace.sites().observe(fleet, &ids, &flags)?;
         for cluster in &mut declared.to_mut().clusters {
-            if let Some(observation) = observations.clusters.get(&cluster.id)
-                && let Ok(state) = &observation.state
+            match observations
+                .clusters
+                .get(&cluster.id)
+                .map(|found| &found.state)
             {
-                cluster.resolve_locations(state);
+                Some(Ok(state)) => {
+                    cluster.resolve_locations(state);
+                    unread.remove(&cluster.id);
+                }
+                Some(Err(reason)) => {
+                    unread.insert(cluster.id.clone(), reason.failure.clone());
+                }
+                None => {}
             }
         }
     }
-    Ok(declared)
+    Ok(ResolvedClusters { declared, unread })
 }

@@ -8,10 +8,11 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 
 use crate::support::advance::world::{Storage, World};
+use crate::support::exit_code::REFUSED;
 use crate::support::random::{Random, first_seed};
 use crate::support::readiness::{problems, site_entry};
 use crate::support::repo::{env_number, kustomize_build};
-use crate::support::s3::KEY_FILE;
+use crate::support::s3::{FakeS3, KEY_FILE};
 use crate::support::two_sites::{CLUSTER, SITES};
 
 const DEFAULT_CASES: u64 = 8;
@@ -431,5 +432,45 @@ fn a_key_goes_to_a_live_address_only_after_the_user_confirms_it() {
     assert!(
         report.contains("pxc/eu-db") && !report.contains("us-db"),
         "{report}"
+    );
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_key_that_another_site_has_under_another_address_stays() {
+    let mut world = World::without_backups(|repo| {
+        for (site, url) in [
+            ("eu", "http://minio.shop.svc"),
+            ("us", "http://127.0.0.1:1"),
+        ] {
+            let manifest = CLUSTER
+                .replace("http://127.0.0.1:1", url)
+                .replace("enabled: true", "enabled: false");
+            repo.write(&format!("{site}/db.yaml"), &manifest);
+            repo.write(
+                &format!("{site}/kustomization.yaml"),
+                "resources: [db.yaml]\n",
+            );
+        }
+        repo.append("leeward.yaml", "notClusters: [base]\n");
+    });
+    let storage = FakeS3::start();
+    let key_file = world.person.temp_dir().join("key.env");
+    std::fs::write(&key_file, format!("{KEY_FILE}OLD_ACCESS_KEY_ID=retired\n")).unwrap();
+    world.sites[1].store_key("retired");
+    let revoke = format!(
+        "leeward key --revoke --storage old --credentials {} --local-endpoint {}",
+        key_file.display(),
+        storage.endpoint()
+    );
+
+    let run = world.follow(&revoke);
+    assert!(run.stderr.contains("add `--context NAME`"), "{run:?}");
+
+    let run = world.follow(&format!("{revoke} --context eu"));
+    assert_eq!(run.code, REFUSED, "{run:?}");
+    assert!(
+        run.stderr.contains("of `us:shop/db` has the old key"),
+        "{run:?}"
     );
 }

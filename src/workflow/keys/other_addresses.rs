@@ -1,0 +1,117 @@
+//! Checks the clusters that are not in the scope of a key, because their storages have other
+//! addresses. One server can have several, such as a Service and an Ingress.
+
+use std::collections::BTreeSet;
+
+use secrecy::SecretString;
+
+use super::live::DeployedClusters;
+use super::secrets::contains_key;
+use super::{KeyContext, KeyUsers};
+use crate::failure::{Failure, refused};
+use crate::model::backup::Storage;
+use crate::model::cluster::Cluster;
+use crate::state::Sites;
+
+impl KeyContext<'_> {
+    /// Returns a warning for each other cluster whose Secrets were not read.
+    ///
+    /// # Errors
+    /// Refuses if a Secret of one has an old key, or if an unread one uses the contacted address.
+    pub(super) fn check_other_addresses(
+        &self,
+        sites: &Sites,
+        git: &KeyUsers,
+        old_keys: &[SecretString],
+    ) -> Result<Vec<String>, Failure> {
+        let others = self.list_outside_scope(git);
+        let live = DeployedClusters::read_others(sites, self.settings, git, self.scope, &others);
+
+        let mut warnings = Vec::new();
+        for cluster in others {
+            let id = &cluster.id;
+            let mut unread_reason = live.unread.get(id).map(|failure| &failure.message);
+            let deployments = live.found.get(id).into_iter().flatten();
+            for (name, secret) in deployments.flat_map(|deployed| &deployed.secrets) {
+                match secret {
+                    Ok(secret) if contains_key(secret, old_keys) => {
+                        let message = format!(
+                            "Secret `{name}` of `{id}` has the old key too, and its storage may be the same server under another address"
+                        );
+                        return Err(refused(message).hint("give that cluster a new key first; if it has another server, you can disable this key with mc"));
+                    }
+                    Ok(_) => {}
+                    Err(error) => unread_reason = Some(&error.message),
+                }
+            }
+
+            let Some(reason) = unread_reason else {
+                continue;
+            };
+            let message = format!("`{id}` was not checked for the old key: {reason}");
+            if self.uses_contacted_address(cluster) {
+                return Err(refused(message)
+                    .hint("check that cluster yourself, and disable the key with mc"));
+            }
+            warnings.push(message);
+        }
+        Ok(warnings)
+    }
+
+    /// Warns if `--local-endpoint` names the storage of another cluster, which may be a mistake.
+    pub(super) fn warn_about_local_endpoint(&self, git: &KeyUsers) -> Option<String> {
+        let mut own = self
+            .scope
+            .clusters
+            .iter()
+            .flat_map(|scoped| &scoped.storages);
+        if own.any(|storage| self.is_at_contacted_address(storage)) {
+            return None;
+        }
+
+        let other = self
+            .list_outside_scope(git)
+            .into_iter()
+            .find(|cluster| self.uses_contacted_address(cluster))?;
+        Some(format!(
+            "the key was tested at the address of `{}`, which does not get it: store it only if both clusters have the same server",
+            other.id
+        ))
+    }
+
+    /// Returns the other clusters that have an S3 storage.
+    fn list_outside_scope<'g>(&self, git: &'g KeyUsers) -> Vec<&'g Cluster> {
+        let in_scope: BTreeSet<_> = self
+            .scope
+            .clusters
+            .iter()
+            .map(|scoped| &scoped.cluster.id)
+            .collect();
+        let uses_s3 = |cluster: &Cluster| {
+            cluster
+                .backup
+                .storages
+                .values()
+                .any(|storage| storage.kind() == "s3")
+        };
+        git.declared
+            .clusters
+            .iter()
+            .filter(|cluster| !in_scope.contains(&cluster.id) && uses_s3(cluster))
+            .collect()
+    }
+
+    /// A Service does not count, because each site has its own.
+    fn uses_contacted_address(&self, cluster: &Cluster) -> bool {
+        cluster.backup.storages.values().any(|storage| {
+            self.is_at_contacted_address(storage) && !cluster.server_of(storage).depends_on_site()
+        })
+    }
+
+    fn is_at_contacted_address(&self, storage: &Storage) -> bool {
+        storage.is_on_server_at(
+            &self.scope.server().endpoint.server(),
+            self.scope.namespace.as_deref(),
+        )
+    }
+}
