@@ -1,6 +1,6 @@
 //! Keeps programs compiling that were written against an earlier release.
 
-use anyhow::Context;
+use anyhow::Context as _;
 
 use super::open::Repository;
 

@@ -261,6 +261,7 @@ fn find_config_source(options: &KubeOptions) -> anyhow::Result<ConfigSource> {
         .into())
 }
 
+#[expect(clippy::disallowed_methods, reason = "Kubernetes sets this variable")]
 pub(crate) fn is_in_pod() -> bool {
     std::env::var_os(IN_POD_VARIABLE).is_some()
 }

@@ -38,7 +38,7 @@ fn the_timeout_ends_the_wait_for_a_remote_base() {
     for command in ["backups", "backups --verify --read-secrets", "diagnose"] {
         remote.clear_requests();
         let run = world.follow(&format!("leeward {command} --context eu --timeout 4"));
-        assert!(run.stdout.contains("shop/db"), "{run:?}");
+        assert!(run.stdout.contains("cron-db"), "{run:?}");
         // After the 404 for the file, Git would send a second request.
         assert_eq!(remote.requests().len(), 1, "{command}");
     }
