@@ -11,23 +11,20 @@ use super::{KeyContext, KeyUsers};
 use crate::failure::{Failure, refused};
 use crate::model::backup::Storage;
 use crate::model::cluster::Cluster;
+use crate::model::location::canonical_aws_endpoint;
 use crate::state::Sites;
 
 impl KeyContext<'_> {
-    /// Returns a warning for each other cluster whose Secrets were not read.
-    ///
-    /// # Errors
-    /// Refuses if a Secret of one has an old key, or if an unread one uses the contacted address.
+    /// Refuses if a Secret of another cluster has an old key, or was not read.
     pub(super) fn check_other_addresses(
         &self,
         sites: &Sites,
         git: &KeyUsers,
         old_keys: &[SecretString],
-    ) -> Result<Vec<String>, Failure> {
+    ) -> Result<(), Failure> {
         let others = self.list_outside_scope(git);
         let live = DeployedClusters::read_others(sites, self.settings, git, self.scope, &others);
 
-        let mut warnings = Vec::new();
         for cluster in others {
             let id = &cluster.id;
             let mut unread_reason = live.unread.get(id).map(|failure| &failure.message);
@@ -38,24 +35,21 @@ impl KeyContext<'_> {
                         let message = format!(
                             "Secret `{name}` of `{id}` has the old key too, and its storage may be the same server under another address"
                         );
-                        return Err(refused(message).hint("give that cluster a new key first; if it has another server, you can disable this key with mc"));
+                        return Err(refused(message).hint("put a new key into that Secret first; if it is for another server, you can disable this key with mc"));
                     }
                     Ok(_) => {}
                     Err(error) => unread_reason = Some(&error.message),
                 }
             }
 
-            let Some(reason) = unread_reason else {
-                continue;
-            };
-            let message = format!("`{id}` was not checked for the old key: {reason}");
-            if self.uses_contacted_address(cluster) {
-                return Err(refused(message)
-                    .hint("check that cluster yourself, and disable the key with mc"));
+            if let Some(reason) = unread_reason {
+                let message = format!(
+                    "`{id}` may use the old key under another address of the server: {reason}"
+                );
+                return Err(refused(message).hint("make its site readable, and name its `context` in leeward.yaml; or check that cluster yourself, and disable the key with mc"));
             }
-            warnings.push(message);
         }
-        Ok(warnings)
+        Ok(())
     }
 
     /// Warns if `--local-endpoint` names the storage of another cluster, which may be a mistake.
@@ -74,12 +68,12 @@ impl KeyContext<'_> {
             .into_iter()
             .find(|cluster| self.uses_contacted_address(cluster))?;
         Some(format!(
-            "the key was tested at the address of `{}`, which does not get it: store it only if both clusters have the same server",
+            "`--local-endpoint` is the storage of `{}`, which is not selected: store the key only if the selected clusters use that server too",
             other.id
         ))
     }
 
-    /// Returns the other clusters that have an S3 storage.
+    /// Returns the other clusters that have an S3 storage outside Amazon, whose endpoints are never a MinIO.
     fn list_outside_scope<'g>(&self, git: &'g KeyUsers) -> Vec<&'g Cluster> {
         let in_scope: BTreeSet<_> = self
             .scope
@@ -87,17 +81,16 @@ impl KeyContext<'_> {
             .iter()
             .map(|scoped| &scoped.cluster.id)
             .collect();
-        let uses_s3 = |cluster: &Cluster| {
-            cluster
-                .backup
-                .storages
-                .values()
-                .any(|storage| storage.kind() == "s3")
+        let may_use_minio = |cluster: &Cluster| {
+            cluster.backup.storages.values().any(|storage| {
+                storage.kind() == "s3"
+                    && canonical_aws_endpoint(&storage.endpoint(), None).is_none()
+            })
         };
         git.declared
             .clusters
             .iter()
-            .filter(|cluster| !in_scope.contains(&cluster.id) && uses_s3(cluster))
+            .filter(|cluster| !in_scope.contains(&cluster.id) && may_use_minio(cluster))
             .collect()
     }
 

@@ -97,7 +97,9 @@ impl KeyContext<'_> {
             report
                 .warnings
                 .extend([folder_warnings, self.list_warnings()].concat());
-            report.warnings.extend(self.warn_about_local_endpoint(git));
+            if let Some(warning) = self.warn_about_local_endpoint(git) {
+                report.warnings.insert(0, warning);
+            }
             // A delivery is the set of shell commands that stores the key in one Secret.
             report.deliveries = self.plan_deliveries(git, keys.token.is_some())?;
 

@@ -55,9 +55,7 @@ impl KeyContext<'_> {
         report.secrets = checked_secrets?;
         if let Some(git) = git {
             self.check_git_secrets(git, &old_keys)?;
-            report
-                .warnings
-                .extend(self.check_other_addresses(sites, git, &old_keys)?);
+            self.check_other_addresses(sites, git, &old_keys)?;
         }
 
         let accounts = self.find_accounts(&old_keys, &new_key)?;

@@ -90,7 +90,7 @@ fn check_contexts(workspace: &Workspace, settings: &KeySettings) -> anyhow::Resu
 /// `--revoke` covers all clusters of a server, so it takes no `--cluster`.
 fn adapt_hint(failure: Failure, action: KeyAction) -> Failure {
     if action == KeyAction::Revoke && suggests(failure.hint.as_ref(), Flag::CLUSTER) {
-        return failure.hint("give each cluster its `context` in leeward.yaml, and add `--context NAME`; for two servers of one site, disable the key with mc");
+        return failure.hint("add `--context NAME`, which leeward.yaml must give to its clusters; for two servers of one site, disable the key with mc");
     }
     failure
 }
@@ -252,10 +252,11 @@ pub(super) fn scope_of_storage(
         };
         if cluster.backup.storages.values().any(may_be_on_server) {
             let message = format!(
-                "`{}` may be on the same server, and its address was not read from its site",
+                "`{}` has an unresolved address, which may be the same server",
                 cluster.id
             );
-            scope.unchecked_messages.push(message);
+            let failure = git.explain_unresolved(&cluster.id, refused(message));
+            scope.unchecked_messages.push(failure.message);
         }
 
         let storages = storages_sharing_key(cluster, &scope.name, &server);

@@ -105,7 +105,10 @@ impl<'a> KeyUsers<'a> {
         let Some(reason) = self.unresolved.get(cluster) else {
             return failure;
         };
-        let message = format!("`{cluster}`: {}: {}", failure.message, reason.message);
+        let message = format!(
+            "{}; failed to read `{cluster}`: {}",
+            failure.message, reason.message
+        );
         Failure { message, ..failure }
             .hint(
                 "restore the access to that site, or name only the other clusters with `--cluster`",

@@ -17,7 +17,7 @@ use crate::support::s3::ADMIN_VARIABLES;
 fn an_unused_key_is_disabled_and_a_rerun_changes_nothing() {
     let rotation = Rotation::ready();
     let run = rotation.revoke();
-    let expected = "Disabled the old key: minio-a. Checked the Secrets of 1 cluster\n";
+    let expected = "Disabled the old key: minio-a, the storage of 1 cluster\n";
     assert!(run.code == 0 && run.stdout.starts_with(expected), "{run:?}");
     assert!(rotation.is_old_key_disabled());
     assert!(run.stdout.contains("the whole user is disabled"), "{run:?}");
@@ -26,7 +26,7 @@ fn an_unused_key_is_disabled_and_a_rerun_changes_nothing() {
     assert!(
         run.code == 0
             && run.stdout.starts_with(
-                "The key that the current one replaced was disabled already: minio-a."
+                "The key that the current one replaced was disabled already: minio-a,"
             ),
         "{run:?}"
     );
@@ -244,7 +244,7 @@ fn the_old_key_stays_until_each_site_was_read() {
     let _site_with_new_key = rotation.start_site(&manifest, NEW_KEY_BASE64);
     let run = rotation.revoke();
     assert!(
-        run.stdout.contains("Checked the Secrets of 2 clusters") && rotation.is_old_key_disabled(),
+        run.stdout.contains("the storage of 2 clusters") && rotation.is_old_key_disabled(),
         "{run:?}"
     );
 }

@@ -473,4 +473,19 @@ fn a_key_that_another_site_has_under_another_address_stays() {
         run.stderr.contains("of `us:shop/db` has the old key"),
         "{run:?}"
     );
+
+    // The cluster is not where `leeward.yaml` says.
+    let config = world
+        .person
+        .read("leeward.yaml")
+        .replace("context: us", "context: gone");
+    world.person.write("leeward.yaml", &config);
+    world.person.commit("Name an unknown context");
+    world.push();
+    let run = world.follow(&format!("{revoke} --context eu"));
+    assert_eq!(run.code, REFUSED, "{run:?}");
+    assert!(
+        run.stderr.contains("`us:shop/db` may use the old key"),
+        "{run:?}"
+    );
 }

@@ -204,7 +204,7 @@ fn revoke_old_key_twice(testbed: &Testbed, env: &KeyEnv) {
     let (code, printed) = revoke();
     assert!(
         code == Some(0)
-            && printed.contains("Disabled the old key: minio-a. Checked the Secrets of 1 cluster"),
+            && printed.contains("Disabled the old key: minio-a, the storage of 1 cluster"),
         "{printed}"
     );
     assert!(!old_key_works());

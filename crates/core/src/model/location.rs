@@ -144,7 +144,8 @@ pub fn canonical_endpoint_in_region(url: &str, region: Option<&str>) -> String {
 
 /// Maps an alias of an Amazon S3 endpoint to `s3.REGION.amazonaws.com:443`. Global endpoints use
 /// the client's `region`.
-pub(crate) fn canonical_aws_endpoint(authority: &str, region: Option<&str>) -> Option<String> {
+#[doc(hidden)]
+pub fn canonical_aws_endpoint(authority: &str, region: Option<&str>) -> Option<String> {
     // The host is `s3[-fips][VARIANT].amazonaws.com[.cn]`, with an optional `.dualstack` label.
     let (host, _) = authority.rsplit_once(':')?;
     let (name, domain_suffix) = host.split_once(".amazonaws.com")?;

@@ -209,7 +209,7 @@ impl KeyReport {
         };
         let clusters = pluralize(self.clusters.len(), "cluster", "clusters");
         writer.sentence(&format!(
-            "{outcome}: {}. Checked the Secrets of {clusters}",
+            "{outcome}: {}, the storage of {clusters}",
             self.storage
         ));
         writer.rows(WARNING, &self.warnings);
