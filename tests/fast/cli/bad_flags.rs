@@ -69,7 +69,7 @@ fn refuses_unknown_or_ambiguous_selections() {
         REFUSED,
         "error: `cluster1` names several clusters: there are `clusters/prod-a/pxc:pxc-a/cluster1`, \
         `clusters/prod-b/pxc:pxc-b/cluster1`\n\
-        hint: --cluster clusters/prod-a/pxc:pxc-a/cluster1\n",
+        hint: --cluster ROOT:NAMESPACE/NAME\n",
     );
 
     repo.assert_refuses(
