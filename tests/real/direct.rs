@@ -85,6 +85,9 @@ fn cluster_manifest(namespace: &str, size: u8) -> String {
     let mut cluster = pxc_objects::sample_cluster(namespace);
     cluster["spec"]["pxc"]["size"] = size.into();
     cluster["spec"]["backup"]["storages"]["minio"]["s3"]["bucket"] = namespace.into();
+    // A short name would be another Service in each namespace.
+    cluster["spec"]["backup"]["storages"]["minio"]["s3"]["endpointUrl"] =
+        "http://minio.storage.svc".into();
     cluster["spec"]["backup"]["schedule"] =
         json!([{"name": "daily", "schedule": "0 3 * * *", "keep": 3, "storageName": "minio"}]);
 

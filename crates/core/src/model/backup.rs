@@ -286,12 +286,12 @@ impl Storage {
         }
     }
 
-    /// Like [`Self::endpoint`], for a message. A variable keeps its spelling.
+    /// Like [`Self::qualified_endpoint`], for a message. A variable keeps its spelling.
     #[doc(hidden)]
-    pub fn display_endpoint(&self) -> String {
+    pub fn display_endpoint(&self, namespace: Option<&str>) -> String {
         match self.string_field("endpointUrl") {
             Some(url) if url.contains("${") => super::location::mask_user_info(url),
-            _ => self.endpoint(),
+            _ => self.qualified_endpoint(namespace),
         }
     }
 

@@ -38,7 +38,7 @@ pub(crate) fn advance_goes_to_the_buffer_then_to_the_target_then_home(testbed: &
     // On the buffer, a restore ends with its backup. The approver was told so.
     let body = sites.merged[0]["body"].as_str().unwrap().to_lowercase();
     assert!(
-        body.contains("no failover was proposed to `minio-b`"),
+        body.contains("target was skipped: backups would fail on `minio-b`"),
         "{body}"
     );
     assert!(

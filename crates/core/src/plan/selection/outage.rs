@@ -51,7 +51,8 @@ impl Outage {
         }
 
         let describe = |members: &Vec<&Cluster>| {
-            let endpoint = members[0].backup.storages[storage].display_endpoint();
+            let namespace = members[0].id.namespace.as_deref();
+            let endpoint = members[0].backup.storages[storage].display_endpoint(namespace);
             let ids = list_cluster_ids(members.iter().map(|cluster| &cluster.id));
             match &members[0].placement().site {
                 SiteId::Context(Some(context)) => {
