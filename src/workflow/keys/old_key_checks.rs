@@ -57,12 +57,7 @@ impl KeyContext<'_> {
             for deployed in self.live.found.get(&cluster.id).into_iter().flatten() {
                 let live = &deployed.live;
                 Self::check_secrets(request, deployed, old_keys, new_key)?;
-                check_backups(
-                    &live.state,
-                    &deployed.namespace_backups,
-                    &live.access.to_flags(),
-                )?;
-                Self::check_collector(deployed)?;
+                Self::check_running_pods(deployed)?;
                 checked_secrets.extend(
                     deployed
                         .secrets
@@ -140,6 +135,17 @@ impl KeyContext<'_> {
         }
 
         Ok(())
+    }
+
+    /// Refuses if a Backup or the binlog collector may have started with the old key.
+    pub(super) fn check_running_pods(cluster: &DeployedCluster) -> Result<(), Failure> {
+        let live = &cluster.live;
+        check_backups(
+            &live.state,
+            &cluster.namespace_backups,
+            &live.access.to_flags(),
+        )?;
+        Self::check_collector(cluster)
     }
 
     /// Reads the pods of the binlog collector, and refuses if one may use the old key.

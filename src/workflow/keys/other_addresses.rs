@@ -15,7 +15,7 @@ use crate::model::location::canonical_aws_endpoint;
 use crate::state::Sites;
 
 impl KeyContext<'_> {
-    /// Refuses if a Secret of another cluster has an old key, or was not read.
+    /// Refuses if another cluster was not read, or if its Secrets or running pods may have an old key.
     pub(super) fn check_other_addresses(
         &self,
         sites: &Sites,
@@ -49,7 +49,7 @@ impl KeyContext<'_> {
                 return Err(refused(message).hint("make its site readable, and name its `context` in leeward.yaml; or check that cluster yourself, and disable the key with mc"));
             }
         }
-        Ok(())
+        live.clusters().try_for_each(Self::check_running_pods)
     }
 
     /// Warns if `--local-endpoint` names the storage of another cluster, which may be a mistake.
@@ -73,7 +73,7 @@ impl KeyContext<'_> {
         ))
     }
 
-    /// Returns the other clusters that have an S3 storage outside Amazon, whose endpoints are never a MinIO.
+    /// Returns the other clusters with an S3 storage that may be a MinIO.
     fn list_outside_scope<'g>(&self, git: &'g KeyUsers) -> Vec<&'g Cluster> {
         let in_scope: BTreeSet<_> = self
             .scope

@@ -110,9 +110,7 @@ impl<'a> KeyUsers<'a> {
             failure.message, reason.message
         );
         Failure { message, ..failure }
-            .hint(
-                "restore the access to that site, or name only the other clusters with `--cluster`",
-            )
+            .hint("restore the access to that site")
             .optional_hint(reason.hint.clone())
     }
 

@@ -474,6 +474,14 @@ fn a_key_that_another_site_has_under_another_address_stays() {
         "{run:?}"
     );
 
+    // A running Backup keeps the key that it started with.
+    world.sites[1].store_key("replaced");
+    world.sites[1].schedule_backup(world.now);
+    world.sites[1].start_backups();
+    let run = world.follow(&format!("{revoke} --context eu"));
+    assert_eq!(run.code, REFUSED, "{run:?}");
+    assert!(run.stderr.contains("is not finished"), "{run:?}");
+
     // The cluster is not where `leeward.yaml` says.
     let config = world
         .person
