@@ -49,12 +49,27 @@ groups:
   # Remove this group if you do not run `leeward advance` on a schedule.
   - name: leeward-advance
     rules:
+      # This has no `for`: `advance` has already waited, and it reports a lost backup only until it has replaced it.
       - alert: LeewardNeedsPerson
-        expr: leeward_advance_cluster_state{state="needs-person"} == 1
+        expr: |
+          leeward_advance_cluster_state{state="needs-person"} == 1
+          unless ignoring (incident, state, reason, pull_request) leeward_advance_cluster_protection{state="protected"}
         labels:
           severity: critical
         annotations:
           summary: "The backups of {{ $labels.pxc_cluster }} need a person: {{ $labels.reason }}"
+          description: Run `leeward advance --dry-run` for the next step.
+
+      # The backups work, as before a cleanup.
+      - alert: LeewardNeedsPerson
+        expr: |
+          leeward_advance_cluster_state{state="needs-person"} == 1
+          and ignoring (incident, state, reason, pull_request) leeward_advance_cluster_protection{state="protected"}
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.pxc_cluster }} is protected, but its incident needs a person: {{ $labels.reason }}"
           description: Run `leeward advance --dry-run` for the next step.
 
       - alert: LeewardApprovalWaiting

@@ -27,8 +27,10 @@ pub(super) fn run(
     if let Some(monitoring) = monitoring.filter(|_| !request.is_dry_run) {
         let interval = monitoring.interval();
         let metrics = match &result {
-            Ok(report) => Metrics::Complete(report.metrics(now, interval)),
-            Err(_) => Metrics::Partial(AdvanceReport::metrics_of_failed_run(now, interval)),
+            Ok((outcome, None)) => Metrics::Complete(outcome.metrics(now, interval)),
+            Ok((_, Some(_))) | Err(_) => {
+                Metrics::Partial(AdvanceReport::metrics_of_failed_run(now, interval))
+            }
         };
         let job = Job {
             name: "leeward-advance",
@@ -40,10 +42,11 @@ pub(super) fn run(
         monitoring.push(&job, &metrics);
     }
 
-    let report = result?;
+    let (outcome, failure) = result?;
     Ok(CommandOutput {
-        exit_code: report.state.exit_code(),
-        ..CommandOutput::from_report(&report, format)
+        exit_code: outcome.report.state.exit_code(),
+        failure,
+        ..CommandOutput::from_report(&outcome, format)
     })
 }
 
@@ -69,6 +72,7 @@ fn to_request(args: &AdvanceArgs) -> AdvanceRequest {
             Signing::AsConfigured
         },
         is_dry_run: args.mode.dry_run,
+        uses_forge: true,
         wait: Duration::from_secs(if waits { args.mode.wait_timeout } else { 0 }),
     }
 }

@@ -4,14 +4,14 @@ use super::CommandOutput;
 use crate::cli::{CommandLine, SchemaArg};
 use crate::model::config::Config;
 use crate::report::{
-    AdvanceReport, BackupVerificationReport, CheckReport, DiagnosisList, DiagnosisReport,
+    AdvanceOutcome, BackupVerificationReport, CheckReport, DiagnosisList, DiagnosisReport,
     StatusReport, VerdictListReport, VerdictReport,
 };
 
 pub(super) fn schema(document: SchemaArg) -> anyhow::Result<CommandOutput> {
     let schema = match document {
         SchemaArg::Config => schemars::schema_for!(Config),
-        SchemaArg::Advance => schemars::schema_for!(AdvanceReport),
+        SchemaArg::Advance => schemars::schema_for!(AdvanceOutcome),
         SchemaArg::BackupVerification => schemars::schema_for!(BackupVerificationReport),
         SchemaArg::Diagnosis => schemars::schema_for!(DiagnosisReport),
         SchemaArg::DiagnosisList => schemars::schema_for!(DiagnosisList),

@@ -179,13 +179,19 @@ pub(super) trait Api: Sync {
         )
     }
 
+    /// Returns whether anybody has approved the pull request or asked for changes.
+    fn is_reviewed(&self, client: &ProjectClient, number: u64) -> Result<bool, ApiError> {
+        let reviews = client.list(&format!("pulls/{number}/reviews"), &[])?;
+        Ok(reviews.iter().any(has_verdict))
+    }
+
     /// Requests another review from each user who has approved or asked for changes. Requests that
     /// are still unanswered stay as they are.
     fn request_reviews_again(&self, client: &ProjectClient, number: u64) -> Result<(), ApiError> {
         let reviews = client.list(&format!("pulls/{number}/reviews"), &[])?;
         let users: BTreeSet<String> = reviews
             .iter()
-            .filter(|review| REVIEW_VERDICTS.contains(&string_field(review, "state").as_str()))
+            .filter(|review| has_verdict(review))
             .map(|review| parse_author(&review["user"]))
             .filter(|user| !user.is_bot && !user.name.is_empty())
             .map(|user| user.name)
@@ -220,6 +226,10 @@ const REVIEW_VERDICTS: [&str; 4] = [
     "CHANGES_REQUESTED",
     "REQUEST_CHANGES",
 ];
+
+fn has_verdict(review: &Value) -> bool {
+    REVIEW_VERDICTS.contains(&string_field(review, "state").as_str())
+}
 
 pub(super) const LABEL_COLOR: &str = "0e8a8a";
 pub(super) const LABEL_DESCRIPTION: &str = "set by leeward";

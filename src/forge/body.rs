@@ -81,6 +81,26 @@ pub(super) fn has_marker(text: &str, marker: &Marker) -> bool {
     find_section(text, marker).is_some()
 }
 
+/// Returns whether the title and the description are exactly what leeward wrote last.
+pub(super) fn is_unedited(title: &str, text: &str, marker: &Marker) -> bool {
+    let text = text.trim();
+    let Some(Section {
+        start: 0,
+        end,
+        digests: Some(digests),
+    }) = find_section(text, marker)
+    else {
+        return false;
+    };
+    // Each marker has a line of its own.
+    let content = text
+        .split_once('\n')
+        .and_then(|(_, rest)| rest.rsplit_once('\n'));
+    end == text.len()
+        && digest(title) == digests.title
+        && content.is_some_and(|(content, _)| digest(content) == digests.text)
+}
+
 /// Returns whether a description is known to be about another plan than that of `marker`.
 pub(super) fn has_other_plan(text: &str, marker: &Marker) -> bool {
     let recorded = find_section(text, marker).and_then(|section| section.digests?.plan);

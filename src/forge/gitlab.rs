@@ -148,6 +148,13 @@ impl Api for GitLab {
             .map(drop)
     }
 
+    fn is_reviewed(&self, client: &ProjectClient, number: u64) -> Result<bool, ApiError> {
+        let approvals = client.get(&format!("merge_requests/{number}/approvals"))?;
+        Ok(approvals["approved_by"]
+            .as_array()
+            .is_none_or(|approvers| !approvers.is_empty()))
+    }
+
     fn comments_path(&self, pull: u64) -> String {
         format!("merge_requests/{pull}/notes")
     }

@@ -17,6 +17,7 @@ mod github;
 mod gitlab;
 mod http;
 mod kind;
+mod obsolete;
 mod open_or_update;
 mod permission;
 mod retry;

@@ -76,7 +76,7 @@ impl Repository {
 impl Remote<'_> {
     /// Deletes a branch if it is still at `tip`, and returns whether it did. The local branch goes
     /// too, unless it has other commits or is checked out.
-    pub(crate) fn delete_merged_branch(&self, branch: &str, tip: &Commit) -> anyhow::Result<bool> {
+    pub(crate) fn delete_branch_at(&self, branch: &str, tip: &Commit) -> anyhow::Result<bool> {
         let expected = tip.oid()?;
         let push = self.push(None, branch, Some(expected), Attempt::Last)?;
         if let Some(failure) = self.deletion_error(&push, branch, Some(expected)) {

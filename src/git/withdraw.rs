@@ -84,6 +84,21 @@ impl Repository {
         })
     }
 
+    /// Returns whether leeward has written every commit of `branch` that `base` lacks.
+    pub(crate) fn has_only_own_commits(
+        &self,
+        branch: &str,
+        tip: &Commit,
+        base: &Commit,
+    ) -> anyhow::Result<bool> {
+        for commit in self.walk_commits(tip.oid()?, &[base.oid()?])? {
+            if !is_unmodified_leeward_commit(&commit?, incident_from_branch(branch)) {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
     /// Returns the tip of a branch that can be deleted, or `None` if the branch is merged.
     ///
     /// # Errors

@@ -124,6 +124,7 @@ fn to_rejection(incident: &str, pull: &PullRequest) -> Rejection {
     Rejection {
         incident: incident.to_owned(),
         proposed_at: pull.created_at,
+        is_obsolete: pull.is_obsolete(),
         pull_request: Some(PullRequestStatus {
             number: pull.number,
             state: state_name(&pull.state).to_owned(),

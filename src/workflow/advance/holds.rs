@@ -8,13 +8,12 @@ use super::snapshot::Snapshot;
 use super::task::Task;
 use crate::advance::Reason;
 use crate::advance::controller::Review;
-use crate::errors::to_failure;
 use crate::forge::comment_name;
-use crate::model::finding::{Finding, ids};
+use crate::model::finding::ids;
 use crate::model::incident::Stage;
 use crate::report::{
-    FindingReport, ProposalStatus, PullRequestStatus, failed_destination_comment, hold_comment,
-    obstacle_comment, recovery_comment,
+    ProposalStatus, PullRequestStatus, failed_destination_comment, hold_comment, obstacle_comment,
+    recovery_comment,
 };
 
 const COMMENT_KIND: &str = "hold";
@@ -131,17 +130,7 @@ fn write(snapshot: &Snapshot<'_>, number: u64, comment: Comment, log: &mut RunLo
     };
 
     if let Err(error) = result {
-        warn(&error, log);
-    }
-}
-
-/// Reports that a comment may be missing or out of date.
-pub(super) fn warn(error: &anyhow::Error, log: &mut RunLog) {
-    let failure = to_failure(error);
-    let finding = Finding::warn(ids::COMMENT_FAILED, failure.message).optional_hint(failure.hint);
-    let report = FindingReport::new(&finding);
-    if !log.findings.contains(&report) {
-        log.findings.push(report);
+        log.warn(ids::COMMENT_FAILED, &error);
     }
 }
 

@@ -1,25 +1,15 @@
-//! Assigns failovers to incidents.
-//!
-//! By itself, `propose` continues the newest incident with the same action and failed server. That
-//! is wrong if the clusters of one server have different targets, or if that incident's branch has a
-//! cluster that cannot be planned now.
+//! Finds unused ids for new incidents.
 
 use std::collections::BTreeSet;
 
 use super::snapshot::Snapshot;
-use crate::advance::controller::{NewIncident, OpenIncident};
-use crate::lifecycle::Rollout;
-use crate::model::cluster::ClusterId;
-use crate::model::incident::{Action, Stage};
-use crate::model::server_id::ServerId;
+use crate::advance::controller::{IncidentChoice, NewIncident};
 use crate::plan::generate_incident_id;
 
 pub(super) struct IncidentIds<'a> {
     snapshot: &'a Snapshot<'a>,
     /// The ids that this run has used or suggested.
     used: BTreeSet<String>,
-    /// The failed servers for which this run has made a proposal.
-    proposed_servers: BTreeSet<ServerId>,
 }
 
 impl<'a> IncidentIds<'a> {
@@ -27,51 +17,20 @@ impl<'a> IncidentIds<'a> {
         Self {
             snapshot,
             used: BTreeSet::new(),
-            proposed_servers: BTreeSet::new(),
         }
     }
 
-    /// Returns the incident for a proposal of `clusters`, or `None` if `propose` finds it by itself.
-    pub(super) fn choose(
+    /// Returns `None` if `propose` finds the incident by itself.
+    pub(super) fn resolve(
         &mut self,
+        choice: &IncidentChoice,
         new: &NewIncident,
-        action: Action,
-        target: &str,
-        clusters: &BTreeSet<&ClusterId>,
     ) -> anyhow::Result<Option<String>> {
-        let incidents = self.snapshot.incidents.values().flatten();
-        let related: Vec<&OpenIncident> = incidents
-            .filter(|open| {
-                let incident = &open.incident;
-                incident.action == action
-                    && self.snapshot.is_about_server(open, &new.server)
-                    && !incident.stage.has_reached(Stage::Failback)
-            })
-            .collect();
-        let is_unsuitable = |open: &&&OpenIncident| {
-            let would_be_dropped =
-                open.rollout == Rollout::Proposed && !clusters.contains(&open.cluster);
-            open.incident.destination.target != target || would_be_dropped || open.is_declined()
-        };
-        let unsuitable: BTreeSet<&String> = related
-            .iter()
-            .filter(is_unsuitable)
-            .map(|open| &open.incident.id)
-            .collect();
-
-        let extended = related.iter().find(|open| {
-            open.rollout == Rollout::Proposed && !unsuitable.contains(&open.incident.id)
-        });
-        if let Some(open) = extended {
-            return Ok(Some(open.incident.id.clone()));
+        match choice {
+            IncidentChoice::Existing(id) => Ok(Some(id.clone())),
+            IncidentChoice::New => self.reserve(new).map(Some),
+            IncidentChoice::Default => Ok(None),
         }
-        if unsuitable.is_empty()
-            && new.earlier_ids.is_empty()
-            && !self.proposed_servers.contains(&new.server)
-        {
-            return Ok(None);
-        }
-        self.reserve(new).map(Some)
     }
 
     /// Returns an id that no incident has.
@@ -81,12 +40,6 @@ impl<'a> IncidentIds<'a> {
         let id = generate_incident_id(&new.storage, self.snapshot.now, &taken)?.to_string();
         self.used.insert(id.clone());
         Ok(id)
-    }
-
-    /// Records a proposal of this run that leaves `server`.
-    pub(super) fn record(&mut self, server: &ServerId, id: Option<String>) {
-        self.proposed_servers.insert(server.clone());
-        self.record_all(id);
     }
 
     pub(super) fn record_all(&mut self, ids: impl IntoIterator<Item = String>) {

@@ -4,12 +4,11 @@ use std::collections::BTreeSet;
 
 use super::RunLog;
 use super::snapshot::Snapshot;
-use crate::errors::to_failure;
 use crate::forge::Forge;
 use crate::git::Remote;
 use crate::lifecycle::Rollout;
-use crate::model::finding::{Finding, ids};
-use crate::report::{AdvanceStep, FindingReport, StepKind};
+use crate::model::finding::ids;
+use crate::report::{AdvanceStep, StepKind};
 use crate::state::incidents::parse_branch_name;
 
 /// After this many failures, the remaining branches wait for the next run. Each failure may have
@@ -24,7 +23,7 @@ pub(super) fn delete_all(snapshot: &Snapshot<'_>, remote: &Remote<'_>, log: &mut
     };
     let branches = match list_candidates(snapshot) {
         Ok(branches) => branches,
-        Err(error) => return warn(&error, log),
+        Err(error) => return log.warn(ids::BRANCH_NOT_DELETED, &error),
     };
 
     let mut failure_count = 0;
@@ -37,7 +36,7 @@ pub(super) fn delete_all(snapshot: &Snapshot<'_>, remote: &Remote<'_>, log: &mut
                 clusters: Vec::new(),
             }),
             Err(error) => {
-                warn(&error, log);
+                log.warn(ids::BRANCH_NOT_DELETED, &error);
                 failure_count += 1;
                 if failure_count == MAX_FAILURES {
                     break;
@@ -83,12 +82,5 @@ fn delete_if_merged(
     {
         return Ok(false);
     }
-    remote.delete_merged_branch(branch, &tip)
-}
-
-fn warn(error: &anyhow::Error, log: &mut RunLog) {
-    let failure = to_failure(error);
-    let finding =
-        Finding::warn(ids::BRANCH_NOT_DELETED, failure.message).optional_hint(failure.hint);
-    log.findings.push(FindingReport::new(&finding));
+    remote.delete_branch_at(branch, &tip)
 }

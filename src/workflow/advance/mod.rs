@@ -4,11 +4,12 @@
 //!
 //! 1. **Observe.** It fetches, and reads Git, the forge and the sites (`snapshot`, `subject`). `observer`
 //!    adds the probes, and each costly fact that the decision asks for (`verification`, `stored_data`,
-//!    `targets`, `destinations`, `declined`).
-//! 2. **Decide.** [`crate::advance::controller::decide`] returns the actions and the result of each cluster.
+//!    `restores`, `targets`, `destinations`, `declined`).
+//! 2. **Decide.** [`crate::advance::controller::decide`] returns the verdict and the actions of each cluster, and
+//!    groups them into pull requests.
 //! 3. **Act.** It starts test backups (`test_backups`), opens pull requests (`new_incidents`,
-//!    `proposals`), keeps the open ones up to date (`holds`, `open_pulls`), and deletes merged branches
-//!    (`merged_branches`) and unused keys (`server_keys`).
+//!    `proposals`), keeps the open ones up to date (`holds`, `open_pulls`, `obsolete_pulls`), and deletes
+//!    merged branches    (`merged_branches`) and unused keys (`server_keys`).
 //!
 //! Afterwards, `unmanaged` observes and decides for the live clusters that leeward cannot change. An
 //! error that concerns one cluster becomes its entry in the report, and does not stop the others.
@@ -20,12 +21,14 @@ mod incident_ids;
 mod merged_branches;
 mod new_incidents;
 mod observer;
+mod obsolete_pulls;
 mod open_pulls;
 mod probes;
 mod proposal_spec;
 mod proposals;
 mod refused_key;
 mod request;
+mod restores;
 mod server_keys;
 mod settings;
 mod snapshot;
@@ -46,8 +49,12 @@ use jiff::Timestamp;
 
 use crate::advance::AdvanceState;
 use crate::advance::controller::Unchecked;
-use crate::failure::refused;
-use crate::report::{AdvanceReport, AdvanceStep, FindingReport, StepKind};
+use crate::errors::to_failure;
+use crate::failure::{Failure, FailureKind, refused};
+use crate::model::finding::{Finding, ids};
+use crate::report::{
+    AdvanceOutcome, AdvanceReport, AdvanceStep, ClusterProtection, FindingReport, StepKind,
+};
 use crate::state::Workspace;
 use observer::Observer;
 use snapshot::Snapshot;
@@ -62,6 +69,7 @@ const MAX_PAUSE: Duration = Duration::from_secs(30);
 /// What a run has done and found so far.
 #[derive(Default)]
 struct RunLog {
+    protection: Vec<ClusterProtection>,
     steps: Vec<AdvanceStep>,
     findings: Vec<FindingReport>,
     /// The names of the clusters for which something could not be checked.
@@ -69,6 +77,16 @@ struct RunLog {
 }
 
 impl RunLog {
+    /// Reports an error that does not affect the backups, once.
+    fn warn(&mut self, id: &'static str, error: &anyhow::Error) {
+        let failure = to_failure(error);
+        let finding = Finding::warn(id, failure.message).optional_hint(failure.hint);
+        let report = FindingReport::new(&finding);
+        if !self.findings.contains(&report) {
+            self.findings.push(report);
+        }
+    }
+
     fn add_unchecked(&mut self, name: &str, parts: Vec<Unchecked>) {
         for part in parts {
             self.unchecked
@@ -89,13 +107,52 @@ impl RunLog {
 
 /// Runs once, or with `request.wait` until nothing is left to wait for. Between two runs,
 /// `on_progress` receives the awaited event.
+///
+/// If the remote or the forge cannot be read, it returns that failure with the result of a run that
+/// only reads the sites.
 pub(crate) fn run(
     request: &AdvanceRequest,
     now: Timestamp,
     on_progress: &dyn Fn(&str),
-) -> anyhow::Result<AdvanceReport> {
+) -> anyhow::Result<(AdvanceOutcome, Option<Failure>)> {
     let started = Instant::now();
-    let (mut report, mut awaited) = run_once(request, now, started)?;
+    let error = match run_rounds(request, now, on_progress) {
+        Ok(outcome) => return Ok((outcome, None)),
+        Err(error) => error,
+    };
+    let failure = to_failure(&error);
+    if failure.kind != FailureKind::External {
+        return Err(error);
+    }
+
+    let read_only = AdvanceRequest {
+        is_dry_run: true,
+        uses_forge: false,
+        wait: Duration::ZERO,
+        ..request.clone()
+    };
+    let (mut outcome, _) =
+        run_once(&read_only, now + started.elapsed(), started).map_err(|_| error)?;
+    let report = &mut outcome.report;
+    report.state = AdvanceState::CannotTell;
+    report.dry_run = request.is_dry_run;
+    report.steps.retain(|step| step.kind == StepKind::Diagnosis);
+    let message = format!(
+        "this run has changed nothing, and Git may have newer commits: {}",
+        failure.message
+    );
+    let finding = Finding::warn(ids::FORGE_NOT_READ, message).optional_hint(failure.hint.clone());
+    report.findings.push(FindingReport::new(&finding));
+    Ok((outcome, Some(failure)))
+}
+
+fn run_rounds(
+    request: &AdvanceRequest,
+    now: Timestamp,
+    on_progress: &dyn Fn(&str),
+) -> anyhow::Result<AdvanceOutcome> {
+    let started = Instant::now();
+    let (mut outcome, mut awaited) = run_once(request, now, started)?;
     let mut pause = FIRST_PAUSE;
 
     while let Some(event) = awaited {
@@ -105,14 +162,13 @@ pub(crate) fn run(
         pause = (pause * 2).min(MAX_PAUSE);
 
         // Each run repeats the diagnosis of a lasting failure.
-        let mut steps = report.steps;
+        let mut steps = outcome.report.steps;
         steps.retain(|step| step.kind != StepKind::Diagnosis);
-        (report, awaited) = run_once(request, now + started.elapsed(), started)?;
-        steps.append(&mut report.steps);
-        report.steps = steps;
+        (outcome, awaited) = run_once(request, now + started.elapsed(), started)?;
+        steps.append(&mut outcome.report.steps);
+        outcome.report.steps = steps;
     }
-
-    Ok(report)
+    Ok(outcome)
 }
 
 /// Returns an event that a later run can observe, unless a person has to act first.
@@ -128,7 +184,13 @@ fn fetch_base(request: &AdvanceRequest) -> anyhow::Result<(Workspace, String)> {
     let local = Workspace::new(&request.repository, request.build);
     let repository = local.repository()?;
     let remote = repository.open_remote(request.remote.as_deref(), request.build.timeout)?;
-    let base_name = remote.fetch_current_base(request.repository.base.as_deref())?;
+    let requested = request.repository.base.as_deref();
+    if !request.uses_forge {
+        let base_name = remote.fetch_proposal_base(requested)?;
+        return Ok((local.with_base(&base_name), base_name));
+    }
+
+    let base_name = remote.fetch_current_base(requested)?;
     if !repository.is_shallow() {
         return Ok((local.with_base(&base_name), base_name));
     }
@@ -152,7 +214,7 @@ fn run_once(
     request: &AdvanceRequest,
     now: Timestamp,
     started: Instant,
-) -> anyhow::Result<(AdvanceReport, Option<String>)> {
+) -> anyhow::Result<(AdvanceOutcome, Option<String>)> {
     // Each round has a workspace of its own, so that it repeats a read that has failed.
     let (workspace, base_name) = fetch_base(request)?;
     let remote = workspace
@@ -170,12 +232,13 @@ fn run_once(
         .map(|cluster| Subject::from_git(&snapshot, cluster))
         .collect();
     let mut observer = Observer::new(&snapshot);
-    let decisions = observer.decide(&subjects);
+    let (decisions, pulls) = observer.decide(&subjects);
     let mut tasks = task::list_tasks(&snapshot, &subjects, decisions, &mut log);
 
-    new_incidents::open_all(&observer, &mut tasks, &mut log);
+    new_incidents::open_all(&observer, pulls.rescues, &mut tasks, &mut log);
     test_backups::start_all(&snapshot, &mut tasks, &mut log);
-    proposals::propose_all(&snapshot, &mut tasks, &mut log);
+    proposals::propose_all(&snapshot, pulls.stages, &mut tasks, &mut log);
+    obsolete_pulls::close_all(&snapshot, &remote, &pulls.obsolete, &mut tasks, &mut log);
     server_keys::check_proposed(&snapshot, &mut tasks, &mut log);
     holds::update_comments(&snapshot, &tasks, &mut log);
     open_pulls::refresh_all(&snapshot, &remote, &mut tasks, &mut log);
@@ -220,8 +283,9 @@ fn run_once(
     let proxy_findings = probes.proxy_findings();
     log.findings
         .extend(proxy_findings.iter().map(FindingReport::new));
+    let protection = std::mem::take(&mut log.protection);
     report.findings = log.into_findings();
-    Ok((report.redacted(), awaited))
+    Ok((AdvanceOutcome { report, protection }.redacted(), awaited))
 }
 
 /// Lists the sites before the first step if the run covers no cluster of Git.

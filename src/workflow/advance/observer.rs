@@ -7,10 +7,11 @@ use super::declined::RejectionReader;
 use super::snapshot::Snapshot;
 use super::subject::Subject;
 use super::task::report_error;
-use super::{destinations, probes, stored_data, targets, verification};
+use super::{destinations, probes, restores, stored_data, targets, verification};
 use crate::advance::MAX_ROLLOUT_TIME;
 use crate::advance::controller::{
-    Commands as _, Decision, Diagnosed, DiagnosisRef, Fact, ObservedCluster, Request, Run, decide,
+    Commands as _, Decision, Diagnosed, DiagnosisRef, Fact, ObservedCluster, PullRequests, Request,
+    Run, decide,
 };
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::cluster::ClusterId;
@@ -52,8 +53,8 @@ impl<'a> Observer<'a> {
         }
     }
 
-    /// Adds `subjects` to the run, and returns their decisions.
-    pub(super) fn decide(&mut self, subjects: &'a [Subject<'a>]) -> Vec<Decision> {
+    /// Adds `subjects` to the run, and returns their decisions and the pull requests of the whole run.
+    pub(super) fn decide(&mut self, subjects: &'a [Subject<'a>]) -> (Vec<Decision>, PullRequests) {
         let first = self.clusters.len();
         self.subjects.extend(subjects);
         self.clusters
@@ -64,10 +65,11 @@ impl<'a> Observer<'a> {
             now: self.snapshot.now,
             config: self.snapshot.config(),
             reads_secrets: self.snapshot.reads_secrets(),
+            orphans: &self.snapshot.list_orphans(),
         };
         loop {
             match decide(&run, &Vec::from_iter(&self.clusters)) {
-                Ok(mut decisions) => return decisions.split_off(first),
+                Ok((mut decisions, pulls)) => return (decisions.split_off(first), pulls),
                 Err(requests) => self.read(requests),
             }
         }
@@ -78,6 +80,7 @@ impl<'a> Observer<'a> {
         let mut diagnoses = Vec::new();
         let mut buckets = Vec::new();
         let mut settings = Vec::new();
+        let mut restored = Vec::new();
         let mut queries = Vec::new();
         let mut branches = Vec::new();
 
@@ -88,13 +91,16 @@ impl<'a> Observer<'a> {
                 Fact::Verification(incident) => stages.push((cluster, incident)),
                 Fact::Diagnosis(storage) => diagnoses.push(DiagnosisRef { cluster, storage }),
                 Fact::StoredData(backup) => buckets.push((cluster, backup)),
+                Fact::Restores => restored.push(cluster),
                 Fact::SettledSpec => settings.push(cluster),
                 Fact::Targets(query) => queries.push((cluster, query)),
                 Fact::Destination(incident) => branches.push((cluster, incident)),
                 Fact::ClosedRescues { storage, since } => {
                     let found = self.rejections.list_closed_rescues(&storage, since);
-                    let found =
-                        found.map_err(|error| report_error(&error, &subject.fail_over(&storage)));
+                    let found = found.map_err(|error| {
+                        report_error(&error, &subject.fail_over(&storage))
+                            .hint(subject.fail_over_directly(&storage, None))
+                    });
                     facts.closed_rescues.insert((storage, since), found);
                 }
                 Fact::StageRejection { incident, stage } => {
@@ -111,6 +117,7 @@ impl<'a> Observer<'a> {
         }
 
         verification::verify_stages(self, stages);
+        restores::list_restores(self, restored);
         self.diagnose(diagnoses);
         stored_data::read_buckets(self, &buckets);
         self.read_settled_specs(&settings);

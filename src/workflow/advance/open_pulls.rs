@@ -223,7 +223,7 @@ impl PullRefresh<'_> {
             log.steps
                 .push(to_step(format!("Planned {url} again, because {cause}.")));
             if let Err(error) = announce_new_plan(self.forge, self.pull.number, &commit, cause) {
-                holds::warn(&error, log);
+                log.warn(ids::COMMENT_FAILED, &error);
             }
         }
         match proposal.update_description(plan, &commit, self.forge, snapshot.forge_kind) {

@@ -1,19 +1,15 @@
 //! Opens the pull requests that are due, with `propose`. A cluster whose plan fails or is refused
 //! is left out, so that it does not hold up the others.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use super::RunLog;
 use super::declined::report_rejection;
-use super::holds::{self, find_open_pull};
 use super::proposal_spec::ProposalSpec;
 use super::snapshot::Snapshot;
 use super::task::{Task, complete_hint, report_error, report_failure};
-use crate::advance::controller::{Rejection, Step, await_approval};
+use crate::advance::controller::{Rejection, StageGroup, Step, await_approval};
 use crate::advance::{Progress, Reason};
 use crate::model::cluster::Cluster;
 use crate::model::finding::{Finding, Level, ids};
-use crate::model::incident::Stage;
 use crate::report::{AdvanceStep, ClusterReport, PlanReport, PullRequestStatus, StepKind};
 use crate::suggestion::SuggestedCommand;
 use crate::workflow::recovery::RecoveryOutcome;
@@ -21,22 +17,30 @@ use crate::workflow::shared::new_plan::announce_new_plan;
 
 /// Takes the step of each task whose next stage is due, with one pull request for each incident and
 /// stage.
-pub(super) fn propose_all(snapshot: &Snapshot<'_>, tasks: &mut [Task<'_>], log: &mut RunLog) {
-    let mut batches: BTreeMap<(String, usize, bool), Vec<usize>> = BTreeMap::new();
-    for (index, task) in tasks.iter().enumerate() {
-        let key = match &task.step {
-            Step::Propose(next) => (next.incident.clone(), next.stage.position(), false),
-            Step::Declined(stage, rejection) => {
-                (rejection.incident.clone(), stage.position(), true)
-            }
-            _ => continue,
-        };
-        batches.entry(key).or_default().push(index);
-    }
+pub(super) fn propose_all(
+    snapshot: &Snapshot<'_>,
+    groups: Vec<StageGroup>,
+    tasks: &mut [Task<'_>],
+    log: &mut RunLog,
+) {
+    for StageGroup {
+        incident,
+        stage,
+        mut members,
+        joined,
+        conflicts,
+    } in groups
+    {
+        // A new key or a failed request may have ended a task since the decision.
+        members.retain(|&index| matches!(tasks[index].step, Step::Propose(_) | Step::Declined(..)));
+        if members.is_empty() {
+            continue;
+        }
 
-    for ((incident, position, _), mut members) in batches {
-        let stage = Stage::ALL[position];
-        let conflicting = find_conflicting_pull(&incident, stage, tasks, &members).cloned();
+        let mut pulls = conflicts
+            .iter()
+            .filter_map(|&index| tasks[index].pull_request.as_ref());
+        let conflicting = pulls.find(|pull| pull.is_open()).cloned();
         let spec = ProposalSpec {
             incident: Some(incident),
             stage,
@@ -59,47 +63,13 @@ pub(super) fn propose_all(snapshot: &Snapshot<'_>, tasks: &mut [Task<'_>], log: 
                     tasks[index].step = Step::Report(await_approval(summary(&tasks[index]), &pull));
                 }
             }
-            (Step::Propose(next), None) if next.replaces_plan => {
-                // `propose` would refuse to drop the other clusters from the branch.
-                let number = |index: usize| Some(find_open_pull(&tasks[index])?.1.number);
-                let replaced = number(members[0]);
-                members = (0..tasks.len())
-                    .filter(|&index| number(index) == replaced)
-                    .collect();
+            (_, None) => {
+                members.extend(joined);
+                members.sort_unstable();
                 propose(snapshot, &spec, tasks, &members, log);
             }
-            (_, None) => propose(snapshot, &spec, tasks, &members, log),
         }
     }
-}
-
-/// Returns an open pull request of another incident that this stage could conflict with. A cleanup
-/// edits the kustomization of its root, and a failback removes the later incidents of its cluster.
-fn find_conflicting_pull<'a>(
-    incident: &str,
-    stage: Stage,
-    tasks: &'a [Task<'_>],
-    members: &[usize],
-) -> Option<&'a PullRequestStatus> {
-    let ids: BTreeSet<_> = members
-        .iter()
-        .map(|&index| &tasks[index].cluster.id)
-        .collect();
-    let roots: BTreeSet<_> = ids.iter().map(|id| &id.root).collect();
-    tasks
-        .iter()
-        .filter(|task| match stage {
-            Stage::Cleanup => roots.contains(&task.cluster.id.root),
-            Stage::Failback => ids.contains(&task.cluster.id),
-            Stage::Protect | Stage::Resume => false,
-        })
-        .filter(|task| {
-            task.new_incident.is_some()
-                || task
-                    .incident
-                    .is_some_and(|open| open.incident.id != incident)
-        })
-        .find_map(|task| task.pull_request.as_ref().filter(|pull| pull.is_open()))
 }
 
 fn summary(task: &Task<'_>) -> String {
@@ -217,7 +187,7 @@ fn announce_if_changed(snapshot: &Snapshot<'_>, report: &PlanReport, log: &mut R
     {
         let reason = "another storage has failed, or another cluster needs the change";
         if let Err(error) = announce_new_plan(forge, pull.number, &commit, reason) {
-            holds::warn(&error, log);
+            log.warn(ids::COMMENT_FAILED, &error);
         }
     }
 }
@@ -248,6 +218,7 @@ pub(super) fn record_outcome(
             let rejection = Rejection {
                 incident: report.incident.clone(),
                 proposed_at: None,
+                is_obsolete: false,
                 pull_request: Some(pull.clone()),
             };
             let progress = report_rejection(&rejection, spec.stage, &command);

@@ -8,6 +8,7 @@ use crate::kubernetes::KubeOptions;
 use crate::state::{BuildOptions, RepositoryOptions};
 
 /// Settings that are `None` or empty come from `leeward.yaml`.
+#[derive(Clone)]
 pub(crate) struct AdvanceRequest {
     pub(crate) repository: RepositoryOptions,
     pub(crate) build: BuildOptions,
@@ -22,6 +23,8 @@ pub(crate) struct AdvanceRequest {
     pub(crate) signing: Signing,
     /// Whether to leave the remote, the forge, the clusters and the storages unchanged.
     pub(crate) is_dry_run: bool,
+    /// If false, the run reads no pull request, and accepts the last fetched state of Git.
+    pub(crate) uses_forge: bool,
     /// For how long to repeat the run. With zero, it runs once.
     pub(crate) wait: Duration,
 }

@@ -59,6 +59,10 @@ pub(super) fn connect_forge(
     request: &AdvanceRequest,
     log: &mut RunLog,
 ) -> Result<Option<Forge>, Failure> {
+    if !request.uses_forge {
+        return Ok(None);
+    }
+
     let connected = forges::detect_project(remote, kind)
         .and_then(|project| forges::connect(project, request.build.timeout));
 

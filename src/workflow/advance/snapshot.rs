@@ -18,7 +18,6 @@ use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::config::Config;
 use crate::model::finding::{Finding, ids};
 use crate::model::placement::Placement;
-use crate::model::server_id::{ServerId, SiteId};
 use crate::report::FindingReport;
 use crate::state::incidents::{incident_id_of, read_removed_ids};
 use crate::state::settings::Settings;
@@ -59,7 +58,7 @@ pub(super) struct Snapshot<'a> {
 /// The reason why a cluster has no live state.
 pub(super) enum NotRead<'a> {
     OtherSite,
-    Failed(&'a Failure),
+    Failed(&'a Unobserved),
 }
 
 impl<'a> Snapshot<'a> {
@@ -242,14 +241,12 @@ impl<'a> Snapshot<'a> {
         Ok(self.taken_ids.get_or_init(|| ids))
     }
 
-    /// Returns whether an incident is about `server`.
-    pub(super) fn is_about_server(&self, open: &OpenIncident, server: &ServerId) -> bool {
-        let endpoint = &open.incident.affected.endpoint;
-        let namespace = open.cluster.namespace.as_deref();
-        // The root of the incident's cluster may not build.
-        let unknown = Placement::new(SiteId::Root(open.cluster.root.clone()));
-        let placement = self.placements.get(&open.cluster).unwrap_or(&unknown);
-        placement.server_at(endpoint, namespace) == *server
+    /// Returns the incidents whose cluster the base does not build.
+    pub(super) fn list_orphans(&self) -> Vec<&OpenIncident> {
+        let incidents = self.incidents.values().flatten();
+        incidents
+            .filter(|open| !self.placements.contains_key(&open.cluster))
+            .collect()
     }
 
     pub(super) fn config(&self) -> &Config {
@@ -280,7 +277,7 @@ impl<'a> Snapshot<'a> {
             (Err(reason), _) | (_, Err(reason)) if self.is_on_other_site(cluster, reason) => {
                 Err(NotRead::OtherSite)
             }
-            (Err(reason), _) | (_, Err(reason)) => Err(NotRead::Failed(&reason.failure)),
+            (Err(reason), _) | (_, Err(reason)) => Err(NotRead::Failed(reason)),
         }
     }
 

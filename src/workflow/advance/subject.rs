@@ -2,8 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use super::snapshot::Snapshot;
-use crate::advance::controller::{ClusterObjects, Commands, Facts, ObservedCluster};
+use super::snapshot::{NotRead, Snapshot};
+use super::task::complete_hint;
+use crate::advance::controller::{ClusterObjects, Commands, Facts, ObservedCluster, UnreadCluster};
+use crate::advance::{Progress, Reason};
 use crate::kubernetes::KubeOptions;
 use crate::model::cluster::Cluster;
 use crate::model::incident::Stage;
@@ -98,10 +100,41 @@ impl<'a> Subject<'a> {
                 spec: &live.spec,
                 intended: is_complete.then_some(&live.intended),
             }),
+            unread: self.describe_unread(),
             health: BTreeMap::new(),
             facts: Facts::default(),
             commands: self,
         }
+    }
+
+    fn describe_unread(&self) -> Option<UnreadCluster> {
+        match self.snapshot.observation(self.cluster) {
+            Err(NotRead::OtherSite) if self.watched.is_none() => Some(UnreadCluster {
+                progress: Progress::new(Reason::OtherSite, "on another site; not read"),
+                is_absent: false,
+            }),
+            Err(NotRead::Failed(reason)) => {
+                let failure = &reason.failure;
+                let hint = complete_hint(failure.hint.as_ref(), &self.leeward(Subcommand::Advance));
+                Some(UnreadCluster {
+                    progress: Progress::new(Reason::RequestFailed, &failure.message).hint(hint),
+                    is_absent: reason.is_absent,
+                })
+            }
+            Ok(_) | Err(NotRead::OtherSite) => None,
+        }
+    }
+
+    /// Returns the command that prints a failover which needs neither Git nor the forge.
+    pub(super) fn fail_over_directly(
+        &self,
+        storage: &str,
+        target: Option<&str>,
+    ) -> SuggestedCommand {
+        self.select(Subcommand::Plan)
+            .flag(Flag::STORAGE, storage)
+            .optional_flag(Flag::TO, target)
+            .switch("--direct")
     }
 
     /// Returns a command that reads only this cluster.

@@ -1,19 +1,18 @@
 //! The work of one run for one cluster and incident.
 
 use super::RunLog;
-use super::snapshot::{NotRead, Snapshot};
+use super::snapshot::Snapshot;
 use super::subject::Subject;
 use crate::advance::controller::{
-    Decision, Entry, NewBackup, OpenIncident, ProbeRecord, Review, Step,
+    Decision, IncidentPlan, NewBackup, OpenIncident, ProbeRecord, Review, Step,
 };
 use crate::advance::{Progress, Reason};
 use crate::errors::to_failure;
 use crate::failure::{Failure, FailureKind, external};
-use crate::lifecycle::Rollout;
 use crate::model::cluster::Cluster;
 use crate::model::live::RequestError;
-use crate::report::{ClusterProgress, PullRequestStatus};
-use crate::suggestion::{Hint, Subcommand, SuggestedCommand};
+use crate::report::{ClusterProgress, ClusterProtection, PullRequestStatus};
+use crate::suggestion::{Hint, SuggestedCommand};
 
 pub(super) struct Task<'a> {
     pub(super) subject: &'a Subject<'a>,
@@ -23,7 +22,8 @@ pub(super) struct Task<'a> {
     pub(super) incident: Option<&'a OpenIncident>,
     pub(super) step: Step,
     pub(super) review: Option<Review>,
-    pub(super) is_extendable: bool,
+    /// The way to move the backups if the pull request cannot be opened.
+    direct_failover: Option<SuggestedCommand>,
     pub(super) backup: Option<NewBackup>,
     pub(super) records: Vec<ProbeRecord>,
     /// The id of the incident that this run has proposed for the cluster.
@@ -31,7 +31,8 @@ pub(super) struct Task<'a> {
     pub(super) pull_request: Option<PullRequestStatus>,
 }
 
-/// Returns at least one task for each subject. Its last one has the cluster's writes to Backups.
+/// Returns one task for each entry of the decisions, in their order. The last of a subject has
+/// the cluster's writes to Backups.
 pub(super) fn list_tasks<'a>(
     snapshot: &'a Snapshot<'a>,
     subjects: &'a [Subject<'a>],
@@ -39,21 +40,23 @@ pub(super) fn list_tasks<'a>(
     log: &mut RunLog,
 ) -> Vec<Task<'a>> {
     let mut tasks = Vec::new();
-    for (subject, mut decision) in subjects.iter().zip(decisions) {
+    for (subject, decision) in subjects.iter().zip(decisions) {
         let incidents = snapshot.incidents.get(&subject.cluster.id);
         let incidents = incidents.map_or(&[][..], Vec::as_slice);
-        if let Err(reason) = snapshot.observation(subject.cluster) {
-            let current = incidents
-                .iter()
-                .rposition(|open| open.is_merged() || open.rollout == Rollout::Proposed);
-            let step = Step::Report(report_unread(snapshot, &reason));
-            decision.entries.push(Entry::new(current, step));
+        if decision.entries[0].step.reason() != Some(Reason::OtherSite) {
+            log.protection.push(ClusterProtection {
+                cluster: subject.cluster.id.to_string(),
+                name: subject.name.clone(),
+                context: subject.access.context.clone(),
+                verdict: decision.protection,
+            });
         }
 
         for entry in decision.entries {
             let is_read = subject.live.is_some();
             let incident = entry.incident.map(|index| &incidents[index]);
             let pull = incident.and_then(OpenIncident::pull_request);
+            let direct_failover = suggest_direct_failover(subject, &entry.step);
             tasks.push(Task {
                 subject,
                 cluster: subject.cluster,
@@ -61,7 +64,7 @@ pub(super) fn list_tasks<'a>(
                 incident,
                 step: entry.step,
                 review: entry.review,
-                is_extendable: entry.is_extendable,
+                direct_failover,
                 backup: None,
                 records: Vec::new(),
                 new_incident: None,
@@ -77,15 +80,13 @@ pub(super) fn list_tasks<'a>(
     tasks
 }
 
-fn report_unread(snapshot: &Snapshot<'_>, reason: &NotRead<'_>) -> Progress {
-    match reason {
-        NotRead::OtherSite => Progress::new(Reason::OtherSite, "on another site; not read"),
-        NotRead::Failed(failure) => {
-            let advance = snapshot.command(Subcommand::Advance);
-            Progress::new(Reason::RequestFailed, &failure.message)
-                .hint(complete_hint(failure.hint.as_ref(), &advance))
-        }
+fn suggest_direct_failover(subject: &Subject<'_>, step: &Step) -> Option<SuggestedCommand> {
+    if let Step::OpenIncident(new) = step
+        && let IncidentPlan::Move(target) = &new.plan
+    {
+        return Some(subject.fail_over_directly(&new.storage, Some(&target.name)));
     }
+    None
 }
 
 impl Task<'_> {
@@ -106,6 +107,13 @@ impl Task<'_> {
         let Step::Report(mut progress) = self.step else {
             unreachable!("a run takes every step before it reports");
         };
+        if !snapshot.request.uses_forge && progress.reason == Reason::DryRun {
+            progress = Progress::new(Reason::RequestFailed, "the next step needs the forge");
+        }
+        if progress.reason == Reason::RequestFailed {
+            progress = progress.hints(self.direct_failover);
+        }
+
         let access = &self.subject.access;
         progress.hints = (progress.hints.into_iter())
             .map(|hint| snapshot.restore_base(hint).on_site(&access.to_flags()))

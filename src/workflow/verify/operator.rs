@@ -12,6 +12,7 @@ use crate::model::incident::Stage;
 use crate::model::live::{ReadResult, RequestError};
 use crate::model::new_key::{NewKey, fingerprint};
 use crate::model::object::{PXC_GROUP, RESTORE_KIND};
+use crate::model::observed::RestoreObject;
 use crate::verify::{ExpectedChange, ObservedSecret, SecretState, UnfinishedRestore};
 
 const ACCESS_KEY: &str = "AWS_ACCESS_KEY_ID";
@@ -33,14 +34,12 @@ pub(super) fn read_unfinished_restores(
 ) -> Result<Vec<UnfinishedRestore>, RequestError> {
     let mut unfinished = Vec::new();
 
-    for restore in reader.list_custom_resources(RESTORE_KIND)? {
-        let name = restore["metadata"]["name"].as_str().unwrap_or_default();
-        let state = restore["status"]["state"].as_str().unwrap_or_default();
-        if restore["spec"]["pxcCluster"] == cluster_name && !matches!(state, "Succeeded" | "Failed")
-        {
+    for object in reader.list_custom_resources(RESTORE_KIND)? {
+        let restore = RestoreObject::from_value(&object);
+        if restore.cluster == cluster_name && !restore.is_finished() {
             unfinished.push(UnfinishedRestore {
-                name: name.to_owned(),
-                state: state.to_owned(),
+                name: restore.meta.name,
+                state: restore.state,
             });
         }
     }

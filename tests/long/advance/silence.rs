@@ -11,6 +11,10 @@ const DAY_IN_MINUTES: i64 = 24 * 60;
 #[test]
 fn a_schedule_that_creates_no_backup_needs_a_person() {
     let mut world = World::healthy();
+    world.pass_minutes(DAY_IN_MINUTES);
+    // One missed run can be due to a restart of the operator.
+    world.advance().assert_reasons(["backup"; 2]);
+    world.run_backups();
     world.pass_minutes(4 * DAY_IN_MINUTES);
     world.sites[1].schedule_backup(world.now);
     world.run_backups();
@@ -20,7 +24,7 @@ fn a_schedule_that_creates_no_backup_needs_a_person() {
     report.assert_reasons(["diagnosis", "no-failure"]);
     let message = report.clusters()[0]["message"].to_string();
     assert!(
-        message.contains("`daily` was due at 2026-11-23"),
+        message.contains("`daily` was due at 2026-11-24"),
         "{message}"
     );
     assert!(world.pulls().is_empty());
@@ -48,6 +52,9 @@ fn an_incident_does_not_hide_a_silent_schedule() {
 
     world.pass_minutes(DAY_IN_MINUTES);
 
+    world.advance().assert_reasons(["backup"; 2]);
+    world.run_backups();
+    world.pass_minutes(DAY_IN_MINUTES);
     world.advance().assert_reasons(["diagnosis"; 2]);
 }
 

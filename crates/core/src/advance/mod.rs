@@ -25,7 +25,7 @@ mod test_backups;
 #[cfg(test)]
 mod tests;
 
-pub use crate::model::progress::{AdvanceState, Progress, Reason};
+pub use crate::model::progress::{AdvanceState, Progress, Protection, ProtectionState, Reason};
 pub use crate::model::symptoms::MAX_ROLLOUT_TIME;
 pub use crate::model::symptoms::has_symptoms;
 pub(crate) use crate::model::symptoms::is_stuck;

@@ -61,6 +61,10 @@ pub struct Config {
     /// `LEEWARD_MINIO_ADMINS`. The default is `false`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub create_keys: bool,
+    /// The number of minutes that a failed probe, the state `error` or a missed backup has to last before
+    /// `advance` responds. A failed Backup needs no wait. The default is 10, and 0 turns the wait off.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) failover_after_minutes: Option<u32>,
     /// The number of minutes that the original storage has to work before `advance` proposes a
     /// failback. The default is 60.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -150,3 +150,37 @@ impl Progress {
         self.hints([hint])
     }
 }
+
+/// Whether a cluster has a recent backup of its present history, working storages, the settings of
+/// Git, and its binlogs.
+#[doc(hidden)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum ProtectionState {
+    /// Every condition holds, as far as the settings let leeward check it.
+    Protected,
+    /// A condition does not hold.
+    Unprotected,
+    /// A read has failed or was inconclusive, or the cluster is paused.
+    #[default]
+    Unknown,
+}
+
+/// The verdict on one cluster.
+#[doc(hidden)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
+pub struct Protection {
+    /// Whether the cluster is protected.
+    pub state: ProtectionState,
+    /// The evidence, for people.
+    pub message: String,
+}
+
+impl Protection {
+    pub fn new(state: ProtectionState, message: impl Into<String>) -> Self {
+        Self {
+            state,
+            message: message.into(),
+        }
+    }
+}

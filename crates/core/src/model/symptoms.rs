@@ -48,12 +48,20 @@ pub(crate) fn has_failed_last_backup<'a>(
     backups: impl Iterator<Item = &'a BackupObject>,
     now: Timestamp,
 ) -> bool {
+    find_failed_last_backup(backups, now).is_some()
+}
+
+/// Like [`has_failed_last_backup`], but returns that Backup.
+pub(crate) fn find_failed_last_backup<'a>(
+    backups: impl Iterator<Item = &'a BackupObject>,
+    now: Timestamp,
+) -> Option<&'a BackupObject> {
     let is_unsuccessful =
         |backup: &BackupObject| backup.state == BackupState::Failed || is_stuck(backup, now);
     backups
         .filter(|backup| backup.state == BackupState::Succeeded || is_unsuccessful(backup))
         .max_by_key(|backup| backup.meta.created_at)
-        .is_some_and(is_unsuccessful)
+        .filter(|backup| is_unsuccessful(backup))
 }
 
 /// Returns whether a Backup has not ended, and still has time to.

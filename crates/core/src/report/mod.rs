@@ -35,7 +35,9 @@ mod verdict;
 mod withdrawal;
 mod writer;
 
-pub use advance::{AdvanceReport, AdvanceStep, ClusterProgress, StepKind};
+pub use advance::{
+    AdvanceOutcome, AdvanceReport, AdvanceStep, ClusterProgress, ClusterProtection, StepKind,
+};
 pub use backup_verification::{
     BackupVerificationReport, CheckedCluster, ClusterVerification, SkippedBackup, VerifiedBackup,
 };

@@ -4,20 +4,22 @@
 mod change;
 mod listing;
 
+use std::collections::BTreeMap;
+
 use super::RunLog;
 use super::observer::Observer;
 use super::snapshot::Snapshot;
 use super::subject::Subject;
 use super::task::report_error;
 use crate::advance::controller::{Decision, Step};
-use crate::advance::{AdvanceState, Progress, Reason, has_symptoms};
+use crate::advance::{AdvanceState, Progress, Protection, ProtectionState, Reason, has_symptoms};
 use crate::model::cluster::Cluster;
 use crate::model::finding::{Finding, ids};
 use crate::model::live::ErrorReason;
 use crate::model::observed::{BackupObject, BackupState};
 use crate::next::full_backup_command;
 use crate::plan::LiveRecords;
-use crate::report::{ClusterProgress, FindingReport};
+use crate::report::{ClusterProgress, ClusterProtection, FindingReport};
 use crate::suggestion::Subcommand;
 use crate::workflow::recovery::WatchedCluster;
 use change::ChangePlanner;
@@ -42,6 +44,7 @@ pub(super) fn watch(
     let snapshot = observer.snapshot;
     let mut entries = Vec::new();
     let mut parsed = Vec::new();
+    let mut verdicts = BTreeMap::new();
     for watched in clusters {
         match (&watched.live.backups, watched.parse()) {
             (Ok(backups), Ok((cluster, records))) => {
@@ -78,12 +81,35 @@ pub(super) fn watch(
     if !subjects.is_empty() {
         // The new binding may borrow `subjects`, which the caller's observer outlives.
         let mut observer = observer;
-        let decisions = observer.decide(&subjects);
+        let (decisions, _) = observer.decide(&subjects);
         for ((found, subject), decision) in parsed.iter().zip(&subjects).zip(decisions) {
+            verdicts.insert(
+                (subject.access.context.clone(), subject.name.clone()),
+                decision.protection.clone(),
+            );
             entries.push(found.report(&observer, subject, decision, log));
         }
     }
     entries.sort_by(|a, b| a.name.cmp(&b.name));
+    for entry in &entries {
+        let verdict = match verdicts.remove(&(entry.context.clone(), entry.name.clone())) {
+            // Only the live object records a change by hand, so the controller does not know of it.
+            Some(verdict)
+                if verdict.state == ProtectionState::Protected
+                    && entry.state == AdvanceState::NeedsPerson =>
+            {
+                Protection::new(ProtectionState::Unprotected, &entry.progress.message)
+            }
+            Some(verdict) => verdict,
+            None => Protection::new(ProtectionState::Unknown, "the cluster was not read"),
+        };
+        log.protection.push(ClusterProtection {
+            cluster: entry.cluster.clone(),
+            name: entry.name.clone(),
+            context: entry.context.clone(),
+            verdict,
+        });
+    }
     entries
 }
 

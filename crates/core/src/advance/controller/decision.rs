@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use jiff::Timestamp;
 
 use super::Rejection;
-use crate::advance::{Progress, Reason};
+use crate::advance::{Progress, Protection, Reason};
 use crate::model::backup::Storage;
 use crate::model::finding::{Finding, Level, ids};
 use crate::model::incident::{Action, Stage};
@@ -15,7 +15,9 @@ use crate::readiness::TargetObstacle;
 
 #[derive(Default)]
 pub struct Decision {
-    /// One entry for each incident that needs attention, or a single one without an incident.
+    pub protection: Protection,
+    /// One entry for each incident that needs attention, or a single one without an incident. A problem
+    /// that a pull request does not solve adds another.
     pub entries: Vec<Entry>,
     /// A test backup that belongs to no stage.
     pub backup: Option<NewBackup>,
@@ -32,6 +34,8 @@ pub struct Entry {
     pub review: Option<Review>,
     /// Whether the incident's first stage can be proposed again with more clusters.
     pub is_extendable: bool,
+    /// Whether the incident is an unmerged failover that the cluster no longer needs.
+    pub is_obsolete: bool,
 }
 
 impl Entry {
@@ -41,6 +45,7 @@ impl Entry {
             step,
             review: None,
             is_extendable: false,
+            is_obsolete: false,
         }
     }
 }
@@ -92,6 +97,7 @@ pub struct NextStage {
 }
 
 /// The response to a failed storage.
+#[derive(Clone)]
 pub struct NewIncident {
     pub action: Action,
     pub storage: String,
@@ -112,6 +118,7 @@ pub struct DiagnosisRef {
     pub storage: Option<String>,
 }
 
+#[derive(Clone)]
 pub enum IncidentPlan {
     Move(ChosenTarget),
     /// A repair, or the rotation of a key that the Secret already has.
@@ -128,12 +135,24 @@ pub enum IncidentPlan {
     Blocked(TargetObstacle),
 }
 
+#[derive(Clone)]
 pub struct ChosenTarget {
     pub name: String,
     /// The storages that would receive backups and binlogs.
     pub storages: Vec<Storage>,
     /// Why other targets were skipped, and what the probe has found.
     pub findings: Vec<Finding>,
+}
+
+impl ChosenTarget {
+    /// The target decides between a failover and a buffer.
+    pub fn action(&self) -> Action {
+        if self.storages.iter().any(Storage::is_volume) {
+            Action::Buffer
+        } else {
+            Action::Failover
+        }
+    }
 }
 
 /// The state of the storages that an open pull request affects.
@@ -164,6 +183,7 @@ pub struct NewBackup {
 pub struct ProbeRecord {
     pub backup: String,
     pub annotation: &'static str,
+    /// Empty to clear the record.
     pub times: Vec<Timestamp>,
 }
 

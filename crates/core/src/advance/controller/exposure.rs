@@ -112,6 +112,20 @@ impl<'a> Reconciler<'a> {
         }
     }
 
+    /// Returns whether a cluster of the same root has left the server of `storage`, and was then renamed
+    /// or removed.
+    pub(super) fn has_orphaned_outage(&self, storage: &Storage) -> bool {
+        self.run.orphans.iter().any(|open| {
+            let incident = &open.incident;
+            open.is_merged()
+                && open.cluster.root == self.cluster.id.root
+                && incident.action.is_outage()
+                && incident.writes_to_target()
+                && self.cluster.server_at(&incident.affected.endpoint)
+                    == self.cluster.server_of(storage)
+        })
+    }
+
     /// Returns when the newest successful Backup on a server was created.
     pub(super) fn last_success_on(&self, server: &ServerId) -> Option<Timestamp> {
         let storages = self.cluster.declared.storages.values();

@@ -12,6 +12,7 @@ use crate::integrity::Restorability;
 use crate::model::backup::BackupSpec;
 use crate::model::finding::Finding;
 use crate::model::incident::{Action, Stage};
+use crate::model::observed::RestoreObject;
 use crate::model::setting::SuggestedSetting;
 use crate::readiness::{OutageRehearsal, TargetCandidate};
 use crate::report::{DiagnosisReport, PullRequestStatus};
@@ -37,6 +38,7 @@ pub enum Fact {
     Diagnosis(Option<String>),
     /// The newest successful Backup on a storage in use has this name.
     StoredData(Option<String>),
+    Restores,
     SettledSpec,
     ClosedRescues {
         storage: String,
@@ -55,10 +57,10 @@ impl Fact {
     /// One diagnosis can cover many clusters, and all targets are rehearsed and probed together.
     pub(super) fn rank(&self) -> u8 {
         match self {
-            Self::Verification(_) => 0,
-            Self::SettledSpec => 1,
-            Self::Diagnosis(_) => 2,
-            Self::StoredData(_) => 3,
+            Self::Verification(_) | Self::Restores => 0,
+            Self::StoredData(_) => 1,
+            Self::SettledSpec => 2,
+            Self::Diagnosis(_) => 3,
             Self::ClosedRescues { .. } | Self::StageRejection { .. } => 4,
             Self::Targets(_) | Self::Destination(_) => 5,
         }
@@ -71,6 +73,8 @@ pub struct Facts {
     pub verifications: BTreeMap<String, Read<Verification>>,
     pub diagnoses: BTreeMap<Option<String>, Read<Diagnosed>>,
     pub stored_data: Option<StoredData>,
+    /// An `Err` explains why the Restores could not be listed.
+    pub restores: Option<Result<Vec<RestoreObject>, String>>,
     /// The settings that Git had before the time that a rollout may take. The inner `None` is for a
     /// cluster that it did not have.
     pub settled_spec: Option<Read<Option<BackupSpec>>>,
@@ -235,6 +239,8 @@ pub struct Rejection {
     pub proposed_at: Option<Timestamp>,
     /// It was reverted unless this is a closed pull request.
     pub pull_request: Option<PullRequestStatus>,
+    /// Whether leeward has closed it by itself. That only rules out its id.
+    pub is_obsolete: bool,
 }
 
 /// The failure of a server, for which the cluster's targets are rehearsed and probed.

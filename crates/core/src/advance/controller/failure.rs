@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use super::exposure::{Exposure, Reach};
 use super::facts::is_outage;
 use super::fleet::{OutageEvidence, find_blamed_storage};
+use super::probe_backups::CATCH_UP_PURPOSE;
 use super::symptoms::Symptom;
 use super::way_out::FailedStorage;
 use super::{
@@ -17,7 +18,9 @@ use crate::advance::{AdvanceState, KeyState, Progress, Reason, Rescue};
 use crate::diagnose::{Cause, Remedy};
 use crate::model::backup::Storage;
 use crate::model::incident::Action;
-use crate::model::symptoms::has_failed_last_backup;
+use crate::model::observed::{BackupObject, BackupState};
+use crate::model::symptoms::{find_failed_last_backup, has_failed_last_backup};
+use crate::readiness::Health;
 
 impl<'a> Reconciler<'a> {
     /// `has_drift` rules out a test backup, which would not try the settings in Git.
@@ -67,7 +70,11 @@ impl<'a> Reconciler<'a> {
         let fits_outage = !diagnosed.is_refuted_by_probe && is_outage(diagnosed.cause);
         let failed_storage = exposure
             .filter(|exposure| exposure.reach == Reach::Certain || fits_outage)
-            .map(|exposure| exposure.storage);
+            .map(|exposure| exposure.storage)
+            .or_else(|| {
+                find_blamed_storage(self.cluster, diagnosed)
+                    .filter(|storage| fits_outage && self.has_orphaned_outage(storage))
+            });
 
         if !self.cluster.is_managed {
             return Ok(Some(self.advise_by_hand(
@@ -112,11 +119,12 @@ impl<'a> Reconciler<'a> {
     }
 
     /// Returns whether a test backup on `storage` can run, and no stage is taking its own.
-    fn may_retry(&self, storage: &Storage) -> bool {
+    pub(super) fn may_retry(&self, storage: &Storage) -> bool {
         let mut schedules = self.cluster.declared.schedules_on(&storage.name);
         self.cluster.is_managed
             && self.live.state.is_ready()
             && !self.live.state.is_paused
+            && self.cluster_grace.is_none()
             && self.is_settled()
             && schedules.next().is_some()
     }
@@ -134,7 +142,8 @@ impl<'a> Reconciler<'a> {
         let needs_person = main.step.reason().map(Reason::state) == Some(AdvanceState::NeedsPerson);
 
         // A proposed repair or rotation answers the failure, and a stage repeats its own test backups.
-        let is_answered = self.proposed_action(main).is_some_and(Action::is_in_place);
+        let is_answered = self.proposed_action(main).is_some_and(Action::is_in_place)
+            && diagnosed.remedy != Remedy::LookAtDatabase;
         let is_stage_test = matches!(symptom, Symptom::FailedTest(_)) && !self.is_settled();
         if is_answered || is_stage_test {
             return Ok(None);
@@ -174,16 +183,10 @@ impl<'a> Reconciler<'a> {
                 Symptom::Failure | Symptom::SharedFault(_) => {
                     diagnosed.rescue() == Rescue::NotNeeded
                 }
-                Symptom::Silence(..) => false,
+                Symptom::MissedRun(..) | Symptom::MissingBinlogs(..) => false,
             };
-        if is_over
-            && !has_drift
-            && let Some(storage) = self.find_storage_to_retry()
-        {
-            let problem = format!("a backup has failed, but {} passes its probe", storage.name);
-            return Ok(Some(Step::Report(
-                self.retry_backup(&storage.name, &problem),
-            )));
+        if !has_drift && let Some(progress) = self.try_another_backup(symptom, diagnosed, is_over) {
+            return Ok(Some(Step::Report(progress)));
         }
 
         // A failed check of the incident is more specific than the diagnosis, and so is a stage that
@@ -195,14 +198,75 @@ impl<'a> Reconciler<'a> {
         Ok(Some(Step::Report(self.explain(symptom, diagnosed))))
     }
 
-    fn find_storage_to_retry(&self) -> Option<&'a Storage> {
-        self.cluster.scheduled_storages().find(|storage| {
-            let backups = self.live.backups.iter();
-            let there = backups.filter(|backup| backup.storage == storage.name);
-            self.may_retry(storage)
-                && self.cluster.health(&storage.name).has_passed()
-                && has_failed_last_backup(there, self.run.now)
-        })
+    /// Replaces a failed or missed backup, unless the diagnosis shows a fault that would stop the next one.
+    fn try_another_backup(
+        &mut self,
+        symptom: &Symptom<'_>,
+        diagnosed: &Diagnosed,
+        is_over: bool,
+    ) -> Option<Progress> {
+        let may_pass = matches!(diagnosed.remedy, Remedy::Wait | Remedy::LookAtDatabase);
+        if let Symptom::MissedRun(problem, _) = symptom {
+            let has_no_cause = matches!(diagnosed.remedy, Remedy::Nothing | Remedy::LookFurther);
+            let storage = self
+                .choose_backup_storage()
+                .filter(|storage| self.may_retry(storage))?;
+            return ((is_over || may_pass || has_no_cause) && !self.has_broken_schedule())
+                .then(|| self.attempt_backup(CATCH_UP_PURPOSE, &storage.name, problem));
+        }
+        if !is_over && !may_pass {
+            return None;
+        }
+        if let Some(grace) = &self.cluster_grace {
+            return Some(grace.to_progress(diagnosed.describe_cause()));
+        }
+
+        let failed = self.find_backup_to_retry()?;
+        let storage = &failed.storage;
+        if is_over && self.cluster.health(storage).has_passed() {
+            let problem = format!("a backup has failed, but {storage} passes its probe");
+            return Some(self.retry_backup(storage, &problem));
+        }
+        // A stuck Backup would block its replacement.
+        if !may_pass || failed.state != BackupState::Failed {
+            return None;
+        }
+        let progress = self.retry_backup(storage, &diagnosed.describe_cause());
+        // After a second failure in a row the attempts continue, but a person has to look.
+        (!self.follows_failure(failed)).then_some(progress)
+    }
+
+    fn find_backup_to_retry(&self) -> Option<&'a BackupObject> {
+        let storages = self.cluster.scheduled_storages();
+        storages
+            .filter(|storage| self.may_retry(storage))
+            .filter(|storage| !matches!(self.trusted_health(&storage.name), Health::Fails(_)))
+            .find_map(|storage| {
+                let backups = self.live.backups.iter();
+                find_failed_last_backup(
+                    backups.filter(|backup| backup.storage == storage.name),
+                    self.run.now,
+                )
+            })
+    }
+
+    fn follows_failure(&self, failed: &BackupObject) -> bool {
+        let earlier = self.live.backups.iter().filter(|backup| {
+            backup.storage == failed.storage && backup.meta.created_at < failed.meta.created_at
+        });
+        has_failed_last_backup(earlier, self.run.now)
+    }
+
+    /// Returns whether the schedule has missed its previous run too, or has never run, and nothing shows
+    /// that the cluster was not ready.
+    fn has_broken_schedule(&self) -> bool {
+        let newest = self.newest_backup();
+        let has_missed_before = newest.is_none_or(|backup| {
+            let tested = backup.tested_change.as_ref();
+            tested.is_some_and(|tested| tested.incident == CATCH_UP_PURPOSE)
+        });
+        has_missed_before
+            && self.live.state.in_state_since(&["ready"]) <= newest.and_then(BackupObject::ended_at)
     }
 
     /// Returns the repair or rotation that the diagnosis justifies.
@@ -236,23 +300,23 @@ impl<'a> Reconciler<'a> {
         let mut message = format!("{cause}: {}", diagnosed.advice);
 
         match (symptom, diagnosed.rescue()) {
-            (Symptom::Silence(problem, inspect), _)
-                if matches!(diagnosed.remedy, Remedy::Nothing | Remedy::LookFurther) =>
-            {
+            (
+                Symptom::MissedRun(problem, inspect) | Symptom::MissingBinlogs(problem, inspect),
+                _,
+            ) if matches!(diagnosed.remedy, Remedy::Nothing | Remedy::LookFurther) => {
                 let message = format!("{problem}; the diagnosis finds no cause");
                 return Progress::new(Reason::Diagnosis, message).hint(inspect.clone());
             }
-            (Symptom::Silence(problem, _), _) => message = format!("{problem}; {message}"),
-            (_, Rescue::Wait) => {
-                let progress = Progress::new(Reason::TemporaryFault, cause);
-                return progress.waiting_for("a backup that succeeds");
+            (Symptom::MissedRun(problem, _) | Symptom::MissingBinlogs(problem, _), _) => {
+                message = format!("{problem}; {message}")
             }
+
             (_, Rescue::NotNeeded) => {
                 let message =
                     "the cluster or a backup has failed, but the diagnosis finds no fault now";
                 return Progress::new(Reason::Diagnosis, message).hint(commands.diagnose());
             }
-            (_, Rescue::Propose(_) | Rescue::AskPerson) => {}
+            (_, Rescue::Wait | Rescue::Propose(_) | Rescue::AskPerson) => {}
         }
 
         // The commands that the diagnosis suggests need a cluster in Git.

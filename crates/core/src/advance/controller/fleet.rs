@@ -41,6 +41,10 @@ pub(super) struct Doubt<'a> {
     pub(super) tester: Option<usize>,
     /// Whether a backup of one of the clusters has failed there.
     pub(super) has_failed_backup: bool,
+    /// When a run first saw the failure.
+    pub(super) failing_since: Option<Timestamp>,
+    /// The cluster and the Backup that can record that time.
+    pub(super) recorder: Option<(usize, &'a BackupObject)>,
 }
 
 /// A server that has failed for one cluster.
@@ -174,7 +178,12 @@ impl<'a> Fleet<'a> {
                 .iter()
                 .filter(|backup| backup.storage == storage.name);
 
-            doubt.has_failed_backup |= has_failed_last_backup(there, now);
+            doubt.has_failed_backup |= has_failed_last_backup(there.clone(), now);
+
+            let recorded = there.clone().filter_map(|backup| backup.storage_failed_at);
+            doubt.failing_since = recorded.chain(doubt.failing_since).max();
+            let newest = there.max_by_key(|backup| backup.meta.created_at);
+            doubt.recorder = doubt.recorder.or(newest.map(|backup| (index, backup)));
             if can_take_backup(cluster, now) {
                 doubt.tester.get_or_insert(index);
             }

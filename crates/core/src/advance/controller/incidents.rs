@@ -1,7 +1,6 @@
 //! Finds the next step of each open incident of a cluster, and judges its open pull request.
 
 use super::facts::is_outage;
-use super::observed::needs_write_probe;
 use super::{
     Entry, Fact, Interrupt, NextStage, OpenIncident, Reconciler, Review, Step, Unchecked,
     Verification,
@@ -23,9 +22,8 @@ pub fn await_approval(summary: impl Into<String>, pull: &PullRequestStatus) -> P
 /// Returns the result of a cluster whose pull request would fail because of `problem`.
 pub(super) fn hold_merge(problem: &str, pull: &PullRequestStatus) -> Progress {
     let message = format!("{problem}: do not merge {} now", pull.url);
-    Progress::new(Reason::StorageFailedAgain, message).hint(
-        "leave the pull request open: a later run withdraws this warning, or says to close it",
-    )
+    Progress::new(Reason::StorageFailedAgain, message)
+        .hint("repair that storage; a later run then withdraws this warning")
 }
 
 impl<'a> Reconciler<'a> {
@@ -61,6 +59,7 @@ impl<'a> Reconciler<'a> {
                 Err(interrupt) => Entry::new(None, interrupt.into_step()?),
             };
             entry.incident = Some(index);
+            entry.is_obsolete = self.is_obsolete(open);
             self.decision.entries.push(entry);
         }
         Ok(())
@@ -170,37 +169,6 @@ impl<'a> Reconciler<'a> {
             .then(|| Step::Report(hold_merge(&result.message, pull).hints(result.hint.clone()))))
     }
 
-    /// Returns the evidence that the storage which an unmerged incident leaves has recovered.
-    fn find_recovery(&self, incident: &Incident) -> Option<(Review, String)> {
-        let affected = &incident.affected.storages;
-        let storages = &self.cluster.declared.storages;
-        // A buffer is left although it works.
-        let is_volume = |name: &String| storages.get(name).is_some_and(Storage::is_volume);
-        if affected.iter().any(is_volume) {
-            return None;
-        }
-        let health = self.original_health(incident);
-        if matches!(health, Health::Fails(_)) {
-            return None;
-        }
-
-        let opened_at = incident.opening_time();
-        let backups = self.live.backups.iter();
-        let newest = backups
-            .filter(|backup| backup.state.is_finished() && backup.meta.created_at > opened_at)
-            .filter(|backup| affected.contains(&backup.storage))
-            .max_by_key(|backup| backup.meta.created_at);
-        if let Some(backup) = newest.filter(|backup| backup.is_restorable()) {
-            let name = &backup.meta.name;
-            let evidence = format!("`{name}` has succeeded on {} since", backup.storage);
-            return Some((Review::StorageHasBackup, evidence));
-        }
-
-        let evidence = format!("{} responds to a probe", affected.first()?);
-        (health.has_passed() && !needs_write_probe(incident))
-            .then_some((Review::StorageResponds, evidence))
-    }
-
     fn review_later_stage(
         &mut self,
         open: &'a OpenIncident,
@@ -300,13 +268,14 @@ impl<'a> Reconciler<'a> {
         (open.rollout == Rollout::Proposed).then_some(open.incident.action)
     }
 
-    /// Returns the pull request that moves the backups, unless its target has failed.
-    pub(super) fn find_rescue_under_review(&self) -> Option<PullRequestStatus> {
+    /// Returns the unmerged incident that moves the backups, unless its target has failed.
+    pub(super) fn find_rescue_under_review(&self) -> Option<(&'a Incident, &'a PullRequestStatus)> {
         let entry = self.decision.entries.iter().find(|entry| {
             self.proposed_action(entry).is_some_and(Action::is_outage)
                 && entry.step.reason() != Some(Reason::StorageFailedAgain)
         })?;
-        self.incident_of(entry)?.pull_request().cloned()
+        let open = self.incident_of(entry)?;
+        Some((&open.incident, open.pull_request()?))
     }
 
     /// The failure that a merged change fixes is still visible while it is being applied. A storage that

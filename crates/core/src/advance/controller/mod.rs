@@ -3,13 +3,18 @@
 //! [`decide`] is a pure function from [`ObservedCluster`] values to [`Decision`] values. If it needs
 //! a costly fact, it returns a [`Request`]. The caller adds the fact and calls it again.
 //!
-//! For each cluster, `incidents` and `original` find the next step of each open incident. Then
-//! `failure` and `protection` may replace that step, because working backups come first. `way_out`
-//! chooses where the backups of a failed storage go. `fleet`, `exposure` and `batches` compare
-//! clusters.
+//! For each cluster:
 //!
-//! `docs/reference/advance.md` states the five guarantees that hold in every state.
-//! `tests/advance_model` checks them.
+//! 1. `verdict` lists its risks, and `grace` decides which of them may still pass by themselves.
+//! 2. `incidents` and `original` find the next step of each open incident.
+//! 3. `failure` and `protection` may replace that step, because working backups come first. `way_out`
+//!    chooses where the backups of a failed storage go, and `open_rescue` watches until the merge.
+//! 4. `unanswered` fails the run for a risk that none of these steps will remove.
+//!
+//! `fleet`, `exposure`, `batches` and `pull_requests` compare clusters.
+//!
+//! `docs/reference/advance.md` states the guarantees that hold in every state. `tests/advance_model`
+//! checks them.
 
 mod batches;
 mod decision;
@@ -17,16 +22,24 @@ mod exposure;
 mod facts;
 mod failure;
 mod fleet;
+mod grace;
 mod incidents;
 mod observed;
+mod open_rescue;
 mod original;
 mod probe_backups;
 mod protection;
+mod pull_requests;
 mod symptoms;
+mod unanswered;
+mod verdict;
 mod way_out;
 
-use crate::advance::{Progress, Reason};
+use crate::advance::{Progress, Protection, ProtectionState, Reason};
+use crate::lifecycle::Rollout;
 use fleet::Fleet;
+use grace::GracePeriod;
+use verdict::Risk;
 
 pub use decision::{
     ChosenTarget, Decision, DiagnosisRef, Entry, IncidentPlan, NewBackup, NewIncident, NextStage,
@@ -37,34 +50,37 @@ pub use facts::{
     Verification, recommend_move,
 };
 pub use incidents::await_approval;
-pub use observed::{ClusterObjects, Commands, ObservedCluster, OpenIncident, Run};
+pub use observed::{ClusterObjects, Commands, ObservedCluster, OpenIncident, Run, UnreadCluster};
+pub use pull_requests::{IncidentChoice, PullRequests, RescueGroup, StageGroup};
 
-/// Returns one decision for each cluster. That of a cluster which was not read is empty.
+/// Returns one decision for each cluster, and the pull requests that they share.
 ///
 /// # Errors
 /// Returns the missing facts. Facts that can make others unnecessary are requested first.
 pub fn decide(
     run: &Run<'_>,
     clusters: &[&ObservedCluster<'_>],
-) -> Result<Vec<Decision>, Vec<Request>> {
+) -> Result<(Vec<Decision>, PullRequests), Vec<Request>> {
     let fleet = Fleet::new(clusters, run.now);
     let mut decisions = Vec::new();
     let mut requests = Vec::new();
 
     for (index, cluster) in clusters.iter().enumerate() {
-        let Some(live) = cluster.live else {
-            decisions.push(Decision::default());
-            continue;
+        let result = match cluster.live {
+            Some(live) => Reconciler {
+                run,
+                fleet: &fleet,
+                index,
+                cluster,
+                live,
+                risks: Vec::new(),
+                cluster_grace: None,
+                decision: Decision::default(),
+            }
+            .reconcile(),
+            None => report_unread(cluster),
         };
-        let reconciler = Reconciler {
-            run,
-            fleet: &fleet,
-            index,
-            cluster,
-            live,
-            decision: Decision::default(),
-        };
-        match reconciler.reconcile() {
+        match result {
             Ok(decision) => decisions.push(decision),
             Err(fact) => requests.push(Request {
                 cluster: index,
@@ -79,7 +95,42 @@ pub fn decide(
     }
     batches::align_stages(run, clusters, &mut decisions);
     batches::suggest_staying(clusters, &mut decisions);
-    Ok(decisions)
+    let pull_requests = pull_requests::group(run, clusters, &decisions);
+    Ok((decisions, pull_requests))
+}
+
+/// A cluster that Git has had only for a short time need not exist yet.
+fn report_unread(cluster: &ObservedCluster<'_>) -> Result<Decision, Fact> {
+    let unread = cluster
+        .unread
+        .as_ref()
+        .expect("a cluster without live objects has a reason");
+    let is_new = unread.is_absent
+        && matches!(
+            cluster
+                .facts
+                .settled_spec
+                .as_ref()
+                .ok_or(Fact::SettledSpec)?,
+            Ok(None)
+        );
+    let (progress, message) = if is_new {
+        let progress = Progress::new(Reason::Rollout, &unread.progress.message);
+        (
+            progress.waiting_for("Flux or Argo CD to create the cluster"),
+            "the cluster is new in Git",
+        )
+    } else {
+        (unread.progress.clone(), "the cluster was not read")
+    };
+
+    let mut incidents = cluster.incidents.iter();
+    let current = incidents.rposition(|open| open.is_merged() || open.rollout == Rollout::Proposed);
+    Ok(Decision {
+        protection: Protection::new(ProtectionState::Unknown, message),
+        entries: vec![Entry::new(current, Step::Report(progress))],
+        ..Decision::default()
+    })
 }
 
 /// Builds the decision for one cluster.
@@ -90,6 +141,9 @@ struct Reconciler<'a> {
     index: usize,
     cluster: &'a ObservedCluster<'a>,
     live: ClusterObjects<'a>,
+    risks: Vec<Risk<'a>>,
+    /// Set while the cluster need not be able to take a backup.
+    cluster_grace: Option<GracePeriod>,
     decision: Decision,
 }
 
@@ -98,6 +152,12 @@ enum Interrupt {
     Missing(Fact),
     /// A fact could not be read, which becomes the cluster's result.
     Unread(Progress),
+}
+
+impl From<Fact> for Interrupt {
+    fn from(fact: Fact) -> Self {
+        Self::Missing(fact)
+    }
 }
 
 impl Interrupt {
@@ -111,16 +171,25 @@ impl Interrupt {
 
 impl Reconciler<'_> {
     fn reconcile(mut self) -> Result<Decision, Fact> {
+        self.judge_protection()?;
+        self.cluster_grace = self.find_cluster_grace();
+
         self.follow_incidents()?;
+        self.postpone_stages();
         if self.decision.entries.is_empty() {
             let progress = Progress::new(Reason::NoFailure, "no failed backup");
             let entry = Entry::new(None, Step::Report(progress));
             self.decision.entries.push(entry);
         }
-        self.record_passed_probes();
+        self.record_probes();
 
-        if let Some(rescue) = self.find_rescue_under_review() {
-            self.pause_earlier_incidents(&rescue);
+        if let Some((rescue, pull)) = self.find_rescue_under_review() {
+            self.pause_earlier_incidents(pull);
+            match self.watch_during_review(rescue) {
+                Ok(()) => {}
+                Err(Interrupt::Unread(progress)) => self.add_alarm(progress),
+                Err(Interrupt::Missing(fact)) => return Err(fact),
+            }
         } else {
             match self.protect() {
                 Ok(Some(step)) => self.replace_step(step),
@@ -130,6 +199,7 @@ impl Reconciler<'_> {
         }
 
         self.limit_test_backups();
+        self.report_unanswered_risk();
         Ok(self.decision)
     }
 

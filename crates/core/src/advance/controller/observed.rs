@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use jiff::{SignedDuration, Timestamp};
 
 use super::Facts;
-use crate::advance::DEFAULT_STABLE_PERIOD;
+use crate::advance::{DEFAULT_STABLE_PERIOD, Progress};
 use crate::diagnose::Cause;
 use crate::lifecycle::{BackupEvidence, IncidentState, NextStep, Rollout, next_step};
 use crate::model::backup::{BackupSpec, Storage};
@@ -24,14 +24,24 @@ use crate::suggestion::{Arguments, Subcommand, SuggestedCommand};
 pub(super) const WRITE_FAULTS: [Cause; 3] =
     [Cause::StorageFull, Cause::QuotaExceeded, Cause::QuorumLost];
 
+const DEFAULT_FAILOVER_MINUTES: u32 = 10;
+
 /// The settings of one run.
 pub struct Run<'a> {
     pub now: Timestamp,
     pub config: &'a Config,
     pub reads_secrets: bool,
+    /// The incidents whose cluster Git no longer builds, as after a rename.
+    pub orphans: &'a [&'a OpenIncident],
 }
 
 impl Run<'_> {
+    /// Returns for how long a symptom has to last.
+    pub(super) fn failover_delay(&self) -> SignedDuration {
+        let minutes = self.config.failover_after_minutes;
+        SignedDuration::from_mins(minutes.unwrap_or(DEFAULT_FAILOVER_MINUTES).into())
+    }
+
     /// Returns for how long an original storage has to work before its failback.
     pub(super) fn stable_period(&self) -> SignedDuration {
         let minutes = self.config.failback_after_minutes;
@@ -53,10 +63,19 @@ pub struct ObservedCluster<'a> {
     pub incidents: &'a [OpenIncident],
     /// `None` if its site was not read.
     pub live: Option<ClusterObjects<'a>>,
+    /// Set if `live` is not.
+    pub unread: Option<UnreadCluster>,
     /// The results for [`Self::storages_to_probe`].
     pub health: BTreeMap<String, Health>,
     pub facts: Facts,
     pub commands: &'a dyn Commands,
+}
+
+/// The reason why a cluster has no live objects.
+pub struct UnreadCluster {
+    pub progress: Progress,
+    /// Whether its site has responded, and has no such cluster.
+    pub is_absent: bool,
 }
 
 /// The parts of a live cluster that a decision reads.
@@ -268,6 +287,13 @@ impl OpenIncident {
         self.pull_request()
             .filter(|pull| pull.is_open())
             .filter(|_| self.proposal.iter().any(|proposal| proposal.stage == stage))
+    }
+
+    /// Returns whether its open pull request changes where backups go, or how they get there.
+    pub(super) fn proposes_new_storage(&self) -> bool {
+        self.open_pull_request(Stage::Protect).is_some()
+            || (self.incident.writes_to_target()
+                && self.open_pull_request(Stage::Failback).is_some())
     }
 
     pub(super) fn step_after_backup(&self) -> NextStep {

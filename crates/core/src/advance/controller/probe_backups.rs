@@ -1,24 +1,31 @@
 //! Starts the test backups that belong to no stage, and reads what earlier ones have shown.
 //!
-//! If only leeward's probe of a server fails, one *probe backup* lets the pods settle it. A successful
-//! one is the record that this machine cannot judge the server, until a probe passes.
+//! If only leeward's probe of a server fails, a Backup records since when. Once that has lasted, one
+//! *probe backup* lets the pods settle it. A successful one is the record
+//! that this machine cannot judge the server, until a probe passes.
 
 use jiff::{SignedDuration, Timestamp};
 
 use super::fleet::{Doubt, Route};
+use super::grace::GracePeriod;
 use super::{NewBackup, ObservedCluster, ProbeRecord, Reconciler, Step};
 use crate::advance::{Attempts, Progress, Reason};
 use crate::diagnose::Cause;
 use crate::model::backup::Storage;
 use crate::model::finding::Level;
 use crate::model::new_key::fingerprint;
-use crate::model::observed::{BackupObject, BackupState, STORAGE_PASSED_ANNOTATION};
+use crate::model::observed::{
+    BackupObject, BackupState, STORAGE_FAILED_ANNOTATION, STORAGE_PASSED_ANNOTATION,
+};
 use crate::model::symptoms::is_in_progress;
 use crate::readiness::Health;
 
 const PROBE_PURPOSE: &str = "probe";
-/// The least time between two probe backups for one server and fault, which matters if it flaps.
-const PROBE_PAUSE: SignedDuration = SignedDuration::from_hours(6);
+/// The purpose of a backup that replaces a run which the schedule has skipped.
+pub(super) const CATCH_UP_PURPOSE: &str = "missed";
+
+/// If no backup has settled a conclusive failure after this long, the probe alone is evidence enough.
+const MAX_DOUBT_TIME: SignedDuration = SignedDuration::from_hours(1);
 /// Keeps the name of a test backup within what old operators use for its Job.
 const DIGEST_CHARS: usize = 8;
 
@@ -31,9 +38,11 @@ pub(super) fn is_probe_backup(backup: &BackupObject) -> bool {
 pub(super) fn can_take_backup(cluster: &ObservedCluster<'_>, now: Timestamp) -> bool {
     cluster.live.is_some_and(|live| {
         let mut scheduled = cluster.scheduled_storages();
+        let mut restores = cluster.facts.restores.iter().flatten().flatten();
         cluster.is_managed
             && live.state.is_ready()
             && !live.state.is_paused
+            && !restores.any(|restore| !restore.is_finished())
             && scheduled.all(|storage| live.spec.uses(&storage.name))
             && !live
                 .backups
@@ -43,6 +52,18 @@ pub(super) fn can_take_backup(cluster: &ObservedCluster<'_>, now: Timestamp) -> 
 }
 
 impl Doubt<'_> {
+    /// Returns whether a probe backup can start, or has started only recently.
+    fn awaits_test(&self, now: Timestamp) -> bool {
+        let mut tests = self.tests.iter();
+        match tests.find(|test| is_in_progress(test, now)) {
+            Some(test) => test
+                .meta
+                .created_at
+                .is_some_and(|start| now.duration_since(start) < MAX_DOUBT_TIME),
+            None => self.tester.is_some(),
+        }
+    }
+
     /// Returns whether the pods could use the server while the probe could not.
     fn is_refuted(&self) -> bool {
         let mut tests = self.tests.iter();
@@ -79,31 +100,87 @@ impl<'a> Reconciler<'a> {
         })
     }
 
-    /// Returns a storage whose probe fails in the same way as for a cluster with a failed backup.
+    /// Returns a storage whose probe fails in the same way as for a cluster with a failed backup, or
+    /// has failed for too long.
     pub(super) fn find_shared_fault(&self) -> Option<&'a Storage> {
         self.cluster.scheduled_storages().find(|storage| {
             let Health::Fails(cause) = self.trusted_health(&storage.name) else {
                 return false;
             };
             let doubt = self.doubt(storage, cause);
-            doubt.is_some_and(|doubt| doubt.has_failed_backup)
+            let limit = self.run.failover_delay() + MAX_DOUBT_TIME;
+            let is_overdue = |since| self.run.now.duration_since(since) > limit;
+            doubt.is_some_and(|doubt| {
+                // With rare runs, the probe backup may not have had its turn yet.
+                doubt.has_failed_backup
+                    || (doubt.failing_since.is_some_and(is_overdue)
+                        && !doubt.awaits_test(self.run.now))
+            })
         })
     }
 
-    /// Ends the effect of each probe backup whose storage has passed a probe.
-    pub(super) fn record_passed_probes(&mut self) {
-        for backup in self.live.backups {
-            if is_probe_backup(backup)
-                && backup.is_restorable()
-                && backup.storage_passed_at.is_empty()
-                && self.cluster.health(&backup.storage).has_passed()
+    /// Returns the doubt about a storage whose probe fails, unless a backup has settled it.
+    fn open_doubt(&self, storage: &Storage) -> Option<&'a Doubt<'a>> {
+        let doubt = self.doubt(storage, self.cluster.health(&storage.name).fault()?)?;
+        (!doubt.is_refuted() && !doubt.has_failed_backup).then_some(doubt)
+    }
+
+    /// Returns a storage of the schedules with a failed probe that no backup has refuted.
+    pub(super) fn find_doubted_storage(&self) -> Option<&'a Storage> {
+        self.cluster.scheduled_storages().find(|storage| {
+            let fault = self.cluster.health(&storage.name).fault();
+            fault.is_some_and(|cause| !self.doubt(storage, cause).is_some_and(Doubt::is_refuted))
+        })
+    }
+
+    /// Without a Backup that can record the beginning, a failure gets no grace period.
+    pub(super) fn find_storage_grace(&self, storage: &Storage) -> Option<GracePeriod> {
+        let doubt = self.open_doubt(storage)?;
+        let since = doubt.failing_since.or(doubt.recorder.map(|_| self.run.now));
+        let event = format!("{} to recover", storage.name);
+        self.grace_period(
+            Reason::TemporaryFault,
+            &event,
+            since,
+            self.run.failover_delay(),
+        )
+    }
+
+    /// Records the beginning of each failure. A passed probe clears that record, and ends the effect of
+    /// a probe backup.
+    pub(super) fn record_probes(&mut self) {
+        let now = self.run.now;
+        let mut records = Vec::new();
+        for storage in self.cluster.scheduled_storages() {
+            if let Some(doubt) = self.open_doubt(storage)
+                && let Some((recorder, backup)) = doubt.recorder
+                && recorder == self.index
+                && backup.storage == storage.name
+                && doubt.failing_since.is_none()
             {
-                self.decision.records.push(ProbeRecord {
-                    backup: backup.meta.name.clone(),
-                    annotation: STORAGE_PASSED_ANNOTATION,
-                    times: vec![self.run.now],
-                });
+                records.push((backup, STORAGE_FAILED_ANNOTATION, vec![now]));
             }
+        }
+
+        let backups = self.live.backups.iter();
+        for backup in backups.filter(|backup| self.cluster.health(&backup.storage).has_passed()) {
+            if backup.storage_failed_at.is_some() && self.cluster.declared.uses(&backup.storage) {
+                records.push((backup, STORAGE_FAILED_ANNOTATION, Vec::new()));
+            }
+            if is_probe_backup(backup)
+                && backup.state != BackupState::Failed
+                && backup.storage_passed_at.is_empty()
+            {
+                records.push((backup, STORAGE_PASSED_ANNOTATION, vec![now]));
+            }
+        }
+
+        for (backup, annotation, times) in records {
+            self.decision.records.push(ProbeRecord {
+                backup: backup.meta.name.clone(),
+                annotation,
+                times,
+            });
         }
     }
 
@@ -127,15 +204,12 @@ impl<'a> Reconciler<'a> {
         // Only the collector can show whether a storage for binlogs works.
         let has_schedule = self.cluster.declared.schedules_on(name).next().is_some();
         if let Some(doubt) = doubt.filter(|_| has_schedule && self.cluster.is_managed) {
-            let is_recent = |test: &&BackupObject| {
-                test.state == BackupState::Succeeded
-                    && test
-                        .ended_at()
-                        .is_some_and(|end| now.duration_since(end) < PROBE_PAUSE)
-            };
-            let is_paused = doubt.tests.iter().any(is_recent);
+            if let Some(grace) = self.find_storage_grace(storage) {
+                return Some(grace.to_progress(problem));
+            }
+
             let is_running = doubt.tests.iter().any(|test| is_in_progress(test, now));
-            let tester = doubt.tester.filter(|_| !is_paused && !is_running);
+            let tester = doubt.tester.filter(|_| !is_running);
 
             // The test backup of an incident comes first, unless the probe is conclusive.
             let main = &self.decision.entries[self.main_entry()].step;
@@ -155,12 +229,24 @@ impl<'a> Reconciler<'a> {
         None
     }
 
-    /// Starts a backup to `storage`, within the limit of attempts since its last scheduled success.
+    /// Starts a backup to `storage`, within the limit of attempts since its last usable backup.
     pub(super) fn retry_backup(&mut self, storage: &str, problem: &str) -> Progress {
+        self.attempt_backup("retry", storage, problem)
+    }
+
+    /// Like [`Self::retry_backup`], with the `purpose` that names the Backup.
+    pub(super) fn attempt_backup(
+        &mut self,
+        purpose: &str,
+        storage: &str,
+        problem: &str,
+    ) -> Progress {
+        // A storage that loses every test backup must not get one after another.
+        let loses_backups = self.find_lost_backup().is_some();
         let successes = self.live.backups.iter().filter(|backup| {
             backup.storage == storage
                 && backup.state == BackupState::Succeeded
-                && backup.tested_change.is_none()
+                && !(loses_backups && backup.tested_change.is_some())
         });
         let last_success = successes.filter_map(|backup| backup.meta.created_at).max();
         let since = last_success.map_or(0, Timestamp::as_second).to_string();
@@ -171,7 +257,7 @@ impl<'a> Reconciler<'a> {
         }
         let attempts = Attempts::find(self.live.backups, &[storage.to_owned()], &digest);
         match attempts.check(problem, &self.cluster.commands.diagnose(), self.run.now) {
-            Ok(()) => self.start_backup("retry", &digest, storage, problem),
+            Ok(()) => self.start_backup(purpose, &digest, storage, problem),
             Err(progress) => progress,
         }
     }

@@ -1,11 +1,13 @@
 //! Checks the conditions of a protected cluster that leave no failed object behind, and names those
 //! that could not be checked.
 
+use super::verdict::Risk;
 use super::{Fact, Interrupt, OpenIncident, Reconciler, Step, StoredData, Unchecked};
 use crate::advance::{AdvanceState, Progress, Reason};
-use crate::model::backup::BackupSpec;
+use crate::model::backup::{BackupSpec, Storage};
 use crate::model::finding::Level;
 use crate::model::observed::BackupObject;
+use crate::next::full_backup_command;
 use crate::plan::has_storages_of_git;
 use crate::readiness::{Health, check_paused_binlogs};
 use crate::suggestion::Flag;
@@ -37,6 +39,13 @@ impl<'a> Reconciler<'a> {
         let Some(difference) = describe_difference(self.live.spec, intended) else {
             return Ok(None);
         };
+
+        // The controller is suspended during a restore.
+        if let Some(grace) = &self.cluster_grace
+            && self.find_unprotected_restore().is_some()
+        {
+            return Ok(Some(grace.to_progress(difference)));
+        }
 
         // `verify` has compared the cluster with a merged stage.
         let main = &self.decision.entries[self.main_entry()];
@@ -75,6 +84,12 @@ impl<'a> Reconciler<'a> {
 
     /// Returns the result of a cluster that shows no failure, unless its incidents may continue.
     pub(super) fn check_protection(&mut self) -> Result<Option<Progress>, Interrupt> {
+        let main = &self.decision.entries[self.main_entry()].step;
+        let state = main.reason().map(Reason::state);
+        if let Some(grace) = &self.cluster_grace {
+            let progress = grace.to_progress("the cluster cannot take a backup now");
+            return Ok((state == Some(AdvanceState::Idle)).then_some(progress));
+        }
         if self.live.state.is_paused {
             self.name_unchecked(Level::Note, "the backups", "the cluster is paused");
             return Ok(None);
@@ -89,8 +104,11 @@ impl<'a> Reconciler<'a> {
         }
 
         let pending = self.check_probes();
-        let main = &self.decision.entries[self.main_entry()].step;
-        let state = main.reason().map(Reason::state);
+        if pending.is_none()
+            && let Some(progress) = self.back_up_new_history()
+        {
+            return Ok(Some(progress));
+        }
         if state == Some(AdvanceState::NeedsPerson) {
             return Ok(None);
         }
@@ -106,6 +124,46 @@ impl<'a> Reconciler<'a> {
             self.name_unprobed_parts();
         }
         Ok(pending.filter(|_| state == Some(AdvanceState::Idle)))
+    }
+
+    /// A restore starts a new history, which none of the earlier backups continues.
+    fn back_up_new_history(&mut self) -> Option<Progress> {
+        let restore = self
+            .find_unprotected_restore()
+            .filter(|restore| restore.is_finished())?;
+        let problem = Risk::NewHistory(restore).to_string();
+        if let Some(progress) = self.await_running_backup(&problem) {
+            return Some(progress);
+        }
+
+        let storage = self.choose_backup_storage()?;
+        if !self.cluster.is_managed {
+            let meta = &self.live.state.meta;
+            let site = self.cluster.commands.site_flags();
+            let command =
+                full_backup_command(&meta.namespace, &meta.name, Some(&storage.name), &site);
+            return Some(Progress::new(Reason::Diagnosis, problem).hint(command));
+        }
+        self.live
+            .state
+            .is_ready()
+            .then(|| self.attempt_backup("restored", &storage.name, &problem))
+    }
+
+    /// Returns a storage of the schedules that does not fail. Binlogs cannot continue a backup on a
+    /// volume, so those come last.
+    pub(super) fn choose_backup_storage(&self) -> Option<&'a Storage> {
+        let storages = self.cluster.scheduled_storages();
+        storages
+            .filter(|storage| !matches!(self.trusted_health(&storage.name), Health::Fails(_)))
+            .min_by_key(|storage| storage.is_volume())
+    }
+
+    pub(super) fn find_lost_backup(&self) -> Option<&'a BackupObject> {
+        self.risks.iter().find_map(|risk| match risk {
+            Risk::BackupLost(backup) => Some(*backup),
+            _ => None,
+        })
     }
 
     /// Looks for the newest backup once the cluster has the merged settings, because the rest of the
@@ -142,7 +200,7 @@ impl<'a> Reconciler<'a> {
     }
 
     /// Returns the newest successful Backup on S3, among the storages in use that pass their probe.
-    fn newest_readable_backup(&self) -> Option<&'a BackupObject> {
+    pub(super) fn newest_readable_backup(&self) -> Option<&'a BackupObject> {
         let backups = self.live.backups.iter();
         backups
             .filter(|backup| backup.is_restorable() && self.cluster.declared.uses(&backup.storage))
@@ -151,7 +209,7 @@ impl<'a> Reconciler<'a> {
     }
 
     /// Returns `None` if the buckets cannot or need not be read.
-    pub(super) fn stored_data(&self) -> Result<Option<&'a StoredData>, Interrupt> {
+    pub(super) fn stored_data(&self) -> Result<Option<&'a StoredData>, Fact> {
         let mut health = self
             .cluster
             .used_storages()
@@ -163,19 +221,13 @@ impl<'a> Reconciler<'a> {
         let known = self.cluster.facts.stored_data.as_ref();
         known.map(Some).ok_or_else(|| {
             let backup = self.newest_readable_backup();
-            Interrupt::Missing(Fact::StoredData(
-                backup.map(|backup| backup.meta.name.clone()),
-            ))
+            Fact::StoredData(backup.map(|backup| backup.meta.name.clone()))
         })
     }
 
     /// Replaces a backup that its bucket has lost. A person has to learn of that too, because the
     /// older backups are usually gone as well.
     fn check_stored_data(&mut self) -> Result<Option<Progress>, Interrupt> {
-        let backup = self.newest_readable_backup();
-        if backup.is_none() && !self.is_settled() {
-            return Ok(None);
-        }
         let Some(stored) = self.stored_data()? else {
             return Ok(None);
         };
@@ -189,15 +241,12 @@ impl<'a> Reconciler<'a> {
                 self.name_unchecked(Level::Warn, "the newest backup", reason);
             }
         }
-        let Some(backup) = backup.filter(|_| stored.is_backup_gone == Ok(true)) else {
+        let Some(backup) = self.find_lost_backup() else {
             return Ok(None);
         };
 
         let storage = &backup.storage;
-        let mut message = format!(
-            "the newest backup, `{}`, is gone from its bucket on {storage}",
-            backup.meta.name
-        );
+        let mut message = Risk::BackupLost(backup).to_string();
         if self.cluster.is_managed {
             message = self.retry_backup(storage, &message).message;
         }
@@ -246,7 +295,7 @@ impl<'a> Reconciler<'a> {
 }
 
 /// Describes how the `live` settings fall short of those in `git`, by the rules of `check`.
-fn describe_difference(live: &BackupSpec, git: &BackupSpec) -> Option<String> {
+pub(super) fn describe_difference(live: &BackupSpec, git: &BackupSpec) -> Option<String> {
     let list_used = |spec: &BackupSpec| {
         let names = spec.storages.keys().filter(|name| spec.uses(name));
         let names: Vec<String> = names.map(|name| format!("`{name}`")).collect();

@@ -3,7 +3,8 @@
 use super::{Interrupt, Reconciler};
 use crate::integrity::OPERATOR_SELECTOR;
 use crate::model::backup::Storage;
-use crate::model::symptoms::{has_failed_last_backup, has_symptoms};
+use crate::model::observed::BackupState;
+use crate::model::symptoms::has_symptoms;
 use crate::readiness::ExpectedActivity;
 use crate::suggestion::SuggestedCommand;
 
@@ -14,9 +15,11 @@ pub(super) enum Symptom<'a> {
     /// A backup has failed on this storage, which the diagnosis would not choose by itself. It is
     /// usually a test backup.
     FailedTest(&'a Storage),
-    /// Backups or binlogs have stopped without an error. The command shows what should produce them.
-    Silence(String, SuggestedCommand),
-    /// The probe of this storage fails, and so does the backup of another cluster.
+    /// A scheduled run has created no Backup. The command shows the operator.
+    MissedRun(String, SuggestedCommand),
+    /// Binlogs have stopped without an error. The command shows the collector.
+    MissingBinlogs(String, SuggestedCommand),
+    /// The probe of this storage fails, and so does the backup of another cluster, or no backup can test it.
     SharedFault(&'a Storage),
 }
 
@@ -25,18 +28,28 @@ impl Symptom<'_> {
     pub(super) fn storage(&self) -> Option<&Storage> {
         match self {
             Self::FailedTest(storage) | Self::SharedFault(storage) => Some(storage),
-            Self::Failure | Self::Silence(..) => None,
+            Self::Failure | Self::MissedRun(..) | Self::MissingBinlogs(..) => None,
         }
     }
 }
 
 impl<'a> Reconciler<'a> {
-    /// Returns whether the cluster is in state `error`, or its newest Backup has failed.
+    /// Returns whether the cluster's newest Backup has failed, or the state `error` has lasted.
     pub(super) fn has_failed_backup(&self) -> bool {
         self.find_failure().is_some()
     }
 
     fn find_failure(&self) -> Option<Symptom<'a>> {
+        // A Backup that has finally failed needs no wait. One that is stuck may wait for the cluster.
+        let may_pass = self.cluster_grace.is_some() || self.has_just_recovered();
+        if may_pass
+            && self
+                .failed_backups()
+                .all(|backup| backup.state != BackupState::Failed)
+        {
+            return None;
+        }
+
         let (live, now, since) = (self.live, self.run.now, self.cluster.facts.merged_at());
         let declared = self.cluster.declared;
         let failure = has_symptoms(live.state, live.backups, declared, since, now)
@@ -53,15 +66,12 @@ impl<'a> Reconciler<'a> {
             return failure;
         }
 
-        let has_failed_test = |storage: &&Storage| {
-            let backups = live.backups.iter();
-            let there = backups
-                .filter(|backup| backup.storage == storage.name && backup.meta.created_at >= since);
-            !live.state.is_paused && has_failed_last_backup(there, now)
-        };
-        let mut storages = self.cluster.used_storages();
-        storages
-            .find(has_failed_test)
+        let failed = self
+            .failed_backups()
+            .next()
+            .filter(|_| !live.state.is_paused);
+        failed
+            .map(|backup| &declared.storages[&backup.storage])
             .map(Symptom::FailedTest)
             .or(failure)
     }
@@ -75,13 +85,22 @@ impl<'a> Reconciler<'a> {
             return Ok(Some(Symptom::SharedFault(storage)));
         }
 
+        // The backup that follows a restore also ends both kinds of silence.
+        if self.find_grace().is_some() || self.find_unprotected_restore().is_some() {
+            return Ok(None);
+        }
+
         let site = self.cluster.commands.site_flags();
         let activity = ExpectedActivity {
             cluster: self.live.state,
             spec: self.live.spec,
             backups: self.live.backups,
             merged_at: self.cluster.facts.merged_at(),
-            now: self.run.now,
+            now: self
+                .run
+                .now
+                .saturating_sub(self.run.failover_delay())
+                .unwrap_or(self.run.now),
         };
         if let Some(problem) = activity.find_missed_run() {
             // The operator may run in another namespace than the cluster.
@@ -89,19 +108,20 @@ impl<'a> Reconciler<'a> {
                 .operand("pods")
                 .switch("--all-namespaces")
                 .flag("--selector", OPERATOR_SELECTOR);
-            return Ok(Some(Symptom::Silence(problem, pods.append(&site))));
+            return Ok(Some(Symptom::MissedRun(problem, pods.append(&site))));
         }
 
         // Binlogs cannot continue a backup that is gone.
         let stored = self.stored_data()?;
-        let stored = stored.filter(|stored| stored.is_backup_gone != Ok(true));
+        let stored =
+            stored.filter(|stored| stored.is_backup_gone != Ok(true) && !self.has_just_recovered());
         let problem = stored.and_then(|stored| stored.binlog_problem.clone().ok()?);
         Ok(problem.map(|problem| {
             let meta = &self.live.state.meta;
             let logs = SuggestedCommand::kubectl("logs")
                 .operand(format!("deployment/{}-pitr", meta.name))
                 .flag("--namespace", &meta.namespace);
-            Symptom::Silence(problem, logs.append(&site))
+            Symptom::MissingBinlogs(problem, logs.append(&site))
         }))
     }
 }

@@ -239,6 +239,7 @@ impl<'a> Reconciler<'a> {
                 incident: incident.id.clone(),
                 proposed_at: incident.opening_time(),
                 pull_request: open.pull_request().filter(|_| open.is_declined()).cloned(),
+                is_obsolete: false,
             };
             if rejection.proposed_at > since {
                 return Ok((Some(rejection), earlier_ids));
@@ -249,7 +250,8 @@ impl<'a> Reconciler<'a> {
         }
 
         for rejection in self.closed_rescues(storage, since)? {
-            if rejection.proposed_at.is_none() || rejection.proposed_at >= since {
+            let is_current = rejection.proposed_at.is_none() || rejection.proposed_at >= since;
+            if is_current && !rejection.is_obsolete {
                 return Ok((Some(rejection.clone()), earlier_ids));
             }
             earlier_ids.insert(rejection.incident.clone());

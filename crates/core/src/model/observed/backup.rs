@@ -26,7 +26,8 @@ const MAX_JOB_NAME_LENGTH: usize = 63;
 pub const INCIDENT_LABEL: &str = "leeward/incident";
 /// The label with the digest of the tested change on leeward's test backups.
 pub const CHANGE_LABEL: &str = "leeward/change";
-/// The annotation with the last time at which a probe of the Backup's storage failed.
+/// The annotation with a time at which a probe of the Backup's storage failed: the last one while a
+/// failback waits for the storage, and the first one of the present failure while it is in use.
 pub const STORAGE_FAILED_ANNOTATION: &str = "leeward/storage-failed-at";
 /// The annotation with the times of the passed probes that count towards a failback, separated by
 /// commas.

@@ -7,6 +7,8 @@ mod backup;
 mod claim;
 mod cluster;
 mod namespace_backups;
+mod restore;
+mod state_history;
 mod workload;
 
 pub use backup::TestedChange;
@@ -18,6 +20,7 @@ pub use backup::{
 pub use claim::ClaimState;
 pub use cluster::ClusterState;
 pub use namespace_backups::NamespaceBackups;
+pub use restore::RestoreObject;
 pub use workload::{ContainerState, JobState, LeaseState, ObservedEvent, PodState};
 
 use jiff::Timestamp;

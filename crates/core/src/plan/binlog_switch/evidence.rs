@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::cache::BinlogCache;
 use crate::model::live::{ErrorReason, RequestError};
-use crate::model::observed::Meta;
+use crate::model::observed::RestoreObject;
 
 /// The default value means that nothing was read.
 #[derive(Debug, Clone, Default)]
@@ -95,18 +95,12 @@ pub struct FinishedRestore {
 impl FinishedRestore {
     /// Returns `None` for a Restore of another cluster, or one that has not succeeded.
     pub fn from_value(object: &Value, cluster: &str) -> Option<Self> {
-        let status = &object["status"];
-        if object["spec"]["pxcCluster"] != cluster || status["state"] != "Succeeded" {
-            return None;
-        }
-
-        let meta = Meta::from_object(object);
-        let completed_at = status["completed"]
-            .as_str()
-            .and_then(|text| text.parse().ok());
+        let restore = RestoreObject::from_value(object);
         Some(Self {
-            finished_at: completed_at.or(meta.created_at)?,
-            name: meta.name,
+            finished_at: restore
+                .succeeded_at()
+                .filter(|_| restore.cluster == cluster)?,
+            name: restore.meta.name,
         })
     }
 }

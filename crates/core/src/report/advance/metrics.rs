@@ -5,9 +5,29 @@ use std::time::Duration;
 use jiff::Timestamp;
 use serde_json::{Value, json};
 
-use super::AdvanceReport;
+use super::{AdvanceOutcome, AdvanceReport};
 use crate::model::progress::AdvanceState;
 use crate::report::gauge::{Gauge, Labels, count_sample, time_sample};
+
+impl AdvanceOutcome {
+    /// Adds the verdicts to [`AdvanceReport::metrics`].
+    pub fn metrics(&self, started_at: Timestamp, interval: Duration) -> String {
+        let clusters: Vec<Value> = self
+            .protection
+            .iter()
+            .map(|cluster| json!(cluster))
+            .collect();
+        let gauge = Gauge {
+            name: "leeward_advance_cluster_protection",
+            help: "1 for the verdict on each cluster.",
+            samples: clusters
+                .iter()
+                .map(|cluster| (protection_labels(cluster), 1))
+                .collect(),
+        };
+        format!("{}{gauge}", self.report.metrics(started_at, interval))
+    }
+}
 
 impl AdvanceReport {
     /// Returns the metrics of this run. `interval` is the time until the next scheduled one.
@@ -63,6 +83,14 @@ fn cluster_labels(cluster: &Value) -> Labels<'_> {
         ("state", label_value(&cluster["state"])),
         ("reason", label_value(&cluster["reason"])),
         ("pull_request", label_value(&cluster["pull_request"]["url"])),
+    ]
+}
+
+fn protection_labels(cluster: &Value) -> Labels<'_> {
+    vec![
+        ("pxc_cluster", label_value(&cluster["cluster"])),
+        ("context", label_value(&cluster["context"])),
+        ("state", label_value(&cluster["state"])),
     ]
 }
 

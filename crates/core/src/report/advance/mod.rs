@@ -1,6 +1,7 @@
 //! The report of `leeward advance`. The field names are part of the JSON output.
 
 mod metrics;
+mod protection;
 mod text;
 
 use schemars::JsonSchema;
@@ -11,6 +12,8 @@ use super::{ManualChange, PullRequestStatus, Report, StyledText};
 use crate::model::incident::Stage;
 use crate::model::progress::{AdvanceState, Progress, Reason};
 use crate::redact::{redact_lines, redact_url_credentials};
+
+pub use protection::{AdvanceOutcome, ClusterProtection};
 
 /// The steps that a run has taken, and the situation of each cluster afterwards.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
@@ -28,7 +31,8 @@ pub struct AdvanceReport {
     pub read_at: String,
     /// The steps, in order.
     pub steps: Vec<AdvanceStep>,
-    /// One entry for each cluster, or for each of its open incidents.
+    /// One entry for each cluster, or for each of its open incidents. A problem that a pull request
+    /// does not solve has an entry of its own.
     pub clusters: Vec<ClusterProgress>,
     /// Warnings about the repository and the proposals.
     pub findings: Vec<FindingReport>,
@@ -51,7 +55,7 @@ pub struct AdvanceStep {
 pub enum StepKind {
     /// A cause was diagnosed. This writes nothing.
     Diagnosis,
-    /// A pull request was opened or updated.
+    /// A pull request was opened, updated or closed.
     PullRequest,
     /// A test backup was started.
     TestBackup,
@@ -116,6 +120,6 @@ impl Report for AdvanceReport {
     }
 
     fn styled_text(&self, with_details: bool) -> StyledText {
-        text::render(self, with_details)
+        text::render(self, &[], with_details)
     }
 }

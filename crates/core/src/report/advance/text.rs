@@ -1,11 +1,11 @@
-//! The text form of `leeward advance`: the steps taken, one row for each cluster, and then what the
-//! run is waiting for or what a person has to do.
+//! The text form of `leeward advance`: the verdicts, the steps taken, one row for each cluster, and then
+//! what the run is waiting for or what a person has to do.
 
 use std::collections::BTreeMap;
 
-use super::{AdvanceReport, ClusterProgress};
+use super::{AdvanceReport, ClusterProgress, ClusterProtection};
 use crate::model::finding::{Level, ids};
-use crate::model::progress::{AdvanceState, Reason};
+use crate::model::progress::{AdvanceState, ProtectionState, Reason};
 use crate::report::finding::WHOLE_RUN;
 use crate::report::phrases::{abbreviate_list, pluralize};
 use crate::report::writer::{TextWriter, WIDTH, wrapped};
@@ -21,8 +21,16 @@ const MAX_OPTIONAL_HINTS: usize = 2;
 /// The notes about keys that are shown without details.
 const KEY_NOTES: [&str; 2] = [ids::KEY_UNUSED, ids::SECRET_CONTENT];
 
-pub(super) fn render(report: &AdvanceReport, with_details: bool) -> StyledText {
+/// The name of a cluster, and a message about it.
+type Row<'a> = (&'a String, &'a String);
+
+pub(super) fn render(
+    report: &AdvanceReport,
+    verdicts: &[ClusterProtection],
+    with_details: bool,
+) -> StyledText {
     let mut writer = TextWriter::default();
+    write_verdicts(&mut writer, verdicts, with_details);
     for step in &report.steps {
         writer.sentence(&step.message);
     }
@@ -34,19 +42,25 @@ pub(super) fn render(report: &AdvanceReport, with_details: bool) -> StyledText {
     let waiting = in_state(AdvanceState::Waiting);
     let idle = in_state(AdvanceState::Idle);
     if report.state == AdvanceState::Idle {
-        writer.sentence(&describe_idle(&idle));
+        writer.sentence(&describe_idle(&idle, verdicts));
     }
-    // Other notes are details. But "nothing to do" must not claim more than was checked, and neither
-    // must a request for approval. A deleted key is a change.
+    // Other notes are details. But a request for approval must not claim more than was checked, and a
+    // deleted key is a change.
     for finding in &report.findings {
-        let is_shown = KEY_NOTES.contains(&finding.id.as_str())
-            || (finding.id == ids::INTEGRITY_NOT_CHECKED && report.state == AdvanceState::Idle);
+        let is_shown = KEY_NOTES.contains(&finding.id.as_str());
         if finding.severity() == Some(Level::Note) && is_shown && !with_details {
             writer.sentence(&format!("Note: {}.", finding.message));
         }
     }
     if with_details {
         write_rows(&mut writer, &idle, with_details);
+    }
+    if report.steps.is_empty()
+        && waiting
+            .iter()
+            .any(|cluster| !cluster.progress.message.is_empty())
+    {
+        writer.line("In progress:");
     }
     write_rows(&mut writer, &waiting, with_details);
     if with_details {
@@ -87,34 +101,72 @@ pub(super) fn render(report: &AdvanceReport, with_details: bool) -> StyledText {
     writer.finish()
 }
 
-fn describe_idle(clusters: &[&ClusterProgress]) -> String {
+fn write_verdicts(writer: &mut TextWriter, verdicts: &[ClusterProtection], with_details: bool) {
+    for (state, heading) in [
+        (ProtectionState::Unprotected, "Not protected:"),
+        (ProtectionState::Unknown, "Protection unknown:"),
+        (ProtectionState::Protected, "Protected:"),
+    ] {
+        let clusters = verdicts
+            .iter()
+            .filter(|cluster| cluster.verdict.state == state);
+        let rows: Vec<Row<'_>> = clusters
+            .map(|cluster| (&cluster.name, &cluster.verdict.message))
+            .collect();
+        if rows.is_empty() {
+            continue;
+        }
+
+        if state == ProtectionState::Protected && !with_details {
+            let names: Vec<&String> = rows.iter().map(|(name, _)| *name).collect();
+            writer.sentence(&format!("{heading} {}.", abbreviate_list(&names)));
+        } else {
+            writer.line(heading);
+            write_table(writer, &rows, with_details);
+        }
+    }
+}
+
+fn describe_idle(clusters: &[&ClusterProgress], verdicts: &[ClusterProtection]) -> String {
     let is_elsewhere = |cluster: &&&ClusterProgress| cluster.progress.reason == Reason::OtherSite;
     let elsewhere = clusters.iter().filter(is_elsewhere).count();
-    let read = pluralize(clusters.len() - elsewhere, "cluster shows", "clusters show");
-
-    let summary = format!("Nothing to do: {read} no failed backup and no open incident.");
+    let is_protected =
+        |cluster: &ClusterProtection| cluster.verdict.state == ProtectionState::Protected;
+    let summary = if verdicts.iter().all(is_protected) {
+        "Nothing to do."
+    } else {
+        "No step is due in this run."
+    };
     if elsewhere == 0 {
-        return summary;
+        return summary.to_owned();
     }
     let skipped = pluralize(elsewhere, "cluster", "clusters");
     format!("{summary} Not read: {skipped} on other sites.")
 }
 
 fn write_rows(writer: &mut TextWriter, clusters: &[&ClusterProgress], with_details: bool) {
-    let with_message = || (clusters.iter()).filter(|cluster| !cluster.progress.message.is_empty());
-    if clusters.len() > MAX_SINGLE_ROWS && !with_details {
+    let rows = clusters
+        .iter()
+        .map(|cluster| (&cluster.name, &cluster.progress.message));
+    let rows: Vec<Row<'_>> = rows.filter(|(_, message)| !message.is_empty()).collect();
+    write_table(writer, &rows, with_details);
+}
+
+fn write_table(writer: &mut TextWriter, rows: &[Row<'_>], with_details: bool) {
+    if rows.len() > MAX_SINGLE_ROWS && !with_details {
         writer.grouped_messages(
-            with_message().map(|cluster| (cluster.name.clone(), cluster.progress.message.clone())),
+            rows.iter()
+                .map(|&(name, message)| (name.clone(), message.clone())),
         );
         return;
     }
 
-    let name_lengths = with_message().map(|cluster| cluster.name.chars().count());
+    let name_lengths = rows.iter().map(|(name, _)| name.chars().count());
     let name_width = name_lengths.max().unwrap_or_default();
     let message_width = WIDTH.saturating_sub(name_width + 4).max(WIDTH / 2);
-    for cluster in with_message() {
-        let mut name = cluster.name.as_str();
-        for line in wrapped(&cluster.progress.message, message_width) {
+    for (name, message) in rows {
+        let mut name = name.as_str();
+        for line in wrapped(message, message_width) {
             writer.line(&format!("  {name:<name_width$}  {line}"));
             name = "";
         }

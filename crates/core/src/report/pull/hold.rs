@@ -58,8 +58,8 @@ pub fn recovery_comment(name: &str, with_backup: &[String], responding: &[String
     }
     format!(
         "{}\n> [!NOTE]\n> **This change may no longer be needed.** {}\n\n\
-         To stay on that storage, close this pull request once each of its clusters has a new backup there. \
-         `leeward advance` deletes this comment if the storage fails again.\n",
+         Once each of its clusters has a new backup there, you can close this pull request. `leeward advance` \
+         does so if it has opened it and nobody has approved or edited it. It deletes this comment if the storage fails again.\n",
         part_marker(name, 1, 1),
         sentences.join(" ")
     )

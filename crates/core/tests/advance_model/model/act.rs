@@ -1,7 +1,10 @@
 //! Applies the decisions of one run to the model, as the workflow and the planner would.
 
+use std::collections::BTreeMap;
+
 use leeward_core::advance::controller::{
-    Entry, IncidentPlan, NewIncident, NextStage, OpenIncident, Step, await_approval,
+    Entry, IncidentChoice, IncidentPlan, NewIncident, NextStage, OpenIncident, PullRequests, Step,
+    await_approval,
 };
 use leeward_core::advance::{Progress, Reason};
 use leeward_core::diagnose::Cause;
@@ -31,25 +34,50 @@ pub(crate) struct Outcome {
 impl World {
     /// Runs `advance` once. A killed run creates its Backups, but no pull request.
     pub(crate) fn advance(&mut self, is_killed: bool) -> Vec<Outcome> {
-        let decided = self.decide();
-        let first_new_pull = self.pulls.len();
+        let (decided, pulls) = self.decide();
+        let ids = self.assign_ids(&pulls);
+        let mut members = 0..;
         let mut outcomes = Vec::new();
 
         for (index, cluster) in decided.iter().enumerate() {
             self.write_backups(index, cluster);
-            for entry in &cluster.decision.entries {
+            for (entry, member) in cluster.decision.entries.iter().zip(&mut members) {
                 if is_killed
                     && entry.step.reason().is_none()
                     && !matches!(entry.step, Step::TestStage(_))
                 {
                     continue;
                 }
-                let mut outcome = self.take_step(index, entry, &decided, first_new_pull);
+                let mut outcome = self.take_step(index, entry, &decided, ids.get(&member));
                 outcome.has_unchecked = !cluster.decision.unchecked.is_empty();
                 outcomes.push(outcome);
             }
         }
+        if !is_killed {
+            for &member in pulls.obsolete.iter().flatten() {
+                // Nothing remains of it that a later run could take for a person's decision.
+                let pull = &mut self.pulls[outcomes[member].pull.take().unwrap()];
+                pull.changes.clear();
+                pull.state = PullState::Merged;
+                outcomes[member].progress = Progress::new(Reason::NoFailure, "closed");
+            }
+        }
         outcomes
+    }
+
+    /// Returns the incident of each member of a new rescue.
+    fn assign_ids(&self, pulls: &PullRequests) -> BTreeMap<usize, String> {
+        let mut ids = BTreeMap::new();
+        for (position, group) in pulls.rescues.iter().enumerate() {
+            let id = match &group.id {
+                IncidentChoice::Existing(id) => id.clone(),
+                IncidentChoice::New | IncidentChoice::Default => {
+                    format!("{}-{}-{position}", group.incident.storage, self.pulls.len())
+                }
+            };
+            ids.extend(group.members.iter().map(|&member| (member, id.clone())));
+        }
+        ids
     }
 
     fn write_backups(&mut self, index: usize, decided: &Decided) {
@@ -80,7 +108,7 @@ impl World {
         index: usize,
         entry: &Entry,
         decided: &[Decided],
-        first_new_pull: usize,
+        new_id: Option<&String>,
     ) -> Outcome {
         let open = entry
             .incident
@@ -122,7 +150,7 @@ impl World {
                         .as_ref()
                         .map(|found| decided[found.cluster].causes[&found.storage]);
                     let to = Place::from_name(&target.name);
-                    let overlay = self.plan_protect(index, new, to, cause, first_new_pull);
+                    let overlay = self.plan_protect(index, new, to, cause, new_id.unwrap());
                     Ok(self.propose(index, Stage::Protect, overlay))
                 }
                 IncidentPlan::Declined { rejection, .. } => {
@@ -189,24 +217,10 @@ impl World {
         new: &NewIncident,
         to: Place,
         cause: Option<Cause>,
-        first_new_pull: usize,
+        id: &str,
     ) -> Overlay {
         let cluster = &self.clusters[index];
         let from = Place::from_name(&new.storage);
-        let is_shared = |(number, pull): &(usize, &Pull)| {
-            let mut changes = pull.changes.values();
-            pull.state == PullState::Open
-                && pull.stage == Stage::Protect
-                && changes.all(|change| (change.from, change.to) == (from, to))
-                && (cause.is_some() || *number >= first_new_pull)
-        };
-        let shared = self
-            .pulls
-            .iter()
-            .enumerate()
-            .find(is_shared)
-            .map(|(_, pull)| pull.incident.clone());
-        let id = new.replaces.clone().or(shared);
 
         let has_binlogs = self.setup.has_pitr;
         let mut affected = vec![from.name().to_owned()];
@@ -220,7 +234,7 @@ impl World {
         let incident = Incident {
             api_version: "leeward/v1".to_owned(),
             kind: "Incident".to_owned(),
-            id: id.unwrap_or_else(|| format!("{}-{}", from.name(), self.pulls.len())),
+            id: id.to_owned(),
             stage: Stage::Protect,
             action: if to == Place::Buffer {
                 Action::Buffer

@@ -48,6 +48,7 @@ impl World {
                     binlog_problem: Ok(None),
                 });
             }
+            Fact::Restores => facts.restores = Some(Ok(Vec::new())),
             Fact::SettledSpec => {
                 let mut history = cluster.history.iter();
                 let settled = history.rfind(|(time, _)| *time + MAX_ROLLOUT_TIME < self.now);
@@ -71,6 +72,7 @@ impl World {
                 let rejection = rejected.map(|number| Rejection {
                     incident: incident.clone(),
                     proposed_at: None,
+                    is_obsolete: false,
                     pull_request: Some(self.to_status(number)),
                 });
                 facts

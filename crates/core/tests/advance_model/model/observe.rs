@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 
 use leeward_core::advance::controller::{
-    ClusterObjects, Commands, Decision, Facts, ObservedCluster, OpenIncident, Run, decide,
+    ClusterObjects, Commands, Decision, Facts, ObservedCluster, OpenIncident, PullRequests, Run,
+    decide,
 };
 use leeward_core::diagnose::Cause;
 use leeward_core::lifecycle::{BackupEvidence, IncidentState, Rollout, first_in_chain};
@@ -68,7 +69,7 @@ pub(crate) struct Decided {
 }
 
 impl World {
-    pub(crate) fn decide(&self) -> Vec<Decided> {
+    pub(crate) fn decide(&self) -> (Vec<Decided>, PullRequests) {
         let positions = 0..self.clusters.len();
         let incidents: Vec<_> = positions
             .clone()
@@ -82,9 +83,10 @@ impl World {
             now: self.now,
             config: &self.config,
             reads_secrets: self.setup.reads_secrets,
+            orphans: &[],
         };
 
-        let decisions = loop {
+        let (decisions, pulls) = loop {
             match decide(&run, &Vec::from_iter(&observed)) {
                 Ok(decisions) => break decisions,
                 Err(requests) => {
@@ -104,13 +106,14 @@ impl World {
         };
         let causes: Vec<_> = observed.into_iter().map(list_causes).collect();
         let parts = decisions.into_iter().zip(incidents).zip(causes);
-        parts
+        let decided = parts
             .map(|((decision, incidents), causes)| Decided {
                 decision,
                 incidents,
                 causes,
             })
-            .collect()
+            .collect();
+        (decided, pulls)
     }
 
     fn observe<'a>(
@@ -132,6 +135,7 @@ impl World {
                 spec: cluster.live.spec(),
                 intended: Some(cluster.git().spec()),
             }),
+            unread: None,
             health: BTreeMap::new(),
             facts: Facts::default(),
             commands: &ShortCommands,

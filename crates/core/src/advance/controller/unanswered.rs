@@ -1,0 +1,76 @@
+//! Fails the run for a risk that nothing under way will remove.
+
+use super::verdict::Risk;
+use super::{Entry, OpenIncident, Reconciler, Step};
+use crate::advance::{AdvanceState, Progress, Reason};
+use crate::model::symptoms::is_in_progress;
+use crate::suggestion::Flag;
+
+impl Reconciler<'_> {
+    pub(super) fn report_unanswered_risk(&mut self) {
+        let mut reasons = self
+            .decision
+            .entries
+            .iter()
+            .filter_map(|entry| entry.step.reason());
+        if reasons.any(|reason| reason.state() == AdvanceState::NeedsPerson) {
+            return;
+        }
+        if let Some(progress) = self.risks.iter().find_map(|risk| self.check_response(risk)) {
+            self.add_alarm(progress);
+        }
+    }
+
+    /// Reports a problem without hiding a pull request, which may still be worth its merge.
+    pub(super) fn add_alarm(&mut self, progress: Progress) {
+        let main = self.main_entry();
+        let entries = &mut self.decision.entries;
+        match entries[main].step.reason() {
+            None | Some(Reason::Approval | Reason::RequestFailed) => {
+                entries.push(Entry::new(None, Step::Report(progress)));
+            }
+            Some(_) => entries[main].step = Step::Report(progress),
+        }
+    }
+
+    fn check_response(&self, risk: &Risk<'_>) -> Option<Progress> {
+        let commands = self.cluster.commands;
+        let is_due = match risk {
+            // No new backup brings back the lost ones.
+            Risk::BackupLost(_) => {
+                let verify = commands.list_backups().switch(Flag::VERIFY);
+                return Some(Progress::new(Reason::Diagnosis, risk.to_string()).hint(verify));
+            }
+            Risk::BackupsBlocked | Risk::BackupFailed(_) => self.has_failed_backup(),
+            Risk::NewHistory(restore) if restore.is_finished() => {
+                !self.live.state.is_paused && !self.live.spec.schedules.is_empty()
+            }
+            Risk::NewHistory(_) => true,
+            // `symptoms` and `protection` have a deadline for each of these, or they are intended.
+            Risk::StorageFails(..)
+            | Risk::NoSchedule
+            | Risk::NoBackup
+            | Risk::NoReachableBackup
+            | Risk::Overdue(_)
+            | Risk::Drift(_)
+            | Risk::Binlogs(_) => false,
+        };
+        (is_due && self.find_grace().is_none() && !self.is_recovery_under_way())
+            .then(|| Progress::new(Reason::Diagnosis, risk.to_string()).hint(commands.diagnose()))
+    }
+
+    /// A failed request counts too, because it already fails the run.
+    fn is_recovery_under_way(&self) -> bool {
+        let is_response = |entry: &Entry| match entry.step.reason() {
+            None | Some(Reason::Rollout | Reason::Retry | Reason::RequestFailed) => true,
+            Some(Reason::Approval) => self
+                .incident_of(entry)
+                .is_some_and(OpenIncident::proposes_new_storage),
+            Some(_) => false,
+        };
+        let mut backups = self.live.backups.iter();
+        self.decision.backup.is_some()
+            || backups.any(|backup| is_in_progress(backup, self.run.now))
+            || self.decision.entries.iter().any(is_response)
+    }
+}

@@ -1,0 +1,254 @@
+//! Judges whether a cluster is protected, regardless of what its incidents and pull requests do.
+
+use std::fmt;
+
+use super::protection::describe_difference;
+use super::{Fact, Reconciler};
+use crate::diagnose::Cause;
+use crate::lifecycle::Rollout;
+use crate::model::backup::Storage;
+use crate::model::duration::format_time;
+use crate::model::finding::Level;
+use crate::model::incident::Incident;
+use crate::model::observed::{BackupObject, BackupState, RestoreObject};
+use crate::model::progress::{Protection, ProtectionState};
+use crate::model::symptoms::find_failed_last_backup;
+use crate::readiness::{Health, Readiness, check_backup_age, check_paused_binlogs};
+
+/// A condition of a protected cluster that does not hold.
+pub(super) enum Risk<'a> {
+    StorageFails(&'a Storage, Cause),
+    /// The cluster is in state `error`.
+    BackupsBlocked,
+    /// The newest Backup on a storage in use has failed or is stuck.
+    BackupFailed(&'a BackupObject),
+    BackupLost(&'a BackupObject),
+    /// No backup has succeeded since this Restore, which may still be running.
+    NewHistory(&'a RestoreObject),
+    NoSchedule,
+    NoBackup,
+    NoReachableBackup,
+    Overdue(String),
+    Drift(String),
+    Binlogs(String),
+}
+
+impl fmt::Display for Risk<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::StorageFails(storage, cause) => {
+                f.write_str(&cause.description_for(&storage.name))
+            }
+            Self::BackupsBlocked => {
+                f.write_str("the cluster is in state `error`, which blocks backups")
+            }
+            Self::BackupFailed(backup) => {
+                write!(f, "Backup `{}` on {} ", backup.meta.name, backup.storage)?;
+                match (backup.state, backup.meta.created_at) {
+                    (BackupState::Failed, _) | (_, None) => f.write_str("has failed"),
+                    (state, Some(time)) => {
+                        write!(f, "is from {}, and still {state}", format_time(time))
+                    }
+                }
+            }
+            Self::BackupLost(backup) => write!(
+                f,
+                "the newest backup, `{}`, is gone from its bucket on {}",
+                backup.meta.name, backup.storage
+            ),
+            Self::NewHistory(restore) if restore.is_finished() => {
+                write!(
+                    f,
+                    "no backup has succeeded since Restore `{}`",
+                    restore.meta.name
+                )
+            }
+            Self::NewHistory(restore) => {
+                write!(f, "Restore `{}` has not finished", restore.meta.name)
+            }
+            Self::NoSchedule => f.write_str("the cluster has no backup schedule"),
+            Self::NoBackup => f.write_str("no backup has succeeded yet"),
+            Self::NoReachableBackup => f.write_str("all backups are on a storage that fails"),
+            Self::Overdue(message) | Self::Drift(message) | Self::Binlogs(message) => {
+                f.write_str(message)
+            }
+        }
+    }
+}
+
+impl<'a> Reconciler<'a> {
+    /// Sets the risks and the verdict.
+    pub(super) fn judge_protection(&mut self) -> Result<(), Fact> {
+        let facts = &self.cluster.facts;
+        // The time of the newest merge decides which failures and binlogs count.
+        for open in self.cluster.incidents {
+            let id = &open.incident.id;
+            if matches!(open.rollout, Rollout::Merged(_)) && !facts.verifications.contains_key(id) {
+                return Err(Fact::Verification(id.clone()));
+            }
+        }
+        if let Err(reason) = facts.restores.as_ref().ok_or(Fact::Restores)? {
+            // The job usually has fewer rights in the namespaces of other tools.
+            let level = if self.cluster.is_managed {
+                Level::Warn
+            } else {
+                Level::Note
+            };
+            self.name_unchecked(level, "the Restores", reason);
+        }
+
+        self.risks = self.list_risks()?;
+        self.decision.protection = if !self.risks.is_empty() {
+            let mut descriptions: Vec<String> = self.risks.iter().map(Risk::to_string).collect();
+            descriptions.dedup();
+            Protection::new(ProtectionState::Unprotected, descriptions.join("; "))
+        } else if let Some(reason) = self.find_uncertainty() {
+            Protection::new(ProtectionState::Unknown, reason)
+        } else {
+            let time = self.newest_backup().and_then(BackupObject::ended_at);
+            let time = time.map_or_else(|| "an unknown time".to_owned(), format_time);
+            Protection::new(
+                ProtectionState::Protected,
+                format!("the newest backup is from {time}"),
+            )
+        };
+        Ok(())
+    }
+
+    /// Lists causes before their effects.
+    fn list_risks(&self) -> Result<Vec<Risk<'a>>, Fact> {
+        let mut risks = Vec::from_iter(self.find_unprotected_restore().map(Risk::NewHistory));
+        if self.live.state.is_paused {
+            return Ok(risks);
+        }
+
+        let mut faults = Vec::new();
+        for storage in self
+            .cluster
+            .scheduled_storages()
+            .chain(self.cluster.used_storages())
+        {
+            if let Health::Fails(cause) = self.trusted_health(&storage.name) {
+                let fault = (self.cluster.server_of(storage), cause);
+                if !faults.contains(&fault) {
+                    faults.push(fault);
+                    risks.push(Risk::StorageFails(storage, cause));
+                }
+            }
+        }
+        if self.live.state.is_in_error() {
+            risks.push(Risk::BackupsBlocked);
+        }
+        risks.extend(self.failed_backups().map(Risk::BackupFailed));
+
+        let stored = self.stored_data()?;
+        if stored.is_some_and(|stored| stored.is_backup_gone == Ok(true)) {
+            risks.extend(self.newest_readable_backup().map(Risk::BackupLost));
+        }
+        // Each of the risks above also explains a missing backup and missing binlogs.
+        if risks.is_empty() {
+            risks.extend(self.check_newest_backup());
+            let problem = stored.and_then(|stored| stored.binlog_problem.clone().ok()?);
+            risks.extend(problem.map(Risk::Binlogs));
+        }
+        risks.extend(self.check_settings());
+        Ok(risks)
+    }
+
+    /// Returns the last Backup of each storage in use, if it has failed or is stuck. A merged stage has
+    /// responded to the earlier failures.
+    pub(super) fn failed_backups(&self) -> impl Iterator<Item = &'a BackupObject> {
+        let since = self.cluster.facts.merged_at();
+        self.cluster.used_storages().filter_map(move |storage| {
+            let backups = self.live.backups.iter();
+            let there = backups
+                .filter(|backup| backup.storage == storage.name && backup.meta.created_at >= since);
+            find_failed_last_backup(there, self.run.now)
+        })
+    }
+
+    pub(super) fn newest_backup(&self) -> Option<&'a BackupObject> {
+        let backups = self.live.backups.iter();
+        backups
+            .filter(|backup| backup.is_restorable())
+            .max_by_key(|backup| backup.ended_at())
+    }
+
+    /// Returns the newest Restore that has not failed, unless a backup has followed it.
+    pub(super) fn find_unprotected_restore(&self) -> Option<&'a RestoreObject> {
+        // A Backup that was created during a restore waits for its end.
+        let backed_up_at = self.newest_backup().and_then(BackupObject::ended_at);
+        let since = backed_up_at.max(self.live.state.meta.created_at);
+        let restores = self.cluster.facts.restores.iter().flatten().flatten();
+        restores
+            .filter(|restore| {
+                if restore.is_finished() {
+                    restore.succeeded_at() > since
+                } else {
+                    restore.meta.created_at >= since
+                }
+            })
+            .max_by_key(|restore| restore.meta.created_at)
+    }
+
+    fn check_newest_backup(&self) -> Option<Risk<'a>> {
+        let is_reachable = |backup: &BackupObject| {
+            backup.is_restorable()
+                && !matches!(self.trusted_health(&backup.storage), Health::Fails(_))
+        };
+        if self.live.spec.schedules.is_empty() {
+            return Some(Risk::NoSchedule);
+        }
+        if self.newest_backup().is_none() {
+            return Some(Risk::NoBackup);
+        }
+        if !self.live.backups.iter().any(is_reachable) {
+            return Some(Risk::NoReachableBackup);
+        }
+
+        let age = check_backup_age(self.live.spec, self.live.backups, false, self.run.now);
+        (age.state == Readiness::NotReady).then_some(Risk::Overdue(age.message))
+    }
+
+    fn check_settings(&self) -> Option<Risk<'a>> {
+        let live = self.live.spec;
+        if let Some(difference) = self
+            .live
+            .intended
+            .and_then(|git| describe_difference(live, git))
+        {
+            return Some(Risk::Drift(difference));
+        }
+
+        let merged = self
+            .cluster
+            .incidents
+            .iter()
+            .filter(|open| open.is_merged());
+        let incidents: Vec<Incident> = merged.map(|open| open.incident.clone()).collect();
+        check_paused_binlogs(live, None, &incidents).map(|paused| Risk::Binlogs(paused.message))
+    }
+
+    /// Returns why a cluster without a known risk cannot be called protected.
+    fn find_uncertainty(&self) -> Option<String> {
+        if self.live.state.is_paused {
+            return Some("the cluster is paused".to_owned());
+        }
+        if let Some(storage) = self.find_doubted_storage() {
+            return Some(format!("the probe of {} is inconclusive", storage.name));
+        }
+
+        let facts = &self.cluster.facts;
+        let stored = facts.stored_data.as_ref();
+        let unread = if stored.is_some_and(|stored| stored.is_backup_gone.is_err()) {
+            "the newest backup"
+        } else if stored.is_some_and(|stored| stored.binlog_problem.is_err()) {
+            "the binlogs"
+        } else if matches!(facts.restores, Some(Err(_))) {
+            "the Restores"
+        } else {
+            return None;
+        };
+        Some(format!("{unread} could not be checked"))
+    }
+}

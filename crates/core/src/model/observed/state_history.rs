@@ -1,0 +1,88 @@
+//! Reads from `status.conditions` for how long a cluster has been in its state
+//! (docs/internals/operator.md 12.26).
+
+use jiff::{SignedDuration, Timestamp};
+
+use super::{ClusterState, parse_time};
+
+const STATES: [&str; 5] = ["ready", "error", "initializing", "paused", "stopping"];
+
+/// The operator keeps this many conditions.
+const MAX_CONDITIONS: usize = 20;
+
+/// A container in a crash loop runs for a moment after each restart. A recovery that is shorter than
+/// this does not end a period.
+const MIN_RECOVERY: SignedDuration = SignedDuration::from_mins(2);
+
+impl ClusterState {
+    /// Returns since when the cluster has been in one of `states`. Returns `None` if it is in another
+    /// state, or if its conditions do not show the beginning.
+    pub(crate) fn in_state_since(&self, states: &[&str]) -> Option<Timestamp> {
+        let conditions = self.value["status"]["conditions"].as_array()?;
+        let mut transitions = conditions.iter().rev().filter_map(|condition| {
+            let state = condition["type"].as_str()?;
+            let time = parse_time(&condition["lastTransitionTime"])?;
+            STATES.contains(&state).then_some((state, time))
+        });
+
+        let (newest, mut since) = transitions.next()?;
+        if newest != self.state || !states.contains(&newest) {
+            return None;
+        }
+        for (state, time) in transitions {
+            if states.contains(&state) {
+                since = time;
+            } else if self.is_ready() || since.duration_since(time) >= MIN_RECOVERY {
+                return Some(since);
+            }
+        }
+        (conditions.len() < MAX_CONDITIONS).then_some(since)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    /// Each transition has a type and a minute. Returns the minute since which `state` has lasted.
+    fn find_start(state: &str, transitions: &[(&str, i64)]) -> Option<i64> {
+        let to_condition = |(kind, minute): &(&str, i64)| {
+            let time = Timestamp::from_second(minute * 60).unwrap();
+            json!({"type": kind, "lastTransitionTime": time.to_string()})
+        };
+        let conditions: Vec<Value> = transitions.iter().map(to_condition).collect();
+        let object = json!({"status": {"state": state, "conditions": conditions}});
+        let since = ClusterState::from_value(&object).in_state_since(&[state])?;
+        Some(since.as_second() / 60)
+    }
+
+    #[test]
+    fn a_crash_loop_is_one_period() {
+        let crash_loop = [
+            ("ready", 0),
+            ("error", 10),
+            ("ready", 15),
+            ("error", 16),
+            ("tls", 17),
+        ];
+        assert_eq!(find_start("error", &crash_loop), Some(10));
+    }
+
+    #[test]
+    fn a_recovery_ends_a_period() {
+        let restarts = [("ready", 0), ("error", 10), ("ready", 11), ("error", 30)];
+        assert_eq!(find_start("error", &restarts), Some(30));
+        assert_eq!(find_start("ready", &restarts[..3]), Some(11));
+    }
+
+    #[test]
+    fn incomplete_conditions_show_no_beginning() {
+        let states = ["ready", "error"].into_iter().cycle();
+        let truncated: Vec<_> = states.zip(0..20).collect();
+        assert_eq!(find_start("error", &truncated), None);
+        assert_eq!(find_start("error", &[("ready", 0)]), None);
+        assert_eq!(find_start("error", &[]), None);
+    }
+}

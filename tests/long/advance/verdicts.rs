@@ -1,0 +1,81 @@
+//! Every run says whether each cluster is protected, whatever else happens.
+
+use crate::support::advance::world::{Advance, World};
+use crate::support::http::Response;
+use crate::support::two_sites::MANIFEST;
+
+fn list_verdicts(report: &Advance) -> Vec<&str> {
+    let verdicts = report.0["protection"].as_array().unwrap().iter();
+    verdicts
+        .map(|verdict| verdict["state"].as_str().unwrap())
+        .collect()
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_failure_of_the_forge_does_not_hide_an_outage() {
+    let mut world = World::with_open_failover();
+    world
+        .hosted
+        .forge
+        .fail_next("GET user", Response::new(401, "{}"));
+    let before = world.contents();
+
+    let report = world.advance();
+
+    report.assert_reasons(["request-failed"; 2]);
+    assert_eq!(list_verdicts(&report), ["unprotected"; 2]);
+    assert_eq!(world.contents(), before);
+    let script = world.follow(&report.hints()[0]);
+    assert!(
+        script.code == 0 && script.stdout.contains("kubectl"),
+        "{script:?}"
+    );
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_cluster_whose_restores_cannot_be_listed_is_not_called_protected() {
+    let mut world = World::healthy();
+    world.sites[0]
+        .api
+        .deny("list", "perconaxtradbclusterrestores");
+
+    let report = world.advance();
+
+    assert_eq!(list_verdicts(&report), ["unknown", "protected"]);
+    assert_eq!(report.warnings(), ["integrity-not-checked"]);
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn successful_retries_do_not_use_up_the_attempts() {
+    let mut world = World::healthy();
+    for _ in 0..4 {
+        world.start_outage();
+        world.old.set_down(false);
+        world.advance().assert_reasons(["backup"; 2]);
+        world.run_backups();
+    }
+
+    assert_eq!(list_verdicts(&world.advance()), ["protected"; 2]);
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_cluster_that_is_renamed_during_a_failover_fails_over_again() {
+    let mut world = World::failed_over();
+    world.person.replace(MANIFEST, "name: db", "name: orders");
+    world.person.commit("Rename the cluster");
+    world.push();
+    for site in &world.sites {
+        site.api
+            .remove("/apis/pxc.percona.com/v1/namespaces/shop/perconaxtradbclusters/db");
+    }
+    world.advance().assert_reasons(["rollout"; 2]);
+
+    world.apply();
+    world.run_schedules();
+
+    world.advance().assert_reasons(["approval"; 2]);
+}
