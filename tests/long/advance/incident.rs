@@ -85,7 +85,7 @@ fn wait_stays_until_an_approval_is_needed() {
     let output = child.wait_with_output().unwrap();
     let text = String::from_utf8_lossy(&output.stdout);
     assert!(output.status.success(), "{output:?}");
-    assert!(text.starts_with("Started a test backup of "), "{text}");
+    assert!(text.contains("Started a test backup of "), "{text}");
     assert_eq!(world.only_open_pull().head, "leeward/old-1122/resume");
 }
 

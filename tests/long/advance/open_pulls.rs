@@ -385,6 +385,11 @@ fn the_approver_learns_that_a_guard_refuses_the_change_now() {
 #[test]
 fn the_approver_learns_that_the_storage_has_recovered() {
     let mut world = World::with_open_failover();
+    world
+        .hosted
+        .forge
+        .edit(|state| state.pulls[0].approvers.push("reviewer".to_owned()));
+
     let commit = tip(&world);
     let count = |world: &World, text: &str| comments(world).concat().matches(text).count();
 

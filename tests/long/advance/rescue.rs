@@ -204,6 +204,11 @@ fn a_closed_rescue_is_not_proposed_again() {
 #[test]
 fn a_closed_rescue_does_not_block_the_next_outage() {
     let mut world = World::with_open_failover();
+    world
+        .hosted
+        .forge
+        .edit(|state| state.pulls[0].approvers.push("reviewer".to_owned()));
+
     world.old.set_down(false);
     world.run_schedules();
 

@@ -13,6 +13,11 @@ fn without_binlogs() -> World {
     World::healthy_with(|repo| repo.replace(MANIFEST, "enabled: true", "enabled: false"))
 }
 
+fn let_the_fault_last(world: &mut World) {
+    world.advance().assert_reasons(["temporary-fault"; 2]);
+    world.pass_minutes(10);
+}
+
 fn count_test_backups(world: &World) -> [usize; 2] {
     world.sites.each_ref().map(|site| site.test_backups().len())
 }
@@ -31,6 +36,7 @@ fn fail_schedules(world: &mut World, log: &str) {
 fn an_outage_between_two_backups_is_found_by_a_test_backup() {
     let mut world = without_binlogs();
     world.old.set_down(true);
+    let_the_fault_last(&mut world);
     world
         .advance_with(&["--dry-run"])
         .assert_reasons(["dry-run"; 2]);
@@ -50,6 +56,7 @@ fn an_outage_between_two_backups_is_found_by_a_test_backup() {
 fn a_server_that_works_only_for_the_pods_is_remembered_until_a_probe_passes() {
     let mut world = without_binlogs();
     world.old.set_down(true);
+    let_the_fault_last(&mut world);
     world.advance();
     for site in &world.sites {
         site.run_backups(world.now, |_| None);
@@ -58,7 +65,7 @@ fn a_server_that_works_only_for_the_pods_is_remembered_until_a_probe_passes() {
     world.pass_minutes(7 * 60);
     let text = world.advance_text();
     assert!(
-        text.starts_with("Nothing to do") && text.contains("not checked"),
+        text.starts_with("Protected:") && text.contains("Nothing to do"),
         "{text}"
     );
     assert_eq!(count_test_backups(&world), [1; 2]);
@@ -66,6 +73,7 @@ fn a_server_that_works_only_for_the_pods_is_remembered_until_a_probe_passes() {
     world.old.set_down(false);
     world.advance().assert_reasons(["no-failure"; 2]);
     world.old.set_down(true);
+    let_the_fault_last(&mut world);
     world.advance().assert_reasons(["backup"; 2]);
 }
 
@@ -421,6 +429,7 @@ fn a_stage_whose_collector_is_overdue_still_leaves_a_dead_target() {
     world.new.set_down(true);
     crash_collectors_of_ready_clusters(&world, &world.new.url());
     world.pass_minutes(3 * 60);
+    let_the_fault_last(&mut world);
 
     world.advance().assert_reasons(["verification"; 2]);
     world.run_backups();

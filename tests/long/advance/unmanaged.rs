@@ -136,7 +136,7 @@ fn a_schedule_that_stops_needs_a_person() {
     let mut world = start();
     world.pass_minutes(48 * 60);
     let report = world.advance();
-    report.assert_reasons(["diagnosis"; 2]);
+    report.assert_reasons(["backup", "diagnosis"]);
     assert_mentions(
         &report.clusters()[1],
         &["no source was found", "--context us"],

@@ -1,6 +1,9 @@
 //! Every run says whether each cluster is protected, whatever else happens.
 
+use leeward::forge::ForgeKind;
+
 use crate::support::advance::world::{Advance, World};
+use crate::support::forge::fake::endpoints;
 use crate::support::http::Response;
 use crate::support::two_sites::MANIFEST;
 
@@ -15,10 +18,10 @@ fn list_verdicts(report: &Advance) -> Vec<&str> {
 #[test]
 fn a_failure_of_the_forge_does_not_hide_an_outage() {
     let mut world = World::with_open_failover();
-    world
-        .hosted
-        .forge
-        .fail_next("GET user", Response::new(401, "{}"));
+    world.hosted.forge.fail_next(
+        &endpoints::current_user(ForgeKind::Gitea),
+        Response::new(401, "{}"),
+    );
     let before = world.contents();
 
     let report = world.advance();
@@ -49,6 +52,16 @@ fn a_cluster_whose_restores_cannot_be_listed_is_not_called_protected() {
 
 #[test_with::executable(kustomize || kubectl)]
 #[test]
+fn without_a_delay_the_first_failed_probe_starts_a_test_backup() {
+    let mut world =
+        World::healthy_with(|repo| repo.append("leeward.yaml", "failoverAfterMinutes: 0\n"));
+    world.old.set_down(true);
+
+    world.advance().assert_reasons(["backup"; 2]);
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
 fn successful_retries_do_not_use_up_the_attempts() {
     let mut world = World::healthy();
     for _ in 0..4 {
@@ -66,6 +79,11 @@ fn successful_retries_do_not_use_up_the_attempts() {
 fn a_cluster_that_is_renamed_during_a_failover_fails_over_again() {
     let mut world = World::failed_over();
     world.person.replace(MANIFEST, "name: db", "name: orders");
+    let settings = world
+        .person
+        .read("leeward.yaml")
+        .replace("shop/db", "shop/orders");
+    world.person.write("leeward.yaml", &settings);
     world.person.commit("Rename the cluster");
     world.push();
     for site in &world.sites {

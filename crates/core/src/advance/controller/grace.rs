@@ -4,6 +4,7 @@ use jiff::{SignedDuration, Timestamp};
 
 use super::{Reconciler, Step};
 use crate::advance::{MAX_ROLLOUT_TIME, Progress, Reason};
+use crate::lifecycle::Rollout;
 use crate::model::duration::format_time;
 use crate::readiness::Health;
 
@@ -126,9 +127,9 @@ impl Reconciler<'_> {
         // An inconclusive probe does not stop a stage, which has a backup as its proof.
         let is_blocked = self.cluster_grace.is_some() || self.find_failing_storage().is_some();
         for entry in &mut self.decision.entries {
-            let is_merged = entry
-                .incident
-                .is_some_and(|index| self.cluster.incidents[index].is_merged());
+            let is_merged = entry.incident.is_some_and(|index| {
+                matches!(self.cluster.incidents[index].rollout, Rollout::Merged(_))
+            });
             let message = match &entry.step {
                 Step::TestStage(_) | Step::Propose(_) if is_blocked => "the next step is postponed",
                 Step::Report(Progress {

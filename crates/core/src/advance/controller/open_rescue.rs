@@ -27,9 +27,7 @@ impl<'a> Reconciler<'a> {
                 None => self.confirm_recovery(rescue),
             }
         } else {
-            // A controller that does not apply Git would not apply the merge either.
-            self.check_drift()?
-                .or_else(|| self.find_other_failure(rescue))
+            self.find_other_failure(rescue)
         };
         if let Some(progress) = problem.filter(|found| found.reason.state() > AdvanceState::Waiting)
         {
@@ -45,8 +43,9 @@ impl<'a> Reconciler<'a> {
             return None;
         }
         let storages = self.list_proving_storages(rescue);
+        // The live cluster may have been patched to use another storage until the merge.
         let backup = self
-            .failed_backups()
+            .failed_backups_of(self.live.spec)
             .find(|backup| !storages.contains(&&backup.storage))?;
         let message = format!(
             "{}, and incident `{}` does not move that storage",

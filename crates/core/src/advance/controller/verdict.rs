@@ -6,7 +6,7 @@ use super::protection::describe_difference;
 use super::{Fact, Reconciler};
 use crate::diagnose::Cause;
 use crate::lifecycle::Rollout;
-use crate::model::backup::Storage;
+use crate::model::backup::{BackupSpec, Storage};
 use crate::model::duration::format_time;
 use crate::model::finding::Level;
 use crate::model::incident::Incident;
@@ -155,11 +155,22 @@ impl<'a> Reconciler<'a> {
         Ok(risks)
     }
 
-    /// Returns the last Backup of each storage in use, if it has failed or is stuck. A merged stage has
-    /// responded to the earlier failures.
     pub(super) fn failed_backups(&self) -> impl Iterator<Item = &'a BackupObject> {
+        self.failed_backups_of(self.cluster.declared)
+    }
+
+    /// Returns the last Backup of each storage that `spec` uses, if it has failed or is stuck. A merged
+    /// stage has responded to the earlier failures.
+    pub(super) fn failed_backups_of(
+        &self,
+        spec: &'a BackupSpec,
+    ) -> impl Iterator<Item = &'a BackupObject> {
         let since = self.cluster.facts.merged_at();
-        self.cluster.used_storages().filter_map(move |storage| {
+        let storages = spec
+            .storages
+            .values()
+            .filter(|storage| spec.uses(&storage.name));
+        storages.filter_map(move |storage| {
             let backups = self.live.backups.iter();
             let there = backups
                 .filter(|backup| backup.storage == storage.name && backup.meta.created_at >= since);
