@@ -83,8 +83,11 @@ impl MergedStage<'_> {
 
     fn start_first_backup(&self, check: &Check, now: Timestamp) -> StageStep {
         let step = lifecycle::next_step(self.state, Rollout::Merged(BackupEvidence::Unknown));
-        // Stage protect follows failed backups, so the cluster is short of one in any case.
-        let is_urgent = step == NextStep::TakeTestBackup || self.state.stage == Stage::Protect;
+        // Stage protect follows failed backups, so the cluster is short of one in any case. Paused
+        // binlogs resume only after a backup.
+        let is_urgent = step == NextStep::TakeTestBackup
+            || self.state.stage == Stage::Protect
+            || self.state.is_pitr_paused;
         if is_urgent || !self.has_schedule {
             return self.retry(check, now);
         }

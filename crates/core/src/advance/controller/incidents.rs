@@ -279,15 +279,19 @@ impl<'a> Reconciler<'a> {
     }
 
     /// The failure that a merged change fixes is still visible while it is being applied. A storage that
-    /// has gone down since is another matter.
+    /// has gone down since is another matter, and so is a lasting error that has begun since.
     pub(super) fn is_rolling_out(&self) -> bool {
         let is_down = |storage: &Storage| {
             let health = self.trusted_health(&storage.name);
             matches!(health, Health::Fails(cause) if is_outage(cause))
                 && self.live.spec.uses(&storage.name)
         };
+        let has_new_error = self.cluster_grace.is_none()
+            && self.live.state.in_state_since(&["error"]) > self.cluster.facts.merged_at();
+
         let mut entries = self.decision.entries.iter();
         entries.any(|entry| entry.step.reason() == Some(Reason::Rollout))
+            && !has_new_error
             && !self.cluster.used_storages().any(is_down)
     }
 

@@ -3,7 +3,7 @@
 
 use super::verdict::Risk;
 use super::{Fact, Interrupt, OpenIncident, Reconciler, Step, StoredData, Unchecked};
-use crate::advance::{AdvanceState, Progress, Reason};
+use crate::advance::{AdvanceState, MAX_ROLLOUT_TIME, Progress, Reason};
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::finding::Level;
 use crate::model::observed::BackupObject;
@@ -126,12 +126,21 @@ impl<'a> Reconciler<'a> {
         Ok(pending.filter(|_| state == Some(AdvanceState::Idle)))
     }
 
-    /// A restore starts a new history, which none of the earlier backups continues.
+    /// Starts the first backup of a restored cluster, whose history none of the earlier backups continues,
+    /// or of a new one whose schedule has not run yet.
     fn back_up_new_history(&mut self) -> Option<Progress> {
-        let restore = self
-            .find_unprotected_restore()
-            .filter(|restore| restore.is_finished())?;
-        let problem = Risk::NewHistory(restore).to_string();
+        let created_at = self.live.state.meta.created_at;
+        let is_established =
+            created_at.is_some_and(|time| self.run.now.duration_since(time) >= MAX_ROLLOUT_TIME);
+        let (purpose, problem) = self.risks.iter().find_map(|risk| match risk {
+            Risk::NewHistory(restore) if restore.is_finished() => {
+                Some(("restored", risk.to_string()))
+            }
+            Risk::NoBackup if is_established && self.cluster.is_managed && self.is_settled() => {
+                Some(("first", risk.to_string()))
+            }
+            _ => None,
+        })?;
         if let Some(progress) = self.await_running_backup(&problem) {
             return Some(progress);
         }
@@ -147,7 +156,7 @@ impl<'a> Reconciler<'a> {
         self.live
             .state
             .is_ready()
-            .then(|| self.attempt_backup("restored", &storage.name, &problem))
+            .then(|| self.attempt_backup(purpose, &storage.name, &problem))
     }
 
     /// Returns a storage of the schedules that does not fail. Binlogs cannot continue a backup on a
