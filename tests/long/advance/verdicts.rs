@@ -1,6 +1,7 @@
 //! Every run says whether each cluster is protected, whatever else happens.
 
 use leeward::forge::ForgeKind;
+use serde_json::json;
 
 use crate::support::advance::world::{Advance, World};
 use crate::support::forge::fake::endpoints;
@@ -96,4 +97,43 @@ fn a_cluster_that_is_renamed_during_a_failover_fails_over_again() {
     world.run_schedules();
 
     world.advance().assert_reasons(["approval"; 2]);
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_gap_in_the_binlogs_gets_a_limited_number_of_backups() {
+    let mut world = World::healthy();
+    for expected in ["backup", "backup", "backup", "too-many-attempts"] {
+        let site = &world.sites[0];
+        for mut backup in site.backups() {
+            backup["status"]["conditions"] = json!([{"type": "PITRReady", "status": "False"}]);
+            site.api.put(backup);
+        }
+
+        let report = world.advance();
+        report.assert_reasons([expected, "no-failure"]);
+        assert_eq!(list_verdicts(&report), ["unprotected", "protected"]);
+        world.run_backups();
+        world.pass_minutes(60);
+    }
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_failed_restore_needs_a_person_if_it_leaves_the_cluster_paused() {
+    let mut world = World::healthy();
+    for site in &world.sites {
+        site.api.put(json!({
+            "apiVersion": "pxc.percona.com/v1",
+            "kind": "PerconaXtraDBClusterRestore",
+            "metadata": {"name": "undo", "namespace": "shop", "creationTimestamp": world.now.to_string()},
+            "spec": {"pxcCluster": "db"},
+            "status": {"state": "Failed"},
+        }));
+    }
+    let mut paused = world.sites[0].cluster();
+    paused["spec"]["pause"] = true.into();
+    world.sites[0].api.put(paused);
+
+    world.advance().assert_reasons(["diagnosis", "no-failure"]);
 }

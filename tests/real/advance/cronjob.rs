@@ -33,8 +33,12 @@ pub(super) fn fail_back_and_alert(env: &mut TwoSiteEnv<'_>) {
 
     env.storage_a.stop();
     jobs.advance(FOUND);
+    // The backups work on the target, so the person is not needed at once.
+    gateway
+        .alerts()
+        .assert_firing("1m", &[("LeewardCannotFailOver", 1)]);
     gateway.alerts().assert_firing(
-        "1m",
+        "65m",
         &[("LeewardCannotFailOver", 1), ("LeewardNeedsPerson", 1)],
     );
     env.storage_a.restart().unwrap();

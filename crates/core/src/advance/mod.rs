@@ -7,6 +7,7 @@
 //! - `refused_key` tells a key that is still refused from one that was replaced.
 //! - `stage` judges a merged stage by the checks of `verify`.
 //! - `failback` decides whether the original storage is stable again.
+//! - `hung_backups` finds a Backup that takes far too long.
 //! - `test_backups` limits the test backups.
 //! - `batch` keeps the clusters of an incident in one pull request.
 //!
@@ -17,6 +18,7 @@ mod compat;
 #[doc(hidden)]
 pub mod controller;
 mod failback;
+mod hung_backups;
 pub(crate) mod refused_key;
 mod rescue;
 mod stage;

@@ -190,9 +190,11 @@ impl<'a> Reconciler<'a> {
         }
 
         // A failed check of the incident is more specific than the diagnosis, and so is a stage that
-        // waits for its backup.
+        // waits for its backup. A fault that a probe confirms is the cause of both.
         let is_elsewhere = is_over || blamed.is_none();
-        if needs_person || (open.is_some() && is_elsewhere && !self.is_settled()) {
+        let is_confirmed = diagnosed.is_confirmed_by_probe && !is_elsewhere && !has_tried;
+        if (needs_person && !is_confirmed) || (open.is_some() && is_elsewhere && !self.is_settled())
+        {
             return Ok(None);
         }
         Ok(Some(Step::Report(self.explain(symptom, diagnosed))))

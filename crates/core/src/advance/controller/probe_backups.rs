@@ -8,6 +8,7 @@ use jiff::{SignedDuration, Timestamp};
 
 use super::fleet::{Doubt, Route};
 use super::grace::GracePeriod;
+use super::verdict::Risk;
 use super::{NewBackup, ObservedCluster, ProbeRecord, Reconciler, Step};
 use crate::advance::{Attempts, Progress, Reason};
 use crate::diagnose::Cause;
@@ -241,12 +242,15 @@ impl<'a> Reconciler<'a> {
         storage: &str,
         problem: &str,
     ) -> Progress {
-        // A storage that loses every test backup must not get one after another.
-        let loses_backups = self.find_lost_backup().is_some();
+        // A fault that spoils every test backup must not cause one after another.
+        let is_spoiled = self
+            .risks
+            .iter()
+            .any(|risk| matches!(risk, Risk::BackupLost(_) | Risk::BinlogGap(_)));
         let successes = self.live.backups.iter().filter(|backup| {
             backup.storage == storage
                 && backup.state == BackupState::Succeeded
-                && !(loses_backups && backup.tested_change.is_some())
+                && !(is_spoiled && backup.tested_change.is_some())
         });
         let last_success = successes.filter_map(|backup| backup.meta.created_at).max();
         let since = last_success.map_or(0, Timestamp::as_second).to_string();

@@ -105,7 +105,7 @@ impl<'a> Reconciler<'a> {
 
         let pending = self.check_probes();
         if pending.is_none()
-            && let Some(progress) = self.back_up_new_history()
+            && let Some(progress) = self.start_base_backup()
         {
             return Ok(Some(progress));
         }
@@ -126,9 +126,9 @@ impl<'a> Reconciler<'a> {
         Ok(pending.filter(|_| state == Some(AdvanceState::Idle)))
     }
 
-    /// Starts the first backup of a restored cluster, whose history none of the earlier backups continues,
-    /// or of a new one whose schedule has not run yet.
-    fn back_up_new_history(&mut self) -> Option<Progress> {
+    /// Starts a backup if none protects new writes: after a restore, after a gap in the binlogs, and for a
+    /// new cluster whose schedule has not run yet.
+    fn start_base_backup(&mut self) -> Option<Progress> {
         let created_at = self.live.state.meta.created_at;
         let is_established =
             created_at.is_some_and(|time| self.run.now.duration_since(time) >= MAX_ROLLOUT_TIME);
@@ -136,6 +136,7 @@ impl<'a> Reconciler<'a> {
             Risk::NewHistory(restore) if restore.is_finished() => {
                 Some(("restored", risk.to_string()))
             }
+            Risk::BinlogGap(_) => Some(("gap", risk.to_string())),
             Risk::NoBackup if is_established && self.cluster.is_managed && self.is_settled() => {
                 Some(("first", risk.to_string()))
             }

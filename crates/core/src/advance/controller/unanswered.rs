@@ -45,15 +45,17 @@ impl Reconciler<'_> {
             Risk::NewHistory(restore) if restore.is_finished() => {
                 !self.live.state.is_paused && !self.live.spec.schedules.is_empty()
             }
-            Risk::NewHistory(_) => true,
-            // `symptoms` and `protection` have a deadline for each of these, or they are intended.
+            Risk::NewHistory(_) | Risk::BackupHung(_) | Risk::RestoreFailed(_) => true,
+            // Other rules have a deadline or a limit of attempts for each of these, or they are intended.
             Risk::StorageFails(..)
             | Risk::NoSchedule
             | Risk::NoBackup
             | Risk::NoReachableBackup
             | Risk::Overdue(_)
             | Risk::Drift(_)
-            | Risk::Binlogs(_) => false,
+            | Risk::Binlogs(_)
+            | Risk::BinlogGap(_)
+            | Risk::Damaged(_) => false,
         };
         (is_due && self.find_grace().is_none() && !self.is_recovery_under_way())
             .then(|| Progress::new(Reason::Diagnosis, risk.to_string()).hint(commands.diagnose()))
@@ -69,8 +71,13 @@ impl Reconciler<'_> {
             Some(_) => false,
         };
         let mut backups = self.live.backups.iter();
+        let can_finish = !self.live.state.is_paused
+            && !self
+                .risks
+                .iter()
+                .any(|risk| matches!(risk, Risk::BackupHung(_)));
         self.decision.backup.is_some()
-            || backups.any(|backup| is_in_progress(backup, self.run.now))
+            || (can_finish && backups.any(|backup| is_in_progress(backup, self.run.now)))
             || self.decision.entries.iter().any(is_response)
     }
 }

@@ -4,7 +4,9 @@ use std::fmt;
 
 use super::protection::describe_difference;
 use super::{Fact, Reconciler};
+use crate::advance::hung_backups::find_hung_backup;
 use crate::diagnose::Cause;
+use crate::integrity::Restorability;
 use crate::lifecycle::Rollout;
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::duration::format_time;
@@ -23,6 +25,11 @@ pub(super) enum Risk<'a> {
     /// The newest Backup on a storage in use has failed or is stuck.
     BackupFailed(&'a BackupObject),
     BackupLost(&'a BackupObject),
+    /// The binlogs do not continue this Backup, which is the newest.
+    BinlogGap(&'a BackupObject),
+    BackupHung(&'a BackupObject),
+    /// The operator has left the cluster paused, and may have erased its data.
+    RestoreFailed(&'a RestoreObject),
     /// No backup has succeeded since this Restore, which may still be running.
     NewHistory(&'a RestoreObject),
     NoSchedule,
@@ -31,18 +38,25 @@ pub(super) enum Risk<'a> {
     Overdue(String),
     Drift(String),
     Binlogs(String),
+    /// `verify` has found the backup of a merged stage damaged.
+    Damaged(String),
 }
 
 impl fmt::Display for Risk<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::StorageFails(storage, cause) => {
-                f.write_str(&cause.description_for(&storage.name))
+                write!(
+                    f,
+                    "{} fails its probe ({})",
+                    storage.name,
+                    cause.description_for("it")
+                )
             }
             Self::BackupsBlocked => {
                 f.write_str("the cluster is in state `error`, which blocks backups")
             }
-            Self::BackupFailed(backup) => {
+            Self::BackupFailed(backup) | Self::BackupHung(backup) => {
                 write!(f, "Backup `{}` on {} ", backup.meta.name, backup.storage)?;
                 match (backup.state, backup.meta.created_at) {
                     (BackupState::Failed, _) | (_, None) => f.write_str("has failed"),
@@ -66,12 +80,21 @@ impl fmt::Display for Risk<'_> {
             Self::NewHistory(restore) => {
                 write!(f, "Restore `{}` has not finished", restore.meta.name)
             }
+            Self::RestoreFailed(restore) => write!(
+                f,
+                "Restore `{}` has failed, and the cluster is still paused",
+                restore.meta.name
+            ),
+            Self::BinlogGap(backup) => {
+                write!(f, "the binlogs after `{}` have a gap", backup.meta.name)
+            }
             Self::NoSchedule => f.write_str("the cluster has no backup schedule"),
             Self::NoBackup => f.write_str("no backup has succeeded yet"),
             Self::NoReachableBackup => f.write_str("all backups are on a storage that fails"),
-            Self::Overdue(message) | Self::Drift(message) | Self::Binlogs(message) => {
-                f.write_str(message)
-            }
+            Self::Overdue(message)
+            | Self::Drift(message)
+            | Self::Binlogs(message)
+            | Self::Damaged(message) => f.write_str(message),
         }
     }
 }
@@ -119,6 +142,9 @@ impl<'a> Reconciler<'a> {
     fn list_risks(&self) -> Result<Vec<Risk<'a>>, Fact> {
         let mut risks = Vec::from_iter(self.find_unprotected_restore().map(Risk::NewHistory));
         if self.live.state.is_paused {
+            if risks.is_empty() {
+                risks.extend(self.find_failed_restore().map(Risk::RestoreFailed));
+            }
             return Ok(risks);
         }
 
@@ -148,6 +174,8 @@ impl<'a> Reconciler<'a> {
         // Each of the risks above also explains a missing backup and missing binlogs.
         if risks.is_empty() {
             risks.extend(self.check_newest_backup());
+            risks.extend(self.find_binlog_gap().map(Risk::BinlogGap));
+            risks.extend(self.find_damage());
             let problem = stored.and_then(|stored| stored.binlog_problem.clone().ok()?);
             risks.extend(problem.map(Risk::Binlogs));
         }
@@ -202,6 +230,41 @@ impl<'a> Reconciler<'a> {
             .max_by_key(|restore| restore.meta.created_at)
     }
 
+    fn find_failed_restore(&self) -> Option<&'a RestoreObject> {
+        let backed_up_at = self.newest_backup().and_then(BackupObject::ended_at);
+        let restores = self.cluster.facts.restores.iter().flatten().flatten();
+        restores
+            .max_by_key(|restore| restore.meta.created_at)
+            .filter(|restore| restore.state == "Failed" && restore.meta.created_at > backed_up_at)
+    }
+
+    /// Returns what `verify` has found in the bucket about the newest backup.
+    fn verified_data(&self) -> Option<&'a Restorability> {
+        let name = &self.newest_backup()?.meta.name;
+        let mut stages = self.cluster.facts.verifications.values().flatten();
+        stages
+            .find(|stage| stage.backup.as_ref() == Some(name))?
+            .restorability
+            .as_ref()
+    }
+
+    fn find_damage(&self) -> Option<Risk<'a>> {
+        let damage = self.verified_data()?.damage()?;
+        Some(Risk::Damaged(format!(
+            "the newest backup is damaged: {damage}"
+        )))
+    }
+
+    fn find_binlog_gap(&self) -> Option<&'a BackupObject> {
+        let backup = self
+            .newest_backup()
+            .filter(|_| self.live.spec.pitr.enabled)?;
+        let has_verified_gap = self
+            .verified_data()
+            .is_some_and(|data| data.binlog_break().is_some());
+        (backup.pitr_ready == Some(false) || has_verified_gap).then_some(backup)
+    }
+
     fn check_newest_backup(&self) -> Option<Risk<'a>> {
         let is_reachable = |backup: &BackupObject| {
             backup.is_restorable()
@@ -215,6 +278,10 @@ impl<'a> Reconciler<'a> {
         }
         if !self.live.backups.iter().any(is_reachable) {
             return Some(Risk::NoReachableBackup);
+        }
+
+        if let Some(backup) = find_hung_backup(self.live.spec, self.live.backups, self.run.now) {
+            return Some(Risk::BackupHung(backup));
         }
 
         let age = check_backup_age(self.live.spec, self.live.backups, false, self.run.now);
