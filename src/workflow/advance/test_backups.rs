@@ -116,7 +116,7 @@ fn create(
         rules: resolve_operator_rules(None, snapshot.config(), cluster)?,
     };
 
-    let (id, manifest) = test.manifest(&backup.name);
+    let (id, manifest) = test.manifest_after(&backup.name, &subject.expect_live().backups);
     let client = snapshot.workspace.sites().connect(&subject.access)?;
     let outcome = client.create(&id, &manifest).map_err(request_failure)?;
     Ok(matches!(outcome, CreateOutcome::Created(_)))

@@ -185,7 +185,12 @@ impl<'a> BackupTracker<'a> {
             );
         }
 
-        let (id, manifest) = test_backup.manifest(name);
+        let earlier: Vec<BackupObject> = self
+            .namespace_backups
+            .iter()
+            .map(BackupObject::from_value)
+            .collect();
+        let (id, manifest) = test_backup.manifest_after(name, &earlier);
         match reader.client.create(&id, &manifest) {
             Ok(CreateOutcome::Created(object)) => {
                 reader.watch(&id, &object);

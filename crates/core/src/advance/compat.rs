@@ -99,7 +99,7 @@ impl KeyTest<'_> {
             storage: self.storage,
             rules: self.rules,
         };
-        Ok(test.manifest(&name))
+        Ok(test.manifest_after(&name, self.backups))
     }
 }
 

@@ -7,6 +7,7 @@ use jiff::Timestamp;
 
 use super::object_status;
 use super::verdict::{Check, CheckName};
+use crate::model::duration::format_duration;
 use crate::model::live::RequestError;
 use crate::model::observed::{BackupObject, BackupState};
 use crate::model::shell::is_safe_operand;
@@ -196,7 +197,10 @@ fn check_existing(backup: &BackupObject, pods: &BackupPods, now: Timestamp) -> C
         }
         None => with_pod_read_error(
             pods,
-            Check::waiting(CheckName::Backup, format!("`{name}` {progress}{age}")),
+            Check::waiting(
+                CheckName::Backup,
+                format!("`{name}` {progress}{age}{}", deadline_suffix(backup)),
+            ),
         ),
     }
 }
@@ -220,7 +224,11 @@ fn explain_failure(backup: &BackupObject, pods: &BackupPods) -> Check {
         ("", Some(failing)) => format!("; pod {}: {}", failing.pod, failing.message),
         // `with_pod_read_error` adds the explanation below.
         ("", None) if pods.read_error.is_some() => String::new(),
-        ("", None) => "; its pods are gone or say nothing".to_owned(),
+        // A Job deletes its pods at its deadline.
+        ("", None) => format!(
+            "; its pods are gone or say nothing{}",
+            deadline_suffix(backup)
+        ),
         (error, Some(failing)) => {
             format!(
                 ": {}; pod {}: {}",
@@ -273,6 +281,14 @@ fn duration_suffix(backup: &BackupObject) -> String {
     let times = backup.meta.created_at.zip(backup.completed_at);
     times
         .map(|(created, completed)| format!(" in {}", format_elapsed(created, completed)))
+        .unwrap_or_default()
+}
+
+/// Names the time after which Kubernetes stops the Job, if the Backup sets one.
+fn deadline_suffix(backup: &BackupObject) -> String {
+    let seconds = backup.spec["activeDeadlineSeconds"].as_i64();
+    seconds
+        .map(|seconds| format!(" (time limit: {})", format_duration(seconds)))
         .unwrap_or_default()
 }
 

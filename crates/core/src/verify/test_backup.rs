@@ -23,8 +23,10 @@ const SUSPENDED_DEADLINE_SECONDS: u64 = 1200;
 /// How long the pod may take to start. The operator counts from the Job's creation, so this
 /// includes a suspension.
 const RUNNING_DEADLINE_SECONDS: u64 = SUSPENDED_DEADLINE_SECONDS + 600;
-/// How long the whole Job may take.
-const ACTIVE_DEADLINE_SECONDS: u64 = 14_400;
+/// How long the whole Job may take, unless earlier backups call for more.
+const MIN_ACTIVE_DEADLINE_SECONDS: u64 = 14_400;
+/// The Job may take this many times as long as the cluster's slowest successful backup.
+const ACTIVE_DEADLINE_FACTOR: u64 = 3;
 /// Old operators keep 29 characters of a Backup's name for its Job. This limit for the incident id
 /// leaves room for `leeward-`, a hyphen and two digits.
 const SHORT_INCIDENT_ID_LENGTH: usize = 18;
@@ -217,12 +219,25 @@ impl TestBackup<'_> {
     /// It has no finalizer, so deleting it keeps the data. Its annotations stop Flux and Argo CD
     /// from pruning it.
     pub fn manifest(&self, name: &str) -> (ObjectId, Value) {
+        self.manifest_after(name, &[])
+    }
+
+    /// Like [`Self::manifest`], with a deadline that suits the cluster's `earlier` Backups.
+    #[doc(hidden)]
+    pub fn manifest_after(&self, name: &str, earlier: &[BackupObject]) -> (ObjectId, Value) {
+        let active_deadline = earlier
+            .iter()
+            .filter(|backup| backup.cluster == self.criteria.cluster)
+            .filter_map(BackupObject::time_to_success)
+            .map(|duration| duration.as_secs().max(0).cast_unsigned() * ACTIVE_DEADLINE_FACTOR)
+            .fold(MIN_ACTIVE_DEADLINE_SECONDS, u64::max);
+
         let mut spec = json!({"pxcCluster": self.criteria.cluster, "storageName": self.storage});
         let deadlines = [
             ("startingDeadlineSeconds", STARTING_DEADLINE_SECONDS),
             ("suspendedDeadlineSeconds", SUSPENDED_DEADLINE_SECONDS),
             ("runningDeadlineSeconds", RUNNING_DEADLINE_SECONDS),
-            ("activeDeadlineSeconds", ACTIVE_DEADLINE_SECONDS),
+            ("activeDeadlineSeconds", active_deadline),
         ];
 
         for (field, seconds) in deadlines

@@ -118,13 +118,8 @@ pub(crate) fn find_overrun(observed: &Observed, backup: &BackupObject) -> Option
     if backup.state.is_finished() {
         return None;
     }
-    let duration =
-        |backup: &BackupObject| Some(backup.completed_at?.duration_since(backup.meta.created_at?));
-    let successful = observed
-        .backups
-        .iter()
-        .filter(|backup| backup.state == BackupState::Succeeded);
-    let longest_success = successful.filter_map(duration).max();
+    let backups = observed.backups.iter();
+    let longest_success = backups.filter_map(BackupObject::time_to_success).max();
 
     let elapsed = observed.read_at.duration_since(backup.meta.created_at?);
     let limit = longest_success.map_or(DEFAULT_RUNTIME_LIMIT, |longest_success| {

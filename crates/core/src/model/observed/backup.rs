@@ -3,7 +3,7 @@
 
 use std::fmt;
 
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
 use serde_json::Value;
 
 use super::workload::{BACKUP_NAME_LABEL, JOB_NAME_LABEL, LEGACY_BACKUP_NAME_LABEL};
@@ -127,6 +127,12 @@ impl BackupObject {
     #[doc(hidden)]
     pub fn ended_at(&self) -> Option<Timestamp> {
         self.completed_at.or(self.meta.created_at)
+    }
+
+    /// Returns how long the backup took, if it has succeeded.
+    pub(crate) fn time_to_success(&self) -> Option<SignedDuration> {
+        let duration = self.completed_at?.duration_since(self.meta.created_at?);
+        (self.state == BackupState::Succeeded).then_some(duration)
     }
 
     /// Returns the Backup's storage in `spec`, with the settings that its status records.

@@ -336,3 +336,24 @@ fn the_number_survives_operators_that_truncate_job_names() {
     assert_eq!(name("1.16.0"), "leeward-minio-a-and-its-neighbours-1122-12");
     assert_eq!(name("1.15.0"), "leeward-minio-a-and-its-ne-12");
 }
+
+#[test]
+fn the_deadline_follows_the_successful_backups_of_the_cluster() {
+    for (cluster, state, hours, expected_hours) in [
+        ("c1", "Succeeded", 1, 4),
+        ("c1", "Succeeded", 5, 15),
+        ("c1", "Failed", 5, 4),
+        ("other", "Succeeded", 5, 4),
+    ] {
+        let earlier = [BackupObject::from_value(&json!({
+            "metadata": {"creationTimestamp": "2026-11-21T00:00:00Z"},
+            "spec": {"pxcCluster": cluster},
+            "status": {"state": state, "completed": format!("2026-11-21T{hours:02}:00:00Z")},
+        }))];
+        let (_, manifest) = with_settings(|settings| settings.manifest_after("test", &earlier));
+        assert_eq!(
+            manifest["spec"]["activeDeadlineSeconds"],
+            expected_hours * 3600
+        );
+    }
+}
