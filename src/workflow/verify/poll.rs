@@ -216,6 +216,8 @@ impl Poll<'_> {
             applied_at = remote.applied_at;
         }
 
+        let objects = reader.cache.objects.values().filter_map(ReadResult::found);
+        let applied = verify::check_dependencies(applied, objects, self.now);
         let is_applied = applied.outcome == Outcome::Passed;
         verdict.add(applied);
         if !verdict.can_continue() {

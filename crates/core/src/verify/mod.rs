@@ -15,6 +15,7 @@ pub(crate) mod claim;
 mod collector;
 mod collector_settings;
 mod controller_lookup;
+mod dependency;
 mod desired_cluster;
 mod expected_change;
 mod flux;
@@ -56,6 +57,8 @@ pub use collector::{
 };
 pub use collector_settings::check_collector_settings;
 pub use controller_lookup::{find_controller, flux_source_ids, is_controller_object};
+#[doc(hidden)]
+pub use dependency::{check_dependencies, has_dependencies, warn_blocking_dependency};
 pub use desired_cluster::DesiredCluster;
 pub use expected_change::ExpectedChange;
 pub use flux::FluxKustomization;
