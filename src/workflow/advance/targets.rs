@@ -11,7 +11,7 @@ use crate::failure::refused;
 use crate::model::backup::Storage;
 use crate::model::finding::Finding;
 use crate::plan::destination::Destination;
-use crate::readiness::{OutageRehearsal, check_target_choice};
+use crate::readiness::{OutageRehearsal, check_target_choice, worst_target_result};
 use crate::suggestion::Subcommand;
 use crate::workflow::recovery::{KeyOptions, ServerFailure, ServerFailures, rehearse_failures};
 use crate::workflow::shared::probes::{DestinationTest, map_by_server};
@@ -94,7 +94,7 @@ pub(super) fn probe_targets(
             {
                 let name = &rehearsal.target;
                 let storages = recovery.storages.iter();
-                owners.push((position, name));
+                owners.push((position, name, recovery));
                 tests.push(DestinationTest {
                     cluster: subject.cluster,
                     live: subject.live.as_ref(),
@@ -112,7 +112,8 @@ pub(super) fn probe_targets(
     });
 
     let mut findings = vec![BTreeMap::new(); clusters.len()];
-    for ((position, target), finding) in owners.into_iter().zip(results) {
+    for ((position, target, recovery), probe) in owners.into_iter().zip(results) {
+        let finding = worst_target_result(probe.into_iter().chain(recovery.judge_secrets(target)));
         findings[position].extend(finding.map(|finding| (target.clone(), finding)));
     }
     findings

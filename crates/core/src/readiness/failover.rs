@@ -1,6 +1,6 @@
 //! Judges a rehearsal: the recovery that leeward would propose if one storage server failed now.
 
-use super::{CheckKind, CheckResult};
+use super::{CheckKind, CheckResult, unchecked_target};
 use crate::failure::{Failure, FailureKind};
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::config::Config;
@@ -114,6 +114,20 @@ impl ProvenRecovery {
         let found = self.with_ids(&[ids::SECRET_FOUND]);
         results.extend(found.map(|finding| check.ready(&finding.message)));
         (has_problem || results.len() == self.secret_count).then_some(results)
+    }
+
+    /// Returns the result for a target whose Secret is not on the site. One that Git has may still
+    /// arrive.
+    #[doc(hidden)]
+    pub fn judge_secrets(&self, target: &str) -> Option<Finding> {
+        if let Some(missing) = self.with_ids(&[ids::SECRET_MISSING]).next() {
+            let message = format!("`{target}` cannot be used: {}", missing.message);
+            return Some(
+                Finding::refuse(ids::TARGET_UNUSABLE, message).optional_hint(missing.hint.as_ref()),
+            );
+        }
+        let pending = self.with_ids(&[ids::SECRET_NOT_APPLIED]).next()?;
+        Some(unchecked_target(target, &pending.message))
     }
 
     fn with_ids(&self, ids: &[&str]) -> impl Iterator<Item = &Finding> {
