@@ -15,6 +15,7 @@ use crate::errors::error_messages;
 use crate::failure::{hint_of, kind_of};
 use crate::model::finding::{Finding, Level};
 use crate::output_filter;
+use crate::report::FindingReport;
 use crate::{atomic_file, report};
 
 /// The results that a command passes to the pipeline.
@@ -134,6 +135,7 @@ fn format_annotations(result: &StepResult) -> String {
     for finding in &outputs.findings {
         let severity = match finding.level {
             Level::Refuse => "error",
+            Level::Warn if FindingReport::new(finding).is_intended_effect() => "notice",
             Level::Warn => "warning",
             Level::Note => continue,
         };

@@ -7,7 +7,7 @@ use crate::discovery::UnmanagedCluster;
 use crate::failure::Failure;
 use crate::kubernetes::KubeOptions;
 use crate::model::config::Config;
-use crate::model::finding::{Finding, ids};
+use crate::model::finding::{Finding, Level, ids};
 use crate::model::selector::Selector;
 use crate::redact::redact_url_credentials;
 
@@ -146,6 +146,15 @@ impl UnreadSource {
 
         for text in finding.texts_mut() {
             *text = redact_url_credentials(text);
+        }
+        finding
+    }
+
+    /// Like [`Self::to_finding`], but only a note if nothing suggests that the source has a cluster.
+    pub(crate) fn to_plan_finding(&self) -> Finding {
+        let mut finding = self.to_finding();
+        if matches!(self.reason, UnreadReason::Remote(_)) {
+            finding.level = Level::Note;
         }
         finding
     }

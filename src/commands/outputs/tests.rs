@@ -69,7 +69,7 @@ fn an_annotation_cannot_inject_a_command() {
 
 #[test]
 fn annotates_failures_warnings_and_notes_once_each() {
-    let warn = Finding::warn("retention-frozen", "backups stay");
+    let warn = Finding::warn("backups-held", "backups stay");
     let step = StepOutputs {
         findings: vec![warn.clone(), warn, Finding::note("pitr-gap", "a gap")],
         ..StepOutputs::default()
@@ -80,7 +80,7 @@ fn annotates_failures_warnings_and_notes_once_each() {
         ..CommandOutput::success(String::new())
     };
     let expected = "::error title=leeward::`h` is down%0Ahint: curl h\n\
-                ::warning title=retention-frozen::backups stay\n\
+                ::warning title=backups-held::backups stay\n\
                 ::notice title=leeward::closed by a person\n";
 
     assert_eq!(format_annotations(&Ok((output, step))), expected);

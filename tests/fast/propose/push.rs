@@ -428,7 +428,7 @@ fn the_github_action_proposes_and_sets_its_outputs() {
     let later_commands: Vec<String> = lines[resume_index + 2..].iter().map(command_name).collect();
     assert_eq!(
         later_commands,
-        ["warning title=retention-frozen", "notice title=leeward"],
+        ["notice title=retention-frozen", "notice title=leeward"],
         "{run:?}"
     );
 

@@ -120,7 +120,7 @@ causes! {
     StorageFull: Storage, Failover, "{storage} is full",
         "move the backups to a storage with free space, or free some on this one; new keys do not help";
     /// The bucket or the user has used up its quota.
-    QuotaExceeded: Storage, FreeSpace, "the quota of the bucket is used up",
+    QuotaExceeded: Storage, FreeSpace, "{storage} has used up its quota",
         "raise the quota or delete what you no longer need; new keys do not help";
     /// Too few drives of the server are online.
     QuorumLost: Storage, Failover, "{storage} has lost too many drives to read or write",

@@ -244,8 +244,41 @@ impl ClusterPlan {
             findings.push(Finding::note(ids::SIDECAR_NOT_CHECKED, message));
         }
 
+        if self.has_finding(ids::BACKUP_LEASE) {
+            self.remove_findings(ids::BACKUP_LEASE);
+            let affected = self.affected_backups(backups);
+            findings.extend(affected.filter_map(|backup| self.warn_blocking_backup(backup, facts)));
+        }
+
         self.remove_findings(ids::NOT_CHECKED);
         self.findings.extend(findings);
+    }
+
+    /// Warns about a Backup whose Job blocks a cluster that runs one at a time. Deleting the Backup
+    /// itself would be unsafe (docs/internals/operator.md 12.7, 12.9).
+    fn warn_blocking_backup(&self, backup: &BackupObject, facts: &SiteFacts) -> Option<Finding> {
+        let job_command = |verb| {
+            SuggestedCommand::kubectl(verb)
+                .operand("job")
+                .operand(backup.job_name())
+                .optional_flag("--context", facts.context)
+                .flag("-n", &backup.meta.namespace)
+        };
+        let hint = match backup.state {
+            BackupState::Failed if self.rules.has_quirk(Quirk::CountsFailedJobs) => {
+                job_command("delete")
+            }
+            BackupState::Failed | BackupState::Succeeded => return None,
+            _ => job_command("patch")
+                .flag("--type", "merge")
+                .flag("-p", r#"{"spec":{"activeDeadlineSeconds":1}}"#),
+        };
+
+        let message = format!(
+            "Backup `{}` on `{}` is {}, and blocks all later ones while it has a Job (`allowParallel: false`)",
+            backup.meta.name, backup.storage, backup.state
+        );
+        Some(Finding::warn(ids::BACKUP_LEASE, message).hint(hint))
     }
 
     fn warn_running_restore(&self, restore: &Value) -> Option<Finding> {

@@ -74,7 +74,7 @@ pub fn preview_among(
     let source = check_source(controller, &root_change.path, live, &options.merge_target);
     source_check::discard_unreached_effects(&source, &mut objects);
 
-    let mut findings = root_findings(root_change, controller, &objects);
+    let mut findings = root_findings(root_change, controller, &pairs, &objects);
     // A failed read of a related object, such as the `GitRepository` or `AppProject`, only matters
     // if the merge reaches the controller.
     let mut related_failure = None;
@@ -212,11 +212,12 @@ pub fn objects_to_dry_run(
 fn root_findings(
     root_change: &RootChange,
     controller: &RootController,
+    pairs: &[ManifestPair<'_>],
     objects: &[ObjectPreview],
 ) -> Vec<Finding> {
     let mut findings = controller.findings.clone();
     findings.extend(paused_finding(root_change, controller));
-    findings.extend(unmodelled::findings(controller));
+    findings.extend(unmodelled::findings(controller, pairs));
 
     let count = objects
         .iter()

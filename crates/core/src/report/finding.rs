@@ -37,6 +37,12 @@ const ALWAYS_LISTED: [&str; 3] = [
     ids::KUSTOMIZATION_UNREADABLE,
     ids::ROOT_UNBUILDABLE,
 ];
+/// These describe what a stage is meant to do.
+const INTENDED_EFFECTS: [&str; 3] = [
+    ids::INCIDENT_ENDS_TOO,
+    ids::RETENTION_CONTINUES,
+    ids::RETENTION_FROZEN,
+];
 /// The level of a failed read. It appears only in text output.
 const UNREAD: &str = "unread";
 /// The subject of a finding that belongs to no single cluster or object.
@@ -75,9 +81,16 @@ impl FindingReport {
             .find(|level| level.as_str() == self.level)
     }
 
+    /// Returns whether the approver should read the finding, but has nothing to do about it.
+    #[doc(hidden)]
+    pub fn is_intended_effect(&self) -> bool {
+        INTENDED_EFFECTS.contains(&self.id.as_str()) && self.hint.is_none()
+    }
+
     fn label(&self) -> Label {
         match self.severity() {
             Some(Level::Refuse) => REFUSED,
+            Some(Level::Warn) if self.is_intended_effect() => "effect".into(),
             Some(Level::Warn) => WARNING,
             Some(Level::Note) => "note".into(),
             None => "unchecked".into(),

@@ -84,7 +84,7 @@ impl PlanContext<'_> {
         })
     }
 
-    /// Returns a warning for each failed read that discovery has not reported.
+    /// Returns a finding for each failed read that discovery has not reported.
     pub(crate) fn describe_unread(&self) -> Vec<Finding> {
         let reported = self.inventory.discovery.unreadable_roots.keys();
         let reported: BTreeSet<String> = reported.map(ToString::to_string).collect();
@@ -94,7 +94,7 @@ impl PlanContext<'_> {
             .filter(|source| source.is_unbuilt())
             .filter(|source| !reported.contains(&source.name))
             .filter(|source| !source.may_name_live_cluster(&self.config))
-            .map(UnreadSource::to_finding)
+            .map(UnreadSource::to_plan_finding)
             .collect()
     }
 }

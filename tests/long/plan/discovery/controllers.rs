@@ -6,7 +6,9 @@
 //! `variable-unset` are the ids of findings in the output.
 
 use super::*;
+use crate::support::data;
 use crate::support::exit_code::REFUSED;
+use crate::support::repo::copy_dir;
 
 #[test]
 fn names_the_field_that_adds_a_cluster_as_a_component() {
@@ -175,5 +177,29 @@ fn reports_only_settings_that_can_select_a_cluster() {
             assert_eq!(run.code, 0, "{owner}");
             assert_eq!(has_finding, is_reported, "{owner}");
         }
+    }
+}
+
+#[test_with::path(../shared/data/more-layouts/warnings-about-other-objects)]
+#[test]
+fn settings_and_folders_of_other_objects_cause_no_warning() {
+    let repo = TestRepo::empty();
+    copy_dir(
+        &data::folder("more-layouts/warnings-about-other-objects"),
+        &repo.path(),
+    );
+    repo.replace(
+        "crds/kustomization.yaml",
+        "downloads.example",
+        "127.0.0.1:1",
+    );
+    repo.commit("Add the layout");
+
+    let proposal = repo.leeward(&["propose"]).success();
+    let branch = repo.git(&["branch", "--list", "--format=%(refname:short)", "leeward/*"]);
+    let preview = repo.leeward(&["preview", "--head", &branch, "--git-only"]);
+    assert!(proposal.stdout.contains("retention-frozen"), "{proposal:?}");
+    for run in [proposal, preview] {
+        assert!(!output(&run).contains("warning"), "{run:?}");
     }
 }

@@ -33,7 +33,10 @@ fn check_blocking_backups(context: &GuardContext) -> Option<Finding> {
     let rules = context.subject.rules;
     let runs_one_at_a_time =
         !cluster.backup.allows_parallel() && rules.crd_has_field("allowParallel");
-    if !runs_one_at_a_time || !context.request.action.is_outage() {
+    // The later stages follow a successful backup, so nothing has blocked it.
+    let starts_rescue =
+        context.request.action.is_outage() && context.request.stage == Stage::Protect;
+    if !runs_one_at_a_time || !starts_rescue {
         return None;
     }
 
@@ -46,7 +49,7 @@ fn check_blocking_backups(context: &GuardContext) -> Option<Finding> {
     };
     let failed_storages = context.desired.affected.storages.join("`, `");
     let message = format!(
-        "an {blocking_state} Backup on `{failed_storages}` blocks all later ones (`allowParallel: false`)"
+        "any {blocking_state} Backup on `{failed_storages}` blocks all later ones (`allowParallel: false`)"
     );
     Some(Finding::warn(ids::BACKUP_LEASE, message).hint(unblock_hint(cluster, failed_jobs_block)))
 }

@@ -144,6 +144,8 @@ fn transform_finding(owner: &Owner, transform: &Transform) -> Finding {
         transform.field, owner.controller, owner.display_name, owner.file
     );
     let id = ids::CONTROLLER_TRANSFORM;
+    let unchecked =
+        format!("{step} changes objects after the build: leeward checked only the build");
     match transform.effect {
         TransformEffect::BackupBlock => Finding::refuse(
             id,
@@ -154,10 +156,12 @@ fn transform_finding(owner: &Owner, transform: &Transform) -> Finding {
             Finding::refuse(id, format!("{step} renames objects after the build"))
                 .hint("move the prefix or suffix into the kustomization")
         }
-        TransformEffect::Other => Finding::warn(
-            id,
-            format!("{step} changes objects after the build: leeward checked only the build"),
-        ),
+        // A plugin replaces the build, so Git does not show what it changes.
+        TransformEffect::Other if transform.field.rsplit('.').next() == Some("plugin") => {
+            Finding::warn(id, unchecked)
+                .hint("make sure that the plugin keeps `spec.backup` as it is built")
+        }
+        TransformEffect::Other => Finding::note(id, unchecked),
     }
 }
 

@@ -119,19 +119,19 @@ pub(crate) fn check_cron(schedule: &Schedule, rules: VersionRules) -> Option<Fin
     Some(Finding::warn(ids::CRON_HAZARD, message).hint("change a minute of the cron in the base"))
 }
 
-/// Warns that retention no longer applies to the existing backups of renamed schedules.
+/// States that retention no longer applies to the existing backups of renamed schedules.
 fn warn_pruning_stops(context: &GuardContext) -> Option<Finding> {
     let names: Vec<&str> = moved_schedules(context)
         .map(|schedule| schedule.name.as_str())
         .collect();
     let storages = context.desired.affected.storages.join("`, `");
     let caveat = if context.subject.rules.has_quirk(Quirk::OrphansDataOnDelete) {
-        ", but not while the storage is down: their data would stay"
+        "; deleting one while the storage is down leaves its data behind"
     } else {
         ""
     };
     let message = format!(
-        "existing backups of `{}` on `{storages}` are not pruned unless the schedule returns there: delete them by hand once you no longer need them{caveat}",
+        "existing backups of `{}` on `{storages}` are kept, and are not pruned unless the schedule returns there{caveat}",
         names.join("`, `")
     );
 

@@ -40,7 +40,7 @@ fn warns_that_an_unfinished_backup_blocks_later_ones() {
         .patch_manifest("allowParallel: false")
         .assert_findings(
             "backup-lease",
-            "warn: an unfinished Backup on `minio-a` blocks all later ones (`allowParallel: \
+            "warn: any unfinished Backup on `minio-a` blocks all later ones (`allowParallel: \
              false`)\n  \
              hint: kubectl -n pxc-a get pxc-backup; kubectl -n pxc-a patch job xb-BACKUP \
              --type merge -p '{\"spec\":{\"activeDeadlineSeconds\":1}}'",
@@ -57,7 +57,7 @@ fn warns_that_an_unfinished_backup_blocks_later_ones() {
         .with_operator("1.14.0")
         .assert_findings(
             "backup-lease",
-            "warn: an unfinished or failed Backup on `minio-a` blocks all later ones \
+            "warn: any unfinished or failed Backup on `minio-a` blocks all later ones \
              (`allowParallel: false`)\n  \
              hint: kubectl -n pxc-a get pxc-backup; kubectl -n pxc-a patch job xb-BACKUP \
              --type merge -p '{\"spec\":{\"activeDeadlineSeconds\":1}}'; kubectl -n pxc-a \

@@ -96,7 +96,7 @@ fn reports_controller_changes_after_the_build() {
         ),
         (
             TransformEffect::Other,
-            "warn: `spec.patches[0]` of Flux `Kustomization flux-system/pxc` in \
+            "note: `spec.patches[0]` of Flux `Kustomization flux-system/pxc` in \
              `flux/pxc.yaml` changes objects after the build: leeward checked only the build",
         ),
     ] {

@@ -202,15 +202,15 @@ fn warns_about_crons_that_break_the_operator() {
 fn warns_that_old_backups_are_no_longer_pruned() {
     PlanCase::failover().assert_findings(
         "retention-frozen",
-        "warn: existing backups of `daily` on `minio-a` are not pruned unless the schedule returns there: \
-         delete them by hand once you no longer need them",
+        "warn: existing backups of `daily` on `minio-a` are kept, and are not pruned unless \
+         the schedule returns there",
     );
     let on_old_operator = PlanCase::failover()
         .with_operator("1.11.0")
         .findings("retention-frozen");
-    assert!(on_old_operator.ends_with(
-        "once you no longer need them, but not while the storage is down: their data would stay"
-    ));
+    assert!(
+        on_old_operator.ends_with("deleting one while the storage is down leaves its data behind")
+    );
 }
 
 #[test]

@@ -6,10 +6,12 @@ use serde_json::json;
 
 use super::fixture::PlanCase;
 use crate::model::finding::Finding;
+use crate::model::finding::Level;
 use crate::model::incident::Stage;
 use crate::model::live::{ErrorReason, RequestError};
 use crate::model::observed::BackupObject;
 use crate::plan::{ClusterPlan, SecretState, SiteFacts};
+use crate::readiness::ProvenRecovery;
 
 /// Returns the facts of an idle cluster whose Secrets are all in `state`.
 fn facts<'a>(plan: &ClusterPlan, state: &SecretState) -> SiteFacts<'a> {
@@ -59,6 +61,56 @@ fn a_secret_that_was_read_is_no_longer_assumed() {
             changed_ids(&plan, |plan| plan.check_site(&facts)),
             [["cluster-idle", id], ["not-checked", "secret-declared"]]
         );
+    }
+}
+
+#[test]
+fn only_a_secret_that_cannot_arrive_rules_out_a_target() {
+    for (state, is_in_git, expected) in [
+        (SecretState::Exists, false, None),
+        (SecretState::Unread("forbidden".to_owned()), false, None),
+        (SecretState::Missing, true, Some(Level::Warn)),
+        (SecretState::Missing, false, Some(Level::Refuse)),
+    ] {
+        let mut plan = PlanCase::failover().plan();
+        let mut facts = facts(&plan, &state);
+        facts
+            .secrets_in_git
+            .extend(is_in_git.then(|| "b-keys".to_owned()));
+        plan.check_site(&facts);
+
+        let result = ProvenRecovery::from(plan).judge_secrets("minio-b");
+        assert_eq!(result.map(|finding| finding.level), expected, "{state:?}");
+    }
+}
+
+#[test]
+fn only_a_backup_that_exists_blocks_later_ones() {
+    for (operator, state, is_blocking) in [
+        ("1.20.0", "Running", true),
+        ("1.20.0", "Failed", false),
+        ("1.14.0", "Failed", true),
+        ("1.14.0", "Succeeded", false),
+    ] {
+        let case = PlanCase::failover().patch_manifest("allowParallel: false");
+        let mut plan = case.with_operator(operator).plan();
+        let backups = [BackupObject::from_value(&json!({
+            "metadata": {"name": "nightly"},
+            "spec": {"storageName": "minio-a"},
+            "status": {"state": state},
+        }))];
+        plan.check_site(&SiteFacts {
+            backups: Ok(&backups),
+            ..facts(&plan, &SecretState::Exists)
+        });
+
+        let warning = plan
+            .findings
+            .iter()
+            .find(|finding| finding.id == "backup-lease");
+        let names_job =
+            warning.map(|warning| warning.hint_text().unwrap().contains("job xb-nightly"));
+        assert_eq!(names_job, is_blocking.then_some(true), "{operator} {state}");
     }
 }
 

@@ -9,9 +9,9 @@ use serde_json::Value;
 use super::RootController;
 use super::selector::SelectorMatch;
 use super::settings::UnmodelledSetting;
-use crate::model::finding::{Finding, ids};
+use crate::model::finding::{Finding, Level, ids};
 use crate::model::object::ObjectId;
-use crate::preview::identity::is_built_in;
+use crate::preview::identity::{ManifestPair, is_built_in};
 use crate::preview::schema::SchemaNode;
 
 fn settings(controller: &RootController) -> &[UnmodelledSetting] {
@@ -22,19 +22,20 @@ fn settings(controller: &RootController) -> &[UnmodelledSetting] {
     }
 }
 
+fn may_change(setting: &UnmodelledSetting, id: &ObjectId, value: &Value) -> bool {
+    setting.target.matches(id) != SelectorMatch::No
+        && (!setting.only_images || has_containers(value))
+}
+
 /// Lists the settings that may change an object, for display.
 pub(crate) fn settings_affecting(
     id: &ObjectId,
     value: &Value,
     controller: &RootController,
 ) -> Option<String> {
-    let may_change_object = |setting: &&UnmodelledSetting| {
-        setting.target.matches(id) != SelectorMatch::No
-            && (!setting.only_images || has_containers(value))
-    };
     let mut fields: Vec<String> = settings(controller)
         .iter()
-        .filter(may_change_object)
+        .filter(|setting| may_change(setting, id, value))
         .map(|setting| format!("`{}`", setting.field))
         .collect();
 
@@ -93,14 +94,24 @@ fn has_containers(value: &Value) -> bool {
     }
 }
 
-/// Returns a warning for each unmodelled setting.
-pub(crate) fn findings(controller: &RootController) -> Vec<Finding> {
+/// Reports each unmodelled setting, with a warning if it may affect an object that the merge changes.
+pub(crate) fn findings(controller: &RootController, pairs: &[ManifestPair<'_>]) -> Vec<Finding> {
     let finding = |setting: &UnmodelledSetting| {
+        let affects_change = pairs.iter().any(|pair| {
+            let manifest = pair.after.or(pair.before);
+            pair.before != pair.after
+                && manifest.is_some_and(|value| may_change(setting, pair.id, value))
+        });
+        let level = if affects_change {
+            Level::Warn
+        } else {
+            Level::Note
+        };
         let message = format!(
             "`{}` changes objects after the build, which leeward does not evaluate",
             setting.field
         );
-        Finding::warn(ids::NOT_MODELLED, message)
+        Finding::new(ids::NOT_MODELLED, level, message)
     };
     settings(controller).iter().map(finding).collect()
 }

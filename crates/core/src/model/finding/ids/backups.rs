@@ -102,7 +102,7 @@ findings! {
 
     RETENTION_FROZEN = "retention-frozen" {
         meaning: "Backups on the old storage are not pruned unless the schedule returns there.",
-        action: "Delete them by hand when you no longer need them.",
+        action: "None. If you stay on the target, stage `cleanup` deals with them.",
     }
 
     RETENTION_MEANING = "retention-meaning" {

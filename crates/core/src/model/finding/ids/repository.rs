@@ -50,12 +50,12 @@ findings! {
 
     CONTROLLER_SUSPENDED = "controller-suspended" {
         meaning: "Flux or Argo CD will not apply the merged change by itself.",
-        action: "Resume it, or sync by hand.",
+        action: "Resume it, sync by hand, or remove the dependency that it waits for.",
     }
 
     CONTROLLER_TRANSFORM = "controller-transform" {
         meaning: "Flux or Argo CD changes objects after the build.",
-        action: "Move these changes into the repository.",
+        action: "If they affect backup settings or names, move them into the kustomization.",
     }
 
     KUSTOMIZATION_CREATED = "kustomization-created" {
