@@ -10,7 +10,8 @@ use std::cmp::Reverse;
 use super::context::failure_context::FailureContext;
 use super::evidence::{DatedLog, Evidence, Log, LogOrigin};
 use super::objects::history::{
-    LastSuccesses, LocationHistory, all_locations, is_collector_failing,
+    LastSuccesses, LocationHistory, all_locations, find_lone_collector_failure,
+    is_collector_failing,
 };
 use super::objects::observed::Observed;
 use super::probe::comparison::{Contradiction, ProbeSummary, find_contradiction, summarize_probes};
@@ -135,7 +136,16 @@ fn diagnose_cluster(evidence: &Evidence, observed: &Observed) -> Diagnosis {
     let mut logs = logs_for(location.as_deref());
     // If every read failed there is no location. Continue anyway, to report the failed reads.
     let location = location.unwrap_or_default();
-    let storages = storages_at(observed, &location);
+    let mut storages = storages_at(observed, &location);
+    // These faults belong to one bucket, so they need not affect the backups on the same server.
+    if let Some(binlogs) = find_lone_collector_failure(observed, &location)
+        && matches!(
+            judge_logs(&logs, &hosts).leading_suspect.cause,
+            Cause::QuotaExceeded | Cause::BucketMissing
+        )
+    {
+        storages.sort_by_key(|name| name != binlogs);
+    }
     let failed_storage = evidence
         .storage
         .as_deref()

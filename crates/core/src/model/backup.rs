@@ -98,6 +98,11 @@ impl BackupSpec {
         }
     }
 
+    /// Returns whether `storage` receives the binlogs, and no schedule writes to it.
+    pub(crate) fn sends_only_binlogs_to(&self, storage: &str) -> bool {
+        self.active_pitr_storage() == Some(storage) && self.schedules_on(storage).next().is_none()
+    }
+
     /// Returns these live settings with the binlog storage of `in_git` if they lack one. The Helm
     /// chart omits it while PITR is off.
     #[must_use]

@@ -216,7 +216,7 @@ pub fn recommend_move(report: &mut DiagnosisReport) {
 
 /// Returns whether another storage helps against a fault.
 pub(super) fn is_outage(cause: Cause) -> bool {
-    cause.remedy() == Remedy::Failover || is_bucket_fault(cause)
+    cause.remedy() == Remedy::Failover || cause == Cause::TlsExpired || is_bucket_fault(cause)
 }
 
 /// Returns whether a fault spares the other buckets of its server.

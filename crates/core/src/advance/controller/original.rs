@@ -183,7 +183,10 @@ impl<'a> Reconciler<'a> {
         let fix = match cause.remedy() {
             // No pod uses that storage now, so there is nothing for a pull request to restart.
             Remedy::Rotate => commands.replace_key(name).without(&[Flag::PR]),
-            Remedy::FixWiring | Remedy::FixPolicy => commands.diagnose().flag(Flag::STORAGE, name),
+            // An expired certificate is an outage, which ends on the server.
+            Remedy::FixWiring | Remedy::FixPolicy if cause != Cause::TlsExpired => {
+                commands.diagnose().flag(Flag::STORAGE, name)
+            }
             _ => {
                 let mut event = format!("{name} to work again ({fault})");
                 if may_stay {

@@ -162,6 +162,17 @@ pub(crate) fn is_collector_failing(observed: &Observed) -> bool {
         .any(|pod| is_stuck(pod, observed.read_at) || !is_stable(pod, observed.read_at))
 }
 
+/// Returns the storage of the binlogs, if the collector fails at `location` and no Backup does.
+pub(crate) fn find_lone_collector_failure<'a>(
+    observed: &'a Observed,
+    location: &str,
+) -> Option<&'a str> {
+    let storage = observed.backup_spec.as_ref()?.active_pitr_storage()?;
+    let history = LocationHistory::new(observed, location);
+    let fails_alone = is_collector_failing(observed) && history.failing_backups.is_empty();
+    (fails_alone && observed.storage_location(storage) == location).then_some(storage)
+}
+
 /// Returns whether the cluster is in state `error` and its binlog collector is enabled but has no
 /// pod.
 ///

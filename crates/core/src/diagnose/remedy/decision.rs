@@ -11,6 +11,7 @@ use crate::diagnose::context::waiting::advice_for_waiting;
 use crate::diagnose::diagnosis::Diagnosis;
 use crate::diagnose::evidence::Evidence;
 use crate::diagnose::kubectl::Inspection;
+use crate::diagnose::objects::history::is_failing;
 use crate::diagnose::objects::object_logs::backup_log_name;
 use crate::diagnose::objects::observed::{BACKUPS_LABEL, Observed};
 use crate::diagnose::probe::comparison::{Mismatch, ProbeSummary};
@@ -23,6 +24,7 @@ use crate::diagnose::settings::worked_before::{
 use crate::diagnose::weigh::suspect::Suspect;
 use crate::integrity::RestoreVersions;
 use crate::model::cause::{Cause, Confidence, Remedy};
+use crate::model::duration::format_duration;
 use crate::model::incident::Action;
 use crate::model::job::Job;
 use crate::model::observed::BackupState;
@@ -38,6 +40,8 @@ const BUFFER: &str = "move backups to volumes, because no other S3 storage is kn
     backups are on S3 again";
 const NO_TARGET: &str = "add an S3 target to `leeward.yaml`, or move the backups to volumes until there is one; point-in-time \
     recovery is off on volumes";
+const EXPIRED_CERTIFICATE: &str =
+    "renew the storage's certificate, or move the backups to another storage until it is renewed";
 const UNUSABLE_TARGET: &str = "repair this storage, or choose another one";
 /// The logs blame a storage that leeward's own probe can use.
 const PROBE_SUCCEEDED: &str = "let one backup run and read its log: if it succeeds, the storage works again; if it fails, only the \
@@ -65,6 +69,8 @@ const IF_OUTAGE: &str = "first find out whether a backup to this address ever su
     did, or if the endpoint, its port or a NetworkPolicy has changed since, correct that. Only if this is an outage";
 const IF_OUTAGE_LIVE: &str = "first find out whether a backup to this address ever succeeded. If none did, or if the endpoint, its \
     port or a NetworkPolicy has changed since, correct that. Only if this is an outage";
+const IF_BINLOG_OUTAGE: &str =
+    "if binlogs used to arrive at this address and no NetworkPolicy has changed, this is an outage";
 const IF_OUTAGE_UNCHANGED: &str = "if backups to this address used to succeed and no NetworkPolicy has changed, this is an outage";
 
 /// The user's flags that affect the next step.
@@ -251,6 +257,7 @@ fn decide_for_backups(
         })
         .or_else(|| advice_for_mistake(diagnosis, record.as_ref()?))
         .or_else(|| advice_for_weak_evidence(diagnosis))
+        .or_else(|| advice_for_expired_certificate(leading, record.as_ref()?))
         .or_else(|| advice_from_objects(diagnosis, evidence.observed.as_ref()?))
         .unwrap_or_else(|| leading.advice.clone());
     if needs_probe_keys(diagnosis, evidence) {
@@ -381,6 +388,15 @@ fn advice_for_weak_evidence(diagnosis: &Diagnosis) -> Option<Advice> {
     }
 }
 
+/// Treats the expired certificate of a storage that has worked as an outage, because only the
+/// server's owner can renew it.
+fn advice_for_expired_certificate(leading: &Suspect, record: &WorkedBefore) -> Option<Advice> {
+    let is_outage = leading.cause == Cause::TlsExpired
+        && record.answer == TrackRecord::Worked
+        && !leading.is_only_possible_from_here();
+    is_outage.then(|| Advice::new(Remedy::Failover, EXPIRED_CERTIFICATE))
+}
+
 /// Returns the advice that follows from waiting Backups, or from the backups in their buckets.
 fn advice_from_objects(diagnosis: &Diagnosis, observed: &Observed) -> Option<Advice> {
     let leading = &diagnosis.leading_suspect;
@@ -388,6 +404,16 @@ fn advice_from_objects(diagnosis: &Diagnosis, observed: &Observed) -> Option<Adv
         return Some(Advice {
             check: Some(Check::Cluster),
             ..Advice::new(remedy, &text)
+        });
+    }
+
+    if leading.cause == Cause::CannotTell
+        && !leading.has_unknown_error
+        && let Some(text) = advice_for_stuck_backup(observed)
+    {
+        return Some(Advice {
+            text,
+            ..leading.advice.clone()
         });
     }
 
@@ -405,6 +431,23 @@ fn advice_from_objects(diagnosis: &Diagnosis, observed: &Observed) -> Option<Adv
     Some(Advice::new(leading.advice.remedy, text))
 }
 
+/// Names the newest Backup that should have ended by now, unless a later one has ended.
+fn advice_for_stuck_backup(observed: &Observed) -> Option<String> {
+    let newest_first = observed.backups.iter().rev();
+    let backup = newest_first
+        .take_while(|backup| !backup.state.is_finished())
+        .find(|backup| is_failing(observed, backup))?;
+    let age = observed.read_at.duration_since(backup.meta.created_at?);
+    Some(format!(
+        "Backup `{}` on `{}` is still {} after {}. Read the log of its Job `{}`, and end that Job if it hangs",
+        backup.meta.name,
+        backup.storage,
+        backup.state,
+        format_duration(age.as_secs()),
+        backup.job_name()
+    ))
+}
+
 /// Holds back a failover that nothing supports, and points to a mistake that no repair can undo.
 fn apply_track_record(
     decision: &mut Decision,
@@ -418,6 +461,10 @@ fn apply_track_record(
     let lacks_next_step = decision.next_step == NextStep::ConfirmFix;
     match record.answer {
         TrackRecord::Unknown if decision.remedy == Remedy::Failover => {
+            if storage.has_only_binlogs {
+                decision.condition = Some(IF_BINLOG_OUTAGE);
+                return;
+            }
             if record.unchanged_since.is_some() {
                 decision.condition = Some(IF_OUTAGE_UNCHANGED);
                 return;

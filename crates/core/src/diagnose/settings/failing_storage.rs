@@ -5,7 +5,7 @@ use super::settings_evidence::{DeclaredStorage, SettingsEvidence};
 use super::storage_settings::StorageSettings;
 use crate::diagnose::diagnosis::Diagnosis;
 use crate::diagnose::evidence::Evidence;
-use crate::diagnose::objects::history::{LocationHistory, is_collector_failing};
+use crate::diagnose::objects::history::find_lone_collector_failure;
 use crate::integrity::operator_image_version;
 use crate::model::version::{Version, VersionRules};
 
@@ -18,6 +18,8 @@ pub(crate) struct FailingStorage<'a> {
     pub(crate) declared: Vec<&'a DeclaredStorage>,
     /// `None` if neither the operator's version nor `crVersion` is known.
     pub(crate) rules: Option<VersionRules>,
+    /// Whether the live cluster sends binlogs to it, but no backups.
+    pub(crate) has_only_binlogs: bool,
 }
 
 impl<'a> FailingStorage<'a> {
@@ -51,7 +53,11 @@ impl<'a> FailingStorage<'a> {
             declared.retain(|entry| live.changes_since(&entry.settings, cause).is_empty());
         }
 
+        let live_spec = observed.and_then(|observed| observed.backup_spec.as_ref());
         Self {
+            has_only_binlogs: live_spec
+                .zip(name.as_ref())
+                .is_some_and(|(spec, name)| spec.sends_only_binlogs_to(name)),
             settings: live_settings
                 .or_else(|| common(&declared, |entry| Some(entry.settings.clone()))),
             name,
@@ -68,11 +74,7 @@ pub fn live_storage_name(diagnosis: &Diagnosis, evidence: &Evidence) -> Option<S
     let name = evidence.storage.iter().chain(storages).next()?;
 
     let collector_storage = evidence.observed.as_ref().and_then(|observed| {
-        let storage = observed.backup_spec.as_ref()?.active_pitr_storage()?;
-        let location = observed.storage_location(name);
-        let history = LocationHistory::new(observed, &location);
-        let fails_alone = is_collector_failing(observed) && history.failing_backups.is_empty();
-        (fails_alone && observed.storage_location(storage) == location).then_some(storage)
+        find_lone_collector_failure(observed, &observed.storage_location(name))
     });
     Some(collector_storage.unwrap_or(name).to_owned())
 }

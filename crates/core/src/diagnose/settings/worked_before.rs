@@ -2,7 +2,7 @@
 //!
 //! A wrong port and an outage give the same error, but only an outage is a reason to move backups.
 //! The settings that Backups record in their status are the best evidence. Then come an upload
-//! earlier in the log, and the age of the settings in Git.
+//! of the binlog collector or one earlier in the log, and the age of the settings in Git.
 
 use jiff::{SignedDuration, Timestamp};
 use schemars::JsonSchema;
@@ -110,10 +110,13 @@ pub(crate) fn find_track_record(
 
     let mut record = (backups.as_ref())
         .and_then(|backups| backups.compare_with_last_success(history))
+        .or_else(|| backups.as_ref()?.find_binlog_upload())
         .or_else(from_log)
         .or_else(|| backups.as_ref()?.find_failure_from_start(history))
         .or_else(|| Some(git.as_ref().ok()?.judge_age(leading.cause)))
-        .unwrap_or_else(|| WorkedBefore::new(TrackRecord::Unknown, unknown_reason(evidence)));
+        .unwrap_or_else(|| {
+            WorkedBefore::new(TrackRecord::Unknown, unknown_reason(evidence, storage))
+        });
 
     let is_explained = record.answer == TrackRecord::Worked
         || record.commit.is_some()
@@ -146,10 +149,13 @@ pub(crate) fn find_untried_changes<'a>(
     is_untried.then_some((&newest.meta.name, changes))
 }
 
-fn unknown_reason(evidence: &Evidence) -> &'static str {
+fn unknown_reason(evidence: &Evidence, storage: &FailingStorage<'_>) -> &'static str {
     match &evidence.observed {
         None => "no Backups were read",
         Some(observed) if observed.failed_to_read(BACKUPS_LABEL) => "the Backups could not be read",
+        Some(_) if storage.has_only_binlogs => {
+            "no Backup records an upload by the current binlog collector"
+        }
         Some(_) => "no successful Backup at this address exists, but one may have been deleted",
     }
 }
@@ -239,6 +245,25 @@ impl<'a> StorageBackups<'a> {
             commit,
             ..record
         })
+    }
+
+    /// Checks whether the collector has uploaded binlogs to this storage. Its pod never changes its
+    /// settings, so a restorable time after the pod's creation shows that they have worked.
+    fn find_binlog_upload(&self) -> Option<WorkedBefore> {
+        if self.observed.backup_spec.as_ref()?.active_pitr_storage() != Some(self.name) {
+            return None;
+        }
+
+        let collectors = self.observed.collectors.iter();
+        let created_at = collectors.filter_map(|pod| pod.meta.created_at).max()?;
+        let backups = self.observed.backups.iter();
+        let restorable_until = backups
+            .filter_map(|backup| backup.latest_restorable_time)
+            .max()?;
+
+        let time = format_time(restorable_until);
+        let reason = format!("the same collector pod has uploaded binlogs (up to {time})");
+        (restorable_until > created_at).then(|| WorkedBefore::new(TrackRecord::Worked, reason))
     }
 
     /// Checks whether the very first backup to the storage is among the failures. Otherwise,

@@ -2,5 +2,6 @@
 
 mod claims;
 mod history_properties;
+mod live_advice;
 mod log_properties;
 mod ranking;

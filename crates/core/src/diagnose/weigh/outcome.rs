@@ -118,9 +118,11 @@ fn default_advice(
                    `/var/lib/mysql/innobackup.backup.log`, and check the pod's events".to_owned(),
             ..cause.into()
         },
-        (Cause::CannotTell, _) if failed_log.is_some() => Advice {
-            text: "this line reports the failure, but not its reason. That is earlier in the log of the pod that failed"
-                .to_owned(),
+        (Cause::CannotTell, _) if let Some(log) = failed_log => Advice {
+            text: format!(
+                "`{}` reports the failure, but not its reason. Look for that in the whole log of the pod that failed",
+                log.name
+            ),
             check: Some(Check::BackupLogs),
             ..cause.into()
         },
