@@ -118,17 +118,27 @@ impl Bucket {
         self.any_page(ListQuery::below(prefix), |page| !page.objects.is_empty())
     }
 
-    /// Returns whether a folder has an object or a subfolder.
-    pub(crate) fn has_children(&self, folder: &str) -> Result<bool, RequestError> {
+    /// Returns whether a folder has an object or a subfolder, apart from those of `backups`.
+    pub(crate) fn has_children(
+        &self,
+        folder: &str,
+        backups: &[&str],
+    ) -> Result<bool, RequestError> {
         let prefix = folder_prefix(folder);
         let query = ListQuery {
             is_one_level: true,
             ..ListQuery::below(&prefix)
         };
+        let is_other = |path: &str| !backups.iter().any(|backup| path.starts_with(backup));
         self.any_page(query, |page| {
             // Some tools create a folder as an empty object.
-            page.objects.iter().any(|object| !object.key.ends_with('/'))
-                || page.subfolders.iter().any(|path| path.len() > prefix.len())
+            page.objects
+                .iter()
+                .any(|object| !object.key.ends_with('/') && is_other(&object.key))
+                || page
+                    .subfolders
+                    .iter()
+                    .any(|path| path.len() > prefix.len() && is_other(path))
         })
     }
 

@@ -69,7 +69,7 @@ fn add_history(
     let criteria = ProofCriteria {
         incident: &incident.id,
         cluster: &subject.cluster.id.name,
-        storages: &incident.destination_storages(),
+        storages: &incident.proof_storages(&live.intended),
         merged_at: bounds.merged_at,
         change_digest: &bounds.change_digest,
         spec: &live.intended,

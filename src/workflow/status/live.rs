@@ -325,7 +325,7 @@ fn find_confirming_backup<'a>(
     cluster: &Cluster,
     bounds: &BackupBounds,
 ) -> Option<&'a BackupObject> {
-    let storages = incident.destination_storages();
+    let storages = incident.proof_storages(&cluster.backup);
     let criteria = proof_criteria(incident, cluster, &storages, bounds);
 
     let is_on_buffer = incident.action == Action::Buffer && incident.writes_to_target();

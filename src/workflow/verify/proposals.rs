@@ -177,10 +177,14 @@ impl ProposalState {
 
         let mut clusters = Vec::new();
         for (proposal, desired) in found.into_iter().zip(builds) {
-            let cluster = proposal.and_then(|proposal| {
+            let cluster = proposal.and_then(|mut proposal| {
+                let desired = desired?;
+                // Only the build shows the storages of a stage that has no destination.
+                proposal.target_storages =
+                    proposal.incident().proof_storages(&desired.cluster.backup);
                 Ok(ClusterInGit {
                     proposal: Arc::new(proposal),
-                    desired: desired?,
+                    desired,
                 })
             });
             match cluster {

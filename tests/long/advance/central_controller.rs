@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use crate::support::advance::world::World;
 use crate::support::two_sites::SITES;
 
-fn kustomization(site: &str, is_remote: bool) -> Value {
+pub(super) fn kustomization(site: &str, is_remote: bool) -> Value {
     let mut object = json!({
         "apiVersion": "kustomize.toolkit.fluxcd.io/v1",
         "kind": "Kustomization",

@@ -34,3 +34,4 @@ mod targets;
 mod test_backups;
 mod unmanaged;
 mod verdicts;
+mod ways_out;

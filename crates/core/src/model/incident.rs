@@ -16,6 +16,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+use super::backup::BackupSpec;
 use super::cluster::ClusterId;
 use super::new_key::NewKey;
 use super::path::RepoPath;
@@ -414,13 +415,28 @@ impl Incident {
         }
     }
 
-    /// Returns the storages that the schedules write to now, or will write to once they move.
+    /// Returns the storages that the schedules write to now, or will write to once they move. If only
+    /// the binlogs move, it returns their storage.
     pub fn destination_storages(&self) -> Vec<String> {
+        let destination = &self.destination;
         if self.stage == Stage::Failback {
             self.original_storages()
+        } else if destination.storages.is_empty() && !destination.binlog_storage.is_empty() {
+            vec![destination.binlog_storage.clone()]
         } else {
-            self.destination.storages.clone()
+            destination.storages.clone()
         }
+    }
+
+    /// Returns the storages on which a backup proves the stage. A buffer that only pauses the binlogs
+    /// has no destination, so the storages of the schedules in `spec` take its place.
+    #[doc(hidden)]
+    pub fn proof_storages(&self, spec: &BackupSpec) -> Vec<String> {
+        let mut storages = self.destination_storages();
+        if storages.is_empty() {
+            storages.extend(spec.storages.keys().filter(|name| spec.uses(name)).cloned());
+        }
+        storages
     }
 }
 

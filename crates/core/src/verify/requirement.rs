@@ -293,13 +293,7 @@ impl BackupRequirement<'_> {
         if self.stage == Stage::Failback {
             return failback_proof_storages(self.incident(), &self.cluster.backup);
         }
-        let destination = &self.incident().destination;
-        if destination.storages.is_empty() {
-            // The incident moved only the binlogs.
-            vec![destination.binlog_storage.clone()]
-        } else {
-            destination.storages.clone()
-        }
+        self.incident().destination_storages()
     }
 
     fn incident(&self) -> &Incident {

@@ -15,10 +15,12 @@ use crate::model::cluster::ClusterId;
 use crate::model::incident::Stage;
 use crate::model::live::{ErrorReason, ReadResult, RequestError};
 use crate::model::object::{Object, ObjectId, PXC_GROUP, RESTORE_KIND};
+use crate::model::observed::BackupObject;
 use crate::plan::{ClusterPlan, Plan, RequiredSecret, SecretContent, SecretState, SiteFacts};
 use crate::render::proof::produced_secrets;
 use crate::s3::S3Credentials;
 use crate::state::sites::{ClusterStorages, Observation, access_for};
+use crate::verify::{has_dependencies, warn_blocking_dependency};
 use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::shared::integrity::StorageKeys;
 
@@ -87,16 +89,16 @@ pub(crate) fn check_sites(
             // Reading a bucket can outlast the API server's time limit.
             client.restart_time_limit();
             let found = live.cluster(&cluster.cluster, cluster.rules)?;
-            reader
-                .check_binlog_folder(found.as_ref().map(|found| found.storages(&client)), cluster);
-
+            let storages = found.as_ref().map(|found| found.storages(&client));
             let backups = observation.backups.as_deref().unwrap_or_default();
+            reader.check_binlog_folder(storages, backups, cluster);
+
             let time = cluster.last_backup_at(backups);
             last_backups.extend(time.map(|time| (cluster.cluster.id.clone(), time)));
         }
     }
     for cluster in without_site {
-        reader.check_binlog_folder(None, cluster);
+        reader.check_binlog_folder(None, &[], cluster);
     }
 
     for (cluster, result) in plan.clusters.iter_mut().zip(results) {
@@ -146,7 +148,7 @@ impl<'a> SiteReader<'a> {
         }
     }
 
-    /// Reads the Secrets and Restores of all `clusters` at once.
+    /// Reads the Secrets, Restores and dependent Flux objects of all `clusters` at once.
     fn check_objects(
         &self,
         client: &KubeClient,
@@ -164,6 +166,9 @@ impl<'a> SiteReader<'a> {
                     *detail = ReadDetail::Whole;
                 }
             }
+            for id in self.dependent_controllers(cluster) {
+                details.insert(id, ReadDetail::Whole);
+            }
             if cluster.needs_activity_check() {
                 namespaces.insert(namespace(cluster).to_owned());
             }
@@ -176,12 +181,12 @@ impl<'a> SiteReader<'a> {
         let listings: Vec<ListRequest> = (namespaces.iter())
             .map(|name| ListRequest::in_namespace(PXC_GROUP, "v1", RESTORE_KIND, name))
             .collect();
-        let (secrets, restores) = client.read_and_list(&reads, &listings);
+        let (objects, restores) = client.read_and_list(&reads, &listings);
         let restores: BTreeMap<String, ListResult> = namespaces.into_iter().zip(restores).collect();
 
         for (cluster, observation) in clusters {
             let with_state = |secret: RequiredSecret| {
-                let state = self.interpret_secret(&secret, &secrets[&secret_id(cluster, &secret)]);
+                let state = self.interpret_secret(&secret, &objects[&secret_id(cluster, &secret)]);
                 (secret, state)
             };
             let secrets: Vec<_> = (cluster.required_secrets(self.stage).into_iter())
@@ -207,9 +212,41 @@ impl<'a> SiteReader<'a> {
                 },
             };
             cluster.check_site(&facts);
+
+            for id in self.dependent_controllers(cluster) {
+                match &objects[&id] {
+                    ReadResult::Found(object) => {
+                        cluster
+                            .findings
+                            .extend(warn_blocking_dependency(object, self.now));
+                    }
+                    ReadResult::Unread(error) => {
+                        cluster.note_failed_read(&format!("`{id}`"), &error.message);
+                    }
+                    // It belongs to another site.
+                    ReadResult::Absent(_) => {}
+                }
+            }
         }
 
         Ok(())
+    }
+
+    /// Returns the Flux objects that deploy a cluster and have `spec.dependsOn` in Git.
+    fn dependent_controllers(&self, plan: &ClusterPlan) -> Vec<ObjectId> {
+        let root = self.state.roots.get(&plan.cluster.id.root);
+        let mut ids: Vec<ObjectId> = root
+            .into_iter()
+            .flat_map(|built| built.root.owners())
+            .filter(|owner| has_dependencies(&owner.manifest))
+            .map(|owner| Object::new(owner.manifest.clone()).id)
+            .collect();
+        if let Some((id, manifest)) = plan.cluster.backup_source.installer_manifest()
+            && has_dependencies(manifest)
+        {
+            ids.push(id);
+        }
+        ids
     }
 
     fn reads_values(&self, secret: &RequiredSecret) -> bool {
@@ -240,6 +277,7 @@ impl<'a> SiteReader<'a> {
     fn check_binlog_folder(
         &mut self,
         storages: Option<ClusterStorages<'_>>,
+        backups: &[BackupObject],
         cluster: &mut ClusterPlan,
     ) {
         let Some(storage) = cluster.binlog_storage_to_list() else {
@@ -264,7 +302,14 @@ impl<'a> SiteReader<'a> {
             return;
         };
 
-        let listing = bucket.has_children(&folder).map(usize::from);
+        // If only the binlogs move, the backup that tests their storage is in this folder.
+        let bucket_url = format!("s3://{bucket_name}/");
+        let own_backups: Vec<&str> = backups
+            .iter()
+            .filter(|backup| backup.storage == storage.name)
+            .filter_map(|backup| backup.destination.strip_prefix(&bucket_url))
+            .collect();
+        let listing = bucket.has_children(&folder, &own_backups).map(usize::from);
         if let Err(error) = &listing
             && error.reason.is_outage()
         {

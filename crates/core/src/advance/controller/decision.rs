@@ -147,7 +147,8 @@ pub struct ChosenTarget {
 impl ChosenTarget {
     /// The target decides between a failover and a buffer.
     pub fn action(&self) -> Action {
-        if self.storages.iter().any(Storage::is_volume) {
+        // A buffer adds no storage if it only pauses the binlogs.
+        if self.storages.iter().all(Storage::is_volume) {
             Action::Buffer
         } else {
             Action::Failover

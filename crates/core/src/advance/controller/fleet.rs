@@ -8,7 +8,7 @@ use super::facts::{is_bucket_fault, is_outage};
 use super::observed::WRITE_FAULTS;
 use super::probe_backups::{can_take_backup, is_probe_backup};
 use super::{Diagnosed, DiagnosisRef, ObservedCluster, OpenIncident};
-use crate::diagnose::{Cause, Confidence};
+use crate::diagnose::{Cause, Confidence, TrackRecord};
 use crate::lifecycle::{NextStep, Rollout};
 use crate::model::backup::Storage;
 use crate::model::incident::{Action, Stage};
@@ -265,10 +265,17 @@ fn find_outage_action(
     let is_volume_fault =
         storage.is_volume() && matches!(cause, Cause::BufferFull | Cause::VolumeUnschedulable);
     let is_target_unusable = cluster.incident_with_target(&storage.name).is_some()
-        && diagnosed.confidence != Confidence::Possible
         && (is_down || is_volume_fault || WRITE_FAULTS.contains(&cause));
 
+    // No scheduled backup can show that a storage for binlogs has worked, and its failure stops all
+    // backups (docs/internals/operator.md 9). So only evidence of a mistake holds the failover back.
+    let are_binlogs_stranded = is_down
+        && cluster.declared.sends_only_binlogs_to(&storage.name)
+        && diagnosed.track_record == Some(TrackRecord::Unknown);
+
+    let must_leave = diagnosed.confidence != Confidence::Possible
+        && (is_target_unusable || are_binlogs_stranded);
     diagnosed
         .outage_action()
-        .or(is_target_unusable.then_some(Action::Failover))
+        .or(must_leave.then_some(Action::Failover))
 }

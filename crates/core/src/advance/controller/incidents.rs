@@ -179,6 +179,10 @@ impl<'a> Reconciler<'a> {
             open.incident.writes_to_target() && open.open_pull_request(Stage::Failback).is_some();
         let problem = if is_leaving_target {
             self.recheck_original(open, verification)
+        } else if let Some(name) = open.binlog_only_target()
+            && let Health::Fails(cause) = self.trusted_health(name)
+        {
+            Some(cause.description_for(name))
         } else {
             self.find_failing_storage()
         };
@@ -200,7 +204,7 @@ impl<'a> Reconciler<'a> {
     }
 
     fn judge_stage(&self, open: &OpenIncident, verification: &Verification) -> StageStep {
-        let storages = open.incident.destination_storages();
+        let storages = open.incident.proof_storages(self.cluster.declared);
         let backups = self.live.backups;
         let followed = verification.backup.as_ref();
 

@@ -123,6 +123,14 @@ impl<'a> ObservedCluster<'a> {
             .map(|storage| (storage.name.as_str(), false))
             .collect();
 
+        for name in self
+            .incidents
+            .iter()
+            .filter_map(OpenIncident::binlog_only_target)
+        {
+            storages.entry(name).or_default();
+        }
+
         let is_watching = self
             .incidents
             .iter()
@@ -308,6 +316,16 @@ impl OpenIncident {
         matches!(self.rollout, Rollout::Merged(_))
             && self.incident.action.is_outage()
             && self.incident.writes_to_target()
+    }
+
+    /// Returns the new storage if an outage has moved only the binlogs. Nothing uses it before stage
+    /// `resume`, after which its failure would stop all backups.
+    pub(super) fn binlog_only_target(&self) -> Option<&str> {
+        let destination = &self.incident.destination;
+        (self.is_on_target()
+            && self.incident.redirects_binlogs()
+            && destination.storages.is_empty())
+        .then_some(&destination.binlog_storage)
     }
 
     /// Returns the incidents whose failback the cluster waits for, the preferred one first. A buffer

@@ -249,7 +249,7 @@ fn check_binlog_only_target(context: &GuardContext) -> Option<Finding> {
         return None;
     }
     let has_moved_schedules = !incident.destination.storages.is_empty();
-    if has_moved_schedules {
+    if has_moved_schedules || context.subject.proof.backup().is_some() {
         return None;
     }
 
@@ -303,14 +303,8 @@ fn check_resume(context: &GuardContext) -> Vec<Finding> {
 /// Requires a successful Backup on the target, because PITR on a broken bucket stops every backup
 /// (docs/internals/operator.md 9).
 fn check_backup_proof(context: &GuardContext) -> Finding {
-    let destination = &context.desired.incident.destination;
-    let target_storages = if destination.storages.is_empty() {
-        // Only the binlogs moved.
-        std::slice::from_ref(&destination.binlog_storage)
-    } else {
-        &destination.storages
-    };
     let incident = &context.desired.incident;
+    let target_storages = incident.destination_storages();
     let test_backup = test_backup_command(&incident.id, &incident.cluster);
 
     match (&context.subject.proof, &incident.confirmed_backup) {

@@ -18,6 +18,8 @@ pub(in crate::report) enum Effect {
     /// No schedule uses the failed storage.
     FailOverBinlogs,
     Buffer,
+    /// A buffer for a storage that receives only binlogs.
+    PausePitr,
     /// The first stage of a planned move.
     AddStorage,
     Move,
@@ -63,16 +65,15 @@ impl PlanReport {
             .filter_map(|cluster| cluster.outcome.incident.as_ref())
             .peekable();
         let is_planned = incidents.peek().is_some();
+        let moves_no_schedule = is_planned
+            && incidents
+                .clone()
+                .all(|incident| incident.destination.storages.is_empty());
 
         match (self.stage, self.action) {
-            (Stage::Protect, Action::Failover) => {
-                if is_planned && incidents.all(|incident| incident.destination.storages.is_empty())
-                {
-                    Effect::FailOverBinlogs
-                } else {
-                    Effect::FailOver
-                }
-            }
+            (Stage::Protect, Action::Failover) if moves_no_schedule => Effect::FailOverBinlogs,
+            (Stage::Protect, Action::Failover) => Effect::FailOver,
+            (Stage::Protect, Action::Buffer) if moves_no_schedule => Effect::PausePitr,
             (Stage::Protect, Action::Buffer) => Effect::Buffer,
             (Stage::Protect, Action::Move) => Effect::AddStorage,
             (Stage::Protect, Action::Rotate) => Effect::RotateKeys,
@@ -142,6 +143,7 @@ impl PlanReport {
             Effect::FailOver => format!("Fail over backups of {clusters}{from}{to}"),
             Effect::FailOverBinlogs => format!("Fail over binlogs of {clusters}{from}{to}"),
             Effect::Buffer => format!("Divert backups of {clusters}{from}{to} (volumes)"),
+            Effect::PausePitr => format!("Pause point-in-time recovery for {clusters}"),
             Effect::AddStorage => format!("Add storage {target} for the backups of {clusters}"),
             Effect::Move => format!("Move the backups of {clusters}{from}{to}"),
             Effect::CancelMove => format!("Cancel the move of {clusters}{to}"),

@@ -98,6 +98,11 @@ fn describe(outcome: &ClusterOutcome, detail: Detail) -> [String; 2] {
         (Some(binlogs), _) => format!("on, to {}", describe_location(binlogs, detail)),
         (None, None) => "off".to_owned(),
         (None, Some(state)) => match lifecycle::next_step(state, verified) {
+            _ if (outcome.incident.iter())
+                .any(|incident| incident.destination.storages.is_empty()) =>
+            {
+                "paused until a backup succeeds on the storage for binlogs".to_owned()
+            }
             NextStep::AwaitOriginalStorage => "paused until backups go to S3 again".to_owned(),
             _ if state.action.is_in_place() => "paused until a backup succeeds".to_owned(),
             _ => "paused until the first backup there".to_owned(),

@@ -47,6 +47,7 @@ pub(super) fn explain(report: &PlanReport) -> String {
         Effect::FailOver
         | Effect::FailOverBinlogs
         | Effect::Buffer
+        | Effect::PausePitr
         | Effect::AddStorage
         | Effect::RotateKeys
         | Effect::Repair => explain_first_stage(report),
