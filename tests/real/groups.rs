@@ -225,6 +225,14 @@ const AUTOMATION_TESTS: &[RealTest] = &[
         [OPERATOR, FLUX, MINIO]
     ),
     test!(
+        advance::rules::drives_a_dead_binlog_server_to_cleanup,
+        [OPERATOR, FLUX, MINIO, RCLONE]
+    ),
+    test!(
+        advance::rules::a_short_restart_of_the_storage_causes_nothing,
+        [OPERATOR, FLUX, MINIO]
+    ),
+    test!(
         advance::rules::test_backups_judge_a_storage_that_only_pods_resolve,
         [OPERATOR, FLUX, MINIO]
     ),

@@ -34,6 +34,18 @@ pub(super) struct Variation {
     pub(super) hides_secrets: bool,
     /// The name of a server that `us` uses in place of A. Git then has one variable for both addresses.
     pub(super) own_storage: Option<&'static str>,
+    /// Puts the storage of the schedules on B, so that A receives only binlogs.
+    pub(super) has_binlog_server: bool,
+}
+
+impl Variation {
+    fn backup_settings(self, site: &str, storage_a: &S3Server, storage_b: &S3Server) -> Value {
+        let mut settings = backup_settings(site, storage_a);
+        if self.has_binlog_server {
+            settings["storages"]["minio-a"]["s3"]["endpointUrl"] = storage_b.pod_endpoint().into();
+        }
+        settings
+    }
 }
 
 pub(super) struct TwoSiteEnv<'a> {
@@ -41,6 +53,7 @@ pub(super) struct TwoSiteEnv<'a> {
     controller: GitOpsController,
     pub(super) repository: GiteaRepo<'a>,
     first_commit: String,
+    variation: Variation,
     /// The administrator's access to both sites.
     kubeconfig: PathBuf,
     clone_count: Cell<usize>,
@@ -114,6 +127,7 @@ impl<'a> TwoSiteEnv<'a> {
             first_commit: repository.push(&files, "Add two sites").unwrap(),
             repository,
             kubeconfig,
+            variation,
             clone_count: Cell::new(0),
             clock_lead: SignedDuration::ZERO,
             storage_a,
@@ -287,7 +301,10 @@ impl<'a> TwoSiteEnv<'a> {
         for secret in [ROOT_SECRET, self.testbed.gitea().token()] {
             assert!(!text.contains(secret), "{text}");
         }
-        serde_json::from_str(&text).unwrap()
+        let report: Value = serde_json::from_str(&text).unwrap();
+        let is_calm = matches!(report["state"].as_str(), Some("idle" | "waiting"));
+        assert_eq!(output.status.success(), is_calm, "{output:?}");
+        report
     }
 
     /// Merges a pull request on the forge and waits until it is applied. Returns its stage.
@@ -333,7 +350,9 @@ impl<'a> TwoSiteEnv<'a> {
         assert_eq!(self.repository.git(&diff).unwrap(), "");
 
         for (cluster, site) in self.live_clusters().iter().zip(SITES) {
-            let expected = backup_settings(site, &self.storage_a);
+            let expected = self
+                .variation
+                .backup_settings(site, &self.storage_a, &self.storage_b);
             for part in ["storages", "schedule", "pitr"] {
                 assert_eq!(cluster["spec"]["backup"][part], expected[part], "{site}");
             }
@@ -428,7 +447,8 @@ fn repository_files(
     let mut files = FileTree::new();
     for site in SITES {
         let mut manifest = pxc.manifest.clone();
-        for (part, value) in backup_settings(site, storage_a).as_object().unwrap() {
+        let settings = variation.backup_settings(site, storage_a, storage_b);
+        for (part, value) in settings.as_object().unwrap() {
             manifest["spec"]["backup"][part] = value.clone();
         }
         if let Some(keep) = variation.keep {

@@ -98,7 +98,8 @@ fn advance_to_cleanup(
         }
 
         let has_reason = |cluster: &Value, reason: &str| cluster["reason"] == reason;
-        let clusters = report["clusters"].as_array().unwrap();
+        let mut clusters = report["clusters"].as_array().unwrap().clone();
+        clusters.retain(|cluster| cluster["state"] != "idle");
         let all = |reason| clusters.iter().all(|cluster| has_reason(cluster, reason));
         let pull = clusters
             .iter()
@@ -110,7 +111,7 @@ fn advance_to_cleanup(
         } else if report["state"] != "waiting" {
             assert!(all("refused"), "{report:#}");
             before_deletions(env);
-            env.run_printed_deletions(clusters);
+            env.run_printed_deletions(&clusters);
         } else if all("original-storage") && is_a_down {
             env.storage_a.restart().unwrap();
             is_a_down = false;

@@ -1,11 +1,11 @@
 //! Incidents that leave the usual order of stages. A person only runs `advance` and merges.
 
 use jiff::SignedDuration;
-use serde_json::Value;
+use serde_json::{Value, json};
 
-use super::MAX_ROUNDS;
 use super::environment::{TwoSiteEnv, Variation};
 use super::sites::BUCKET;
+use super::{MAX_ROUNDS, advance_to_cleanup};
 use crate::testbed::Testbed;
 use crate::testbed::pxc_cluster::object_name;
 use crate::testbed::s3_server::S3Server;
@@ -138,6 +138,71 @@ pub(crate) fn test_backups_judge_a_storage_that_only_pods_resolve(testbed: &Test
     );
 }
 
+pub(crate) fn drives_a_dead_binlog_server_to_cleanup(testbed: &Testbed) {
+    let variation = Variation {
+        has_binlog_server: true,
+        ..Variation::default()
+    };
+    let mut env = start(testbed, ["binlogs-a", "binlogs-b"], variation);
+    advance_expecting(&env, "no-failure");
+    let objects_before = env.storage_b.objects(BUCKET, "").unwrap();
+
+    env.storage_a.stop();
+    crash_collector(&env, &env.storage_a);
+    assert_operator_starts_no_backup(&env);
+    assert_advance_only_waits(&env);
+
+    env.clock_lead = SignedDuration::from_mins(11);
+    let report = env.advance();
+    env.clock_lead = SignedDuration::ZERO;
+    assert_eq!(clusters(&report)[0]["reason"], "approval", "{report:#}");
+
+    // The test backup is in the new folder of the binlogs, which is no reason for a warning.
+    for finding in advance_to_cleanup(&mut env, "after", |_| {}) {
+        assert_ne!(finding["id"], "binlog-folder-not-empty");
+    }
+    assert_eq!(env.storage_b.objects(BUCKET, "").unwrap(), objects_before);
+    assert_schedules_succeed(&env, "last");
+}
+
+pub(crate) fn a_short_restart_of_the_storage_causes_nothing(testbed: &Testbed) {
+    let mut env = start(testbed, ["restart-a", "restart-b"], Variation::default());
+    advance_expecting(&env, "no-failure");
+
+    env.storage_a.stop();
+    let collector = crash_collector(&env, &env.storage_a);
+    assert_advance_only_waits(&env);
+
+    // The kubelet delays the next start of the collector.
+    env.storage_a.restart().unwrap();
+    assert_advance_only_waits(&env);
+
+    env.eu.pxc.operator.restart_collector(&collector).unwrap();
+    env.run_pods();
+    for minutes in [0, 11] {
+        env.clock_lead = SignedDuration::from_mins(minutes);
+        advance_expecting(&env, "no-failure");
+    }
+    assert_nothing_was_created(&env);
+}
+
+#[track_caller]
+fn assert_advance_only_waits(env: &TwoSiteEnv<'_>) {
+    let report = env.advance();
+    assert_eq!(report["state"], "waiting", "{report:#}");
+    assert_nothing_was_created(env);
+}
+
+/// Asserts that there is no test backup, and has never been a pull request.
+#[track_caller]
+fn assert_nothing_was_created(env: &TwoSiteEnv<'_>) {
+    let path = format!("{}/pulls?state=all", env.repository.api_path());
+    assert_eq!(env.testbed.gitea().api("GET", &path, None), Ok(json!([])));
+    for backup in [env.eu.pxc.backups(), env.us.backups()].concat() {
+        assert_eq!(object_name(&backup), "before");
+    }
+}
+
 /// Starts two sites that each have a scheduled backup on A.
 fn start<'a>(
     testbed: &'a Testbed,
@@ -246,8 +311,8 @@ fn test_backup_states(env: &TwoSiteEnv<'_>) -> [Vec<String>; 2] {
 }
 
 /// Crashes the collector of site `eu` as if it could not connect to `server`, and waits until the
-/// operator has put the cluster into state `error`.
-fn crash_collector(env: &TwoSiteEnv<'_>, server: &S3Server) {
+/// operator has put the cluster into state `error`. Returns the pod from before the crash.
+fn crash_collector(env: &TwoSiteEnv<'_>, server: &S3Server) -> Value {
     let pxc = &env.eu.pxc;
     let log = include_str!("../../fixtures/logs/seen/EndpointUnreachable/pitr-refused.txt")
         .replace("https://minio.a.example:9000", &server.pod_endpoint());
@@ -256,6 +321,7 @@ fn crash_collector(env: &TwoSiteEnv<'_>, server: &S3Server) {
     pxc.operator.set_pod_log(&collector, &log).unwrap();
     pxc.operator.crash_collector(&collector).unwrap();
     pxc.wait_for_state("error");
+    collector
 }
 
 /// Shows that the operator does not even start a Backup on A, and deletes that Backup.

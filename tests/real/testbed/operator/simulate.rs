@@ -154,6 +154,22 @@ impl RunningOperator {
             },
             "lastState": {"terminated": {"exitCode": 1, "reason": "Error"}},
         });
+        self.set_container_status(pod, &container)
+    }
+
+    /// Ends the crash loop of a collector. `pod` has its state from before the crash.
+    pub(crate) fn restart_collector(&self, pod: &Value) -> Result<(), String> {
+        let (namespace, name) = namespace_and_name(pod);
+        self.kubernetes
+            .kubectl(&["delete", "execs.kwok.x-k8s.io", &name, "-n", &namespace])?;
+
+        let mut container = pod["status"]["containerStatuses"][0].clone();
+        container["restartCount"] = 6.into();
+        self.set_container_status(pod, &container)
+    }
+
+    fn set_container_status(&self, pod: &Value, container: &Value) -> Result<(), String> {
+        let (namespace, name) = namespace_and_name(pod);
         let patch = json!({"status": {"containerStatuses": [container]}}).to_string();
         let args = [
             "patch",
