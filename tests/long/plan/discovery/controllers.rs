@@ -172,7 +172,7 @@ fn reports_only_settings_that_can_select_a_cluster() {
 
         for owner in [kustomization, application] {
             write_yaml(&repo, "sync.yaml", &owner);
-            let run = plan_failover(&repo);
+            let run = commit_and_run(&repo, &format!("plan {FAILOVER} --details"));
             let has_finding = output(&run).contains("controller-transform");
             assert_eq!(run.code, 0, "{owner}");
             assert_eq!(has_finding, is_reported, "{owner}");
