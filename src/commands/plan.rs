@@ -5,7 +5,7 @@ use jiff::Timestamp;
 use super::CommandOutput;
 use super::recovery::{open_workspace, to_output, to_recovery_request};
 use crate::cli::{Format, PlanArgs};
-use crate::suggestion::Arguments;
+use crate::suggestion::{Arguments, Flag};
 use crate::workflow::plan::{self, PlanRequest};
 
 pub(super) fn run(
@@ -19,7 +19,7 @@ pub(super) fn run(
     if args.direct {
         // Suggested `plan` commands repeat these flags. `propose` does not accept them.
         recovery.flags.plan_only = Arguments::new()
-            .switch("--direct")
+            .switch(Flag::DIRECT)
             .optional_flag("--controller-context", args.controller_context.as_ref());
     }
 

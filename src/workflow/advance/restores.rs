@@ -19,7 +19,7 @@ pub(super) fn list_restores(observer: &mut Observer<'_>, clusters: Vec<usize>) {
             .push((index, live));
     }
 
-    let namespaces = Vec::from_iter(namespaces.into_values());
+    let namespaces: Vec<_> = namespaces.into_values().collect();
     let sites = observer.snapshot.workspace.sites();
     let results = parallel::map(&namespaces, |members| {
         let (_, live) = members[0];

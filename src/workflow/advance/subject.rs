@@ -134,7 +134,7 @@ impl<'a> Subject<'a> {
         self.select(Subcommand::Plan)
             .flag(Flag::STORAGE, storage)
             .optional_flag(Flag::TO, target)
-            .switch("--direct")
+            .switch(Flag::DIRECT)
     }
 
     /// Returns a command that reads only this cluster.

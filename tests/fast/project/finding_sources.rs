@@ -39,8 +39,7 @@ const ABOUT_READING: &[&str] = &[
 
 /// These report how a file or a comment was written, or why it could not be.
 const ABOUT_WRITING: &[&str] = &[
-    "workflow/advance/holds.rs",
-    "workflow/advance/merged_branches.rs",
+    "workflow/advance/mod.rs",
     "workflow/advance/open_pulls.rs",
     "workflow/advance/server_keys.rs",
     "workflow/recovery/cleanup/storage_references.rs",

@@ -48,6 +48,7 @@ fn may_import(importer: &str, imported: &str) -> bool {
         "advance" => &[
             "diagnose",
             "integrity",
+            "next",
             "plan",
             "readiness",
             "report",

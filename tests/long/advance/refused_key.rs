@@ -496,3 +496,52 @@ fn a_key_is_replaced_at_an_address_with_variables() {
         again.0
     );
 }
+
+/// `mail` sends its binlogs to the server that refuses the key, and shares a dead server with `wiki`.
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_refused_key_does_not_cancel_the_failover_of_another_cluster() {
+    const DEAD: &str = "http://127.0.0.1:1";
+    let mut case = RefusedKey::start(|repo| {
+        let manifest = repo.read(MANIFEST);
+        let url = manifest.split('\'').nth(1).unwrap();
+        for (name, dead_storages) in [("mail", 1), ("wiki", 2)] {
+            let cluster = manifest
+                .replacen(url, DEAD, dead_storages)
+                .replace("name: db", &format!("name: {name}"))
+                .replace("pxc/", &format!("pxc/{name}/"));
+            repo.write(&format!("us/{name}.yaml"), &cluster);
+            repo.append("us/kustomization.yaml", &format!("  - {name}.yaml\n"));
+            repo.replace(
+                "leeward.yaml",
+                "clusters:\n",
+                &format!("clusters:\n  'us:shop/{name}': {{context: us}}\n"),
+            );
+        }
+    });
+    let world = &mut case.world;
+    let site = &world.sites[1];
+    site.schedule_backup(world.now);
+    site.delete_backup(&format!("cron-db-{}", world.now.as_second()));
+    site.run_backups(world.now, |_| {
+        Some(format!(
+            "Could not connect to the endpoint URL: \"{DEAD}/pxc?list-type=2\"\n"
+        ))
+    });
+
+    let report = world.advance();
+
+    let pulls: Vec<&Value> = report
+        .clusters()
+        .iter()
+        .map(|cluster| &cluster["pull_request"]["number"])
+        .collect();
+    let [key, _, mail, wiki] = pulls[..] else {
+        panic!("{:#}", report.0)
+    };
+    assert!(
+        mail == key && wiki.is_number() && wiki != key,
+        "{:#}",
+        report.0
+    );
+}

@@ -46,9 +46,9 @@ impl fmt::Display for Flag {
 
 /// Defines a constant for each flag, and the list of all of them.
 macro_rules! flags {
-    ($($constant:ident = $name:literal,)*) => {
+    ($($(#[$attribute:meta])* $constant:ident = $name:literal,)*) => {
         impl Flag {
-            $(pub const $constant: &'static Self = &Self($name);)*
+            $($(#[$attribute])* pub const $constant: &'static Self = &Self($name);)*
 
             /// Every flag that has a constant.
             pub const KNOWN: &'static [&'static Self] = &[$(Self::$constant),*];
@@ -90,6 +90,8 @@ flags! {
     CRONJOB = "--cronjob",
     DEEP = "--deep",
     DIAGNOSIS = "--diagnosis",
+    #[doc(hidden)]
+    DIRECT = "--direct",
     DOTENV = "--dotenv",
     DRY_RUN = "--dry-run",
     ENDPOINT = "--endpoint",

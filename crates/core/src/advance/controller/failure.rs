@@ -310,7 +310,7 @@ impl<'a> Reconciler<'a> {
                 return Progress::new(Reason::Diagnosis, message).hint(inspect.clone());
             }
             (Symptom::MissedRun(problem, _) | Symptom::MissingBinlogs(problem, _), _) => {
-                message = format!("{problem}; {message}")
+                message = format!("{problem}; {message}");
             }
 
             (_, Rescue::NotNeeded) => {
