@@ -245,6 +245,9 @@ impl Group<'_> {
         };
         proposals::propose(self.snapshot, &spec, tasks, &members, log);
 
+        let clusters = members.iter().map(|&index| tasks[index].cluster);
+        tasks[self.members[0]].direct_failover = Some(spec.direct_command(self.snapshot, clusters));
+
         for &index in &members {
             let task = &mut tasks[index];
             if task.new_incident.is_some() && self.incident.replaces.is_some() {

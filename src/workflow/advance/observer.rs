@@ -99,7 +99,7 @@ impl<'a> Observer<'a> {
                     let found = self.rejections.list_closed_rescues(&storage, since);
                     let found = found.map_err(|error| {
                         report_error(&error, &subject.fail_over(&storage))
-                            .hint(subject.fail_over_directly(&storage, None))
+                            .hint(subject.fail_over_directly(&storage))
                     });
                     facts.closed_rescues.insert((storage, since), found);
                 }

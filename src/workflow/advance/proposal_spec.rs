@@ -64,6 +64,21 @@ impl ProposalSpec<'_> {
             .switch(Flag::PR)
     }
 
+    /// Returns the command that prints the same change as a script, which needs neither Git nor the forge.
+    pub(super) fn direct_command<'a>(
+        &self,
+        snapshot: &Snapshot<'_>,
+        clusters: impl IntoIterator<Item = &'a Cluster>,
+    ) -> SuggestedCommand {
+        let flags = self.flags(snapshot, clusters);
+        snapshot
+            .command(Subcommand::Plan)
+            .append(&flags.settings)
+            .append(&flags.clusters)
+            .append(&flags.stage)
+            .switch(Flag::DIRECT)
+    }
+
     pub(super) fn flags<'a>(
         &self,
         snapshot: &Snapshot<'_>,

@@ -126,14 +126,9 @@ impl<'a> Subject<'a> {
     }
 
     /// Returns the command that prints a failover which needs neither Git nor the forge.
-    pub(super) fn fail_over_directly(
-        &self,
-        storage: &str,
-        target: Option<&str>,
-    ) -> SuggestedCommand {
+    pub(super) fn fail_over_directly(&self, storage: &str) -> SuggestedCommand {
         self.select(Subcommand::Plan)
             .flag(Flag::STORAGE, storage)
-            .optional_flag(Flag::TO, target)
             .switch(Flag::DIRECT)
     }
 

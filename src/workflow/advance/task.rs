@@ -3,9 +3,7 @@
 use super::RunLog;
 use super::snapshot::Snapshot;
 use super::subject::Subject;
-use crate::advance::controller::{
-    Decision, IncidentPlan, NewBackup, OpenIncident, ProbeRecord, Review, Step,
-};
+use crate::advance::controller::{Decision, NewBackup, OpenIncident, ProbeRecord, Review, Step};
 use crate::advance::{Progress, Reason};
 use crate::errors::to_failure;
 use crate::failure::{Failure, FailureKind, external};
@@ -23,7 +21,7 @@ pub(super) struct Task<'a> {
     pub(super) step: Step,
     pub(super) review: Option<Review>,
     /// The way to move the backups if the pull request cannot be opened.
-    direct_failover: Option<SuggestedCommand>,
+    pub(super) direct_failover: Option<SuggestedCommand>,
     pub(super) backup: Option<NewBackup>,
     pub(super) records: Vec<ProbeRecord>,
     /// The id of the incident that this run has proposed for the cluster.
@@ -56,7 +54,7 @@ pub(super) fn list_tasks<'a>(
             let is_read = subject.live.is_some();
             let incident = entry.incident.map(|index| &incidents[index]);
             let pull = incident.and_then(OpenIncident::pull_request);
-            let direct_failover = suggest_direct_failover(subject, &entry.step);
+
             tasks.push(Task {
                 subject,
                 cluster: subject.cluster,
@@ -64,7 +62,7 @@ pub(super) fn list_tasks<'a>(
                 incident,
                 step: entry.step,
                 review: entry.review,
-                direct_failover,
+                direct_failover: None,
                 backup: None,
                 records: Vec::new(),
                 new_incident: None,
@@ -78,15 +76,6 @@ pub(super) fn list_tasks<'a>(
         log.add_unchecked(&subject.name, decision.unchecked);
     }
     tasks
-}
-
-fn suggest_direct_failover(subject: &Subject<'_>, step: &Step) -> Option<SuggestedCommand> {
-    if let Step::OpenIncident(new) = step
-        && let IncidentPlan::Move(target) = &new.plan
-    {
-        return Some(subject.fail_over_directly(&new.storage, Some(&target.name)));
-    }
-    None
 }
 
 impl Task<'_> {

@@ -505,9 +505,11 @@ fn a_refused_key_does_not_cancel_the_failover_of_another_cluster() {
     let mut case = RefusedKey::start(|repo| {
         let manifest = repo.read(MANIFEST);
         let url = manifest.split('\'').nth(1).unwrap();
-        for (name, dead_storages) in [("mail", 1), ("wiki", 2)] {
+        for (name, dead_storages, binlogs) in [("mail", 1, "old"), ("wiki", 2, "logs")] {
             let cluster = manifest
                 .replacen(url, DEAD, dead_storages)
+                .replace("old", "nas")
+                .replace("nas-binlogs", binlogs)
                 .replace("name: db", &format!("name: {name}"))
                 .replace("pxc/", &format!("pxc/{name}/"));
             repo.write(&format!("us/{name}.yaml"), &cluster);
@@ -531,17 +533,15 @@ fn a_refused_key_does_not_cancel_the_failover_of_another_cluster() {
 
     let report = world.advance();
 
-    let pulls: Vec<&Value> = report
-        .clusters()
-        .iter()
-        .map(|cluster| &cluster["pull_request"]["number"])
-        .collect();
-    let [key, _, mail, wiki] = pulls[..] else {
-        panic!("{:#}", report.0)
-    };
-    assert!(
-        mail == key && wiki.is_number() && wiki != key,
+    // The key cannot be replaced, because its Secret also serves the dead server.
+    assert_eq!(
+        report.reasons(),
+        ["refused", "refused", "refused", "approval"],
         "{:#}",
         report.0
+    );
+    assert_eq!(
+        report.clusters()[3]["pull_request"]["number"],
+        world.only_open_pull().number
     );
 }

@@ -8,6 +8,7 @@ use super::fleet::{KnownOutage, OutageEvidence};
 use super::observed::{WRITE_FAULTS, needs_write_probe};
 use super::{OpenIncident, Reconciler};
 use crate::diagnose::Cause;
+use crate::lifecycle::Rollout;
 use crate::model::backup::Storage;
 use crate::model::observed::BackupState;
 use crate::model::server_id::ServerId;
@@ -117,7 +118,7 @@ impl<'a> Reconciler<'a> {
     pub(super) fn has_orphaned_outage(&self, storage: &Storage) -> bool {
         self.run.orphans.iter().any(|open| {
             let incident = &open.incident;
-            open.is_merged()
+            !matches!(open.rollout, Rollout::Proposed | Rollout::Reverted)
                 && open.cluster.root == self.cluster.id.root
                 && incident.action.is_outage()
                 && incident.writes_to_target()
