@@ -58,7 +58,17 @@ pub(super) fn align_stages(
             .filter(|(.., open)| proceed_together(stage, current, &open.incident))
             .filter_map(|&(cluster, entry, _)| decisions[cluster].entries[entry].step.reason());
         let ready_at = batch.iter().map(|(_, next)| next.ready_at).min().flatten();
-        let should_wait = should_wait_for_others(stage, ready_at, others, run.now);
+        // A failback that turns paused binlogs on again is as urgent as stage resume.
+        let resumes_binlogs = stage == Stage::Failback
+            && batch
+                .iter()
+                .any(|((.., open), _)| open.state.is_pitr_paused);
+        let urgency = if resumes_binlogs {
+            Stage::Resume
+        } else {
+            stage
+        };
+        let should_wait = should_wait_for_others(urgency, ready_at, others, run.now);
 
         for ((cluster, entry, _), next) in batch {
             let progress = match under_review {

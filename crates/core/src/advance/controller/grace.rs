@@ -2,6 +2,7 @@
 
 use jiff::{SignedDuration, Timestamp};
 
+use super::verdict::Risk;
 use super::{Reconciler, Step};
 use crate::advance::{MAX_ROLLOUT_TIME, Progress, Reason};
 use crate::lifecycle::Rollout;
@@ -124,6 +125,12 @@ impl Reconciler<'_> {
         let Some(grace) = self.find_grace() else {
             return;
         };
+        // Only a restore explains why the cluster differs from Git.
+        let has_drift = self.risks.iter().any(|risk| matches!(risk, Risk::Drift(_)));
+        if has_drift && self.find_unprotected_restore().is_none() {
+            return;
+        }
+
         // An inconclusive probe does not stop a stage, which has a backup as its proof.
         let is_blocked = self.cluster_grace.is_some() || self.find_failing_storage().is_some();
         for entry in &mut self.decision.entries {

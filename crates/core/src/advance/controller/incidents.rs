@@ -10,7 +10,7 @@ use crate::lifecycle::{NextStep, Rollout};
 use crate::model::backup::Storage;
 use crate::model::finding::{Level, ids};
 use crate::model::incident::{Action, Incident, Stage};
-use crate::readiness::Health;
+use crate::readiness::{Health, Readiness, check_backup_age};
 use crate::report::PullRequestStatus;
 use crate::suggestion::{Flag, Subcommand};
 
@@ -212,10 +212,7 @@ impl<'a> Reconciler<'a> {
             state: open.state,
             merged_at: verification.merged_at,
             storages: &storages,
-            has_schedule: self
-                .cluster
-                .scheduled_storages()
-                .any(|storage| storages.contains(&storage.name)),
+            has_schedule: self.can_await_schedule(&storages),
             change_digest: &verification.change_digest,
             verdict: &verification.verdict,
             backup: backups
@@ -226,6 +223,25 @@ impl<'a> Reconciler<'a> {
             verify: &self.cluster.commands.verify(&open.incident.id),
         };
         stage.decide(self.run.now)
+    }
+
+    /// Returns whether a schedule writes to `storages`, and their backups are recent enough to wait for it.
+    /// The storage that a stage has left is no longer watched, so its backups do not count.
+    fn can_await_schedule(&self, storages: &[String]) -> bool {
+        let mut scheduled = self.cluster.scheduled_storages();
+        let backups = self.live.backups.iter();
+        let there: Vec<_> = backups
+            .filter(|backup| storages.contains(&backup.storage))
+            .cloned()
+            .collect();
+        let age = check_backup_age(
+            self.live.spec,
+            &there,
+            self.live.state.is_paused,
+            self.run.now,
+        );
+        scheduled.any(|storage| storages.contains(&storage.name))
+            && age.state != Readiness::NotReady
     }
 
     fn continue_merged(&mut self, open: &'a OpenIncident) -> Result<Step, Interrupt> {

@@ -285,7 +285,10 @@ impl Grouping<'_> {
             }
             let is_proposed = open.rollout == Rollout::Proposed;
             let would_be_dropped = is_proposed && !planned.contains(&open.cluster);
-            if incident.destination.target != target.name || would_be_dropped || open.is_declined()
+            if incident.destination.target != target.name
+                || would_be_dropped
+                || open.is_declined()
+                || open.rollout == Rollout::Removed
             {
                 unsuitable.insert(&incident.id);
             } else if is_proposed {
