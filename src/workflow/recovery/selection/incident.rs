@@ -79,8 +79,11 @@ pub(crate) fn resolve_incident(
             incident.stage == Stage::Failback || failed_back_ids.contains(incident.id.as_str());
         has_failed_back && state.request.incident.stage == Stage::Protect
     };
+    let orphaned_ids = find_orphaned_ids(state, selected);
     let is_candidate = |incident: &&Incident| {
-        may_be_same_failure(incident, &failed_storages) && !is_over(incident)
+        may_be_same_failure(incident, &failed_storages)
+            && !is_over(incident)
+            && !orphaned_ids.contains(incident.id.as_str())
     };
     let continued = match &state.requested.id {
         Some(id) => open_incidents.iter().find(|incident| incident.id == *id),
@@ -187,6 +190,25 @@ fn find_failed_back_ids<'a>(
         .flat_map(|selected_cluster| state.incidents_of(&selected_cluster.id))
         .filter(|merged| merged.incident.stage == Stage::Failback)
         .map(|merged| merged.incident.id.as_str())
+        .collect()
+}
+
+/// Returns the ids of the incidents that a selected cluster cannot join, because its root still has
+/// their overlay for a cluster that was renamed or removed.
+fn find_orphaned_ids<'a>(
+    state: &'a PlanContext,
+    selected: &[SelectedCluster],
+) -> BTreeSet<&'a str> {
+    let joining = selected
+        .iter()
+        .filter(|cluster| state.incidents_of(&cluster.id).is_empty());
+    let roots: BTreeSet<_> = joining.map(|cluster| &cluster.id.root).collect();
+    state
+        .incidents_in_base()
+        .filter(|incident| {
+            roots.contains(&incident.cluster.id().root) && state.find_cluster(incident).is_none()
+        })
+        .map(|incident| incident.id.as_str())
         .collect()
 }
 

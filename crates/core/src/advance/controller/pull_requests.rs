@@ -285,10 +285,7 @@ impl Grouping<'_> {
             }
             let is_proposed = open.rollout == Rollout::Proposed;
             let would_be_dropped = is_proposed && !planned.contains(&open.cluster);
-            if incident.destination.target != target.name
-                || would_be_dropped
-                || open.is_declined()
-                || open.rollout == Rollout::Removed
+            if incident.destination.target != target.name || would_be_dropped || open.is_declined()
             {
                 unsuitable.insert(&incident.id);
             } else if is_proposed {
