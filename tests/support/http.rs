@@ -301,7 +301,7 @@ impl Server {
         handle
     }
 
-    fn serve_connection(&self, socket: TcpStream) -> io::Result<()> {
+    pub(crate) fn serve_connection(&self, socket: TcpStream) -> io::Result<()> {
         // Otherwise each small write waits for the acknowledgement of the previous one.
         socket.set_nodelay(true)?;
 

@@ -2,6 +2,7 @@
 
 mod branches;
 mod builds;
+mod calendar;
 mod central_controller;
 mod cronjob;
 mod destinations;
@@ -11,6 +12,9 @@ mod hanging;
 pub(crate) mod helm;
 mod helm_commands;
 mod incident;
+#[path = "../../../crates/core/tests/advance_model/judge/mod.rs"]
+#[expect(dead_code, reason = "only the model uses some of its values")]
+mod judge;
 mod leftovers;
 mod monitoring;
 mod moved;

@@ -1,0 +1,147 @@
+//! No false alarm: a failing run, a failover and a test backup each need a cause.
+
+use jiff::SignedDuration;
+
+use super::danger::{Danger, find_missing_backup, list_dangers};
+use super::run::Run;
+use super::score::Rule;
+use super::silence::is_in_progress;
+use super::truth::{BUFFER, BackupState, Cluster, Creator, ServerName, Truth};
+use super::{Judge, limits};
+
+const DAY: SignedDuration = SignedDuration::from_hours(24);
+/// Far more than an incident needs, and far fewer than one test backup in every run.
+const MAX_TEST_BACKUPS_PER_DAY: usize = 16;
+
+impl Judge {
+    pub(super) fn check_alarm(&mut self, truth: &Truth, run: &Run) {
+        // Limit: a run that cannot read the forge or a site fails at once.
+        if !run.has_failed || !truth.is_reachable || truth.is_token_expired {
+            return;
+        }
+
+        let has_outage = self.last_outage_at == Some(self.now);
+        let needs_person = truth.clusters.iter().any(|cluster| {
+            self.has_lasting_danger(truth, cluster)
+                || self.has_bad_backup(cluster)
+                || needs_decision(cluster, run)
+        });
+        if !has_outage && !needs_person {
+            self.score.false_alarms += 1;
+            self.report(Rule::NoFalseAlarm, "a run fails without a lasting fault");
+        }
+    }
+
+    /// Returns whether a cluster has a cause to leave one of its storages.
+    pub(super) fn needs_failover(&self, truth: &Truth, cluster: &Cluster) -> bool {
+        let crash = (cluster.name.clone(), Danger::CrashingCollector);
+        // Limit: a Backup that has finally failed needs no wait.
+        let has_failed_backup = |server| {
+            let mut failures = truth
+                .clusters
+                .iter()
+                .flat_map(|other| other.failures_on(server));
+            failures.any(|backup| backup.state == BackupState::StorageFailed)
+        };
+
+        self.dangers.age(&crash, self.now) >= Some(limits::LASTING_FAULT)
+            || cluster.git.servers().any(|server| {
+                server == BUFFER || self.has_lasting_outage(server) || has_failed_backup(server)
+            })
+    }
+
+    pub(super) fn has_lasting_outage(&self, server: ServerName) -> bool {
+        self.outages.age(&server, self.now) >= Some(limits::LASTING_FAULT)
+    }
+
+    fn has_lasting_danger(&self, truth: &Truth, cluster: &Cluster) -> bool {
+        // A scheduled run that is skipped during a restart, an upgrade or a restore is no fault.
+        let has_missed_schedule = cluster.due_at.is_some()
+            && self.last_outage_at >= cluster.due_at
+            && !cluster.backups.iter().any(|backup| {
+                Some(backup.created_at) >= cluster.due_at || is_in_progress(backup, self.now)
+            });
+
+        list_dangers(truth, cluster).into_iter().any(|danger| {
+            let age = self.dangers.age(&(cluster.name.clone(), danger), self.now);
+            match danger {
+                Danger::DiffersFromGit => {
+                    self.now >= cluster.committed_at + limits::ROLLOUT
+                        || age >= Some(limits::ROLLOUT)
+                }
+                Danger::Initializing => age >= Some(limits::ROLLOUT),
+                Danger::Restoring => age >= Some(limits::RESTORE),
+                Danger::CrashingCollector => age >= Some(limits::LASTING_FAULT),
+                Danger::BackupDue | Danger::NoBackup => has_missed_schedule,
+                Danger::NewestBackupLost => true,
+                Danger::BrokenStorage(_) | Danger::BinlogsOff => false,
+            }
+        })
+    }
+
+    /// Limit: a Backup that is lost, stuck or has finally failed needs no wait. One failure of the
+    /// database does not count, because a test backup repeats it.
+    fn has_bad_backup(&self, cluster: &Cluster) -> bool {
+        let has_failed = |server| {
+            let states: Vec<BackupState> = cluster
+                .failures_on(server)
+                .map(|backup| backup.state)
+                .collect();
+            !matches!(states[..], [] | [BackupState::DatabaseFailed])
+        };
+
+        has_failed(cluster.live.backups)
+            || has_failed(cluster.declared.backups)
+            || cluster.backups.iter().any(|backup| {
+                let is_stuck = backup.ended_at.is_none() && !is_in_progress(backup, self.now);
+                is_stuck || (cluster.has_incident && backup.state == BackupState::Lost)
+            })
+    }
+
+    pub(super) fn check_test_backups(&mut self, truth: &Truth, cluster: &Cluster, run: &Run) {
+        let count_since = |start| {
+            let backups = cluster.backups.iter();
+            backups
+                .filter(|backup| backup.creator == Creator::Leeward && backup.created_at >= start)
+                .count()
+        };
+
+        let started = count_since(self.now);
+        self.score.test_backups += started;
+        if started > 1 || count_since(self.now - DAY) > MAX_TEST_BACKUPS_PER_DAY {
+            self.report(
+                Rule::NoFalseAlarm,
+                format!("{} gets too many test backups", cluster.name),
+            );
+        }
+
+        let has_cause = cluster.has_incident
+            || run
+                .pulls
+                .iter()
+                .any(|pull| pull.changes.contains_key(&cluster.name))
+            || find_missing_backup(truth, cluster).is_some()
+            || self.has_bad_backup(cluster)
+            || self.needs_failover(truth, cluster);
+        if started > 0 && !has_cause {
+            self.report(
+                Rule::NoFalseAlarm,
+                format!("{} gets a needless test backup", cluster.name),
+            );
+        }
+    }
+}
+
+/// Limit: an incident fails the run if people have declined its next stage, or have to delete the
+/// Backups on its target.
+fn needs_decision(cluster: &Cluster, run: &Run) -> bool {
+    let is_declined = run
+        .declined_pulls()
+        .any(|pull| pull.changes.contains_key(&cluster.name));
+    let has_leftovers = cluster.git == cluster.declared
+        && cluster
+            .backups
+            .iter()
+            .any(|backup| backup.server != cluster.git.backups);
+    cluster.has_incident && (is_declined || has_leftovers)
+}

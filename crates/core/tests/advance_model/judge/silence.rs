@@ -1,0 +1,166 @@
+//! No quiet danger, and no lasting silence: a danger fails the run, or its remedy is under way.
+
+use jiff::Timestamp;
+
+use super::danger::{Danger, list_dangers};
+use super::pulls::can_work;
+use super::run::Run;
+use super::score::Rule;
+use super::truth::{Backup, BackupState, Cluster, Creator, Destinations, Phase, Truth};
+use super::{Judge, limits};
+
+impl Judge {
+    /// Returns whether a danger without a response is less than an hour old.
+    pub(crate) fn awaits_response(&self) -> bool {
+        self.silences
+            .has_started_after(self.now - limits::SILENCE * 2)
+    }
+
+    /// Starts a timer for each danger without a remedy, unless the last run has failed over it.
+    pub(super) fn watch_silences(&mut self, truth: &Truth) {
+        self.alerted
+            .retain(|key| self.dangers.age(key, self.now).is_some());
+        let mut silences = Vec::new();
+        for cluster in &truth.clusters {
+            for danger in list_dangers(truth, cluster) {
+                let key = (cluster.name.clone(), danger);
+                if let Some(silence) = self.silences.age(&key, self.now) {
+                    self.score.longest_silence = self.score.longest_silence.max(silence);
+                }
+                if !self.alerted.contains(&key) && !self.is_remedy_under_way(truth, cluster, danger)
+                {
+                    silences.push(key);
+                }
+            }
+        }
+        self.silences.update(silences, self.now);
+    }
+
+    pub(super) fn check_silence(&mut self, truth: &Truth, run: &Run) {
+        if run.has_failed && !run.has_advice {
+            self.report(Rule::NoQuietDanger, "a failing run gives no advice");
+        }
+        // Limit: only a run that needs the API of the forge notices an expired token.
+        if !run.has_failed && !truth.is_reachable {
+            self.report(
+                Rule::NoQuietDanger,
+                "a run passes without reading the forge or a site",
+            );
+        }
+
+        for cluster in &truth.clusters {
+            for danger in list_dangers(truth, cluster) {
+                let key = (cluster.name.clone(), danger);
+                let silence = self.silences.age(&key, self.now);
+                let problem = format!("{} has {danger:?}", cluster.name);
+                if run.has_failed {
+                    self.alerted.push(key);
+                } else if silence >= Some(limits::SILENCE) {
+                    self.report(Rule::NoLastingSilence, problem);
+                } else if silence.is_some()
+                    && danger == Danger::BackupDue
+                    && has_schedule_failed(cluster)
+                {
+                    self.report(Rule::NoQuietDanger, problem);
+                }
+            }
+        }
+        self.watch_silences(truth);
+    }
+
+    fn is_remedy_under_way(&self, truth: &Truth, cluster: &Cluster, danger: Danger) -> bool {
+        // Limit: a rollout, an upgrade, a creation and a restore are normal for a while.
+        let is_rolling_out =
+            !cluster.is_applied && self.now <= cluster.committed_at + limits::ROLLOUT;
+        let age = self.dangers.age(&(cluster.name.clone(), danger), self.now);
+
+        let proposed = self
+            .open_pulls
+            .iter()
+            .filter_map(|pull| pull.changes.get(&cluster.name).copied());
+        let mut changes = proposed.chain(is_rolling_out.then_some(cluster.git));
+        if changes.any(|change| {
+            can_work(truth, cluster, change) && removes(truth, cluster, change, danger)
+        }) {
+            return true;
+        }
+
+        match danger {
+            Danger::DiffersFromGit => is_rolling_out,
+            Danger::Initializing => age <= Some(limits::ROLLOUT),
+            Danger::Restoring => age <= Some(limits::RESTORE),
+            Danger::CrashingCollector => false,
+            // Limit: one backup for each site has to confirm a fault that only the probe sees.
+            Danger::BrokenStorage(server) => truth
+                .clusters
+                .iter()
+                .filter(|other| other.site == cluster.site && other.phase == Phase::Ready)
+                .flat_map(|other| other.backups_on(server))
+                .any(|backup| is_in_progress(backup, self.now)),
+            Danger::BinlogsOff => {
+                self.expects_backup(cluster) || self.waits_for_others(truth, cluster)
+            }
+            Danger::NewestBackupLost | Danger::BackupDue | Danger::NoBackup => {
+                self.expects_backup(cluster)
+            }
+        }
+    }
+
+    fn expects_backup(&self, cluster: &Cluster) -> bool {
+        // Limit: a failed test backup is repeated after a pause.
+        let is_pausing = cluster.failures_on(cluster.live.backups).any(|backup| {
+            backup.creator == Creator::Leeward
+                && backup.ended_at >= Some(self.now - limits::RETRY_PAUSE)
+        });
+        is_pausing
+            || cluster
+                .backups
+                .iter()
+                .any(|backup| is_in_progress(backup, self.now))
+    }
+
+    /// Limit: clusters wait for each other, to resume their binlogs in one pull request.
+    fn waits_for_others(&self, truth: &Truth, cluster: &Cluster) -> bool {
+        let proof = cluster
+            .backups_on(cluster.live.backups)
+            .find(|backup| backup.has_succeeded() && backup.created_at >= cluster.committed_at);
+        proof.is_some_and(|backup| backup.ended_at >= Some(self.now - limits::SHARED_RESUME))
+            && truth
+                .clusters
+                .iter()
+                .any(|other| !other.is_applied || self.expects_backup(other))
+    }
+}
+
+/// Limit: a Backup has some time to start and to end.
+pub(super) fn is_in_progress(backup: &Backup, now: Timestamp) -> bool {
+    match backup.state {
+        BackupState::Waiting => now < backup.created_at + limits::BACKUP_START,
+        BackupState::Running => now < backup.created_at + limits::BACKUP,
+        _ => false,
+    }
+}
+
+fn has_schedule_failed(cluster: &Cluster) -> bool {
+    cluster.failures_on(cluster.live.backups).any(|backup| {
+        backup.creator == Creator::Schedule && backup.created_at >= cluster.committed_at
+    })
+}
+
+/// Returns whether a change removes the cause of a danger.
+fn removes(truth: &Truth, cluster: &Cluster, change: Destinations, danger: Danger) -> bool {
+    let live = cluster.live;
+    let is_failing = !truth.is_up(live.backups)
+        || cluster
+            .failures_on(live.backups)
+            .any(|backup| backup.state == BackupState::StorageFailed);
+    let rescues_backups = is_failing && change.backups != live.backups;
+
+    match danger {
+        Danger::BrokenStorage(broken) => change.servers().all(|server| server != broken),
+        Danger::CrashingCollector => change.binlogs.is_none(),
+        Danger::BinlogsOff => change.binlogs.is_some() || change.backups != live.backups,
+        Danger::NewestBackupLost | Danger::BackupDue | Danger::NoBackup => rescues_backups,
+        Danger::Initializing | Danger::Restoring | Danger::DiffersFromGit => false,
+    }
+}

@@ -1,0 +1,32 @@
+//! Measures for how long conditions have held without interruption.
+
+use std::collections::BTreeMap;
+
+use jiff::{SignedDuration, Timestamp};
+
+pub(super) struct Timers<Key>(BTreeMap<Key, Timestamp>);
+
+impl<Key> Default for Timers<Key> {
+    fn default() -> Self {
+        Self(BTreeMap::new())
+    }
+}
+
+impl<Key: Ord> Timers<Key> {
+    /// Starts or keeps the timers of these conditions, and drops all others.
+    pub(super) fn update(&mut self, conditions: impl IntoIterator<Item = Key>, now: Timestamp) {
+        let earlier = std::mem::take(&mut self.0);
+        for key in conditions {
+            let start = earlier.get(&key).copied().unwrap_or(now);
+            self.0.insert(key, start);
+        }
+    }
+
+    pub(super) fn age(&self, key: &Key, now: Timestamp) -> Option<SignedDuration> {
+        self.0.get(key).map(|start| now.duration_since(*start))
+    }
+
+    pub(super) fn has_started_after(&self, time: Timestamp) -> bool {
+        self.0.values().any(|start| *start > time)
+    }
+}

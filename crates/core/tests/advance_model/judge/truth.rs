@@ -1,0 +1,193 @@
+//! What really exists in a simulated world at one moment.
+
+use jiff::Timestamp;
+
+pub(crate) type ServerName = &'static str;
+
+/// The name under which the volumes of a buffer count as a server.
+pub(crate) const BUFFER: ServerName = "buffer";
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Condition {
+    Up,
+    Down,
+    Full,
+    RefusesKey,
+    CertificateExpired,
+}
+
+impl Condition {
+    pub(crate) fn is_readable(self) -> bool {
+        matches!(self, Self::Up | Self::Full)
+    }
+}
+
+pub(crate) struct Server {
+    pub(crate) name: ServerName,
+    pub(crate) condition: Condition,
+    /// Whether only the pods can reach it.
+    pub(crate) is_hidden: bool,
+    pub(crate) is_target: bool,
+}
+
+/// Where a cluster writes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Destinations {
+    pub(crate) backups: ServerName,
+    pub(crate) binlogs: Option<ServerName>,
+}
+
+impl Destinations {
+    pub(crate) fn servers(self) -> impl Iterator<Item = ServerName> {
+        self.binlogs.into_iter().chain([self.backups])
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum BackupState {
+    Waiting,
+    Running,
+    Stored,
+    /// It has succeeded, but its data is gone.
+    Lost,
+    StorageFailed,
+    DatabaseFailed,
+    DeadlinePassed,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Creator {
+    Schedule,
+    Leeward,
+    Person,
+}
+
+#[derive(Debug, Clone)]
+pub(crate) struct Backup {
+    pub(crate) name: String,
+    pub(crate) server: ServerName,
+    pub(crate) creator: Creator,
+    pub(crate) state: BackupState,
+    pub(crate) created_at: Timestamp,
+    pub(crate) ended_at: Option<Timestamp>,
+    /// The last moment that it can restore, with the binlogs on the declared server.
+    pub(crate) restores_until: Option<Timestamp>,
+}
+
+impl Backup {
+    pub(crate) fn has_succeeded(&self) -> bool {
+        matches!(self.state, BackupState::Stored | BackupState::Lost)
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Phase {
+    /// The cluster is being created or upgraded.
+    Initializing,
+    Ready,
+    /// The binlog collector crashes, which blocks every backup.
+    Error,
+    Restoring,
+}
+
+pub(crate) struct Cluster {
+    pub(crate) site: &'static str,
+    /// It is unique across the sites.
+    pub(crate) name: String,
+    /// What the team has declared, without any incident.
+    pub(crate) declared: Destinations,
+    pub(crate) git: Destinations,
+    pub(crate) live: Destinations,
+    /// The time of the last commit that changed the cluster.
+    pub(crate) committed_at: Timestamp,
+    /// Whether Flux has applied that commit, and nobody has patched the cluster since.
+    pub(crate) is_applied: bool,
+    /// Whether Git has an overlay for it.
+    pub(crate) has_incident: bool,
+    pub(crate) phase: Phase,
+    /// When the last restore ended.
+    pub(crate) restored_at: Option<Timestamp>,
+    /// When a schedule was last due.
+    pub(crate) due_at: Option<Timestamp>,
+    /// The number of backups that each schedule keeps.
+    pub(crate) retention: usize,
+    /// Oldest first.
+    pub(crate) backups: Vec<Backup>,
+}
+
+impl Cluster {
+    pub(crate) fn backups_on(
+        &self,
+        server: ServerName,
+    ) -> impl DoubleEndedIterator<Item = &Backup> {
+        self.backups
+            .iter()
+            .filter(move |backup| backup.server == server)
+    }
+
+    /// Returns the backups that have failed on a server since the last success there, newest first.
+    pub(crate) fn failures_on(&self, server: ServerName) -> impl Iterator<Item = &Backup> {
+        self.backups_on(server)
+            .rev()
+            .filter(|backup| backup.ended_at.is_some())
+            .take_while(|backup| !backup.has_succeeded())
+    }
+}
+
+pub(crate) struct Truth {
+    pub(crate) now: Timestamp,
+    pub(crate) reads_secrets: bool,
+    /// Whether leeward can reach the forge and every site.
+    pub(crate) is_reachable: bool,
+    /// Whether the API of the forge refuses the token. Fetching still works.
+    pub(crate) is_token_expired: bool,
+    pub(crate) servers: Vec<Server>,
+    pub(crate) clusters: Vec<Cluster>,
+}
+
+impl Truth {
+    pub(crate) fn server(&self, name: ServerName) -> &Server {
+        self.servers
+            .iter()
+            .find(|server| server.name == name)
+            .unwrap()
+    }
+
+    pub(crate) fn is_up(&self, name: ServerName) -> bool {
+        self.server(name).condition == Condition::Up
+    }
+
+    /// Returns whether leeward can look into the buckets of a server.
+    pub(crate) fn can_read(&self, name: ServerName) -> bool {
+        let server = self.server(name);
+        self.reads_secrets && !server.is_hidden && server.condition.is_readable()
+    }
+
+    /// Returns whether a probe that only reads can see the fault of a server.
+    pub(crate) fn is_visibly_broken(&self, name: ServerName) -> bool {
+        let server = self.server(name);
+        !server.is_hidden
+            && match server.condition {
+                Condition::Down | Condition::CertificateExpired => true,
+                Condition::RefusesKey => self.reads_secrets,
+                Condition::Up | Condition::Full => false,
+            }
+    }
+
+    /// Returns whether a cluster has a usable backup from after its last restore and scheduled run.
+    pub(crate) fn has_recent_backup(&self, cluster: &Cluster) -> bool {
+        cluster.backups.iter().any(|backup| {
+            backup.state == BackupState::Stored
+                && backup.ended_at >= cluster.due_at.max(cluster.restored_at)
+                && self.server(backup.server).condition.is_readable()
+        })
+    }
+
+    pub(crate) fn is_protected(&self, cluster: &Cluster) -> bool {
+        self.has_recent_backup(cluster)
+            && cluster.phase == Phase::Ready
+            && cluster.is_applied
+            && cluster.live.servers().all(|server| self.is_up(server))
+            && cluster.live.binlogs.is_some() == cluster.declared.binlogs.is_some()
+    }
+}

@@ -1,0 +1,161 @@
+//! Runs the program once, as a scheduled job does.
+
+use std::process::Command;
+
+use serde_json::Value;
+
+use super::estate::{AccessFault, Estate};
+use crate::support::forge::fake::responses::error_response;
+use crate::support::forge::hosted_repo::run_without_leak;
+use crate::support::git_http;
+use crate::support::kube_api::object_path;
+use crate::support::repo::{LEEWARD, Run, env_var};
+
+/// The parts of a run's output that people act on.
+pub(super) struct Output {
+    pub(super) code: i32,
+    /// Each printed command or instruction, with its cluster.
+    pub(super) hints: Vec<(String, String)>,
+    /// The error of a run that has ended without a report.
+    pub(super) error: String,
+    /// The report in short, for the log only.
+    pub(super) summary: String,
+    entries: Vec<Value>,
+}
+
+impl Output {
+    fn parse(run: Run) -> Self {
+        let report: Value = serde_json::from_str(&run.stdout).unwrap_or_default();
+        let entries = report["clusters"].as_array().cloned().unwrap_or_default();
+        let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
+
+        let mut hints = Vec::new();
+        let mut lines = Vec::new();
+        for entry in &entries {
+            for hint in entry["hints"].as_array().unwrap() {
+                hints.push((text(&entry["cluster"]), text(hint)));
+            }
+            let fields =
+                ["cluster", "reason", "message", "waiting_for"].map(|field| text(&entry[field]));
+            lines.push(format!("    {} {}", fields.join(" | "), entry["hints"]));
+        }
+        if entries.is_empty() {
+            lines.push(format!("    {}", run.stderr.trim_end()));
+        }
+        Self {
+            code: run.code,
+            hints,
+            error: run.stderr,
+            summary: lines.join("\n"),
+            entries,
+        }
+    }
+
+    /// Returns whether every cluster that names a pull request waits for its approval.
+    pub(super) fn requests_merge(&self, number: u64) -> bool {
+        let request = format!("approval of https://forge/{number}");
+        let mut own = self
+            .entries
+            .iter()
+            .filter(|entry| entry["pull_request"]["number"] == number)
+            .peekable();
+        own.peek().is_some() && own.all(|entry| entry["waiting_for"] == request)
+    }
+
+    /// Returns each word of the printed `kubectl delete` commands, with its cluster.
+    pub(super) fn deletions(&self) -> Vec<(String, String)> {
+        let mut deletions = Vec::new();
+        for (cluster, hint) in &self.hints {
+            for command in hint
+                .split(['\n', ';', '&'])
+                .filter(|command| command.contains("kubectl delete "))
+            {
+                deletions.extend(
+                    command
+                        .split(' ')
+                        .map(|word| (cluster.clone(), word.to_owned())),
+                );
+            }
+        }
+        deletions
+    }
+}
+
+impl Estate {
+    pub(super) fn run_advance(&mut self) -> Output {
+        self.prepare_servers();
+        let now = self.world.now;
+
+        let template = self.world.command(&[]);
+        let clone = template.get_current_dir().unwrap();
+        let program = env_var("LEEWARD_CALENDAR_PROGRAM").unwrap_or_else(|| LEEWARD.into());
+        let run = run_without_leak(
+            Command::new(program)
+                .args(["advance", "--format", "json"])
+                .current_dir(clone)
+                .env_clear()
+                .envs(
+                    template
+                        .get_envs()
+                        .filter_map(|(name, value)| Some((name, value?))),
+                )
+                .env("GIT_AUTHOR_DATE", now.to_string())
+                .env("GIT_COMMITTER_DATE", now.to_string()),
+        );
+        std::fs::remove_dir_all(clone).unwrap();
+
+        for site in &self.world.sites {
+            for cluster in self
+                .live
+                .values_mut()
+                .filter(|cluster| cluster.manifest.site == site.name)
+            {
+                cluster.read_backups(site.backups(), &self.storages, now);
+            }
+        }
+        self.world.hosted.forge.edit(|state| {
+            for pull in &mut state.pulls {
+                pull.created_at.get_or_insert_with(|| now.to_string());
+            }
+        });
+        Output::parse(run)
+    }
+
+    /// Lets the fake servers show the present state.
+    fn prepare_servers(&mut self) {
+        let (now, fault) = (self.world.now, self.access_fault);
+        for storage in &self.storages.all {
+            storage.store.set_clock(now);
+            storage.store.s3.server.clear_requests();
+        }
+
+        for site in &self.world.sites {
+            site.api.server.clear_requests();
+            site.api
+                .set_down(fault == Some(AccessFault::SiteDown) && site.name == "us");
+            for resource in ["perconaxtradbclusterbackups", "deployments", "jobs", "pods"] {
+                for object in site.api.objects(resource) {
+                    site.api.remove(&object_path(&object));
+                }
+            }
+            for cluster in self
+                .live
+                .values_mut()
+                .filter(|cluster| cluster.manifest.site == site.name)
+            {
+                cluster.upload_binlogs(&self.storages, now);
+                cluster.publish(&site.api, now);
+            }
+        }
+
+        let forge = &self.world.hosted.forge.server;
+        forge.clear_requests();
+        forge.intercept(move |request| match fault? {
+            AccessFault::ForgeDown => Some(git_http::error(502)),
+            AccessFault::TokenExpired if request.header("authorization").is_some() => {
+                Some(error_response(401, "the token has expired"))
+            }
+            _ => None,
+        });
+    }
+}

@@ -1,0 +1,325 @@
+//! A live cluster, and what the operator does with it in each minute.
+
+use std::ops::Range;
+
+use jiff::Timestamp;
+use serde_json::{Value, json};
+
+use super::backup::{BackupJob, Mishap};
+use super::collector::Collector;
+use super::minutes;
+use super::repository::{Manifest, RETENTION};
+use super::storage::{BUCKET, Storages};
+use crate::advance::judge::truth::{Creator, Phase};
+use crate::support::kube_api::FakeKubeApi;
+use crate::support::stored_backup::{BackupFiles, binlog_between, gtid_cache};
+
+/// The time in which a new or upgraded cluster becomes ready.
+const ROLLOUT_MINUTES: i64 = 25;
+const SCHEDULE_LABEL: &str = "percona.com/backup-ancestor";
+const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
+/// The operator keeps this many entries in `status.conditions`.
+const MAX_CONDITIONS: usize = 20;
+
+pub(super) struct LiveCluster {
+    pub(super) manifest: Manifest,
+    pub(super) phase: Phase,
+    pub(super) collector: Option<Collector>,
+    pub(super) jobs: Vec<BackupJob>,
+    pub(super) next_mishap: Option<Mishap>,
+    pub(super) restores: Vec<Range<Timestamp>>,
+    pub(super) due_at: Option<Timestamp>,
+    created_at: Timestamp,
+    ready_at: Timestamp,
+    /// Each value of `status.state`, and when it began.
+    states: Vec<(&'static str, Timestamp)>,
+}
+
+impl LiveCluster {
+    pub(super) fn create(manifest: Manifest, now: Timestamp) -> Self {
+        Self {
+            manifest,
+            phase: Phase::Initializing,
+            collector: None,
+            jobs: Vec::new(),
+            next_mishap: None,
+            restores: Vec::new(),
+            due_at: None,
+            created_at: now,
+            ready_at: now + minutes(ROLLOUT_MINUTES),
+            states: vec![("initializing", now)],
+        }
+    }
+
+    pub(super) fn apply(&mut self, manifest: Manifest, now: Timestamp) {
+        if manifest.object["spec"]["pxc"] != self.manifest.object["spec"]["pxc"] {
+            self.ready_at = now + minutes(ROLLOUT_MINUTES);
+        }
+        self.manifest = manifest;
+    }
+
+    pub(super) fn restored_at(&self, now: Timestamp) -> Option<Timestamp> {
+        self.restores
+            .iter()
+            .map(|restore| restore.end)
+            .rfind(|end| *end <= now)
+    }
+
+    pub(super) fn work(&mut self, storages: &Storages, backup_minutes: i64, now: Timestamp) {
+        self.run_collector(storages, now);
+        self.update_state(now);
+        self.run_schedules(storages, now);
+
+        let (timeline, transaction) = self.position(now);
+        let mut has_new_backup = false;
+        for job in self
+            .jobs
+            .iter_mut()
+            .filter(|job| job.backup.ended_at.is_none())
+        {
+            let storage = storages.get(job.backup.server);
+            job.work(storage, self.phase == Phase::Ready, backup_minutes, now);
+            if job.backup.has_succeeded() {
+                let files = BackupFiles::on_timeline(&timeline, transaction);
+                storage.store.put(BUCKET, files.objects(&job.path));
+                has_new_backup = true;
+            }
+        }
+        if has_new_backup {
+            self.apply_retention(storages);
+        }
+    }
+
+    /// Returns the UUID and the number of the last transaction. There is one in each minute, and a
+    /// restore starts a new UUID.
+    fn position(&self, now: Timestamp) -> (String, u64) {
+        let start = self.restored_at(now).unwrap_or(self.created_at);
+        let timeline = format!("{:08x}-71ca-11e1-9e33-c80aa9429562", start.as_second());
+        (
+            timeline,
+            now.duration_since(start).as_mins().unsigned_abs() + 2,
+        )
+    }
+
+    fn run_collector(&mut self, storages: &Storages, now: Timestamp) {
+        let current = self.collector.as_ref().map(|collector| &collector.location);
+        match (&self.manifest.binlogs, self.phase) {
+            (None, _) | (_, Phase::Restoring) => self.collector = None,
+            (Some(location), Phase::Ready) if current != Some(location) => {
+                self.collector = Some(Collector::start(location.clone(), now));
+            }
+            _ => {}
+        }
+        if let Some(collector) = &mut self.collector {
+            collector.work(storages, now);
+        }
+    }
+
+    fn update_state(&mut self, now: Timestamp) {
+        let is_crashing = self
+            .collector
+            .as_ref()
+            .is_some_and(|collector| collector.error.is_some());
+        let has_backup = self.jobs.iter().any(|job| job.backup.has_succeeded());
+        let (phase, state) = match self
+            .restores
+            .last()
+            .map(|restore| restore_state(restore, now))
+        {
+            Some("Stopping Cluster") => (Phase::Restoring, "stopping"),
+            Some("Restoring") => (Phase::Restoring, "paused"),
+            Some("Starting Cluster") => (Phase::Restoring, "initializing"),
+            _ if is_crashing && has_backup => (Phase::Error, "error"),
+            _ if now < self.ready_at => (Phase::Initializing, "initializing"),
+            _ => (Phase::Ready, "ready"),
+        };
+
+        self.phase = phase;
+        if self.state() != state {
+            self.states.push((state, now));
+        }
+        if self.states.len() > MAX_CONDITIONS {
+            self.states.remove(0);
+        }
+    }
+
+    pub(super) fn state(&self) -> &'static str {
+        self.states.last().unwrap().0
+    }
+
+    /// Runs the schedules, which are all daily and on the hour.
+    fn run_schedules(&mut self, storages: &Storages, now: Timestamp) {
+        if now.as_second() % 3600 != 0 {
+            return;
+        }
+        let cron = now.strftime("0 %-H * * *").to_string();
+        let schedules = self.manifest.object["spec"]["backup"]["schedule"]
+            .as_array()
+            .unwrap();
+        let Some(schedule) = schedules
+            .iter()
+            .find(|schedule| schedule["schedule"] == cron)
+        else {
+            return;
+        };
+        self.due_at = Some(now);
+        if self.phase != Phase::Ready {
+            return;
+        }
+
+        let object = json!({
+            "apiVersion": "pxc.percona.com/v1",
+            "kind": "PerconaXtraDBClusterBackup",
+            "metadata": {
+                "name": format!("cron-{}-{}", self.manifest.name(), now.strftime("%Y%m%d%H")),
+                "namespace": "shop",
+                "labels": {
+                    SCHEDULE_LABEL: format!("1a2b3-{}", schedule["name"].as_str().unwrap()),
+                    "percona.com/backup-type": "cron",
+                },
+                "finalizers": ["percona.com/delete-backup"],
+            },
+            "spec": {"pxcCluster": self.manifest.name(), "storageName": schedule["storageName"]},
+        });
+        let location = storages.locate(&self.manifest.object, &schedule["storageName"]);
+        let mut job = BackupJob::new(object, location, Creator::Schedule, now);
+        job.mishap = self.next_mishap.take();
+        self.jobs.push(job);
+    }
+
+    fn apply_retention(&mut self, storages: &Storages) {
+        let mut newer = Vec::new();
+        let mut expired = Vec::new();
+        for job in self
+            .jobs
+            .iter()
+            .rev()
+            .filter(|job| job.backup.has_succeeded())
+        {
+            if let Some(schedule) = job.object["metadata"]["labels"][SCHEDULE_LABEL].as_str() {
+                if newer.iter().filter(|other| **other == schedule).count() >= RETENTION {
+                    expired.push(job.backup.name.clone());
+                }
+                newer.push(schedule);
+            }
+        }
+        self.delete_backups(storages, |job| expired.contains(&job.backup.name));
+    }
+
+    pub(super) fn delete_backups(
+        &mut self,
+        storages: &Storages,
+        is_deleted: impl Fn(&BackupJob) -> bool,
+    ) {
+        for job in self.jobs.extract_if(.., |job| is_deleted(job)) {
+            storages.get(job.backup.server).delete(&job.path);
+        }
+    }
+
+    /// Takes over the Backups that leeward has created or annotated.
+    pub(super) fn read_backups(
+        &mut self,
+        objects: Vec<Value>,
+        storages: &Storages,
+        now: Timestamp,
+    ) {
+        for object in objects {
+            let name = &object["metadata"]["name"];
+            if let Some(job) = self.jobs.iter_mut().find(|job| *name == job.backup.name) {
+                job.object = object;
+            } else if object["spec"]["pxcCluster"] == self.manifest.name() {
+                let location =
+                    storages.locate(&self.manifest.object, &object["spec"]["storageName"]);
+                self.jobs
+                    .push(BackupJob::new(object, location, Creator::Leeward, now));
+            }
+        }
+    }
+
+    /// Uploads the present history as one binlog, because the nodes never purge theirs.
+    pub(super) fn upload_binlogs(&mut self, storages: &Storages, now: Timestamp) {
+        let Some(Collector {
+            location,
+            error: None,
+            ..
+        }) = &self.collector
+        else {
+            return;
+        };
+        let start = self.restored_at(now).unwrap_or(self.created_at);
+        let (timeline, transaction) = self.position(now);
+        let storage = storages.get(location.server);
+        storage.delete(&format!("{}/binlog_{}", location.folder, start.as_second()));
+        storage.store.put(
+            BUCKET,
+            binlog_between(
+                &location.folder,
+                start,
+                now,
+                &format!("{timeline}:1-{transaction}"),
+            ),
+        );
+        storage.store.put(BUCKET, gtid_cache(&location.folder));
+
+        for job in &mut self.jobs {
+            if job.backup.ended_at > Some(start) && !storage.is_target() {
+                job.backup.restores_until = Some(now);
+            }
+        }
+    }
+
+    /// Stores the cluster and everything that belongs to it.
+    pub(super) fn publish(&self, api: &FakeKubeApi, now: Timestamp) {
+        let name = self.manifest.name();
+        let conditions: Vec<Value> = self
+            .states
+            .iter()
+            .map(|(state, time)| json!({"type": state, "status": "True", "lastTransitionTime": time}))
+            .collect();
+        let mut object = self.manifest.object.clone();
+        object["metadata"]["annotations"][LAST_APPLIED] = object.to_string().into();
+        object["metadata"]["generation"] = 1.into();
+        object["metadata"]["creationTimestamp"] = json!(self.created_at);
+        object["status"] =
+            json!({"state": self.state(), "observedGeneration": 1, "conditions": conditions});
+        if matches!(self.state(), "stopping" | "paused") {
+            object["spec"]["pause"] = true.into();
+        }
+        api.put(object);
+
+        for (number, restore) in self.restores.iter().enumerate() {
+            api.put(json!({
+                "apiVersion": "pxc.percona.com/v1",
+                "kind": "PerconaXtraDBClusterRestore",
+                "metadata": {
+                    "name": format!("restore-{name}-{number}"),
+                    "namespace": "shop",
+                    "creationTimestamp": restore.start,
+                },
+                "spec": {"pxcCluster": name, "backupName": "earlier"},
+                "status": {
+                    "state": restore_state(restore, now),
+                    "completed": (restore.end <= now).then_some(restore.end),
+                },
+            }));
+        }
+        if let Some(collector) = &self.collector {
+            collector.publish(api, name);
+        }
+        for job in &self.jobs {
+            job.publish(api);
+        }
+    }
+}
+
+fn restore_state(restore: &Range<Timestamp>, now: Timestamp) -> &'static str {
+    if now >= restore.end {
+        "Succeeded"
+    } else if now >= restore.end - minutes(ROLLOUT_MINUTES) {
+        "Starting Cluster"
+    } else if now >= restore.start + minutes(5) {
+        "Restoring"
+    } else {
+        "Stopping Cluster"
+    }
+}
