@@ -189,7 +189,12 @@ pub(crate) fn binlog_with_set(folder: &str, start: &str, gtid_set: &str) -> Obje
     )
 }
 
-pub(crate) fn binlog_between(folder: &str, start: Timestamp, end: Timestamp, gtid_set: &str) -> Objects {
+pub(crate) fn binlog_between(
+    folder: &str,
+    start: Timestamp,
+    end: Timestamp,
+    gtid_set: &str,
+) -> Objects {
     const ROTATE_EVENT: u8 = 4;
     const EVENT_SIZE: u32 = 44;
 

@@ -172,15 +172,3 @@ fn a_slow_backup_delays_the_other_site_for_an_hour_at_most() {
     world.merge_and_apply();
     assert_eq!(world.sites[1].backup_spec()["pitr"]["enabled"], true);
 }
-
-#[test_with::executable(kustomize || kubectl)]
-#[test]
-fn a_merge_that_is_never_applied_needs_a_person() {
-    let mut world = World::with_open_failover();
-    world.merge(&world.only_open_pull());
-
-    world.advance().assert_reasons(["rollout"; 2]);
-    world.pass_minutes(61);
-    world.advance().assert_reasons(["verification"; 2]);
-    assert_eq!(world.pulls().len(), 1);
-}

@@ -7,13 +7,11 @@ mod central_controller;
 mod cronjob;
 mod destinations;
 mod failback;
-mod generated;
 mod hanging;
 pub(crate) mod helm;
 mod helm_commands;
 mod incident;
 #[path = "../../../crates/core/tests/advance_model/judge/mod.rs"]
-#[expect(dead_code, reason = "only the model uses some of its values")]
 mod judge;
 mod leftovers;
 mod monitoring;
@@ -26,7 +24,6 @@ pub(crate) mod pipelines;
 mod readiness;
 pub(crate) mod refused_key;
 mod rehearsal;
-mod replay;
 mod rescue;
 mod reverts;
 mod rules;

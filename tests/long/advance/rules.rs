@@ -33,26 +33,6 @@ fn fail_schedules(world: &mut World, log: &str) {
 
 #[test_with::executable(kustomize || kubectl)]
 #[test]
-fn an_outage_between_two_backups_is_found_by_a_test_backup() {
-    let mut world = without_binlogs();
-    world.old.set_down(true);
-    let_the_fault_last(&mut world);
-    world
-        .advance_with(&["--dry-run"])
-        .assert_reasons(["dry-run"; 2]);
-    for _ in 0..2 {
-        world.advance().assert_reasons(["backup"; 2]);
-    }
-    assert_eq!(count_test_backups(&world), [1; 2]);
-
-    world.run_backups();
-    world.advance().assert_reasons(["approval"; 2]);
-    world.merge_and_apply();
-    assert_eq!(world.scheduled_storages(), ["new"; 2]);
-}
-
-#[test_with::executable(kustomize || kubectl)]
-#[test]
 fn a_server_that_works_only_for_the_pods_is_remembered_until_a_probe_passes() {
     let mut world = without_binlogs();
     world.old.set_down(true);

@@ -1,9 +1,11 @@
-//! Checks the five rules of `advance` on a model, with the real decision function.
+//! Checks the rules of `advance` on a model, with the real decision function.
 //!
 //! `LEEWARD_MODEL_CASES` sets the number of random histories, and `LEEWARD_LAWS_SEED` their seed.
 
 #![expect(clippy::unwrap_used, reason = "a test may panic")]
 
+#[expect(dead_code, reason = "only the calendar uses some of its values")]
+mod judge;
 mod model;
 
 use std::fmt::Debug;
@@ -14,7 +16,8 @@ use proptest::prelude::*;
 use proptest::test_runner::{Config, RngSeed, TestRunner};
 use proptest_state_machine::{ReferenceStateMachine, StateMachineTest};
 
-use model::{Condition, Event, Place, Setup, World};
+use judge::truth::Condition;
+use model::{Event, Place, Setup, World};
 
 const DEFAULT_CASES: u32 = 200;
 
@@ -136,7 +139,7 @@ fn the_rules_hold_after_every_three_disturbances() {
             }
         }
         world.finish();
-        runs += world.run_count;
+        runs += world.judge.score.runs;
     }
     println!(
         "{sequences} sequences, {runs} runs, {:.0?}",

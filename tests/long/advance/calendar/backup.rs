@@ -33,7 +33,6 @@ pub(super) struct BackupJob {
     failing_minutes: i64,
     /// The end and the log of the last failed pod.
     failed_pod: Option<(Timestamp, String)>,
-    error: &'static str,
 }
 
 impl BackupJob {
@@ -66,7 +65,6 @@ impl BackupJob {
             uploading_minutes: 0,
             failing_minutes: 0,
             failed_pod: None,
-            error: "",
         }
     }
 
@@ -83,8 +81,7 @@ impl BackupJob {
             if is_ready && self.mishap != Some(Mishap::NeverStarts) {
                 self.backup.state = BackupState::Running;
             } else if self.is_past("startingDeadlineSeconds", now) {
-                self.error = "starting deadline seconds exceeded";
-                self.end(BackupState::DeadlinePassed, now);
+                self.end(BackupState::NeverStarted, now);
             }
             return;
         }
@@ -100,7 +97,7 @@ impl BackupJob {
         } else if self.uploading_minutes >= needed_minutes {
             BackupState::Stored
         } else if self.is_past("activeDeadlineSeconds", now) {
-            BackupState::DeadlinePassed
+            BackupState::Stopped
         } else {
             self.upload(error, now);
             return;
@@ -138,18 +135,19 @@ impl BackupJob {
         let mut object = self.object.clone();
         let (state, job_failure) = match self.backup.state {
             BackupState::Waiting => return api.put(object),
+            BackupState::NeverStarted => {
+                object["status"] =
+                    json!({"state": "Failed", "error": "starting deadline seconds exceeded"});
+                return api.put(object);
+            }
             BackupState::Running => ("Running", None),
             BackupState::Stored | BackupState::Lost => ("Succeeded", None),
-            BackupState::DeadlinePassed => ("Failed", Some("DeadlineExceeded")),
+            BackupState::Stopped => ("Failed", Some("DeadlineExceeded")),
             BackupState::StorageFailed | BackupState::DatabaseFailed => {
                 ("Failed", Some("BackoffLimitExceeded"))
             }
         };
-        object["status"] = json!({"state": state, "error": self.error});
-        if !self.error.is_empty() {
-            return api.put(object);
-        }
-
+        object["status"] = json!({"state": state});
         object["status"]["s3"] = self.location.s3.clone();
         object["status"]["destination"] = format!("s3://{BUCKET}/{}", self.path).into();
         if self.backup.has_succeeded() {

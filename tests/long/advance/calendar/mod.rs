@@ -56,12 +56,16 @@ const SAMPLE: [&[Scene]; 3] = [
         Scene::ErasedBucket,
         Scene::OutageAfterRestart,
     ],
-    &[Scene::DeadBinlogServer, Scene::OutageWithSlowBackups],
+    &[
+        Scene::DeadBinlogServer,
+        Scene::OutageWithSlowBackups,
+        Scene::StalledFlux,
+    ],
 ];
 
 #[test_with::executable(kustomize || kubectl)]
 #[test]
-fn the_rules_hold_in_a_sample_of_scenes() {
+fn a_sample_of_scenes_breaks_no_rule() {
     let mut total = Score::default();
     for (seed, scenes) in (0..).zip(SAMPLE) {
         total.add(play_scenes(seed, scenes));

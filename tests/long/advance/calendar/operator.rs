@@ -167,24 +167,36 @@ impl LiveCluster {
             return;
         }
 
+        let mut job = self.new_job(&schedule["storageName"], Creator::Schedule, storages, now);
+        job.object["metadata"]["finalizers"] = json!(["percona.com/delete-backup"]);
+        job.object["metadata"]["labels"] = json!({
+            SCHEDULE_LABEL: format!("1a2b3-{}", schedule["name"].as_str().unwrap()),
+            "percona.com/backup-type": "cron",
+        });
+        job.mishap = self.next_mishap.take();
+        self.jobs.push(job);
+    }
+
+    pub(super) fn new_job(
+        &self,
+        storage: &Value,
+        creator: Creator,
+        storages: &Storages,
+        now: Timestamp,
+    ) -> BackupJob {
+        let cluster = self.manifest.name();
         let object = json!({
             "apiVersion": "pxc.percona.com/v1",
             "kind": "PerconaXtraDBClusterBackup",
-            "metadata": {
-                "name": format!("cron-{}-{}", self.manifest.name(), now.strftime("%Y%m%d%H")),
-                "namespace": "shop",
-                "labels": {
-                    SCHEDULE_LABEL: format!("1a2b3-{}", schedule["name"].as_str().unwrap()),
-                    "percona.com/backup-type": "cron",
-                },
-                "finalizers": ["percona.com/delete-backup"],
-            },
-            "spec": {"pxcCluster": self.manifest.name(), "storageName": schedule["storageName"]},
+            "metadata": {"name": format!("{cluster}-{}", now.strftime("%F-%H%M")), "namespace": "shop"},
+            "spec": {"pxcCluster": cluster, "storageName": storage},
         });
-        let location = storages.locate(&self.manifest.object, &schedule["storageName"]);
-        let mut job = BackupJob::new(object, location, Creator::Schedule, now);
-        job.mishap = self.next_mishap.take();
-        self.jobs.push(job);
+        BackupJob::new(
+            object,
+            storages.locate(&self.manifest.object, storage),
+            creator,
+            now,
+        )
     }
 
     fn apply_retention(&mut self, storages: &Storages) {

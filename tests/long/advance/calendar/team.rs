@@ -6,7 +6,7 @@ use super::estate::Estate;
 use super::job::Output;
 use super::repository::build;
 use crate::advance::judge::run::{PullRequest, Purpose, Review, Run};
-use crate::advance::judge::truth::{BackupState, Destinations};
+use crate::advance::judge::truth::{BackupState, Creator, Destinations};
 use crate::support::forge::fake::state::StoredPull;
 
 /// What people do with the pull requests that a run asks them to merge.
@@ -81,18 +81,15 @@ impl Team {
         }
         if run.has_failed {
             delete_backups(estate, output, run);
+            start_backups(estate, output);
         }
 
         let is_unwanted = |pull: &PullRequest| {
-            let flag = format!(
-                "--incident {} ",
+            let command = format!(
+                "leeward withdraw {}",
                 pull.incident.trim_start_matches("leeward/")
             );
-            pull.review == Review::Held
-                && output
-                    .hints
-                    .iter()
-                    .any(|(_, hint)| hint.contains("--withdraw") && hint.contains(&flag))
+            pull.review == Review::Held && output.hints.iter().any(|(_, hint)| *hint == command)
         };
         let pull = run.open_pulls().find(|pull| {
             is_unwanted(pull) || (pull.review == Review::Requested && !pull.changes.is_empty())
@@ -105,6 +102,9 @@ impl Team {
 
         if self.habit == Habit::Close || is_unwanted(pull) {
             estate.world.close(&stored);
+            if is_unwanted(pull) {
+                estate.world.delete_branch(&stored);
+            }
             self.declined.push(PullRequest {
                 review: Review::Declined,
                 ..pull.clone()
@@ -147,6 +147,24 @@ fn try_merge(estate: &Estate, pull: &StoredPull) -> BTreeMap<String, Destination
     }
     clone.git(&["reset", "-q", "--hard"]);
     changes
+}
+
+/// Starts the backups that the printed commands ask for on a named storage.
+fn start_backups(estate: &mut Estate, output: &Output) {
+    for (name, hint) in &output.hints {
+        if let Some((_, storage)) = hint.split_once("--test-storage ")
+            && let Some(cluster) = estate.live.get_mut(name)
+            && cluster.jobs.iter().all(|job| job.backup.ended_at.is_some())
+        {
+            let job = cluster.new_job(
+                &storage.into(),
+                Creator::Person,
+                &estate.storages,
+                estate.world.now,
+            );
+            cluster.jobs.push(job);
+        }
+    }
 }
 
 /// Runs the printed deletions. If told to inspect the backups, people delete those that are lost or on a

@@ -1,6 +1,6 @@
 //! No false alarm: a failing run, a failover and a test backup each need a cause.
 
-use jiff::SignedDuration;
+use jiff::{SignedDuration, Timestamp};
 
 use super::danger::{Danger, find_missing_backup, list_dangers};
 use super::run::Run;
@@ -86,6 +86,7 @@ impl Judge {
             let states: Vec<BackupState> = cluster
                 .failures_on(server)
                 .map(|backup| backup.state)
+                .filter(|state| *state != BackupState::Stopped)
                 .collect();
             !matches!(states[..], [] | [BackupState::DatabaseFailed])
         };
@@ -115,7 +116,11 @@ impl Judge {
             );
         }
 
-        let has_cause = cluster.has_incident
+        // Limit: one test backup finds out whether the pods can use a server that leeward cannot reach.
+        let is_first_contact =
+            truth.server(cluster.live.backups).is_hidden && count_since(Timestamp::MIN) == 1;
+        let has_cause = is_first_contact
+            || cluster.has_incident
             || run
                 .pulls
                 .iter()

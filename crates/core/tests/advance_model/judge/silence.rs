@@ -6,7 +6,7 @@ use super::danger::{Danger, list_dangers};
 use super::pulls::can_work;
 use super::run::Run;
 use super::score::Rule;
-use super::truth::{Backup, BackupState, Cluster, Creator, Destinations, Phase, Truth};
+use super::truth::{Backup, BackupState, Cluster, Creator, Destinations, Phase, ServerName, Truth};
 use super::{Judge, limits};
 
 impl Judge {
@@ -90,13 +90,10 @@ impl Judge {
             Danger::Initializing => age <= Some(limits::ROLLOUT),
             Danger::Restoring => age <= Some(limits::RESTORE),
             Danger::CrashingCollector => false,
-            // Limit: one backup for each site has to confirm a fault that only the probe sees.
-            Danger::BrokenStorage(server) => truth
-                .clusters
-                .iter()
-                .filter(|other| other.site == cluster.site && other.phase == Phase::Ready)
-                .flat_map(|other| other.backups_on(server))
-                .any(|backup| is_in_progress(backup, self.now)),
+            Danger::BrokenStorage(server) => is_being_tested(truth, cluster, server),
+            Danger::NoBackup if cluster.backups.is_empty() => {
+                self.now <= cluster.committed_at + limits::ROLLOUT
+            }
             Danger::BinlogsOff => {
                 self.expects_backup(cluster) || self.waits_for_others(truth, cluster)
             }
@@ -139,6 +136,18 @@ pub(super) fn is_in_progress(backup: &Backup, now: Timestamp) -> bool {
         BackupState::Running => now < backup.created_at + limits::BACKUP,
         _ => false,
     }
+}
+
+/// Limit: a failover may wait for a backup that confirms the fault on that site, or that tries the
+/// original storage.
+fn is_being_tested(truth: &Truth, cluster: &Cluster, broken: ServerName) -> bool {
+    truth
+        .clusters
+        .iter()
+        .filter(|other| other.site == cluster.site && other.phase == Phase::Ready)
+        .flat_map(|other| &other.backups)
+        .filter(|backup| backup.server == broken || backup.server == cluster.declared.backups)
+        .any(|backup| is_in_progress(backup, truth.now))
 }
 
 fn has_schedule_failed(cluster: &Cluster) -> bool {

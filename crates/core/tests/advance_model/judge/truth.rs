@@ -52,7 +52,9 @@ pub(crate) enum BackupState {
     Lost,
     StorageFailed,
     DatabaseFailed,
-    DeadlinePassed,
+    NeverStarted,
+    /// The deadline that leeward gave it has stopped its upload.
+    Stopped,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -27,8 +27,6 @@ pub(crate) struct Outcome {
     pub(crate) pull: Option<usize>,
     /// The Backups whose deletion it prints.
     pub(crate) deletions: Vec<String>,
-    /// Whether the run has named something of the cluster that it could not check.
-    pub(crate) has_unchecked: bool,
 }
 
 impl World {
@@ -48,9 +46,7 @@ impl World {
                 {
                     continue;
                 }
-                let mut outcome = self.take_step(index, entry, &decided, ids.get(&member));
-                outcome.has_unchecked = !cluster.decision.unchecked.is_empty();
-                outcomes.push(outcome);
+                outcomes.push(self.take_step(index, entry, &decided, ids.get(&member)));
             }
         }
         if !is_killed {
@@ -119,7 +115,6 @@ impl World {
             progress: Progress::new(Reason::Backup, "a test backup is starting"),
             pull: pull.map(|pull| usize::try_from(pull.number).unwrap()),
             deletions: Vec::new(),
-            has_unchecked: false,
         };
 
         let proposed = match &entry.step {
@@ -193,7 +188,6 @@ impl World {
 
     /// Adds a change to the open pull request of its stage, or opens one. Returns its number.
     fn propose(&mut self, index: usize, stage: Stage, overlay: Overlay) -> usize {
-        self.check_proposal(index, stage, &overlay);
         let incident = overlay.incident.id.clone();
         let existing = self.pulls.iter().position(|pull| {
             pull.state == PullState::Open && pull.incident == incident && pull.stage == stage

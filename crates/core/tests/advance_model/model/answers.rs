@@ -8,21 +8,24 @@ use leeward_core::diagnose::{Cause, Confidence, Remedy, TrackRecord};
 use leeward_core::integrity::Restorability;
 use leeward_core::model::finding::{Finding, ids};
 use leeward_core::model::incident::Stage;
-use leeward_core::model::observed::{BackupObject, BackupState};
+use leeward_core::model::observed::{BackupObject, BackupState, RestoreObject};
 use leeward_core::readiness::{
     Health, OutageRehearsal, ProvenRecovery, RehearsalError, unchecked_target,
 };
 use leeward_core::verify::{Check, CheckName, Verdict};
+use serde_json::json;
 
 use super::cluster::{Cluster, Fate, Overlay};
 use super::deletion::check_backup;
-use super::world::{Condition, Place, PullState, World};
+use super::world::{Place, PullState, World};
+use crate::judge::truth::Condition;
 
 impl Condition {
     fn cause(self) -> Cause {
         match self {
             Self::Up => Cause::Healthy,
             Self::Down => Cause::EndpointUnreachable,
+            Self::CertificateExpired => Cause::TlsExpired,
             Self::Full => Cause::StorageFull,
             Self::RefusesKey => Cause::AccessKeyUnknown,
         }
@@ -48,7 +51,16 @@ impl World {
                     binlog_problem: Ok(None),
                 });
             }
-            Fact::Restores => facts.restores = Some(Ok(Vec::new())),
+            Fact::Restores => {
+                let restore = cluster.restored_at.map(|time| {
+                    RestoreObject::from_value(&json!({
+                        "metadata": {"name": "restore", "creationTimestamp": time},
+                        "spec": {"pxcCluster": cluster.id.name},
+                        "status": {"state": "Succeeded", "completed": time},
+                    }))
+                });
+                facts.restores = Some(Ok(restore.into_iter().collect()));
+            }
             Fact::SettledSpec => {
                 let mut history = cluster.history.iter();
                 let settled = history.rfind(|(time, _)| *time + MAX_ROLLOUT_TIME < self.now);

@@ -9,7 +9,8 @@ use leeward_core::model::observed::{BackupObject, BackupState, Meta, TestedChang
 use leeward_core::model::path::RepoPath;
 use serde_json::Value;
 
-use super::world::{Condition, Place};
+use super::world::Place;
+use crate::judge::truth::Condition;
 
 /// Where a cluster writes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -57,8 +58,14 @@ pub(crate) struct Cluster {
     pub(crate) is_suspended: bool,
     /// Whether the collector is in a crash loop, which blocks every backup.
     pub(crate) is_in_error: bool,
+    /// When it became `ready`, then `error`, and so on in turns.
+    pub(crate) transitions: Vec<Timestamp>,
+    /// When its schedule was last due.
+    pub(crate) due_at: Option<Timestamp>,
+    pub(crate) restored_at: Option<Timestamp>,
     pub(crate) backups: Vec<BackupObject>,
     pub(crate) fates: BTreeMap<String, Fate>,
+    pub(crate) end_times: BTreeMap<String, Timestamp>,
 }
 
 impl Cluster {
@@ -79,8 +86,12 @@ impl Cluster {
             live: manifest,
             is_suspended: false,
             is_in_error: false,
+            transitions: vec![now],
+            due_at: None,
+            restored_at: None,
             backups: Vec::new(),
             fates: BTreeMap::new(),
+            end_times: BTreeMap::new(),
         }
     }
 

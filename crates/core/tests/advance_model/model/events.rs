@@ -1,12 +1,15 @@
 //! The events of a history, and the two phases that end it.
 
-use leeward_core::advance::Reason;
+use jiff::SignedDuration;
 use leeward_core::model::incident::Stage;
 use leeward_core::model::path::RepoPath;
 
 use super::act::Outcome;
 use super::cluster::{Cluster, Fate};
-use super::world::{Condition, Place, PullState, World};
+use super::world::{Place, PullState, World};
+use crate::judge::Judge;
+use crate::judge::run::Run;
+use crate::judge::truth::Condition;
 
 /// While the faults last, merges alone get the backups running within this many runs. A full storage
 /// shows only at a scheduled backup, and each target can be full.
@@ -25,6 +28,10 @@ pub(crate) enum Event {
     UnattendedRun,
     KilledRun,
     Storage(Place, Condition),
+    /// A working server is down for the moment of one run.
+    Restart(Place),
+    /// A restore of the first cluster has just ended.
+    Restore,
     LoseData(Place),
     /// People close every open pull request.
     Close,
@@ -43,6 +50,9 @@ impl Event {
         let mut events = vec![
             Self::UnattendedRun,
             Self::KilledRun,
+            Self::Restart(Place::Old),
+            Self::Restart(Place::New),
+            Self::Restore,
             Self::Close,
             Self::Revert,
             Self::Patch,
@@ -65,11 +75,15 @@ impl Event {
 }
 
 impl World {
-    /// Returns the results if the event is a run.
-    pub(crate) fn apply(&mut self, event: Event) -> Vec<Outcome> {
+    pub(crate) fn apply(&mut self, event: Event) {
         self.log.push(format!("{event:?}"));
         match event {
-            Event::Run | Event::UnattendedRun | Event::KilledRun => return self.run(event, false),
+            Event::Run | Event::UnattendedRun | Event::KilledRun | Event::Restart(_) => {
+                self.run(event, false);
+            }
+            Event::Restore => {
+                self.clusters[0].restored_at = Some(self.now - SignedDuration::from_mins(1))
+            }
             Event::Storage(place, condition) => self.conditions[place as usize] = condition,
             Event::LoseData(place) => self.lose_data(place),
             Event::Close => {
@@ -105,7 +119,6 @@ impl World {
                 id.root = RepoPath::parse(&format!("moved/{}", id.root)).unwrap();
             }
         }
-        Vec::new()
     }
 
     fn new_cluster(&self) -> Cluster {
@@ -146,13 +159,22 @@ impl World {
         self.close_outdated_pulls();
     }
 
-    fn run(&mut self, event: Event, follows_advice: bool) -> Vec<Outcome> {
+    fn run(&mut self, event: Event, follows_advice: bool) -> Run {
+        let conditions = self.conditions;
+        if let Event::Restart(place) = event
+            && self.condition(place) == Condition::Up
+        {
+            self.conditions[place as usize] = Condition::Down;
+            self.reconcile();
+        }
+
         let outcomes = self.advance(event == Event::KilledRun);
         self.record(&outcomes);
-        self.run_count += 1;
+        let run = self.describe_run(&outcomes);
         if event != Event::KilledRun {
-            self.check_run(&outcomes);
+            self.judge.check_run(&self.truth(), &run);
         }
+        self.conditions = conditions;
 
         if event == Event::Run {
             for number in self.list_requested_merges(&outcomes) {
@@ -163,7 +185,7 @@ impl World {
             self.follow_advice(&outcomes);
         }
         self.pass_time();
-        outcomes
+        run
     }
 
     fn record(&mut self, outcomes: &[Outcome]) {
@@ -187,30 +209,36 @@ impl World {
     }
 
     /// Lets the faults last while people only merge. Then ends them, while people follow all advice.
+    /// Panics if the history has broken a rule.
     pub(crate) fn finish(&mut self) {
         self.log.push("the faults last".to_owned());
-        let first_pull = self.pulls.len();
-        let mut outcomes = Vec::new();
+        let start = self.now;
+        let mut run = Run::default();
         for _ in 0..RUNS_TO_RESCUE {
-            outcomes = self.run(Event::Run, false);
+            run = self.run(Event::Run, false);
         }
-        self.check_way_out(&outcomes, first_pull);
+        self.judge.check_way_out(&self.truth(), &run, start);
 
         self.log.push("the faults end".to_owned());
         self.conditions = [Condition::Up; 4];
         for count in 0..RUNS_TO_END {
-            let outcomes = self.run(Event::Run, true);
-            let is_protected = (0..self.clusters.len()).all(|index| self.is_protected(index));
-            self.check(
-                is_protected || count < RUNS_TO_PROTECT,
-                "a cluster is still not protected",
-            );
-
-            let is_idle = |outcome: &Outcome| outcome.progress.reason == Reason::NoFailure;
-            if is_protected && outcomes.iter().all(is_idle) {
-                return;
+            run = self.run(Event::Run, true);
+            let truth = self.truth();
+            let is_protected = truth
+                .clusters
+                .iter()
+                .all(|cluster| truth.is_protected(cluster));
+            if Judge::is_settled(&truth, &run) || (count >= RUNS_TO_PROTECT && !is_protected) {
+                break;
             }
         }
-        self.check(false, "the incident does not end");
+        self.judge.check_end(&self.truth(), &run);
+
+        let score = &self.judge.score;
+        assert!(
+            score.violations.is_empty(),
+            "{}\n{score}",
+            self.log.join("\n")
+        );
     }
 }

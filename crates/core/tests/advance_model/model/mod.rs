@@ -2,7 +2,7 @@
 //! storage servers, a buffer, the clusters of two sites, and the people who merge.
 //!
 //! `observe` and `answers` show the model's state to the real decision function, and `act` applies its
-//! decisions. `rules` judges the results by what really exists, without leeward's code.
+//! decisions. `truth` shows the results to the judge.
 
 mod act;
 mod answers;
@@ -11,8 +11,8 @@ mod deletion;
 mod events;
 mod observe;
 mod people;
-mod rules;
+mod truth;
 mod world;
 
 pub(crate) use events::Event;
-pub(crate) use world::{Condition, Place, Setup, World};
+pub(crate) use world::{Place, Setup, World};

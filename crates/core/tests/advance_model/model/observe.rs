@@ -16,10 +16,11 @@ use leeward_core::model::server_id::SiteId;
 use leeward_core::readiness::Health;
 use leeward_core::report::{ProposalStatus, PullRequestStatus};
 use leeward_core::suggestion::{Arguments, Flag, Subcommand, SuggestedCommand};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::cluster::{Cluster, Overlay};
-use super::world::{Condition, Place, PullState, World};
+use super::world::{Place, PullState, World};
+use crate::judge::truth::Condition;
 
 /// Commands without the flags that select a cluster.
 struct ShortCommands;
@@ -152,6 +153,7 @@ impl World {
             _ if place == Place::Buffer => Health::NotProbed,
             _ if self.is_hidden(place) => Health::CannotJudge(Cause::DnsFailure),
             Condition::Down => Health::Fails(Cause::EndpointUnreachable),
+            Condition::CertificateExpired => Health::Fails(Cause::TlsExpired),
             _ if !self.setup.reads_secrets => Health::Responds,
             Condition::Full if writes => Health::Fails(Cause::StorageFull),
             Condition::RefusesKey => Health::Fails(Cause::AccessKeyUnknown),
@@ -245,13 +247,13 @@ impl World {
 }
 
 fn to_state(cluster: &Cluster) -> ClusterState {
-    let mut state = ClusterState::from_value(&Value::Null);
-    state.meta.name.clone_from(&cluster.id.name);
-    state.meta.created_at = Some(cluster.created_at);
-    state.state = String::from(if cluster.is_in_error {
-        "error"
-    } else {
-        "ready"
-    });
-    state
+    let states = ["ready", "error"].into_iter().cycle();
+    let conditions: Vec<Value> = states
+        .zip(&cluster.transitions)
+        .map(|(state, time)| json!({"type": state, "lastTransitionTime": time}))
+        .collect();
+    ClusterState::from_value(&json!({
+        "metadata": {"name": cluster.id.name, "creationTimestamp": cluster.created_at},
+        "status": {"state": conditions.last().unwrap()["type"], "conditions": conditions},
+    }))
 }

@@ -11,9 +11,13 @@ use leeward_core::model::observed::{BackupObject, BackupState};
 use serde_json::{Value, json};
 
 use super::cluster::{Cluster, Fate, Overlay, Settings};
+use crate::judge::Judge;
+use crate::judge::truth::Condition;
 
 /// The time between two runs of `advance`.
 pub(crate) const INTERVAL: SignedDuration = SignedDuration::from_mins(30);
+/// Flux works this long after a run, and backups end this long before the next.
+const MARGIN: SignedDuration = SignedDuration::from_mins(5);
 /// The time between two scheduled backups.
 pub(crate) const PERIOD: SignedDuration = SignedDuration::from_hours(6);
 /// The number of backups that each schedule keeps.
@@ -62,20 +66,6 @@ impl Place {
                 json!({"type": "s3", "s3": {"endpointUrl": url, "bucket": format!("pxc/{folder}"), "credentialsSecret": "keys"}})
             }
         }
-    }
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Condition {
-    Up,
-    Down,
-    Full,
-    RefusesKey,
-}
-
-impl Condition {
-    pub(crate) fn is_readable(self) -> bool {
-        matches!(self, Self::Up | Self::Full)
     }
 }
 
@@ -205,9 +195,7 @@ pub(crate) struct World {
     pub(crate) clusters: Vec<Cluster>,
     /// A pull request's position is its number.
     pub(crate) pulls: Vec<Pull>,
-    /// When a probe of each server has last found it down.
-    pub(crate) last_seen_down: [Option<Timestamp>; 4],
-    pub(crate) run_count: usize,
+    pub(crate) judge: Judge,
     /// The events and results so far, for the message of a failed check.
     pub(crate) log: Vec<String>,
 }
@@ -225,8 +213,7 @@ impl World {
             conditions: [Condition::Up; 4],
             clusters: ["eu", "us"].map(new_cluster).into(),
             pulls: Vec::new(),
-            last_seen_down: [None; 4],
-            run_count: 0,
+            judge: Judge::default(),
             log: vec![format!("{setup:?}")],
         };
         world.pass_time();
@@ -249,22 +236,44 @@ impl World {
             && self.condition(place).is_readable()
     }
 
-    /// Returns whether a schedule is due before the next run.
-    pub(crate) fn is_schedule_due(&self) -> bool {
-        let period = |time: Timestamp| time.as_second() / PERIOD.as_secs();
-        period(self.now) != period(self.now + INTERVAL)
-    }
-
     /// Lets Flux and the operator work until the next run.
     pub(crate) fn pass_time(&mut self) {
-        let is_due = self.is_schedule_due();
-        self.now += INTERVAL;
-        let time = self.now - SignedDuration::from_mins(5);
+        let period = |time: Timestamp| time.as_second() / PERIOD.as_secs();
+        let next_run = self.now + INTERVAL;
+        let is_due = period(self.now) != period(next_run);
+        self.judge.watch(&self.truth());
 
+        self.now += MARGIN;
+        self.reconcile();
+        self.judge.watch(&self.truth());
+
+        let time = next_run - MARGIN;
         for cluster in &mut self.clusters {
-            let is_broken = |binlogs: Option<Place>| {
-                binlogs.is_some_and(|place| self.conditions[place as usize] != Condition::Up)
-            };
+            if is_due {
+                cluster.due_at = Some(time);
+            }
+            if cluster.is_in_error {
+                fail_test_backups(cluster, time);
+                continue;
+            }
+            if is_due {
+                let (name, live) = (format!("cron-{}", time.as_second()), cluster.live);
+                let backup = cluster.create_backup(name, live.backups.name(), None, time);
+                backup.schedule = Some(live.schedule());
+                backup.meta.finalizers = vec!["percona.com/delete-backup".to_owned()];
+            }
+            run_backups(cluster, self.conditions, time);
+        }
+        self.now = next_run;
+        self.judge.watch(&self.truth());
+    }
+
+    /// Applies Git, and updates the state of each cluster.
+    pub(crate) fn reconcile(&mut self) {
+        let is_broken = |binlogs: Option<Place>| {
+            binlogs.is_some_and(|place| self.conditions[place as usize] != Condition::Up)
+        };
+        for cluster in &mut self.clusters {
             // The operator removes a failing collector, but does not update it.
             let is_stuck = is_broken(cluster.live.binlogs) && cluster.git().binlogs.is_some();
             if !cluster.is_suspended {
@@ -275,29 +284,27 @@ impl World {
                 cluster.live = cluster.git();
                 cluster.live.binlogs = collector.or(cluster.live.binlogs);
             }
-            let mut backups = cluster.backups.iter();
-            cluster.is_in_error = is_broken(cluster.live.binlogs)
-                && backups.any(|backup| backup.state == BackupState::Succeeded);
 
-            if is_due {
-                let (name, live) = (format!("cron-{}", time.as_second()), cluster.live);
-                let backup = cluster.create_backup(name, live.backups.name(), None, time);
-                backup.schedule = Some(live.schedule());
-                backup.meta.finalizers = vec!["percona.com/delete-backup".to_owned()];
+            let mut backups = cluster.backups.iter();
+            let is_in_error = is_broken(cluster.live.binlogs)
+                && backups.any(|backup| backup.state == BackupState::Succeeded);
+            if is_in_error != cluster.is_in_error {
+                cluster.is_in_error = is_in_error;
+                cluster.transitions.push(self.now);
             }
-            if cluster.is_in_error {
-                // Only leeward's Backups have a deadline for their start.
-                for backup in &mut cluster.backups {
-                    if backup.tested_change.is_some() && !backup.state.is_finished() {
-                        backup.state = BackupState::Failed;
-                        cluster
-                            .fates
-                            .insert(backup.meta.name.clone(), Fate::NeverStarted);
-                    }
-                }
-            } else {
-                run_backups(cluster, self.conditions, time);
-            }
+        }
+    }
+}
+
+/// Only leeward's Backups have a deadline for their start.
+fn fail_test_backups(cluster: &mut Cluster, now: Timestamp) {
+    for backup in &mut cluster.backups {
+        if backup.tested_change.is_some() && !backup.state.is_finished() {
+            backup.state = BackupState::Failed;
+            cluster
+                .fates
+                .insert(backup.meta.name.clone(), Fate::NeverStarted);
+            cluster.end_times.insert(backup.meta.name.clone(), now);
         }
     }
 }
@@ -324,6 +331,7 @@ fn run_backups(cluster: &mut Cluster, conditions: [Condition; 4], now: Timestamp
             Place::Buffer => format!("pvc/xb-{name}"),
             _ => format!("s3://pxc/full/{name}-full"),
         };
+        cluster.end_times.insert(name.clone(), now);
         cluster.fates.insert(name, fate);
     }
 
