@@ -73,8 +73,7 @@ impl Judge {
                 Danger::Restoring => age >= Some(limits::RESTORE),
                 Danger::CrashingCollector => age >= Some(limits::LASTING_FAULT),
                 Danger::BackupDue | Danger::NoBackup => has_missed_schedule,
-                Danger::NewestBackupLost => true,
-                Danger::BrokenStorage(_) | Danger::BinlogsOff => false,
+                Danger::BrokenStorage(_) | Danger::NewestBackupLost | Danger::BinlogsOff => false,
             }
         })
     }
@@ -91,7 +90,13 @@ impl Judge {
             !matches!(states[..], [] | [BackupState::DatabaseFailed])
         };
 
-        has_failed(cluster.live.backups)
+        let newest = cluster
+            .backups
+            .iter()
+            .rfind(|backup| backup.has_succeeded());
+
+        newest.is_some_and(|backup| backup.state == BackupState::Lost)
+            || has_failed(cluster.live.backups)
             || has_failed(cluster.declared.backups)
             || cluster.backups.iter().any(|backup| {
                 let is_stuck = backup.ended_at.is_none() && !is_in_progress(backup, self.now);
