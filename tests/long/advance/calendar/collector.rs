@@ -63,15 +63,21 @@ impl Collector {
         let mut deployment = collector_deployment(&self.location.s3, self.error.is_none().into());
         deployment["metadata"]["name"] = format!("{cluster}-pitr").into();
         deployment["spec"]["selector"]["matchLabels"] = labels.clone();
-        let pod = format!("{cluster}-pitr-1");
-        for mut object in [deployment, collector_pod(&pod, self.restarts, &state)] {
+        let name = format!("{cluster}-pitr-1");
+        let mut pod = collector_pod(&name, self.restarts, &state);
+        if let Some(last_exit) = pod.pointer_mut("/status/containerStatuses/0/lastState/terminated")
+        {
+            last_exit["finishedAt"] = json!(self.changed_at);
+        }
+
+        for mut object in [deployment, pod] {
             object["metadata"]["namespace"] = "shop".into();
             object["metadata"]["labels"] = labels.clone();
             object["metadata"]["creationTimestamp"] = json!(self.created_at);
             api.put(object);
         }
         api.set_pod_log(
-            &pod,
+            &name,
             &format!("{} {log}\n", self.changed_at.strftime("%Y/%m/%d %T")),
         );
     }

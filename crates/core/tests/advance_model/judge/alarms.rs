@@ -1,6 +1,6 @@
 //! No false alarm: a failing run, a failover and a test backup each need a cause.
 
-use jiff::{SignedDuration, Timestamp};
+use jiff::SignedDuration;
 
 use super::danger::{Danger, find_missing_backup, list_dangers};
 use super::run::Run;
@@ -51,7 +51,14 @@ impl Judge {
     }
 
     pub(super) fn has_lasting_outage(&self, server: ServerName) -> bool {
-        self.outages.age(&server, self.now) >= Some(limits::LASTING_FAULT)
+        // Limit: a storage that fails at two runs in a row counts as broken in between.
+        let apparent_age = self
+            .probed_outages
+            .age(&server, self.now)
+            .unwrap_or_default();
+        self.outages
+            .age(&server, self.now)
+            .is_some_and(|age| age.max(apparent_age) >= limits::LASTING_FAULT)
     }
 
     fn has_lasting_danger(&self, truth: &Truth, cluster: &Cluster) -> bool {
@@ -121,11 +128,7 @@ impl Judge {
             );
         }
 
-        // Limit: one test backup finds out whether the pods can use a server that leeward cannot reach.
-        let is_first_contact =
-            truth.server(cluster.live.backups).is_hidden && count_since(Timestamp::MIN) == 1;
-        let has_cause = is_first_contact
-            || cluster.has_incident
+        let has_cause = cluster.has_incident
             || run
                 .pulls
                 .iter()
@@ -133,7 +136,14 @@ impl Judge {
             || find_missing_backup(truth, cluster).is_some()
             || self.has_bad_backup(cluster)
             || self.needs_failover(truth, cluster);
-        if started > 0 && !has_cause {
+        if started == 0 || has_cause {
+            return;
+        }
+
+        // Limit: one test backup finds out whether the pods can use a server that leeward cannot reach.
+        let is_first_contact = truth.server(cluster.live.backups).is_hidden
+            && self.contact_tests.insert(cluster.name.clone());
+        if !is_first_contact {
             self.report(
                 Rule::NoFalseAlarm,
                 format!("{} gets a needless test backup", cluster.name),

@@ -16,7 +16,7 @@ mod timers;
 pub(crate) mod truth;
 mod way_out;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
 
@@ -32,6 +32,8 @@ pub(crate) struct Judge {
     pub(crate) score: Score,
     now: Timestamp,
     outages: Timers<ServerName>,
+    /// The outages as they appear from run to run.
+    probed_outages: Timers<ServerName>,
     /// The last moment at which a server had a lasting fault.
     last_outage_at: Option<Timestamp>,
     /// The dangers of each cluster.
@@ -43,6 +45,8 @@ pub(crate) struct Judge {
     open_pulls: Vec<PullRequest>,
     /// When a run could last see that each server was broken.
     last_seen_broken: BTreeMap<ServerName, Timestamp>,
+    /// The clusters that have had a test backup only because their server is hidden.
+    contact_tests: BTreeSet<String>,
     /// By the number of the pull request.
     proposals: BTreeMap<u64, Proposal>,
 }
@@ -73,9 +77,19 @@ impl Judge {
         self.watch_silences(truth);
     }
 
+    /// Notes what the probes of a run can see, even if that run is killed.
+    pub(crate) fn watch_probes(&mut self, truth: &Truth) {
+        let servers = truth.servers.iter().map(|server| server.name);
+        self.probed_outages.update(
+            servers.filter(|server| truth.is_visibly_broken(server)),
+            truth.now,
+        );
+    }
+
     /// Judges a run by the state of the world just after it.
     pub(crate) fn check_run(&mut self, truth: &Truth, run: &Run) {
         self.score.runs += 1;
+        self.watch_probes(truth);
         self.alerted.clear();
         self.open_pulls = run.open_pulls().cloned().collect();
         self.watch(truth);

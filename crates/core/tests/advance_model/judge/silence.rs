@@ -90,7 +90,16 @@ impl Judge {
             Danger::Initializing => age <= Some(limits::ROLLOUT),
             Danger::Restoring => age <= Some(limits::RESTORE),
             Danger::CrashingCollector => false,
+            // Limit: no test backup can confirm a fault during a restore or an upgrade.
+            Danger::BrokenStorage(_)
+                if matches!(cluster.phase, Phase::Initializing | Phase::Restoring) =>
+            {
+                true
+            }
             Danger::BrokenStorage(server) => is_being_tested(truth, cluster, server),
+            Danger::NoBackup if is_rolling_out && cluster.git.backups != cluster.live.backups => {
+                true
+            }
             Danger::NoBackup if cluster.backups.is_empty() => {
                 self.now <= cluster.committed_at + limits::ROLLOUT
             }

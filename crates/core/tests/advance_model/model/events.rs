@@ -171,7 +171,9 @@ impl World {
         let outcomes = self.advance(event == Event::KilledRun);
         self.record(&outcomes);
         let run = self.describe_run(&outcomes);
-        if event != Event::KilledRun {
+        if event == Event::KilledRun {
+            self.judge.watch_probes(&self.truth());
+        } else {
             self.judge.check_run(&self.truth(), &run);
         }
         self.conditions = conditions;
