@@ -93,7 +93,7 @@ impl Simulation {
         let subject = estate.live.get_mut(SUBJECT).unwrap();
         match event {
             Event::Storage(server, condition) => {
-                estate.storages.get(server).set_condition(condition)
+                estate.storages.get(server).set_condition(condition);
             }
             Event::EraseBucket => {
                 estate.storages.get(ORIGINAL).delete("");
@@ -135,7 +135,7 @@ impl Simulation {
             Event::People(habit) => self.team.habit = habit,
             Event::ExpectRescue => {
                 self.judge
-                    .check_way_out(&estate.truth(), &self.last_run, scene_start)
+                    .check_way_out(&estate.truth(), &self.last_run, scene_start);
             }
         }
         self.judge.watch(&self.estate.truth());

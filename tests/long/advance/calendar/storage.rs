@@ -91,7 +91,7 @@ impl Storage {
 
     pub(super) fn delete(&self, prefix: &str) {
         self.store.change(BUCKET, |objects| {
-            objects.retain(|key, _| !key.starts_with(prefix))
+            objects.retain(|key, _| !key.starts_with(prefix));
         });
     }
 

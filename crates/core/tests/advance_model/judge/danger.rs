@@ -51,11 +51,15 @@ pub(super) fn list_dangers(truth: &Truth, cluster: &Cluster) -> Vec<Danger> {
 }
 
 pub(super) fn find_missing_backup(truth: &Truth, cluster: &Cluster) -> Option<Danger> {
+    let is_available = |backup: &Backup| {
+        let is_visibly_lost = backup.state == BackupState::Lost && truth.can_read(backup.server);
+        !is_visibly_lost && !truth.is_visibly_broken(backup.server)
+    };
     // A fault of the server in use is a danger of its own.
     let is_usable = |backup: &&Backup| {
         backup.has_succeeded()
             && backup.ended_at > cluster.restored_at
-            && (backup.server == cluster.live.backups || !truth.is_visibly_broken(backup.server))
+            && (backup.server == cluster.live.backups || is_available(backup))
     };
     let Some(newest) = cluster.backups.iter().rfind(is_usable) else {
         return Some(Danger::NoBackup);

@@ -45,7 +45,7 @@ pub(crate) struct Judge {
     open_pulls: Vec<PullRequest>,
     /// When a run could last see that each server was broken.
     last_seen_broken: BTreeMap<ServerName, Timestamp>,
-    /// The clusters that have had a test backup only because their server is hidden.
+    /// The clusters that have tested a hidden server since its last fault.
     contact_tests: BTreeSet<String>,
     /// By the number of the pull request.
     proposals: BTreeMap<u64, Proposal>,
@@ -65,6 +65,13 @@ impl Judge {
             .any(|server| self.has_lasting_outage(server.name))
         {
             self.last_outage_at = Some(truth.now);
+        }
+        if truth
+            .servers
+            .iter()
+            .any(|server| server.is_hidden && !truth.is_up(server.name))
+        {
+            self.contact_tests.clear();
         }
 
         let mut dangers = Vec::new();

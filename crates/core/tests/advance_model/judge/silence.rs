@@ -74,11 +74,13 @@ impl Judge {
             !cluster.is_applied && self.now <= cluster.committed_at + limits::ROLLOUT;
         let age = self.dangers.age(&(cluster.name.clone(), danger), self.now);
 
-        let proposed = self
+        if is_rolling_out && cluster.git != cluster.live {
+            return true;
+        }
+        let mut changes = self
             .open_pulls
             .iter()
             .filter_map(|pull| pull.changes.get(&cluster.name).copied());
-        let mut changes = proposed.chain(is_rolling_out.then_some(cluster.git));
         if changes.any(|change| {
             can_work(truth, cluster, change) && removes(truth, cluster, change, danger)
         }) {
@@ -97,9 +99,6 @@ impl Judge {
                 true
             }
             Danger::BrokenStorage(server) => is_being_tested(truth, cluster, server),
-            Danger::NoBackup if is_rolling_out && cluster.git.backups != cluster.live.backups => {
-                true
-            }
             Danger::NoBackup if cluster.backups.is_empty() => {
                 self.now <= cluster.committed_at + limits::ROLLOUT
             }
@@ -168,17 +167,19 @@ fn has_schedule_failed(cluster: &Cluster) -> bool {
 /// Returns whether a change removes the cause of a danger.
 fn removes(truth: &Truth, cluster: &Cluster, change: Destinations, danger: Danger) -> bool {
     let live = cluster.live;
-    let is_failing = !truth.is_up(live.backups)
+    let is_failing = !truth.is_up(cluster.git.backups)
         || cluster
             .failures_on(live.backups)
             .any(|backup| backup.state == BackupState::StorageFailed);
-    let rescues_backups = is_failing && change.backups != live.backups;
+    let rescues_backups = is_failing && change.backups != cluster.git.backups;
 
     match danger {
         Danger::BrokenStorage(broken) => change.servers().all(|server| server != broken),
         Danger::CrashingCollector => change.binlogs.is_none(),
         Danger::BinlogsOff => change.binlogs.is_some() || change.backups != live.backups,
         Danger::NewestBackupLost | Danger::BackupDue | Danger::NoBackup => rescues_backups,
-        Danger::Initializing | Danger::Restoring | Danger::DiffersFromGit => false,
+        Danger::Initializing | Danger::Restoring => false,
+        // Limit: a patch by hand may bridge the time until a failover is merged.
+        Danger::DiffersFromGit => change.backups != cluster.git.backups,
     }
 }

@@ -82,7 +82,7 @@ impl World {
                 self.run(event, false);
             }
             Event::Restore => {
-                self.clusters[0].restored_at = Some(self.now - SignedDuration::from_mins(1))
+                self.clusters[0].restored_at = Some(self.now - SignedDuration::from_mins(1));
             }
             Event::Storage(place, condition) => self.conditions[place as usize] = condition,
             Event::LoseData(place) => self.lose_data(place),
