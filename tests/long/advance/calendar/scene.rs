@@ -161,7 +161,8 @@ impl Scene {
                 script
             }
             Self::ClosedPullRequest => {
-                [habit(Habit::Close, 3 * HOUR), downtime(ORIGINAL, 3 * HOUR)].concat()
+                // The decision holds until each cluster has had its next backup.
+                [habit(Habit::Close, 28 * HOUR), downtime(ORIGINAL, 3 * HOUR)].concat()
             }
         }
     }

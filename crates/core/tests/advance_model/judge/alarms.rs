@@ -3,14 +3,14 @@
 use jiff::SignedDuration;
 
 use super::danger::{Danger, find_missing_backup, list_dangers};
-use super::run::Run;
+use super::run::{Purpose, Review, Run};
 use super::score::Rule;
 use super::silence::is_in_progress;
 use super::truth::{BUFFER, BackupState, Cluster, Creator, ServerName, Truth};
 use super::{Judge, limits};
 
 const DAY: SignedDuration = SignedDuration::from_hours(24);
-/// Far more than an incident needs, and far fewer than one test backup in every run.
+/// For one cluster and server. The attempts for all purposes add up to about this number.
 const MAX_TEST_BACKUPS_PER_DAY: usize = 16;
 
 impl Judge {
@@ -21,15 +21,37 @@ impl Judge {
         }
 
         let has_outage = self.last_outage_at == Some(self.now);
+        let has_left_storage_failed = truth
+            .servers
+            .iter()
+            .any(|server| is_left_and_broken(truth, server.name));
         let needs_person = truth.clusters.iter().any(|cluster| {
             self.has_lasting_danger(truth, cluster)
                 || self.has_bad_backup(cluster)
                 || needs_decision(cluster, run)
         });
-        if !has_outage && !needs_person {
+        if !has_outage
+            && !needs_person
+            && !has_left_storage_failed
+            && !self.has_unsafe_merge(truth, run)
+        {
             self.score.false_alarms += 1;
             self.report(Rule::NoFalseAlarm, "a run fails without a lasting fault");
         }
+    }
+
+    /// Limit: a run that warns against a merge fails at once. The warning about a failback lasts until
+    /// its storage is stable again.
+    fn has_unsafe_merge(&self, truth: &Truth, run: &Run) -> bool {
+        run.open_pulls().any(|pull| {
+            let mut servers = pull.changes.values().flat_map(|change| change.servers());
+            pull.review == Review::Held
+                && servers.any(|server| {
+                    let is_unstable = self.last_seen_broken.get(server)
+                        >= Some(&(self.now - limits::STABLE_STORAGE));
+                    !truth.is_up(server) || (pull.purpose == Purpose::Failback && is_unstable)
+                })
+        })
     }
 
     /// Returns whether a cluster has a cause to leave one of its storages.
@@ -46,7 +68,10 @@ impl Judge {
 
         self.dangers.age(&crash, self.now) >= Some(limits::LASTING_FAULT)
             || cluster.git.servers().any(|server| {
-                server == BUFFER || self.has_lasting_outage(server) || has_failed_backup(server)
+                server == BUFFER
+                    || self.has_lasting_outage(server)
+                    || has_failed_backup(server)
+                    || is_left_and_broken(truth, server)
             })
     }
 
@@ -112,16 +137,23 @@ impl Judge {
     }
 
     pub(super) fn check_test_backups(&mut self, truth: &Truth, cluster: &Cluster, run: &Run) {
-        let count_since = |start| {
-            let backups = cluster.backups.iter();
-            backups
-                .filter(|backup| backup.creator == Creator::Leeward && backup.created_at >= start)
-                .count()
+        let tests = || {
+            cluster.backups.iter().filter(|backup| {
+                backup.creator == Creator::Leeward && backup.created_at >= self.now - DAY
+            })
         };
+        let started = tests()
+            .filter(|backup| backup.created_at == self.now)
+            .count();
+        let is_excessive = truth.servers.iter().any(|server| {
+            tests()
+                .filter(|backup| backup.server == server.name)
+                .count()
+                > MAX_TEST_BACKUPS_PER_DAY
+        });
 
-        let started = count_since(self.now);
         self.score.test_backups += started;
-        if started > 1 || count_since(self.now - DAY) > MAX_TEST_BACKUPS_PER_DAY {
+        if started > 1 || is_excessive {
             self.report(
                 Rule::NoFalseAlarm,
                 format!("{} gets too many test backups", cluster.name),
@@ -150,6 +182,18 @@ impl Judge {
             );
         }
     }
+}
+
+/// Limit: a storage that an open incident has left gets no grace period.
+fn is_left_and_broken(truth: &Truth, server: ServerName) -> bool {
+    !truth.is_up(server)
+        && truth.clusters.iter().any(|cluster| {
+            cluster
+                .declared
+                .servers()
+                .any(|declared| declared == server)
+                && cluster.git.servers().all(|used| used != server)
+        })
 }
 
 /// Limit: an incident fails the run if people have declined its next stage, or have to delete the
