@@ -133,7 +133,7 @@ impl Judge {
             && truth
                 .clusters
                 .iter()
-                .any(|other| !other.is_applied || self.expects_backup(other))
+                .any(|other| other.name != cluster.name && other.has_incident)
     }
 }
 
