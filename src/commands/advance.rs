@@ -46,6 +46,7 @@ pub(super) fn run(
     Ok(CommandOutput {
         exit_code: outcome.report.state.exit_code(),
         failure,
+        is_failure_in_text: format != Format::Json,
         ..CommandOutput::from_report(&outcome, format)
     })
 }

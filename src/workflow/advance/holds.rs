@@ -16,7 +16,7 @@ use crate::report::{
     recovery_comment,
 };
 
-const COMMENT_KIND: &str = "hold";
+pub(super) const COMMENT_KIND: &str = "hold";
 
 /// A problem with a whole pull request. Each has a comment of its own, because any run can tell that
 /// a conflict is gone, but only one that reads all sites can judge the plan.

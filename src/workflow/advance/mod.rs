@@ -233,6 +233,9 @@ fn run_once(
         .collect();
     let mut observer = Observer::new(&snapshot);
     let (decisions, pulls) = observer.decide(&subjects);
+    if let Some(error) = observer.forge_error.take() {
+        return Err(error);
+    }
     let mut tasks = task::list_tasks(&snapshot, &subjects, decisions, &mut log);
 
     new_incidents::open_all(&observer, pulls.rescues, &mut tasks, &mut log);

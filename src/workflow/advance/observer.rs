@@ -8,11 +8,11 @@ use super::snapshot::Snapshot;
 use super::subject::Subject;
 use super::task::report_error;
 use super::{destinations, probes, restores, stored_data, targets, verification};
-use crate::advance::MAX_ROLLOUT_TIME;
 use crate::advance::controller::{
     Commands as _, Decision, Diagnosed, DiagnosisRef, Fact, ObservedCluster, PullRequests, Request,
     Run, decide,
 };
+use crate::advance::{MAX_ROLLOUT_TIME, Reason};
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::cluster::ClusterId;
 use crate::report::DiagnosisReport;
@@ -31,6 +31,8 @@ pub(super) struct Observer<'a> {
     pub(super) diagnoses: BTreeMap<DiagnosisRef, DiagnosisReport>,
     pub(super) probes: Arc<ProbeCache>,
     pub(super) clock: RunClock,
+    /// Set if a rescue is due, and the forge cannot be read.
+    pub(super) forge_error: Option<anyhow::Error>,
     shared: SharedReads<'a>,
     rejections: RejectionReader<'a>,
     /// The endpoints of the clusters that were diagnosed.
@@ -48,6 +50,7 @@ impl<'a> Observer<'a> {
             shared: SharedReads::for_several(snapshot.workspace, Arc::clone(&probes)),
             probes,
             clock: RunClock::start(snapshot.now),
+            forge_error: None,
             rejections: RejectionReader::new(snapshot),
             diagnosed_servers: BTreeSet::new(),
         }
@@ -98,8 +101,11 @@ impl<'a> Observer<'a> {
                 Fact::ClosedRescues { storage, since } => {
                     let found = self.rejections.list_closed_rescues(&storage, since);
                     let found = found.map_err(|error| {
-                        report_error(&error, &subject.fail_over(&storage))
-                            .hint(subject.fail_over_directly(&storage))
+                        let progress = report_error(&error, &subject.fail_over(&storage));
+                        if progress.reason == Reason::RequestFailed {
+                            self.forge_error = Some(error);
+                        }
+                        progress
                     });
                     facts.closed_rescues.insert((storage, since), found);
                 }

@@ -83,6 +83,9 @@ fn close(
         "> [!NOTE]\n> **leeward has closed this pull request,** because {REASON}. It opens another one if the storage fails again."
     );
     forge.close_as_obsolete(&pull, &note)?;
+    if let Err(error) = forge.delete_comments(pull.number, holds::COMMENT_KIND) {
+        log.warn(ids::COMMENT_FAILED, &error);
+    }
     if let Err(error) = remote.delete_branch_at(branch, &tip) {
         log.warn(ids::BRANCH_NOT_DELETED, &error);
     }

@@ -116,20 +116,16 @@ impl<'a> Subject<'a> {
             Err(NotRead::Failed(reason)) => {
                 let failure = &reason.failure;
                 let hint = complete_hint(failure.hint.as_ref(), &self.leeward(Subcommand::Advance));
+                let deployment_hint = reason.is_absent.then_some("if this is the right site, check that Flux or Argo CD applies the cluster's folder");
                 Some(UnreadCluster {
-                    progress: Progress::new(Reason::RequestFailed, &failure.message).hint(hint),
+                    progress: Progress::new(Reason::RequestFailed, &failure.message)
+                        .hints(deployment_hint)
+                        .hint(hint),
                     is_absent: reason.is_absent,
                 })
             }
             Ok(_) | Err(NotRead::OtherSite) => None,
         }
-    }
-
-    /// Returns the command that prints a failover which needs neither Git nor the forge.
-    pub(super) fn fail_over_directly(&self, storage: &str) -> SuggestedCommand {
-        self.select(Subcommand::Plan)
-            .flag(Flag::STORAGE, storage)
-            .switch(Flag::DIRECT)
     }
 
     /// Returns a command that reads only this cluster.

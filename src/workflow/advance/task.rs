@@ -99,8 +99,13 @@ impl Task<'_> {
         if !snapshot.request.uses_forge && progress.reason == Reason::DryRun {
             progress = Progress::new(Reason::RequestFailed, "the next step needs the forge");
         }
-        if progress.reason == Reason::RequestFailed {
-            progress = progress.hints(self.direct_failover);
+        if progress.reason == Reason::RequestFailed
+            && let Some(command) = self.direct_failover
+        {
+            progress
+                .message
+                .push_str("; `plan --direct` prints a script that moves the backups without Git");
+            progress = progress.hint(command);
         }
 
         let access = &self.subject.access;

@@ -99,10 +99,11 @@ fn a_stale_clone_is_fetched_and_an_unreachable_remote_stops_the_run() {
     let run = advance(&world);
     assert_eq!(run.code, EXTERNAL, "{run:?}");
     assert!(run.stderr.contains("failed to fetch"), "{run:?}");
+    assert!(run.stdout.starts_with("Not protected:"), "{run:?}");
 
     set_url(&url);
     let run = advance(&world).success();
-    assert!(run.stdout.starts_with("Started a test backup"), "{run:?}");
+    assert!(run.stdout.contains("Started a test backup"), "{run:?}");
 }
 
 #[test_with::executable(kustomize || kubectl)]

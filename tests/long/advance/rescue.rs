@@ -295,6 +295,10 @@ fn a_missing_secret_gets_a_command_for_each_site() {
 
     let plan = world.run(&["plan", "--storage", "old", "--all"]).stdout;
     let output = world.advance_text();
+    assert!(world.pulls().is_empty());
+    world
+        .run(&["propose", "--storage", "old", "--all", "--pr"])
+        .success();
     let body = world.only_open_pull().body;
     world.merge_and_apply();
     let verdict = world.run(&["verify", "--secrets", "metadata"]).stdout;

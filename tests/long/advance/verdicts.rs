@@ -3,7 +3,7 @@
 use leeward::forge::ForgeKind;
 use serde_json::json;
 
-use crate::support::advance::world::{Advance, World};
+use crate::support::advance::world::{Advance, LOST_BUCKET, World};
 use crate::support::forge::fake::endpoints;
 use crate::support::http::Response;
 use crate::support::two_sites::MANIFEST;
@@ -136,4 +136,27 @@ fn a_failed_restore_needs_a_person_if_it_leaves_the_cluster_paused() {
     world.sites[0].api.put(paused);
 
     world.advance().assert_reasons(["diagnosis", "no-failure"]);
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_failover_does_not_hide_that_the_backups_are_gone_with_their_bucket() {
+    let mut world = World::healthy_with(|repo| {
+        repo.replace(MANIFEST, "pxc/full", &format!("{LOST_BUCKET}/full"));
+        repo.append("leeward.yaml", "readSecrets: true\n");
+    });
+    for site in &world.sites {
+        site.schedule_backup(world.now);
+        site.run_backups(world.now, |_| Some("An error occurred (NoSuchBucket) when calling the ListObjectsV2 operation: The specified bucket does not exist\n".to_owned()));
+    }
+
+    for _ in 0..2 {
+        let report = world.advance();
+        assert_eq!(
+            report.reasons(),
+            ["approval", "diagnosis"].repeat(2),
+            "{:#}",
+            report.0
+        );
+    }
 }

@@ -10,7 +10,7 @@ use crate::lifecycle::{NextStep, Rollout};
 use crate::model::backup::Storage;
 use crate::model::finding::{Level, ids};
 use crate::model::incident::{Action, Incident, Stage};
-use crate::readiness::{Health, Readiness, check_backup_age};
+use crate::readiness::Health;
 use crate::report::PullRequestStatus;
 use crate::suggestion::{Flag, Subcommand};
 
@@ -226,22 +226,11 @@ impl<'a> Reconciler<'a> {
     }
 
     /// Returns whether a schedule writes to `storages`, and their backups are recent enough to wait for it.
-    /// The storage that a stage has left is no longer watched, so its backups do not count.
+    /// The storage that a stage has left may have failed, so its backups do not count.
     fn can_await_schedule(&self, storages: &[String]) -> bool {
         let mut scheduled = self.cluster.scheduled_storages();
-        let backups = self.live.backups.iter();
-        let there: Vec<_> = backups
-            .filter(|backup| storages.contains(&backup.storage))
-            .cloned()
-            .collect();
-        let age = check_backup_age(
-            self.live.spec,
-            &there,
-            self.live.state.is_paused,
-            self.run.now,
-        );
         scheduled.any(|storage| storages.contains(&storage.name))
-            && age.state != Readiness::NotReady
+            && !self.is_overdue_on(|storage| storages.contains(storage))
     }
 
     fn continue_merged(&mut self, open: &'a OpenIncident) -> Result<Step, Interrupt> {

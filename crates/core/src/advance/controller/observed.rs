@@ -88,6 +88,15 @@ pub struct ClusterObjects<'a> {
     pub intended: Option<&'a BackupSpec>,
 }
 
+impl<'a> ClusterObjects<'a> {
+    pub(super) fn newest_backup(self) -> Option<&'a BackupObject> {
+        let backups = self.backups.iter();
+        backups
+            .filter(|backup| backup.is_restorable())
+            .max_by_key(|backup| backup.ended_at())
+    }
+}
+
 /// Builds the commands that a decision suggests for one cluster.
 pub trait Commands {
     fn leeward(&self, subcommand: Subcommand) -> SuggestedCommand;
@@ -115,8 +124,8 @@ impl<'a> ObservedCluster<'a> {
         self.server_at(&storage.endpoint())
     }
 
-    /// Returns the storages in use and those that backups may return to, each with whether only a
-    /// write can show that it works.
+    /// Returns the storages in use, that of the newest backup, and those that backups may return to, each
+    /// with whether only a write can show that it works.
     pub fn storages_to_probe(&self) -> BTreeMap<&'a str, bool> {
         let mut storages: BTreeMap<&str, bool> = self
             .used_storages()
@@ -129,6 +138,10 @@ impl<'a> ObservedCluster<'a> {
             .filter_map(OpenIncident::binlog_only_target)
         {
             storages.entry(name).or_default();
+        }
+
+        if let Some(backup) = self.live.and_then(ClusterObjects::newest_backup) {
+            storages.entry(&backup.storage).or_default();
         }
 
         let is_watching = self

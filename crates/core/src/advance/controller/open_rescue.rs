@@ -104,7 +104,9 @@ impl<'a> Reconciler<'a> {
 
         let backups = self.backups_since_opening(rescue).into_iter();
         let newest = backups.max_by_key(|backup| backup.meta.created_at);
-        if let Some(backup) = newest.filter(|backup| backup.is_restorable()) {
+        if let Some(backup) =
+            newest.filter(|backup| backup.is_restorable() && self.find_lost_backup().is_none())
+        {
             let name = &backup.meta.name;
             let evidence = format!("`{name}` has succeeded on {} since", backup.storage);
             return Some((Review::StorageHasBackup, evidence));

@@ -127,7 +127,7 @@ impl<'a> Reconciler<'a> {
     }
 
     /// Starts a backup if none protects new writes: after a restore, after a gap in the binlogs, and for a
-    /// new cluster whose schedule has not run yet.
+    /// cluster or storage whose schedule has not run yet.
     fn start_base_backup(&mut self) -> Option<Progress> {
         let created_at = self.live.state.meta.created_at;
         let is_established =
@@ -137,7 +137,9 @@ impl<'a> Reconciler<'a> {
                 Some(("restored", risk.to_string()))
             }
             Risk::BinlogGap(_) => Some(("gap", risk.to_string())),
-            Risk::NoBackup if is_established && self.cluster.is_managed && self.is_settled() => {
+            Risk::NoBackup | Risk::NoWatchedBackup
+                if is_established && self.cluster.is_managed && self.is_settled() =>
+            {
                 Some(("first", risk.to_string()))
             }
             _ => None,

@@ -36,8 +36,10 @@ impl Reconciler<'_> {
     fn check_response(&self, risk: &Risk<'_>) -> Option<Progress> {
         let commands = self.cluster.commands;
         let is_due = match risk {
+            // A server that is starting may not have found its buckets yet.
+            Risk::BucketLost(_) if self.find_grace().is_some() => false,
             // No new backup brings back the lost ones.
-            Risk::BackupLost(_) => {
+            Risk::BackupLost(_) | Risk::BucketLost(_) => {
                 let verify = commands.list_backups().switch(Flag::VERIFY);
                 return Some(Progress::new(Reason::Diagnosis, risk.to_string()).hint(verify));
             }
@@ -50,6 +52,7 @@ impl Reconciler<'_> {
             Risk::StorageFails(..)
             | Risk::NoSchedule
             | Risk::NoBackup
+            | Risk::NoWatchedBackup
             | Risk::NoReachableBackup
             | Risk::Overdue(_)
             | Risk::Drift(_)

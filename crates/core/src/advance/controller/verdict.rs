@@ -25,6 +25,8 @@ pub(super) enum Risk<'a> {
     /// The newest Backup on a storage in use has failed or is stuck.
     BackupFailed(&'a BackupObject),
     BackupLost(&'a BackupObject),
+    /// The bucket of the newest backup does not exist.
+    BucketLost(&'a BackupObject),
     /// The binlogs do not continue this Backup, which is the newest.
     BinlogGap(&'a BackupObject),
     BackupHung(&'a BackupObject),
@@ -35,6 +37,8 @@ pub(super) enum Risk<'a> {
     NoSchedule,
     NoBackup,
     NoReachableBackup,
+    /// The recent backups are on a storage that is no longer in use, and has not passed a probe.
+    NoWatchedBackup,
     Overdue(String),
     Drift(String),
     Binlogs(String),
@@ -88,6 +92,12 @@ impl fmt::Display for Risk<'_> {
             Self::BinlogGap(backup) => {
                 write!(f, "the binlogs after `{}` have a gap", backup.meta.name)
             }
+            Self::BucketLost(backup) => write!(
+                f,
+                "the newest backup, `{}`, is gone with its bucket",
+                backup.meta.name
+            ),
+            Self::NoWatchedBackup => f.write_str("the storages in use have no recent backup"),
             Self::NoSchedule => f.write_str("the cluster has no backup schedule"),
             Self::NoBackup => f.write_str("no backup has succeeded yet"),
             Self::NoReachableBackup => f.write_str("all backups are on a storage that fails"),
@@ -171,6 +181,7 @@ impl<'a> Reconciler<'a> {
         if stored.is_some_and(|stored| stored.is_backup_gone == Ok(true)) {
             risks.extend(self.newest_readable_backup().map(Risk::BackupLost));
         }
+        risks.extend(self.find_backup_without_bucket().map(Risk::BucketLost));
         // Each of the risks above also explains a missing backup and missing binlogs.
         if risks.is_empty() {
             risks.extend(self.check_newest_backup());
@@ -207,10 +218,7 @@ impl<'a> Reconciler<'a> {
     }
 
     pub(super) fn newest_backup(&self) -> Option<&'a BackupObject> {
-        let backups = self.live.backups.iter();
-        backups
-            .filter(|backup| backup.is_restorable())
-            .max_by_key(|backup| backup.ended_at())
+        self.live.newest_backup()
     }
 
     /// Returns the newest Restore that has not failed, unless a backup has followed it.
@@ -228,6 +236,18 @@ impl<'a> Reconciler<'a> {
                 }
             })
             .max_by_key(|restore| restore.meta.created_at)
+    }
+
+    fn find_backup_without_bucket(&self) -> Option<&'a BackupObject> {
+        let backup = self.newest_backup()?;
+        let spec = self.live.intended.unwrap_or(self.live.spec);
+        let probed = spec.storages.get(&backup.storage)?;
+        let recorded = backup.recorded_storage(spec);
+        // A wrong name in Git loses nothing.
+        let is_same_bucket = recorded.url_and_bucket() == probed.url_and_bucket();
+        (is_same_bucket
+            && self.trusted_health(&backup.storage) == Health::Fails(Cause::BucketMissing))
+        .then_some(backup)
     }
 
     fn find_failed_restore(&self) -> Option<&'a RestoreObject> {
@@ -285,7 +305,33 @@ impl<'a> Reconciler<'a> {
         }
 
         let age = check_backup_age(self.live.spec, self.live.backups, false, self.run.now);
-        (age.state == Readiness::NotReady).then_some(Risk::Overdue(age.message))
+        if age.state == Readiness::NotReady {
+            return Some(Risk::Overdue(age.message));
+        }
+        let is_watched = |name: &String| {
+            let spec = self.live.spec;
+            spec.uses(name)
+                || self.cluster.health(name).has_passed()
+                || spec.storages.get(name).is_some_and(Storage::is_volume)
+        };
+        self.is_overdue_on(is_watched)
+            .then_some(Risk::NoWatchedBackup)
+    }
+
+    /// Returns whether the backups on some storages are older than the schedules promise.
+    pub(super) fn is_overdue_on(&self, is_counted: impl Fn(&String) -> bool) -> bool {
+        let backups = self.live.backups.iter();
+        let there: Vec<_> = backups
+            .filter(|backup| is_counted(&backup.storage))
+            .cloned()
+            .collect();
+        let age = check_backup_age(
+            self.live.spec,
+            &there,
+            self.live.state.is_paused,
+            self.run.now,
+        );
+        age.state == Readiness::NotReady
     }
 
     fn check_settings(&self) -> Option<Risk<'a>> {

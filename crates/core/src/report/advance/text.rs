@@ -122,7 +122,7 @@ fn write_verdicts(writer: &mut TextWriter, verdicts: &[ClusterProtection], with_
             writer.sentence(&format!("{heading} {}.", abbreviate_list(&names)));
         } else {
             writer.line(heading);
-            write_table(writer, &rows, with_details);
+            write_table(writer, &rows, !with_details);
         }
     }
 }
@@ -149,11 +149,15 @@ fn write_rows(writer: &mut TextWriter, clusters: &[&ClusterProgress], with_detai
         .iter()
         .map(|cluster| (&cluster.name, &cluster.progress.message));
     let rows: Vec<Row<'_>> = rows.filter(|(_, message)| !message.is_empty()).collect();
-    write_table(writer, &rows, with_details);
+    write_table(
+        writer,
+        &rows,
+        clusters.len() > MAX_SINGLE_ROWS && !with_details,
+    );
 }
 
-fn write_table(writer: &mut TextWriter, rows: &[Row<'_>], with_details: bool) {
-    if rows.len() > MAX_SINGLE_ROWS && !with_details {
+fn write_table(writer: &mut TextWriter, rows: &[Row<'_>], merges_rows: bool) {
+    if merges_rows {
         writer.grouped_messages(
             rows.iter()
                 .map(|&(name, message)| (name.clone(), message.clone())),
