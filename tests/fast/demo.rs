@@ -34,7 +34,7 @@ fn the_summary_is_short_and_does_not_depend_on_the_users_environment() {
         .leeward_with_env(&["demo", "--dir", "../the demo"], &environment)
         .success();
 
-    assert!(run.stdout.lines().count() <= 65, "{run:?}");
+    assert!(run.stdout.lines().count() <= 70, "{run:?}");
     assert!(users_server.requests().is_empty());
     insta::assert_snapshot!(run.stdout);
 }

@@ -56,24 +56,24 @@ impl Outcome {
             && self.pull_count == other.pull_count
     }
 
-    /// Returns whether the only difference is that clusters wait for a test backup, which is how
+    /// Returns whether the only difference is that clusters are in a grace period, which is how
     /// `advance` follows up a failed probe.
-    fn awaits_test_backup(&self, expected: &Self) -> bool {
+    fn is_in_grace_period(&self, expected: &Self) -> bool {
         let is_changed = |answers: &&String| !expected.clusters.contains(answers);
         let changed: Vec<&String> = self.clusters.iter().filter(is_changed).collect();
 
         self.clusters.len() == expected.clusters.len()
             && self.pull_count == expected.pull_count
             && !changed.is_empty()
-            && (changed.iter()).all(|answers| answers.contains(r#""backup""#))
+            && (changed.iter()).all(|answers| answers.contains(r#""temporary-fault""#))
     }
 
-    /// A run with another result than `expected` has to fail or take a test backup, with a new message
+    /// A run with another result than `expected` has to fail or begin a grace period, with a new message
     /// that has one of `names`. Returns a description of a run that does not.
     pub(super) fn find_violation(&self, expected: &Self, names: &[String]) -> Option<String> {
         let new_messages: Vec<&String> = self.messages.difference(&expected.messages).collect();
         let has_name = |message: &&String| names.iter().any(|name| message.contains(name));
-        let problem = if self.exit_code == SUCCESS && !self.awaits_test_backup(expected) {
+        let problem = if self.exit_code == SUCCESS && !self.is_in_grace_period(expected) {
             "has another result, but exits with 0"
         } else if new_messages.iter().any(has_name) {
             return None;
