@@ -26,6 +26,8 @@ const SECRET: &str = "minio-keys";
 /// How an environment differs from the usual one.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Variation {
+    /// Turns the grace periods off, for a test that cannot wait for them in real time.
+    pub(crate) acts_at_once: bool,
     /// A host name of A that only the pods resolve.
     pub(super) pod_host: Option<&'static str>,
     /// The number of backups that the schedule of each site keeps.
@@ -438,6 +440,7 @@ fn repository_files(
         "version": 1,
         "forge": "gitea",
         "readSecrets": !variation.hides_secrets,
+        "failoverAfterMinutes": if variation.acts_at_once { 0 } else { 10 },
         "failbackAfterMinutes": 0,
         // Other tests have failing clusters on the same API servers.
         "notWatched": ["*"],

@@ -17,6 +17,7 @@ const POD_ONLY_HOST: &str = "minio.storage.invalid";
 pub(crate) fn keeps_the_history_if_the_original_returns_empty_and_fails_again(testbed: &Testbed) {
     let variation = Variation {
         keep: Some(3),
+        acts_at_once: true,
         ..Variation::default()
     };
     let mut env = start(testbed, ["history-a", "history-b"], variation);
@@ -93,6 +94,7 @@ pub(crate) fn returns_to_the_original_if_the_target_blocks_all_backups(testbed: 
 pub(crate) fn test_backups_judge_a_storage_that_only_pods_resolve(testbed: &Testbed) {
     let variation = Variation {
         pod_host: Some(POD_ONLY_HOST),
+        acts_at_once: true,
         hides_secrets: true,
         ..Variation::default()
     };
