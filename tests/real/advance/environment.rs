@@ -27,7 +27,7 @@ const SECRET: &str = "minio-keys";
 #[derive(Clone, Copy, Default)]
 pub(super) struct Variation {
     /// Turns the grace periods off, for a test that cannot wait for them in real time.
-    pub(crate) acts_at_once: bool,
+    pub(super) acts_at_once: bool,
     /// A host name of A that only the pods resolve.
     pub(super) pod_host: Option<&'static str>,
     /// The number of backups that the schedule of each site keeps.
