@@ -22,7 +22,7 @@ pub struct TargetChoice<'a> {
 }
 
 /// The reason why a cluster gets no pull request.
-#[derive(Clone, PartialEq)]
+#[derive(PartialEq)]
 pub enum TargetObstacle {
     PlanFailed(Failure),
     PlanRefused(Vec<Finding>),

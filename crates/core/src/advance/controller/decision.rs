@@ -1,6 +1,7 @@
 //! The actions and the result that a run has decided on for one cluster.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use jiff::Timestamp;
 
@@ -132,7 +133,7 @@ pub enum IncidentPlan {
         /// The target that works now, if a person has to propose the move again.
         target: Option<String>,
     },
-    Blocked(TargetObstacle),
+    Blocked(Arc<TargetObstacle>),
 }
 
 #[derive(Clone)]

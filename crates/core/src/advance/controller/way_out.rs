@@ -168,7 +168,10 @@ impl<'a> Reconciler<'a> {
             Ok::<_, Interrupt>(self.choose(targets, None))
         };
         let plan = match rejection {
-            None => find_target()?.map_or_else(IncidentPlan::Blocked, IncidentPlan::Move),
+            None => match find_target()? {
+                Ok(target) => IncidentPlan::Move(target),
+                Err(obstacle) => IncidentPlan::Blocked(obstacle.into()),
+            },
             Some(rejection) => IncidentPlan::Declined {
                 // A closed pull request is reopened with its own target.
                 target: match rejection.pull_request {
