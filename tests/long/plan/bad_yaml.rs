@@ -144,10 +144,10 @@ fn refuses_a_broken_config() {
     );
 
     repo_with_appended("leeward.yaml", "cluster: {}\n").assert_refuses(
-        &FAILOVER,
+        &[FAILOVER.as_slice(), &["--details"]].concat(),
         REFUSED,
-        "error: failed to read config `leeward.yaml`: \
-        unknown field `cluster`, expected one of `version`, `forge`, `context`, \
+        "error: failed to read config `leeward.yaml`\n\
+        caused by: unknown field `cluster`, expected one of `version`, `forge`, `context`, \
         `reviewers`, `readSecrets`, `createKeys`, `failoverAfterMinutes`, `failbackAfterMinutes`, `loadRestrictor`, `targets`, `targetOrder`, `clusters`, `helmValues`, `deployedRoots`, `notClusters`, `notWatched`, `drill` at \
         line 15 column 1\n\
         hint: clusters: …\n",

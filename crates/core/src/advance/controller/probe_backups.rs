@@ -138,7 +138,7 @@ impl<'a> Reconciler<'a> {
     pub(super) fn find_storage_grace(&self, storage: &Storage) -> Option<GracePeriod> {
         let doubt = self.open_doubt(storage)?;
         let since = doubt.failing_since.or(doubt.recorder.map(|_| self.run.now));
-        let event = format!("{} to recover", storage.name);
+        let event = format!("`{}` to recover", storage.name);
         self.grace_period(
             Reason::TemporaryFault,
             &event,
