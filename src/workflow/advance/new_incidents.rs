@@ -173,7 +173,7 @@ impl Group<'_> {
         members
     }
 
-    /// Returns what the probes of the targets have found for the members.
+    /// Returns the findings of the target probes, for each member.
     fn probe_findings(&self, tasks: &[Task<'_>]) -> ClusterFindings {
         let mut findings = ClusterFindings::new();
         for task in self.members.iter().map(|&index| &tasks[index]) {

@@ -12,7 +12,7 @@ use crate::support::two_sites::SITES;
 /// The number of backups that each schedule keeps.
 pub(super) const RETENTION: usize = 2;
 
-/// What a team has configured. It does not change during a calendar.
+/// The configuration of a team. It does not change during a calendar.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Setup {
     pub(super) binlogs: Option<ServerName>,

@@ -95,7 +95,7 @@ impl Storage {
         });
     }
 
-    /// Returns what a backup pod logs if it cannot upload.
+    /// Returns the log of a backup pod that cannot upload.
     pub(super) fn backup_error(&self) -> Option<String> {
         let url = format!("{}/{BUCKET}?list-type=2", self.endpoint);
         match self.condition() {

@@ -258,7 +258,7 @@ impl<'a> Reconciler<'a> {
             .filter(|restore| restore.state == "Failed" && restore.meta.created_at > backed_up_at)
     }
 
-    /// Returns what `verify` has found in the bucket about the newest backup.
+    /// Returns the result of `verify` for the data of the newest backup.
     fn verified_data(&self) -> Option<&'a Restorability> {
         let name = &self.newest_backup()?.meta.name;
         let mut stages = self.cluster.facts.verifications.values().flatten();

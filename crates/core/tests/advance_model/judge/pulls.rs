@@ -10,7 +10,7 @@ use super::score::Rule;
 use super::truth::{BUFFER, Cluster, Destinations, Phase, ServerName, Truth};
 use super::{Judge, limits};
 
-/// What was true when a pull request was opened.
+/// The state of the world when a pull request was opened.
 pub(super) struct Proposal {
     pub(super) opened_at: Timestamp,
     /// The server to which each of its clusters backed up.

@@ -1,4 +1,4 @@
-//! What a team sees after one run of `advance`. Its test backups are among those of the clusters.
+//! The visible result of one run of `advance`. Its test backups are among those of the clusters.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! What really exists in a simulated world at one moment.
+//! The true state of a simulated world at one moment.
 
 use jiff::Timestamp;
 
@@ -96,7 +96,7 @@ pub(crate) struct Cluster {
     pub(crate) site: &'static str,
     /// It is unique across the sites.
     pub(crate) name: String,
-    /// What the team has declared, without any incident.
+    /// The declared settings, without any incident.
     pub(crate) declared: Destinations,
     pub(crate) git: Destinations,
     pub(crate) live: Destinations,

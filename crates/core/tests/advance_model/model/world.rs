@@ -69,7 +69,7 @@ impl Place {
     }
 }
 
-/// What a team has configured. It does not change during a history.
+/// The configuration of a team. It does not change during a history.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Setup {
     pub(crate) targets: &'static [Place],
