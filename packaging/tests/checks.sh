@@ -36,7 +36,7 @@ as_user() {
 
 check_demo_output() {
     check_contains 'the demo fails back' "$1" 'Bring the backups of 2 clusters back to minio-a'
-    check_contains 'the demo ends the incident' "$1" 'no open incident'
+    check_contains 'the demo ends the incident' "$1" 'Nothing to do.'
 }
 
 check_demo() {
