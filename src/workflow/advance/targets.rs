@@ -13,7 +13,7 @@ use crate::model::finding::Finding;
 use crate::plan::destination::Destination;
 use crate::readiness::{OutageRehearsal, check_target_choice, worst_target_result};
 use crate::suggestion::Subcommand;
-use crate::workflow::recovery::{KeyOptions, ServerFailure, ServerFailures, rehearse_failures};
+use crate::workflow::recovery::{ServerFailure, ServerFailures, rehearse_failures};
 use crate::workflow::shared::probes::{DestinationTest, map_by_server};
 
 /// Each query belongs to the cluster at a position, which has no other.
@@ -36,8 +36,6 @@ pub(super) fn rehearse_and_probe(observer: &mut Observer<'_>, queries: Vec<(usiz
         .to_request(snapshot, &[])
         .and_then(|mut request| {
             request.repository = snapshot.fetched.clone();
-            // The probes test the keys, so the planner needs none.
-            request.keys = KeyOptions::default();
             rehearse_failures(snapshot.workspace, &request, &failures, snapshot.now)
         });
 

@@ -114,6 +114,34 @@ fn a_target_without_its_secret_is_skipped() {
 
 #[test_with::executable(kustomize || kubectl)]
 #[test]
+fn a_target_whose_secret_lacks_a_key_is_skipped() {
+    let mut world = World::healthy_with(|repo| {
+        repo.replace(
+            "leeward.yaml",
+            "credentialsSecret: keys",
+            "credentialsSecret: partial",
+        );
+        repo.append("leeward.yaml", "readSecrets: true\n");
+    });
+    for site in &world.sites {
+        site.api.put(json!({
+            "apiVersion": "v1",
+            "kind": "Secret",
+            "metadata": {"name": "partial", "namespace": "shop"},
+            "data": {"AWS_ACCESS_KEY_ID": "a2V5"},
+        }));
+    }
+    world.start_outage();
+    world.advance().assert_reasons(["refused"; 2]);
+
+    world.order_targets(&["new", "spare"]);
+    world.advance();
+    world.merge_and_apply();
+    assert_eq!(world.scheduled_storages(), ["spare"; 2]);
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
 fn a_dependency_that_blocks_flux_is_named_before_and_after_the_merge() {
     let owners = SITES.map(|site| {
         let mut owner = kustomization(site, false);

@@ -116,14 +116,17 @@ impl ProvenRecovery {
         (has_problem || results.len() == self.secret_count).then_some(results)
     }
 
-    /// Returns the result for a target whose Secret is not on the site. One that Git has may still
+    /// Returns the result for a target whose Secret is missing or incomplete. One that Git has may still
     /// arrive.
     #[doc(hidden)]
     pub fn judge_secrets(&self, target: &str) -> Option<Finding> {
-        if let Some(missing) = self.with_ids(&[ids::SECRET_MISSING]).next() {
-            let message = format!("`{target}` cannot be used: {}", missing.message);
+        if let Some(problem) = self
+            .with_ids(&[ids::SECRET_MISSING, ids::SECRET_INCOMPLETE])
+            .next()
+        {
+            let message = format!("`{target}` cannot be used: {}", problem.message);
             return Some(
-                Finding::refuse(ids::TARGET_UNUSABLE, message).optional_hint(missing.hint.as_ref()),
+                Finding::refuse(ids::TARGET_UNUSABLE, message).optional_hint(problem.hint.as_ref()),
             );
         }
         let pending = self.with_ids(&[ids::SECRET_NOT_APPLIED]).next()?;

@@ -27,6 +27,8 @@ pub(crate) enum DestinationEvidence {
     NewKey,
     /// The caller adds the results of its own probes, or those that a pull request has saved.
     FromCaller,
+    /// A rehearsal contacts no storage, because its caller probes all targets at once.
+    Rehearsal,
 }
 
 /// Returns the result for each cluster of `plan`, or nothing if the caller has them.
@@ -37,7 +39,10 @@ pub(super) fn test_destinations(
     evidence: DestinationEvidence,
     now: Timestamp,
 ) -> anyhow::Result<Vec<Option<Finding>>> {
-    if evidence == DestinationEvidence::FromCaller {
+    if matches!(
+        evidence,
+        DestinationEvidence::FromCaller | DestinationEvidence::Rehearsal
+    ) {
         return Ok(Vec::new());
     }
 

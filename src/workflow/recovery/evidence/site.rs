@@ -45,6 +45,10 @@ pub(crate) fn check_sites(
     let results = test_destinations(state, live, plan, evidence, now)?;
 
     let mut reader = SiteReader::new(state, plan, now);
+    if evidence == DestinationEvidence::Rehearsal {
+        reader.keys = None;
+    }
+
     let mut by_context: BTreeMap<Option<String>, SiteClusters> = BTreeMap::new();
     let mut without_site = Vec::new();
     // An unusable kubeconfig or context fails the same way for every cluster.
@@ -113,7 +117,7 @@ pub(crate) fn check_sites(
 struct SiteReader<'a> {
     state: &'a PlanContext<'a>,
     stage: Stage,
-    /// `None` if the user has allowed no keys.
+    /// `None` if no storage may be read.
     keys: Option<Result<StorageKeys, RequestError>>,
     /// The endpoints that did not answer, so that each is waited for only once.
     outages: BTreeMap<String, RequestError>,

@@ -97,13 +97,7 @@ impl OutageRunner<'_> {
         add_installation_findings(state, &mut plan)?;
         plan.check_sources(self.provenances);
         remove_refused(&mut plan, outcomes);
-        check_sites(
-            state,
-            &live,
-            &mut plan,
-            DestinationEvidence::FromCaller,
-            now,
-        )?;
+        check_sites(state, &live, &mut plan, DestinationEvidence::Rehearsal, now)?;
         remove_refused(&mut plan, outcomes);
 
         // An error of the proof does not say which clusters it affects, so the parts are retried.
