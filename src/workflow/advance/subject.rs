@@ -116,7 +116,7 @@ impl<'a> Subject<'a> {
             Err(NotRead::Failed(reason)) => {
                 let failure = &reason.failure;
                 let hint = complete_hint(failure.hint.as_ref(), &self.leeward(Subcommand::Advance));
-                let deployment_hint = reason.is_absent.then_some("if this is the right site, check that Flux or Argo CD applies the cluster's folder");
+                let deployment_hint = reason.is_absent.then_some("check that Flux or Argo CD applies the cluster's folder; change the context only if this is the wrong site");
                 Some(UnreadCluster {
                     progress: Progress::new(Reason::RequestFailed, &failure.message)
                         .hints(deployment_hint)

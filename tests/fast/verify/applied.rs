@@ -55,7 +55,7 @@ fn a_suspended_kustomization_fails_unless_it_has_applied_the_change() {
     object["spec"]["suspend"] = true.into();
     fixture.api.put(object);
     let expected = "failed: Flux `Kustomization flux-system/pxc-a` is suspended; it applied main@sha1:BASE, which does not have the change";
-    let hint = "flux resume kustomization pxc-a --namespace flux-system";
+    let hint = "flux resume kustomization pxc-a --namespace flux-system --kubeconfig ../kubeconfig";
     masked_check(&fixture, "applied")
         .assert_summary(expected)
         .assert_hint(hint);

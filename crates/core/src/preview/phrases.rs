@@ -76,6 +76,7 @@ exempt_phrases! {
     ],
     "root.rs" => [
         "merging this deletes ",
+        "; resume it only after the merge",
         " is suspended: merging changes nothing until it is resumed",
         ": merging changes nothing until somebody syncs ",
         "nothing is left in Git, and `spec.syncPolicy.automated.allowEmpty` is off",

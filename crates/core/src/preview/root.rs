@@ -247,7 +247,7 @@ fn paused_finding(root_change: &RootChange, controller: &RootController) -> Opti
     match controller.method {
         ApplyMethod::Flux if controller.flux.is_suspended => {
             let message = format!(
-                "{caveat}`{owner}` is suspended: merging changes nothing until it is resumed"
+                "{caveat}`{owner}` is suspended: merging changes nothing until it is resumed; resume it only after the merge"
             );
             let hint = controller.flux.identity.as_ref().and_then(|identity| {
                 SuggestedCommand::flux_resume_kustomization(&identity.name, &identity.namespace)

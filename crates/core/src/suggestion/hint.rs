@@ -49,14 +49,16 @@ impl Hint {
         }
     }
 
-    /// Adds `--context` and `--kubeconfig` from `access` to a `kubectl` command that has neither.
+    /// Adds `--context` and `--kubeconfig` from `access` to a `kubectl` or `flux` command that has neither.
     /// Without them, it would act on a same-named object of the current context.
     #[must_use]
     pub fn on_site(self, access: &Arguments) -> Self {
         match self {
             Self::Command(command)
-                if matches!(command.program, Program::Kubectl { .. })
-                    && !access.flag_names().any(|name| command.has_flag(name)) =>
+                if matches!(
+                    command.program,
+                    Program::Kubectl { .. } | Program::Other("flux")
+                ) && !access.flag_names().any(|name| command.has_flag(name)) =>
             {
                 command.append(access).into()
             }
