@@ -71,8 +71,8 @@ impl fmt::Display for Risk<'_> {
             }
             Self::BackupLost(backup) => write!(
                 f,
-                "the newest backup, `{}`, is gone from its bucket on {}",
-                backup.meta.name, backup.storage
+                "the newest backup on {}, `{}`, is gone from its bucket",
+                backup.storage, backup.meta.name
             ),
             Self::NewHistory(restore) if restore.is_finished() => {
                 write!(

@@ -122,12 +122,16 @@ impl Judge {
             !matches!(states[..], [] | [BackupState::DatabaseFailed])
         };
 
-        let newest = cluster
-            .backups
-            .iter()
-            .rfind(|backup| backup.has_succeeded());
+        let is_newest_lost = |server| {
+            let successes = cluster
+                .backups_on(server)
+                .filter(|backup| backup.has_succeeded());
+            successes
+                .last()
+                .is_some_and(|backup| backup.state == BackupState::Lost)
+        };
 
-        newest.is_some_and(|backup| backup.state == BackupState::Lost)
+        is_newest_lost(cluster.live.backups)
             || has_failed(cluster.live.backups)
             || has_failed(cluster.declared.backups)
             || cluster.backups.iter().any(|backup| {
