@@ -245,8 +245,7 @@ impl Group<'_> {
         };
         proposals::propose(self.snapshot, &spec, tasks, &members, log);
 
-        let clusters = members.iter().map(|&index| tasks[index].cluster);
-        tasks[self.members[0]].direct_failover = Some(spec.direct_command(self.snapshot, clusters));
+        self.suggest_direct_failover(&spec, tasks, &members);
 
         for &index in &members {
             let task = &mut tasks[index];
@@ -256,6 +255,27 @@ impl Group<'_> {
             ids.record_all(task.new_incident.clone());
         }
         Ok(())
+    }
+
+    /// Leaves out the clusters that were already patched, because the script would fail for them.
+    fn suggest_direct_failover(
+        &self,
+        spec: &ProposalSpec<'_>,
+        tasks: &mut [Task<'_>],
+        members: &[usize],
+    ) {
+        let is_unpatched = |&index: &usize| {
+            let task = &tasks[index];
+            let declared = &task.cluster.backup;
+            let mut used = declared.storages.keys().filter(|name| declared.uses(name));
+            let live = task.subject.live.as_ref();
+            live.is_none_or(|live| used.all(|name| live.spec.uses(name)))
+        };
+        let unpatched: Vec<usize> = members.iter().copied().filter(is_unpatched).collect();
+        if let Some(&first) = unpatched.first() {
+            let clusters = unpatched.iter().map(|&index| tasks[index].cluster);
+            tasks[first].direct_failover = Some(spec.direct_command(self.snapshot, clusters));
+        }
     }
 
     /// If the diagnosed cluster is no member, only what its diagnosis says about the server applies.

@@ -7,10 +7,11 @@ use crate::advance::{AdvanceState, MAX_ROLLOUT_TIME, Progress, Reason};
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::finding::Level;
 use crate::model::observed::BackupObject;
+use crate::model::symptoms::is_in_progress;
 use crate::next::full_backup_command;
 use crate::plan::has_storages_of_git;
 use crate::readiness::{Health, check_paused_binlogs};
-use crate::suggestion::Flag;
+use crate::suggestion::{Flag, SuggestedCommand};
 
 impl<'a> Reconciler<'a> {
     /// Returns whether no stage is still waiting for the backup that proves it.
@@ -68,18 +69,52 @@ impl<'a> Reconciler<'a> {
         let failing =
             storages.find(|storage| matches!(self.trusted_health(&storage.name), Health::Fails(_)));
         Ok(Some(match failing {
-            Some(storage) => {
-                let name = &storage.name;
-                let message = format!(
-                    "{difference}; `{name}` fails its probe, so change Git before the controller applies it again"
-                );
-                Progress::new(Reason::Diagnosis, message)
-                    .hint(self.cluster.commands.fail_over(name))
-            }
+            Some(storage) => self.report_direct_failover(&difference, &storage.name),
             None => Progress::new(Reason::Diagnosis, difference).hint(
                 "resume the controller that applies the cluster's folder, or commit the live settings",
             ),
         }))
+    }
+
+    /// Reports a cluster that was patched while its storage in Git, `failed`, is down.
+    fn report_direct_failover(&self, difference: &str, failed: &str) -> Progress {
+        let schedules = self.live.spec.schedules.iter();
+        let destination = schedules
+            .map(|schedule| &schedule.storage)
+            .find(|name| !self.cluster.declared.uses(name));
+        let lacks_backup = |name: &&String| {
+            !self.live.backups.iter().any(|backup| {
+                backup.storage == **name
+                    && (backup.is_restorable() || is_in_progress(backup, self.run.now))
+            })
+        };
+        let backup = destination
+            .filter(lacks_backup)
+            .map(|name| self.backup_command(name));
+        let target = destination.filter(|name| self.run.config.targets.contains_key(*name));
+
+        let action = if backup.is_some() {
+            "take a backup, and change Git"
+        } else {
+            "change Git"
+        };
+        let message = format!(
+            "{difference}; `{failed}` fails its probe, so {action} before the controller applies it again"
+        );
+        Progress::new(Reason::Diagnosis, message)
+            .hints(backup)
+            .hint(
+                self.cluster
+                    .commands
+                    .fail_over(failed)
+                    .optional_flag(Flag::TO, target),
+            )
+    }
+
+    fn backup_command(&self, storage: &String) -> SuggestedCommand {
+        let meta = &self.live.state.meta;
+        let site = self.cluster.commands.site_flags();
+        full_backup_command(&meta.namespace, &meta.name, Some(storage), &site)
     }
 
     /// Returns the result of a cluster that shows no failure, unless its incidents may continue.
@@ -150,10 +185,7 @@ impl<'a> Reconciler<'a> {
 
         let storage = self.choose_backup_storage()?;
         if !self.cluster.is_managed {
-            let meta = &self.live.state.meta;
-            let site = self.cluster.commands.site_flags();
-            let command =
-                full_backup_command(&meta.namespace, &meta.name, Some(&storage.name), &site);
+            let command = self.backup_command(&storage.name);
             return Some(Progress::new(Reason::Diagnosis, problem).hint(command));
         }
         self.live
