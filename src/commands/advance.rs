@@ -4,12 +4,14 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 
-use super::CommandOutput;
 use super::monitoring::{Job, Monitoring};
+use super::{CommandOutput, adapt_hint_to};
 use crate::cli::{AdvanceArgs, Format};
+use crate::errors::{error_messages, to_failure};
+use crate::failure::{hint_of, kind_of};
 use crate::git::Signing;
 use crate::pushgateway::Metrics;
-use crate::report::AdvanceReport;
+use crate::report::{AdvanceOutcome, AdvanceReport, failure_json_with_report};
 use crate::state::RepositoryOptions;
 use crate::workflow::advance::{self, AdvanceRequest};
 
@@ -42,13 +44,34 @@ pub(super) fn run(
         monitoring.push(&job, &metrics);
     }
 
-    let (outcome, failure) = result?;
+    let (outcome, error) = result?;
+    let output = match &error {
+        Some(error) if format == Format::Json => {
+            CommandOutput::success(to_failure_json(args, error, &outcome))
+        }
+        _ => CommandOutput::from_report(&outcome, format),
+    };
     Ok(CommandOutput {
         exit_code: outcome.report.state.exit_code(),
-        failure,
+        failure: error.as_ref().map(to_failure),
         is_failure_in_text: format != Format::Json,
-        ..CommandOutput::from_report(&outcome, format)
+        ..output
     })
+}
+
+fn to_failure_json(args: &AdvanceArgs, error: &anyhow::Error, outcome: &AdvanceOutcome) -> String {
+    let messages = error_messages(error);
+    let (message, causes) = messages.split_first().expect("an error has a message");
+    let hint = hint_of(error)
+        .and_then(|hint| adapt_hint_to("advance", (&args.repo, args.base.as_deref()), hint))
+        .map(|hint| hint.to_string());
+    failure_json_with_report(
+        kind_of(error),
+        message,
+        causes,
+        hint.as_deref(),
+        Some(outcome),
+    )
 }
 
 fn to_request(args: &AdvanceArgs) -> AdvanceRequest {

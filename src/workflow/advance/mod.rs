@@ -9,7 +9,7 @@
 //!    groups them into pull requests.
 //! 3. **Act.** It starts test backups (`test_backups`), opens pull requests (`new_incidents`,
 //!    `proposals`), keeps the open ones up to date (`holds`, `open_pulls`, `obsolete_pulls`), and deletes
-//!    merged branches    (`merged_branches`) and unused keys (`server_keys`).
+//!    merged branches (`merged_branches`) and unused keys (`server_keys`).
 //!
 //! Afterwards, `unmanaged` observes and decides for the live clusters that leeward cannot change. An
 //! error that concerns one cluster becomes its entry in the report, and does not stop the others.
@@ -50,7 +50,7 @@ use jiff::Timestamp;
 use crate::advance::AdvanceState;
 use crate::advance::controller::Unchecked;
 use crate::errors::to_failure;
-use crate::failure::{Failure, FailureKind, refused};
+use crate::failure::{FailureKind, kind_of, refused};
 use crate::model::finding::{Finding, ids};
 use crate::report::{
     AdvanceOutcome, AdvanceReport, AdvanceStep, ClusterProtection, FindingReport, StepKind,
@@ -108,42 +108,53 @@ impl RunLog {
 /// Runs once, or with `request.wait` until nothing is left to wait for. Between two runs,
 /// `on_progress` receives the awaited event.
 ///
-/// If the remote or the forge cannot be read, it returns that failure with the result of a run that
+/// If the remote or the forge cannot be read, it returns that error with the result of a run that
 /// only reads the sites.
 pub(crate) fn run(
     request: &AdvanceRequest,
     now: Timestamp,
     on_progress: &dyn Fn(&str),
-) -> anyhow::Result<(AdvanceOutcome, Option<Failure>)> {
+) -> anyhow::Result<(AdvanceOutcome, Option<anyhow::Error>)> {
     let started = Instant::now();
     let error = match run_rounds(request, now, on_progress) {
         Ok(outcome) => return Ok((outcome, None)),
         Err(error) => error,
     };
-    let failure = to_failure(&error);
-    if failure.kind != FailureKind::External {
+    if kind_of(&error) != FailureKind::External {
         return Err(error);
     }
+    match run_without_forge(request, now + started.elapsed(), &error) {
+        Ok(outcome) => Ok((outcome, Some(error))),
+        Err(_) => Err(error),
+    }
+}
 
+/// Gives the verdicts by the last fetched commit, after `error` has made any step impossible.
+fn run_without_forge(
+    request: &AdvanceRequest,
+    now: Timestamp,
+    error: &anyhow::Error,
+) -> anyhow::Result<AdvanceOutcome> {
     let read_only = AdvanceRequest {
         is_dry_run: true,
         uses_forge: false,
         wait: Duration::ZERO,
         ..request.clone()
     };
-    let (mut outcome, _) =
-        run_once(&read_only, now + started.elapsed(), started).map_err(|_| error)?;
+    let (mut outcome, _) = run_once(&read_only, now, Instant::now())?;
     let report = &mut outcome.report;
     report.state = AdvanceState::CannotTell;
     report.dry_run = request.is_dry_run;
     report.steps.retain(|step| step.kind == StepKind::Diagnosis);
+
+    let failure = to_failure(error);
     let message = format!(
-        "this run has changed nothing, and Git may have newer commits: {}",
+        "no further step was taken, and Git may have newer commits: {}",
         failure.message
     );
-    let finding = Finding::warn(ids::FORGE_NOT_READ, message).optional_hint(failure.hint.clone());
+    let finding = Finding::warn(ids::FORGE_NOT_READ, message).optional_hint(failure.hint);
     report.findings.push(FindingReport::new(&finding));
-    Ok((outcome, Some(failure)))
+    Ok(outcome)
 }
 
 fn run_rounds(
@@ -234,7 +245,7 @@ fn run_once(
     let mut observer = Observer::new(&snapshot);
     let (decisions, pulls) = observer.decide(&subjects);
     if let Some(error) = observer.forge_error.take() {
-        return Err(error);
+        return Ok((run_without_forge(request, now, &error)?, None));
     }
     let mut tasks = task::list_tasks(&snapshot, &subjects, decisions, &mut log);
 

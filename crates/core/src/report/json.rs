@@ -17,7 +17,7 @@ struct Envelope<'a, T: Serialize> {
 }
 
 #[derive(Serialize)]
-struct FailureBody<'a> {
+struct FailureBody<'a, R> {
     /// `usage`, `refused` or `outside`.
     reason: &'a str,
     exit_code: u8,
@@ -26,6 +26,8 @@ struct FailureBody<'a> {
     /// The causes, outermost first.
     causes: &'a [String],
     hint: Option<&'a str>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    report: Option<&'a R>,
 }
 
 pub fn failure_json(
@@ -33,6 +35,18 @@ pub fn failure_json(
     error: &str,
     causes: &[String],
     hint: Option<&str>,
+) -> String {
+    failure_json_with_report::<()>(kind, error, causes, hint, None)
+}
+
+/// Like [`failure_json`], with the `report` of what could still be checked.
+#[doc(hidden)]
+pub fn failure_json_with_report<R: Serialize>(
+    kind: FailureKind,
+    error: &str,
+    causes: &[String],
+    hint: Option<&str>,
+    report: Option<&R>,
 ) -> String {
     to_document(
         "Failure",
@@ -42,6 +56,7 @@ pub fn failure_json(
             error,
             causes,
             hint,
+            report,
         },
     )
 }

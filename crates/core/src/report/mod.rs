@@ -58,6 +58,8 @@ pub use init::{
     SourceState,
 };
 pub use json::failure_json;
+#[doc(hidden)]
+pub use json::failure_json_with_report;
 pub use key::{KeyCall, KeyFolder, KeyOperation, KeyReport};
 pub use manual_steps::list_manual_steps;
 pub use next_advice::suggest_after_verify;

@@ -25,7 +25,8 @@ pub(super) struct Output {
 
 impl Output {
     fn parse(run: Run) -> Self {
-        let report: Value = serde_json::from_str(&run.stdout).unwrap_or_default();
+        let document: Value = serde_json::from_str(&run.stdout).unwrap_or_default();
+        let report = document.get("report").unwrap_or(&document);
         let entries = report["clusters"].as_array().cloned().unwrap_or_default();
         let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
 
