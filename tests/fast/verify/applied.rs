@@ -53,12 +53,21 @@ fn a_suspended_kustomization_fails_unless_it_has_applied_the_change() {
     let base = commit_before_merge(&fixture);
     let mut object = flux_kustomization(&base);
     object["spec"]["suspend"] = true.into();
-    fixture.api.put(object);
+    fixture.api.put(object.clone());
     let expected = "failed: Flux `Kustomization flux-system/pxc-a` is suspended; it applied main@sha1:BASE, which does not have the change";
     let hint = "flux resume kustomization pxc-a --namespace flux-system --kubeconfig ../kubeconfig";
     masked_check(&fixture, "applied")
         .assert_summary(expected)
         .assert_hint(hint);
+
+    object["metadata"]["annotations"]["kustomize.toolkit.fluxcd.io/reconcile"] = "disabled".into();
+    fixture.api.put(object);
+    masked_check(&fixture, "applied").assert_hint(concat!(
+        "kubectl patch kustomization.kustomize.toolkit.fluxcd.io/pxc-a --namespace flux-system ",
+        "--field-manager=flux-client-side-apply --type merge --patch ",
+        r#"'{"metadata":{"annotations":{"kustomize.toolkit.fluxcd.io/reconcile":null}},"#,
+        r#""spec":{"suspend":null}}' --kubeconfig ../kubeconfig"#
+    ));
 
     let mut object = flux_kustomization(&fixture.repo.rev_parse("main"));
     object["spec"]["suspend"] = true.into();

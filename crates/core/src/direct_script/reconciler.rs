@@ -7,10 +7,6 @@ use crate::model::argo::{SKIP_RECONCILE, argo_sources};
 use crate::model::flux::{FLUX_RECONCILE, FluxObject};
 use crate::model::object::{Object, ObjectId};
 
-/// Flux removes fields that the default field managers of `kubectl` wrote, but keeps those of this
-/// manager.
-pub(super) const FIELD_MANAGER: &str = "--field-manager=flux-client-side-apply";
-
 /// A Kustomization or Application as it is deployed.
 pub(super) struct Reconciler<'a> {
     pub controller: Controller,

@@ -10,11 +10,12 @@ use serde_json::{Value, json};
 
 use super::kubectl::Kubectl;
 use super::parents::Parents;
-use super::reconciler::{FIELD_MANAGER, Reconciler, source_paths};
+use super::reconciler::{Reconciler, source_paths};
 use super::script::ScriptBlock;
 use crate::discovery::{Installation, Inventory, Root};
 use crate::failure::{Failure, refused};
 use crate::model::argo::SKIP_RECONCILE;
+use crate::model::flux::FLUX_FIELD_MANAGER;
 use crate::model::flux::FLUX_RECONCILE;
 use crate::model::object::ObjectId;
 use crate::suggestion::{Flag, Hint, placeholder};
@@ -276,6 +277,12 @@ pub(super) fn merge_patch(
     kubectl.command(
         "patch",
         id,
-        &[FIELD_MANAGER, "--type", "merge", "-p", &patch.to_string()],
+        &[
+            FLUX_FIELD_MANAGER,
+            "--type",
+            "merge",
+            "-p",
+            &patch.to_string(),
+        ],
     )
 }

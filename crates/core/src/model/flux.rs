@@ -12,6 +12,9 @@ pub(crate) const FLUX_GROUP: &str = "kustomize.toolkit.fluxcd.io";
 pub(crate) const SOURCE_GROUP: &str = "source.toolkit.fluxcd.io";
 /// Flux does not apply an object whose live state has this annotation with the value `disabled`.
 pub(crate) const FLUX_RECONCILE: &str = "kustomize.toolkit.fluxcd.io/reconcile";
+/// Flux removes fields that the default field managers of `kubectl` wrote, but keeps those of this
+/// manager.
+pub(crate) const FLUX_FIELD_MANAGER: &str = "--field-manager=flux-client-side-apply";
 /// The fields of a Kustomization whose entries patch objects.
 pub(crate) const PATCH_FIELDS: [&str; 3] = ["patches", "patchesJson6902", "patchesStrategicMerge"];
 

@@ -4,12 +4,12 @@
 //! is not enough, because it may refer to an older revision (docs/internals/conventions.md 2.2).
 
 use jiff::Timestamp;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::object_status::{self, Condition, condition, text_at};
 use super::revision::{ContainsChange, abbreviate, commit_id};
 use super::verdict::{Check, CheckName};
-use crate::model::flux::FluxObject;
+use crate::model::flux::{FLUX_FIELD_MANAGER, FLUX_GROUP, FLUX_RECONCILE, FluxObject};
 use crate::suggestion::{Flag, Hint, SuggestedCommand};
 
 /// Reasons for `Ready=False` that occur after the objects were applied. Later checks examine those
@@ -177,10 +177,7 @@ impl FluxKustomization<'_> {
                 CheckName::Applied,
                 format!("{} is suspended; {progress}", self.name()),
             );
-            return check.optional_hint(SuggestedCommand::flux_resume_kustomization(
-                text_at(self.object, "/metadata/name"),
-                text_at(self.object, "/metadata/namespace"),
-            ));
+            return check.optional_hint(resume_command(self.object));
         }
 
         if let Some(check) = self
@@ -266,4 +263,23 @@ pub(super) fn describe_condition(condition: &Condition<'_>) -> String {
         condition.reason,
         object_status::quote_message(condition.message)
     )
+}
+
+/// `flux resume` would leave the annotation of a direct failover, which stops all updates of the Kustomization.
+fn resume_command(kustomization: &Value) -> Option<SuggestedCommand> {
+    let name = text_at(kustomization, "/metadata/name");
+    let namespace = text_at(kustomization, "/metadata/namespace");
+    if kustomization["metadata"]["annotations"][FLUX_RECONCILE] != "disabled" {
+        return SuggestedCommand::flux_resume_kustomization(name, namespace);
+    }
+
+    let patch =
+        json!({"metadata": {"annotations": {FLUX_RECONCILE: null}}, "spec": {"suspend": null}});
+    let command = SuggestedCommand::kubectl("patch")
+        .operand(format!("kustomization.{FLUX_GROUP}/{name}"))
+        .flag("--namespace", namespace)
+        .switch(FLUX_FIELD_MANAGER)
+        .flag("--type", "merge")
+        .flag("--patch", patch.to_string());
+    Some(command)
 }
