@@ -123,10 +123,12 @@ pub(crate) fn run(
     if kind_of(&error) != FailureKind::External {
         return Err(error);
     }
-    match run_without_forge(request, now + started.elapsed(), &error) {
-        Ok(outcome) => Ok((outcome, Some(error))),
-        Err(_) => Err(error),
-    }
+    // If this fails too, the first error is still the one to report.
+    let Ok(mut outcome) = run_without_forge(request, now + started.elapsed(), &error) else {
+        return Err(error);
+    };
+    outcome.report.state = AdvanceState::CannotTell;
+    Ok((outcome, Some(error)))
 }
 
 /// Gives the verdicts by the last fetched commit, after `error` has made any step impossible.
@@ -143,7 +145,7 @@ fn run_without_forge(
     };
     let (mut outcome, _) = run_once(&read_only, now, Instant::now())?;
     let report = &mut outcome.report;
-    report.state = AdvanceState::CannotTell;
+    report.state = report.state.max(AdvanceState::CannotTell);
     report.dry_run = request.is_dry_run;
     report.steps.retain(|step| step.kind == StepKind::Diagnosis);
 

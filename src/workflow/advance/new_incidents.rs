@@ -138,7 +138,7 @@ fn describe_diagnosis(observer: &Observer<'_>, reference: &DiagnosisRef) -> Opti
     )];
     if let Some(time) = diagnosed.last_good_backup {
         sentences.push(format!(
-            "Its last good backup is from {}.",
+            "Its last good backup there is from {}.",
             format_time(time)
         ));
     }

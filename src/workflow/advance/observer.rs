@@ -101,7 +101,8 @@ impl<'a> Observer<'a> {
                 Fact::ClosedRescues { storage, since } => {
                     let found = self.rejections.list_closed_rescues(&storage, since);
                     let found = found.map_err(|error| {
-                        let progress = report_error(&error, &subject.fail_over(&storage));
+                        let command = subject.fail_over(&storage, &[&subject.cluster.id]);
+                        let progress = report_error(&error, &command);
                         if progress.reason == Reason::RequestFailed {
                             self.forge_error = Some(error);
                         }

@@ -7,7 +7,7 @@ use super::task::complete_hint;
 use crate::advance::controller::{ClusterObjects, Commands, Facts, ObservedCluster, UnreadCluster};
 use crate::advance::{Progress, Reason};
 use crate::kubernetes::KubeOptions;
-use crate::model::cluster::Cluster;
+use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::incident::Stage;
 use crate::model::observed::BackupObject;
 use crate::model::placement::Placement;
@@ -166,8 +166,10 @@ impl Commands for Subject<'_> {
         self.snapshot.propose_command(incident, stage)
     }
 
-    fn fail_over(&self, storage: &str) -> SuggestedCommand {
-        self.select(Subcommand::Propose)
+    fn fail_over(&self, storage: &str, clusters: &[&ClusterId]) -> SuggestedCommand {
+        self.leeward(Subcommand::Propose)
+            .append(&Flag::CLUSTER.with_each(clusters.iter().copied()))
+            .append(&self.snapshot.access_flags())
             .flag(Flag::STORAGE, storage)
             .switch(Flag::PR)
     }

@@ -6,6 +6,7 @@ mod calendar;
 mod central_controller;
 mod cronjob;
 mod destinations;
+mod direct_failover;
 mod failback;
 mod hanging;
 pub(crate) mod helm;

@@ -53,55 +53,6 @@ fn a_failure_of_the_forge_does_not_hide_an_outage() {
     );
 }
 
-/// Moves the live schedule of the first site, as the script of `plan --direct` does.
-fn patch_first_site(world: &World) {
-    let mut cluster = world.sites[0].cluster();
-    let backup = &mut cluster["spec"]["backup"];
-    backup["storages"]["new"] = backup["storages"]["old"].clone();
-    backup["storages"]["new"]["s3"]["endpointUrl"] = world.new.url().into();
-    backup["schedule"][0]["storageName"] = "new".into();
-    backup["pitr"]["enabled"] = false.into();
-    world.sites[0].api.put(cluster);
-}
-
-#[test_with::executable(kustomize || kubectl)]
-#[test]
-fn a_direct_failover_leaves_out_a_cluster_that_has_moved() {
-    let mut world = World::in_outage();
-    patch_first_site(&world);
-    world.hosted.forge.server.intercept(|request| {
-        request
-            .path
-            .contains("/api/")
-            .then(|| Response::new(401, "{}"))
-    });
-
-    let hints = world.advance().hints();
-
-    let direct = hints.iter().find(|hint| hint.ends_with("--direct"));
-    let direct = direct.unwrap_or_else(|| panic!("{hints:?}"));
-    assert!(
-        direct.contains("us:shop/db") && !direct.contains("eu:shop/db"),
-        "{direct}"
-    );
-}
-
-#[test_with::executable(kustomize || kubectl)]
-#[test]
-fn a_patched_cluster_needs_a_backup_until_its_new_storage_has_one() {
-    let mut world = World::healthy();
-    world.old.set_down(true);
-    patch_first_site(&world);
-
-    let hints = world.advance().hints();
-    assert!(hints[0].contains(r#""storageName":"new""#), "{hints:?}");
-    assert!(hints[1].contains("--to new"), "{hints:?}");
-
-    world.sites[0].schedule_backup(world.now);
-    world.run_backups();
-    assert_eq!(world.advance().hints(), hints[1..]);
-}
-
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn a_cluster_whose_restores_cannot_be_listed_is_not_called_protected() {

@@ -162,7 +162,9 @@ impl ClusterPlan {
                     ids::SECRET_INCOMPLETE,
                     format!("Secret `{name}` is incomplete, so backups would fail: {reason}"),
                 )
-                .hint("give it the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`"),
+                .hint(format!(
+                    "give Secret `{name}` the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`"
+                )),
                 SecretState::Missing => self.warn_missing_secret(secret, facts),
                 SecretState::Unread(reason) => {
                     self.note_failed_read(&format!("Secret `{name}`"), reason);

@@ -9,7 +9,8 @@
 //! 2. `incidents` and `original` find the next step of each open incident.
 //! 3. `failure` and `protection` may replace that step, because working backups come first. `way_out`
 //!    chooses where the backups of a failed storage go, and `open_rescue` watches until the merge.
-//! 4. `unanswered` fails the run for a risk that none of these steps will remove.
+//! 4. `unanswered` fails the run for a risk that none of these steps will remove, and `direct_failover`
+//!    for a patched cluster without a backup.
 //!
 //! `fleet`, `exposure`, `batches` and `pull_requests` compare clusters.
 //!
@@ -18,6 +19,7 @@
 
 mod batches;
 mod decision;
+mod direct_failover;
 mod exposure;
 mod facts;
 mod failure;
@@ -200,6 +202,7 @@ impl Reconciler<'_> {
 
         self.limit_test_backups();
         self.report_unanswered_risk();
+        self.request_backup_after_direct_failover();
         Ok(self.decision)
     }
 

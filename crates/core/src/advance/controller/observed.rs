@@ -105,8 +105,8 @@ pub trait Commands {
     fn verify(&self, incident: &str) -> SuggestedCommand;
     /// Opens the pull request for a stage of all clusters of an incident.
     fn propose(&self, incident: &str, stage: Stage) -> SuggestedCommand;
-    /// Opens the pull request that moves this cluster's backups away from `storage`.
-    fn fail_over(&self, storage: &str) -> SuggestedCommand;
+    /// Opens the pull request that moves the backups of `clusters` away from `storage`.
+    fn fail_over(&self, storage: &str, clusters: &[&ClusterId]) -> SuggestedCommand;
     /// Creates or tests a new key for `storage`, and proposes it.
     fn replace_key(&self, storage: &str) -> SuggestedCommand;
     /// Returns the flags that select the cluster's API server.

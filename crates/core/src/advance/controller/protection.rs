@@ -7,7 +7,6 @@ use crate::advance::{AdvanceState, MAX_ROLLOUT_TIME, Progress, Reason};
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::finding::Level;
 use crate::model::observed::BackupObject;
-use crate::model::symptoms::is_in_progress;
 use crate::next::full_backup_command;
 use crate::plan::has_storages_of_git;
 use crate::readiness::{Health, check_paused_binlogs};
@@ -69,49 +68,20 @@ impl<'a> Reconciler<'a> {
         let failing =
             storages.find(|storage| matches!(self.trusted_health(&storage.name), Health::Fails(_)));
         Ok(Some(match failing {
-            Some(storage) => self.report_direct_failover(&difference, &storage.name),
+            Some(storage) => {
+let name = &storage.name;
+let message = format!(
+                    "{difference}; `{name}` fails its probe, so change Git as soon as the forge allows, and before the controller applies it again"
+                );
+Progress::new(Reason::Diagnosis, message).hint(self.failover_command(name))
+}
             None => Progress::new(Reason::Diagnosis, difference).hint(
                 "resume the controller that applies the cluster's folder, or commit the live settings",
             ),
         }))
     }
 
-    /// Reports a cluster that was patched while its storage in Git, `failed`, is down.
-    fn report_direct_failover(&self, difference: &str, failed: &str) -> Progress {
-        let schedules = self.live.spec.schedules.iter();
-        let destination = schedules
-            .map(|schedule| &schedule.storage)
-            .find(|name| !self.cluster.declared.uses(name));
-        let lacks_backup = |name: &&String| {
-            !self.live.backups.iter().any(|backup| {
-                backup.storage == **name
-                    && (backup.is_restorable() || is_in_progress(backup, self.run.now))
-            })
-        };
-        let backup = destination
-            .filter(lacks_backup)
-            .map(|name| self.backup_command(name));
-        let target = destination.filter(|name| self.run.config.targets.contains_key(*name));
-
-        let action = if backup.is_some() {
-            "take a backup, and change Git"
-        } else {
-            "change Git"
-        };
-        let message = format!(
-            "{difference}; `{failed}` fails its probe, so {action} before the controller applies it again"
-        );
-        Progress::new(Reason::Diagnosis, message)
-            .hints(backup)
-            .hint(
-                self.cluster
-                    .commands
-                    .fail_over(failed)
-                    .optional_flag(Flag::TO, target),
-            )
-    }
-
-    fn backup_command(&self, storage: &String) -> SuggestedCommand {
+    pub(super) fn backup_command(&self, storage: &String) -> SuggestedCommand {
         let meta = &self.live.state.meta;
         let site = self.cluster.commands.site_flags();
         full_backup_command(&meta.namespace, &meta.name, Some(storage), &site)

@@ -4,6 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::direct_failover::DirectFailover;
 use super::{
     ChosenTarget, Decision, Entry, IncidentPlan, NewIncident, ObservedCluster, OpenIncident, Run,
     Step,
@@ -287,14 +288,25 @@ impl Grouping<'_> {
             let would_be_dropped = is_proposed && !planned.contains(&open.cluster);
             if incident.destination.target != target.name || would_be_dropped || open.is_declined()
             {
-                unsuitable.insert(&incident.id);
+                unsuitable.insert(incident.id.as_str());
             } else if is_proposed {
-                unmerged.push(&incident.id);
+                unmerged.push(incident.id.as_str());
             }
         }
 
-        match unmerged.into_iter().find(|id| !unsuitable.contains(id)) {
-            Some(id) => IncidentChoice::Existing(id.clone()),
+        let direct = group
+            .members
+            .iter()
+            .filter_map(|&index| DirectFailover::detect(self.members[index].cluster))
+            .filter(|direct| *direct.destination == target.name)
+            .filter_map(|direct| direct.incident)
+            .filter(|id| !new.earlier_ids.contains(*id));
+        match unmerged
+            .into_iter()
+            .chain(direct)
+            .find(|id| !unsuitable.contains(id))
+        {
+            Some(id) => IncidentChoice::Existing(id.to_owned()),
             None if unsuitable.is_empty() && new.earlier_ids.is_empty() => IncidentChoice::Default,
             None => IncidentChoice::New,
         }

@@ -8,6 +8,7 @@ use leeward_core::advance::controller::{
 };
 use leeward_core::diagnose::Cause;
 use leeward_core::lifecycle::{BackupEvidence, IncidentState, Rollout, first_in_chain};
+use leeward_core::model::cluster::ClusterId;
 use leeward_core::model::incident::{Incident, Stage};
 use leeward_core::model::observed::ClusterState;
 use leeward_core::model::path::RepoPath;
@@ -47,7 +48,7 @@ impl Commands for ShortCommands {
             .flag(Flag::STAGE, stage.as_str())
     }
 
-    fn fail_over(&self, storage: &str) -> SuggestedCommand {
+    fn fail_over(&self, storage: &str, _: &[&ClusterId]) -> SuggestedCommand {
         self.leeward(Subcommand::Propose)
             .flag(Flag::STORAGE, storage)
     }
