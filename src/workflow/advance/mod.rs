@@ -123,12 +123,13 @@ pub(crate) fn run(
     if kind_of(&error) != FailureKind::External {
         return Err(error);
     }
-    // If this fails too, the first error is still the one to report.
-    let Ok(mut outcome) = run_without_forge(request, now + started.elapsed(), &error) else {
-        return Err(error);
-    };
-    outcome.report.state = AdvanceState::CannotTell;
-    Ok((outcome, Some(error)))
+    match run_without_forge(request, now + started.elapsed(), &error) {
+        Ok(mut outcome) => {
+            outcome.report.state = AdvanceState::CannotTell;
+            Ok((outcome, Some(error)))
+        }
+        Err(_) => Err(error),
+    }
 }
 
 /// Gives the verdicts by the last fetched commit, after `error` has made any step impossible.
