@@ -26,6 +26,11 @@ impl<'a> FluxObject<'a> {
         self.0["spec"]["suspend"] == true
     }
 
+    /// Returns whether [`FLUX_RECONCILE`] keeps Flux from updating this object.
+    pub(crate) fn is_ignored(self) -> bool {
+        self.0["metadata"]["annotations"][FLUX_RECONCILE] == "disabled"
+    }
+
     /// Returns `spec.driftDetection` of a `HelmRelease`, if it corrects drift.
     pub(crate) fn drift_correction(self) -> Option<&'a Value> {
         Some(&self.0["spec"]["driftDetection"]).filter(|detection| detection["mode"] == "enabled")

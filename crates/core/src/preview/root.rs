@@ -249,6 +249,10 @@ fn paused_finding(root_change: &RootChange, controller: &RootController) -> Opti
             let message = format!(
                 "{caveat}`{owner}` is suspended: merging changes nothing until it is resumed; resume it only after the merge"
             );
+            if controller.flux.is_ignored {
+                let hint = "after the merge, `leeward verify` prints the command that resumes it";
+                return Some(Finding::warn(ids::SUSPENDED, message).hint(hint));
+            }
             let hint = controller.flux.identity.as_ref().and_then(|identity| {
                 SuggestedCommand::flux_resume_kustomization(&identity.name, &identity.namespace)
             });

@@ -269,7 +269,7 @@ pub(super) fn describe_condition(condition: &Condition<'_>) -> String {
 fn resume_command(kustomization: &Value) -> Option<SuggestedCommand> {
     let name = text_at(kustomization, "/metadata/name");
     let namespace = text_at(kustomization, "/metadata/namespace");
-    if kustomization["metadata"]["annotations"][FLUX_RECONCILE] != "disabled" {
+    if !FluxObject(kustomization).is_ignored() {
         return SuggestedCommand::flux_resume_kustomization(name, namespace);
     }
 

@@ -50,6 +50,8 @@ pub(crate) struct FluxSettings {
     /// Flux adds this name and namespace to every object as labels.
     pub(crate) identity: Option<OwnerName>,
     pub(crate) is_suspended: bool,
+    /// Whether an annotation keeps Flux from updating the `Kustomization` itself, as after a direct failover.
+    pub(crate) is_ignored: bool,
     /// `spec.prune`.
     pub(crate) prune: Pruning,
     /// `spec.force`: whether objects are recreated when an immutable field changes.
@@ -129,6 +131,7 @@ impl FluxSettings {
                 .collect(),
             identity: OwnerName::parse(&owner["metadata"], namespace),
             is_suspended: flux.is_suspended(),
+            is_ignored: flux.is_ignored(),
             prune: if flux.prunes() {
                 Pruning::On
             } else {
