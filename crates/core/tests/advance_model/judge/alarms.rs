@@ -47,8 +47,8 @@ impl Judge {
             let mut servers = pull.changes.values().flat_map(|change| change.servers());
             pull.review == Review::Held
                 && servers.any(|server| {
-                    let is_unstable = self.last_seen_broken.get(server)
-                        >= Some(&(self.now - limits::STABLE_STORAGE));
+                    let is_unstable =
+                        self.last_broken.get(server) >= Some(&(self.now - limits::STABLE_STORAGE));
                     !truth.is_up(server) || (pull.purpose == Purpose::Failback && is_unstable)
                 })
         })
@@ -63,7 +63,12 @@ impl Judge {
                 .clusters
                 .iter()
                 .flat_map(|other| other.failures_on(server));
-            failures.any(|backup| backup.state == BackupState::StorageFailed)
+            failures.any(|backup| {
+                matches!(
+                    backup.state,
+                    BackupState::StorageFailed | BackupState::NeverStarted
+                )
+            })
         };
 
         self.dangers.age(&crash, self.now) >= Some(limits::LASTING_FAULT)
@@ -206,7 +211,12 @@ fn needs_decision(cluster: &Cluster, run: &Run) -> bool {
     let is_declined = run
         .declined_pulls()
         .any(|pull| pull.changes.contains_key(&cluster.name));
-    let has_leftovers = cluster.git == cluster.declared
+    // After two outages in a row, the cluster can return to its first target.
+    let servers = cluster.backups.iter().map(|backup| backup.server);
+    let is_back_on_target = servers
+        .skip_while(|server| *server != cluster.git.backups)
+        .any(|server| server != cluster.git.backups && server != cluster.declared.backups);
+    let has_leftovers = (cluster.git == cluster.declared || is_back_on_target)
         && cluster
             .backups
             .iter()

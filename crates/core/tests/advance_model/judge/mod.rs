@@ -43,6 +43,8 @@ pub(crate) struct Judge {
     /// The dangers that existed when the last run failed.
     alerted: Vec<(String, Danger)>,
     open_pulls: Vec<PullRequest>,
+    /// When each server was last broken during a run.
+    last_broken: BTreeMap<ServerName, Timestamp>,
     /// When a run could last see that each server was broken.
     last_seen_broken: BTreeMap<ServerName, Timestamp>,
     /// The clusters that have tested a hidden server since its last fault.
@@ -109,6 +111,9 @@ impl Judge {
         }
 
         for server in &truth.servers {
+            if !truth.is_up(server.name) {
+                self.last_broken.insert(server.name, truth.now);
+            }
             if truth.is_reachable && truth.is_visibly_broken(server.name) {
                 self.last_seen_broken.insert(server.name, truth.now);
             }

@@ -176,7 +176,7 @@ fn removes(truth: &Truth, cluster: &Cluster, change: Destinations, danger: Dange
     match danger {
         Danger::BrokenStorage(broken) => change.servers().all(|server| server != broken),
         Danger::CrashingCollector => change.binlogs.is_none(),
-        Danger::BinlogsOff => change.binlogs.is_some() || change.backups != live.backups,
+        Danger::BinlogsOff => change.binlogs.is_some() || change.backups != cluster.git.backups,
         Danger::NewestBackupLost | Danger::BackupDue | Danger::NoBackup => rescues_backups,
         Danger::Initializing | Danger::Restoring => false,
         // Limit: a patch by hand may bridge the time until a failover is merged.
