@@ -31,6 +31,7 @@ mod request;
 mod restores;
 mod server_keys;
 mod settings;
+mod settled_specs;
 mod snapshot;
 mod stored_data;
 mod subject;

@@ -4,17 +4,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::declined::RejectionReader;
+use super::settled_specs::read_settled_specs;
 use super::snapshot::Snapshot;
 use super::subject::Subject;
 use super::task::report_error;
 use super::{destinations, probes, restores, stored_data, targets, verification};
+use crate::advance::Reason;
 use crate::advance::controller::{
     Commands as _, Decision, Diagnosed, DiagnosisRef, Fact, ObservedCluster, PullRequests, Request,
     Run, decide,
 };
-use crate::advance::{MAX_ROLLOUT_TIME, Reason};
-use crate::model::backup::{BackupSpec, Storage};
-use crate::model::cluster::ClusterId;
+use crate::model::backup::Storage;
 use crate::report::DiagnosisReport;
 use crate::state::ProbeCache;
 use crate::suggestion::Subcommand;
@@ -182,7 +182,11 @@ impl<'a> Observer<'a> {
         if clusters.is_empty() {
             return;
         }
-        let specs = read_settled_specs(self.snapshot);
+        let declared: Vec<_> = clusters
+            .iter()
+            .map(|&index| self.subjects[index].cluster)
+            .collect();
+        let specs = read_settled_specs(self.snapshot, &declared);
         let status = self.snapshot.command(Subcommand::Status);
 
         for &index in clusters {
@@ -193,26 +197,4 @@ impl<'a> Observer<'a> {
             });
         }
     }
-}
-
-/// Builds the newest commit of the base that every controller should have applied by now.
-fn read_settled_specs(snapshot: &Snapshot<'_>) -> anyhow::Result<BTreeMap<ClusterId, BackupSpec>> {
-    let repository = snapshot.repository;
-    let mut commit = snapshot.base.commit.clone();
-    while snapshot
-        .now
-        .duration_since(repository.commit_time(&commit)?)
-        <= MAX_ROLLOUT_TIME
-    {
-        match repository.previous_commit(&commit)? {
-            Some(previous) => commit = previous,
-            None => return Ok(BTreeMap::new()),
-        }
-    }
-
-    let earlier = snapshot.workspace.with_base(&commit.id);
-    let clusters = earlier.base()?.clusters()?.clusters.iter();
-    Ok(clusters
-        .map(|cluster| (cluster.id.clone(), cluster.backup.clone()))
-        .collect())
 }

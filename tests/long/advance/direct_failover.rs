@@ -70,7 +70,7 @@ fn a_patched_cluster_needs_a_backup_even_while_its_failover_awaits_approval() {
 
     for _ in 0..2 {
         let report = world.advance();
-        assert_eq!(report.reasons(), ["approval", "diagnosis", "approval"]);
+        assert_eq!(report.reasons(), ["diagnosis", "approval", "approval"]);
         assert!(
             report.hints()[0].contains(r#""storageName":"new""#),
             "{:#}",

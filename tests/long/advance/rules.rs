@@ -111,8 +111,10 @@ fn a_patched_cluster_needs_a_change_in_git() {
 
     world.old.set_down(true);
     let report = world.advance_with(&["--context", "eu"]);
-    report.assert_reasons(["diagnosis", "other-site"]);
-    world.follow(&report.hints()[0]).success();
+    assert_eq!(report.reasons(), ["diagnosis", "diagnosis", "other-site"]);
+    assert!(report.hints()[0].contains(r#""storageName":"by-hand""#));
+    world.sites[0].schedule_backup(world.now);
+    world.follow(&report.hints()[1]).success();
     world
         .advance_with(&["--context", "eu"])
         .assert_reasons(["approval", "other-site"]);

@@ -176,3 +176,22 @@ fn a_failover_does_not_hide_that_the_backups_are_gone_with_their_bucket() {
         );
     }
 }
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_change_that_is_reverted_at_once_gets_the_time_of_a_rollout() {
+    let mut world = World::healthy();
+    world.pass_minutes(120);
+    let set_pitr = |world: &World, from: &str, to: &str| {
+        world.person.replace(MANIFEST, from, to);
+        world.person.commit("Switch point-in-time recovery");
+        world.push();
+    };
+    set_pitr(&world, "enabled: true", "enabled: false");
+    world.apply();
+    set_pitr(&world, "enabled: false", "enabled: true");
+
+    world.advance().assert_reasons(["rollout"; 2]);
+    world.pass_minutes(61);
+    world.advance().assert_reasons(["diagnosis"; 2]);
+}

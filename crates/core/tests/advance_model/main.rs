@@ -4,6 +4,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test may panic")]
 
+mod histories;
 #[expect(dead_code, reason = "only the calendar uses some of its values")]
 mod judge;
 mod model;

@@ -59,7 +59,12 @@ impl Reconciler<'_> {
             return;
         };
         let has_failed = matches!(self.trusted_health(original), Health::Fails(_));
-        if !has_failed || self.is_rolling_out() || !self.live.state.is_ready() {
+        // An incident that was merged has had its own backups there.
+        let was_merged = self.cluster.incidents.iter().any(|open| {
+            open.rollout != Rollout::Proposed
+                && open.incident.destination.storages.contains(destination)
+        });
+        if !has_failed || was_merged || self.is_rolling_out() || !self.live.state.is_ready() {
             return;
         }
 
@@ -76,7 +81,7 @@ impl Reconciler<'_> {
                 Progress::new(Reason::Diagnosis, message).hint(self.backup_command(destination));
             self.decision
                 .entries
-                .push(Entry::new(None, Step::Report(progress)));
+                .insert(0, Entry::new(None, Step::Report(progress)));
         }
     }
 

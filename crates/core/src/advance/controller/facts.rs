@@ -75,8 +75,8 @@ pub struct Facts {
     pub stored_data: Option<StoredData>,
     /// An `Err` explains why the Restores could not be listed.
     pub restores: Option<Result<Vec<RestoreObject>, String>>,
-    /// The settings that Git had before the time that a rollout may take. The inner `None` is for a
-    /// cluster that it did not have.
+    /// The settings that Git had before the time that a rollout may take. If those are the present
+    /// ones, any others that it has had since. The inner `None` is for a cluster that it did not have.
     pub settled_spec: Option<Read<Option<BackupSpec>>>,
     /// The closed pull requests whose branch is gone, by the storage that they would have left.
     pub closed_rescues: BTreeMap<(String, Option<Timestamp>), Read<Vec<Rejection>>>,

@@ -180,7 +180,12 @@ impl<'a> Fleet<'a> {
 
             doubt.has_failed_backup |= has_failed_last_backup(there.clone(), now);
 
-            let recorded = there.clone().filter_map(|backup| backup.storage_failed_at);
+            // A storage keeps the records of its last outage until it is in use again.
+            let merged_at = cluster.facts.merged_at();
+            let recorded = there
+                .clone()
+                .filter_map(|backup| backup.storage_failed_at)
+                .filter(|time| Some(*time) >= merged_at);
             doubt.failing_since = recorded.chain(doubt.failing_since).max();
             let newest = there.max_by_key(|backup| backup.meta.created_at);
             doubt.recorder = doubt.recorder.or(newest.map(|backup| (index, backup)));

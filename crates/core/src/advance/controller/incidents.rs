@@ -10,6 +10,7 @@ use crate::lifecycle::{NextStep, Rollout};
 use crate::model::backup::Storage;
 use crate::model::finding::{Level, ids};
 use crate::model::incident::{Action, Incident, Stage};
+use crate::model::symptoms::has_failed_last_backup;
 use crate::readiness::Health;
 use crate::report::PullRequestStatus;
 use crate::suggestion::{Flag, Subcommand};
@@ -225,11 +226,26 @@ impl<'a> Reconciler<'a> {
         stage.decide(self.run.now)
     }
 
-    /// Returns whether a schedule writes to `storages`, and their backups are recent enough to wait for it.
+    pub(super) fn is_stage_proven(&self, entry: &Entry) -> bool {
+        self.incident_of(entry).is_some_and(|open| {
+            self.verification(&open.incident.id)
+                .is_ok_and(|verification| {
+                    matches!(
+                        self.judge_stage(open, verification),
+                        StageStep::Proven { .. }
+                    )
+                })
+        })
+    }
+
+    /// Returns whether a schedule writes to `storages`, and their last backup is recent and has succeeded.
     /// The storage that a stage has left may have failed, so its backups do not count.
     fn can_await_schedule(&self, storages: &[String]) -> bool {
         let mut scheduled = self.cluster.scheduled_storages();
+        let backups = self.live.backups.iter();
+        let there = backups.filter(|backup| storages.contains(&backup.storage));
         scheduled.any(|storage| storages.contains(&storage.name))
+            && !has_failed_last_backup(there, self.run.now)
             && !self.is_overdue_on(|storage| storages.contains(storage))
     }
 

@@ -214,8 +214,15 @@ impl Reconciler<'_> {
 
         let drift = self.check_drift()?;
         let response = self.respond_to_failure(drift.is_some())?;
+        let main = &self.decision.entries[self.main_entry()];
+        let awaits_approval = main.step.reason() == Some(Reason::Approval);
         match (response, drift) {
             (Some(step), _) if step.opens_pull_request() => Ok(Some(step)),
+            // Other clusters may need the merge.
+            (_, Some(drift)) if awaits_approval => {
+                self.add_alarm(drift);
+                Ok(None)
+            }
             (_, Some(drift)) => Ok(Some(Step::Report(drift))),
             (Some(step), None) => Ok(self.leave_buffer()?.or(Some(step))),
             (None, None) => match self.check_protection()? {

@@ -1,5 +1,6 @@
 //! Keeps watching a cluster whose failover awaits approval, and finds out whether it is still needed.
 
+use super::fleet::OutageEvidence;
 use super::observed::needs_write_probe;
 use super::verdict::Risk;
 use super::{Interrupt, OpenIncident, Reconciler, Review, Step};
@@ -15,9 +16,9 @@ impl<'a> Reconciler<'a> {
     pub(super) fn watch_during_review(&mut self, rescue: &Incident) -> Result<(), Interrupt> {
         let mut backups = self.backups_since_opening(rescue).into_iter();
         let has_worked = backups.any(BackupObject::is_restorable);
-        let is_outage_over = (has_worked || self.find_recovery(rescue).is_some())
-            && !matches!(self.original_health(rescue), Health::Fails(_))
+        let may_work = !matches!(self.original_health(rescue), Health::Fails(_))
             && !self.live.state.is_in_error();
+        let is_outage_over = may_work && (has_worked || self.find_recovery(rescue).is_some());
 
         let problem = if is_outage_over {
             match self.protect()? {
@@ -26,6 +27,9 @@ impl<'a> Reconciler<'a> {
                 Some(_) => self.find_other_failure(rescue),
                 None => self.confirm_recovery(rescue),
             }
+        } else if may_work && self.failed_backups().next().is_none() {
+            self.find_other_failure(rescue)
+                .or_else(|| self.start_base_backup())
         } else {
             self.find_other_failure(rescue)
         };
@@ -60,7 +64,7 @@ impl<'a> Reconciler<'a> {
         let (review, evidence) = self.find_recovery(rescue)?;
         let name = *self.list_proving_storages(rescue).first()?;
         let is_due = review == Review::StorageResponds
-            && is_diagnosed(rescue)
+            && self.is_diagnosed(rescue)
             && self.may_retry(&self.cluster.declared.storages[name]);
         is_due.then(|| self.retry_backup(name, &evidence))
     }
@@ -122,7 +126,7 @@ impl<'a> Reconciler<'a> {
         let rescue = &open.incident;
         open.rollout == Rollout::Proposed
             && rescue.action.is_outage()
-            && is_diagnosed(rescue)
+            && self.is_diagnosed(rescue)
             && self.risks.is_empty()
             && self.find_grace().is_none()
             && matches!(
@@ -130,9 +134,14 @@ impl<'a> Reconciler<'a> {
                 Some((Review::StorageHasBackup, _))
             )
     }
-}
 
-/// Without a diagnosis, a person may have proposed to leave a storage that works.
-fn is_diagnosed(rescue: &Incident) -> bool {
-    !rescue.cause.name.is_empty()
+    /// Without a diagnosis, a person may have proposed to leave a storage that works. A cluster that has
+    /// joined an outage later relies on the diagnosis of another.
+    fn is_diagnosed(&self, rescue: &Incident) -> bool {
+        let has_cause = |incident: &Incident| !incident.cause.name.is_empty();
+        let server = self.cluster.server_at(&rescue.affected.endpoint);
+        has_cause(rescue) || self.fleet.outages(&server).iter().any(|outage| {
+matches!(outage.evidence, OutageEvidence::Incident(open) if has_cause(&open.incident))
+})
+    }
 }

@@ -23,11 +23,13 @@ impl<'a> Reconciler<'a> {
     /// Returns whether the test backups of a stage are trying the storages in use.
     fn is_testing_stage(&self) -> bool {
         self.decision.entries.iter().any(|entry| {
+            let has_failed_test = matches!(
+                entry.step.reason(),
+                Some(Reason::Retry | Reason::TooManyAttempts)
+            );
+            // Once a stage is proven, its test backups try the original storage.
             matches!(entry.step, Step::TestStage(None))
-                || matches!(
-                    entry.step.reason(),
-                    Some(Reason::Retry | Reason::TooManyAttempts)
-                )
+                || (has_failed_test && !self.is_stage_proven(entry))
         })
     }
 
@@ -47,10 +49,11 @@ impl<'a> Reconciler<'a> {
             return Ok(Some(grace.to_progress(difference)));
         }
 
-        // `verify` has compared the cluster with a merged stage.
+        // `verify` has compared the cluster with a merged stage. An open pull request does not act on that.
         let main = &self.decision.entries[self.main_entry()];
         if self.incident_of(main).is_some_and(OpenIncident::is_merged)
             && let Step::Report(progress) = &main.step
+            && progress.reason != Reason::Approval
         {
             return Ok(Some(progress.clone()));
         }
@@ -133,7 +136,7 @@ Progress::new(Reason::Diagnosis, message).hint(self.failover_command(name))
 
     /// Starts a backup if none protects new writes: after a restore, after a gap in the binlogs, and for a
     /// cluster or storage whose schedule has not run yet.
-    fn start_base_backup(&mut self) -> Option<Progress> {
+    pub(super) fn start_base_backup(&mut self) -> Option<Progress> {
         let created_at = self.live.state.meta.created_at;
         let is_established =
             created_at.is_some_and(|time| self.run.now.duration_since(time) >= MAX_ROLLOUT_TIME);

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
 
 use super::incidents::{await_approval, hold_merge};
 use super::observed::needs_write_probe;
@@ -26,6 +26,9 @@ use crate::readiness::{
 };
 use crate::report::PullRequestStatus;
 use crate::suggestion::{Flag, Hint};
+
+/// While no storage works, the original one gets a test backup this often after the usual attempts.
+const EARLY_RETURN_PAUSE: SignedDuration = SignedDuration::from_hours(8);
 
 pub(super) struct FailedStorage<'a> {
     pub(super) storage: &'a Storage,
@@ -118,6 +121,10 @@ impl<'a> Reconciler<'a> {
                 ..original.propose(None, summary)
             }));
         }
+        // Git has just turned that collector off, and a failback would keep it.
+        if self.live.state.is_in_error() && self.live.spec.pitr.enabled {
+            return None;
+        }
         if outcomes
             .first()
             .is_some_and(|newest| newest.is_restorable())
@@ -129,17 +136,25 @@ impl<'a> Reconciler<'a> {
         }
 
         let problem = format!("the target has failed, and {name} may work again");
-        if let Some(progress) = self.await_running_backup(&problem) {
-            return Some(Step::Report(progress));
-        }
         let digest = self.digest(&["early return", &original.undone.id]);
         let attempts = Attempts::find(self.live.backups, storage.storages, &digest);
-        attempts
-            .check(&problem, storage.test_backup, self.run.now)
-            .ok()?;
-        Some(Step::Report(
-            self.start_backup("return", &digest, name, &problem),
-        ))
+        let progress = match attempts.check(&problem, storage.test_backup, self.run.now) {
+            Ok(()) => Some(self.start_backup("return", &digest, name, &problem)),
+            Err(progress) if progress.reason == Reason::Retry => {
+                self.await_running_backup(&problem)
+            }
+            // Further attempts are too unlikely to succeed to end the alarm.
+            Err(_) => {
+                let last_attempt = outcomes.first().and_then(|backup| backup.ended_at());
+                if last_attempt
+                    .is_some_and(|time| self.run.now.duration_since(time) >= EARLY_RETURN_PAUSE)
+                {
+                    self.start_backup("return", &digest, name, &problem);
+                }
+                None
+            }
+        };
+        progress.map(Step::Report)
     }
 
     /// `current` is the incident whose target has failed.

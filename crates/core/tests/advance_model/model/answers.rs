@@ -62,8 +62,16 @@ impl World {
                 facts.restores = Some(Ok(restore.into_iter().collect()));
             }
             Fact::SettledSpec => {
-                let mut history = cluster.history.iter();
-                let settled = history.rfind(|(time, _)| *time + MAX_ROLLOUT_TIME < self.now);
+                let history = &cluster.history;
+                let position = history
+                    .iter()
+                    .rposition(|(time, _)| *time + MAX_ROLLOUT_TIME < self.now);
+                let settled = position.map(|position| {
+                    let mut since = history[position..].iter();
+                    since
+                        .find(|(_, settings)| *settings != cluster.git())
+                        .unwrap_or(&history[position])
+                });
                 facts.settled_spec = Some(Ok(settled.map(|(_, settings)| settings.spec().clone())));
             }
             Fact::ClosedRescues { storage, since } => {
