@@ -114,6 +114,7 @@ fn a_patched_cluster_needs_a_change_in_git() {
     assert_eq!(report.reasons(), ["diagnosis", "diagnosis", "other-site"]);
     assert!(report.hints()[0].contains(r#""storageName":"by-hand""#));
     world.sites[0].schedule_backup(world.now);
+    world.run_backups();
     world.follow(&report.hints()[1]).success();
     world
         .advance_with(&["--context", "eu"])

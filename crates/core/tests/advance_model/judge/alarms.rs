@@ -128,11 +128,9 @@ impl Judge {
         };
 
         let is_newest_lost = |server| {
-            let successes = cluster
+            cluster
                 .backups_on(server)
-                .filter(|backup| backup.has_succeeded());
-            successes
-                .last()
+                .rfind(|backup| backup.has_succeeded())
                 .is_some_and(|backup| backup.state == BackupState::Lost)
         };
 
