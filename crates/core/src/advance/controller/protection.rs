@@ -72,12 +72,12 @@ impl<'a> Reconciler<'a> {
             storages.find(|storage| matches!(self.trusted_health(&storage.name), Health::Fails(_)));
         Ok(Some(match failing {
             Some(storage) => {
-let name = &storage.name;
-let message = format!(
+                let name = &storage.name;
+                let message = format!(
                     "{difference}; `{name}` fails its probe, so change Git as soon as the forge allows, and before the controller applies it again"
                 );
-Progress::new(Reason::Diagnosis, message).hint(self.failover_command(name))
-}
+                Progress::new(Reason::Diagnosis, message).hint(self.failover_command(name))
+            }
             None => Progress::new(Reason::Diagnosis, difference).hint(
                 "resume the controller that applies the cluster's folder, or commit the live settings",
             ),
