@@ -60,7 +60,9 @@ fn an_incident_does_not_hide_a_silent_schedule() {
 
 /// Starts a world whose clusters have backed up to `store` before its objects were last written.
 fn world_with_store(store: &ObjectStore) -> World {
-    store.put("pxc", BackupFiles::new(10).objects("full/db-1-full"));
+    for backup in ["full/db-1-full", "full/db-2-full"] {
+        store.put("pxc", BackupFiles::new(10).objects(backup));
+    }
     let world = World::without_backups(|repo| {
         let manifest = repo.read(MANIFEST);
         let old_url = manifest.split('\'').nth(1).unwrap();
@@ -137,4 +139,20 @@ fn binlogs_that_cannot_be_read_are_a_warning() {
     let report = world.advance();
     report.assert_reasons(["no-failure"; 2]);
     assert!(report.warnings().contains(&"integrity-not-checked"));
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_backup_of_which_only_the_manifest_is_left_counts_as_lost() {
+    let store = ObjectStore::start();
+    let mut world = world_with_store(&store);
+    store.change("pxc", |objects| {
+        objects.retain(|key, _| !key.starts_with("full/db-1-full/"));
+    });
+
+    let report = world.advance();
+
+    let message = report.clusters()[0]["message"].to_string();
+    assert!(message.contains("is gone from its bucket"), "{message}");
+    assert_eq!(world.sites[0].test_backups().len(), 1);
 }

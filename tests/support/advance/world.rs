@@ -31,9 +31,10 @@ pub(crate) const FILLED_IN: &str = "filled-in.json";
 /// A bucket that a probe with keys does not find.
 pub(crate) const LOST_BUCKET: &str = "lost";
 
-/// Answers the listing that looks for any object of the newest backup.
+/// Answers the listing that looks for any data of the newest backup.
 pub(crate) fn list_backup(request: &Request) -> Option<Response> {
-    let object = "<Contents><Key>full/db-1-full.md5</Key><Size>1</Size></Contents>";
+    let object =
+        "<Contents><Key>full/db-1-full/ibdata1.00000000000000000000</Key><Size>1</Size></Contents>";
     let listing = EMPTY_LIST.replace(
         "</ListBucketResult>",
         &format!("{object}</ListBucketResult>"),
@@ -43,7 +44,7 @@ pub(crate) fn list_backup(request: &Request) -> Option<Response> {
     }
     let mut parameters = request.query.split('&');
     parameters
-        .any(|parameter| parameter.starts_with("prefix=") && parameter.ends_with("-full"))
+        .any(|parameter| parameter.starts_with("prefix=") && parameter.ends_with("-full%2F"))
         .then(|| Response::new(200, listing))
 }
 

@@ -158,14 +158,15 @@ impl BackupChecker {
         self.inspect_once(cluster, backup).restorability([])
     }
 
-    /// Returns whether the bucket has no object of a backup. This takes a single short listing.
+    /// Returns whether the folder of a backup is empty, which takes a single short listing. The objects
+    /// beside that folder do not count, because `xbcloud delete` leaves the manifest.
     pub(crate) fn is_gone(
         &mut self,
         cluster: ClusterStorages<'_>,
         backup: &BackupObject,
     ) -> Result<bool, RequestError> {
         let (bucket, destination) = self.open_backup(cluster, backup)?;
-        Ok(!bucket.has_objects(&destination.path)?)
+        Ok(!bucket.has_objects(&format!("{}/", destination.path))?)
     }
 
     /// Reads which series of MySQL wrote a backup.

@@ -226,7 +226,7 @@ pub(super) fn is_bucket_fault(cause: Cause) -> bool {
 
 /// The result of listing a cluster's buckets. An `Err` explains why a listing was not possible.
 pub struct StoredData {
-    /// Whether the bucket has no object of the requested Backup.
+    /// Whether the bucket has no data of the requested Backup.
     pub is_backup_gone: Result<bool, String>,
     /// The problem, if binlogs are expected and do not arrive.
     pub binlog_problem: Result<Option<String>, String>,
