@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use crate::support::kube_api::FakeKubeApi;
 use crate::support::live_cluster::{backup_pod, failed_container};
 use crate::support::merged_incident::{collector_deployment, collector_pod, running_since};
-use crate::support::two_sites::succeeded_backup;
+use crate::support::two_sites::{SITES, succeeded_backup};
 
 /// The access key with which every site starts.
 pub(crate) const FIRST_KEY: &str = "sesame";
@@ -198,7 +198,13 @@ impl Site {
             backup["status"] = if s3.is_null() {
                 json!({"state": "Succeeded", "destination": format!("pvc/xb-{name}")})
             } else {
-                succeeded_backup(&cluster, &storage)["status"].take()
+                let mut status = succeeded_backup(&cluster, &storage)["status"].take();
+                // The sites share a folder, so only the time in the name keeps their backups apart.
+                if self.name != SITES[0] {
+                    let destination = status["destination"].as_str().unwrap();
+                    status["destination"] = destination.replace("db-1-", "db-2-").into();
+                }
+                status
             };
             match find_error(s3) {
                 Some(log) => {

@@ -41,6 +41,7 @@ pub use restore::{RestoreFacts, check_paused_binlogs};
 pub use restore_rehearsal::{RestoreRehearsal, judge_spelling};
 pub use result::{CheckKind, CheckResult, Question, Readiness};
 pub use schedule::{check_backup_age, check_schedules, missing_schedule};
+pub(crate) use shared_folders::FolderUser;
 pub use shared_folders::{FolderConflicts, SharedFolders};
 pub use silence::{ExpectedActivity, UploadSample};
 pub use source::{check_source, warn_assumed_source};

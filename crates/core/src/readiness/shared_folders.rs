@@ -6,13 +6,16 @@
 use std::collections::BTreeMap;
 
 use super::{CheckKind, CheckResult};
-use crate::model::backup::{Schedule, Storage};
+use crate::model::backup::{BackupSpec, Schedule, Storage};
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::cron::can_coincide;
 use crate::model::finding::{Finding, ids};
 use crate::model::location_template::has_variable;
-use crate::model::observed::ClusterState;
+use crate::model::observed::{BackupObject, ClusterState};
 use crate::model::server_id::ServerId;
+
+const SEPARATION_HINT: &str =
+    "give each cluster a new storage with its own folder in `bucket`, and then take a full backup";
 
 /// A server, a bucket and a folder in it.
 type Folder = (ServerId, (String, String));
@@ -30,6 +33,47 @@ struct Writer {
     cluster: ClusterId,
     storage: String,
     is_live: bool,
+    /// The destinations of the successful Backups on that storage, oldest first.
+    destinations: Vec<String>,
+}
+
+impl Writer {
+    fn shares_newest_backup(&self, other: &Self) -> bool {
+        let newest = self.destinations.last();
+        other.cluster != self.cluster
+            && newest.is_some_and(|destination| other.destinations.contains(destination))
+    }
+}
+
+/// The backup settings of one cluster.
+pub(crate) struct FolderUser<'a> {
+    pub(crate) id: &'a ClusterId,
+    pub(crate) spec: &'a BackupSpec,
+    /// Whether `spec` comes from the live object.
+    pub(crate) is_live: bool,
+    pub(crate) backups: &'a [BackupObject],
+}
+
+impl FolderUser<'_> {
+    fn to_writer(&self, storage: &Storage) -> Writer {
+        let mut backups: Vec<&BackupObject> = self
+            .backups
+            .iter()
+            .filter(|backup| backup.storage == storage.name && backup.is_restorable())
+            .collect();
+        backups.sort_by_key(|backup| backup.meta.created_at);
+
+        Writer {
+            cluster: self.id.clone(),
+            storage: storage.name.clone(),
+            is_live: self.is_live,
+            destinations: backups
+                .into_iter()
+                .map(|backup| backup.destination.clone())
+                .filter(|destination| !destination.is_empty())
+                .collect(),
+        }
+    }
 }
 
 /// The failed checks and the warnings of each cluster.
@@ -38,51 +82,66 @@ pub type FolderConflicts = BTreeMap<ClusterId, (Vec<CheckResult>, Vec<Finding>)>
 
 impl SharedFolders {
     /// Adds the writers of the `live` object, or else those in Git.
-    pub fn add(&mut self, cluster: &Cluster, live: Option<&ClusterState>) {
+    pub fn add(
+        &mut self,
+        cluster: &Cluster,
+        live: Option<&ClusterState>,
+        backups: &[BackupObject],
+    ) {
         if live.map_or(cluster.is_paused, |state| state.is_paused) {
             return;
         }
 
         let live_spec = live.and_then(|state| state.backup().ok());
-        let spec = live_spec.as_ref().unwrap_or(&cluster.backup);
-        let is_live = live_spec.is_some();
-        let find_storage = |name: &str| {
-            spec.storages.get(name).filter(|storage| {
-                let is_resolved = storage
-                    .resolved_location()
-                    .is_some_and(|location| !has_variable(&location));
-                // The Secret of an Azure storage selects its account.
-                storage.kind() == "s3"
-                    && is_resolved
-                    && (is_live || !cluster.is_address_unknown(storage))
-            })
+        let user = FolderUser {
+            id: &cluster.id,
+            spec: live_spec.as_ref().unwrap_or(&cluster.backup),
+            is_live: live_spec.is_some(),
+            backups,
         };
-        let to_writer = |storage: &Storage| Writer {
-            cluster: cluster.id.clone(),
-            storage: storage.name.clone(),
-            is_live,
+        self.add_user(&user, |storage| {
+            (user.is_live || !cluster.is_address_unknown(storage))
+                .then(|| cluster.server_of(storage))
+        });
+    }
+
+    /// `find_server` returns `None` for a storage whose address is unknown.
+    pub(crate) fn add_user(
+        &mut self,
+        user: &FolderUser<'_>,
+        find_server: impl Fn(&Storage) -> Option<ServerId>,
+    ) {
+        let find_storage = |name: &str| {
+            let storage = user.spec.storages.get(name)?;
+            let location = storage.resolved_location()?;
+            // The Secret of an Azure storage selects its account.
+            if storage.kind() != "s3" || has_variable(&location) {
+                return None;
+            }
+            Some((storage, find_server(storage)?))
         };
 
-        if let Some(storage) = spec.active_pitr_storage().and_then(find_storage) {
-            let folder = (cluster.server_of(storage), storage.binlog_folder());
+        if let Some((storage, server)) = user.spec.active_pitr_storage().and_then(find_storage) {
+            let folder = (server, storage.binlog_folder());
             self.collectors
                 .entry(folder)
                 .or_default()
-                .push(to_writer(storage));
+                .push(user.to_writer(storage));
         }
-        for schedule in &spec.schedules {
-            if let Some(storage) = find_storage(&schedule.storage) {
-                let folder = (cluster.server_of(storage), storage.bucket_and_prefix());
-                let writers = self.schedules.entry((folder, cluster.id.name.clone()));
+        for schedule in &user.spec.schedules {
+            if let Some((storage, server)) = find_storage(&schedule.storage) {
+                let folder = (server, storage.bucket_and_prefix());
+                let writers = self.schedules.entry((folder, user.id.name.clone()));
                 writers
                     .or_default()
-                    .push((to_writer(storage), schedule.clone()));
+                    .push((user.to_writer(storage), schedule.clone()));
             }
         }
     }
 
-    /// Two live collectors in one folder fail the check. In Git they get a warning, because a controller
-    /// can change a folder in ways that leeward does not see.
+    /// Two live collectors in one folder fail the check, and so does a newest backup that was overwritten.
+    /// Settings in Git get a warning, because a controller can change a folder in ways that leeward does
+    /// not see.
     pub fn find_conflicts(&self) -> FolderConflicts {
         let mut conflicts = FolderConflicts::new();
         for writers in self.collectors.values() {
@@ -109,9 +168,15 @@ impl SharedFolders {
                     other.cluster != writer.cluster
                         && can_coincide(&schedule.cron, &other_schedule.cron)
                 });
-                if let Some((other, _)) = clash {
-                    let (_, warnings) = conflicts.entry(writer.cluster.clone()).or_default();
-                    warnings.push(warn_overwritten_backups(schedule, other));
+                let Some((other, _)) = clash else {
+                    continue;
+                };
+
+                let (results, warnings) = conflicts.entry(writer.cluster.clone()).or_default();
+                let mut others = writers.iter().map(|(other, _)| other);
+                match others.find(|other| writer.shares_newest_backup(other)) {
+                    Some(other) => results.push(report_overwritten_backup(writer, other)),
+                    None => warnings.push(warn_overwritten_backups(schedule, other)),
                 }
             }
         }
@@ -124,7 +189,7 @@ fn warn_mixed_binlogs(writer: &Writer, other: &Writer) -> Finding {
         "`{}` writes binlogs to the folder of `{}` too, so a restore can mistake them for this cluster's",
         other.cluster, writer.storage
     );
-    Finding::warn(ids::PLACE_SHARED, message).hint("give each cluster a new storage with its own folder in `bucket`, and then take a full backup")
+    Finding::warn(ids::PLACE_SHARED, message).hint(SEPARATION_HINT)
 }
 
 fn warn_overwritten_backups(schedule: &Schedule, other: &Writer) -> Finding {
@@ -136,6 +201,15 @@ fn warn_overwritten_backups(schedule: &Schedule, other: &Writer) -> Finding {
         .hint("give each cluster its own folder in `bucket`, or another minute")
 }
 
+fn report_overwritten_backup(writer: &Writer, other: &Writer) -> CheckResult {
+    let message = format!(
+        "`{}` has written a backup over the newest one on `{}`, so that one may have the data of either cluster",
+        other.cluster, writer.storage
+    );
+    let finding = Finding::warn(ids::PLACE_SHARED, message).hint(SEPARATION_HINT);
+    CheckKind::Backup.failed_by(&finding)
+}
+
 #[cfg(test)]
 mod tests {
     use serde_json::json;
@@ -143,6 +217,8 @@ mod tests {
     use super::*;
     use crate::model::object::Object;
     use crate::model::path::RepoPath;
+    use crate::model::placement::Placement;
+    use crate::model::server_id::SiteId;
 
     /// Returns the numbers of failed checks and of warnings for clusters in two namespaces.
     fn count_conflicts(
@@ -167,7 +243,7 @@ mod tests {
             let state = ClusterState::from_value(&value);
             let root = RepoPath::parse(namespace).unwrap();
             let cluster = Cluster::from_partial_object(&root, &Object::new(value), None).unwrap();
-            folders.add(&cluster, is_live.then_some(&state));
+            folders.add(&cluster, is_live.then_some(&state), &[]);
         }
 
         let (results, warnings) = folders
@@ -184,6 +260,54 @@ mod tests {
         assert_eq!(count(["db", "db"], true), (1, 1));
         assert_eq!(count(["db", "crm"], true), (1, 0));
         assert_eq!(count(["db", "db"], false), (0, 2));
+    }
+
+    #[test]
+    fn a_backup_counts_as_overwritten_once_both_clusters_have_its_destination() {
+        let spec = BackupSpec::from_value(&json!({
+            "storages": {"main": {"type": "s3", "s3": {"bucket": "b"}}},
+            "schedule": [{"name": "daily", "schedule": "0 3 * * *", "storageName": "main"}],
+        }))
+        .unwrap();
+        let list_failing = |times: [&[&str]; 2]| {
+            let mut folders = SharedFolders::default();
+            for (site, times) in ["eu", "us"].into_iter().zip(times) {
+                let to_backup = |time: &&str| {
+                    BackupObject::from_value(&json!({
+                        "metadata": {"creationTimestamp": format!("2026-11-22T{time}Z")},
+                        "spec": {"storageName": "main"},
+                        "status": {"state": "Succeeded", "destination": format!("s3://b/db-{time}")},
+                    }))
+                };
+                let id = ClusterId {
+                    root: RepoPath::parse(site).unwrap(),
+                    namespace: Some("shop".to_owned()),
+                    name: "db".to_owned(),
+                };
+                let user = FolderUser {
+                    id: &id,
+                    spec: &spec,
+                    is_live: true,
+                    backups: &times.iter().map(to_backup).collect::<Vec<_>>(),
+                };
+                let server =
+                    Placement::new(SiteId::Context(None)).server_at("s3.example.com:443", None);
+                folders.add_user(&user, |_| Some(server.clone()));
+            }
+
+            let conflicts = folders.find_conflicts().into_iter();
+            conflicts
+                .filter(|(_, (results, _))| !results.is_empty())
+                .map(|(id, _)| id.root.to_string())
+                .collect::<Vec<_>>()
+        };
+
+        assert_eq!(list_failing([&["03:00:00"], &["03:00:00"]]), ["eu", "us"]);
+        assert_eq!(
+            list_failing([&["03:00:00", "09:00:00"], &["03:00:00"]]),
+            ["us"]
+        );
+        assert!(list_failing([&["03:00:00"], &["03:00:01"]]).is_empty());
     }
 
     #[test]

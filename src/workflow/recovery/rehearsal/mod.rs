@@ -135,6 +135,9 @@ pub(crate) fn rehearse(
         folders.add(
             cluster,
             observation.and_then(|found| found.state.as_ref().ok()),
+            observation
+                .and_then(|found| found.backups.as_deref().ok())
+                .unwrap_or_default(),
         );
     }
 
