@@ -152,6 +152,7 @@ impl<'a> Observer<'a> {
                 access: subjects[job.cluster].access.clone(),
                 storage: job.storage.clone(),
                 reads_secrets: snapshot.reads_secrets(),
+                may_write: snapshot.may_write_probe(),
                 timeout: snapshot.request.build.timeout,
                 repository: &snapshot.fetched,
             })

@@ -34,7 +34,6 @@ impl Observer<'_> {
 pub(super) fn probe_storages(observer: &mut Observer<'_>, first: usize) {
     let snapshot = observer.snapshot;
     let reads_secrets = snapshot.reads_secrets();
-    let may_write = reads_secrets && !snapshot.request.is_dry_run;
 
     let mut probes = BTreeMap::new();
     for (index, subject) in observer.subjects.iter().enumerate().skip(first) {
@@ -50,7 +49,7 @@ pub(super) fn probe_storages(observer: &mut Observer<'_>, first: usize) {
             // A probe without a key gets the same response for every cluster and bucket.
             let secret = storage.credentials_secret();
             let has_key = reads_secrets || secret.is_none();
-            let writes = needs_write && may_write;
+            let writes = needs_write && snapshot.may_write_probe();
             let key = (
                 storage.url_and_bucket().0,
                 storage.qualified_endpoint(Some(&live.namespace)),

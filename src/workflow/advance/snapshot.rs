@@ -257,6 +257,11 @@ impl<'a> Snapshot<'a> {
         (self.request.reads_secrets).unwrap_or(self.config().read_secrets)
     }
 
+    /// Returns whether a probe may write a test object.
+    pub(super) fn may_write_probe(&self) -> bool {
+        self.reads_secrets() && !self.request.is_dry_run
+    }
+
     /// Returns whether a suggested command needs a flag to read Secrets as this run does.
     pub(super) fn needs_secrets_flag(&self) -> bool {
         self.reads_secrets() && !self.config().read_secrets

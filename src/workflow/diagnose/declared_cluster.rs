@@ -8,7 +8,7 @@ use jiff::Timestamp;
 use super::adviser::{Adviser, GitUse};
 use super::evidence::{self, FileEvidence};
 use super::{DiagnosisOptions, DiagnosisSubject, ProbeOptions, ProbeScope, SharedReads};
-use crate::diagnose::diagnose;
+use crate::diagnose::{Cause, diagnose};
 use crate::kubernetes::KubeOptions;
 use crate::model::cluster::Cluster;
 use crate::report::DiagnosisReport;
@@ -24,6 +24,8 @@ pub(crate) struct ClusterDiagnosis<'a> {
     /// `None` selects the storage that fails.
     pub(crate) storage: Option<String>,
     pub(crate) reads_secrets: bool,
+    /// Whether a probe may write a test object, if the other evidence names no cause.
+    pub(crate) may_write: bool,
     pub(crate) timeout: Duration,
     /// For the commands that the report suggests.
     pub(crate) repository: &'a RepositoryOptions,
@@ -34,6 +36,20 @@ impl ClusterDiagnosis<'_> {
         &self,
         shared: &SharedReads<'_>,
         now: Timestamp,
+    ) -> anyhow::Result<DiagnosisReport> {
+        let report = self.run_once(shared, now, false)?;
+        // Without the log of a failed pod, only a write shows a full disk or a quota.
+        if self.may_write && report.leading_suspect.cause == Cause::CannotTell {
+            return self.run_once(shared, now, true);
+        }
+        Ok(report)
+    }
+
+    fn run_once(
+        &self,
+        shared: &SharedReads<'_>,
+        now: Timestamp,
+        writes: bool,
     ) -> anyhow::Result<DiagnosisReport> {
         let id = &self.cluster.id;
         let fleet = shared.workspace.base()?.fleet()?;
@@ -58,6 +74,7 @@ impl ClusterDiagnosis<'_> {
             probe: ProbeOptions {
                 scope: ProbeScope::Storages,
                 timeout: self.timeout,
+                writes,
                 ..ProbeOptions::default()
             },
             repository: self.repository.clone(),

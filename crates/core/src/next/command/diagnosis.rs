@@ -100,7 +100,10 @@ impl DiagnoseRun<'_> {
             Source::SameWithKeys => self.rerun_with_keys(),
         };
 
-        let has_to_write = *step == NextStep::Collect(Check::WriteProbe);
+        // After a run that has read everything, only a write can show more.
+        let has_read_everything = self.has_read_cluster() && self.probe.has_keys && self.is_on_s3;
+        let has_to_write = *step == NextStep::Collect(Check::WriteProbe)
+            || (cause == Cause::CannotTell && has_read_everything);
         Some(command.switch_if(Flag::WRITE_PROBE, has_to_write && !self.probe.writes))
     }
 
