@@ -23,7 +23,7 @@ fn names_every_unselected_cluster_on_the_endpoint() {
     assert_output(
         &excluded,
         0,
-        &["not selected, and still backing up to `old.example:443`: `site0:db/orders`"],
+        &["not in this change, and still backing up to `old.example:443`: `site0:db/orders`"],
     );
 
     // If one cluster is selected, every format names all eight, but no cluster on another endpoint.

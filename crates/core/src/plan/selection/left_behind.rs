@@ -94,7 +94,7 @@ impl<'a> OldStorage<'a> {
         let mut findings = Vec::new();
         for (usage, names) in by_usage {
             let message = format!(
-                "not selected, and {}: {}",
+                "not in this change, and {}: {}",
                 self.describe(usage),
                 names.join(", ")
             );

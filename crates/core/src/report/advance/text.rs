@@ -1,9 +1,9 @@
 //! The text form of `leeward advance`: the verdicts, the steps taken, one row for each cluster, and then
 //! what the run is waiting for or what a person has to do.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use super::{AdvanceReport, ClusterProgress, ClusterProtection};
+use super::{AdvanceReport, AdvanceStep, ClusterProgress, ClusterProtection, StepKind};
 use crate::model::finding::{Level, ids};
 use crate::model::progress::{AdvanceState, ProtectionState, Reason};
 use crate::report::finding::WHOLE_RUN;
@@ -55,11 +55,7 @@ pub(super) fn render(
     if with_details {
         write_rows(&mut writer, &idle, with_details);
     }
-    if report.steps.is_empty()
-        && waiting
-            .iter()
-            .any(|cluster| !cluster.progress.message.is_empty())
-    {
+    if needs_heading(&waiting, report.steps.last()) {
         writer.line("In progress:");
     }
     write_rows(&mut writer, &waiting, with_details);
@@ -144,6 +140,17 @@ fn describe_idle(clusters: &[&ClusterProgress], verdicts: &[ClusterProtection]) 
     format!("{summary} Not read: {skipped} on other sites.")
 }
 
+/// Rows without a heading read as the details of the step above them.
+fn needs_heading(waiting: &[&ClusterProgress], last_step: Option<&AdvanceStep>) -> bool {
+    let explained = last_step
+        .filter(|step| step.kind != StepKind::BranchDeletion)
+        .map(|step| BTreeSet::from_iter(&step.clusters))
+        .unwrap_or_default();
+    waiting
+        .iter()
+        .any(|row| !row.progress.message.is_empty() && !explained.contains(&row.cluster))
+}
+
 fn write_rows(writer: &mut TextWriter, clusters: &[&ClusterProgress], with_details: bool) {
     let rows = clusters
         .iter()
@@ -208,7 +215,7 @@ fn write_awaited_events(writer: &mut TextWriter, waiting: &[&ClusterProgress], w
 
 /// Returns the hints of the clusters in their order, each once.
 fn distinct_hints<'a>(clusters: &[&'a ClusterProgress]) -> Vec<&'a Hint> {
-    let mut seen = std::collections::BTreeSet::new();
+    let mut seen = BTreeSet::new();
     let hints = clusters.iter().flat_map(|cluster| &cluster.progress.hints);
     hints.filter(|hint| seen.insert(*hint)).collect()
 }
