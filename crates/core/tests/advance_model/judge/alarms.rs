@@ -77,6 +77,7 @@ impl Judge {
                     || self.has_lasting_outage(server)
                     || has_failed_backup(server)
                     || is_left_and_broken(truth, server)
+                    || is_left_target_and_broken(truth, server)
             })
     }
 
@@ -200,6 +201,16 @@ fn is_left_and_broken(truth: &Truth, server: ServerName) -> bool {
                 .servers()
                 .any(|declared| declared == server)
                 && cluster.git.servers().all(|used| used != server)
+        })
+}
+
+/// Limit: the same holds for a target that a later incident has left.
+fn is_left_target_and_broken(truth: &Truth, server: ServerName) -> bool {
+    !truth.is_up(server)
+        && truth.clusters.iter().any(|cluster| {
+            cluster.git.backups != server
+                && cluster.git.backups != cluster.declared.backups
+                && cluster.backups_on(server).next().is_some()
         })
 }
 

@@ -13,6 +13,8 @@ use super::{Judge, limits};
 /// The state of the world when a pull request was opened.
 pub(super) struct Proposal {
     pub(super) opened_at: Timestamp,
+    incident: String,
+    purpose: Purpose,
     /// The server to which each of its clusters backed up.
     pub(super) origins: BTreeMap<String, ServerName>,
 }
@@ -46,6 +48,8 @@ impl Judge {
     fn check_need(&mut self, truth: &Truth, pull: &PullRequest, clusters: &[&Cluster]) {
         let proposal = Proposal {
             opened_at: self.now,
+            incident: pull.incident.clone(),
+            purpose: pull.purpose,
             origins: BTreeMap::new(),
         };
         self.proposals.insert(pull.number, proposal);
@@ -107,7 +111,7 @@ impl Judge {
         let is_repeated = |declined: &PullRequest| {
             let proposal = &self.proposals[&declined.number];
             if pull.purpose != Purpose::Failover {
-                return declined.incident == pull.incident;
+                return declined.incident == pull.incident && !self.is_overruled(declined, run);
             }
 
             let server = cluster.git.backups;
@@ -135,6 +139,17 @@ impl Judge {
                 format!("a declined {:?} is proposed again", pull.purpose),
             );
         }
+    }
+
+    /// Limit: only the newest pull request of a stage counts, so its merge overrules an earlier revert.
+    fn is_overruled(&self, declined: &PullRequest, run: &Run) -> bool {
+        let mut later = self.proposals.range(declined.number + 1..);
+        later.any(|(number, proposal)| {
+            let is_merged = run.pulls.iter().all(|pull| pull.number != *number);
+            is_merged
+                && proposal.incident == declined.incident
+                && proposal.purpose == declined.purpose
+        })
     }
 
     /// A failback waits until the original storage is stable, unless the target fails.

@@ -146,16 +146,21 @@ pub(super) fn is_in_progress(backup: &Backup, now: Timestamp) -> bool {
     }
 }
 
-/// Limit: a failover may wait for a backup that confirms the fault on that site, or that tries the
-/// original storage.
+/// Limit: a failover may wait for a backup that confirms the fault on that site, or that tries a
+/// storage which the cluster has left.
 fn is_being_tested(truth: &Truth, cluster: &Cluster, broken: ServerName) -> bool {
-    truth
-        .clusters
-        .iter()
-        .filter(|other| other.site == cluster.site && other.phase == Phase::Ready)
-        .flat_map(|other| &other.backups)
-        .filter(|backup| backup.server == broken || backup.server == cluster.declared.backups)
-        .any(|backup| is_in_progress(backup, truth.now))
+    let mut own = cluster.backups.iter();
+    let will_succeed =
+        own.any(|backup| is_in_progress(backup, truth.now) && truth.is_up(backup.server));
+
+    will_succeed
+        || truth
+            .clusters
+            .iter()
+            .filter(|other| other.site == cluster.site && other.phase == Phase::Ready)
+            .flat_map(|other| &other.backups)
+            .filter(|backup| backup.server == broken || backup.server == cluster.declared.backups)
+            .any(|backup| is_in_progress(backup, truth.now))
 }
 
 fn has_schedule_failed(cluster: &Cluster) -> bool {

@@ -67,9 +67,9 @@ impl World {
             pull.changes.retain(|&index, change| {
                 let cluster = &self.clusters[index];
                 if pull.stage == Stage::Protect {
-                    let is_reverted = |overlay: &Overlay| overlay.to == change.from;
-                    return cluster.git().backups == change.from
-                        || !cluster.reverted.iter().any(is_reverted);
+                    let is_base = |overlay: &Overlay| overlay.to == change.from;
+                    return cluster.manifest.backups == change.from
+                        || cluster.overlays.iter().any(is_base);
                 }
                 let overlay = cluster.overlay(&pull.incident);
                 overlay.is_some_and(|overlay| pull.stage.has_reached(overlay.incident.stage))
