@@ -86,8 +86,7 @@ pub(super) fn open_all(
                 needs_new_key: true,
                 ..
             } => {
-                group.replace_key(&mut ids, tasks, log);
-
+                group.replace_key(observer, &mut ids, tasks, log);
                 Ok(())
             }
             IncidentPlan::Declined {
@@ -160,7 +159,11 @@ fn report_obstacle(obstacle: &TargetObstacle, command: SuggestedCommand) -> Prog
         TargetObstacle::PlanFailed(failure) => report_failure(failure, &command),
         TargetObstacle::PlanRefused(findings) => report_refusal(findings, &command),
         TargetObstacle::TargetUnusable(findings) => {
-            report_refusal(findings, &command).hint(command.append(&buffer_flags()))
+            let mut progress = report_refusal(findings, &command);
+            progress
+                .message
+                .push_str(". As an alternative, the last command proposes a buffer");
+            progress.hint(command.append(&buffer_flags()))
         }
     }
 }

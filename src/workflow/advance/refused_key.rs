@@ -4,6 +4,7 @@ use super::RunLog;
 use super::declined::report_rejection;
 use super::incident_ids::IncidentIds;
 use super::new_incidents::Group;
+use super::observer::Observer;
 use super::proposals::{finish_all, record_outcome};
 use super::snapshot::Snapshot;
 use super::task::{Task, report_error};
@@ -21,6 +22,7 @@ impl Group<'_> {
     /// Adds all clusters with the refused key to the members, and proposes one new key for them.
     pub(super) fn replace_key(
         &mut self,
+        observer: &Observer<'_>,
         ids: &mut IncidentIds<'_>,
         tasks: &mut [Task<'_>],
         log: &mut RunLog,
@@ -35,9 +37,11 @@ impl Group<'_> {
             Progress::new(Reason::Rollout, format!("{refusal}, but {change}"))
                 .waiting_for("that change to reach its Secret")
         } else {
-            let command = self
-                .snapshot
-                .new_key_command(failing, &self.incident.storage);
+            let mut clusters = observer.clusters.iter();
+            let command = clusters
+                .find(|cluster| *cluster.id == failing.id)
+                .expect("each task has an observed cluster")
+                .new_key_command(&observer.clusters, &self.incident.storage);
             let mut progress = report_error(&error, &command);
             progress.message = format!(
                 "{refusal}, and no new key was proposed: {}",

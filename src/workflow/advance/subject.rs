@@ -174,8 +174,9 @@ impl Commands for Subject<'_> {
             .switch(Flag::PR)
     }
 
-    fn replace_key(&self, storage: &str) -> SuggestedCommand {
-        self.snapshot.new_key_command(self.cluster, storage)
+    fn replace_key(&self, storage: &str, excluded: &[&ClusterId]) -> SuggestedCommand {
+        self.snapshot
+            .new_key_command(self.cluster, storage, excluded)
     }
 
     fn site_flags(&self) -> Arguments {

@@ -2,7 +2,7 @@
 
 use super::snapshot::Snapshot;
 use crate::kubernetes::KubeOptions;
-use crate::model::cluster::Cluster;
+use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::incident::{Incident, Stage};
 use crate::next::{FlagOrder, Invocation, Keys, Proposal, Step, Verification};
 use crate::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand, placeholder};
@@ -41,20 +41,32 @@ impl Snapshot<'_> {
     }
 
     /// Returns the command that creates or tests a new key for a storage of `cluster`, and proposes it.
-    pub(super) fn new_key_command(&self, cluster: &Cluster, storage: &str) -> SuggestedCommand {
+    pub(super) fn new_key_command(
+        &self,
+        cluster: &Cluster,
+        storage: &str,
+        excluded: &[&ClusterId],
+    ) -> SuggestedCommand {
         self.command(Subcommand::Key)
-            .append(&self.select_key_users(cluster, storage))
+            .append(&self.select_key_users(cluster, storage, excluded))
             .flag(Flag::CREDENTIALS, placeholder("FILE"))
             .append(&self.access_flags())
             .switch(Flag::PR)
     }
 
     /// Returns the flags that select `storage` in each cluster where it has the same server and
-    /// Secret name as in `cluster`.
-    fn select_key_users(&self, cluster: &Cluster, storage: &str) -> Arguments {
+    /// Secret name as in `cluster`, except those in `excluded`.
+    fn select_key_users(
+        &self,
+        cluster: &Cluster,
+        storage: &str,
+        excluded: &[&ClusterId],
+    ) -> Arguments {
         let (users, others): (Vec<&Cluster>, Vec<&Cluster>) = (self.clusters.iter())
             .filter(|other| other.backup.storages.contains_key(storage))
-            .partition(|other| has_same_key_source(cluster, other, storage));
+            .partition(|other| {
+                has_same_key_source(cluster, other, storage) && !excluded.contains(&&other.id)
+            });
 
         let flags = Flag::STORAGE.with(storage);
         if others.is_empty() {

@@ -455,6 +455,22 @@ fn a_site_with_a_working_key_keeps_it() {
 
 #[test_with::executable(kustomize || kubectl)]
 #[test]
+fn the_printed_command_leaves_out_a_site_with_a_working_key() {
+    let mut case = RefusedKey::start(|repo| repo.replace("leeward.yaml", "createKeys: true\n", ""));
+    case.world.sites[1].store_key("by-hand");
+
+    let hints = case.world.advance().hints();
+    let command = hints[0].replace("FILE", "../new.env");
+    case.world.follow(&command).success();
+
+    assert!(
+        command.contains("eu:shop/db") && !command.contains("us:shop/db"),
+        "{command}"
+    );
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
 fn a_replaced_key_without_a_collector_gets_one_backup() {
     let mut case =
         RefusedKey::start(|repo| repo.replace(MANIFEST, "enabled: true", "enabled: false"));

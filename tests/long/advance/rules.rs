@@ -37,9 +37,11 @@ fn a_server_that_works_only_for_the_pods_is_remembered_until_a_probe_passes() {
     let mut world = without_binlogs();
     world.old.set_down(true);
     let_the_fault_last(&mut world);
-    world.advance();
-    for site in &world.sites {
-        site.run_backups(world.now, |_| None);
+    for _ in 0..2 {
+        world.advance().assert_reasons(["backup"; 2]);
+        for site in &world.sites {
+            site.run_backups(world.now, |_| None);
+        }
     }
 
     world.pass_minutes(7 * 60);
@@ -48,7 +50,7 @@ fn a_server_that_works_only_for_the_pods_is_remembered_until_a_probe_passes() {
         text.starts_with("Protected:") && text.contains("Nothing to do"),
         "{text}"
     );
-    assert_eq!(count_test_backups(&world), [1; 2]);
+    assert_eq!(count_test_backups(&world), [2; 2]);
 
     world.old.set_down(false);
     world.advance().assert_reasons(["no-failure"; 2]);

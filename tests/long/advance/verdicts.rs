@@ -3,10 +3,11 @@
 use leeward::forge::ForgeKind;
 use serde_json::json;
 
-use crate::support::advance::world::{Advance, LOST_BUCKET, World};
+use crate::support::advance::world::{Advance, LOST_BUCKET, World, list_backup};
 use crate::support::forge::fake::endpoints;
 use crate::support::http::Response;
-use crate::support::two_sites::MANIFEST;
+use crate::support::s3::{FakeS3, s3_error};
+use crate::support::two_sites::{CLUSTER, MANIFEST};
 
 fn list_verdicts(report: &Advance) -> Vec<&str> {
     let verdicts = report.0["protection"].as_array().unwrap().iter();
@@ -194,4 +195,74 @@ fn a_change_that_is_reverted_at_once_gets_the_time_of_a_rollout() {
     world.advance().assert_reasons(["rollout"; 2]);
     world.pass_minutes(61);
     world.advance().assert_reasons(["diagnosis"; 2]);
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_backup_that_another_site_has_overwritten_needs_a_person() {
+    let mut world = World::healthy();
+    let destination = world.sites[0].backups()[0]["status"]["destination"].clone();
+    let mut backup = world.sites[1].backups().remove(0);
+    backup["status"]["destination"] = destination;
+    world.sites[1].api.put(backup);
+
+    let report = world.advance();
+
+    report.assert_reasons(["diagnosis"; 2]);
+    assert_eq!(list_verdicts(&report), ["unprotected"; 2]);
+    let check = world.run(&["check", "--format", "json"]).stdout;
+    assert!(check.contains("has written a backup over"), "{check}");
+}
+
+/// Starts a world whose nightly backups on `storage` have failed, and whose pods are gone.
+fn fail_without_logs(storage: &FakeS3) -> World {
+    let mut world = World::without_backups(|repo| {
+        repo.write(
+            MANIFEST,
+            &CLUSTER.replace("http://127.0.0.1:1", &storage.endpoint()),
+        );
+        repo.replace(MANIFEST, "enabled: true", "enabled: false");
+        repo.append("leeward.yaml", "readSecrets: true\n");
+    });
+    for state in ["Succeeded", "Failed"] {
+        world.pass_minutes(5);
+        for site in &world.sites {
+            site.schedule_backup(world.now);
+            site.run_backups(world.now, |_| None);
+            let mut backup = site.backups().pop().unwrap();
+            backup["status"]["state"] = state.into();
+            site.api.put(backup);
+        }
+    }
+    world.pass_minutes(1);
+    world
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_write_finds_the_quota_behind_a_failure_without_a_log() {
+    let storage = FakeS3::start().with_rule(list_backup).on(
+        |request| request.method == "PUT",
+        s3_error(400, "XMinioAdminBucketQuotaExceeded"),
+    );
+    let mut world = fail_without_logs(&storage);
+
+    world.advance_with(&["--dry-run"]);
+    assert_eq!(storage.count_requests(|request| request.method == "PUT"), 0);
+
+    world.advance().assert_reasons(["approval"; 2]);
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_failure_without_a_cause_needs_a_person_until_its_retry_succeeds() {
+    let storage = FakeS3::start().with_rule(list_backup);
+    let mut world = fail_without_logs(&storage);
+
+    world.advance().assert_reasons(["diagnosis"; 2]);
+    for site in &world.sites {
+        site.run_backups(world.now, |_| None);
+    }
+
+    assert_eq!(list_verdicts(&world.advance()), ["protected"; 2]);
 }

@@ -2,7 +2,8 @@
 
 use crate::judge::truth::Condition::{Down, Full, RefusesKey, Up};
 use crate::model::Event::{
-    AddCluster, KilledRun, Patch, Restart, Restore, Revert, Run, Storage, UnattendedRun,
+    AddCluster, KilledRun, LoseData, Patch, RenameCluster, Restart, Restore, Revert, Run, Storage,
+    UnattendedRun,
 };
 use crate::model::Place::{Buffer, New, Old, Spare};
 use crate::model::{Event, Setup, World};
@@ -185,6 +186,321 @@ fn the_needless_failover_of_a_new_cluster_is_closed() {
             &[Run; 3],
             &[AddCluster, UnattendedRun, Storage(Old, Up)],
             &[UnattendedRun],
+        ],
+    );
+}
+
+#[test]
+fn a_failback_waits_while_a_later_failover_awaits_approval() {
+    let setup = Setup {
+        targets: &[New, Spare, Buffer],
+        has_pitr: true,
+        reads_secrets: true,
+        is_original_hidden: false,
+    };
+    check(
+        setup,
+        &[
+            &[UnattendedRun, Run, Storage(Old, Down), UnattendedRun, Run],
+            &[Storage(Spare, Full), Run, UnattendedRun, Run],
+            &[Storage(Old, Up), Run, Run, Storage(New, Down), Run],
+            &[Restart(Old), Run, Run, UnattendedRun, Restart(Old)],
+        ],
+    );
+}
+
+#[test]
+fn a_revert_during_a_second_outage_gets_a_new_grace_period() {
+    let setup = Setup {
+        targets: &[Buffer],
+        has_pitr: false,
+        reads_secrets: false,
+        is_original_hidden: false,
+    };
+    check(
+        setup,
+        &[
+            &[Storage(Old, Down)],
+            &[Run; 4],
+            &[Storage(Old, Up), Run, Revert, Storage(Old, Down)],
+        ],
+    );
+}
+
+#[test]
+fn a_revert_gets_a_new_grace_period_after_the_storage_was_stable() {
+    let setup = Setup {
+        targets: &[New, Spare, Buffer],
+        has_pitr: false,
+        reads_secrets: true,
+        is_original_hidden: false,
+    };
+    check(
+        setup,
+        &[
+            &[Storage(Old, Down)],
+            &[Run; 3],
+            &[Storage(Old, Up), Run, Run],
+            &[Revert, Storage(Old, Down)],
+        ],
+    );
+}
+
+#[test]
+fn one_backup_between_crashes_does_not_refute_the_probe() {
+    let setup = Setup {
+        targets: &[New],
+        has_pitr: false,
+        reads_secrets: false,
+        is_original_hidden: false,
+    };
+    check(setup, &[&[Restart(Old), Restart(Old), Storage(Old, Down)]]);
+}
+
+#[test]
+fn a_grace_period_outlasts_the_cluster_that_has_recorded_it() {
+    let setup = Setup {
+        targets: &[New],
+        has_pitr: false,
+        reads_secrets: true,
+        is_original_hidden: false,
+    };
+    check(
+        setup,
+        &[
+            &[AddCluster, Run, Run, Run],
+            &[Storage(Old, Down), Run, RenameCluster],
+        ],
+    );
+}
+
+#[test]
+fn a_target_that_has_recovered_gets_a_grace_period_again() {
+    let setup = Setup {
+        targets: &[New, Spare, Buffer],
+        has_pitr: true,
+        reads_secrets: false,
+        is_original_hidden: true,
+    };
+    check(
+        setup,
+        &[
+            &[Storage(Old, Down)],
+            &[Run; 4],
+            &[Storage(New, Down), Run, Run, RenameCluster],
+            &[Storage(New, Up), Run, Run, Storage(New, Down)],
+        ],
+    );
+}
+
+#[test]
+fn a_new_cluster_does_not_wait_for_the_test_of_a_failed_one() {
+    let setup = Setup {
+        targets: &[New],
+        has_pitr: true,
+        reads_secrets: true,
+        is_original_hidden: true,
+    };
+    check(
+        setup,
+        &[
+            &[Run; 9],
+            &[
+                RenameCluster,
+                Storage(Old, Down),
+                Run,
+                KilledRun,
+                Restart(Old),
+            ],
+            &[Storage(New, Down), AddCluster, Run, Run, Run],
+            &[Storage(New, Up), UnattendedRun],
+        ],
+    );
+}
+
+#[test]
+fn a_patched_cluster_needs_a_backup_although_no_probe_fails() {
+    let setup = Setup {
+        targets: &[New],
+        has_pitr: false,
+        reads_secrets: false,
+        is_original_hidden: true,
+    };
+    check(
+        setup,
+        &[
+            &[Run; 11],
+            &[Storage(Old, Down), Run, KilledRun, Patch, Storage(Old, Up)],
+        ],
+    );
+}
+
+#[test]
+fn a_schedule_that_has_run_on_another_storage_is_not_broken() {
+    let setup = Setup {
+        targets: &[New],
+        has_pitr: true,
+        reads_secrets: true,
+        is_original_hidden: false,
+    };
+    check(
+        setup,
+        &[
+            &[Run; 10],
+            &[
+                Storage(Spare, Full),
+                Storage(Old, Down),
+                Storage(New, Down),
+                Run,
+                Run,
+            ],
+            &[Storage(Old, Up), Run, Run, Patch],
+        ],
+    );
+}
+
+#[test]
+fn a_needless_failover_is_closed_despite_an_inconclusive_probe() {
+    let setup = Setup {
+        targets: &[New, Spare, Buffer],
+        has_pitr: true,
+        reads_secrets: true,
+        is_original_hidden: true,
+    };
+    check(
+        setup,
+        &[
+            &[Run; 7],
+            &[Storage(Old, Down), Run, Run, Run],
+            &[RenameCluster, Run, Storage(Old, Up), Restart(Old)],
+        ],
+    );
+}
+
+#[test]
+fn a_needless_failover_is_closed_after_the_others_have_failed_back() {
+    let setup = Setup {
+        targets: &[New],
+        has_pitr: true,
+        reads_secrets: true,
+        is_original_hidden: true,
+    };
+    check(
+        setup,
+        &[
+            &[KilledRun, Run, Storage(Old, Down), Run, Run],
+            &[AddCluster, Run, UnattendedRun, Run, UnattendedRun],
+            &[Storage(Old, Up), Storage(New, Down)],
+        ],
+    );
+}
+
+#[test]
+fn a_failback_outdates_the_proposal_to_leave_its_buffer() {
+    let setup = Setup {
+        targets: &[New, Spare, Buffer],
+        has_pitr: false,
+        reads_secrets: true,
+        is_original_hidden: false,
+    };
+    check(
+        setup,
+        &[
+            &[
+                Storage(Old, Full),
+                Storage(New, Down),
+                RenameCluster,
+                Run,
+                UnattendedRun,
+                Run,
+            ],
+            &[
+                Storage(Spare, RefusesKey),
+                Run,
+                Storage(Spare, Up),
+                Run,
+                UnattendedRun,
+            ],
+            &[Storage(Spare, RefusesKey), Storage(Old, Up)],
+        ],
+    );
+}
+
+#[test]
+fn a_backup_on_a_failed_storage_does_not_cover_a_restore() {
+    let setup = Setup {
+        targets: &[Buffer],
+        has_pitr: false,
+        reads_secrets: true,
+        is_original_hidden: false,
+    };
+    check(
+        setup,
+        &[
+            &[Run, Run, Storage(Old, Down)],
+            &[Run; 7],
+            &[Storage(Old, Up)],
+            &[Run; 4],
+            &[Restore, Run, Revert, Storage(Old, Down)],
+        ],
+    );
+}
+
+#[test]
+fn binlogs_do_not_resume_on_a_storage_that_another_incident_is_testing() {
+    let setup = Setup {
+        targets: &[New, Spare, Buffer],
+        has_pitr: true,
+        reads_secrets: false,
+        is_original_hidden: false,
+    };
+    check(
+        setup,
+        &[
+            &[Storage(New, RefusesKey), Run, Run, Run],
+            &[Storage(Old, Down), Run, Run, Restart(New)],
+            &[Storage(Spare, Down), Storage(New, Up), Restart(New)],
+            &[Run; 6],
+            &[Storage(New, Down)],
+        ],
+    );
+}
+
+#[test]
+fn the_failback_of_another_cluster_does_not_hide_a_patch() {
+    let setup = Setup {
+        targets: &[New],
+        has_pitr: true,
+        reads_secrets: false,
+        is_original_hidden: false,
+    };
+    check(
+        setup,
+        &[
+            &[Run; 5],
+            &[Storage(Old, Down), RenameCluster, Run, Patch],
+            &[Run; 4],
+            &[Storage(New, Down), Run, Storage(Old, Up)],
+            &[UnattendedRun; 2],
+        ],
+    );
+}
+
+#[test]
+fn a_lost_backup_on_the_target_does_not_hide_a_restart_of_the_original() {
+    let setup = Setup {
+        targets: &[New, Spare, Buffer],
+        has_pitr: true,
+        reads_secrets: true,
+        is_original_hidden: false,
+    };
+    check(
+        setup,
+        &[
+            &[Storage(Old, Down)],
+            &[Run; 4],
+            &[Storage(Old, Up), Run, UnattendedRun, UnattendedRun],
+            &[LoseData(New), Restart(Old)],
         ],
     );
 }

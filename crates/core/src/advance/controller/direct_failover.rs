@@ -6,6 +6,7 @@ use crate::lifecycle::Rollout;
 use crate::model::name::IncidentId;
 use crate::model::observed::BackupObject;
 use crate::model::schedule_name::find_incident_id;
+use crate::model::server_id::ServerId;
 use crate::model::symptoms::is_in_progress;
 use crate::readiness::Health;
 use crate::suggestion::{Flag, SuggestedCommand};
@@ -58,7 +59,10 @@ impl Reconciler<'_> {
         else {
             return;
         };
-        let has_failed = matches!(self.trusted_health(original), Health::Fails(_));
+        let has_failed = matches!(self.trusted_health(original), Health::Fails(_))
+            || self
+                .failed_backups()
+                .any(|backup| backup.storage == *original);
         // An incident that was merged has had its own backups there.
         let was_merged = self.cluster.incidents.iter().any(|open| {
             open.rollout != Rollout::Proposed
@@ -85,7 +89,8 @@ impl Reconciler<'_> {
         }
     }
 
-    /// Returns the command that leaves `storage` in Git. Clusters with the same direct failover share it.
+    /// Returns the command that leaves `storage` in Git. The clusters on its server that have the same
+    /// direct failover share it.
     pub(super) fn failover_command(&self, storage: &str) -> SuggestedCommand {
         let commands = self.cluster.commands;
         let Some(direct) = DirectFailover::detect(self.cluster) else {
@@ -93,7 +98,9 @@ impl Reconciler<'_> {
         };
 
         let clusters = self.fleet.clusters.iter();
+        let server = find_server(self.cluster, storage);
         let ids: Vec<_> = clusters
+            .filter(|other| find_server(other, storage) == server)
             .filter(|other| DirectFailover::detect(other).as_ref() == Some(&direct))
             .map(|other| other.id)
             .collect();
@@ -104,4 +111,8 @@ impl Reconciler<'_> {
             .optional_flag(Flag::TO, target)
             .optional_flag(Flag::INCIDENT, direct.incident)
     }
+}
+
+fn find_server(cluster: &ObservedCluster<'_>, storage: &str) -> Option<ServerId> {
+    Some(cluster.server_of(cluster.declared.storages.get(storage)?))
 }

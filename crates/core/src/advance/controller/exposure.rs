@@ -75,6 +75,12 @@ impl<'a> Reconciler<'a> {
                 WRITE_FAULTS.contains(&diagnosed.cause),
             ),
             OutageEvidence::Incident(OpenIncident { incident, .. }) => {
+                // A later incident has found the server working, and has chosen it as its target.
+                let own = self.cluster.incident_with_target(&storage.name);
+                if own.is_some_and(|own| own.incident.opening_time() > incident.opening_time()) {
+                    return None;
+                }
+
                 let diagnoses = self.cluster.facts.diagnoses.values().flatten();
                 let mut causes = diagnoses.map(|own| own.cause).chain(health.fault());
                 let has_same_fault = causes

@@ -21,6 +21,7 @@ use crate::model::incident::Action;
 use crate::model::observed::{BackupObject, BackupState};
 use crate::model::symptoms::{find_failed_last_backup, has_failed_last_backup};
 use crate::readiness::Health;
+use crate::suggestion::SuggestedCommand;
 
 impl<'a> Reconciler<'a> {
     /// `has_drift` rules out a test backup, which would not try the settings in Git.
@@ -88,7 +89,7 @@ impl<'a> Reconciler<'a> {
             Some(storage) => self.find_way_out(&FailedStorage {
                 storage,
                 action: Action::Failover,
-                diagnosis: None,
+                diagnosis: fits_outage.then_some(reference),
                 last_good_backup: None,
             }),
             None => self.respond_in_place(&symptom, diagnosed, reference, has_drift),
@@ -217,6 +218,13 @@ impl<'a> Reconciler<'a> {
                 .then(|| self.attempt_backup(CATCH_UP_PURPOSE, &storage.name, problem));
         }
         if !is_over && !may_pass {
+            // The new pod has a log, and a success ends the alarm.
+            if diagnosed.cause == Cause::CannotTell
+                && let Some(failed) = self.find_backup_to_retry()
+                && failed.state == BackupState::Failed
+            {
+                self.retry_backup(&failed.storage, &diagnosed.describe_cause());
+            }
             return None;
         }
         if let Some(grace) = &self.cluster_grace {
@@ -267,7 +275,14 @@ impl<'a> Reconciler<'a> {
             let tested = backup.tested_change.as_ref();
             tested.is_some_and(|tested| tested.incident == CATCH_UP_PURPOSE)
         });
+        // A run that has failed, or has gone to another storage, shows that the operator starts them.
+        let created_at = newest.and_then(|backup| backup.meta.created_at);
+        let mut backups = self.live.backups.iter();
+        let has_run_since =
+            backups.any(|backup| backup.schedule.is_some() && backup.meta.created_at > created_at);
+
         has_missed_before
+            && !has_run_since
             && self.live.state.in_state_since(&["ready"]) <= newest.and_then(BackupObject::ended_at)
     }
 
@@ -293,6 +308,11 @@ impl<'a> Reconciler<'a> {
             }
             _ => None,
         }
+    }
+
+    pub(super) fn new_key_command(&self, storage: &str) -> SuggestedCommand {
+        let clusters = self.fleet.clusters.iter().copied();
+        self.cluster.new_key_command(clusters, storage)
     }
 
     /// Describes a failure that leeward cannot fix.
@@ -328,7 +348,7 @@ impl<'a> Reconciler<'a> {
         ) {
             _ if !self.cluster.is_managed => commands.diagnose().into(),
             (Some(storage), _) if diagnosed.remedy == Remedy::Rotate => {
-                commands.replace_key(&storage.name).into()
+                self.new_key_command(&storage.name).into()
             }
             (_, Some(next)) => next.clone(),
             (_, None) => commands.diagnose().into(),

@@ -11,10 +11,14 @@ use super::{Diagnosed, DiagnosisRef, ObservedCluster, OpenIncident};
 use crate::diagnose::{Cause, Confidence, TrackRecord};
 use crate::lifecycle::{NextStep, Rollout};
 use crate::model::backup::Storage;
+use crate::model::cluster::ClusterId;
 use crate::model::incident::{Action, Stage};
 use crate::model::observed::BackupObject;
 use crate::model::server_id::{ServerId, SiteId};
 use crate::model::symptoms::has_failed_last_backup;
+use crate::readiness::{
+    CheckKind, CheckResult, FolderConflicts, FolderUser, Health, SharedFolders,
+};
 
 /// A storage server as the pods of one site reach it.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -37,14 +41,16 @@ impl Route {
 pub(super) struct Doubt<'a> {
     /// The test backups that were taken to settle it.
     pub(super) tests: Vec<&'a BackupObject>,
-    /// The first cluster that can take one.
+    /// The first cluster that can take one, and has no failed backup there.
     pub(super) tester: Option<usize>,
+    /// Whether the probe has found the fault on the server, and not on the way there.
+    pub(super) is_conclusive: bool,
     /// Whether a backup of one of the clusters has failed there.
     pub(super) has_failed_backup: bool,
     /// When a run first saw the failure.
     pub(super) failing_since: Option<Timestamp>,
-    /// The cluster and the Backup that can record that time.
-    pub(super) recorder: Option<(usize, &'a BackupObject)>,
+    /// Whether there is a Backup that can record that time.
+    pub(super) has_backup: bool,
 }
 
 /// A server that has failed for one cluster.
@@ -76,6 +82,7 @@ pub(super) struct Fleet<'a> {
     return_testers: BTreeMap<Route, usize>,
     /// When the newest successful Backup was created, for each server that an incident has left.
     last_successes: BTreeMap<Route, Timestamp>,
+    folder_conflicts: FolderConflicts,
 }
 
 impl<'a> Fleet<'a> {
@@ -86,6 +93,7 @@ impl<'a> Fleet<'a> {
             doubts: BTreeMap::new(),
             return_testers: BTreeMap::new(),
             last_successes: BTreeMap::new(),
+            folder_conflicts: find_folder_conflicts(clusters),
         };
 
         // The clusters of other tools are read later, and must not change earlier decisions.
@@ -113,6 +121,14 @@ impl<'a> Fleet<'a> {
 
     pub(super) fn last_success(&self, server: &Route) -> Option<Timestamp> {
         self.last_successes.get(server).copied()
+    }
+
+    /// Returns the problem of a cluster whose newest backup another one has overwritten.
+    pub(super) fn find_overwritten_backup(&self, cluster: &ClusterId) -> Option<&CheckResult> {
+        let (problems, _) = self.folder_conflicts.get(cluster)?;
+        problems
+            .iter()
+            .find(|problem| problem.check == CheckKind::Backup)
     }
 
     /// Returns the target that other clusters already have for an outage, possibly by a person's choice.
@@ -178,18 +194,18 @@ impl<'a> Fleet<'a> {
                 .iter()
                 .filter(|backup| backup.storage == storage.name);
 
-            doubt.has_failed_backup |= has_failed_last_backup(there.clone(), now);
+            let has_failed_backup = has_failed_last_backup(there.clone(), now);
+            doubt.has_failed_backup |= has_failed_backup;
+            doubt.has_backup |= there.clone().next().is_some();
+            doubt.is_conclusive |= matches!(cluster.health(&storage.name), Health::Fails(_));
 
-            // A storage keeps the records of its last outage until it is in use again.
-            let merged_at = cluster.facts.merged_at();
+            // A storage that an incident has left can keep the record of its last outage.
+            let merged_at = cluster.facts.merged_at().filter(|time| *time <= now);
             let recorded = there
-                .clone()
-                .filter_map(|backup| backup.storage_failed_at)
+                .filter_map(find_lasting_failure)
                 .filter(|time| Some(*time) >= merged_at);
             doubt.failing_since = recorded.chain(doubt.failing_since).max();
-            let newest = there.max_by_key(|backup| backup.meta.created_at);
-            doubt.recorder = doubt.recorder.or(newest.map(|backup| (index, backup)));
-            if can_take_backup(cluster, now) {
+            if can_take_backup(cluster, now) && !has_failed_backup {
                 doubt.tester.get_or_insert(index);
             }
         }
@@ -245,6 +261,30 @@ impl<'a> Fleet<'a> {
             });
         }
     }
+}
+
+/// Returns the failed probe that a Backup records, unless it also records a later one that has passed.
+fn find_lasting_failure(backup: &BackupObject) -> Option<Timestamp> {
+    let last_passed_at = backup.storage_passed_at.iter().max();
+    backup
+        .storage_failed_at
+        .filter(|failed_at| Some(failed_at) > last_passed_at)
+}
+
+fn find_folder_conflicts(clusters: &[&ObservedCluster<'_>]) -> FolderConflicts {
+    let mut folders = SharedFolders::default();
+    for cluster in clusters.iter().filter(|cluster| cluster.is_managed) {
+        if let Some(live) = cluster.live.filter(|live| !live.state.is_paused) {
+            let user = FolderUser {
+                id: cluster.id,
+                spec: live.spec,
+                is_live: true,
+                backups: live.backups,
+            };
+            folders.add_user(&user, |storage| Some(cluster.server_of(storage)));
+        }
+    }
+    folders.find_conflicts()
 }
 
 /// Returns the diagnosed storage, if Git still sends backups or binlogs there.

@@ -80,19 +80,26 @@ impl<'a> Reconciler<'a> {
             .hint(status.flag(Flag::INCIDENT, &open.incident.id))
     }
 
-    /// Returns whether Git no longer has the storages that an unmerged incident leaves, as after the
-    /// revert of an earlier incident.
+    /// Returns whether Git has already left the storages that an unmerged incident leaves, as after the
+    /// revert or the failback of an earlier incident.
     fn has_lost_its_base(&self, incident: &Incident) -> bool {
-        let mut storages = incident.affected.storages.iter();
-        incident.action.is_outage()
-            && storages.all(|name| !self.cluster.declared.storages.contains_key(name))
+        let declared = self.cluster.declared;
+        let is_left = |name: &String| {
+            // A storage for binlogs is also unused while they are paused.
+            if incident.schedules.is_empty() {
+                !declared.storages.contains_key(name)
+            } else {
+                !declared.uses(name)
+            }
+        };
+        incident.action.is_outage() && incident.affected.storages.iter().all(is_left)
     }
 
     /// Reports a pull request that builds on settings which Git no longer has.
     fn report_outdated_pull(&self, open: &OpenIncident, pull: &PullRequestStatus) -> Entry {
         let id = &open.incident.id;
         let event = match open.rollout {
-            Rollout::Proposed => "leaves a storage that Git no longer has",
+            Rollout::Proposed => "leaves a storage that Git no longer uses",
             Rollout::Reverted => "was reverted",
             _ => "was followed by another one",
         };
@@ -252,7 +259,11 @@ impl<'a> Reconciler<'a> {
     fn continue_merged(&mut self, open: &'a OpenIncident) -> Result<Step, Interrupt> {
         let id = &open.incident.id;
         let verification = self.verification(id)?;
-        let (next, summary) = match self.judge_stage(open, verification) {
+        let stage_step = self.judge_stage(open, verification);
+        if open.is_on_target() && !matches!(stage_step, StageStep::Proven { .. }) {
+            self.record_original_probes(open, verification);
+        }
+        let (next, summary) = match stage_step {
             StageStep::Stay(progress) => return Ok(Step::Report(progress)),
             StageStep::TakeTestBackup => return Ok(Step::TestStage(None)),
             StageStep::Proven { next, summary } => (next, summary),
@@ -293,11 +304,14 @@ impl<'a> Reconciler<'a> {
         (open.rollout == Rollout::Proposed).then_some(open.incident.action)
     }
 
-    /// Returns the unmerged incident that moves the backups, unless its target has failed.
+    /// Returns the unmerged incident that moves the backups, unless its target has failed or it is outdated.
     pub(super) fn find_rescue_under_review(&self) -> Option<(&'a Incident, &'a PullRequestStatus)> {
         let entry = self.decision.entries.iter().find(|entry| {
             self.proposed_action(entry).is_some_and(Action::is_outage)
-                && entry.step.reason() != Some(Reason::StorageFailedAgain)
+                && !matches!(
+                    entry.step.reason(),
+                    Some(Reason::StorageFailedAgain | Reason::Overlay)
+                )
         })?;
         let open = self.incident_of(entry)?;
         Some((&open.incident, open.pull_request()?))
@@ -320,7 +334,8 @@ impl<'a> Reconciler<'a> {
             && !self.cluster.used_storages().any(is_down)
     }
 
-    /// Stops the steps that would use the storage which `rescue` leaves.
+    /// Stops the steps that would use the storage which `rescue` leaves, or remove the overlay that it
+    /// builds on.
     pub(super) fn pause_earlier_incidents(&mut self, rescue: &PullRequestStatus) {
         self.decision.backup = None;
         for index in 0..self.decision.entries.len() {
@@ -334,8 +349,16 @@ impl<'a> Reconciler<'a> {
                 && open.is_on_target()
                 && !self.has_failed_backup();
             let is_active = matches!(entry.step.reason(), None | Some(Reason::StorageFailedAgain));
-            if is_active && !is_on_working_buffer {
-                self.decision.entries[index].step = Step::Report(await_approval("", rescue));
+            let is_failing_back = entry.step.reason() == Some(Reason::Approval)
+                && open.open_pull_request(Stage::Failback).is_some();
+
+            let entry = &mut self.decision.entries[index];
+            if is_failing_back {
+                // An earlier warning against that merge stays.
+                entry.review = None;
+            }
+            if is_failing_back || (is_active && !is_on_working_buffer) {
+                entry.step = Step::Report(await_approval("", rescue));
             }
         }
     }

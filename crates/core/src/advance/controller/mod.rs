@@ -37,7 +37,7 @@ mod unanswered;
 mod verdict;
 mod way_out;
 
-use crate::advance::{Progress, Protection, ProtectionState, Reason};
+use crate::advance::{AdvanceState, Progress, Protection, ProtectionState, Reason};
 use crate::lifecycle::Rollout;
 use fleet::Fleet;
 use grace::GracePeriod;
@@ -217,6 +217,14 @@ impl Reconciler<'_> {
         let main = &self.decision.entries[self.main_entry()];
         let awaits_approval = main.step.reason() == Some(Reason::Approval);
         match (response, drift) {
+            // A later stage cannot reach a cluster that does not follow Git.
+            (Some(step @ Step::Propose(_)), Some(drift))
+                if drift.reason.state() == AdvanceState::NeedsPerson =>
+            {
+                let alarm = Entry::new(None, Step::Report(drift));
+                self.decision.entries.push(alarm);
+                Ok(Some(step))
+            }
             (Some(step), _) if step.opens_pull_request() => Ok(Some(step)),
             // Other clusters may need the merge.
             (_, Some(drift)) if awaits_approval => {

@@ -107,8 +107,8 @@ pub trait Commands {
     fn propose(&self, incident: &str, stage: Stage) -> SuggestedCommand;
     /// Opens the pull request that moves the backups of `clusters` away from `storage`.
     fn fail_over(&self, storage: &str, clusters: &[&ClusterId]) -> SuggestedCommand;
-    /// Creates or tests a new key for `storage`, and proposes it.
-    fn replace_key(&self, storage: &str) -> SuggestedCommand;
+    /// Creates or tests a new key for `storage`, and proposes it. The clusters in `excluded` keep theirs.
+    fn replace_key(&self, storage: &str, excluded: &[&ClusterId]) -> SuggestedCommand;
     /// Returns the flags that select the cluster's API server.
     fn site_flags(&self) -> Arguments;
 }
@@ -204,6 +204,23 @@ impl<'a> ObservedCluster<'a> {
             .get(storage)
             .copied()
             .unwrap_or(Health::NotProbed)
+    }
+
+    /// Returns the command that replaces the key of `storage`, except in the `others` whose key works. A
+    /// Secret with the same name can hold another key on each site.
+    pub fn new_key_command<'b>(
+        &self,
+        others: impl IntoIterator<Item = &'b ObservedCluster<'b>>,
+        storage: &str,
+    ) -> SuggestedCommand {
+        // A key that may read, but not write, passes the probe in every cluster.
+        let is_refused = matches!(self.health(storage), Health::Fails(_));
+        let excluded: Vec<&ClusterId> = others
+            .into_iter()
+            .filter(|other| is_refused && other.health(storage) == Health::Works)
+            .map(|other| other.id)
+            .collect();
+        self.commands.replace_key(storage, &excluded)
     }
 
     /// Returns the incident that has sent backups or binlogs to `storage` after an outage.

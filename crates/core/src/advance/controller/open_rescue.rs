@@ -128,7 +128,7 @@ impl<'a> Reconciler<'a> {
             && rescue.action.is_outage()
             && self.is_diagnosed(rescue)
             && self.risks.is_empty()
-            && self.find_grace().is_none()
+            && self.cluster_grace.is_none()
             && matches!(
                 self.find_recovery(rescue),
                 Some((Review::StorageHasBackup, _))
@@ -140,8 +140,11 @@ impl<'a> Reconciler<'a> {
     fn is_diagnosed(&self, rescue: &Incident) -> bool {
         let has_cause = |incident: &Incident| !incident.cause.name.is_empty();
         let server = self.cluster.server_at(&rescue.affected.endpoint);
-        has_cause(rescue) || self.fleet.outages(&server).iter().any(|outage| {
-matches!(outage.evidence, OutageEvidence::Incident(open) if has_cause(&open.incident))
-})
+        let mut outages = self.fleet.outages(&server).iter();
+        has_cause(rescue)
+            || outages.any(|outage| match outage.evidence {
+                OutageEvidence::Incident(open) => has_cause(&open.incident),
+                OutageEvidence::Diagnosis(..) => false,
+            })
     }
 }

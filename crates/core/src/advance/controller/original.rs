@@ -136,6 +136,18 @@ impl<'a> Reconciler<'a> {
         }
     }
 
+    /// Keeps the records up to date while no failback can follow, so that it cannot overlook a failure.
+    pub(super) fn record_original_probes(
+        &mut self,
+        open: &'a OpenIncident,
+        verification: &'a Verification,
+    ) {
+        for undone in open.awaited_failbacks() {
+            let original = self.original(open, undone, verification);
+            self.record_health(&original);
+        }
+    }
+
     /// Returns the step of a cluster whose backups work on the target. `summary` says so.
     pub(super) fn await_original(
         &mut self,
@@ -182,7 +194,7 @@ impl<'a> Reconciler<'a> {
 
         let fix = match cause.remedy() {
             // No pod uses that storage now, so there is nothing for a pull request to restart.
-            Remedy::Rotate => commands.replace_key(name).without(&[Flag::PR]),
+            Remedy::Rotate => self.new_key_command(name).without(&[Flag::PR]),
             // An expired certificate is an outage, which ends on the server.
             Remedy::FixWiring | Remedy::FixPolicy if cause != Cause::TlsExpired => {
                 commands.diagnose().flag(Flag::STORAGE, name)

@@ -1,8 +1,8 @@
 //! Starts the test backups that belong to no stage, and reads what earlier ones have shown.
 //!
-//! If only leeward's probe of a server fails, a Backup records since when. Once that has lasted, one
-//! *probe backup* lets the pods settle it. A successful one is the record
-//! that this machine cannot judge the server, until a probe passes.
+//! If only leeward's probe of a server fails, a Backup records since when. Once that has lasted, a
+//! *probe backup* lets the pods settle it. The successful ones are the record that this machine cannot
+//! judge the server, until a probe passes.
 
 use jiff::{SignedDuration, Timestamp};
 
@@ -67,8 +67,12 @@ impl Doubt<'_> {
 
     /// Returns whether the pods could use the server while the probe could not.
     fn is_refuted(&self) -> bool {
-        let mut tests = self.tests.iter();
-        tests.any(|test| test.is_restorable() && test.storage_passed_at.is_empty())
+        // A server that keeps crashing may have been up for the time of one backup.
+        let required = if self.is_conclusive { 2 } else { 1 };
+        let tests = self.tests.iter();
+        let successes =
+            tests.filter(|test| test.is_restorable() && test.storage_passed_at.is_empty());
+        successes.count() >= required
     }
 }
 
@@ -137,7 +141,9 @@ impl<'a> Reconciler<'a> {
     /// Without a Backup that can record the beginning, a failure gets no grace period.
     pub(super) fn find_storage_grace(&self, storage: &Storage) -> Option<GracePeriod> {
         let doubt = self.open_doubt(storage)?;
-        let since = doubt.failing_since.or(doubt.recorder.map(|_| self.run.now));
+        let since = doubt
+            .failing_since
+            .or(doubt.has_backup.then_some(self.run.now));
         let event = format!("`{}` to recover", storage.name);
         self.grace_period(
             Reason::TemporaryFault,
@@ -153,19 +159,25 @@ impl<'a> Reconciler<'a> {
         let now = self.run.now;
         let mut records = Vec::new();
         for storage in self.cluster.scheduled_storages() {
+            // Each cluster keeps a record, because any of them may be removed.
+            let backups = self.live.backups.iter();
+            let there = backups.filter(|backup| backup.storage == storage.name);
             if let Some(doubt) = self.open_doubt(storage)
-                && let Some((recorder, backup)) = doubt.recorder
-                && recorder == self.index
-                && backup.storage == storage.name
                 && doubt.failing_since.is_none()
+                && let Some(backup) = there.max_by_key(|backup| backup.meta.created_at)
             {
                 records.push((backup, STORAGE_FAILED_ANNOTATION, vec![now]));
             }
         }
 
+        let stages = self.cluster.facts.verifications.values().flatten();
+        let left_at = stages.filter_map(|stage| stage.left_at).min();
         let backups = self.live.backups.iter();
         for backup in backups.filter(|backup| self.cluster.health(&backup.storage).has_passed()) {
-            if backup.storage_failed_at.is_some() && self.cluster.declared.uses(&backup.storage) {
+            // The wait for a failback needs the failures since the backups have left.
+            if let Some(failed_at) = backup.storage_failed_at
+                && (self.cluster.declared.uses(&backup.storage) || Some(failed_at) < left_at)
+            {
                 records.push((backup, STORAGE_FAILED_ANNOTATION, Vec::new()));
             }
             if is_probe_backup(backup)

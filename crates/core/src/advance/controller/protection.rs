@@ -107,8 +107,15 @@ impl<'a> Reconciler<'a> {
             return Ok(None);
         }
         let lost = self.check_stored_data()?;
-        if lost.is_some() || self.is_testing_stage() {
+        if lost.is_some() {
             return Ok(lost);
+        }
+        if self.is_testing_stage() {
+            // The cluster's other incidents may be ready for their next stage.
+            if let Some(problem) = self.find_failing_storage() {
+                self.postpone_proposals(&problem);
+            }
+            return Ok(None);
         }
 
         let pending = self.check_probes();
@@ -132,6 +139,15 @@ impl<'a> Reconciler<'a> {
             self.name_unprobed_parts();
         }
         Ok(pending.filter(|_| state == Some(AdvanceState::Idle)))
+    }
+
+    fn postpone_proposals(&mut self, problem: &str) {
+        for entry in &mut self.decision.entries {
+            if matches!(entry.step, Step::Propose(_)) {
+                let progress = Progress::new(Reason::TemporaryFault, problem);
+                entry.step = Step::Report(progress.waiting_for("a backup"));
+            }
+        }
     }
 
     /// Starts a backup if none protects new writes: after a restore, after a gap in the binlogs, and for a

@@ -43,6 +43,10 @@ impl Reconciler<'_> {
                 let verify = commands.list_backups().switch(Flag::VERIFY);
                 return Some(Progress::new(Reason::Diagnosis, risk.to_string()).hint(verify));
             }
+            Risk::BackupOverwritten(problem) => {
+                let progress = Progress::new(Reason::Diagnosis, &problem.message);
+                return Some(progress.hints(problem.hint.clone()));
+            }
             Risk::BackupsBlocked | Risk::BackupFailed(_) => self.has_failed_backup(),
             Risk::NewHistory(restore) if restore.is_finished() => {
                 !self.live.state.is_paused && !self.live.spec.schedules.is_empty()

@@ -15,7 +15,7 @@ use crate::model::incident::Incident;
 use crate::model::observed::{BackupObject, BackupState, RestoreObject};
 use crate::model::progress::{Protection, ProtectionState};
 use crate::model::symptoms::find_failed_last_backup;
-use crate::readiness::{Health, Readiness, check_backup_age, check_paused_binlogs};
+use crate::readiness::{CheckResult, Health, Readiness, check_backup_age, check_paused_binlogs};
 
 /// A condition of a protected cluster that does not hold.
 pub(super) enum Risk<'a> {
@@ -44,6 +44,8 @@ pub(super) enum Risk<'a> {
     Binlogs(String),
     /// `verify` has found the backup of a merged stage damaged.
     Damaged(String),
+    /// Another cluster has written over the newest backup.
+    BackupOverwritten(&'a CheckResult),
 }
 
 impl fmt::Display for Risk<'_> {
@@ -101,6 +103,7 @@ impl fmt::Display for Risk<'_> {
             Self::NoSchedule => f.write_str("the cluster has no backup schedule"),
             Self::NoBackup => f.write_str("no backup has succeeded yet"),
             Self::NoReachableBackup => f.write_str("all backups are on a storage that fails"),
+            Self::BackupOverwritten(problem) => f.write_str(&problem.message),
             Self::Overdue(message)
             | Self::Drift(message)
             | Self::Binlogs(message)
@@ -191,6 +194,8 @@ impl<'a> Reconciler<'a> {
             risks.extend(problem.map(Risk::Binlogs));
         }
         risks.extend(self.check_settings());
+        let overwritten = self.fleet.find_overwritten_backup(self.cluster.id);
+        risks.extend(overwritten.map(Risk::BackupOverwritten));
         Ok(risks)
     }
 
@@ -314,8 +319,20 @@ impl<'a> Reconciler<'a> {
                 || self.cluster.health(name).has_passed()
                 || spec.storages.get(name).is_some_and(Storage::is_volume)
         };
-        self.is_overdue_on(is_watched)
+        (self.is_overdue_on(is_watched) || self.is_restored_after_backups_on(is_watched))
             .then_some(Risk::NoWatchedBackup)
+    }
+
+    /// Returns whether no backup on some storages continues the history since the last restore.
+    fn is_restored_after_backups_on(&self, is_counted: impl Fn(&String) -> bool) -> bool {
+        let restores = self.cluster.facts.restores.iter().flatten().flatten();
+        let restored_at = restores.filter_map(RestoreObject::succeeded_at).max();
+        let backups = self.live.backups.iter();
+        let backed_up_at = backups
+            .filter(|backup| backup.is_restorable() && is_counted(&backup.storage))
+            .filter_map(BackupObject::ended_at)
+            .max();
+        restored_at > backed_up_at.max(self.live.state.meta.created_at)
     }
 
     /// Returns whether the backups on some storages are older than the schedules promise.

@@ -53,7 +53,7 @@ impl Commands for ShortCommands {
             .flag(Flag::STORAGE, storage)
     }
 
-    fn replace_key(&self, _: &str) -> SuggestedCommand {
+    fn replace_key(&self, _: &str, _: &[&ClusterId]) -> SuggestedCommand {
         self.leeward(Subcommand::Key)
     }
 
