@@ -5,6 +5,8 @@
 
 use std::collections::BTreeMap;
 
+use jiff::Timestamp;
+
 use super::{CheckKind, CheckResult};
 use crate::model::backup::{BackupSpec, Schedule, Storage};
 use crate::model::cluster::{Cluster, ClusterId};
@@ -27,22 +29,25 @@ pub struct SharedFolders {
     collectors: BTreeMap<Folder, Vec<Writer>>,
     /// A backup is named after its cluster and its time, so the key has the cluster's name too.
     schedules: BTreeMap<(Folder, String), Vec<(Writer, Schedule)>>,
+    /// The clusters that have a successful Backup for each upload.
+    uploads: BTreeMap<Upload, Vec<ClusterId>>,
+    newest_uploads: BTreeMap<ClusterId, Upload>,
 }
 
 struct Writer {
     cluster: ClusterId,
     storage: String,
     is_live: bool,
-    /// The destinations of the successful Backups on that storage, oldest first.
-    destinations: Vec<String>,
 }
 
-impl Writer {
-    fn shares_newest_backup(&self, other: &Self) -> bool {
-        let newest = self.destinations.last();
-        other.cluster != self.cluster
-            && newest.is_some_and(|destination| other.destinations.contains(destination))
-    }
+/// Identifies the data of a backup.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+struct Upload {
+    /// The operator names a backup after this time. A Backup object that was copied to another site
+    /// has the same destination, but a later time.
+    created_at: Timestamp,
+    destination: String,
+    server: ServerId,
 }
 
 /// The backup settings of one cluster.
@@ -52,28 +57,6 @@ pub(crate) struct FolderUser<'a> {
     /// Whether `spec` comes from the live object.
     pub(crate) is_live: bool,
     pub(crate) backups: &'a [BackupObject],
-}
-
-impl FolderUser<'_> {
-    fn to_writer(&self, storage: &Storage) -> Writer {
-        let mut backups: Vec<&BackupObject> = self
-            .backups
-            .iter()
-            .filter(|backup| backup.storage == storage.name && backup.is_restorable())
-            .collect();
-        backups.sort_by_key(|backup| backup.meta.created_at);
-
-        Writer {
-            cluster: self.id.clone(),
-            storage: storage.name.clone(),
-            is_live: self.is_live,
-            destinations: backups
-                .into_iter()
-                .map(|backup| backup.destination.clone())
-                .filter(|destination| !destination.is_empty())
-                .collect(),
-        }
-    }
 }
 
 /// The failed checks and the warnings of each cluster.
@@ -121,12 +104,18 @@ impl SharedFolders {
             Some((storage, find_server(storage)?))
         };
 
+        let to_writer = |storage: &Storage| Writer {
+            cluster: user.id.clone(),
+            storage: storage.name.clone(),
+            is_live: user.is_live,
+        };
+
         if let Some((storage, server)) = user.spec.active_pitr_storage().and_then(find_storage) {
             let folder = (server, storage.binlog_folder());
             self.collectors
                 .entry(folder)
                 .or_default()
-                .push(user.to_writer(storage));
+                .push(to_writer(storage));
         }
         for schedule in &user.spec.schedules {
             if let Some((storage, server)) = find_storage(&schedule.storage) {
@@ -134,8 +123,38 @@ impl SharedFolders {
                 let writers = self.schedules.entry((folder, user.id.name.clone()));
                 writers
                     .or_default()
-                    .push((user.to_writer(storage), schedule.clone()));
+                    .push((to_writer(storage), schedule.clone()));
             }
+        }
+        for (storage, server) in user
+            .spec
+            .storages
+            .keys()
+            .filter_map(|name| find_storage(name))
+        {
+            self.add_uploads(user, storage, &server);
+        }
+    }
+
+    fn add_uploads(&mut self, user: &FolderUser<'_>, storage: &Storage, server: &ServerId) {
+        for backup in user.backups {
+            let is_stored = backup.storage == storage.name && backup.is_restorable();
+            let Some(created_at) = backup.meta.created_at.filter(|_| is_stored) else {
+                continue;
+            };
+            let upload = Upload {
+                created_at,
+                destination: backup.destination.clone(),
+                server: server.clone(),
+            };
+
+            if self.newest_uploads.get(user.id) < Some(&upload) {
+                self.newest_uploads.insert(user.id.clone(), upload.clone());
+            }
+            self.uploads
+                .entry(upload)
+                .or_default()
+                .push(user.id.clone());
         }
     }
 
@@ -168,16 +187,17 @@ impl SharedFolders {
                     other.cluster != writer.cluster
                         && can_coincide(&schedule.cron, &other_schedule.cron)
                 });
-                let Some((other, _)) = clash else {
-                    continue;
-                };
-
-                let (results, warnings) = conflicts.entry(writer.cluster.clone()).or_default();
-                let mut others = writers.iter().map(|(other, _)| other);
-                match others.find(|other| writer.shares_newest_backup(other)) {
-                    Some(other) => results.push(report_overwritten_backup(writer, other)),
-                    None => warnings.push(warn_overwritten_backups(schedule, other)),
+                if let Some((other, _)) = clash {
+                    let (_, warnings) = conflicts.entry(writer.cluster.clone()).or_default();
+                    warnings.push(warn_overwritten_backups(schedule, other));
                 }
+            }
+        }
+
+        for (cluster, upload) in &self.newest_uploads {
+            if let Some(other) = self.uploads[upload].iter().find(|other| *other != cluster) {
+                let (results, _) = conflicts.entry(cluster.clone()).or_default();
+                results.push(report_overwritten_backup(upload, other));
             }
         }
         conflicts
@@ -201,10 +221,10 @@ fn warn_overwritten_backups(schedule: &Schedule, other: &Writer) -> Finding {
         .hint("give each cluster its own folder in `bucket`, or another minute")
 }
 
-fn report_overwritten_backup(writer: &Writer, other: &Writer) -> CheckResult {
+fn report_overwritten_backup(upload: &Upload, other: &ClusterId) -> CheckResult {
     let message = format!(
-        "`{}` has written a backup over the newest one on `{}`, so that one may have the data of either cluster",
-        other.cluster, writer.storage
+        "`{other}` has written a backup over the newest one, `{}`, so that may have the data of either cluster",
+        upload.destination
     );
     let finding = Finding::warn(ids::PLACE_SHARED, message).hint(SEPARATION_HINT);
     CheckKind::Backup.failed_by(&finding)
@@ -266,7 +286,6 @@ mod tests {
     fn a_backup_counts_as_overwritten_once_both_clusters_have_its_destination() {
         let spec = BackupSpec::from_value(&json!({
             "storages": {"main": {"type": "s3", "s3": {"bucket": "b"}}},
-            "schedule": [{"name": "daily", "schedule": "0 3 * * *", "storageName": "main"}],
         }))
         .unwrap();
         let list_failing = |times: [&[&str]; 2]| {
@@ -276,7 +295,7 @@ mod tests {
                     BackupObject::from_value(&json!({
                         "metadata": {"creationTimestamp": format!("2026-11-22T{time}Z")},
                         "spec": {"storageName": "main"},
-                        "status": {"state": "Succeeded", "destination": format!("s3://b/db-{time}")},
+                        "status": {"state": "Succeeded", "destination": format!("s3://b/db-{}", &time[..2])},
                     }))
                 };
                 let id = ClusterId {
@@ -307,7 +326,9 @@ mod tests {
             list_failing([&["03:00:00", "09:00:00"], &["03:00:00"]]),
             ["us"]
         );
-        assert!(list_failing([&["03:00:00"], &["03:00:01"]]).is_empty());
+        assert!(list_failing([&["03:00:00"], &["04:00:00"]]).is_empty());
+        // The Backup object of the second site is a copy.
+        assert!(list_failing([&["03:00:00"], &["03:30:00"]]).is_empty());
     }
 
     #[test]

@@ -329,7 +329,7 @@ fn run_backups(cluster: &mut Cluster, conditions: [Condition; 4], now: Timestamp
         };
         backup.destination = match place {
             Place::Buffer => format!("pvc/xb-{name}"),
-            _ => format!("s3://pxc/full/{}-{name}-full", cluster.site),
+            _ => format!("s3://pxc/{}/{}-{name}-full", cluster.site, cluster.id.name),
         };
         cluster.end_times.insert(name.clone(), now);
         cluster.fates.insert(name, fate);
