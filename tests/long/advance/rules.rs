@@ -61,6 +61,26 @@ fn a_server_that_works_only_for_the_pods_is_remembered_until_a_probe_passes() {
 
 #[test_with::executable(kustomize || kubectl)]
 #[test]
+fn one_backup_between_crashes_does_not_protect_a_cluster_after_its_failover() {
+    let mut world = without_binlogs();
+    world.old.set_down(true);
+    let_the_fault_last(&mut world);
+    world.advance();
+    for site in &world.sites {
+        site.run_backups(world.now, |_| None);
+    }
+    world.advance();
+    world.run_backups();
+    world.advance().assert_reasons(["approval"; 2]);
+
+    world.merge_and_apply();
+
+    let report = world.advance();
+    assert_eq!(report.0["protection"][0]["state"], "unprotected");
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
 fn backups_return_at_once_if_the_only_target_dies() {
     let mut world = World::failed_over();
     world.new.set_down(true);

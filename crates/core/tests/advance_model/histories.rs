@@ -504,3 +504,20 @@ fn a_lost_backup_on_the_target_does_not_hide_a_restart_of_the_original() {
         ],
     );
 }
+
+#[test]
+fn a_revert_from_a_failed_target_is_followed_by_a_backup() {
+    let setup = Setup {
+        targets: &[New],
+        has_pitr: false,
+        reads_secrets: true,
+        is_original_hidden: false,
+    };
+    check(
+        setup,
+        &[
+            &[Storage(Old, Down), Run, Run, AddCluster, Run, Run],
+            &[Storage(New, Down), Revert, Storage(Old, Up)],
+        ],
+    );
+}

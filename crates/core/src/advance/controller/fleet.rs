@@ -43,7 +43,7 @@ pub(super) struct Doubt<'a> {
     pub(super) tests: Vec<&'a BackupObject>,
     /// The first cluster that can take one, and has no failed backup there.
     pub(super) tester: Option<usize>,
-    /// Whether the probe has found the fault on the server, and not on the way there.
+    /// Whether the probe of a tested storage finds the fault on the server, and not on the way there.
     pub(super) is_conclusive: bool,
     /// Whether a backup of one of the clusters has failed there.
     pub(super) has_failed_backup: bool,
@@ -179,7 +179,9 @@ impl<'a> Fleet<'a> {
                 && let Some(tested) = &backup.tested_change
             {
                 let key = (Route::new(cluster, storage), tested.digest.as_str());
-                self.doubts.entry(key).or_default().tests.push(backup);
+                let doubt = self.doubts.entry(key).or_default();
+                doubt.tests.push(backup);
+                doubt.is_conclusive |= matches!(cluster.health(&storage.name), Health::Fails(_));
             }
         }
 
@@ -197,7 +199,6 @@ impl<'a> Fleet<'a> {
             let has_failed_backup = has_failed_last_backup(there.clone(), now);
             doubt.has_failed_backup |= has_failed_backup;
             doubt.has_backup |= there.clone().next().is_some();
-            doubt.is_conclusive |= matches!(cluster.health(&storage.name), Health::Fails(_));
 
             // A storage that an incident has left can keep the record of its last outage.
             let merged_at = cluster.facts.merged_at().filter(|time| *time <= now);
@@ -268,7 +269,7 @@ fn find_lasting_failure(backup: &BackupObject) -> Option<Timestamp> {
     let last_passed_at = backup.storage_passed_at.iter().max();
     backup
         .storage_failed_at
-        .filter(|failed_at| Some(failed_at) > last_passed_at)
+        .filter(|failed_at| Some(failed_at) >= last_passed_at)
 }
 
 fn find_folder_conflicts(clusters: &[&ObservedCluster<'_>]) -> FolderConflicts {

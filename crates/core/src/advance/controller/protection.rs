@@ -161,7 +161,7 @@ impl<'a> Reconciler<'a> {
                 Some(("restored", risk.to_string()))
             }
             Risk::BinlogGap(_) => Some(("gap", risk.to_string())),
-            Risk::NoBackup | Risk::NoWatchedBackup
+            Risk::NoBackup | Risk::NoReachableBackup | Risk::NoWatchedBackup
                 if is_established && self.cluster.is_managed && self.is_settled() =>
             {
                 Some(("first", risk.to_string()))
