@@ -91,3 +91,20 @@ fn neither_a_dry_run_nor_the_job_of_one_site_closes_a_shared_failover() {
 
     assert_eq!(world.open_pulls().len(), 1);
 }
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_failover_that_one_site_still_needs_gets_another_target_for_both() {
+    let mut world = World::in_outage();
+    world.order_targets(&["new", "spare"]);
+    world.advance().assert_reasons(["approval"; 2]);
+    world.old.set_down(false);
+    world.advance();
+    world.run_backups_of(&["eu"]);
+    world.new.set_down(true);
+
+    world.advance().assert_reasons(["approval"; 2]);
+
+    world.merge_and_apply();
+    assert_eq!(world.scheduled_storages(), ["spare"; 2]);
+}

@@ -521,3 +521,38 @@ fn a_revert_from_a_failed_target_is_followed_by_a_backup() {
         ],
     );
 }
+
+#[test]
+fn a_needless_failover_is_closed_after_it_has_got_another_target() {
+    let setup = Setup {
+        targets: &[New, Spare, Buffer],
+        has_pitr: false,
+        reads_secrets: true,
+        is_original_hidden: false,
+    };
+    check(
+        setup,
+        &[
+            &[Run; 9],
+            &[Storage(Old, Down), Run, Run, UnattendedRun],
+            &[Storage(Old, Up), Restart(New)],
+        ],
+    );
+}
+
+#[test]
+fn a_needless_failover_is_closed_instead_of_getting_another_target() {
+    let setup = Setup {
+        targets: &[New, Spare, Buffer],
+        has_pitr: false,
+        reads_secrets: true,
+        is_original_hidden: false,
+    };
+    check(
+        setup,
+        &[
+            &[Storage(Old, Down), Run, Run, UnattendedRun],
+            &[Storage(Old, Up), UnattendedRun, Restart(New)],
+        ],
+    );
+}

@@ -120,7 +120,7 @@ impl<'a> Reconciler<'a> {
 
         let mut failure = None;
         if is_outage {
-            match self.review_target(incident, pull)? {
+            match self.review_target(open, pull)? {
                 Ok(is_extendable) => entry.is_extendable = is_extendable,
                 Err(step) => failure = Some(step),
             }

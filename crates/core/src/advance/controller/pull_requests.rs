@@ -429,7 +429,7 @@ fn may_join(member: &Member<'_>, new: &NewIncident, target: &str) -> bool {
     member
         .proposed_response(new)
         .is_some_and(|proposed| match &new.replaces {
-            Some(id) => proposed.id == *id && !is_read,
+            Some(id) => proposed.id == *id && (!is_read || member.entry.is_obsolete),
             // Without a diagnosis, the pull request would lose its evidence.
             None => {
                 (member.entry.is_extendable || !is_read)

@@ -19,7 +19,7 @@ use crate::failure::refused;
 use crate::lifecycle::Rollout;
 use crate::model::backup::Storage;
 use crate::model::finding::Level;
-use crate::model::incident::{Action, Incident, Stage};
+use crate::model::incident::{Action, Stage};
 use crate::model::server_id::ServerId;
 use crate::readiness::{
     Health, TargetObstacle, check_target_choice, choose_target, keep_better_targets,
@@ -338,9 +338,10 @@ impl<'a> Reconciler<'a> {
     /// the inner error the step that follows if the target has failed.
     pub(super) fn review_target(
         &self,
-        incident: &Incident,
+        open: &OpenIncident,
         pull: &PullRequestStatus,
     ) -> Result<Result<bool, Step>, Interrupt> {
+        let incident = &open.incident;
         let name = &incident.destination.target;
         let endpoint = &incident.affected.endpoint;
         let query = |chosen| TargetQuery {
@@ -360,6 +361,7 @@ impl<'a> Reconciler<'a> {
         // Without a diagnosis, a person has chosen the target, and may know better than the probe.
         let storage = incident.original_storages().into_iter().next();
         if let Some(storage) = storage.filter(|_| !incident.cause.name.is_empty())
+            && !self.is_obsolete(open)
             && let Ok(target) = self.choose(self.targets(query(None))?, None)
         {
             // The new description needs the evidence again.

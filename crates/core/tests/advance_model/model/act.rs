@@ -216,6 +216,13 @@ impl World {
         let cluster = &self.clusters[index];
         let from = Place::from_name(&new.storage);
 
+        // A new plan for an open pull request continues its incident.
+        let pulls = self.pulls.iter().filter(|pull| pull.incident == id);
+        let continued = pulls.flat_map(|pull| pull.changes.values()).next();
+        let opened_at = continued.map_or(self.now.to_string(), |earlier| {
+            earlier.incident.opened_at.clone()
+        });
+
         let has_binlogs = self.setup.has_pitr;
         let mut affected = vec![from.name().to_owned()];
         affected.extend(
@@ -239,7 +246,7 @@ impl World {
                 name: cause.map_or("", Cause::name).to_owned(),
                 ..IncidentCause::default()
             },
-            opened_at: self.now.to_string(),
+            opened_at,
             cluster: IncidentCluster {
                 root: cluster.site.to_owned(),
                 namespace: "shop".to_owned(),
