@@ -7,7 +7,6 @@ use crate::advance::{AdvanceState, MAX_ROLLOUT_TIME, Progress, Reason};
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::finding::Level;
 use crate::model::observed::BackupObject;
-use crate::model::symptoms::is_in_progress;
 use crate::next::full_backup_command;
 use crate::plan::has_storages_of_git;
 use crate::readiness::{Health, check_paused_binlogs};
@@ -157,16 +156,15 @@ impl<'a> Reconciler<'a> {
         let created_at = self.live.state.meta.created_at;
         let is_established =
             created_at.is_some_and(|time| self.run.now.duration_since(time) >= MAX_ROLLOUT_TIME);
-        let mut backups = self.live.backups.iter();
-        let is_backing_up = backups.any(|backup| is_in_progress(backup, self.run.now));
+        let has_merged_stage = self.cluster.incidents.iter().any(OpenIncident::is_merged);
 
         let (purpose, problem) = self.risks.iter().find_map(|risk| match risk {
             Risk::NewHistory(restore) if restore.is_finished() => {
                 Some(("restored", risk.to_string()))
             }
             Risk::BinlogGap(_) => Some(("gap", risk.to_string())),
-            // The report of a stage says more about the backup that it waits for.
-            Risk::NoReachableBackup if is_backing_up => None,
+            // A merged stage takes its own backup, and its report says more.
+            Risk::NoReachableBackup if has_merged_stage => None,
             Risk::NoBackup | Risk::NoReachableBackup | Risk::NoWatchedBackup
                 if is_established && self.cluster.is_managed && self.is_settled() =>
             {
