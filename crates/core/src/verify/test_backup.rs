@@ -25,8 +25,11 @@ const SUSPENDED_DEADLINE_SECONDS: u64 = 1200;
 const RUNNING_DEADLINE_SECONDS: u64 = SUSPENDED_DEADLINE_SECONDS + 600;
 /// How long the whole Job may take, unless earlier backups call for more.
 const MIN_ACTIVE_DEADLINE_SECONDS: u64 = 14_400;
-/// The Job may take this many times as long as the cluster's slowest successful backup.
+/// The Job may take this many times as long as the cluster's slowest successful backup, or as the
+/// deadline of a failed attempt.
 const ACTIVE_DEADLINE_FACTOR: u64 = 3;
+/// Failed attempts extend the deadline up to the time after which any Backup counts as stuck.
+const MAX_EXTENDED_DEADLINE_SECONDS: u64 = 86_400;
 /// Old operators keep 29 characters of a Backup's name for its Job. This limit for the incident id
 /// leaves room for `leeward-`, a hyphen and two digits.
 const SHORT_INCIDENT_ID_LENGTH: usize = 18;
@@ -225,19 +228,12 @@ impl TestBackup<'_> {
     /// Like [`Self::manifest`], with a deadline that suits the cluster's `earlier` Backups.
     #[doc(hidden)]
     pub fn manifest_after(&self, name: &str, earlier: &[BackupObject]) -> (ObjectId, Value) {
-        let active_deadline = earlier
-            .iter()
-            .filter(|backup| backup.cluster == self.criteria.cluster)
-            .filter_map(BackupObject::time_to_success)
-            .map(|duration| duration.as_secs().max(0).cast_unsigned() * ACTIVE_DEADLINE_FACTOR)
-            .fold(MIN_ACTIVE_DEADLINE_SECONDS, u64::max);
-
         let mut spec = json!({"pxcCluster": self.criteria.cluster, "storageName": self.storage});
         let deadlines = [
             ("startingDeadlineSeconds", STARTING_DEADLINE_SECONDS),
             ("suspendedDeadlineSeconds", SUSPENDED_DEADLINE_SECONDS),
             ("runningDeadlineSeconds", RUNNING_DEADLINE_SECONDS),
-            ("activeDeadlineSeconds", active_deadline),
+            ("activeDeadlineSeconds", self.active_deadline(earlier)),
         ];
 
         for (field, seconds) in deadlines
@@ -269,6 +265,32 @@ impl TestBackup<'_> {
         });
 
         (id, object)
+    }
+
+    /// Returns the seconds that the whole Job may take.
+    fn active_deadline(&self, earlier: &[BackupObject]) -> u64 {
+        let own_backups = earlier
+            .iter()
+            .filter(|backup| backup.cluster == self.criteria.cluster);
+
+        // The last attempt may have needed more time, because a restore has brought more data or the
+        // storage is slower. On any other storage, a Job that hangs would hold up the schedules.
+        let mut schedules = self.criteria.spec.schedules.iter();
+        let is_scheduled = schedules.any(|schedule| schedule.storage == self.storage);
+        let extended_deadline = own_backups
+            .clone()
+            .filter(|backup| backup.storage == self.storage)
+            .max_by_key(|backup| backup.meta.created_at)
+            .filter(|backup| is_scheduled && backup.state == BackupState::Failed)
+            .and_then(|backup| backup.spec["activeDeadlineSeconds"].as_u64())
+            .map(|seconds| seconds.saturating_mul(ACTIVE_DEADLINE_FACTOR))
+            .map(|seconds| seconds.min(MAX_EXTENDED_DEADLINE_SECONDS));
+
+        own_backups
+            .filter_map(BackupObject::time_to_success)
+            .map(|duration| duration.as_secs().max(0).cast_unsigned() * ACTIVE_DEADLINE_FACTOR)
+            .chain(extended_deadline)
+            .fold(MIN_ACTIVE_DEADLINE_SECONDS, u64::max)
     }
 }
 

@@ -357,3 +357,36 @@ fn the_deadline_follows_the_successful_backups_of_the_cluster() {
         );
     }
 }
+
+#[test]
+fn a_failed_attempt_extends_the_deadline_on_a_storage_of_the_schedules() {
+    let spec = BackupSpec::from_value(&json!({
+        "storages": {"b": {"type": "s3", "s3": {"bucket": "dr"}}},
+        "schedule": [{"name": "daily", "schedule": "0 3 * * *", "storageName": "b"}],
+    }))
+    .unwrap();
+    let find_deadline_hours = |storage: &str, attempts: &[(&str, u64)]| {
+        let to_backup = |(day, (state, hours)): (u8, &(&str, u64))| {
+            BackupObject::from_value(&json!({
+                "metadata": {"creationTimestamp": format!("2026-11-{day}T00:00:00Z")},
+                "spec": {"pxcCluster": "c1", "storageName": storage, "activeDeadlineSeconds": hours * 3600},
+                "status": {"state": state},
+            }))
+        };
+        let earlier: Vec<BackupObject> = (10..).zip(attempts).map(to_backup).collect();
+        with_settings(|settings| {
+            let mut settings = TestBackup {
+                storage,
+                ..*settings
+            };
+            settings.criteria.spec = &spec;
+            settings.active_deadline(&earlier) / 3600
+        })
+    };
+
+    let failed = ("Failed", 4);
+    assert_eq!(find_deadline_hours("b", &[failed]), 12);
+    assert_eq!(find_deadline_hours("b", &[failed, ("Failed", 12)]), 24);
+    assert_eq!(find_deadline_hours("b", &[failed, ("Succeeded", 12)]), 4);
+    assert_eq!(find_deadline_hours("original", &[failed]), 4);
+}
