@@ -235,7 +235,7 @@ impl<'a> Reconciler<'a> {
         restores
             .filter(|restore| {
                 if restore.is_finished() {
-                    restore.succeeded_at() > since
+                    restore.has_succeeded_since(since)
                 } else {
                     restore.meta.created_at >= since
                 }
@@ -325,14 +325,14 @@ impl<'a> Reconciler<'a> {
 
     /// Returns whether no backup on some storages continues the history since the last restore.
     fn is_restored_after_backups_on(&self, is_counted: impl Fn(&String) -> bool) -> bool {
-        let restores = self.cluster.facts.restores.iter().flatten().flatten();
-        let restored_at = restores.filter_map(RestoreObject::succeeded_at).max();
         let backups = self.live.backups.iter();
         let backed_up_at = backups
             .filter(|backup| backup.is_restorable() && is_counted(&backup.storage))
             .filter_map(BackupObject::ended_at)
             .max();
-        restored_at > backed_up_at.max(self.live.state.meta.created_at)
+        let since = backed_up_at.max(self.live.state.meta.created_at);
+        let mut restores = self.cluster.facts.restores.iter().flatten().flatten();
+        restores.any(|restore| restore.has_succeeded_since(since))
     }
 
     /// Returns whether the backups on some storages are older than the schedules promise.

@@ -36,4 +36,38 @@ impl RestoreObject {
         let ended_at = self.completed_at.or(self.meta.created_at);
         ended_at.filter(|_| self.state == "Succeeded")
     }
+
+    /// Returns whether it has replaced the data that the cluster had at `time`. Times have whole
+    /// seconds, so a backup with the time of the restore may be the older of the two.
+    pub(crate) fn has_succeeded_since(&self, time: Option<Timestamp>) -> bool {
+        self.succeeded_at()
+            .is_some_and(|succeeded_at| Some(succeeded_at) >= time)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_successful_restore_replaces_the_data_up_to_its_last_second() {
+        let has_succeeded_since = |state: &str, time: Option<&str>| {
+            let status = json!({"state": state, "completed": "2026-11-22T06:00:00Z"});
+            RestoreObject::from_value(&json!({"status": status}))
+                .has_succeeded_since(time.map(|time| time.parse().unwrap()))
+        };
+
+        assert!(has_succeeded_since("Succeeded", None));
+        assert!(has_succeeded_since(
+            "Succeeded",
+            Some("2026-11-22T06:00:00Z")
+        ));
+        assert!(!has_succeeded_since(
+            "Succeeded",
+            Some("2026-11-22T06:00:01Z")
+        ));
+        assert!(!has_succeeded_since("Failed", None));
+    }
 }
