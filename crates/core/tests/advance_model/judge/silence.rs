@@ -92,8 +92,8 @@ impl Judge {
             Danger::Initializing => age <= Some(limits::ROLLOUT),
             Danger::Restoring => age <= Some(limits::RESTORE),
             Danger::CrashingCollector => false,
-            // Limit: no test backup can confirm a fault during a restore or an upgrade.
-            Danger::BrokenStorage(_)
+            // Limit: no test backup can confirm a fault or prove a stage during a restore or an upgrade.
+            Danger::BrokenStorage(_) | Danger::BinlogsOff
                 if matches!(cluster.phase, Phase::Initializing | Phase::Restoring) =>
             {
                 true
