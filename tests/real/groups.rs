@@ -19,6 +19,7 @@ pub(crate) const OPERATOR: Requirement = Requirement::IsolatedPrograms(&[
 const GITEA: Requirement = Requirement::Programs(&["gitea"]);
 const FLUX: Requirement =
     Requirement::Programs(&["gitea", "source-controller", "kustomize-controller"]);
+const HELM_CONTROLLER: Requirement = Requirement::Programs(&["helm-controller"]);
 const ARGO_CD: Requirement =
     Requirement::IsolatedPrograms(&["gitea", "argocd", "redis", "kustomize"]);
 const ACT: Requirement = Requirement::IsolatedPrograms(&["act"]);
@@ -53,6 +54,32 @@ const SCHEMA_VERSION: Requirement =
 const OPERATOR_FILES: Requirement = Requirement::Data("pxc-operator");
 const OPERATOR_CRDS: Requirement = Requirement::Programs(&["pxc-operator"]);
 const MOUNTS: Requirement = Requirement::Mounts;
+const KUBELET: Requirement = Requirement::Kubelet;
+const NODE: Requirement = Requirement::Programs(&[
+    "busybox",
+    "cni-plugins",
+    "containerd",
+    "coredns",
+    "etcd",
+    "kube-apiserver",
+    "kube-controller-manager",
+    "kube-proxy",
+    "kube-scheduler",
+    "kubectl",
+    "kubelet",
+    "runc",
+]);
+const NODE_MINIO: Requirement = Requirement::Programs(&["minio", "mc", "rclone"]);
+const NODE_OPERATOR: Requirement = Requirement::Programs(&[
+    "binlog_utils_udf.so",
+    "mbstream",
+    "mysql",
+    "mysqld",
+    "pitr",
+    "pxc-operator",
+    "pxc-operator-manifests",
+    "rclone",
+]);
 const FULL_RUN: Requirement = Requirement::FullRun;
 
 /// Declares a test with its requirements. The function's path becomes the test's name.
@@ -71,6 +98,7 @@ pub(crate) const GROUPS: &[Group] = &[
     Group::new("automation", AUTOMATION_TESTS),
     Group::new("drills", DRILLS_TESTS),
     Group::new("incidents", INCIDENTS_TESTS),
+    Group::new("node", NODE_TESTS),
     Group::new("operator", OPERATOR_TESTS),
     Group::new("previews", PREVIEWS_TESTS),
     Group::new("rehearsals", REHEARSALS_TESTS),
@@ -388,11 +416,11 @@ const INCIDENTS_TESTS: &[RealTest] = &[
     ),
     test!(
         incident::helm::flux::helm_takes_over_a_direct_change,
-        [OPERATOR, FLUX, MINIO, HELM]
+        [OPERATOR, FLUX, HELM_CONTROLLER, MINIO, HELM]
     ),
     test!(
         incident::helm::flux::verify_tells_an_upgrade_from_a_rollback,
-        [OPERATOR, FLUX, MINIO, HELM]
+        [OPERATOR, FLUX, HELM_CONTROLLER, MINIO, HELM]
     ),
     test!(
         incident::planned_move::moves_backups_and_detects_a_binlog_gap,
@@ -412,11 +440,25 @@ const INCIDENTS_TESTS: &[RealTest] = &[
     ),
     test!(
         deployers::leeward_changes_only_the_source_that_is_deployed,
-        [KUBERNETES, FLUX, ARGO_CD, HELM, OPERATOR_CRDS]
+        [
+            KUBERNETES,
+            FLUX,
+            HELM_CONTROLLER,
+            ARGO_CD,
+            HELM,
+            OPERATOR_CRDS
+        ]
     ),
     test!(
         deployers::the_live_cluster_agrees_with_the_answer_from_git,
-        [KUBERNETES, FLUX, ARGO_CD, HELM, OPERATOR_CRDS]
+        [
+            KUBERNETES,
+            FLUX,
+            HELM_CONTROLLER,
+            ARGO_CD,
+            HELM,
+            OPERATOR_CRDS
+        ]
     ),
     test!(
         sites::an_incident_keeps_two_sites_with_the_same_names_apart,
@@ -752,4 +794,24 @@ const STORAGES_TESTS: &[RealTest] = &[
     test!(stores::versitygw_matches_the_documented_table, [VERSITYGW]),
     test!(stores::seaweedfs_matches_the_documented_table, [SEAWEEDFS]),
     test!(stores::garage_matches_the_documented_table, [GARAGE, MC]),
+];
+
+/// Tests with real pods. Each starts its own node.
+const NODE_TESTS: &[RealTest] = &[
+    test!(
+        node::outside::commands_forward_a_port_by_themselves,
+        [KUBELET, NODE, NODE_MINIO, NODE_OPERATOR]
+    ),
+    test!(
+        node::benchmark::times_a_forward_against_kubectl,
+        [KUBELET, NODE, NODE_MINIO]
+    ),
+    test!(
+        node::drill::drills_run_in_pods_and_spare_the_operator_of_production,
+        [KUBELET, NODE, NODE_MINIO, NODE_OPERATOR, GITEA]
+    ),
+    test!(
+        node::isolation::two_nodes_leave_the_machine_unchanged,
+        [KUBELET, NODE, NODE_MINIO]
+    ),
 ];

@@ -1,5 +1,5 @@
 //! Tests leeward against real components that run as plain processes: Kubernetes, Flux, Argo CD,
-//! Gitea, S3 servers, MySQL and the PXC operator.
+//! Gitea, S3 servers, MySQL and the PXC operator. The tests in [`node`] also run real pods.
 //!
 //! Run them with `tests/real/run`, which installs the programs and isolates the network. A plain
 //! `cargo test` leaves them out. To add a test, write a function that takes a `&Testbed` and list it
@@ -38,6 +38,7 @@ mod incident;
 mod key_delivery;
 mod keys;
 mod moved_objects;
+mod node;
 mod parallel;
 mod preview;
 mod pull_request;

@@ -3,6 +3,7 @@
 use std::process::Command;
 
 use crate::fidelity::is_full_run;
+use crate::node::environment::check_machine;
 use crate::support::data;
 use crate::testbed::program;
 
@@ -21,6 +22,8 @@ pub(crate) enum Requirement {
     Data(&'static str),
     /// Permission to mount a filesystem in a private mount namespace.
     Mounts,
+    /// Root, and a kernel and cgroups on which `node/scripts/node` can run a kubelet.
+    Kubelet,
     /// `LEEWARD_FIDELITY=all`.
     FullRun,
 }
@@ -37,7 +40,7 @@ impl Requirement {
     /// Returns whether even CI may lack this, because only the user can provide it.
     pub(crate) fn is_optional(self) -> bool {
         match self {
-            Self::UserProgram(_) => true,
+            Self::UserProgram(_) | Self::Kubelet => true,
             Self::Data(_) => !data::root().exists(),
             _ => false,
         }
@@ -77,6 +80,9 @@ impl Requirement {
                 )
             }
             Self::Mounts => require(can_mount(), "permission to mount a tmpfs"),
+            Self::Kubelet => {
+                check_machine().map_err(|missing| format!("cannot start a node: needs {missing}"))
+            }
             Self::FullRun => require(is_full_run(), "LEEWARD_FIDELITY=all"),
         }
     }

@@ -23,6 +23,11 @@ case $name in
     pushgateway) exec "$tools/unpack-debian.sh" prometheus-pushgateway prometheus-pushgateway "$find_only" ;;
     nginx) exec "$tools/unpack-debian.sh" nginx nginx "$find_only" ;;
     tinyproxy) exec "$tools/unpack-debian.sh" tinyproxy tinyproxy-bin "$find_only" ;;
+    containerd | ctr | containerd-shim-runc-v2) exec "$tools/unpack-debian.sh" "$name" containerd "$find_only" ;;
+    runc) exec "$tools/unpack-debian.sh" runc runc "$find_only" ;;
+    busybox) exec "$tools/unpack-debian.sh" busybox busybox-static "$find_only" ;;
+    cni-plugins) exec "$tools/unpack-debian.sh" host-local containernetworking-plugins "$find_only" ;;
+    pxc-operator-manifests) exec "$tools/pxc-operator/manifests.sh" "$find_only" ;;
     gitlab-ci-local) exec "$tools/gitlab-ci-local/install.sh" "$find_only" ;;
     binlog_utils_udf.so) exec "$tools/mysql-plugin/build.sh" "$find_only" ;;
 esac
@@ -31,8 +36,9 @@ esac
 # MinIO is not listed: its package (2025-01-20) treats key policies and a full disk differently from the pinned version.
 # etcd is not listed: with its package (3.4.16), the API server rejects watches that have no resource version.
 case $name in
-    kube-apiserver | kube-controller-manager | kube-scheduler) package=kubernetes-server=1.34.3 ;;
+    kube-apiserver | kube-controller-manager | kube-scheduler | kubelet | kube-proxy) package=kubernetes-server=1.34.3 ;;
     kubectl) package=kubernetes-client=1.34.3 ;;
+    coredns) package=coredns=1.8.4 ;;
     helm) package=kubernetes-helm=4.2.0 ;;
     helm-3) package=kubernetes-helm=3.19.0 name=helm ;;
     gitea) package=gitea=1.25.5 ;;
@@ -55,7 +61,7 @@ esac
 
 case $name in
     # These have no pinned build.
-    aws | shellcheck | act | actionlint | check-jsonschema | helm | weed | mysqld | mysql) ;;
+    aws | shellcheck | act | actionlint | check-jsonschema | helm | weed | mysqld | mysql | kubelet | kube-proxy | coredns) ;;
     *) [ "${LEEWARD_TESTBED_PINNED-}" != 1 ] || package='' ;;
 esac
 

@@ -1,6 +1,6 @@
 #!/bin/sh
-# Unpacks one program from a Debian package into the user's cache, unless it is there already, and prints its path.
-# Installing the package would also start its services.
+# Unpacks a program and its neighbours from a Debian package into the user's cache, unless it is there already, and prints its
+# path. Installing the package would also start its services.
 #
 # usage: unpack-debian.sh PROGRAM PACKAGE FIND_ONLY
 #   FIND_ONLY  With `yes`, download nothing, and fail if the program is missing.
@@ -25,7 +25,9 @@ if [ ! -x "$cache/$program" ]; then
     apt-get "$@" download "$package" >&2
     dpkg-deb --extract "$package"_*.deb files
 
-    cp files/usr/*bin/"$program" "$cache/$program.new.$$"
+    path=$(find files -type f -name "$program" ! -path 'files/usr/share/*' ! -path 'files/etc/*')
+    find "${path%/*}" -maxdepth 1 -type f ! -name "$program" -exec cp {} "$cache" \;
+    cp "$path" "$cache/$program.new.$$"
     mv "$cache/$program.new.$$" "$cache/$program"
     echo "installed $program in $(($(date +%s) - started)) s" >&2
 fi

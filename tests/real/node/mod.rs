@@ -1,0 +1,11 @@
+//! Runs leeward in real pods, and beside them, on a node with a real kubelet.
+//!
+//! Each test has its own node. `scripts/node` describes the node and its workstation, and each
+//! script in `scripts/parts` adds one component. Percona's database images cannot be built here, so
+//! `scripts/percona-image` stands in for them.
+
+pub(crate) mod benchmark;
+pub(crate) mod drill;
+pub(crate) mod environment;
+pub(crate) mod isolation;
+pub(crate) mod outside;
