@@ -19,7 +19,11 @@ pub(super) enum ApiErrorKind {
     Unauthorized,
     Forbidden,
     NotFound,
+    /// The forge has retired the endpoint, or the version of its API that leeward asks for.
+    Gone,
     Conflict,
+    /// GitLab's API does not accept the source branch of a merge request.
+    UnknownBranch,
     /// Any other client error, such as 400, 412 or 422.
     Rejected,
     RateLimited,
@@ -134,7 +138,7 @@ pub(super) fn parse_response(
                 format!(": {detail}")
             };
             let error = ApiError::new(
-                classify_status(response),
+                classify(response, value.as_ref()),
                 format!("{request} returned {code}{detail}"),
             );
 
@@ -147,13 +151,17 @@ pub(super) fn parse_response(
     }
 }
 
-fn classify_status(response: &ForgeResponse) -> ApiErrorKind {
+fn classify(response: &ForgeResponse, body: Option<&Value>) -> ApiErrorKind {
+    // GitLab lists its objections by field.
+    let objects_to_branch = body.is_some_and(|body| body["message"]["source_branch"].is_array());
     match response.code {
         _ if response.is_rate_limited => ApiErrorKind::RateLimited,
+        400 if objects_to_branch => ApiErrorKind::UnknownBranch,
         401 => ApiErrorKind::Unauthorized,
         403 => ApiErrorKind::Forbidden,
-        404 | 410 => ApiErrorKind::NotFound,
+        404 => ApiErrorKind::NotFound,
         409 => ApiErrorKind::Conflict,
+        410 => ApiErrorKind::Gone,
         500.. => ApiErrorKind::Server,
         _ => ApiErrorKind::Rejected,
     }
@@ -249,6 +257,10 @@ pub(super) fn default_hint(
                 project.kind.profile().permissions
             )
         }
+        ApiErrorKind::Gone => {
+            "upgrade leeward: the forge may have retired this version of its API".to_owned()
+        }
+        ApiErrorKind::UnknownBranch => retry_later_advice(None),
         ApiErrorKind::TimedOut => return Some(Hint::flag(Flag::TIMEOUT, 120)),
         ApiErrorKind::Unreachable | ApiErrorKind::Server => {
             format!("curl -sSI {}", project.api_url)

@@ -14,6 +14,7 @@ use super::api::{
 };
 use super::error::{ApiError, ApiErrorKind};
 use super::kind::ForgeKind;
+use super::retry::unknown_branch_delay;
 use super::types::{PullRequest, PullRequestSpec, PullRequestState};
 use crate::model::percent;
 
@@ -62,7 +63,21 @@ impl Api for GitLab {
             "source_branch": spec.head, "target_branch": spec.base, "title": spec.title,
             "description": spec.body, "labels": spec.labels.join(","),
         });
-        parse_merge_request(&client.create("merge_requests", &body)?)
+
+        let mut delays = (0..).map_while(unknown_branch_delay);
+        loop {
+            let error = match client.create("merge_requests", &body) {
+                Ok(created) => return parse_merge_request(&created),
+                Err(error) => error,
+            };
+            match delays.next() {
+                Some(delay) if error.kind == ApiErrorKind::UnknownBranch => {
+                    let _timer = tracing::info_span!("wait until GitLab knows the branch");
+                    std::thread::sleep(delay);
+                }
+                _ => return Err(error),
+            }
+        }
     }
 
     fn add_labels(
@@ -150,9 +165,15 @@ impl Api for GitLab {
 
     fn is_reviewed(&self, client: &ProjectClient, number: u64) -> Result<bool, ApiError> {
         let approvals = client.get(&format!("merge_requests/{number}/approvals"))?;
-        Ok(approvals["approved_by"]
-            .as_array()
-            .is_none_or(|approvers| !approvers.is_empty()))
+        let approvers = approvals["approved_by"].as_array();
+        if approvers.is_none_or(|approvers| !approvers.is_empty()) {
+            return Ok(true);
+        }
+
+        let reviewers = client.list(&format!("merge_requests/{number}/reviewers"), &[])?;
+        Ok(reviewers
+            .iter()
+            .any(|reviewer| reviewer["state"] == "requested_changes"))
     }
 
     fn comments_path(&self, pull: u64) -> String {

@@ -33,9 +33,10 @@ impl Forge {
     /// Fails if a request gets no usable response.
     pub(crate) fn pull_request_permission(&self) -> Result<PullRequestPermission, Failure> {
         self.read_permission().or_else(|error| match error.kind {
-            ApiErrorKind::Unauthorized | ApiErrorKind::Forbidden | ApiErrorKind::NotFound => {
-                Ok(PullRequestPermission::Denied(self.to_failure(error)))
-            }
+            ApiErrorKind::Unauthorized
+            | ApiErrorKind::Forbidden
+            | ApiErrorKind::NotFound
+            | ApiErrorKind::Gone => Ok(PullRequestPermission::Denied(self.to_failure(error))),
             _ => Err(self.to_failure(error)),
         })
     }

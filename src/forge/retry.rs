@@ -1,5 +1,5 @@
-//! Decides whether and when to retry a request after a rate limit, a server error or a connection
-//! failure.
+//! Decides whether and when to retry a request after a rate limit, a server error, a connection
+//! failure, or a push that the forge has not processed yet.
 //!
 //! A request that could create a duplicate is not retried. Reset times are compared with the
 //! forge's `Date` header, so the local clock does not matter.
@@ -19,6 +19,9 @@ pub(super) const MAX_INITIAL_RETRIES: u32 = 4;
 /// The limit for status 500, which is less likely to pass than a gateway error.
 const MAX_INTERNAL_ERROR_RETRIES: u32 = 3;
 const BACKOFF: Backoff = Backoff::doubling(Duration::from_millis(200));
+/// GitLab's API can take 40 seconds to learn of a pushed branch. These retries span a minute.
+const MAX_BRANCH_RETRIES: u32 = 7;
+const BRANCH_BACKOFF: Backoff = Backoff::doubling(Duration::from_millis(500));
 /// GitHub's recommended wait after a secondary rate limit that specifies no time.
 const SECONDARY_LIMIT_WAIT: Duration = Duration::from_mins(1);
 /// How much of a response is searched for the message of a rate limit.
@@ -59,6 +62,12 @@ pub(super) fn retry_delay(
     };
 
     should_retry.then(|| wait.max(BACKOFF.delay(retries)))
+}
+
+/// Returns the delay before the next attempt to use a branch that the forge does not know yet, or
+/// `None` to give up.
+pub(super) fn unknown_branch_delay(retries: u32) -> Option<Duration> {
+    (retries < MAX_BRANCH_RETRIES).then(|| BRANCH_BACKOFF.delay(retries))
 }
 
 /// Returns the wait that the `Retry-After` or rate limit headers request.

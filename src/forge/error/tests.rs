@@ -28,6 +28,7 @@ fn classifies_status_codes() {
         (403, ApiErrorKind::Forbidden),
         (404, ApiErrorKind::NotFound),
         (409, ApiErrorKind::Conflict),
+        (410, ApiErrorKind::Gone),
         (412, ApiErrorKind::Rejected),
         (422, ApiErrorKind::Rejected),
         (429, ApiErrorKind::RateLimited),
@@ -37,6 +38,24 @@ fn classifies_status_codes() {
         (200, ApiErrorKind::InvalidResponse),
     ] {
         assert_eq!(parse_error(code, "text/plain", "x").kind, kind, "{code}");
+    }
+}
+
+#[test]
+fn only_an_objection_to_the_source_branch_is_an_unknown_branch() {
+    let kind = |body: &str| parse_error(400, "application/json", body).kind;
+
+    assert_eq!(
+        kind(r#"{"message": {"source_branch": ["n'existe pas"]}}"#),
+        ApiErrorKind::UnknownBranch
+    );
+    for body in [
+        r#"{"message": {"target_branch": ["does not exist"]}}"#,
+        r#"{"message": "source_branch does not exist"}"#,
+        r#"{"error": "source_branch is missing"}"#,
+        r#"["source_branch"]"#,
+    ] {
+        assert_eq!(kind(body), ApiErrorKind::Rejected, "{body}");
     }
 }
 

@@ -1,4 +1,4 @@
-//! Tests the parsing of rate limit responses.
+//! Tests the parsing of rate limit responses, and the limit of a wait.
 
 use super::*;
 
@@ -108,4 +108,11 @@ fn distinguishes_rate_limits_from_missing_permissions() {
         detect_rate_limit(503, seven_seconds, b""),
         not_limited(seven_seconds)
     );
+}
+
+#[test]
+fn waits_about_a_minute_for_an_unknown_branch() {
+    let total: Duration = (0..).map_while(unknown_branch_delay).sum();
+
+    assert!((60..70).contains(&total.as_secs()), "{total:?}");
 }

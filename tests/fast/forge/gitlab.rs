@@ -4,8 +4,9 @@
 use leeward::forge::{ForgeKind, PullRequestSpec, ReopenPolicy};
 use serde_json::json;
 
-use crate::support::forge::fake::FakeForge;
+use crate::support::forge::fake::{FakeForge, endpoints};
 use crate::support::forge::fixture::{BRANCH, marker, preview_parts, sample_spec};
+use crate::support::http::Response;
 
 // The ids that the fake gives to these users.
 const ANN_ID: u64 = 1003;
@@ -122,4 +123,31 @@ fn manually_added_reviewers_are_kept() {
         fake.only_pull().reviewers,
         [CARLA_ID, ANN_ID].map(|id| id.to_string())
     );
+}
+
+#[test]
+fn a_branch_that_the_api_does_not_know_yet_gets_its_merge_request() {
+    let fake = FakeForge::new(ForgeKind::GitLab);
+    let create = endpoints::create_pull(fake.kind);
+    let objection = json!({"message": {"source_branch": ["does not exist"]}});
+    for _ in 0..2 {
+        fake.fail_next(&create, Response::json(400, &objection));
+    }
+
+    fake.open_or_update(&sample_spec()).unwrap();
+
+    assert_eq!(fake.only_pull().head, BRANCH);
+    assert_eq!(fake.take_writes(), [create.as_str(); 3]);
+}
+
+#[test]
+fn another_objection_to_a_merge_request_is_final() {
+    let fake = FakeForge::new(ForgeKind::GitLab);
+    let create = endpoints::create_pull(fake.kind);
+    let objection = json!({"message": {"title": ["is too long"]}});
+    fake.fail_next(&create, Response::json(400, &objection));
+
+    fake.open_or_update(&sample_spec()).unwrap_err();
+
+    assert_eq!(fake.take_writes(), [create]);
 }

@@ -1,9 +1,12 @@
 //! `advance` closes a failover that is no longer needed, unless a person has touched it.
 
 use leeward::forge::ForgeKind;
+use serde_json::json;
 
 use crate::support::advance::world::World;
+use crate::support::forge::fake::endpoints;
 use crate::support::forge::fake::state::StoredPull;
+use crate::support::http::Response;
 
 /// Lets the storage return, and take the backups that `advance` starts there.
 fn recover(world: &mut World) {
@@ -43,6 +46,32 @@ fn a_closed_failover_is_proposed_again_and_an_approved_one_stays() {
 
         world.advance().assert_reasons(["approval"; 2]);
         assert_ne!(world.only_open_pull().head, closed.head);
+    }
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_merge_request_stays_if_a_reviewer_has_asked_for_changes() {
+    let mut world = World::on_forge(ForgeKind::GitLab, |_| {});
+    world.run_schedules();
+    world.start_outage();
+    world.advance();
+    recover(&mut world);
+    let reviewers = format!(
+        "{}/{}/reviewers",
+        endpoints::list_pulls(ForgeKind::GitLab),
+        world.only_open_pull().number
+    );
+
+    for (state, reason) in [
+        ("requested_changes", "approval"),
+        ("unreviewed", "no-failure"),
+    ] {
+        let body = json!([{"user": {"username": "reviewer"}, "state": state}]);
+        let forge = &world.hosted.forge;
+        forge.fail_next(&reviewers, Response::json(200, &body));
+
+        world.advance().assert_reasons([reason; 2]);
     }
 }
 

@@ -180,6 +180,7 @@ fn the_rights_of_the_token_are_read_without_a_write() {
         let (project, _) = pulls.rsplit_once('/').unwrap();
         let mut cases = vec![
             (user.as_str(), Response::new(401, ""), "not-ready"),
+            (user.as_str(), Response::new(410, ""), "not-ready"),
             (pulls.as_str(), Response::new(403, ""), "not-ready"),
             (project, ok(json!({"id": 3, "archived": true})), "not-ready"),
             (project, ok(json!([])), "cannot-tell"),
