@@ -64,6 +64,10 @@ pub(super) struct ForgeProfile {
     pub(super) headers: &'static [(&'static str, &'static str)],
     /// The permissions that the token needs, as shown in hints.
     pub(super) permissions: &'static str,
+    /// The permissions of a token that also pulls an image from the forge's registry.
+    pub(super) pull_permissions: &'static str,
+    /// What else the user has to do, so that the token can pull a new image.
+    pub(super) image_access: Option<&'static str>,
     /// Title prefixes that mark a draft. leeward writes the first one. Empty if the API has a draft
     /// field instead.
     pub(super) draft_prefixes: &'static [&'static str],
@@ -95,6 +99,11 @@ static GITHUB: ForgeProfile = ForgeProfile {
         ("x-github-api-version", "2022-11-28"),
     ],
     permissions: "permissions: {contents: write, pull-requests: write}",
+    // GitHub's registries accept no fine-grained token.
+    pull_permissions: "a classic token with the scopes `repo` and `read:packages`",
+    image_access: Some(
+        "Log in with a classic token that has the scope `write:packages`. A new package is private, so in its settings, give the user of LEEWARD_TOKEN the role Read.",
+    ),
     draft_prefixes: &[],
     api: &GitHub,
 };
@@ -115,6 +124,8 @@ static GITLAB: ForgeProfile = ForgeProfile {
     token_prefix: "",
     headers: &[("accept", "application/json")],
     permissions: "scope `api`, role Developer",
+    pull_permissions: "scopes `api` and `read_registry`, role Developer",
+    image_access: None,
     draft_prefixes: &["Draft: ", "[Draft] ", "(Draft) "],
     api: &GitLab,
 };
@@ -135,6 +146,10 @@ static GITEA: ForgeProfile = ForgeProfile {
     token_prefix: "token ",
     headers: &[("accept", "application/json")],
     permissions: "scopes `write:repository`, `write:issue`, `read:user`, and write access for its user",
+    pull_permissions: "scopes `write:repository`, `write:issue`, `read:user`, `read:package`, and write access for its user",
+    image_access: Some(
+        "If an organization owns the repository, add the user of LEEWARD_TOKEN to a team that may read its packages: a collaborator cannot pull the image.",
+    ),
     draft_prefixes: &["WIP: ", "WIP:", "[WIP] ", "[WIP]"],
     api: &Gitea,
 };
@@ -152,6 +167,16 @@ impl ForgeKind {
     /// Describes the permissions that a token needs.
     pub fn token_permissions(self) -> &'static str {
         self.profile().permissions
+    }
+
+    /// Describes the permissions that a token needs to pull from the forge's registry as well.
+    pub(crate) fn token_permissions_with_pull(self) -> &'static str {
+        self.profile().pull_permissions
+    }
+
+    /// Says how to let the token pull a new image, unless its permissions are enough.
+    pub(crate) fn describe_image_access(self) -> Option<&'static str> {
+        self.profile().image_access
     }
 
     /// Returns the value of `--forge` that selects this forge.

@@ -316,6 +316,7 @@ impl Initializer<'_> {
 
         Ok(WrittenPipeline {
             system,
+            scheduler: schedule.scheduler,
             jobs,
             unpinned_files,
             outdated_files,

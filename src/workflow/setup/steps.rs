@@ -16,13 +16,14 @@ use crate::provenance::{Declaration, Provenance};
 use crate::report::{InitFile, Requirement, RequirementKind, SetupStep};
 use crate::setup::{
     Account, CiSystem, ContextChoice, ContextSource, GITLAB_ENTRY_FILE, GITLAB_JOBS_FILE,
-    PinnedArchive, Program,
+    PinnedArchive, Program, Scheduler,
 };
 use crate::state::RepositoryOptions;
 use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, quoted};
 
 pub(super) struct WrittenPipeline {
     pub(super) system: CiSystem,
+    pub(super) scheduler: Scheduler,
     pub(super) branch: String,
     pub(super) jobs: Vec<Account>,
     /// The address and checksum of the version that the jobs install.
@@ -36,6 +37,24 @@ pub(super) struct WrittenPipeline {
     /// Whether the repository has a GitLab pipeline that does not include leeward's jobs.
     pub(super) lacks_include: bool,
     pub(super) gitlab_stage: String,
+}
+
+impl WrittenPipeline {
+    /// Says where to choose the runners, and which ones new jobs get.
+    fn describe_runners(&self) -> String {
+        // Without `advance`, the preview reads only Git.
+        let runners = if self.jobs.contains(&Account::Advance) {
+            "runners that reach your sites and storages"
+        } else {
+            "a runner"
+        };
+        match self.scheduler.runner_label() {
+            Some(label) => format!("Choose {runners} with `runs-on`; the default is `{label}`."),
+            None => format!(
+                "Choose {runners} with `tags` under `.leeward`; by default, the jobs need one that takes untagged jobs."
+            ),
+        }
+    }
 }
 
 pub(super) struct WrittenCronJob {
@@ -84,7 +103,13 @@ impl SetupState<'_> {
             name: name.to_owned(),
             description,
         };
-        let permissions = self.forge.map(ForgeKind::token_permissions);
+        let cronjob = self.cronjob.as_ref().or(self.drill_cronjob.as_ref());
+        let pulls_image = cronjob.is_some_and(|cronjob| cronjob.upload.is_some());
+        let permissions = if pulls_image {
+            self.forge.map(ForgeKind::token_permissions_with_pull)
+        } else {
+            self.forge.map(ForgeKind::token_permissions)
+        };
         let token = format!("a token of the forge ({})", permissions.unwrap_or_default());
 
         let namespace = self.account_namespace;
@@ -105,17 +130,15 @@ impl SetupState<'_> {
                 secrets.push(secret("LEEWARD_TOKEN", description));
             }
         }
-        if let Some(cronjob) = self.cronjob.as_ref().or(self.drill_cronjob.as_ref()) {
+        if cronjob.is_some() {
             let description = format!("on each site, with {token}");
             secrets.push(secret(&format!("{namespace}/leeward-forge"), description));
-            if cronjob.upload.is_some() {
-                let description =
-                    "on each site, with the same token, which must also read packages";
-                secrets.push(secret(
-                    &format!("{namespace}/leeward-registry"),
-                    description.to_owned(),
-                ));
-            }
+        }
+        if pulls_image {
+            secrets.push(secret(
+                &format!("{namespace}/leeward-registry"),
+                "on each site, with the same token, to pull the image".to_owned(),
+            ));
         }
         if self.cronjob.is_some() {
             accounts.push(Account::Advance);
@@ -383,7 +406,15 @@ impl SetupState<'_> {
         {
             let remote = self.progress.repository.git.remote_name(None);
             let script = program.upload_script(remote.as_deref().unwrap_or("origin"));
-            let text = "Upload this program to the repository, from where the jobs fetch it. It goes into no branch.";
+            let limit = match pipeline.system {
+                CiSystem::GitLab => "The image of the jobs has 2.41.",
+                CiSystem::GitHub | CiSystem::Gitea => {
+                    "For older runners, build it on their system."
+                }
+            };
+            let text = format!(
+                "Upload this program to the repository, from where the jobs fetch it. It goes into no branch. The jobs need a glibc as new as that of the system that built it. {limit}"
+            );
             steps.push(step(text, [self.repository.apply_to_hint(script)]));
         }
 
@@ -432,8 +463,11 @@ impl SetupState<'_> {
         if let Some(upload) = &cronjob.upload
             && (!has_run || cronjob.missing_image.is_some())
         {
-            let text = "Push the image to your forge, unless it is there. PACKAGES is the folder with leeward's packages.";
-            steps.push(step(text, [upload.clone()]));
+            let mut sentences = vec![
+                "Push the image to your forge, unless it is there. PACKAGES is the folder with leeward's packages.",
+            ];
+            sentences.extend(self.forge.and_then(ForgeKind::describe_image_access));
+            steps.push(step(sentences.join(" "), [upload.clone()]));
         }
         if let Some(image) = &cronjob.missing_image {
             steps.push(step(
@@ -545,8 +579,12 @@ impl SetupState<'_> {
         };
         let script =
             format!("git switch -c {branch} && {add} && {commit} && git push -u origin HEAD");
-        let mut sentences =
-            vec!["Push the files, then open and merge their pull request.".to_owned()];
+        let runners = self
+            .pipeline
+            .as_ref()
+            .map(WrittenPipeline::describe_runners);
+        let mut sentences = Vec::from_iter(runners);
+        sentences.push("Push the files, then open and merge their pull request.".to_owned());
         sentences.extend(self.schedule.as_ref().and_then(WrittenSchedule::describe));
         let script = self
             .repository

@@ -69,6 +69,62 @@ fn each_forge_gets_its_schedule_and_its_cost() {
 }
 
 #[test]
+fn the_jobs_ask_for_a_runner_that_the_forge_can_have() {
+    for (host, label) in [
+        ("github.com", "ubuntu-latest"),
+        ("git.example", "self-hosted"),
+    ] {
+        let repo = repo_on(host);
+
+        let report = init(&repo, "--ci github");
+
+        for (file, job) in [
+            (WORKFLOW, "preview"),
+            (WORKFLOW, "advance"),
+            (CHECK_WORKFLOW, "check"),
+        ] {
+            assert_eq!(read_yaml(&repo, file)[0]["jobs"][job]["runs-on"], label);
+        }
+        assert!(
+            report.contains("`runs-on`") && report.contains(label),
+            "{report}"
+        );
+    }
+    assert!(init(&repo_on("gitlab.com"), "--ci gitlab").contains("`tags`"));
+}
+
+/// A build on Ubuntu 24.04 needs glibc 2.39. Debian 12 has 2.36, and Debian 13 has 2.41.
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[test]
+fn gitlab_jobs_have_the_glibc_that_the_upload_step_names() {
+    let repo = repo_on("gitlab.com");
+
+    let report = init(&repo, "--ci gitlab");
+
+    let image = &read_yaml(&repo, ".gitlab/leeward.yml")[0][".leeward"]["image"];
+    assert_eq!(image, "buildpack-deps:trixie-scm");
+    assert!(
+        report.contains("glibc") && report.contains("2.41"),
+        "{report}"
+    );
+}
+
+#[test]
+fn names_what_the_token_needs_to_pull_from_the_registry_of_the_forge() {
+    for (host, needs) in [
+        ("github.com", ["`read:packages`", "the role Read"]),
+        ("gitlab.com", ["`read_registry`", "role Developer"]),
+        ("gitea.com", ["`read:package`", "a team that may read"]),
+    ] {
+        let report = init(&repo_on(host), "--cronjob");
+        assert!(needs.iter().all(|need| report.contains(need)), "{report}");
+
+        let report = init(&repo_on(host), "--cronjob images.example/leeward:1");
+        assert!(!report.contains(needs[0]), "{report}");
+    }
+}
+
+#[test]
 fn a_bad_interval_writes_nothing_and_its_hint_works() {
     for (text, nearest) in [
         ("25m", "20m"),

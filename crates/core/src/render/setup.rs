@@ -158,6 +158,7 @@ pub fn render_scheduled_pipeline(
         "is_github": is_github,
         // GitHub Enterprise Server does not have `environment.deployment`.
         "can_skip_deployment": schedule.scheduler == Scheduler::GitHubCloud,
+        "runner": schedule.scheduler.runner_label(),
         "token_variable": if is_github { "GITHUB_TOKEN" } else { "GITEA_TOKEN" },
         "branch": pipeline.branch,
         "archive": pipeline.archive,

@@ -112,6 +112,17 @@ impl Scheduler {
         }
     }
 
+    /// Returns the value of `runs-on` in new jobs, if the service has that field.
+    #[doc(hidden)]
+    pub fn runner_label(self) -> Option<&'static str> {
+        match self {
+            Self::GitHubCloud | Self::Gitea => Some("ubuntu-latest"),
+            // GitHub Enterprise Server has no hosted runners.
+            Self::GitHubServer => Some("self-hosted"),
+            Self::GitLabCom | Self::GitLabSelfManaged | Self::Kubernetes => None,
+        }
+    }
+
     /// The defaults leave about half of the free minutes, or more, to the team's other jobs.
     fn default_interval(self) -> Interval {
         let minutes = match self {
