@@ -82,13 +82,20 @@ pub(super) fn storage_in_secret(site: &Site<'_>) {
     case.shell(&format!(
         "kubectl create secret generic shop-storage -n db --from-literal 'values.yaml={values}'"
     ));
+    let charts = json!({
+        "apiVersion": "source.toolkit.fluxcd.io/v1",
+        "kind": "HelmRepository",
+        "metadata": {"name": "percona", "namespace": "db"},
+        "spec": {"url": site.charts.url()},
+    });
+    site.kubernetes.apply(&charts.to_string()).unwrap();
     case.bootstrap_flux();
-    site.upgrade_helm_release();
+    site.wait_for_helm_release();
     let original = site.clusters().remove(0);
 
     let deploy = |case: &CaseRepo<'_>| {
         case.sync_flux();
-        site.upgrade_helm_release();
+        site.wait_for_helm_release();
     };
     case.assert_fails_over("db/shop-pxc-db", deploy);
 

@@ -8,15 +8,15 @@ use std::time::Duration;
 use serde_json::Value;
 
 use crate::support::helm_chart;
-use crate::support::http::{Response, Server, closed_port};
+use crate::support::http::{Server, closed_port};
 use crate::support::repo::{copy_dir, search_path};
 use crate::testbed::argocd_processes::ArgoCd;
-use crate::testbed::flux::FluxControllers;
+use crate::testbed::flux::{FluxControllers, HelmController, wait_for_release};
 use crate::testbed::kubernetes::ControlPlane;
 use crate::testbed::process::run_checked;
 use crate::testbed::sandbox::Sandbox;
 use crate::testbed::wait::wait_until;
-use crate::testbed::{Testbed, program, pxc_objects};
+use crate::testbed::{Testbed, chart_repository, program, pxc_objects};
 
 const CLUSTERS: &str = "/apis/pxc.percona.com/v1/namespaces/db/perconaxtradbclusters";
 const DEPLOY_TIMEOUT: Duration = Duration::from_mins(1);
@@ -25,7 +25,8 @@ const PINNED_VERSION: &str = "1.18.0";
 
 pub(super) struct Site<'a> {
     pub(super) testbed: &'a Testbed,
-    // These two are dropped first, because they are clients of the API server.
+    // These three are dropped first, because they are clients of the API server.
+    _helm_controller: HelmController,
     pub(super) flux: FluxControllers,
     pub(super) argo: ArgoCd,
     pub(super) kubernetes: Arc<ControlPlane>,
@@ -43,53 +44,25 @@ impl<'a> Site<'a> {
         let sandbox = Arc::new(Sandbox::new());
         let kubernetes = Arc::new(ControlPlane::start(&sandbox).unwrap());
         let tests = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/real");
-        let helm_release = tests.join("incident/helm/crd.yaml");
         let everest = tests.join("deployers/everest-crds.yaml");
         pxc_objects::install_crds(&kubernetes);
-        kubernetes.install_crds(&[&helm_release, &everest]).unwrap();
+        kubernetes.install_crds(&[&everest]).unwrap();
         kubernetes.create_namespace("db").unwrap();
 
-        let packages = sandbox.folder("charts");
         let site = Self {
             testbed,
+            _helm_controller: HelmController::start(&kubernetes, "db").unwrap(),
             flux: FluxControllers::start(&sandbox, &kubernetes).unwrap(),
             argo: ArgoCd::start(&sandbox, &kubernetes).unwrap(),
             kubernetes,
-            charts: serve_files(packages.clone()),
+            charts: publish_charts(testbed, sandbox.folder("charts")),
             old_endpoint: format!("http://127.0.0.1:{}", closed_port()),
             new_endpoint: format!("http://127.0.0.1:{}", closed_port()),
             home: sandbox.folder("helm"),
         };
-        site.publish_charts(&packages);
+        let add_repository = format!("helm repo add percona {}", site.charts.url());
+        site.shell(&site.home, &add_repository);
         site
-    }
-
-    fn publish_charts(&self, folder: &Path) {
-        let pinned = folder.join("pinned");
-        let newest = folder.join("newest");
-        copy_dir(&helm_chart::folder(), &newest);
-
-        // The test chart lacks Helm's conventional label, from which `init` takes the version.
-        let template = newest.join("templates/cluster.yaml");
-        let label = "\n  labels: {helm.sh/chart: 'pxc-db-{{ .Chart.Version }}'}\nspec:";
-        let text = std::fs::read_to_string(&template).unwrap();
-        std::fs::write(template, text.replace("\nspec:", label)).unwrap();
-
-        copy_dir(&newest, &pinned);
-        for file in ["Chart.yaml", "values.yaml"] {
-            let text = std::fs::read_to_string(pinned.join(file)).unwrap();
-            std::fs::write(
-                pinned.join(file),
-                text.replace(helm_chart::VERSION, PINNED_VERSION),
-            )
-            .unwrap();
-        }
-
-        let script = format!(
-            "helm package newest pinned; helm repo index .; helm repo add percona {}",
-            self.charts.url()
-        );
-        self.shell(folder, &script);
     }
 
     /// Prepares a command that has access to the site, and `helm` and `kubectl` in its `PATH`.
@@ -116,20 +89,9 @@ impl<'a> Site<'a> {
         run_checked(self.command("sh", folder).args(["-ec", script]));
     }
 
-    /// Stands in for helm-controller: runs Helm with the values of the live `HelmRelease` `db/shop`
-    /// and its Secret, and adds the controller's labels.
-    pub(super) fn upgrade_helm_release(&self) {
-        let script = r"
-            field() { kubectl get helmrelease shop -n db -o jsonpath={.spec.$1}; }
-            kubectl get secret $(field 'valuesFrom[0].name') -n db -o 'jsonpath={.data.values\.yaml}' |
-                base64 -d >secret.yaml
-            field values >values.yaml
-            helm upgrade --install shop percona/pxc-db -n db --version $(field chart.spec.version) \
-                -f secret.yaml -f values.yaml
-            kubectl label pxc shop-pxc-db -n db --field-manager helm-controller \
-                helm.toolkit.fluxcd.io/name=shop helm.toolkit.fluxcd.io/namespace=db
-        ";
-        self.shell(&self.home, script);
+    /// Waits until helm-controller has released the current spec of `db/shop`.
+    pub(super) fn wait_for_helm_release(&self) {
+        wait_for_release(&self.kubernetes, "db", "shop", "Ready").unwrap();
     }
 
     pub(super) fn clusters(&self) -> Vec<Value> {
@@ -163,18 +125,34 @@ impl<'a> Site<'a> {
     pub(super) fn remove_deployments(&self) {
         let script = "
             kubectl delete kustomizations,applications --all --all-namespaces
+            kubectl delete helmreleases --all -n db
             kubectl delete pxc,pxc-backup,secrets --all -n db
         ";
         self.shell(&self.home, script);
     }
 }
 
-fn serve_files(folder: PathBuf) -> Server {
-    Server::start(move |request| {
-        let (_, name) = request.path.rsplit_once('/').unwrap();
-        match std::fs::read(folder.join(name)) {
-            Ok(bytes) => Response::new(200, bytes),
-            Err(error) => Response::new(404, error.to_string()),
-        }
-    })
+/// Serves the test chart in its own version and in [`PINNED_VERSION`].
+fn publish_charts(testbed: &Testbed, folder: PathBuf) -> Server {
+    let pinned = folder.join("pinned");
+    let newest = folder.join("newest");
+    copy_dir(&helm_chart::folder(), &newest);
+
+    // The test chart lacks Helm's conventional label, from which `init` takes the version.
+    let template = newest.join("templates/cluster.yaml");
+    let label = "\n  labels: {helm.sh/chart: 'pxc-db-{{ .Chart.Version }}'}\nspec:";
+    let text = std::fs::read_to_string(&template).unwrap();
+    std::fs::write(template, text.replace("\nspec:", label)).unwrap();
+
+    copy_dir(&newest, &pinned);
+    for file in ["Chart.yaml", "values.yaml"] {
+        let text = std::fs::read_to_string(pinned.join(file)).unwrap();
+        std::fs::write(
+            pinned.join(file),
+            text.replace(helm_chart::VERSION, PINNED_VERSION),
+        )
+        .unwrap();
+    }
+
+    chart_repository::serve(testbed, folder, &[newest, pinned])
 }

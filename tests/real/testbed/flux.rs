@@ -2,13 +2,15 @@
 //! repository.
 //!
 //! Each folder has its own `Kustomization`. All those of a repository are reconciled together, to
-//! save time.
+//! save time. A test with a `HelmRelease` also starts a [`HelmController`].
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use rustix::process::Signal;
 use serde_json::{Value, json};
 
 use crate::testbed::gitea::{GiteaRepo, GiteaServer};
@@ -48,11 +50,6 @@ impl FluxControllers {
         sandbox: &Arc<Sandbox>,
         kubernetes: &Arc<ControlPlane>,
     ) -> Result<Self, String> {
-        let crds = |name: &str| {
-            program::assets(name)
-                .map(|path| path.join("config/crd/bases"))
-                .ok_or(name.to_owned())
-        };
         kubernetes.install_crds(&[&crds("source-controller")?, &crds("kustomize-controller")?])?;
         kubernetes.create_namespace(NAMESPACE)?;
 
@@ -71,6 +68,7 @@ impl FluxControllers {
             sandbox,
             kubernetes,
             "source-controller",
+            None,
             free_port(),
             &storage_args,
         )?;
@@ -80,6 +78,7 @@ impl FluxControllers {
             sandbox,
             kubernetes,
             "kustomize-controller",
+            None,
             metrics_port,
             &["--concurrent=8"],
         )?;
@@ -253,6 +252,67 @@ impl FluxControllers {
     }
 }
 
+/// Flux's helm-controller for one namespace, so that a test can pause it.
+pub(crate) struct HelmController {
+    process: ServerProcess,
+}
+
+impl HelmController {
+    /// Starts the controller. It gets its charts from the source-controller of [`FluxControllers`].
+    pub(crate) fn start(kubernetes: &ControlPlane, namespace: &str) -> Result<Self, String> {
+        kubernetes.install_crds(&[&crds("source-controller")?, &crds("helm-controller")?])?;
+        // The controller exits if discovery does not list its kinds yet.
+        let list = ["get", "helmreleases,helmcharts", "-n", namespace];
+        wait_until(START_TIMEOUT, || kubernetes.kubectl(&list))?;
+
+        let process = start_controller(
+            &Arc::new(Sandbox::new()),
+            kubernetes,
+            "helm-controller",
+            Some(namespace),
+            free_port(),
+            &[],
+        )?;
+
+        Ok(Self { process })
+    }
+
+    /// Runs `action` while the controller does nothing.
+    pub(crate) fn while_paused(&self, action: impl FnOnce()) {
+        self.process.signal(Signal::STOP).unwrap();
+        action();
+        self.process.signal(Signal::CONT).unwrap();
+    }
+}
+
+/// Waits until a condition of a `HelmRelease` is true for its current spec, and returns the object.
+pub(crate) fn wait_for_release(
+    kubernetes: &ControlPlane,
+    namespace: &str,
+    name: &str,
+    condition: &str,
+) -> Result<Value, String> {
+    let path =
+        format!("/apis/helm.toolkit.fluxcd.io/v2/namespaces/{namespace}/helmreleases/{name}");
+    wait_until(SETTLE_TIMEOUT, || {
+        let release = kubernetes.read(&path)?;
+        let generation = &release["metadata"]["generation"];
+        let is_met = |found: &Value| {
+            found["type"] == condition
+                && found["status"] == "True"
+                && found["observedGeneration"] == *generation
+        };
+        // The controller writes the conditions before the rest of the status.
+        let is_complete = release["status"]["observedGeneration"] == *generation;
+        let conditions = release["status"]["conditions"].as_array();
+        if is_complete && conditions.is_some_and(|conditions| conditions.iter().any(is_met)) {
+            Ok(release)
+        } else {
+            Err(release["status"].to_string())
+        }
+    })
+}
+
 /// Returns a `Kustomization` that deploys a folder of the repository.
 pub(crate) fn kustomization(repository: &GiteaRepo<'_>, folder: &str) -> Value {
     let name = &repository.name;
@@ -324,11 +384,19 @@ fn reconcile_result(
     }
 }
 
-/// Starts a controller and waits until it is ready.
+/// Returns the folder with the CRDs of a controller.
+fn crds(name: &str) -> Result<PathBuf, String> {
+    program::assets(name)
+        .map(|path| path.join("config/crd/bases"))
+        .ok_or(name.to_owned())
+}
+
+/// Starts a controller and waits until it is ready. Without `namespace`, it watches all of them.
 fn start_controller(
     sandbox: &Arc<Sandbox>,
     kubernetes: &ControlPlane,
     name: &'static str,
+    namespace: Option<&str>,
     metrics_port: u16,
     args: &[&str],
 ) -> Result<ServerProcess, String> {
@@ -336,13 +404,10 @@ fn start_controller(
     let mut controller = program_command(sandbox, name)?;
     controller
         .env("KUBECONFIG", kubernetes.kubeconfig())
-        .env("RUNTIME_NAMESPACE", NAMESPACE)
+        .env("RUNTIME_NAMESPACE", namespace.unwrap_or(NAMESPACE))
         .env("TUF_ROOT", sandbox.folder("tuf"));
-    controller.args([
-        "--watch-all-namespaces",
-        "--enable-leader-election=false",
-        "--events-addr=",
-    ]);
+    controller.arg(format!("--watch-all-namespaces={}", namespace.is_none()));
+    controller.args(["--enable-leader-election=false", "--events-addr="]);
     controller.args(["--kube-api-qps=500", "--kube-api-burst=1000"]);
     controller.arg(format!("--health-addr=127.0.0.1:{health_port}"));
     controller

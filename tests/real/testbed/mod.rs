@@ -8,6 +8,7 @@ pub(crate) mod alerts;
 pub(crate) mod argocd;
 pub(crate) mod argocd_processes;
 pub(crate) mod certificate;
+pub(crate) mod chart_repository;
 pub(crate) mod crashing_proxy;
 pub(crate) mod flux;
 pub(crate) mod gitea;

@@ -7,7 +7,7 @@
 # The cache key is a hash of the module's go.mod, go.sum and local sources.
 #
 # Flux and Argo CD pin the same versions of the Kubernetes client and its dependencies, so that Go compiles them once. So do the
-# operator, kwok and Sealed Secrets. Flux's two controllers also share their cloud libraries.
+# operator, kwok and Sealed Secrets. Flux's controllers also share their cloud libraries.
 set -eu
 tools=$(cd "$(dirname "$0")" && pwd)
 
@@ -37,7 +37,7 @@ case "$name" in
         minor=${version#v1.}
         stamp=k8s.io/component-base/version
         ldflags="$ldflags -X $stamp.gitVersion=$version -X $stamp.gitMajor=1 -X $stamp.gitMinor=${minor%%.*} -X $stamp.gitTreeState=clean -X $stamp.buildDate=1970-01-01T00:00:00Z" ;;
-    kustomize-controller | source-controller)
+    helm-controller | kustomize-controller | source-controller)
         module=$name package=github.com/fluxcd/$name upstream=$package assets=config/crd/bases ;;
     argocd)
         module=argo-cd package=github.com/argoproj/argo-cd/v3/cmd

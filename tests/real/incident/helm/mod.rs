@@ -6,7 +6,6 @@
 pub(crate) mod argocd;
 pub(crate) mod direct;
 pub(crate) mod flux;
-mod helm_controller;
 
 use serde_json::{Value, json};
 
