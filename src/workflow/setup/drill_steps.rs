@@ -43,9 +43,9 @@ pub(super) fn steps(settings: &DrillSettings, contexts: &[&str]) -> [SetupStep; 
         }
     }
 
-    let key = "Supply a read-only key for the drills, unless you have. It needs s3:ListBucket and s3:GetObject on the storages and targets. FILE sets AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Also copy the clusters' CA and image pull Secrets there.";
+    let key = "Supply a read-only key for the drills, unless you have. It needs s3:GetObject on the storages and targets, and s3:ListBucket on their whole buckets. FILE sets AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Also copy the clusters' CA and image pull Secrets there.";
     let operator = format!(
-        "Let an operator watch namespace {namespace}. Unless yours watches all namespaces, install a second one there. VERSION is the version of yours. Do not set watchNamespace or watchAllNamespaces, which can block all changes to your clusters. After the merge, `leeward drill --dry-run` tests the key."
+        "Let an operator watch namespace {namespace}. Unless yours watches all namespaces, install a second one there. VERSION is the version of yours. Do not set watchNamespace or watchAllNamespaces, which can block all changes to your clusters. Then repeat `leeward rbac --script | sh`, which refuses an operator with rights outside that namespace. After the merge, `leeward drill --dry-run` tests the key."
     );
     let installations = contexts
         .iter()

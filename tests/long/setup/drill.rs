@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use crate::support::exit_code::REFUSED;
 use crate::support::repo::{Run, TestRepo};
-use crate::support::setup::{add_origin, run_script};
+use crate::support::setup::{add_origin, init, list_commands, run_script};
 use crate::support::two_sites::{CLUSTER, CONTEXTS, files};
 
 const ONLY_EU: &str = "drill: {namespace: drills, exclude: ['us:shop/db']}\n";
@@ -154,4 +154,19 @@ fn both_scripts_check_every_site_first_and_withdraw_unused_drills() {
             assert!(calls.contains(&format!("role leeward-shop-gitops-{role} --namespace blog")));
         }
     }
+}
+
+#[test]
+fn the_remedy_for_an_operator_with_wider_rights_is_the_command_of_init() {
+    let repo = repo_with(ONLY_EU);
+    let commands = list_commands(&init(&repo, &["--offline", "--cronjob"]));
+    let install = commands.iter().find(|line| line.starts_with("helm "));
+
+    let script = run(&repo, "rbac --script").success().stdout;
+
+    let expected = install
+        .unwrap()
+        .replace("--namespace drills", "--namespace $1")
+        .replace("--kube-context eu", "--kube-context $quoted");
+    assert!(script.contains(&expected), "{expected}");
 }

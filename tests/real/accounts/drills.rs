@@ -35,7 +35,7 @@ pub(super) fn are_deployed_and_withdrawn(env: &AccountEnv) {
     env.expect("admin", &read_key("drills"), "Forbidden");
 }
 
-/// Leaves an operator that watches only the namespace of the drills.
+/// Leaves an operator that watches only the namespace of the drills, and an account with rights only there.
 fn refuse_occupied_namespace(env: &AccountEnv) {
     env.eu.create_namespace("drills").unwrap();
     for (add, remove, occupant) in [
@@ -54,6 +54,21 @@ fn refuse_occupied_namespace(env: &AccountEnv) {
              kubectl set env deployment/operator -n drills WATCH_NAMESPACE=",
             "kubectl set env deployment/operator -n drills WATCH_NAMESPACE=drills",
             "holds an operator",
+        ),
+        (
+            "kubectl create serviceaccount helper -n drills
+             kubectl create clusterrole hooks --verb update --resource validatingwebhookconfigurations
+             kubectl create clusterrolebinding hooks --clusterrole hooks --serviceaccount drills:helper",
+            "kubectl delete clusterrolebinding,clusterrole hooks",
+            "drills:helper may update validatingwebhookconfigurations on the whole site",
+        ),
+        (
+            "kubectl create role keys -n kube-public --verb get --resource secrets
+             kubectl create rolebinding keys -n kube-public --role keys --group system:serviceaccounts:drills",
+            "kubectl delete rolebinding,role keys -n kube-public
+             kubectl create role keys -n drills --verb get --resource secrets
+             kubectl create rolebinding keys -n drills --role keys --serviceaccount drills:helper",
+            "may get secrets in namespace kube-public",
         ),
     ] {
         env.shell(add).success();
