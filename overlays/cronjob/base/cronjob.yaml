@@ -21,6 +21,8 @@ spec:
         spec:
           serviceAccountName: leeward-advance
           restartPolicy: Never
+          # The first process of a container ignores SIGTERM, so leeward must not be that process.
+          shareProcessNamespace: true
           securityContext:
             # The image sets the user, and OpenShift assigns its own.
             runAsNonRoot: true
@@ -29,6 +31,7 @@ spec:
           containers:
             - name: advance
               image: "leeward:0.4.0"
+              terminationMessagePolicy: FallbackToLogsOnError
               command: [/bin/sh, -ec]
               args:
                 - |
@@ -83,6 +86,11 @@ spec:
                 # Tells your alerts how often to expect a run. Change it together with the schedule.
                 - name: LEEWARD_INTERVAL
                   value: "5m"
+                # Git gives up if the forge sends nothing for this many seconds.
+                - name: GIT_HTTP_LOW_SPEED_TIME
+                  value: "120"
+                - name: GIT_HTTP_LOW_SPEED_LIMIT
+                  value: "1"
                 - name: API_SERVER
                   value: kubernetes.default.svc
                 - name: KUBECONFIG
@@ -129,6 +137,8 @@ spec:
         spec:
           serviceAccountName: leeward-advance
           restartPolicy: Never
+          # The first process of a container ignores SIGTERM, so leeward must not be that process.
+          shareProcessNamespace: true
           securityContext:
             # The image sets the user, and OpenShift assigns its own.
             runAsNonRoot: true
@@ -137,6 +147,7 @@ spec:
           containers:
             - name: check
               image: "leeward:0.4.0"
+              terminationMessagePolicy: FallbackToLogsOnError
               command: [/bin/sh, -ec]
               args:
                 - |
@@ -190,6 +201,11 @@ spec:
                 - name: LEEWARD_MINIO_ADMINS
                   valueFrom:
                     secretKeyRef: {name: leeward-forge, key: minio-admins, optional: true}
+                # Git gives up if the forge sends nothing for this many seconds.
+                - name: GIT_HTTP_LOW_SPEED_TIME
+                  value: "120"
+                - name: GIT_HTTP_LOW_SPEED_LIMIT
+                  value: "1"
                 - name: API_SERVER
                   value: kubernetes.default.svc
                 - name: KUBECONFIG
