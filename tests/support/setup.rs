@@ -55,6 +55,7 @@ case "$*" in
     *'get roles,rolebindings'*) echo blog ;;
     *'get clusterrole'*) echo "${DRILL_ROLE-}" ;;
     '--context us get perconaxtradbclusters'*) printf %s "${OCCUPANT-}" ;;
+    *'get pods --selector job-name='*) echo "leeward-check-1 ${CHECK_STATE-exit-0}" ;;
     *apply*) cat >>"$HOME/applied" ;;
 esac
 "#;

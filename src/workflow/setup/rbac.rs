@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use anyhow::Context as _;
+
 use super::drill::{DrillManifests, drill_deployments, drill_manifests};
 use super::jobs::{has_overlay, read_cronjobs, read_existing};
 use super::subject::SetupSubject;
@@ -143,12 +145,18 @@ pub(crate) fn run(request: &RbacRequest) -> anyhow::Result<RbacOutput> {
     }
 
     let text = match cronjob_top {
-        Some(top) => render_cronjob_script(&CronJobScript {
-            token_permissions: project.kind.token_permissions(),
-            account_namespace: &account_namespace,
-            sites: find_overlays(top, &manifests)?,
-            options,
-        })?,
+        Some(top) => {
+            let sites = find_overlays(top, &manifests)?;
+            let forge = project.kind;
+            cronjob_script(
+                &workspace,
+                &config,
+                forge,
+                &account_namespace,
+                sites,
+                options,
+            )?
+        }
         None => pipeline_script(
             request,
             &workspace,
@@ -159,6 +167,40 @@ pub(crate) fn run(request: &RbacRequest) -> anyhow::Result<RbacOutput> {
         )?,
     };
     Ok(RbacOutput { text, notes })
+}
+
+fn cronjob_script<'a>(
+    workspace: &Workspace,
+    config: &Config,
+    forge: ForgeKind,
+    account_namespace: &'a str,
+    sites: Vec<(&'a str, String, &'a str)>,
+    options: ScriptOptions,
+) -> anyhow::Result<String> {
+    let unmerged_path = uncommitted_config(workspace.repository()?, &workspace.base()?.tree()?)?;
+    let unmerged_config = unmerged_path
+        .map(|path| {
+            std::fs::read_to_string(&path)
+                .with_context(|| format!("failed to read `{}`", path.display()))
+        })
+        .transpose()?;
+
+    let pulls_from_forge = (options.pods.as_ref()).is_some_and(|pods| pods.registry.is_some());
+    let token_permissions = if pulls_from_forge {
+        forge.token_permissions_with_pull()
+    } else {
+        forge.token_permissions()
+    };
+
+    render_cronjob_script(&CronJobScript {
+        token_permissions,
+        image_access: forge.describe_image_access(),
+        unmerged_config,
+        read_secrets: config.read_secrets,
+        account_namespace,
+        sites,
+        options,
+    })
 }
 
 fn pipeline_script(

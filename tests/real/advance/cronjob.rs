@@ -94,7 +94,7 @@ fn deploy<'a>(env: &TwoSiteEnv<'a>, gateway: &Pushgateway<'_>) -> CronJobPods<'a
         "rm .gitea/workflows/leeward*.yml && leeward init --cronjob leeward:test &&
          kubectl --context eu label namespace {home} pod-security.kubernetes.io/warn=restricted &&
          kubectl --context eu apply --kustomize .leeward/cronjob/eu --warnings-as-errors &&
-         leeward rbac --script | LEEWARD_PUSHGATEWAY={} sh &&
+         leeward rbac --script | LEEWARD_CHECK_SECONDS=0 LEEWARD_PUSHGATEWAY={} sh &&
          kubectl --context us delete cronjobs --all --namespace {home}",
         gateway.url()
     ));

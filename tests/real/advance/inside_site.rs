@@ -175,7 +175,9 @@ impl<'a> Site<'a> {
 
         let packages = self.create_image_archive();
         self.run_script(&commands[1].replace("PACKAGES", &packages));
-        self.run_script(&commands[2]);
+        // A simulated pod runs no check.
+        let deploy = format!("export LEEWARD_CHECK_SECONDS=0; {}", commands[2]);
+        self.run_script(&deploy);
         self.run_script(&commands[3]);
         self.repository
             .merge("set-up-leeward", "Set up leeward")
@@ -191,7 +193,7 @@ impl<'a> Site<'a> {
             .kubectl(&["delete", account, "--namespace", namespace])
             .unwrap();
         assert!(list_commands(&self.init("--cronjob")).contains(&commands[2]));
-        self.run_script(&commands[2]);
+        self.run_script(&deploy);
 
         // A Job that has succeeded shows that the image is there.
         let status = r#"--patch={"status": {"lastSuccessfulTime": "2026-01-01T00:00:00Z"}}"#;

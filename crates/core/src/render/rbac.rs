@@ -177,6 +177,12 @@ pub fn render_script_with(
 #[doc(hidden)]
 pub struct CronJobScript<'a> {
     pub token_permissions: &'a str,
+    /// What the token's user needs to pull from the forge's registry.
+    pub image_access: Option<&'a str>,
+    /// The text of a `leeward.yaml` that the roles follow, but the jobs' branch lacks.
+    pub unmerged_config: Option<String>,
+    /// Whether the roles allow reading the Secrets of storages.
+    pub read_secrets: bool,
     pub account_namespace: &'a str,
     /// The context of each site, with its folder and its manifests.
     pub sites: Vec<(&'a str, String, &'a str)>,
@@ -209,6 +215,10 @@ pub fn render_cronjob_script(script: &CronJobScript<'_>) -> anyhow::Result<Strin
             "the CronJobs need a token to open pull requests: export LEEWARD_TOKEN with one that has {}",
             script.token_permissions
         ),
+        "token_permissions": script.token_permissions,
+        "read_secrets": script.read_secrets,
+        "image_access": script.image_access,
+        "unmerged_config": script.unmerged_config.as_ref().map(|text| json!(text).to_string()),
         "sites": sites,
     });
     Ok(String::from_utf8(render("cronjob.sh.j2", &values)?)?)

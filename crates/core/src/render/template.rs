@@ -49,6 +49,7 @@ const TEMPLATES: &[(&str, &str)] = embed![
     "restore-gap.yaml.j2",
     "restore-volume.yaml.j2",
     "restore.yaml.j2",
+    "site-check.sh.j2",
     "site-functions.sh.j2",
     "site-secrets.sh.j2",
     "values-edit.yaml.j2",
