@@ -232,6 +232,13 @@ fn run_once(
 ) -> anyhow::Result<(AdvanceOutcome, Option<String>)> {
     // Each round has a workspace of its own, so that it repeats a read that has failed.
     let (workspace, base_name) = fetch_base(request)?;
+
+    // The commands in a job's log run on a workstation, whose own branch may be stale.
+    let mut request = request.clone();
+    if let Some(base) = &mut request.repository.base {
+        base.clone_from(&base_name);
+    }
+    let request = &request;
     let remote = workspace
         .repository()?
         .open_remote(request.remote.as_deref(), request.build.timeout)?;

@@ -45,9 +45,11 @@ pub fn pull_request_follow_up(
     forge: Option<ForgeKind>,
 ) -> FollowUp {
     // Local paths are of no use to reviewers, and would make the text differ between machines.
+    // A reviewer's own branch may be stale, so the commands name the fetched one.
+    let has_base_flag = request.repository.base.is_some();
     let repository = RepositoryOptions {
         path: ".".into(),
-        base: request.repository.base.clone(),
+        base: has_base_flag.then(|| recovery.base.name.clone()),
     };
     let access = request.access.clone().map(|access| KubeOptions {
         kubeconfig: None,
