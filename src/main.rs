@@ -38,6 +38,10 @@ fn main() -> ExitCode {
             run(cli, *added, &console, now)
         }
     };
+    for note in commands::forward_notes() {
+        console.note(&report::escaped(&note));
+    }
+
     match result {
         Ok(output) => print_output(&line, &console, output),
         Err(error) => {

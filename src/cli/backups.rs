@@ -78,7 +78,7 @@ pub struct BackupsArgs {
     #[arg(hide = true)]
     pub endpoint: Vec<String>,
 
-    /// Address at which the script reaches a storage, such as a port forward, repeatable
+    /// Address at which the script reaches a storage, such as an Ingress, repeatable
     ///
     /// STORAGE is a storage of the cluster or TARGET, and stands for its whole server. Without it,
     /// the address is that of the server to copy from. Restore manifests keep the address that pods
@@ -142,10 +142,10 @@ pub struct BackupVerificationArgs {
     #[arg(help_heading = "Verify")]
     pub ca_file: Option<PathBuf>,
 
-    /// Verify the backups at this URL, without Git and Kubernetes
+    /// Verify the backups at this URL, without Git and Backup objects
     ///
     /// The URL names a bucket, a folder or one backup: `https://HOST/BUCKET[/PATH]`, or
-    /// `s3://BUCKET[/PATH]` with --region for Amazon S3.
+    /// `s3://BUCKET[/PATH]` with --region for Amazon S3. If HOST is a Service, add --context.
     #[arg(long, env = "LEEWARD_URL", help_heading = "Verify")]
     pub url: Option<String>,
 

@@ -41,8 +41,6 @@ fn conflicts(command: &str) -> &'static [(&'static str, &'static str)] {
         "verify" => &[("test_backup", "backup"), ("secrets", "read_secrets")],
         "backups" => &[
             ("verify", "copy_to"),
-            ("url", "context"),
-            ("url", "kubeconfig"),
             ("url", "read_secrets"),
             ("url", "storage"),
             ("ca_file", "no_verify_tls"),

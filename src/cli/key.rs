@@ -83,7 +83,7 @@ pub struct KeyArgs {
     )]
     pub to: Option<String>,
 
-    /// Address at which this machine reaches the storage, such as a port forward [default: the
+    /// Address at which this machine reaches the storage, such as an Ingress [default: the
     /// address in Git]
     #[arg(long, env = "LEEWARD_LOCAL_ENDPOINT", value_name = "URL")]
     #[arg(help_heading = "Storage")]

@@ -69,6 +69,7 @@ fn run_verification(
     now: Timestamp,
 ) -> anyhow::Result<CommandOutput> {
     let flags = &args.verification;
+    let access = args.api_server.to_kube_options(timeout);
     let source = match &flags.url {
         Some(url) => VerificationSource::Url(UrlSource {
             url: url.clone(),
@@ -80,11 +81,12 @@ fn run_verification(
                 file,
                 credentials_secret: flags.credentials_secret.clone(),
             }),
+            site: access.is_explicit().then(|| access.site()),
         }),
         None => VerificationSource::Live(LiveSource {
             storages: args.storage.clone(),
             reads_secrets: args.read_secrets,
-            access: args.api_server.to_kube_options(timeout),
+            access,
         }),
     };
     // Variables can set the flags of `--url` without it, and then they must not be repeated.

@@ -120,6 +120,7 @@ fn to_probe_options(args: &ProbeArgs) -> ProbeOptions {
     };
 
     ProbeOptions {
+        site: None,
         scope,
         credentials: args
             .credentials

@@ -40,6 +40,7 @@ use jiff::Timestamp;
 use crate::cli::{AddedFlags, Cli, CliCommand, CommandLine, Format, GlobalFlags};
 use crate::console::Console;
 use crate::failure::{Failure, usage};
+use crate::kubernetes::forwarded_services;
 use crate::output_filter;
 use crate::report::{Report, StyledText, escaped};
 use crate::state::settings::Settings;
@@ -183,6 +184,14 @@ pub fn run_as(
         output.notes.push(HIDDEN_VALUES_NOTE.to_owned());
     }
     Ok(output)
+}
+
+/// Returns a note for each Service that this process has reached through the API server.
+#[doc(hidden)]
+pub fn forward_notes() -> impl Iterator<Item = String> {
+    forwarded_services().into_iter().map(|service| {
+        format!("forwarded a port to {service}, because this machine cannot resolve its name")
+    })
 }
 
 /// Refuses a `--format` that the command does not have.

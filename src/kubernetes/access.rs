@@ -20,6 +20,7 @@ use super::transport::{Transport, double_timeout_hint};
 use super::{config_error, token};
 use crate::failure::{external, refused};
 use crate::http_client::proxy;
+use crate::model::port_forward::SiteAccess;
 use crate::model::probe::ValidityPeriod;
 use crate::suggestion::{Arguments, Flag, Hint, placeholder};
 
@@ -63,6 +64,14 @@ impl KubeOptions {
             kubeconfig: kubeconfig.cloned(),
             time_limit,
             request_timeout,
+        }
+    }
+
+    /// Returns the selection of the API server, without the time limits.
+    pub(crate) fn site(&self) -> SiteAccess {
+        SiteAccess {
+            context: self.context.clone(),
+            kubeconfig: self.kubeconfig.clone(),
         }
     }
 

@@ -1,5 +1,5 @@
-//! The Kubernetes adapter: reads, lists and watches objects, streams logs, and runs server-side dry
-//! runs.
+//! The Kubernetes adapter: reads, lists and watches objects, streams logs, forwards ports, and runs
+//! server-side dry runs.
 //!
 //! Every read has one of three results: the object, a confirmed absence, or an error (see
 //! [`crate::model::live`]). A failed read is never reported as an absence. Only the `write` module
@@ -18,6 +18,7 @@ mod kubeconfig;
 mod listing;
 mod locate;
 mod log;
+mod port_forward;
 mod read;
 mod response;
 mod send_error;
@@ -36,6 +37,7 @@ use tokio::runtime::Runtime;
 use crate::failure::external;
 use crate::model::live::{ReadResult, RequestError, ResourceScope};
 use crate::model::object::ObjectId;
+use crate::model::port_forward::SiteAccess;
 pub use access::KubeOptions;
 pub(crate) use access::is_in_pod;
 use discovery::DiscoveryCache;
@@ -43,6 +45,7 @@ pub use discovery::OpenApiDocuments;
 pub use dry_run::DryRunRequest;
 pub use listing::{ListRequest, ListResult};
 pub use log::{ContainerInstance, LogRequest};
+pub(crate) use port_forward::{ForwardError, PortForward, forwarded_services};
 use transport::Transport;
 pub use watch::WatchedObject;
 pub use write::CreateOutcome;
@@ -71,6 +74,7 @@ pub struct KubeClient {
     /// The context and the server, for messages.
     description: String,
     context: Option<String>,
+    site: SiteAccess,
 }
 
 impl KubeClient {
@@ -92,6 +96,7 @@ impl KubeClient {
                 discovery: DiscoveryCache::default(),
                 description,
                 context,
+                site: options.site(),
             }),
             Err(error) => {
                 // As in `drop`: a credential plugin may still hang.
@@ -118,6 +123,10 @@ impl KubeClient {
     /// Returns the kubeconfig context, or `None` for the service account of a pod.
     pub fn context(&self) -> Option<&str> {
         self.context.as_deref()
+    }
+
+    pub(crate) fn site(&self) -> &SiteAccess {
+        &self.site
     }
 
     /// Returns the context and the server, without credentials.

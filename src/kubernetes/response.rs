@@ -126,6 +126,17 @@ pub(super) fn parse_status(value: &Value) -> Option<Status> {
     serde_json::from_value(value.clone()).ok()
 }
 
+/// Converts the error of a request whose response `kube` has parsed.
+pub(super) fn from_status(status: &Status, label: &RequestLabel) -> RequestError {
+    let response = RawResponse {
+        code: status.code,
+        media_type: "application/json".to_owned(),
+        retry_after: None,
+        body: Vec::new(),
+    };
+    to_error(&response, Some(status), label)
+}
+
 fn to_error(response: &RawResponse, status: Option<&Status>, label: &RequestLabel) -> RequestError {
     let suffix = status
         .map(|status| message_suffix(status, label))

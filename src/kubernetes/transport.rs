@@ -7,8 +7,10 @@ use std::time::{Duration, Instant};
 use futures_util::{StreamExt as _, stream};
 use http::Request;
 use http_body_util::{BodyExt as _, LengthLimitError, Limited};
-use kube::Client;
+use k8s_openapi::api::core::v1::Pod;
+use kube::api::Portforwarder;
 use kube::client::Body;
+use kube::{Api, Client};
 use serde_json::Value;
 use tokio::sync::Semaphore;
 use tokio::time::{sleep, timeout, timeout_at};
@@ -18,6 +20,7 @@ use super::response::{self, ApiResponse, RequestLabel};
 use super::send_error::{self, SendError};
 use crate::backoff::Backoff;
 use crate::model::live::{ErrorReason, RequestError};
+use crate::model::port_forward::Backend;
 use crate::suggestion::{Flag, Hint};
 
 pub(super) const MAX_IN_FLIGHT: usize = 32;
@@ -253,6 +256,37 @@ impl Transport {
         }
 
         Ok(())
+    }
+
+    /// Opens one connection to a port of a pod, without a timeout.
+    pub(super) async fn forward_port(
+        &self,
+        namespace: &str,
+        backend: &Backend,
+    ) -> Result<Portforwarder, RequestError> {
+        let path = format!(
+            "/api/v1/namespaces/{namespace}/pods/{}/portforward",
+            backend.pod
+        );
+        let _span = self.span(&ApiRequest::get(path));
+
+        let pods = Api::<Pod>::namespaced(self.client.clone(), namespace);
+        let result = pods.portforward(&backend.pod, &[backend.port]).await;
+        result.map_err(|error| match error {
+            kube::Error::Api(status) => {
+                let resource = "pods/portforward".to_owned();
+                let label = RequestLabel::new("get", resource, Some(namespace.to_owned()));
+                response::from_status(&status, &label)
+            }
+            kube::Error::UpgradeConnection(_) => RequestError::new(
+                ErrorReason::CannotTell,
+                format!(
+                    "`{}`, or a proxy in front of it, does not support WebSockets",
+                    self.server
+                ),
+            ),
+            error => send_error::from_kube_error(&error, &self.server).error,
+        })
     }
 
     /// Starts the span that `-v` logs for a request.

@@ -7,8 +7,9 @@ use jiff::Timestamp;
 use tokio::runtime::Runtime;
 
 use super::client::Client;
-use super::proxy::Proxy;
 use super::request::RequestSigner;
+use super::route::Route;
+use super::send::send;
 use super::{S3Credentials, S3Location, StalledServers, TlsTrust, new_runtime};
 use crate::failure::Failure;
 use crate::model::live::{ErrorReason, RequestError};
@@ -46,10 +47,11 @@ pub(super) struct Connection {
 }
 
 impl Bucket {
-    /// Prepares the requests without sending one. `now` is the time of this call.
+    /// Prepares the requests without sending one to the storage. `now` is the time of this call.
     ///
     /// # Errors
-    /// Fails if the location or the credentials are invalid, or if the CA bundle is missing.
+    /// Fails if the location or the credentials are invalid, if the CA bundle is missing, or if there
+    /// is no route to the storage.
     pub fn open(
         location: &S3Location,
         credentials: &S3Credentials,
@@ -72,12 +74,6 @@ impl Bucket {
                 .hint(Hint::flag(Flag::CREDENTIALS, placeholder("FILE"))));
         }
 
-        // A mistake in this machine's proxy settings says nothing about the storage's settings.
-        if let Err(failure) = Proxy::for_location(location) {
-            return Err(RequestError::new(ErrorReason::CannotTell, failure.message)
-                .optional_hint(failure.hint));
-        }
-
         let signer = RequestSigner::new(location, Some(credentials), now).map_err(setup_error)?;
         Ok(Self {
             location: location.clone(),
@@ -86,7 +82,7 @@ impl Bucket {
             deadline: None,
             stalled: StalledServers::default(),
             successes: AtomicU64::new(0),
-            connection: Connection::new(location)?,
+            connection: Connection::new(location, timeout)?,
         })
     }
 
@@ -106,15 +102,24 @@ impl Bucket {
                 "`{}` did not answer an earlier request in time",
                 self.location.endpoint.authority()
             );
-            return Err(match &self.connection.client.proxy {
-                Some(proxy) => proxy.error(ErrorReason::TimedOut, "an earlier request timed out"),
-                None => RequestError::new(ErrorReason::TimedOut, message),
-            });
+            let reason = ErrorReason::TimedOut;
+            let route = &self.connection.client.route;
+            let error = route.error(reason, "an earlier request timed out");
+            return Err(error.unwrap_or_else(|| RequestError::new(reason, message)));
         }
         Ok(Self {
             stalled: stalled.clone(),
             ..self
         })
+    }
+
+    /// Returns whether the server denies `HeadBucket`, as it does for a key that may list only a
+    /// prefix.
+    pub(crate) fn denies_head(&self) -> bool {
+        let deadline = self.deadline_from(Instant::now());
+        let request = send(&self.connection.client, self.signer.head_bucket(), deadline);
+        let exchange = self.connection.block_on(request);
+        exchange.proxy_failure.is_none() && exchange.status() == Some(403)
     }
 
     /// Marks the server as stalled if `error` is a timeout.
@@ -145,9 +150,10 @@ impl Bucket {
 }
 
 impl Connection {
-    pub(super) fn new(location: &S3Location) -> Result<Self, RequestError> {
+    pub(super) fn new(location: &S3Location, timeout: Duration) -> Result<Self, RequestError> {
+        let route = Route::find(location, timeout)?;
         Ok(Self {
-            client: Client::new(location).map_err(setup_error)?,
+            client: Client::new(location, route).map_err(setup_error)?,
             runtime: Some(new_runtime().map_err(setup_error)?),
         })
     }

@@ -18,8 +18,8 @@ use x509_cert::ext::pkix::name::GeneralName;
 use x509_cert::name::Name;
 use x509_cert::time::Time;
 
-use super::client::builder_for;
 use super::proxy::Proxy;
+use super::route::Route;
 use super::send::{time_left, without_query};
 use super::tls::{CertificateRecorder, with_verifier};
 use crate::model::location::Endpoint;
@@ -42,16 +42,16 @@ pub(super) struct CertificateInfo {
 /// Returns the server's certificate, or `None` if it cannot be read before the deadline.
 pub(super) async fn fetch(
     endpoint: &Endpoint,
-    proxy: Option<&Proxy>,
+    route: &Route,
     url: &Url,
     deadline: Instant,
 ) -> Option<CertificateInfo> {
     // A TLS proxy would not be verified either, and it gets a password.
-    if url.scheme() != "https" || proxy.is_some_and(Proxy::uses_tls) {
+    if url.scheme() != "https" || route.proxy().is_some_and(Proxy::uses_tls) {
         return None;
     }
     let recorder = Arc::new(CertificateRecorder::default());
-    let client = with_verifier(builder_for(endpoint, proxy), recorder.clone())
+    let client = with_verifier(route.client_builder(endpoint), recorder.clone())
         .build()
         .ok()?;
 

@@ -20,7 +20,8 @@ pub(super) struct Exchange {
     pub(super) response: Result<S3Response, String>,
     /// Whether the responses of the whole probe show that the server is not S3.
     pub(super) is_not_s3: bool,
-    /// The failure, if a proxy may have caused it. `response` is then no evidence about the storage.
+    /// The failure, if a proxy or a port forward may have caused it. `response` is then no evidence
+    /// about the storage.
     pub(super) proxy_failure: Option<String>,
     pub(super) duration: Duration,
 }

@@ -15,7 +15,6 @@ use super::bucket::Bucket;
 use super::client::Client;
 use super::dialect::Refusal;
 use super::exchange::describe_transport_error;
-use super::proxy::Proxy;
 use super::refusal::{ReadKind, refusal_error};
 use super::request::S3Request;
 use super::response::S3Response;
@@ -206,11 +205,11 @@ impl Attempt<'_> {
     }
 
     fn transport_error(&self, cause: &reqwest::Error) -> AttemptError {
-        let error = if let Some(proxy) = &self.client.proxy
-            && let Some(cause) = proxy.explain_error(cause)
-        {
-            proxy.error(ErrorReason::Unreachable, &cause)
-        } else {
+        let route = &self.client.route;
+        let route_error = route
+            .explain_error(cause)
+            .and_then(|cause| route.error(ErrorReason::Unreachable, &cause));
+        let error = route_error.unwrap_or_else(|| {
             let message = format!(
                 "the storage did not answer: {}",
                 describe_transport_error(cause)
@@ -218,7 +217,7 @@ impl Attempt<'_> {
             let hint = "check the names and dates in the server's certificate, and that its CA is in `s3.caBundle`, in `SSL_CERT_FILE` for a storage without one, or in `--ca-file` for `--url`";
             RequestError::new(ErrorReason::Unreachable, message)
                 .optional_hint(is_certificate_error(cause).then_some(hint))
-        };
+        });
         let kind = if cause.is_connect() {
             FailureKind::NotConnected
         } else {
@@ -252,10 +251,11 @@ impl Attempt<'_> {
         } else {
             ReadKind::Get
         };
-        let error = match (&self.client.proxy, Proxy::explain_response(*kind, &parsed)) {
-            (Some(proxy), Some(cause)) => proxy.error(ErrorReason::Unreachable, &cause),
-            _ => refusal_error(read_kind, status, parsed.code.as_deref()),
-        };
+        let route = &self.client.route;
+        let error = route
+            .explain_response(*kind, &parsed)
+            .and_then(|cause| route.error(ErrorReason::Unreachable, &cause))
+            .unwrap_or_else(|| refusal_error(read_kind, status, parsed.code.as_deref()));
         let kind = match status {
             429 | 503 => FailureKind::Throttled {
                 retry_after: parse_retry_after(&response),

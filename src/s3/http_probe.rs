@@ -15,6 +15,7 @@ use super::exchange::{Exchange, copy_list_error_to_head};
 use super::request::RequestSigner;
 use super::request_kind::RequestKind;
 use super::response::ServerKind;
+use super::route::Route;
 use super::send::send;
 use super::{
     ProbeRecorder, S3Credentials, S3Location, StorageProbe, TlsTrust, multipart, write_probe,
@@ -28,26 +29,27 @@ const MAX_CLOCK_SKEW_SECONDS: i64 = 15 * 60;
 /// Sends the requests of a probe and records their results.
 pub(super) async fn run(
     probe: &StorageProbe,
+    route: Route,
     deadline: Instant,
     now: Timestamp,
     recorder: &mut ProbeRecorder,
 ) -> Result<(), Failure> {
     let location = &probe.location;
-    let client = Client::new(location)?;
+    let client = Client::new(location, route)?;
     let signer = RequestSigner::new(location, usable_credentials(probe), now)?;
 
     let (mut exchanges, certificate) = join(
         send_reads(&client, &signer, deadline),
         certificate::fetch(
             &location.endpoint,
-            client.proxy.as_ref(),
+            &client.route,
             &signer.server_url,
             deadline,
         ),
     )
     .await;
-    if client.proxy.is_some() {
-        if let Some(cause) = find_proxy_failure(&exchanges) {
+    if !matches!(client.route, Route::Direct) {
+        if let Some(cause) = find_route_failure(&client.route, &exchanges) {
             recorder.add_proxy_failure(&cause);
             return Ok(());
         }
@@ -109,13 +111,14 @@ async fn send_reads(client: &Client, signer: &RequestSigner, deadline: Instant) 
     exchanges
 }
 
-/// Returns why the reads through a proxy are no evidence about the storage, if that is so.
-fn find_proxy_failure(reads: &[Exchange]) -> Option<String> {
+/// Returns why the reads through a proxy or a forward are no evidence about the storage, if that is so.
+fn find_route_failure(route: &Route, reads: &[Exchange]) -> Option<String> {
     if let Some(cause) = reads.iter().find_map(|read| read.proxy_failure.clone()) {
         return Some(cause);
     }
 
     // A proxy that denies the host gives every request the same error page.
+    route.proxy()?;
     let is_from_storage = |read: &Exchange| match &read.response {
         Ok(response) => response.server_kind == ServerKind::S3,
         Err(_rejected_certificate) => true,

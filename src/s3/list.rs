@@ -242,7 +242,7 @@ impl Bucket {
                 "not"
             };
             let message = format!("the answer is {qualifier} the list of a bucket");
-            match &self.connection.client.proxy {
+            match self.connection.client.route.proxy() {
                 Some(proxy) => proxy.error(ErrorReason::CannotTell, &message),
                 None => RequestError::new(ErrorReason::CannotTell, message),
             }

@@ -30,6 +30,7 @@ mod request;
 mod request_kind;
 mod resolver;
 mod response;
+mod route;
 mod send;
 mod sign;
 mod stalled;
@@ -45,7 +46,8 @@ use crate::failure::{Failure, external};
 use crate::model::probe::{ProbeFinding, ProbeLog};
 use crate::parallel;
 use exchange::Exchange;
-use proxy::Proxy;
+use route::{Route, RouteError};
+use send::time_left;
 
 pub use admin::{Account, MinioAdmin, is_access_key_rejected};
 pub use bucket::{Bucket, TimeLimits};
@@ -117,7 +119,7 @@ impl ProbeRecorder {
         self.add_summary(exchange.summary().unwrap_or_default());
     }
 
-    /// Records the first failure that a proxy may have caused. `diagnose` finds no cause in it.
+    /// Records the first failure that a proxy or a forward may have caused. `diagnose` finds no cause in it.
     fn add_proxy_failure(&mut self, cause: &str) {
         if self.log.contains(ProbeFinding::ProxyFailed) {
             return;
@@ -174,27 +176,51 @@ async fn probe_location(
             .push_finding(ProbeFinding::Context, "keys none"),
     }
 
-    match Proxy::for_location(&request.location) {
-        Ok(None) => {
-            if connectivity::probe_connection(&request.location.endpoint, deadline, &mut recorder)
-                .await
-            {
-                http_probe::run(request, deadline, now, &mut recorder).await?;
+    let endpoint = &request.location.endpoint;
+    match Route::find(&request.location, time_left(deadline)) {
+        Ok(Route::Direct) => {
+            if connectivity::probe_connection(endpoint, deadline, &mut recorder).await {
+                http_probe::run(request, Route::Direct, deadline, now, &mut recorder).await?;
             }
             recorder.add_summary("no proxy");
         }
-        Ok(Some(proxy)) => {
+        Ok(Route::Proxy(proxy)) => {
             let url = proxy.endpoint.url();
             recorder.log.push_finding(ProbeFinding::Proxy, url);
-            recorder.log.proxy_hint = Some(proxy.bypass_command.into());
+            recorder.log.proxy_hint = Some(proxy.bypass_command.clone().into());
             recorder.add_summary(format!("name and connection through the proxy {url}"));
             match connectivity::probe_proxy(&proxy.endpoint, deadline).await {
-                Ok(()) => http_probe::run(request, deadline, now, &mut recorder).await?,
+                Ok(()) => {
+                    let route = Route::Proxy(proxy);
+                    http_probe::run(request, route, deadline, now, &mut recorder).await?;
+                }
                 Err(cause) => recorder.add_proxy_failure(cause),
             }
         }
+        Ok(Route::Forward(forward)) => {
+            let service = forward.description().to_owned();
+            recorder.add_summary(format!("through a port forward to {service}"));
+            recorder.log.forward = Some(service);
+            http_probe::run(
+                request,
+                Route::Forward(forward),
+                deadline,
+                now,
+                &mut recorder,
+            )
+            .await?;
+        }
+        Err(RouteError::Outage(reason)) => {
+            recorder.log.push_service_outage(endpoint.url(), &reason);
+            recorder.add_summary(reason);
+        }
         // An error would also discard the logs of the pods, and so prevent a rescue.
-        Err(failure) => {
+        Err(RouteError::NoForward(failure)) => {
+            // The summary has no room for this hint, and the message names what is missing.
+            recorder.add_proxy_failure(&failure.message);
+            recorder.log.proxy_hint = failure.hint;
+        }
+        Err(RouteError::InvalidProxy(failure)) => {
             recorder.log.proxy_hint = failure.hint;
             recorder.add_proxy_failure(&failure.message);
         }

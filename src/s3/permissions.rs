@@ -13,7 +13,8 @@ use super::dialect::adapt_to_listing;
 use super::exchange::Exchange;
 use super::request::RequestSigner;
 use super::request_kind::RequestKind;
-use super::send::send;
+use super::route::Route;
+use super::send::{send, time_left};
 use super::{ListQuery, S3Credentials, S3Location, block_on};
 use crate::failure::Failure;
 use crate::model::permission::Permission;
@@ -63,7 +64,7 @@ pub fn test_permissions(
     let deadline = Instant::now() + timeout;
     let tests = locations.iter().map(|location| async move {
         let outside_location = location_outside(location, locations, object_name);
-        let client = Client::new(location)?;
+        let client = Client::new(location, Route::find(location, time_left(deadline))?)?;
         let signer = RequestSigner::new(location, Some(credentials), now)?;
         let mut report = test_location(&client, &signer, object_name, deadline).await;
         let outside_listing = send(
@@ -217,7 +218,9 @@ impl PermissionReport {
         let is_permitted_read = exchange.kind == RequestKind::Get && exchange.status() == Some(404);
         let result = match &exchange.response {
             _ if let Some(cause) = &exchange.proxy_failure => Permission::Unknown {
-                reason: format!("no response through the proxy ({cause}); `NO_PROXY` bypasses it"),
+                reason: format!(
+                    "no response through the proxy or the port forward ({cause}); `NO_PROXY` bypasses a proxy"
+                ),
             },
             _ if exchange.is_ok() || is_permitted_read => Permission::Allowed,
             Ok(response) => {

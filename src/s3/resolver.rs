@@ -4,7 +4,7 @@
 //! signatures depend on it.
 
 use std::io;
-use std::net::SocketAddr;
+use std::net::{SocketAddr, ToSocketAddrs as _};
 
 use reqwest::dns::{Addrs, Name, Resolve, Resolving};
 use tokio::net::lookup_host;
@@ -16,10 +16,8 @@ pub(super) struct ServiceResolver(pub(super) Endpoint);
 impl ServiceResolver {
     /// Returns the addresses of `host`. A short Service name is tried in its namespace first.
     pub(super) async fn lookup(&self, host: &str, port: u16) -> io::Result<Vec<SocketAddr>> {
-        if let Some(service) = self.0.service_name().filter(|_| host == self.0.host()) {
-            // A pod completes the first name with its cluster's domain, unless it has its own
-            // search list.
-            for name in [service.clone(), format!("{service}.cluster.local")] {
+        if host == self.0.host() {
+            for name in self.service_names() {
                 if let Ok(addresses) = lookup_host((name, port)).await {
                     return Ok(addresses.collect());
                 }
@@ -27,6 +25,27 @@ impl ServiceResolver {
         }
         let host = host.trim_matches(['[', ']']);
         Ok(lookup_host((host, port)).await?.collect())
+    }
+
+    /// Returns whether this machine has an address for the endpoint. Blocks without a time limit.
+    pub(super) fn can_resolve(&self) -> bool {
+        let url = reqwest::Url::parse(self.0.url()).ok();
+        let as_written = url.as_ref().and_then(reqwest::Url::host_str);
+
+        let mut names = self.service_names();
+        names.extend(as_written.map(str::to_owned));
+        names
+            .into_iter()
+            .any(|name| (name, 0).to_socket_addrs().is_ok())
+    }
+
+    /// Returns the full names of a short Service name. A pod completes the first with its cluster's
+    /// domain, unless it has its own search list.
+    fn service_names(&self) -> Vec<String> {
+        match self.0.service_name() {
+            Some(service) => vec![service.clone(), format!("{service}.cluster.local")],
+            None => Vec::new(),
+        }
     }
 }
 

@@ -6,9 +6,9 @@ use reqwest::Url;
 
 use super::client::Client;
 use super::exchange::Exchange;
-use super::proxy::Proxy;
 use super::request::S3Request;
 use super::response::S3Response;
+use super::route::Route;
 
 /// Only this much of a body is searched for an error.
 pub(super) const MAX_BODY_BYTES: usize = 64 * 1024;
@@ -74,11 +74,12 @@ pub(super) async fn send_and_read(
     };
 
     let result = tokio::time::timeout(time_left(deadline), round_trip).await;
-    let proxy_failure = client.proxy.as_ref().and_then(|proxy| match &result {
-        Ok(Ok((response, _))) => Proxy::explain_response(kind, response),
-        Ok(Err(error)) => proxy.explain_error(error),
+    let proxy_failure = match &result {
+        _ if matches!(client.route, Route::Direct) => None,
+        Ok(Ok((response, _))) => client.route.explain_response(kind, response),
+        Ok(Err(error)) => client.route.explain_error(error),
         Err(_timeout) => Some("timed out".to_owned()),
-    });
+    };
     let (exchange, body) = match result {
         Ok(Ok((response, body))) => (Exchange::answered(kind, response), body),
         Ok(Err(error)) => (

@@ -5,34 +5,41 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use super::S3Location;
+use crate::model::port_forward::SiteAccess;
 
 /// Clones share their state.
 #[derive(Clone, Default)]
 pub(crate) struct StalledServers(Arc<Mutex<Servers>>);
 
-/// Sets of `host:port`.
+/// Sets of `host:port`, with the site of a Service.
 #[derive(Default)]
 struct Servers {
-    timed_out: BTreeSet<String>,
-    failing: BTreeSet<String>,
+    timed_out: BTreeSet<(String, Option<SiteAccess>)>,
+    failing: BTreeSet<(String, Option<SiteAccess>)>,
 }
 
 impl StalledServers {
     pub(crate) fn insert(&self, location: &S3Location) {
-        self.lock().timed_out.insert(location.endpoint.server());
+        self.lock()
+            .timed_out
+            .insert(location.endpoint.server_on_site());
     }
 
     pub(crate) fn contains(&self, location: &S3Location) -> bool {
-        self.lock().timed_out.contains(&location.endpoint.server())
+        self.lock()
+            .timed_out
+            .contains(&location.endpoint.server_on_site())
     }
 
     /// Returns whether retries have failed on the server, and no request has succeeded since.
     pub(super) fn is_failing(&self, location: &S3Location) -> bool {
-        self.lock().failing.contains(&location.endpoint.server())
+        self.lock()
+            .failing
+            .contains(&location.endpoint.server_on_site())
     }
 
     pub(super) fn set_failing(&self, location: &S3Location, is_failing: bool) {
-        let server = location.endpoint.server();
+        let server = location.endpoint.server_on_site();
         if is_failing {
             self.lock().failing.insert(server);
         } else {

@@ -17,7 +17,8 @@ use crate::s3::exchange::Exchange;
 use crate::s3::request::{RequestSigner, S3Request};
 use crate::s3::request_kind::RequestKind;
 use crate::s3::response::S3Response;
-use crate::s3::send::send_and_read;
+use crate::s3::route::Route;
+use crate::s3::send::{send_and_read, time_left};
 use crate::s3::sign::canonical_query;
 use crate::s3::{S3Credentials, S3Location, block_on};
 use crate::suggestion::{Flag, Hint, placeholder};
@@ -91,7 +92,8 @@ impl AdminApi<'_> {
         &self,
         build_request: impl FnOnce(&RequestSigner) -> S3Request,
     ) -> Result<AdminResponse, RequestError> {
-        let client = Client::new(self.location).map_err(setup_error)?;
+        let route = Route::find(self.location, time_left(self.deadline))?;
+        let client = Client::new(self.location, route).map_err(setup_error)?;
         let signer = RequestSigner::new(self.location, Some(self.credentials), self.now)
             .map_err(setup_error)?;
         let request = build_request(&signer);
@@ -176,8 +178,10 @@ pub(super) fn require_response(
     client: &Client,
     exchange: Exchange,
 ) -> Result<S3Response, RequestError> {
-    if let (Some(proxy), Some(cause)) = (&client.proxy, &exchange.proxy_failure) {
-        return Err(proxy.error(ErrorReason::Unreachable, cause));
+    if let Some(cause) = &exchange.proxy_failure
+        && let Some(error) = client.route.error(ErrorReason::Unreachable, cause)
+    {
+        return Err(error);
     }
     exchange.response.map_err(|reason| {
         let message = format!("`{}` does not answer: {reason}", location.endpoint.url());

@@ -12,6 +12,7 @@ use crate::model::live::{ErrorReason, RequestError};
 use crate::s3::client::Client;
 use crate::s3::request::{RequestSigner, S3Request};
 use crate::s3::request_kind::RequestKind;
+use crate::s3::route::Route;
 use crate::s3::send::send;
 use crate::s3::{S3Credentials, S3Location, block_on};
 
@@ -36,7 +37,7 @@ pub fn is_access_key_rejected(
         is_from_environment: false,
     };
 
-    let client = Client::new(location).map_err(setup_error)?;
+    let client = Client::new(location, Route::find(location, timeout)?).map_err(setup_error)?;
     let signer = RequestSigner::new(location, Some(&credentials), now).map_err(setup_error)?;
     let request = signer.sign(S3Request::unsigned(
         RequestKind::Admin,

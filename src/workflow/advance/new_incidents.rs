@@ -224,9 +224,9 @@ impl Group<'_> {
         log: &mut RunLog,
     ) -> anyhow::Result<()> {
         let members = self.branch_members();
-        let namespace = members
-            .first()
-            .and_then(|&index| tasks[index].cluster.id.namespace.as_deref());
+        let cluster = members.first().map(|&index| tasks[index].cluster);
+        let namespace = cluster.and_then(|cluster| cluster.id.namespace.as_deref());
+        let site = cluster.map(|cluster| self.snapshot.access(cluster).site());
         let mut locations = target.storages.iter().flat_map(S3Location::from_storage);
         let diagnosis = self.diagnosis_for(tasks, &members);
         let spec = ProposalSpec {
@@ -241,6 +241,7 @@ impl Group<'_> {
                     findings: self.probe_findings(tasks),
                     has_timed_out: locations.any(|mut location| {
                         location.endpoint.set_namespace(namespace);
+                        location.endpoint.set_site(site.as_ref());
                         observer.probes.stalled.contains(&location)
                     }),
                 }),

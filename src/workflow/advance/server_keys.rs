@@ -17,6 +17,7 @@ use crate::lifecycle::Rollout;
 use crate::model::finding::{Finding, ids};
 use crate::readiness::Health;
 use crate::report::FindingReport;
+use crate::state::sites::access_for;
 use crate::suggestion::Subcommand;
 use crate::workflow::keys::OwnedKeys;
 
@@ -91,7 +92,8 @@ fn read_state(
 
     let settings = snapshot.key_settings();
     let namespace = task.cluster.id.namespace.as_deref();
-    let keys = OwnedKeys::of_storage(storage, namespace, &settings, snapshot.now)?;
+    let site = snapshot.access(task.cluster).site();
+    let keys = OwnedKeys::of_storage(storage, namespace, site, &settings, snapshot.now)?;
     let creator = (snapshot.repository).key_creator(&tip, &snapshot.base.commit, &incident.id)?;
     // 0.2.0 recorded no creator. Only the keys of `advance` come with a diagnosis.
     let is_creator = creator.map_or(!incident.cause.name.is_empty(), |creator| {
@@ -118,16 +120,18 @@ pub(super) fn delete_unused(observer: &Observer<'_>, remote: &Remote<'_>, log: &
             };
             let storage = spec.storages.get(name).filter(|_| responds);
             let namespace = cluster.id.namespace.as_deref();
-            servers.extend(
-                storage
-                    .map(|storage| (storage.qualified_endpoint(namespace), (storage, namespace))),
-            );
+            let site = access_for(snapshot.config(), cluster.id, &snapshot.request.access).site();
+            servers.extend(storage.map(|storage| {
+                let endpoint = storage.qualified_endpoint(namespace);
+                (endpoint, (storage, namespace, site))
+            }));
         }
     }
 
     let settings = snapshot.key_settings();
-    for (endpoint, (storage, namespace)) in servers {
-        let result = match OwnedKeys::of_storage(storage, namespace, &settings, snapshot.now) {
+    for (endpoint, (storage, namespace, site)) in servers {
+        let result = match OwnedKeys::of_storage(storage, namespace, site, &settings, snapshot.now)
+        {
             Ok(keys) => keys.delete_unused(snapshot.workspace, remote),
             // Without credentials for a server, the job has created no key there.
             Err(Failure {

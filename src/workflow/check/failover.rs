@@ -217,7 +217,9 @@ impl FailoverCheck<'_> {
             }
         }
 
-        if self.checker.may_reach_other_site {
+        // A forward leads to the cluster's own site.
+        let is_forwarded = probed.is_ok_and(|probed| probed.log.forward.is_some());
+        if self.checker.may_reach_other_site && !is_forwarded {
             let namespace = self.rehearsed.cluster.id.namespace.as_deref();
             results = results
                 .into_iter()

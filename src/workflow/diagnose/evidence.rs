@@ -14,6 +14,7 @@ use crate::diagnose::{
     ClusterSnapshot, Evidence, Log, Observed, SettingsEvidence, failing_storage,
 };
 use crate::failure::{Failure, refused};
+use crate::kubernetes::KubeOptions;
 use crate::model::name::closest_name;
 use crate::parallel;
 use crate::state::sites::ConnectedCluster;
@@ -188,9 +189,14 @@ fn run_probes(
     subject: &mut DiagnosisSubject,
     now: Timestamp,
 ) -> anyhow::Result<Vec<LogInput>> {
+    let on_site = ProbeOptions {
+        site: options.live.as_ref().map(KubeOptions::site),
+        ..options.probe.clone()
+    };
+
     Ok(match (&options.probe.scope, inputs.observed) {
         (ProbeScope::Off, _) => Vec::new(),
-        (ProbeScope::Url(url), _) => vec![probe::probe_url(url, &options.probe, now)?],
+        (ProbeScope::Url(url), _) => vec![probe::probe_url(url, &on_site, now)?],
         // `observed` can also come from a bundle, whose storages are not probed.
         (_, Some(observed)) if options.live.is_some() => {
             // Reading the cluster and probing share one time limit.
@@ -202,7 +208,7 @@ fn run_probes(
                 .max(1);
             let remaining = ProbeOptions {
                 timeout: Duration::from_secs(seconds_left),
-                ..options.probe.clone()
+                ..on_site
             };
 
             probe::probe_live_cluster(

@@ -6,6 +6,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::kubernetes::KubeOptions;
+use crate::model::port_forward::SiteAccess;
 use crate::state::RepositoryOptions;
 use crate::state::credentials_file::CredentialsFile;
 use crate::suggestion::Arguments;
@@ -54,6 +55,8 @@ pub(crate) struct ProbeOptions {
     pub(crate) as_target: bool,
     /// The time limit for the cluster reads and the probes together.
     pub(crate) timeout: Duration,
+    /// The site of the live cluster, which can forward a port to a Service.
+    pub(crate) site: Option<SiteAccess>,
 }
 
 impl ProbeOptions {

@@ -20,6 +20,7 @@ use crate::model::backup::Storage;
 use crate::model::git_address::GitAddress;
 use crate::model::live::RequestError;
 use crate::model::new_key::fingerprint;
+use crate::model::port_forward::SiteAccess;
 use crate::model::server_id::ServerMatch;
 use crate::model::server_key::ServerKey;
 use crate::s3::{MinioAdmin, S3Credentials, S3Location};
@@ -46,6 +47,7 @@ impl<'a> OwnedKeys<'a> {
     pub(crate) fn of_storage(
         storage: &Storage,
         namespace: Option<&str>,
+        site: SiteAccess,
         settings: &'a KeySettings,
         now: Timestamp,
     ) -> Result<Self, Failure> {
@@ -55,6 +57,7 @@ impl<'a> OwnedKeys<'a> {
             ..KeyScope::default()
         };
         scope.add_location(backup_location(storage)?);
+        scope.set_site(site);
         let admin = admins::find_listed(&mut scope)?;
         Self::list(&scope, &admin, settings, now).map_err(to_failure)
     }

@@ -38,6 +38,7 @@ impl KeyReplacement {
     pub(super) fn resolve_scope(&self, git: &KeyUsers) -> anyhow::Result<KeyScope> {
         let mut scope = selection::scope_of_storage(&self.clusters, &[], git, Some(&self.storage))?;
         selection::add_key_users(&mut scope, git)?;
+        scope.choose_site(&self.settings, Some(git));
         admins::check_authentic(&scope)?;
         Ok(scope)
     }

@@ -4,13 +4,16 @@
 //! the scope covers every storage that shares a Secret with a selected one, and records each
 //! cluster that could not be checked.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
+use super::KeySettings;
 use super::users::KeyUsers;
 use crate::failure::{Failure, refused};
 use crate::keys::{OtherCluster, ScopedCluster, SecretRef, find_groups, list_secrets};
+use crate::kubernetes::KubeOptions;
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::cluster::Cluster;
+use crate::model::port_forward::SiteAccess;
 use crate::model::server_id::ServerId;
 use crate::model::target::S3Target;
 use crate::s3::{S3Location, UnsupportedStorage};
@@ -36,6 +39,8 @@ pub(super) struct KeyScope {
     pub(super) is_endpoint_ambiguous: bool,
     /// The namespace in which a short Service name is resolved.
     pub(super) namespace: Option<String>,
+    /// The site whose API server can forward a port to the Service.
+    pub(super) site: Option<SiteAccess>,
     /// The clusters that were not selected, but get the key through a shared Secret.
     pub(super) added_clusters: Vec<String>,
     /// The Secrets that must not get the key, with the reason.
@@ -140,8 +145,36 @@ impl KeyScope {
         }
     }
 
+    /// Sets the site of the clusters, or that of the flags if there are none. If several sites are
+    /// possible, none is chosen, because the keys could go to another site's Service.
+    pub(super) fn choose_site(&mut self, settings: &KeySettings, git: Option<&KeyUsers>) {
+        let mut sites = BTreeSet::new();
+        for flags in settings.site_flags() {
+            let Some(git) = git else {
+                sites.insert(flags.is_explicit().then(|| flags.site()));
+                continue;
+            };
+            for scoped in &self.clusters {
+                let access = settings.access_to(git.fleet.config(), &scoped.cluster.id, &flags);
+                sites.insert(access.as_ref().map(KubeOptions::site));
+            }
+        }
+
+        if let [Some(site)] = Vec::from_iter(sites).as_slice() {
+            self.set_site(site.clone());
+        }
+    }
+
+    pub(super) fn set_site(&mut self, site: SiteAccess) {
+        for location in &mut self.locations {
+            location.endpoint.set_site(Some(&site));
+        }
+        self.site = Some(site);
+    }
+
     pub(super) fn add_location(&mut self, mut location: S3Location) {
         location.endpoint.set_namespace(self.namespace.as_deref());
+        location.endpoint.set_site(self.site.as_ref());
         if !self.locations.contains(&location) {
             self.locations.push(location);
         }

@@ -68,6 +68,7 @@ pub(super) fn resolve_scope<'a>(
             admins::check_confirmed(&scope, workspace.base()?.clusters()?)?;
         }
     }
+    scope.choose_site(settings, git.as_ref());
     apply_connection_settings(request, &mut scope.locations)?;
     check_trust(&scope)?;
     Ok((scope, git))

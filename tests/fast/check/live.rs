@@ -72,6 +72,33 @@ fn a_failed_read_is_not_a_missing_object() {
 
 #[test_with::executable(kustomize || kubectl)]
 #[test]
+fn each_site_answers_for_its_own_service() {
+    let stored = healthy_sites();
+    let endpoint = stored.new.endpoint();
+    stored
+        .sites
+        .edit("leeward.yaml", &endpoint, "http://minio.storage.svc:9000");
+    stored.site("eu").api.put(json!({
+        "apiVersion": "v1",
+        "kind": "Service",
+        "metadata": {"namespace": "storage", "name": "minio"},
+        "spec": {"selector": {"app": "minio"}, "ports": [{"port": 9000}]},
+    }));
+    stored.site("us").api.deny("get", "services");
+
+    let report = check(&stored, &[], FOUND);
+
+    assert_eq!(problems(site_entry(&report, "eu")), ["EndpointUnreachable"]);
+    let refused = site_entry(&report, "us");
+    assert_eq!(refused["failover"], "cannot-tell");
+    assert!(
+        refused.to_string().contains("pods/portforward"),
+        "{refused:#}"
+    );
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
 fn a_new_backup_turns_damage_into_a_warning() {
     let stored = healthy_sites();
     stored

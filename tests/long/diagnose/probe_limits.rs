@@ -213,7 +213,7 @@ fn health_is_certain_only_after_a_write_probe() {
 }
 
 #[test]
-fn a_cluster_internal_host_is_not_probed() {
+fn a_service_is_not_probed_without_a_context() {
     let run = TestRepo::empty().leeward_details(&[
         "diagnose",
         "--probe",
@@ -221,7 +221,7 @@ fn a_cluster_internal_host_is_not_probed() {
     ]);
     assert_eq!(run.code, EXTERNAL, "{run:?}");
     assert!(
-        one_line(&run.stdout).contains("only a pod can ask this name, so nothing was asked"),
+        one_line(&run.stdout).contains("needs a port forward to Service `minio/minio`"),
         "{run:?}"
     );
 }

@@ -13,7 +13,7 @@ use crate::support::json::merge_patch;
 use crate::support::repo::NOW;
 
 /// The API version, resource name and kind of each type that the store serves.
-const KINDS: [(&str, &str, &str); 15] = [
+const KINDS: [(&str, &str, &str); 16] = [
     ("v1", "configmaps", "ConfigMap"),
     ("storage.k8s.io/v1", "storageclasses", "StorageClass"),
     ("helm.toolkit.fluxcd.io/v2", "helmreleases", "HelmRelease"),
@@ -49,6 +49,7 @@ const KINDS: [(&str, &str, &str); 15] = [
     ("coordination.k8s.io/v1", "leases", "Lease"),
     ("v1", "pods", "Pod"),
     ("v1", "secrets", "Secret"),
+    ("v1", "services", "Service"),
 ];
 
 #[derive(Clone, Default)]

@@ -5,6 +5,7 @@
 
 use serde::Serialize;
 
+use super::port_forward::{ServicePort, SiteAccess};
 use super::service;
 
 /// A validated S3 endpoint URL: scheme, host and optional port.
@@ -17,6 +18,9 @@ pub struct Endpoint {
     /// The namespace in which the host is resolved, if it is a short Service name.
     #[serde(skip)]
     namespace: Option<String>,
+    /// The site in which the host is resolved, if it may be a Service.
+    #[serde(skip)]
+    site: Option<SiteAccess>,
 }
 
 /// The reason why a URL is not a safe `endpointUrl` (docs/internals/operator.md 4, 12.24).
@@ -56,6 +60,7 @@ impl Endpoint {
             url: format!("{scheme}://{rest}"),
             authority,
             namespace: None,
+            site: None,
         })
     }
 
@@ -80,6 +85,29 @@ impl Endpoint {
         self.namespace = namespace
             .filter(|namespace| service::full_name(&self.authority, namespace).is_some())
             .map(str::to_owned);
+    }
+
+    /// Sets the site of the database that uses the endpoint. The namespace has to be set first.
+    #[doc(hidden)]
+    pub fn set_site(&mut self, site: Option<&SiteAccess>) {
+        self.site = self.service_port().and(site).cloned();
+    }
+
+    #[doc(hidden)]
+    pub fn site(&self) -> Option<&SiteAccess> {
+        self.site.as_ref()
+    }
+
+    /// Returns the Service to which a port can be forwarded, if the host may be one.
+    #[doc(hidden)]
+    pub fn service_port(&self) -> Option<ServicePort> {
+        ServicePort::parse(&self.authority, self.namespace.as_deref())
+    }
+
+    /// Like [`Self::server`], but also differs between sites that each have a Service of the name.
+    #[doc(hidden)]
+    pub fn server_on_site(&self) -> (String, Option<SiteAccess>) {
+        (self.server(), self.site.clone())
     }
 
     /// Returns `NAME.NAMESPACE.svc` if the host is a short Service name in a known namespace.

@@ -21,6 +21,7 @@ pub mod declared_sources;
 pub mod deployer;
 #[doc(hidden)]
 pub mod drill;
+pub(crate) mod drill_copy;
 #[doc(hidden)]
 pub mod drill_settings;
 pub mod duration;
@@ -50,6 +51,8 @@ pub mod percent;
 pub mod permission;
 #[doc(hidden)]
 pub mod placement;
+#[doc(hidden)]
+pub mod port_forward;
 pub mod probe;
 pub mod probe_result;
 pub(crate) mod progress;

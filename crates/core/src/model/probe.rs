@@ -45,7 +45,7 @@ pub enum ProbeFinding {
     /// The requests went through this proxy.
     #[doc(hidden)]
     Proxy,
-    /// A request failed, and the proxy may be the cause.
+    /// A request failed or was not sent, and a proxy or a port forward may be the cause.
     #[doc(hidden)]
     ProxyFailed,
 }
@@ -147,7 +147,10 @@ pub struct ProbeLog {
     /// to it. It is not saved.
     #[doc(hidden)]
     pub has_reached_host: bool,
-    /// How to bypass or correct the proxy. It is not saved.
+    /// The Service and the context, if the requests went through a port forward. It is not saved.
+    #[doc(hidden)]
+    pub forward: Option<String>,
+    /// How to bypass or correct the proxy, or to allow the forward. It is not saved.
     #[doc(hidden)]
     pub proxy_hint: Option<Hint>,
 }
@@ -182,6 +185,7 @@ impl ProbeLog {
         self.certificate = other.certificate.or(self.certificate);
         self.ca_certificate = other.ca_certificate.or(self.ca_certificate);
         self.has_reached_host |= other.has_reached_host;
+        self.forward = other.forward.or(self.forward);
         self.proxy_hint = other.proxy_hint.or(self.proxy_hint);
         self
     }
@@ -234,15 +238,30 @@ impl ProbeLog {
         self.detail(ProbeFinding::Proxy)
     }
 
-    /// Describes a failure that a proxy may have caused. The message calls the storage `name`.
+    /// Records that a Service has no backend. kube-proxy refuses every connection to such a Service.
+    #[doc(hidden)]
+    pub fn push_service_outage(&mut self, url: &str, reason: &str) {
+        self.push_line(format!(
+            "connection: {url}: {reason}, so pods get: connection refused"
+        ));
+        self.has_reached_host = true;
+    }
+
+    /// Describes a failure that a proxy or a port forward may have caused. The message calls the
+    /// storage `name`.
     #[doc(hidden)]
     pub fn describe_proxy_failure(&self, name: &str) -> Option<String> {
         let cause = self.detail(ProbeFinding::ProxyFailed)?;
-        Some(match self.proxy() {
-            Some(proxy) => {
+        Some(match (self.proxy(), &self.forward) {
+            (Some(proxy), _) => {
                 format!("the proxy {proxy} delivered no response from `{name}`: {cause}")
             }
-            None => format!("`{name}` was not probed: {cause}"),
+            (None, Some(service)) => {
+                format!(
+                    "the port forward to {service} delivered no response from `{name}`: {cause}"
+                )
+            }
+            (None, None) => format!("`{name}` was not probed: {cause}"),
         })
     }
 

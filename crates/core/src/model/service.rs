@@ -39,8 +39,8 @@ pub(super) struct ServiceName {
     pub(super) host: String,
     /// False if a DNS server outside the site could have this name too.
     pub(super) is_certain: bool,
-    name: String,
-    namespace: Option<String>,
+    pub(super) name: String,
+    pub(super) namespace: Option<String>,
 }
 
 impl ServiceName {

@@ -24,6 +24,8 @@ pub fn check_access(
         let mut result = judge_responses(check, name, storage, log)?;
         if let Some(proxy) = log.proxy() {
             result.message = format!("{} (through the proxy {proxy})", result.message);
+        } else if log.forward.is_some() {
+            result.message = format!("{} (through a port forward)", result.message);
         }
         result
     };
@@ -62,7 +64,7 @@ fn judge_responses(
         let endpoint = storage.endpoint();
         let hint = if service::is_service(&endpoint, |_| false) {
             "only pods of its site resolve that name, such as those of `leeward init --cronjob`; \
-             if this is one, check that the Service exists"
+             if this is one, check that the Service exists and that the pod may use DNS"
         } else {
             "check this machine's route to it; if only pods have one, use `leeward init --cronjob`"
         };
@@ -109,7 +111,7 @@ fn suggest_fix(suspect: &Suspect, storage: &Storage) -> String {
             "put the server's CA into the Secret that `ca` of the target, or `s3.caBundle` of the storage, names"
         }
         (_, Remedy::Failover) => {
-            "start the server or correct its address; if only pods reach it, run the check inside the site"
+            "start the server or correct its address; if it works, check that no firewall or NetworkPolicy blocks this machine or pod"
         }
         _ => &suspect.advice.text,
     };

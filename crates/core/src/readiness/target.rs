@@ -5,7 +5,7 @@ use serde_json::Value;
 use super::{CheckKind, CheckResult, Health, Readiness, check_access, check_storage_class};
 use crate::model::backup::Storage;
 use crate::model::finding::{Finding, ids};
-use crate::model::probe::ProbeLog;
+use crate::model::probe::{ProbeFinding, ProbeLog};
 use crate::model::service::is_service;
 
 /// Returns a refusal if backups to `storage` would fail, a warning if this machine cannot tell, and
@@ -23,7 +23,9 @@ pub fn judge_target(
     ) {
         (Health::Works, _) if let Ok(key) = key => {
             // This machine resolves the Services of one site at most, which need not be the cluster's.
-            let caveat = if is_service(&storage.endpoint(), |_| false) {
+            let caveat = if log.forward.is_some() {
+                " (through a port forward)"
+            } else if is_service(&storage.endpoint(), |_| false) {
                 " (at the Service that this machine resolves)"
             } else {
                 ""
@@ -34,6 +36,11 @@ pub fn judge_target(
         (Health::Fails(_), Some(access)) => {
             let message = format!("backups would fail on {}", access.message);
             return Finding::refuse(ids::TARGET_UNUSABLE, message).optional_hint(access.hint);
+        }
+        (Health::CannotJudge(_), Some(access))
+            if log.contains(ProbeFinding::ProxyFailed) && log.proxy().is_none() =>
+        {
+            access.message
         }
         (Health::CannotJudge(_), Some(_)) if !log.has_reached_host => {
             format!("leeward's machine cannot reach {}", storage.endpoint())
@@ -126,6 +133,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::diagnose::Cause;
     use crate::model::finding::Level;
 
     #[test]
@@ -145,6 +153,26 @@ mod tests {
             let result = discount_service_probe(result.clone(), &storage, Some("shop"));
             assert_eq!(result.state, expected, "{url}");
         }
+    }
+
+    #[test]
+    fn a_service_without_pods_is_down_and_a_refused_forward_is_not() {
+        let mut outage = ProbeLog::default();
+        outage.push_service_outage("http://minio.s3.svc", "Service `s3/minio` has no ready pod");
+        let mut refused = ProbeLog::default();
+        refused.push_finding(
+            ProbeFinding::ProxyFailed,
+            "user `a` may not `get` `services`",
+        );
+
+        assert_eq!(
+            Health::from_probe(&outage),
+            Health::Fails(Cause::EndpointUnreachable)
+        );
+        assert_eq!(
+            Health::from_probe(&refused),
+            Health::CannotJudge(Cause::CannotTell)
+        );
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! Verifies the backups below a bucket URL, without Git and Kubernetes.
+//! Verifies the backups below a bucket URL, without Git and Backup objects.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -16,6 +16,7 @@ use crate::integrity::{
     cluster_in_name, pair_with_binlogs,
 };
 use crate::model::live::{ErrorReason, RequestError};
+use crate::model::port_forward::SiteAccess;
 use crate::report::{
     BackupVerificationReport, CheckedCluster, ClusterVerification, VerifiedBackup,
 };
@@ -34,6 +35,8 @@ pub(crate) struct UrlSource {
     pub(crate) region: Option<String>,
     pub(crate) verifies_tls: bool,
     pub(crate) restore: Option<RestoreRequest>,
+    /// The site that forwards a port, if a URL names a Service.
+    pub(crate) site: Option<SiteAccess>,
 }
 
 /// A bucket, and the path in it that a URL names.
@@ -197,8 +200,15 @@ fn open_urls(
         Some(pem) => TlsTrust::Bundle(pem),
         None => TlsTrust::System,
     };
-    let parse =
-        |flag, url| S3Location::from_url(flag, url, source.region.as_deref(), trust.clone());
+    let parse = |flag, url| {
+        let mut location =
+            S3Location::from_url(flag, url, source.region.as_deref(), trust.clone())?;
+        location
+            .endpoint
+            .set_namespace(request.cluster.as_deref().and_then(namespace_of));
+        location.endpoint.set_site(source.site.as_ref());
+        Ok::<_, Failure>(location)
+    };
     let open = |location: S3Location, keys: Option<&S3Credentials>| {
         let bucket = Rc::new(open_bucket(&location, keys, request)?);
         Ok::<_, Failure>(OpenUrl { location, bucket })
@@ -227,6 +237,12 @@ fn open_urls(
     Ok((backups, Some(open(location, keys.as_ref())?)))
 }
 
+/// Returns the namespace in `[ROOT:][NAMESPACE/]NAME`.
+fn namespace_of(selector: &str) -> Option<&str> {
+    let (namespace, _) = selector.rsplit(':').next()?.split_once('/')?;
+    Some(namespace)
+}
+
 /// Without `keys`, the bucket is read with the cloud credentials of this machine.
 fn open_bucket(
     location: &S3Location,
@@ -234,8 +250,13 @@ fn open_bucket(
     request: &VerificationRequest,
 ) -> Result<Bucket, Failure> {
     let open = |keys: &S3Credentials| {
-        Bucket::open(location, keys, request.timeout, request.options.now)
-            .map_err(|error| refused(error.message).optional_hint(error.hint))
+        Bucket::open(location, keys, request.timeout, request.options.now).map_err(|error| {
+            let failure = match error.reason {
+                ErrorReason::Unreachable | ErrorReason::CannotTell => external(error.message),
+                _ => refused(error.message),
+            };
+            failure.optional_hint(error.hint)
+        })
     };
     if let Some(keys) = keys {
         return open(keys);

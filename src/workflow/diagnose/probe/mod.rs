@@ -35,7 +35,8 @@ pub(super) fn probe_url(
         Some(pem) => TlsTrust::Bundle(pem),
         None => TlsTrust::System,
     };
-    let location = S3Location::parse(url, &options.region, trust)?;
+    let mut location = S3Location::parse(url, &options.region, trust)?;
+    location.endpoint.set_site(options.site.as_ref());
     let keys = match find_file(options, None) {
         Some(file) => Ok(read_keys(file)?),
         None => keys_from_environment().ok_or_else(|| NO_KEY.to_owned()),
@@ -97,6 +98,7 @@ pub(super) fn probe_declared_cluster(
 
     let probed = ProbedCluster {
         namespace: cluster.id.namespace.as_deref(),
+        site: None,
         spec: &cluster.backup,
         secrets: &StorageSecrets::new(),
     };
@@ -123,6 +125,7 @@ pub(super) fn probe_live_cluster(
         };
         let probed = ProbedCluster {
             namespace: Some(&observed.namespace),
+            site: options.site.as_ref(),
             spec: &cluster.backup,
             secrets: &StorageSecrets::new(),
         };
@@ -143,6 +146,7 @@ pub(super) fn probe_live_cluster(
 
     let probed = ProbedCluster {
         namespace: Some(&observed.namespace),
+        site: options.site.as_ref(),
         spec,
         secrets,
     };

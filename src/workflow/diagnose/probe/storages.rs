@@ -9,6 +9,7 @@ use crate::failure::{Failure, refused, usage};
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::live::ErrorReason;
 use crate::model::name::closest_name;
+use crate::model::port_forward::SiteAccess;
 use crate::model::probe::{ProbeFinding, ProbeLog};
 use crate::next::diagnose::URL_PLACEHOLDER;
 use crate::s3::{S3Location, StorageProbe, UnsupportedStorage, probe};
@@ -25,6 +26,8 @@ const TOKEN_NEEDS_TLS: &str =
 #[derive(Clone, Copy)]
 pub(super) struct ProbedCluster<'a> {
     pub(super) namespace: Option<&'a str>,
+    /// `None` if only Git was read.
+    pub(super) site: Option<&'a SiteAccess>,
     pub(super) spec: &'a BackupSpec,
     pub(super) secrets: &'a StorageSecrets,
 }
@@ -42,11 +45,7 @@ pub(super) fn probe_storages(
     subject: &mut DiagnosisSubject,
     now: Timestamp,
 ) -> anyhow::Result<Vec<LogInput>> {
-    let ProbedCluster {
-        namespace,
-        spec,
-        secrets,
-    } = cluster;
+    let ProbedCluster { spec, secrets, .. } = cluster;
     check_storage_names(spec, options, subject)?;
     if subject.storage.is_none() {
         subject.storage = failing_storage::from_logs(spec, logs);
@@ -61,7 +60,7 @@ pub(super) fn probe_storages(
         let may_write = failing.is_none_or(|name| name == storage.name);
         let test_object = test_object_name(options)?.filter(|_| may_write);
         // Storages with the same location and keys share a request.
-        let request = plan_probe(storage, namespace, &keys, test_object);
+        let request = plan_probe(storage, cluster, &keys, test_object);
         plans.push((
             storage,
             request.map(|request| add_request(&mut requests, request)),
@@ -146,7 +145,7 @@ fn check_storage_names(
 /// Returns the request for a storage, or a log that says why it cannot be probed.
 fn plan_probe(
     storage: &Storage,
-    namespace: Option<&str>,
+    cluster: ProbedCluster<'_>,
     sources: &StorageKeys,
     test_object: Option<String>,
 ) -> Result<StorageProbe, Box<ProbeLog>> {
@@ -160,7 +159,8 @@ fn plan_probe(
             log.followed_by(skipped_log("its settings are wrong"))
         }
     })?;
-    location.endpoint.set_namespace(namespace);
+    location.endpoint.set_namespace(cluster.namespace);
+    location.endpoint.set_site(cluster.site);
 
     let keys = match sources.credentials(None, storage) {
         Ok(keys) if keys.would_expose_token(&location) => Err(TOKEN_NEEDS_TLS.to_owned()),

@@ -319,6 +319,9 @@ fn parse_location(
     location
         .endpoint
         .set_namespace(cluster.map(|cluster| cluster.namespace));
+    location
+        .endpoint
+        .set_site(cluster.map(|cluster| cluster.client.site()));
     Ok(location)
 }
 

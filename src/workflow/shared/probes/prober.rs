@@ -14,6 +14,7 @@ use crate::memo::Memo;
 use crate::model::backup::Storage;
 use crate::model::finding::ids;
 use crate::model::live::{ErrorReason, RequestError};
+use crate::model::port_forward::SiteAccess;
 use crate::model::probe::ProbeLog;
 use crate::preview::restore::TlsProbe;
 use crate::readiness::{CheckKind, CheckResult, Health, KeyExpiry, Readiness, check_access};
@@ -33,8 +34,8 @@ pub(crate) struct Prober {
     cache: Arc<ProbeCache>,
     /// By context.
     storage_classes: Memo<Option<String>, ListResult>,
-    /// By the server and a digest of the access key.
-    key_expiries: Mutex<BTreeMap<(String, Vec<u8>), KeyExpiry>>,
+    /// By the server, its site and a digest of the access key.
+    key_expiries: Mutex<BTreeMap<(String, Option<SiteAccess>, Vec<u8>), KeyExpiry>>,
 }
 
 pub(crate) struct ProbedStorage {
@@ -170,7 +171,8 @@ impl Prober {
             return KeyExpiry::Unknown;
         };
         let digest = Sha256::digest(credentials.access_key.expose_secret());
-        let id = (probed.location.endpoint.server(), digest.to_vec());
+        let (server, site) = probed.location.endpoint.server_on_site();
+        let id = (server, site, digest.to_vec());
 
         // Decrypting a response takes 64 MiB, so the lock also keeps the requests in sequence.
         let mut known = self
