@@ -5,6 +5,7 @@
 //! collector reads. Anything that cannot be copied is listed with the reason.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 
 use jiff::Timestamp;
 
@@ -14,6 +15,7 @@ use crate::failure::refused;
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::name::parse_object_name;
 use crate::model::observed::ClusterState;
+use crate::model::port_forward::ServicePort;
 use crate::model::target::{SecretKeyRef, parse_prefix};
 use crate::render::copy::{
     BackupCopy, BinlogCopy, CopyRestore, CopyScript, Destination, Destinations, RcloneRemote,
@@ -79,7 +81,12 @@ pub(super) fn plan_copies(
         .map(std::path::absolute)
         .transpose()?;
 
-    let check_command = check_command(&remote, &format!("{namespace}/{cluster_name}"));
+    let mut check_command = check_command(&remote, &format!("{namespace}/{cluster_name}"));
+    if ServicePort::parse(&target.endpoint(), Some(namespace)).is_some() {
+        check_command = check_command
+            .optional_flag(Flag::CONTEXT, live.client.context())
+            .optional_flag(Flag::KUBECONFIG, kubeconfig.as_deref().map(Path::display));
+    }
     let script = CopyScript {
         cluster: format!("{namespace}/{cluster_name}"),
         target: target_name.to_owned(),

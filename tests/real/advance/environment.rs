@@ -330,7 +330,7 @@ impl<'a> TwoSiteEnv<'a> {
             .flat_map(|cluster| cluster["hints"].as_array().unwrap())
         {
             let line = hint.as_str().unwrap();
-            assert!(line.starts_with("kubectl delete "), "{line}");
+            assert!(line.contains("kubectl delete "), "{line}");
             self.run_with_rclone(line);
         }
     }

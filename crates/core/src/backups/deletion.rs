@@ -45,8 +45,7 @@ pub struct BackupDeletion {
     /// The number of successful backups whose data stays in the storage.
     pub orphaned_count: usize,
     pub command: SuggestedCommand,
-    /// The commands that delete what `command` leaves. They have to run after it, because a Backup
-    /// whose claim is gone can never be deleted (docs/internals/operator.md 12.16).
+    /// The commands that delete what `command` leaves. [`deletion_hint`] puts them in order.
     #[doc(hidden)]
     pub data_commands: Vec<SuggestedCommand>,
     /// Describes the times that no remaining backup restores, oldest first.
@@ -121,12 +120,21 @@ pub fn plan_deletions<'a>(
 
 /// Returns one shell line that runs all deletions, or `None` if there is none.
 pub fn deletion_hint(deletions: &[BackupDeletion]) -> Option<Hint> {
-    // The Backups come first, so that the storage is freed even on a machine without `rclone`.
-    let of_backups = deletions.iter().map(|deletion| &deletion.command);
-    let of_data = deletions
+    let (of_objects, of_claims): (Vec<_>, Vec<_>) = deletions
         .iter()
-        .flat_map(|deletion| &deletion.data_commands);
-    let commands: Vec<&SuggestedCommand> = of_backups.chain(of_data).collect();
+        .flat_map(|deletion| &deletion.data_commands)
+        .partition(|command| is_rclone_command(command));
+
+    // Only its Backup names the data of a backup, so it stays until its objects are gone. A claim has to
+    // outlive its Backup (docs/internals/operator.md 12.16), so its deletion is only tried beforehand.
+    let dry_runs: Vec<SuggestedCommand> = of_claims
+        .iter()
+        .map(|&command| command.clone().switch("--dry-run=server"))
+        .collect();
+    let mut commands = of_objects;
+    commands.extend(&dry_runs);
+    commands.extend(deletions.iter().map(|deletion| &deletion.command));
+    commands.extend(of_claims);
     match commands.as_slice() {
         [] => None,
         &[only] => Some(only.clone().into()),

@@ -1,57 +1,146 @@
 //! Builds the `rclone` commands that delete objects which the operator leaves in a bucket. They
 //! take their keys from the `AWS_*` variables.
 
+use std::collections::BTreeMap;
+
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::observed::BackupObject;
-use crate::suggestion::{SuggestedCommand, placeholder};
+use crate::model::port_forward::ServicePort;
+use crate::suggestion::{Arguments, SuggestedCommand, placeholder};
 
 const ENV_AUTH_FLAG: &str = "--s3-env-auth";
+
+/// Runs its arguments until the reader of the pipe signals the process id that it prints first. It
+/// always succeeds, because a shell with `pipefail` would take that signal for a failure.
+const START_FORWARD: &str = r#"echo $$; "$@" & trap "kill $!" HUP INT TERM; wait; true"#;
+/// Reads that id, and the local address that `kubectl port-forward` has chosen. A fixed port could
+/// belong to a forward to another site.
+const READ_FORWARD: &str = r#"read pid; trap "kill $pid 2>/dev/null" EXIT; read _ _ address _"#;
+
+/// The place of a cluster, from which a Service is reached.
+#[derive(Clone, Copy)]
+pub(crate) struct ClusterSite<'a> {
+    pub(crate) namespace: Option<&'a str>,
+    /// The flags that select the cluster's API server.
+    pub(crate) access_flags: &'a Arguments,
+}
 
 pub(super) fn is_rclone_command(command: &SuggestedCommand) -> bool {
     command.has_flag(ENV_AUTH_FLAG)
 }
 
-/// Returns a command that applies `operation` to `BUCKET/KEY` on the server of an S3 storage.
-pub(crate) fn rclone_command(operation: &str, storage: &Storage, path: &str) -> SuggestedCommand {
+/// Returns a command that applies `operation` to `BUCKET/KEY` on the server of an S3 storage. More
+/// flags of rclone can be appended.
+pub(crate) fn rclone_command(
+    operation: &str,
+    storage: &Storage,
+    path: &str,
+    site: ClusterSite<'_>,
+) -> SuggestedCommand {
     let (url, _) = storage.url_and_bucket();
+    let service = ServicePort::parse(&storage.endpoint(), site.namespace);
+    let is_always_forwarded = service.as_ref().is_some_and(|service| service.is_certain);
     let has_own_ca = storage.value.pointer("/s3/caBundle").is_some() && storage.verifies_tls();
-    SuggestedCommand::program("rclone")
+    let needs_ca = has_own_ca && !is_always_forwarded;
+
+    let program = match &service {
+        Some(service) => rclone_behind_forward(service, storage, site),
+        None => SuggestedCommand::program("rclone"),
+    };
+    program
         .operand(operation)
         .operand(format!(":s3:{path}"))
         .flag("--s3-provider", if url.is_some() { "Other" } else { "AWS" })
         .switch(ENV_AUTH_FLAG)
         .optional_flag("--s3-endpoint", url)
         .optional_flag("--s3-region", storage.string_field("region"))
-        .optional_flag("--ca-cert", has_own_ca.then(|| placeholder("FILE")))
+        .optional_flag("--ca-cert", needs_ca.then(|| placeholder("FILE")))
         .switch_if("--no-check-certificate", !storage.verifies_tls())
 }
 
+/// Returns a pipeline that runs rclone for as long as `kubectl port-forward` leads to the Service.
+fn rclone_behind_forward(
+    service: &ServicePort,
+    storage: &Storage,
+    site: ClusterSite<'_>,
+) -> SuggestedCommand {
+    let shell = |script: &str| {
+        SuggestedCommand::program("sh")
+            .flag("-c", script)
+            .operand("sh")
+    };
+    let forward = shell(START_FORWARD)
+        .operand("kubectl")
+        .operand("port-forward")
+        .operand(service.kubectl_target())
+        .operand(format!(":{}", service.port))
+        .flag("-n", &service.namespace)
+        .append(site.access_flags);
+
+    // No certificate names the local address. The API server has chosen the pod instead.
+    let local_flags = if storage.uses_plain_http() {
+        r#"--s3-endpoint "http://$address""#
+    } else {
+        r#"--s3-endpoint "https://$address" --no-check-certificate"#
+    };
+    let script = if service.is_certain {
+        format!(r#"{READ_FORWARD} && "$@" {local_flags}"#)
+    } else {
+        // Without such a Service, the name is an ordinary one.
+        format!(r#"{READ_FORWARD}; "$@" ${{address:+{local_flags}}}"#)
+    };
+    shell(&script).operand("rclone").piped_from(forward)
+}
+
 /// Returns the command that deletes the collector's files. It leaves subfolders and other files.
-pub(crate) fn delete_binlogs_command(storage: &Storage) -> SuggestedCommand {
+pub(crate) fn delete_binlogs_command(storage: &Storage, site: ClusterSite<'_>) -> SuggestedCommand {
     let (bucket, folder) = storage.binlog_folder();
-    rclone_command("delete", storage, &format!("{bucket}/{folder}/")).flag(
+    rclone_command("delete", storage, &format!("{bucket}/{folder}/"), site).flag(
         "--include",
         "/{binlog_*,last-binlog-set-*,gtid-binlog-cache.json}",
     )
 }
 
-/// Returns the command that deletes the objects of one backup, or `None` unless its destination is
-/// one that the operator would choose. Any other destination could match more than this backup.
-pub(super) fn delete_data_command(
-    backup: &BackupObject,
+/// Returns the folder and the name of a backup's objects, or `None` unless its destination is one
+/// that the operator would choose. Any other destination could match more than this backup.
+pub(super) fn locate_data<'a>(
+    backup: &'a BackupObject,
     spec: &BackupSpec,
-) -> Option<SuggestedCommand> {
+) -> Option<(&'a str, &'a str)> {
     let (folder, name) = backup.destination.strip_prefix("s3://")?.rsplit_once('/')?;
     let storage = backup.recorded_storage(spec);
     let is_in_storage = storage.location()? == format!("{}/{folder}", storage.endpoint());
     let is_literal = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | ':' | '.');
-    if !is_in_storage || !name.ends_with("-full") || !name.chars().all(is_literal) {
-        return None;
-    }
+    (is_in_storage && name.ends_with("-full") && name.chars().all(is_literal))
+        .then_some((folder, name))
+}
 
-    // The second pattern matches the manifests, `NAME.sst_info/` and the operator's marker files.
-    let command = rclone_command("delete", &storage, &format!("{folder}/"))
-        .flag("--include", format!("/{name}/**"))
-        .flag("--include", format!("/{name}.**"));
-    Some(command)
+/// Returns one command for each folder, which deletes the objects of the backups there.
+pub(super) fn delete_data_commands(
+    backups: &[&BackupObject],
+    spec: &BackupSpec,
+    access_flags: &Arguments,
+) -> Vec<SuggestedCommand> {
+    let mut filters: BTreeMap<SuggestedCommand, Arguments> = BTreeMap::new();
+    for backup in backups {
+        let Some((folder, name)) = locate_data(backup, spec) else {
+            continue;
+        };
+        let site = ClusterSite {
+            namespace: Some(&backup.meta.namespace),
+            access_flags,
+        };
+        let storage = backup.recorded_storage(spec);
+        let command = rclone_command("delete", &storage, &format!("{folder}/"), site);
+
+        // The second pattern matches the manifests, `NAME.sst_info/` and the operator's marker files.
+        let filter = filters.entry(command).or_default();
+        *filter = std::mem::take(filter)
+            .flag("--include", format!("/{name}/**"))
+            .flag("--include", format!("/{name}.**"));
+    }
+    filters
+        .into_iter()
+        .map(|(command, filter)| command.append(&filter))
+        .collect()
 }

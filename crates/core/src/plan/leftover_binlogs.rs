@@ -5,13 +5,14 @@
 
 use super::stage::cleanup::deletion_request;
 use super::{ClusterPlan, PlanSubject};
-use crate::backups::{DeletionDecision, delete_binlogs_command};
+use crate::backups::{ClusterSite, DeletionDecision, delete_binlogs_command};
 use crate::integrity::{CheckedBackup, Continuity};
 use crate::model::backup::Storage;
 use crate::model::cluster::Cluster;
 use crate::model::finding::{Finding, ids};
 use crate::model::incident::Stage;
 use crate::model::location_template::{has_variable, matches_template};
+use crate::suggestion::Arguments;
 
 /// A folder with binlogs whose storage a cleanup removes.
 pub struct LeftoverBinlogs<'a> {
@@ -73,6 +74,12 @@ fn is_about_held_backups(finding: &Finding) -> bool {
 impl LeftoverBinlogs<'_> {
     /// Adds the command that deletes the binlogs to `plan`, or the reason to keep them.
     pub fn add_to_plan(&self, plan: &mut ClusterPlan) {
+        self.add_with_access(plan, &Arguments::new());
+    }
+
+    /// Like [`Self::add_to_plan`]. `access_flags` select the site, if the storage is a Service.
+    #[doc(hidden)]
+    pub fn add_with_access(&self, plan: &mut ClusterPlan, access_flags: &Arguments) {
         let location = self.storage.binlog_location().unwrap_or_default();
         let reason = self
             .find_other_user(plan, &location)
@@ -85,7 +92,11 @@ impl LeftoverBinlogs<'_> {
             return;
         }
 
-        let command = delete_binlogs_command(self.storage);
+        let site = ClusterSite {
+            namespace: plan.cluster.id.namespace.as_deref(),
+            access_flags,
+        };
+        let command = delete_binlogs_command(self.storage, site);
         let refusal = plan
             .findings
             .iter_mut()

@@ -16,6 +16,8 @@ use serde::Serialize;
 use sha2::{Digest as _, Sha256};
 
 use super::template;
+use crate::model::location::Endpoint;
+use crate::model::port_forward::ServicePort;
 use crate::model::target::SecretKeyRef;
 
 #[doc(hidden)]
@@ -136,12 +138,60 @@ pub struct Destination {
     pub url_flag: String,
 }
 
+/// A remote that the script reaches through `kubectl port-forward`.
+#[derive(Serialize)]
+struct ForwardedRemote<'a> {
+    name: &'a str,
+    namespace: String,
+    /// The argument that selects the pods.
+    target: String,
+    port: u16,
+    /// Empty if the host may be an ordinary DNS name.
+    service_host: String,
+    uses_tls: bool,
+}
+
+#[derive(Serialize)]
+struct ScriptInput<'a> {
+    #[serde(flatten)]
+    script: &'a CopyScript,
+    forwards: Vec<ForwardedRemote<'a>>,
+}
+
+impl<'a> ForwardedRemote<'a> {
+    fn new(remote: &'a RcloneRemote, namespace: &str) -> Option<Self> {
+        let endpoint = Endpoint::parse(&remote.endpoint).ok()?;
+        let service = ServicePort::parse(endpoint.authority(), Some(namespace))?;
+        let (scheme, host_and_port) = endpoint.url().split_once("://")?;
+        let host = host_and_port
+            .split(':')
+            .next()
+            .filter(|_| service.is_certain);
+
+        Some(Self {
+            name: &remote.name,
+            target: service.kubectl_target(),
+            port: service.port,
+            service_host: host.unwrap_or_default().to_owned(),
+            uses_tls: scheme == "https",
+            namespace: service.namespace,
+        })
+    }
+}
+
 /// Returns the script.
 ///
 /// # Errors
 /// Fails if a value for a comment contains a control character.
 pub fn render_copy_script(copies: &CopyScript) -> anyhow::Result<String> {
-    Ok(String::from_utf8(template::render("copy.sh.j2", copies)?)?)
+    let remotes = copies.remotes.iter();
+    let input = ScriptInput {
+        script: copies,
+        forwards: remotes
+            .filter_map(|remote| ForwardedRemote::new(remote, &copies.namespace))
+            .collect(),
+    };
+    Ok(String::from_utf8(template::render("copy.sh.j2", &input)?)?)
 }
 
 /// Returns the SHA-256 of the sorted object names, one on each line. The script computes the same

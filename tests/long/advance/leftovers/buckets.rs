@@ -30,8 +30,7 @@ fn two_outages_in_a_row_end_with_the_original_files() {
 
         let world = &mut stored.world;
         for (site, cluster) in SITES.iter().zip(report.clusters()) {
-            let command =
-                format!("&& rclone delete :s3:dr/{site}/db/ {server} --include '/db-2026");
+            let command = format!("rclone delete :s3:dr/{site}/db/ {server} --include '/db-2026");
             assert_mentions(&cluster["hints"][0], &command);
             let command = format!("&& rclone delete :s3:dr/{site}/db/{folder}/ {server}");
             assert_mentions(&cluster["hints"][0], &command);

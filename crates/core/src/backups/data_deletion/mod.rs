@@ -9,7 +9,7 @@ use std::ops::RangeInclusive;
 use jiff::Timestamp;
 
 use super::deletion::{BackupDeletion, DeletionBlocker, plan_deletions};
-use super::rclone::delete_data_command;
+use super::rclone::{delete_data_commands, locate_data};
 use super::restore_points::{
     describe_periods, merge, possible_period, proven_periods, retention_end, subtract,
 };
@@ -199,6 +199,7 @@ impl DeletionRequest<'_> {
             .partition(|backup| deletion.names.contains(&backup.meta.name));
 
         let mut claims = Vec::new();
+        let mut in_buckets = Vec::new();
         for backup in &deleted {
             // Backups that start in the same second share their objects
             // (docs/internals/operator.md 12.2).
@@ -214,15 +215,17 @@ impl DeletionRequest<'_> {
             } else if self.owns_folders
                 && deletion.is_of_test_backups
                 && backup.data_finalizer(None).is_none()
-                && let Some(command) = delete_data_command(backup, self.spec)
+                && locate_data(backup, self.spec).is_some()
             {
-                deletion.data_commands.push(command);
+                in_buckets.push(*backup);
                 if backup.is_restorable() {
                     deletion.orphaned_count -= 1;
                     deletion.lost_count += 1;
                 }
             }
         }
+
+        deletion.data_commands = delete_data_commands(&in_buckets, self.spec, self.access_flags);
 
         // Whether a claim goes with its Backup depends on the finalizer and the operator's version.
         if let Some(backup) = deleted.first()

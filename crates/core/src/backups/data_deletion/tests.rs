@@ -275,6 +275,77 @@ fn deletes_data(backups: &[BackupObject], owns_folders: bool) -> bool {
     !deletions[0].data_commands.is_empty()
 }
 
+/// Returns the commands of the line that deletes test backups on a storage with these S3 settings.
+fn deletion_commands(s3: &Value, destinations: &[&str]) -> Vec<String> {
+    let spec = json!({"storages": {"new": {"type": "s3", "s3": s3}}});
+    let backups: Vec<BackupObject> = (1..)
+        .zip(destinations)
+        .map(|(number, destination)| {
+            failed_test_backup(&format!("test-{number}"), "new", destination)
+        })
+        .collect();
+    let request = DeletionRequest {
+        backups: &backups,
+        spec: &BackupSpec::from_value(&spec).unwrap(),
+        storages: &["new".to_owned()],
+        checked: &[],
+        owns_folders: true,
+        access_flags: &Arguments::new().flag("--context", "eu"),
+        now: day(25),
+    };
+    let DeletionDecision::Delete(deletions) = request.decide() else {
+        panic!("failed Backups need no check");
+    };
+
+    let line = crate::backups::deletion_hint(&deletions)
+        .unwrap()
+        .to_string();
+    line.split(" && kubectl ").map(str::to_owned).collect()
+}
+
+#[test]
+fn a_backup_is_deleted_only_after_its_objects_and_a_dry_run_for_its_claim() {
+    let destinations = ["s3://dr/a-full", "pvc/xb-test-2", "s3://dr/b-full"];
+
+    let commands = deletion_commands(&json!({"bucket": "dr"}), &destinations);
+
+    let claim = "delete persistentvolumeclaims xb-test-2 --ignore-not-found -n shop --context eu";
+    assert_eq!(
+        commands,
+        [
+            "rclone delete :s3:dr/ --s3-provider AWS --s3-env-auth --include '/a-full/**' --include '/a-full.**' --include '/b-full/**' --include '/b-full.**'",
+            &format!("{claim} --dry-run=server"),
+            "delete perconaxtradbclusterbackups.pxc.percona.com test-1 test-2 test-3 -n shop --context eu --ignore-not-found",
+            claim,
+        ]
+    );
+}
+
+#[test]
+fn objects_behind_a_service_are_deleted_through_a_forward_to_the_site() {
+    let command_for = |url: &str| {
+        let s3 = json!({"bucket": "dr", "endpointUrl": url, "caBundle": {"name": "ca", "key": "ca.crt"}});
+        deletion_commands(&s3, &["s3://dr/a-full"]).remove(0)
+    };
+
+    let short = command_for("https://minio:9000");
+    assert!(
+        short.contains("kubectl port-forward service/minio :9000 -n shop --context eu |"),
+        "{short}"
+    );
+    assert!(!short.contains("--ca-cert"), "{short}");
+
+    // This may be a DNS name, for which rclone needs the CA.
+    let ambiguous = command_for("https://minio.storage");
+    assert!(
+        ambiguous.contains("service/minio :443 -n storage"),
+        "{ambiguous}"
+    );
+    assert!(ambiguous.contains("--ca-cert FILE"), "{ambiguous}");
+
+    assert!(command_for("https://minio.b.example").starts_with("rclone delete "));
+}
+
 #[test]
 fn only_a_destination_of_the_operator_is_deleted() {
     for (destination, expected) in [

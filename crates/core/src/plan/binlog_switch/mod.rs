@@ -18,7 +18,7 @@ use cache::Freshness;
 use super::guard::find_different_setting;
 use super::request::PlanSubject;
 use super::stage::failback::{must_pause_pitr, proof_command};
-use crate::backups::rclone_command;
+use crate::backups::{ClusterSite, rclone_command};
 use crate::model::backup::Storage;
 use crate::model::finding::{Finding, Level, ids};
 use crate::model::incident::{Incident, Stage};
@@ -340,6 +340,10 @@ impl<'a> BinlogSwitch<'a> {
             return format!("delete `{path}` from storage `{}`", storage.name).into();
         }
 
-        rclone_command("deletefile", storage, &path).into()
+        let site = ClusterSite {
+            namespace: self.subject.current.id.namespace.as_deref(),
+            access_flags: &self.subject.access_flags,
+        };
+        rclone_command("deletefile", storage, &path, site).into()
     }
 }
