@@ -9,13 +9,16 @@ use super::generated_page::{assert_generated, read_page, table};
 const PAGE: &str = "configuration.md";
 
 /// The title of each section, and the JSON pointer to its object in the schema.
-const SECTIONS: [(&str, &str); 7] = [
+const SECTIONS: [(&str, &str); 10] = [
     ("Top-level fields", ""),
     ("Targets", "/$defs/TargetEntry"),
     ("CA certificate", "/$defs/CaEntry"),
     ("Clusters", "/$defs/ClusterEntry"),
     ("Helm values", "/$defs/HelmValuesEntry"),
     ("Drills", "/$defs/DrillSettings"),
+    ("Drill copy", "/$defs/CopyOverrides"),
+    ("Resources", "/$defs/CopyResources"),
+    ("Tolerations", "/$defs/Toleration"),
     ("SQL checks", "/$defs/SqlCheck"),
 ];
 

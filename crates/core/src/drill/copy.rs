@@ -48,6 +48,9 @@ const MYSQL_OPTIONS: &[&str] = &[
     "wsrep_max_ws_",
 ];
 
+/// The prefixes of the options that size the buffer pool for the cluster's own memory.
+const MEMORY_OPTIONS: &[&str] = &["innodb_buffer_pool_", "innodb_dedicated_server"];
+
 /// # Errors
 /// Refuses a cluster whose data is not on a volume claim.
 pub(super) fn build_copy(
@@ -69,13 +72,21 @@ pub(super) fn build_copy(
         claim["storageClassName"] = json!(class);
     }
 
+    let overrides = settings.pxc.clone().unwrap_or_default();
+    let unwanted_options = if overrides.has_resources() {
+        MEMORY_OPTIONS
+    } else {
+        &[]
+    };
+    let configuration = original["pxc"]["configuration"].as_str();
+
     let mut pxc = pick(&original["pxc"], PXC_FIELDS);
+    overrides.apply_to(&mut pxc);
     pxc["size"] = json!(1);
     pxc["volumeSpec"] = json!({"persistentVolumeClaim": claim});
     pxc["configuration"] = json!(filter_configuration(
-        original["pxc"]["configuration"]
-            .as_str()
-            .unwrap_or_default()
+        configuration.unwrap_or_default(),
+        unwanted_options
     ));
 
     let mut spec = pick(original, SPEC_FIELDS);
@@ -127,7 +138,7 @@ pub(super) fn pick(object: &Value, fields: &[&str]) -> Value {
     entries.collect::<Map<_, _>>().into()
 }
 
-fn filter_configuration(original: &str) -> String {
+fn filter_configuration(original: &str, unwanted_options: &[&str]) -> String {
     let mut lines = vec!["[mysqld]"];
     let mut is_server_section = false;
     for line in original.lines() {
@@ -138,11 +149,8 @@ fn filter_configuration(original: &str) -> String {
         }
 
         let option = normalized.trim_start_matches("loose_");
-        if is_server_section
-            && MYSQL_OPTIONS
-                .iter()
-                .any(|prefix| option.starts_with(prefix))
-        {
+        let is_among = |prefixes: &[&str]| prefixes.iter().any(|prefix| option.starts_with(prefix));
+        if is_server_section && is_among(MYSQL_OPTIONS) && !is_among(unwanted_options) {
             lines.push(line);
         }
     }

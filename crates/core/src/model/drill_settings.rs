@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::backup::Storage;
 use super::cluster::ClusterId;
+use super::drill_copy::CopyOverrides;
 use super::duration::format_duration;
 use super::location::{Endpoint, canonical_endpoint_in_region, mask_user_info};
 use super::name::{closest_cluster_name, parse_dns_label, parse_object_name};
@@ -52,6 +53,9 @@ pub struct DrillSettings {
     /// The `StorageClass` of the copy's volume. The default is that of the cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub storage_class: Option<String>,
+    /// The size and the place of the copy. The default is that of the cluster.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) pxc: Option<CopyOverrides>,
     /// The clusters that get no drill, as `[ROOT:][NAMESPACE/]NAME`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     exclude: Vec<String>,
@@ -173,6 +177,7 @@ impl DrillSettings {
         if let Some(class) = &self.storage_class {
             parse_object_name("storageClass", class).map_err(|failure| failure.hint(NAME_HINT))?;
         }
+        self.pxc.iter().try_for_each(CopyOverrides::validate)?;
 
         validate_duration("every", self.every.as_deref(), &INTERVALS, "7d")?;
         validate_duration("timeout", self.timeout.as_deref(), &TIMEOUTS, "4h")?;

@@ -20,12 +20,35 @@ fn invalid_settings_are_refused_with_a_hint() {
         "namespace: a, sql: [{name: a, query: x}, {name: a, query: y}]",
         "namespace: a, sql: [{name: 'a,b', query: x}]",
         &long_query,
+        "namespace: a, pxc: {resources: {requests: {memroy: 1Gi}}}",
+        "namespace: a, pxc: {resources: {limits: {memory: 4GB}}}",
+        "namespace: a, pxc: {resources: {limits: {cpu: [1]}}}",
+        "namespace: a, pxc: {resources: {requests: {cpu: 2}, limits: {cpu: 1500m}}}",
+        "namespace: a, pxc: {nodeSelector: {pool: 'a b'}}",
+        "namespace: a, pxc: {tolerations: [{value: batch}]}",
+        "namespace: a, pxc: {tolerations: [{key: a, operator: Exists, value: batch}]}",
     ] {
         let failure = Config::parse(&format!("version: 1\ndrill: {{{fields}}}")).unwrap_err();
         assert!(
             failure.hint.is_some() && !failure.message.contains("sesame"),
             "{failure:?}"
         );
+    }
+}
+
+#[test]
+fn no_override_can_connect_the_copy_to_production() {
+    for field in [
+        "configuration: wsrep_cluster_address=gcomm://db",
+        "replicationChannels: []",
+        "volumeSpec: {}",
+        "serviceAccountName: operator",
+        "labels: {}",
+        "expose: {}",
+        "resources: {claims: []}",
+    ] {
+        let text = format!("version: 1\ndrill: {{namespace: a, pxc: {{{field}}}}}");
+        assert!(Config::parse(&text).is_err(), "{field}");
     }
 }
 
