@@ -4,9 +4,7 @@ use std::time::{Duration, Instant};
 
 use super::namespace::{DrillNamespace, request_failure};
 use super::scope::Scope;
-use crate::drill::{
-    BackupAfterFailure, BackupEvidence, DrillObjects, DrillPlan, DrillSource, diagnose_restore,
-};
+use crate::drill::{BackupAfterFailure, DrillObjects, DrillPlan, DrillSource, diagnose_restore};
 use crate::errors::to_failure;
 use crate::failure::Failure;
 use crate::integrity::CheckedBackup;
@@ -63,8 +61,17 @@ impl DrilledCluster<'_> {
         let classes = list_storage_classes(namespace.client()).map_err(request_failure)?;
         source.check_site(&missing_secrets, &classes, self.scope.settings)?;
 
-        let evidence = self.read_bucket(namespace, &source);
-        Ok(DrillPlan::new(source, &evidence)?)
+        let mut checker = self.new_checker();
+        let evidence = checker.collect_evidence(self.storages(namespace, &source), &source.backup);
+        let plan = DrillPlan::new(source, &evidence)?;
+
+        // This follows the listings, because the response to a HEAD request explains no error.
+        let storages = self.storages(namespace, &plan.source);
+        plan.check_buckets(|storage, name| {
+            let bucket = checker.open(storages, storage, name);
+            bucket.is_ok_and(|bucket| bucket.denies_head())
+        })?;
+        Ok(plan)
     }
 
     /// Never fails, because a read that keeps failing must not keep the copy alive.
@@ -93,9 +100,13 @@ impl DrilledCluster<'_> {
         }
 
         let source = self.select(&state, &backups)?;
+        let storages = self.storages(namespace, &source);
+        let evidence = self
+            .new_checker()
+            .collect_evidence(storages, &source.backup);
         Ok(BackupAfterFailure::Checked(CheckedBackup {
             name: name.to_owned(),
-            restorability: self.read_bucket(namespace, &source).restorability,
+            restorability: evidence.restorability,
         }))
     }
 
@@ -138,21 +149,23 @@ impl DrilledCluster<'_> {
         DrillSource::select(state, backups, operator, self.scope.settings)
     }
 
-    fn read_bucket(
-        &self,
-        namespace: &mut DrillNamespace<'_>,
-        source: &DrillSource,
-    ) -> BackupEvidence {
+    fn new_checker(&self) -> BackupChecker {
         // The key exists only for drills, so it does not depend on `readSecrets`.
         let keys = StorageKeys::new(true, self.scope.request.build.timeout);
-        let storages = ClusterStorages::detached(
+        BackupChecker::new(keys, CheckOptions::quick(self.scope.clock.now()))
+            .until(Instant::now() + VERIFICATION_LIMIT)
+    }
+
+    fn storages<'a>(
+        &'a self,
+        namespace: &'a mut DrillNamespace<'_>,
+        source: &'a DrillSource,
+    ) -> ClusterStorages<'a> {
+        ClusterStorages::detached(
             namespace.client(),
             &self.scope.settings.namespace,
             &source.spec,
             source.versions,
-        );
-        BackupChecker::new(keys, CheckOptions::quick(self.scope.clock.now()))
-            .until(Instant::now() + VERIFICATION_LIMIT)
-            .collect_evidence(storages, &source.backup)
+        )
     }
 }

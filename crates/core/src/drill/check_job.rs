@@ -4,7 +4,7 @@ use jiff::Timestamp;
 use serde_json::{Value, json};
 
 use super::copy::pick;
-use super::diagnosis::{AFTER_PASSWORD_CHANGE, LOGIN_DENIED, TAKE_BACKUP};
+use super::diagnosis::{AFTER_LOST_COPY, AFTER_PASSWORD_CHANGE, LOGIN_DENIED, TAKE_BACKUP};
 use super::objects::{
     INSTANCE_LABEL, OPERATOR_JOBS, REPLAY_JOB, STATEFUL_SET, dependent_metadata, is_owned_by,
 };
@@ -130,12 +130,7 @@ fn restore_period(
     restore: &Value,
     check_job: &Value,
 ) -> Option<(Timestamp, Timestamp)> {
-    let end_of = |name| {
-        objects.job(name)?["status"]["completionTime"]
-            .as_str()?
-            .parse()
-            .ok()
-    };
+    let end_of = |name| objects.completion_time(name);
     let end = OPERATOR_JOBS.into_iter().filter_map(end_of).max();
     Meta::from_object(restore)
         .created_at
@@ -177,10 +172,7 @@ fn report_incomplete(mysql_error: Option<u16>) -> DrillFailure {
     };
     let (fault, hint) = match mysql_error {
         Some(LOGIN_DENIED) => (Fault::Setup, AFTER_PASSWORD_CHANGE),
-        Some(_) => (
-            Fault::Unknown,
-            "check that pods in the drill namespace can reach each other",
-        ),
+        Some(_) => (Fault::Unknown, AFTER_LOST_COPY),
         None => (
             Fault::Setup,
             "make sure that nothing evicts or deletes pods in the drill namespace",

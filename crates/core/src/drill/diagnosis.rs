@@ -20,6 +20,8 @@ pub(super) const GRANT_READ_ACCESS: &str =
 pub(super) const CORRECT_KEY: &str = "correct the Secret in the drill namespace, without quotes around its values; if this server needs another key, name its Secret in `drill.endpointSecrets`";
 pub(super) const AFTER_PASSWORD_CHANGE: &str =
     "if a system password was changed after the backup, repeat the drill after the next backup";
+/// The replay brings back a password of production, with which the copy's probes fail.
+pub(super) const AFTER_LOST_COPY: &str = "if the password of `monitor` or another system user was changed after the backup, repeat the drill after the next backup; otherwise check that the copy's pod stays ready, and that pods in the drill namespace can reach each other";
 
 /// MySQL's `ER_ACCESS_DENIED_ERROR`.
 pub(super) const LOGIN_DENIED: u16 = 1045;
@@ -82,7 +84,7 @@ pub fn diagnose_restore(
         Some(Explanation::new(
             Fault::Setup,
             "a pod ran out of memory",
-            "raise the memory in the cluster's `pxc.resources`, which the copy inherits",
+            "give the copy more memory with `drill.pxc.resources` in leeward.yaml",
         ))
     } else if mysql_error == Some(LOGIN_DENIED) {
         Some(Explanation::new(

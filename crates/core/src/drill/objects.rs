@@ -1,5 +1,6 @@
 //! The objects in the drill namespace, and the rules for which of them belong to a drill.
 
+use jiff::Timestamp;
 use serde_json::{Value, json};
 
 use crate::failure::Failure;
@@ -85,6 +86,12 @@ impl DrillObjects {
 
     pub(super) fn job(&self, name: &str) -> Option<&Value> {
         find(&self.jobs, name)
+    }
+
+    /// Returns when a Job has succeeded.
+    pub(super) fn completion_time(&self, job: &str) -> Option<Timestamp> {
+        let time = self.job(job)?["status"]["completionTime"].as_str()?;
+        time.parse().ok()
     }
 
     fn claim(&self) -> Option<&Value> {

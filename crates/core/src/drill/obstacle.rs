@@ -2,13 +2,16 @@
 
 use jiff::{SignedDuration, Timestamp};
 
-use super::objects::{STATEFUL_SET, is_drill_job};
+use super::diagnosis::AFTER_LOST_COPY;
+use super::objects::{REPLAY_JOB, STATEFUL_SET, is_drill_job};
 use super::{DrillCause, DrillObjects, install_operator_command};
 use crate::model::drill::{DrillFailure, Fault};
 use crate::model::observed::{ClusterState, Meta, ObservedEvent, PodState};
 
 /// The time in which a controller reacts, or a quota is recounted.
 const REACTION_LIMIT: SignedDuration = SignedDuration::from_mins(3);
+/// The time in which the operator finds a backup in its bucket, even after some errors.
+const VALIDATION_LIMIT: SignedDuration = SignedDuration::from_mins(5);
 /// The time in which a pod starts, even if it needs a new node.
 const START_LIMIT: SignedDuration = SignedDuration::from_mins(20);
 
@@ -32,6 +35,9 @@ pub(super) fn find_obstacle(objects: &DrillObjects, now: Timestamp) -> Option<Dr
     {
         return Some(DrillFailure::rejected(&message));
     }
+    if let Some(failure) = find_stalled_restore(objects, now) {
+        return Some(failure);
+    }
 
     let is_overdue = |meta: &Meta| has_elapsed(START_LIMIT, meta.created_at, now);
     let reason = if copy.is_in_error() && objects.restore().is_none() && is_overdue(&copy.meta) {
@@ -48,8 +54,37 @@ pub(super) fn find_obstacle(objects: &DrillObjects, now: Timestamp) -> Option<Dr
     Some(DrillCause::PodNotStarted.failure(
         Fault::Setup,
         reason,
-        "the drill namespace needs room for one more database pod, and access to its images and storage class",
+        "the drill namespace needs room for one more database pod, and access to its images and storage class; `drill.pxc` in leeward.yaml sets the pod's size and nodes",
     ))
+}
+
+/// Recognizes the states in which the operator retries forever, and reports nothing in the Restore.
+fn find_stalled_restore(objects: &DrillObjects, now: Timestamp) -> Option<DrillFailure> {
+    let restore = objects.restore()?;
+    let meta = Meta::from_object(restore);
+    let replayed_at = objects.completion_time(REPLAY_JOB);
+
+    match restore["status"]["state"].as_str()? {
+        "Starting" if has_elapsed(VALIDATION_LIMIT, meta.created_at, now) => {
+            Some(DrillCause::StorageUnreadable.failure(
+                Fault::Setup,
+                "the Restore stays in state `Starting`, so the operator seems unable to read the bucket",
+                format!(
+                    "find the error in the log of the operator that watches namespace `{}`; its pod must reach the storage and trust its certificate",
+                    meta.namespace
+                ),
+            ))
+        }
+        // The copy keeps running after the replay, so it needs no time for a recovery.
+        "Starting Cluster" if has_elapsed(START_LIMIT, replayed_at, now) => {
+            Some(DrillCause::RestoreFailed.failure(
+                Fault::Unknown,
+                "the copy does not become ready after the replay of the binlogs",
+                AFTER_LOST_COPY,
+            ))
+        }
+        _ => None,
+    }
 }
 
 /// Returns the reason why a pod of the drill does not run yet, however recent it is.

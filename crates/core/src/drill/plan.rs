@@ -10,10 +10,12 @@ use super::diagnosis::{CORRECT_KEY, GRANT_READ_ACCESS, TAKE_BACKUP};
 use super::objects::dependent_metadata;
 use super::{DrillCause, DrillSource};
 use crate::integrity::{GtidSet, Restorability};
+use crate::model::backup::Storage;
 use crate::model::drill::{DrillFailure, Fault, NAME};
 use crate::model::live::ErrorReason;
 use crate::model::object::{PXC_GROUP, RESTORE_KIND};
 use crate::render::copy::RestoreSource;
+use crate::verify::BackupDestination;
 
 const EXPECTATION_ANNOTATION: &str = "leeward/drill-expectation";
 
@@ -102,6 +104,41 @@ impl DrillPlan {
         })
     }
 
+    /// Fails if the key may read the objects, but not send the `HeadBucket` with which the operator
+    /// and its recoverer begin. `denies_head` sends that request for a bucket on a storage.
+    pub fn check_buckets(
+        &self,
+        mut denies_head: impl FnMut(&Storage, &str) -> bool,
+    ) -> Result<(), DrillFailure> {
+        let DrillSource { backup, spec, .. } = &self.source;
+        let backup_storage = backup.recorded_storage(spec);
+        let of_backup = BackupDestination::parse(&backup.destination)
+            .map(|destination| (&backup_storage, destination.bucket));
+        let of_binlogs = self
+            .replayed_storage()
+            .map(|storage| (storage, storage.binlog_folder().0));
+
+        for (storage, bucket) in of_backup.into_iter().chain(of_binlogs) {
+            let is_checked = storage.value["s3"]["skipBucketExistsCheck"] != true;
+            if is_checked && denies_head(storage, &bucket) {
+                let secret = storage
+                    .string_field("credentialsSecret")
+                    .unwrap_or_default();
+                return Err(DrillCause::StorageUnreadable.failure(
+                    Fault::Setup,
+                    format!("the key in Secret `{secret}` may not send `HeadBucket` for bucket `{bucket}`, which the operator does before a restore"),
+                    "allow the drill's key `s3:ListBucket` on the whole bucket, without a condition on the prefix",
+                ));
+            }
+        }
+        Ok(())
+    }
+
+    fn replayed_storage(&self) -> Option<&Storage> {
+        let storage = self.source.binlog_storage();
+        storage.filter(|_| self.replays_binlogs)
+    }
+
     pub fn build_restore(&self, copy: &Value) -> Value {
         let DrillSource {
             backup,
@@ -123,11 +160,7 @@ impl DrillPlan {
             RestoreSource::new(&backup.recorded_storage(backup_spec), folder).to_value();
         spec["backupSource"]["destination"] = json!(backup.destination);
 
-        if let Some(storage) = self
-            .source
-            .binlog_storage()
-            .filter(|_| self.replays_binlogs)
-        {
+        if let Some(storage) = self.replayed_storage() {
             let (bucket, folder) = storage.binlog_folder();
             let binlogs =
                 RestoreSource::new(storage, format!("{bucket}/{folder}").trim_end_matches('/'));

@@ -4,7 +4,7 @@ use jiff::SignedDuration;
 use serde_json::json;
 
 use super::commands::{DrillReport, run};
-use super::environment::{DRILL, DrillEnv, HOME, KEY_ON_A, US};
+use super::environment::{DRILL, DrillEnv, HOME, KEY_ON_A, POLICY, US, read_only_statements};
 use super::pods::Job;
 use crate::support::exit_code::{FOUND, REFUSED};
 use crate::testbed::operator::START_TIMEOUT;
@@ -19,6 +19,7 @@ pub(crate) fn names_each_fault_and_spares_other_clusters(testbed: &Testbed) {
     let production = env.production_state();
 
     refuses_a_missing_secret(&env);
+    refuses_a_key_that_lists_only_a_prefix(&env);
     for resource in ["pods", "requests.storage"] {
         fails_for_a_full_quota(&mut env, resource);
     }
@@ -42,6 +43,20 @@ fn refuses_a_missing_secret(env: &DrillEnv<'_>) {
     assert!(message.contains(KEY_ON_A), "{message}");
     env.check_nothing_left().unwrap();
     env.store_key(KEY_ON_A);
+}
+
+fn refuses_a_key_that_lists_only_a_prefix(env: &DrillEnv<'_>) {
+    let storage = &env.incident().storage_a;
+    let mut statements = read_only_statements();
+    statements[0]["Condition"] = json!({"StringLike": {"s3:prefix": ["?*"]}});
+    storage.set_policy(POLICY, &statements).unwrap();
+
+    let report = env.drill_now();
+
+    let message = report.assert_cause(HOME, "storage-unreadable", "setup");
+    assert!(message.contains("HeadBucket"), "{message}");
+    env.check_nothing_left().unwrap();
+    storage.set_policy(POLICY, &read_only_statements()).unwrap();
 }
 
 fn fails_for_a_full_quota(env: &mut DrillEnv<'_>, resource: &str) {

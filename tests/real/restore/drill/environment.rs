@@ -31,6 +31,8 @@ pub(super) const US: &str = "us";
 /// The Secret with the key for A.
 pub(super) const KEY_ON_A: &str = "leeward-drill-key";
 const KEY_ON_B: &str = "key-on-b";
+/// The policy of both keys.
+pub(super) const POLICY: &str = "drill";
 const SECRET_KEY: &str = "sesame-only-reads";
 
 /// Adds a row that no output may show.
@@ -259,16 +261,17 @@ impl<'a> DrillEnv<'a> {
     }
 }
 
-fn create_read_only_key(storage: &S3Server, access_key: &str) {
+pub(super) fn read_only_statements() -> Value {
     let bucket = format!("arn:aws:s3:::{BUCKET}");
-    let statements = json!([
+    json!([
         {"Effect": "Allow", "Action": ["s3:ListBucket"], "Resource": [bucket]},
         {"Effect": "Allow", "Action": ["s3:GetObject"], "Resource": [format!("{bucket}/*")]},
-    ]);
-    storage.set_policy("drill", &statements).unwrap();
-    storage
-        .create_user(access_key, SECRET_KEY, "drill")
-        .unwrap();
+    ])
+}
+
+fn create_read_only_key(storage: &S3Server, access_key: &str) {
+    storage.set_policy(POLICY, &read_only_statements()).unwrap();
+    storage.create_user(access_key, SECRET_KEY, POLICY).unwrap();
 }
 
 /// Asserts that `text` has neither the private row nor a secret key, which share one word.

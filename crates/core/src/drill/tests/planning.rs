@@ -242,3 +242,70 @@ fn kubernetes_does_not_expand_a_query() {
 
     assert!(job.to_string().contains("SELECT '$$(MYSQL_PWD)'"));
 }
+
+/// Plans the drill of a large cluster on dedicated nodes.
+fn plan_with_overrides(overrides: &str) -> DrillPlan {
+    let mut cluster = production();
+    let pxc = &mut cluster["spec"]["pxc"];
+    pxc["resources"] = json!({"requests": {"cpu": "8", "memory": "32Gi"}});
+    pxc["nodeSelector"] = json!({"pool": "databases"});
+    pxc["tolerations"] = json!([{"key": "databases"}]);
+    pxc["configuration"] = json!(
+        "[mysqld]\ninnodb-buffer-pool-size=24G\ninnodb_dedicated_server=ON\ninnodb_page_size=8k"
+    );
+
+    let source = DrillSource::select(
+        &ClusterState::from_value(&cluster),
+        &[backup("nightly", "main", -600)],
+        None,
+        &settings(&format!("pxc: {{{overrides}}}")),
+    );
+    DrillPlan::new(source.unwrap(), &evidence()).unwrap()
+}
+
+#[test]
+fn other_resources_replace_the_inherited_ones_and_the_buffer_pool() {
+    let plan = plan_with_overrides("resources: {requests: {cpu: 0.5}, limits: {memory: 4Gi}}");
+
+    let copy = &plan.source.copy;
+    let pxc = &copy["spec"]["pxc"];
+    let expected = json!({"requests": {"cpu": "0.5"}, "limits": {"memory": "4Gi"}});
+    assert_eq!(pxc["resources"], expected);
+    assert_eq!(plan.build_restore(copy)["spec"]["resources"], expected);
+    assert_eq!(
+        pxc["configuration"],
+        "[mysqld]\ninnodb_page_size=8k\nevent_scheduler=DISABLED\n"
+    );
+    assert_eq!(pxc["nodeSelector"], json!({"pool": "databases"}));
+}
+
+#[test]
+fn other_nodes_apply_to_the_copy_and_its_check() {
+    let plan = plan_with_overrides("nodeSelector: {example.com/kind: batch}, tolerations: []");
+
+    let copy = &plan.source.copy;
+    let job = build_check_job(copy, &plan.expectation, &[]);
+    for pod in [&copy["spec"]["pxc"], &job["spec"]["template"]["spec"]] {
+        assert_eq!(pod["nodeSelector"], json!({"example.com/kind": "batch"}));
+        assert_eq!(pod["tolerations"], json!([]));
+    }
+    let configuration = copy["spec"]["pxc"]["configuration"].as_str().unwrap();
+    assert!(configuration.contains("size=24G"), "{configuration}");
+}
+
+#[test]
+fn the_key_needs_head_bucket_wherever_the_operator_sends_it() {
+    for (storage, bucket) in [("main", "pxc"), ("logs", "binlogs")] {
+        let mut cluster = production();
+        cluster["spec"]["backup"]["storages"]["logs"]["s3"]["bucket"] = json!("binlogs/db");
+        let check = |cluster: &_| plan(cluster).check_buckets(|_, name| name == bucket);
+
+        let failure = check(&cluster).unwrap_err();
+        assert_eq!(summarize(&failure), ("storage-unreadable", Fault::Setup));
+        assert!(failure.message.contains(&format!("`{bucket}`")));
+
+        let s3 = &mut cluster["spec"]["backup"]["storages"][storage]["s3"];
+        s3["skipBucketExistsCheck"] = json!(true);
+        assert_eq!(check(&cluster), Ok(()));
+    }
+}

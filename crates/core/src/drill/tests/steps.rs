@@ -226,6 +226,7 @@ fn a_lasting_obstacle_ends_the_drill_early() {
     for (site, limit, cause) in [
         (Site::with_copy(""), 3, "namespace-unwatched"),
         (Site::with_copy("error"), 20, "pod-not-started"),
+        (Site::with_restore("Starting"), 10, "storage-unreadable"),
         (unscheduled, 20, "pod-not-started"),
         (
             with_rejection(Site::with_copy("initializing"), 1),
@@ -251,6 +252,21 @@ fn an_unwatched_namespace_gets_an_operator_without_rights_elsewhere() {
          `helm install drill-operator pxc-operator --repo https://percona.github.io/percona-helm-charts/ \
          --version VERSION --skip-crds --namespace drills --kube-context CONTEXT`"
     );
+}
+
+#[test]
+fn a_copy_that_is_lost_after_the_replay_may_have_a_changed_password() {
+    let mut unready = Site::with_restore("Starting Cluster");
+    assert!(matches!(unready.step(37), Step::Wait { .. }));
+
+    for site in [&unready, &Site::with_verdict("error 2005\nerror 2005")] {
+        let hint = site.result(38).unwrap_err().hint.unwrap().to_string();
+        assert!(hint.contains("password of `monitor`"), "{hint}");
+    }
+
+    // Without a replay, this state includes the first start on the restored data.
+    unready.objects.jobs.pop();
+    assert!(matches!(unready.step(200), Step::Wait { .. }));
 }
 
 #[test]
