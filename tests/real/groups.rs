@@ -799,6 +799,14 @@ const STORAGES_TESTS: &[RealTest] = &[
 /// Tests with real pods. Each starts its own node.
 const NODE_TESTS: &[RealTest] = &[
     test!(
+        node::story::the_guide_sets_up_a_cronjob_that_handles_an_incident,
+        [KUBELET, NODE, NODE_MINIO, NODE_OPERATOR, FLUX]
+    ),
+    test!(
+        node::setup_faults::the_script_says_why_the_check_does_not_pass,
+        [KUBELET, NODE, NODE_MINIO, NODE_OPERATOR, FLUX]
+    ),
+    test!(
         node::outside::commands_forward_a_port_by_themselves,
         [KUBELET, NODE, NODE_MINIO, NODE_OPERATOR]
     ),

@@ -9,3 +9,6 @@ pub(crate) mod drill;
 pub(crate) mod environment;
 pub(crate) mod isolation;
 pub(crate) mod outside;
+pub(crate) mod setup_faults;
+mod site;
+pub(crate) mod story;

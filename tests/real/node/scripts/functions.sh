@@ -1,4 +1,4 @@
-# shellcheck shell=bash
+#!/usr/bin/env bash
 # The settings and functions that the node's scripts share. The caller sets $scripts to this folder.
 # shellcheck disable=SC2034,SC2154
 
