@@ -48,7 +48,7 @@ const SMOKE: Workload = Workload {
     history: 5000,
 };
 
-struct TimedCommand {
+pub(crate) struct TimedCommand {
     name: String,
     command: Command,
     expected_output: String,
@@ -97,12 +97,8 @@ impl Benchmark<'_> {
     }
 
     fn time_deep_check(&self) {
-        let mut data = vec![0; CHUNK_BYTES];
-        fastrand::Rng::with_seed(1).fill(&mut data);
-        let chunks = vec![data; self.workload.large_chunks];
-        let files = BackupFiles::new(1).with_chunks("shop/large.ibd", chunks);
-        self.store.upload(&files.objects(&format!("deep/{BACKUP}")));
-        drop(files);
+        self.store
+            .upload(&large_backup("deep", self.workload.large_chunks));
 
         self.compare(
             &format!(
@@ -179,26 +175,39 @@ impl Benchmark<'_> {
         TimedCommand::new(name, command, "xtrabackup_tablespaces")
     }
 
-    /// Runs both commands in turns, and prints their times relative to `baseline`.
-    #[expect(clippy::print_stdout, reason = "the report of a benchmark")]
     fn compare(&self, title: &str, baseline: TimedCommand, measured: TimedCommand) {
-        let mut commands = [baseline, measured];
-        for _ in 0..self.workload.runs {
-            commands.iter_mut().for_each(TimedCommand::run);
-        }
-
-        println!("{title}, {} runs in turns", self.workload.runs);
-        let (_, baseline_median) = commands[0].min_and_median();
-        for timed in &commands {
-            let (min, median) = timed.min_and_median();
-            println!(
-                "  {:<32} min {min:>6.2} s, median {median:>6.2} s, {:>5.2} x; peak {} MiB",
-                timed.name,
-                median / baseline_median,
-                timed.peak_kibibytes >> 10
-            );
-        }
+        compare(title, self.workload.runs, baseline, measured);
     }
+}
+
+/// Runs both commands in turns, and prints their times relative to `baseline`.
+#[expect(clippy::print_stdout, reason = "the report of a benchmark")]
+pub(crate) fn compare(title: &str, runs: usize, baseline: TimedCommand, measured: TimedCommand) {
+    let mut commands = [baseline, measured];
+    for _ in 0..runs {
+        commands.iter_mut().for_each(TimedCommand::run);
+    }
+
+    println!("{title}, {runs} runs in turns");
+    let (_, baseline_median) = commands[0].min_and_median();
+    for timed in &commands {
+        let (min, median) = timed.min_and_median();
+        println!(
+            "  {:<32} min {min:>6.2} s, median {median:>6.2} s, {:>5.2} x; peak {} MiB",
+            timed.name,
+            median / baseline_median,
+            timed.peak_kibibytes >> 10
+        );
+    }
+}
+
+/// Returns a backup with one table of `chunks` full chunks.
+pub(crate) fn large_backup(folder: &str, chunks: usize) -> Objects {
+    let mut data = vec![0; CHUNK_BYTES];
+    fastrand::Rng::with_seed(1).fill(&mut data);
+
+    let files = BackupFiles::new(1).with_chunks("shop/large.ibd", vec![data; chunks]);
+    files.objects(&format!("{folder}/{BACKUP}"))
 }
 
 /// Returns a backup, followed by one binlog a minute with one transaction each.
@@ -217,7 +226,7 @@ pub(super) fn backup_with_binlogs(folder: &str, count: i64) -> Objects {
 }
 
 impl TimedCommand {
-    fn new(name: String, mut command: Command, expected_output: &str) -> Self {
+    pub(crate) fn new(name: String, mut command: Command, expected_output: &str) -> Self {
         command
             .stdin(Stdio::null())
             .stdout(Stdio::piped())
@@ -265,6 +274,11 @@ impl TimedCommand {
 /// would include the memory of this process, which the child has until `exec`.
 fn watch_peak_memory(pid: u32) -> u64 {
     let read_peak = || {
+        // On a node, the program is the child of `nsenter`.
+        let children = std::fs::read_to_string(format!("/proc/{pid}/task/{pid}/children"));
+        let child = children.ok().and_then(|list| list.trim().parse().ok());
+        let pid = child.unwrap_or(pid);
+
         let status = std::fs::read_to_string(format!("/proc/{pid}/status")).ok()?;
         let value = status
             .lines()
@@ -274,7 +288,7 @@ fn watch_peak_memory(pid: u32) -> u64 {
 
     let mut peak = 0;
     while let Some(current) = read_peak() {
-        peak = current;
+        peak = peak.max(current);
         thread::sleep(MEMORY_POLL_INTERVAL);
     }
     peak

@@ -16,7 +16,15 @@ use crate::plan::{BackupProof, CacheFile, FinishedRestore, LocationState, check_
 
 const NODE: &str = "cluster1-pxc-0.cluster1-pxc.pxc-a.svc.cluster.local";
 const LAST_UPLOAD: &str = "2026-11-22T09:00:00.123456789Z";
-const REMOVE_CACHE: &str = "rclone deletefile :s3:pxc-a/cluster1/gtid-binlog-cache.json --s3-provider Other --s3-env-auth --s3-endpoint https://a:9000";
+/// The host `a` is a Service in the cluster's namespace.
+const REMOVE_CACHE: &str = concat!(
+    r#"sh -c 'echo $$; "$@" & trap "kill $!" HUP INT TERM; wait; true' sh "#,
+    "kubectl port-forward service/a :9000 -n pxc-a | ",
+    r#"sh -c 'read pid; trap "kill $pid 2>/dev/null" EXIT; read _ _ address _ && "#,
+    r#""$@" --s3-endpoint "https://$address" --no-check-certificate' sh "#,
+    "rclone deletefile :s3:pxc-a/cluster1/gtid-binlog-cache.json ",
+    "--s3-provider Other --s3-env-auth --s3-endpoint https://a:9000",
+);
 
 fn time(text: &str) -> Timestamp {
     text.parse().unwrap()
