@@ -11,11 +11,11 @@ use super::objects::dependent_metadata;
 use super::{DrillCause, DrillSource};
 use crate::integrity::{GtidSet, Restorability};
 use crate::model::backup::Storage;
+use crate::model::backup_destination::BackupDestination;
 use crate::model::drill::{DrillFailure, Fault, NAME};
 use crate::model::live::ErrorReason;
 use crate::model::object::{PXC_GROUP, RESTORE_KIND};
 use crate::render::copy::RestoreSource;
-use crate::verify::BackupDestination;
 
 const EXPECTATION_ANNOTATION: &str = "leeward/drill-expectation";
 

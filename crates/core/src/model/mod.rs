@@ -5,6 +5,7 @@
 
 pub(crate) mod argo;
 pub mod backup;
+pub(crate) mod backup_destination;
 pub mod backup_source;
 pub mod binlog;
 pub(crate) mod cause;

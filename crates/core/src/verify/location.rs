@@ -7,29 +7,9 @@
 
 use super::verdict::{Check, CheckName};
 use crate::model::backup::Storage;
+use crate::model::backup_destination::BackupDestination;
 use crate::model::location_template::matches_template;
 use crate::model::observed::BackupObject;
-
-/// The parsed `status.destination` of a backup on S3.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct BackupDestination {
-    pub bucket: String,
-    /// The prefix and the backup's name, without surrounding slashes.
-    pub path: String,
-}
-
-impl BackupDestination {
-    /// Parses `s3://bucket/prefix/name`.
-    pub fn parse(text: &str) -> Option<Self> {
-        let (bucket, path) = text.strip_prefix("s3://")?.split_once('/')?;
-        let path = path.trim_matches('/');
-        let is_complete = !bucket.is_empty() && !path.is_empty();
-        is_complete.then(|| Self {
-            bucket: bucket.to_owned(),
-            path: path.to_owned(),
-        })
-    }
-}
 
 pub fn check_location(backup: &BackupObject, storage: &Storage) -> Check {
     match storage.kind() {

@@ -46,6 +46,7 @@ mod stage_gate;
 mod test_backup;
 mod verdict;
 
+pub use crate::model::backup_destination::BackupDestination;
 pub use applied::{ControllerState, check_applied};
 pub use argo::ArgoApplication;
 pub use backup::{BackupPods, FailingPod, FollowedBackup, check_backup, describe_progress};
@@ -64,7 +65,7 @@ pub use expected_change::ExpectedChange;
 pub use flux::FluxKustomization;
 pub use helm::ReleaseRollout;
 pub use intended::{ApplyStatus, DriftedField, SpecComparison, UnpredictableField, check_intended};
-pub use location::{BackupDestination, check_location, location_mismatch};
+pub use location::{check_location, location_mismatch};
 pub use lock::{BackupLock, LockHolder, check_lock};
 pub use merged::{MergedState, ProposalMerge, check_merged};
 pub use missing_change::find_missing_change;
