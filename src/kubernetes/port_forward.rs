@@ -66,8 +66,13 @@ struct Site {
     transport: Transport,
     /// `None` for the service account of a pod.
     context: Option<String>,
-    /// The last result for each Service, with its time.
-    backends: Mutex<BTreeMap<ServicePort, (Result<Backend, ForwardError>, Instant)>>,
+    last_attempts: Mutex<BTreeMap<ServicePort, Attempt>>,
+}
+
+/// An attempt to connect to a Service.
+struct Attempt {
+    backend: Result<Backend, ForwardError>,
+    ended: Instant,
 }
 
 /// Describes each Service that this process has reached through a forward.
@@ -135,7 +140,7 @@ impl Site {
             context: connection.context,
             runtime,
             transport,
-            backends: Mutex::default(),
+            last_attempts: Mutex::default(),
         })
     }
 
@@ -212,7 +217,7 @@ impl Site {
         match select(pin!(kubelet_error), pin!(copy)).await {
             Either::Left((Some(message), _)) => {
                 tracing::debug!("the kubelet ends a port forward: {message}");
-                lock(&self.backends).remove(service);
+                lock(&self.last_attempts).remove(service);
                 Err(failed(format!(
                     "the kubelet cannot connect to port {port} of the pod"
                 )))
@@ -251,16 +256,21 @@ impl Site {
             Ok((_, backend)) => Ok(backend.clone()),
             Err(error) => Err(error.clone()),
         };
-        lock(&self.backends).insert(service.clone(), (backend, Instant::now()));
+        let ended = Instant::now();
+        lock(&self.last_attempts).insert(service.clone(), Attempt { backend, ended });
         result.map(|(forwarder, backend)| (forwarder, backend.port))
     }
 
     /// Returns the pod that took the last connection, or the error of a recent attempt.
     fn known_backend(&self, service: &ServicePort) -> Result<Option<Backend>, ForwardError> {
-        match lock(&self.backends).get(service) {
-            Some((Ok(backend), _)) => Ok(Some(backend.clone())),
-            Some((Err(error), time)) if time.elapsed() < FAILURE_LIFETIME => Err(error.clone()),
-            _ => Ok(None),
+        let attempts = lock(&self.last_attempts);
+        let Some(attempt) = attempts.get(service) else {
+            return Ok(None);
+        };
+        match &attempt.backend {
+            Ok(backend) => Ok(Some(backend.clone())),
+            Err(error) if attempt.ended.elapsed() < FAILURE_LIFETIME => Err(error.clone()),
+            Err(_) => Ok(None),
         }
     }
 

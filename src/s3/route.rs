@@ -29,7 +29,7 @@ static SLOW_LOOKUPS: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
 
 pub(super) enum Route {
     Direct,
-    Proxy(Proxy),
+    Proxy(Box<Proxy>),
     Forward(PortForward),
 }
 
@@ -67,7 +67,7 @@ impl Route {
         // A proxy inside the site resolves the name too.
         let proxy = Proxy::for_location(location).map_err(RouteError::InvalidProxy)?;
         match (proxy, forward_failure) {
-            (Some(proxy), _) => Ok(Self::Proxy(proxy)),
+            (Some(proxy), _) => Ok(Self::Proxy(Box::new(proxy))),
             (None, Some(failure)) => Err(RouteError::NoForward(failure)),
             (None, None) => Ok(Self::Direct),
         }

@@ -106,17 +106,7 @@ pub(crate) fn run(request: &RbacRequest) -> anyhow::Result<RbacOutput> {
     };
 
     let account_namespace = repository.account_namespace()?;
-    let mut manifests = Vec::new();
-    for ((&context, clusters), deployed) in sites.iter().zip(&previewed) {
-        let roles = SiteRoles {
-            context,
-            accounts: &request.accounts,
-            account_namespace: &account_namespace,
-            deployed,
-            namespaces: &namespace_access(clusters, &config),
-        };
-        manifests.push((context.unwrap_or_default(), render_manifests(&roles)?));
-    }
+    let manifests = render_roles(request, &config, &sites, &previewed, &account_namespace)?;
 
     let drills = if has_advance {
         drill_manifests(&repository, &config, &sites)?
@@ -167,6 +157,28 @@ pub(crate) fn run(request: &RbacRequest) -> anyhow::Result<RbacOutput> {
         )?,
     };
     Ok(RbacOutput { text, notes })
+}
+
+/// Returns the context and the manifests of each site. `previewed` has the same order as `sites`.
+fn render_roles<'a>(
+    request: &RbacRequest,
+    config: &Config,
+    sites: &Sites<'a>,
+    previewed: &[DeployedKinds],
+    account_namespace: &str,
+) -> anyhow::Result<Vec<(&'a str, String)>> {
+    let mut manifests = Vec::new();
+    for ((&context, clusters), deployed) in sites.iter().zip(previewed) {
+        let roles = SiteRoles {
+            context,
+            accounts: &request.accounts,
+            account_namespace,
+            deployed,
+            namespaces: &namespace_access(clusters, config),
+        };
+        manifests.push((context.unwrap_or_default(), render_manifests(&roles)?));
+    }
+    Ok(manifests)
 }
 
 fn cronjob_script<'a>(

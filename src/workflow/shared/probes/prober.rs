@@ -27,6 +27,9 @@ pub(crate) const SECRET_ACCESS_HINT: &str = "grant `get` on the Secrets of the s
 const IGNORED_TOKEN_HINT: &str =
     "use a key without `AWS_SESSION_TOKEN`, which backups ignore before `crVersion` 1.20.0";
 
+/// The server, its site, and a digest of the access key.
+type KeyId = (String, Option<SiteAccess>, Vec<u8>);
+
 pub(crate) struct Prober {
     pub(super) keys: StorageKeys,
 
@@ -34,8 +37,7 @@ pub(crate) struct Prober {
     cache: Arc<ProbeCache>,
     /// By context.
     storage_classes: Memo<Option<String>, ListResult>,
-    /// By the server, its site and a digest of the access key.
-    key_expiries: Mutex<BTreeMap<(String, Option<SiteAccess>, Vec<u8>), KeyExpiry>>,
+    key_expiries: Mutex<BTreeMap<KeyId, KeyExpiry>>,
 }
 
 pub(crate) struct ProbedStorage {
