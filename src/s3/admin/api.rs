@@ -2,7 +2,7 @@
 //!
 //! Requests are signed like those of S3. Their bodies are encrypted with the admin's secret key.
 
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
 use reqwest::{Method, Url};
@@ -17,7 +17,7 @@ use crate::s3::exchange::Exchange;
 use crate::s3::request::{RequestSigner, S3Request};
 use crate::s3::request_kind::RequestKind;
 use crate::s3::response::S3Response;
-use crate::s3::route::Route;
+use crate::s3::route::{Route, RouteError};
 use crate::s3::send::{send_and_read, time_left};
 use crate::s3::sign::canonical_query;
 use crate::s3::{S3Credentials, S3Location, block_on};
@@ -92,8 +92,7 @@ impl AdminApi<'_> {
         &self,
         build_request: impl FnOnce(&RequestSigner) -> S3Request,
     ) -> Result<AdminResponse, RequestError> {
-        let route = Route::find(self.location, time_left(self.deadline))?;
-        let client = Client::new(self.location, route).map_err(setup_error)?;
+        let client = new_client(self.location, time_left(self.deadline))?;
         let signer = RequestSigner::new(self.location, Some(self.credentials), self.now)
             .map_err(setup_error)?;
         let request = build_request(&signer);
@@ -161,6 +160,15 @@ impl AdminResponse {
             _ => error(ErrorReason::CannotTell, "the storage failed"),
         }
     }
+}
+
+/// Returns a client for the server. An invalid proxy is a mistake in the input, not a failed request.
+pub(super) fn new_client(location: &S3Location, timeout: Duration) -> Result<Client, RequestError> {
+    let route = Route::find(location, timeout).map_err(|error| match error {
+        RouteError::InvalidProxy(failure) => setup_error(failure),
+        other => other.into(),
+    })?;
+    Client::new(location, route).map_err(setup_error)
 }
 
 /// Converts a local failure that prevented the request from being sent.

@@ -7,12 +7,10 @@ use jiff::Timestamp;
 use reqwest::Method;
 use secrecy::SecretString;
 
-use super::api::{require_response, setup_error};
+use super::api::{new_client, require_response, setup_error};
 use crate::model::live::{ErrorReason, RequestError};
-use crate::s3::client::Client;
 use crate::s3::request::{RequestSigner, S3Request};
 use crate::s3::request_kind::RequestKind;
-use crate::s3::route::Route;
 use crate::s3::send::send;
 use crate::s3::{S3Credentials, S3Location, block_on};
 
@@ -37,7 +35,7 @@ pub fn is_access_key_rejected(
         is_from_environment: false,
     };
 
-    let client = Client::new(location, Route::find(location, timeout)?).map_err(setup_error)?;
+    let client = new_client(location, timeout)?;
     let signer = RequestSigner::new(location, Some(&credentials), now).map_err(setup_error)?;
     let request = signer.sign(S3Request::unsigned(
         RequestKind::Admin,

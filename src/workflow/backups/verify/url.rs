@@ -251,8 +251,12 @@ fn open_bucket(
 ) -> Result<Bucket, Failure> {
     let open = |keys: &S3Credentials| {
         Bucket::open(location, keys, request.timeout, request.options.now).map_err(|error| {
+            // For a Service, opening asks the API server. Any other error is one of the input.
+            let is_service = location.endpoint.service_port().is_some();
             let failure = match error.reason {
-                ErrorReason::Unreachable | ErrorReason::CannotTell => external(error.message),
+                ErrorReason::Unreachable | ErrorReason::CannotTell if is_service => {
+                    external(error.message)
+                }
                 _ => refused(error.message),
             };
             failure.optional_hint(error.hint)
