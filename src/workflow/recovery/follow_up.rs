@@ -56,8 +56,12 @@ pub fn pull_request_follow_up(
         ..access
     });
 
+    // The reviewer merges on the forge, so no clone has that commit yet.
+    let verify_command = verify_command(recovery, &repository, access.as_ref(), Keys::default())
+        .map(|command| command.switch(Flag::FETCH));
+
     FollowUp {
-        verify_command: verify_command(recovery, &repository, access.as_ref(), Keys::default()),
+        verify_command,
         base: repository.base,
         forge: forge.map(ForgeKind::flag_value),
         cluster_flags: select_planned_clusters(recovery, request),
