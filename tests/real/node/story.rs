@@ -105,10 +105,7 @@ fn handle_incident(site: &Site) -> Vec<String> {
                 .wait_for(&format!("{LIST_TARGET} | grep /binlog_"));
             scale_storage(site, 1);
         } else if let Some(deletion) = find_deletion(cluster) {
-            assert_ne!(site.run(LIST_TARGET), "");
-            // A person pastes it into a terminal, whose shell has the default options.
-            site.node.write("deletion.sh", deletion);
-            site.run("set -a; source ../minio-b.env; bash ../deletion.sh");
+            run_deletion(site, deletion);
             has_deleted = true;
         }
         std::thread::sleep(PAUSE_BETWEEN_RUNS);
@@ -116,6 +113,23 @@ fn handle_incident(site: &Site) -> Vec<String> {
 
     assert!(has_deleted, "no run has printed a deletion");
     stages
+}
+
+/// Runs the printed deletion with a wrong key, which must leave its Backups, and then with the right one.
+fn run_deletion(site: &Site, deletion: &str) {
+    let list_backups = "kubectl get pxc-backup -n shop -o json |
+        jq -r '.items[] | select(.spec.storageName == \"minio-b\") | .metadata.name'";
+    let backups = site.run(list_backups);
+    assert_ne!(site.run(LIST_TARGET), "");
+    site.node.write("deletion.sh", deletion);
+
+    // Runbooks and CI steps often set `pipefail`.
+    let with_key = |file: &str| format!("set -a; source {file}; bash -o pipefail deletion.sh");
+    let refused = site.node.try_run(&with_key("minio.env"));
+    assert_ne!(refused.code, Some(0), "{}", refused.output);
+    assert_eq!(site.run(list_backups), backups);
+
+    site.node.run(&with_key("minio-b.env"));
 }
 
 /// Returns the printed command that deletes data from the target, if there is one.
