@@ -66,7 +66,7 @@ pub(super) struct ForgeProfile {
     pub(super) permissions: &'static str,
     /// The permissions of a token that also pulls an image from the forge's registry.
     pub(super) pull_permissions: &'static str,
-    /// What else the user has to do, so that the token can pull a new image.
+    /// Instructions that let the token pull a new image, if its permissions are not enough.
     pub(super) image_access: Option<&'static str>,
     /// Title prefixes that mark a draft. leeward writes the first one. Empty if the API has a draft
     /// field instead.

@@ -2,7 +2,7 @@
 //!
 //! Each test has its own node. `scripts/node` describes the node and its workstation, and each
 //! script in `scripts/parts` adds one component. Percona's database images cannot be built here, so
-//! `scripts/percona-image` stands in for them.
+//! the tests replace them with the scripts in `scripts/percona-image`.
 
 pub(crate) mod benchmark;
 pub(crate) mod drill;

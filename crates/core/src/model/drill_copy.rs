@@ -38,11 +38,11 @@ pub(crate) struct CopyOverrides {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 struct CopyResources {
-    /// What the node reserves.
+    /// The resources that the scheduler reserves for the pod.
     #[serde(default, deserialize_with = "read_quantities")]
     #[schemars(extend("additionalProperties" = {"type": ["string", "number"]}))]
     requests: BTreeMap<String, String>,
-    /// What the database may use at most.
+    /// The maximum resources that the database may use.
     #[serde(default, deserialize_with = "read_quantities")]
     #[schemars(extend("additionalProperties" = {"type": ["string", "number"]}))]
     limits: BTreeMap<String, String>,

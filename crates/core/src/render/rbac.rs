@@ -177,7 +177,7 @@ pub fn render_script_with(
 #[doc(hidden)]
 pub struct CronJobScript<'a> {
     pub token_permissions: &'a str,
-    /// What the token's user needs to pull from the forge's registry.
+    /// Instructions that give the token's user access to the forge's registry.
     pub image_access: Option<&'a str>,
     /// The text of a `leeward.yaml` that the roles follow, but the jobs' branch lacks.
     pub unmerged_config: Option<String>,

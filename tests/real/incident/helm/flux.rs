@@ -18,7 +18,7 @@ const RELEASE: &str = "shop";
 /// While the cluster has this label, an upgrade that turns point-in-time recovery off fails.
 const FAILURE_LABEL: &str = "fails_upgrade";
 
-/// What has to keep running for the release.
+/// The processes that run for as long as the release is tested.
 struct ReleaseServices {
     controller: HelmController,
     _charts: Server,
