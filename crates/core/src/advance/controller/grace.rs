@@ -6,8 +6,10 @@ use super::verdict::Risk;
 use super::{Reconciler, Step};
 use crate::advance::{MAX_ROLLOUT_TIME, Progress, Reason};
 use crate::lifecycle::Rollout;
+use crate::model::cause::Cause;
 use crate::model::duration::format_time;
 use crate::readiness::Health;
+use crate::suggestion::{Flag, SuggestedCommand};
 
 const MAX_RESTORE_TIME: SignedDuration = SignedDuration::from_hours(24);
 
@@ -21,12 +23,16 @@ pub(super) struct GracePeriod {
     /// The event that should end it.
     event: String,
     deadline: Timestamp,
+    /// The command for a person who does not want to wait.
+    hint: Option<SuggestedCommand>,
 }
 
 impl GracePeriod {
     pub(super) fn to_progress(&self, message: impl Into<String>) -> Progress {
         let event = format!("{}, until {}", self.event, format_time(self.deadline));
-        Progress::new(self.reason, message).waiting_for(event)
+        Progress::new(self.reason, message)
+            .waiting_for(event)
+            .hints(self.hint.clone())
     }
 }
 
@@ -46,31 +52,58 @@ impl Reconciler<'_> {
             reason,
             event: event.to_owned(),
             deadline,
+            hint: None,
+        })
+    }
+
+    /// Returns the grace period of a storage that has failed at `since`.
+    pub(super) fn storage_grace_period(
+        &self,
+        storage: &str,
+        since: Option<Timestamp>,
+    ) -> Option<GracePeriod> {
+        let event = format!("`{storage}` to recover");
+        let limit = self.run.failover_delay();
+        let grace = self.grace_period(Reason::TemporaryFault, &event, since, limit)?;
+        let diagnose = self.cluster.commands.diagnose();
+        Some(GracePeriod {
+            hint: Some(diagnose.flag(Flag::STORAGE, storage)),
+            ..grace
+        })
+    }
+
+    /// Returns a storage of the schedules or of the binlogs that fails its probe, and the cause.
+    pub(super) fn find_storage_fault(&self) -> Option<(&str, Cause)> {
+        let mut storages = self.cluster.used_storages();
+        storages.find_map(|storage| match self.trusted_health(&storage.name) {
+            Health::Fails(cause) => Some((storage.name.as_str(), cause)),
+            _ => None,
         })
     }
 
     /// Returns why the cluster need not be able to take a backup now.
     pub(super) fn find_cluster_grace(&self) -> Option<GracePeriod> {
         let state = self.live.state;
-        let mut storages = self.cluster.used_storages();
-        let has_failed_storage =
-            storages.any(|storage| matches!(self.trusted_health(&storage.name), Health::Fails(_)));
 
         if state.is_in_error() {
+            let since = state.in_state_since(&["error"]);
+            // A restore cannot finish while the collector crashes, so it is no reason to wait longer.
+            if let Some((storage, _)) = self.find_storage_fault() {
+                return self.storage_grace_period(storage, since);
+            }
+
             let mut limit = self.run.failover_delay();
             // The collector is still down for a while after its storage has returned.
-            if !has_failed_storage && !limit.is_zero() {
+            if !limit.is_zero() {
                 limit += MAX_RESTART_DELAY;
             }
-            let since = state.in_state_since(&["error"]);
             let grace = self.grace_period(
                 Reason::TemporaryFault,
                 "the cluster to recover",
                 since,
                 limit,
             );
-            // A restore cannot finish while the collector crashes, so it is no reason to wait longer.
-            if grace.is_some() || has_failed_storage {
+            if grace.is_some() {
                 return grace;
             }
         }

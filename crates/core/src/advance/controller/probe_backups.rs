@@ -144,13 +144,7 @@ impl<'a> Reconciler<'a> {
         let since = doubt
             .failing_since
             .or(doubt.has_backup.then_some(self.run.now));
-        let event = format!("`{}` to recover", storage.name);
-        self.grace_period(
-            Reason::TemporaryFault,
-            &event,
-            since,
-            self.run.failover_delay(),
-        )
+        self.storage_grace_period(&storage.name, since)
     }
 
     /// Records the beginning of each failure. A passed probe clears that record, and ends the effect of
@@ -205,7 +199,7 @@ impl<'a> Reconciler<'a> {
             Cause::CannotTell => format!("{name} does not respond"),
             cause => cause.description_for(name),
         };
-        let problem = format!("from this machine, {fault}");
+        let problem = format!("according to the probe, {fault}");
         let doubt = self.doubt(storage, cause);
 
         if doubt.is_some_and(Doubt::is_refuted) {

@@ -67,12 +67,8 @@ impl<'a> Reconciler<'a> {
             ));
         }
 
-        let mut storages = self.cluster.used_storages();
-        let failing =
-            storages.find(|storage| matches!(self.trusted_health(&storage.name), Health::Fails(_)));
-        Ok(Some(match failing {
-            Some(storage) => {
-                let name = &storage.name;
+        Ok(Some(match self.find_storage_fault() {
+            Some((name, _)) => {
                 let message = format!(
                     "{difference}; `{name}` fails its probe, so change Git as soon as the forge allows, and before the controller applies it again"
                 );
@@ -95,7 +91,11 @@ impl<'a> Reconciler<'a> {
         let main = &self.decision.entries[self.main_entry()].step;
         let state = main.reason().map(Reason::state);
         if let Some(grace) = &self.cluster_grace {
-            let progress = grace.to_progress("the cluster cannot take a backup now");
+            let problem = "the cluster cannot take a backup now";
+            let progress = grace.to_progress(match self.find_storage_fault() {
+                Some((name, cause)) => format!("{}, and {problem}", cause.description_for(name)),
+                None => problem.to_owned(),
+            });
             return Ok((state == Some(AdvanceState::Idle)).then_some(progress));
         }
         if self.live.state.is_paused {
