@@ -158,6 +158,7 @@ impl SetupState<'_> {
 
     pub(super) fn steps(&self) -> Vec<SetupStep> {
         let mut steps = Vec::from_iter(self.config_step());
+        steps.extend(self.contradiction_step());
         steps.extend(self.source_step());
         // The later steps depend on which files are left.
         if let Some(retire) = self.retire_pipeline_steps() {
@@ -286,15 +287,33 @@ impl SetupState<'_> {
             return Some(step("Add to leeward.yaml:", lines));
         }
 
-        let is_open = self.settlement.sources.iter().any(|source| {
-            source.is_unsettled()
-                && matches!(
-                    source.provenance(),
-                    Some(Provenance::Assumed(_) | Provenance::Contradicted(_))
-                )
-        });
+        let mut unsettled = self.unsettled_provenances();
         let text = "Confirm which of the assumed files are deployed. Repeat this command in a terminal to be asked, or edit leeward.yaml: list deployed folders under `deployedRoots`, deployed values files under `helmValues`, and the others under `notClusters`.";
-        is_open.then(|| step(text, []))
+        unsettled
+            .any(|provenance| matches!(provenance, Provenance::Assumed(_)))
+            .then(|| step(text, []))
+    }
+
+    /// Returns the step with the remedy for each source in which a commit would have no effect.
+    fn contradiction_step(&self) -> Option<SetupStep> {
+        let mut hints = Vec::new();
+        for provenance in self.unsettled_provenances() {
+            if let Provenance::Contradicted(contradiction) = provenance
+                && let Some(hint) = &contradiction.refusal.hint
+                && !hints.contains(hint)
+            {
+                hints.push(hint.clone());
+            }
+        }
+        let text = "Solve each problem above, and repeat this command:";
+        (!hints.is_empty()).then(|| step(text, hints))
+    }
+
+    fn unsettled_provenances(&self) -> impl Iterator<Item = &Provenance> {
+        let sources = self.settlement.sources.iter();
+        sources
+            .filter(|source| source.is_unsettled())
+            .filter_map(|source| source.provenance())
     }
 
     fn switch_to_cronjob_step(&self) -> Option<SetupStep> {

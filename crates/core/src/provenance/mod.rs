@@ -121,7 +121,7 @@ impl Source<'_> {
                 },
                 LiveEvidence::Missing(reason),
             ) => {
-                let hint = "name the context that runs it, or correct its entry in leeward.yaml";
+                let hint = "deploy the cluster first, name the context that runs it, or correct its entry in leeward.yaml";
                 Provenance::Contradicted(self.refusal(&reason).hint(hint).into())
             }
             // The proof may be out of date.
@@ -150,7 +150,7 @@ impl Source<'_> {
             }
             LiveEvidence::Missing(reason) => {
                 let hint = format!(
-                    "name the context that runs it; if there is none, add `{}` to leeward.yaml",
+                    "deploy the cluster first, or name the context that runs it; if it is not meant to run, add `{}` to leeward.yaml",
                     Declaration::NotCluster(self.path().clone())
                 );
                 return Provenance::Contradicted(self.refusal(&reason).hint(hint).into());
