@@ -45,6 +45,7 @@
 - {name: Git drops all annotations, objects: [cr], git: {cr: {metadata: {annotations: null}}}}
 - {name: Git drops an annotation that another controller edited, objects: [cr], live: [{do: merge, as: my-operator, on: cr, body: {metadata: {annotations: {tier: silver}}}}], git: {cr: {metadata: {annotations: {tier: null}}}}}
 - {name: Git writes a quantity in another way, objects: [cr], git: {cr: {spec: {pxc: {volumeSpec: {persistentVolumeClaim: {resources: {requests: {storage: 6144Mi}}}}}}}}}
+- {name: Git adds a field that the CRD lacks, class: "an undeclared field", only: [flux, argocd-ssa], objects: [cr], git: {cr: {spec: {backup: {enabled: true, pitr: {enabled: false}}}}}}
 - {name: Git brings empty maps and lists, objects: [cr], git: {cr: {spec: {pxc: {nodeSelector: {}, tolerations: []}}}}}
 - {name: Git leaves a default out of a list, class: "defaults", objects: [cr], git: {cr: {spec: {backup: {schedule: [{name: daily, schedule: "0 3 * * *", retention: {type: count, count: 7}, storageName: minio-a}]}}}}}
 - {name: last-applied was taken away and Git drops a key, class: "last-applied is missing", objects: [cr], live: [{do: merge, as: kubectl-annotate, on: cr, body: {metadata: {annotations: {kubectl.kubernetes.io/last-applied-configuration: null}}}}], git: {cr: {spec: {backup: {pitr: {timeBetweenUploads: null}}}}}}

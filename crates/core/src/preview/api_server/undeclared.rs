@@ -1,6 +1,8 @@
 //! Handles manifest fields that the schema of their kind does not declare.
 //!
-//! Such fields make a server-side apply fail. The outcome is unknown in two cases:
+//! Such fields make a server-side apply fail, unless an enclosing object preserves unknown fields,
+//! as the root of a `PerconaXtraDBCluster` does. They are then dropped. The outcome is unknown in
+//! two cases:
 //!
 //! - The apply is client-side, which is Argo CD's default.
 //! - The schema is *embedded*: it is a copy that ships with leeward, so the API server's own schema
@@ -33,9 +35,20 @@ fn undeclared_fields(sent: &Value, live: Option<&Value>, schema: &KindSchema) ->
         .collect()
 }
 
-/// Returns whether an undeclared field is certain to make the apply fail.
-fn is_refusal_certain(sent: &Value, schema: &KindSchema, controller: &RootController) -> bool {
+/// Returns whether it is known what the API server does with an undeclared field.
+fn is_outcome_certain(sent: &Value, schema: &KindSchema, controller: &RootController) -> bool {
     apply_method_for(sent, controller.method).is_server_side() && !schema.is_embedded()
+}
+
+/// Removes the undeclared fields that the API server is certain to drop without an error.
+pub(crate) fn remove_dropped_fields(
+    sent: &mut Value,
+    schema: &KindSchema,
+    controller: &RootController,
+) {
+    if is_outcome_certain(sent, schema, controller) {
+        schema.remove_tolerated_fields(sent);
+    }
 }
 
 /// Returns the undeclared fields that are certain to make the apply fail.
@@ -56,7 +69,7 @@ pub(crate) fn refused_fields(
     if context.creates_prerequisite(id) {
         return Vec::new();
     }
-    if !is_refusal_certain(sent, schema, context.controller) {
+    if !is_outcome_certain(sent, schema, context.controller) {
         return Vec::new();
     }
 
@@ -81,8 +94,8 @@ pub(crate) fn mark_unknown_outcome(
     {
         return;
     }
-    // `refused_fields` covers this case.
-    if is_refusal_certain(sent, schema, controller) {
+    // `remove_dropped_fields` and `refused_fields` cover this case.
+    if is_outcome_certain(sent, schema, controller) {
         return;
     }
 

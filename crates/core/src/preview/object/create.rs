@@ -42,6 +42,8 @@ pub(crate) fn preview_creation(
 
     let desired = desired_object(after, pair.id, context.controller, None);
     let mut value = desired.value;
+    undeclared::remove_dropped_fields(&mut value, schema, context.controller);
+    let sent = value.clone();
     schema.apply_defaults(&mut value);
 
     preview.action = ObjectAction::Create;
@@ -60,7 +62,7 @@ pub(crate) fn preview_creation(
         .findings
         .extend(check_prerequisites(pair.id, absence, context));
 
-    let undeclared = undeclared::refused_fields(pair.id, after, None, schema, context, preview);
+    let undeclared = undeclared::refused_fields(pair.id, &sent, None, schema, context, preview);
     let causes = RefusalCauses {
         undeclared_fields: &undeclared,
         dry_run_error: dry_run::refusal_message(pair.id, preview, context),

@@ -203,7 +203,9 @@ impl ObjectPreviewer<'_> {
         let live = &comparable;
 
         let desired = |value: Option<&Value>, controller| {
-            value.map(|value| desired_object(value, id, controller, Some(live)))
+            let mut desired = desired_object(value?, id, controller, Some(live));
+            undeclared::remove_dropped_fields(&mut desired.value, &self.schema, controller);
+            Some(desired)
         };
         let before = desired(self.pair.before, old_controller);
         let after = desired(self.pair.after, controller);

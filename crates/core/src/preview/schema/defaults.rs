@@ -44,6 +44,28 @@ pub(super) fn remove_nulls(value: &mut Value, node: &SchemaNode) {
     for_each_child(value, node, &remove_nulls);
 }
 
+/// Removes the undeclared fields at any depth below an object that preserves unknown fields.
+///
+/// The field manager passes that setting down, so it accepts these fields. Pruning does not, so they
+/// are never stored.
+pub(super) fn remove_tolerated_fields(value: &mut Value, node: &SchemaNode) {
+    if node.shape.preserves_unknown_fields {
+        for_each_child(value, node, &remove_undeclared_fields);
+    } else {
+        for_each_child(value, node, &remove_tolerated_fields);
+    }
+}
+
+fn remove_undeclared_fields(value: &mut Value, node: &SchemaNode) {
+    if let Value::Object(map) = value
+        && !node.shape.preserves_unknown_fields
+    {
+        map.retain(|name, _| node.child(name).is_some() || is_implicit_field(name, node));
+    }
+
+    for_each_child(value, node, &remove_undeclared_fields);
+}
+
 /// A field that the schema neither declares nor preserves.
 pub(super) struct UndeclaredField<'a> {
     /// List items appear as `[]`.

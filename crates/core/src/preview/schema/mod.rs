@@ -117,6 +117,16 @@ impl KindSchema {
         defaults::remove_nulls(value, &self.root);
     }
 
+    /// Removes the undeclared fields that a server-side apply accepts, but does not store.
+    pub(crate) fn remove_tolerated_fields(&self, value: &mut Value) {
+        // `metadata` has a schema of its own, which tolerates nothing.
+        let metadata = value.get("metadata").cloned();
+        defaults::remove_tolerated_fields(value, &self.root);
+        if let Some(metadata) = metadata {
+            value["metadata"] = metadata;
+        }
+    }
+
     /// Returns the paths of fields that the schema neither declares nor preserves, such as
     /// `spec.list[].name`.
     pub fn undeclared_fields(&self, value: &Value) -> Vec<String> {

@@ -115,6 +115,27 @@ fn lists_undeclared_fields() {
 }
 
 #[test]
+fn undeclared_fields_are_tolerated_only_below_an_open_object() {
+    let closed = json!({"type": "object", "properties": {"a": {"type": "string"}}});
+    let schema = with_spec(&json!({"type": "object", "properties": {
+        "closed": closed,
+        "open": {"type": "object", "x-kubernetes-preserve-unknown-fields": true, "properties": {
+            "closed": closed, "list": {"type": "array", "items": closed},
+        }},
+    }}));
+    let fields = json!({"a": "", "b": 1});
+    let mut object = json!({"spec": {
+        "closed": fields,
+        "open": {"b": 1, "closed": fields, "list": [fields]},
+    }});
+
+    schema.remove_tolerated_fields(&mut object);
+
+    let open = json!({"b": 1, "closed": {"a": ""}, "list": [{"a": ""}]});
+    assert_eq!(object, json!({"spec": {"closed": fields, "open": open}}));
+}
+
+#[test]
 fn only_declared_quantities_are_compared_numerically() {
     let pattern = r"^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$";
     let schema = json!({"type": "object", "properties": {
