@@ -26,19 +26,19 @@ fn only_a_job_that_succeeds_counts_as_passed() {
     let passed = run_script(&repo, &[]).success();
     assert_eq!(passed.stdout.matches(PASSED).count(), 2, "{passed:?}");
 
-    for (state, code, message) in [
-        ("exit-4", 1, "exit code 4"),
-        ("exit-128", 1, "cannot clone"),
-        ("InvalidImageName", 1, "node cannot pull"),
-        ("OOMKilled", 1, "out of memory"),
-        ("StartError", 1, "its state is StartError"),
-        ("Unschedulable", 1, "no node accepts"),
-        ("Running", 0, "has no result"),
+    for (state, message) in [
+        ("exit-4", "exit code 4"),
+        ("exit-128", "cannot clone"),
+        ("InvalidImageName", "node cannot pull"),
+        ("OOMKilled", "out of memory"),
+        ("StartError", "its state is StartError"),
+        ("Unschedulable", "no node accepts"),
+        ("Running", "has no result"),
     ] {
         let wait = ("LEEWARD_CHECK_SECONDS", "1");
         let run = run_script(&repo, &[wait, ("CHECK_STATE", state)]);
 
-        assert_eq!(run.code, code, "{run:?}");
+        assert_eq!(run.code, 1, "{run:?}");
         // A failure on one site does not hide the result of the other.
         assert_eq!(run.stderr.matches(message).count(), 2, "{run:?}");
         assert!(!run.stdout.contains(PASSED), "{run:?}");

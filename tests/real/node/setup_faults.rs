@@ -83,6 +83,7 @@ pub(crate) fn the_script_says_why_the_check_does_not_pass(testbed: &Testbed) {
 
 fn assert_unfinished_check_can_be_stopped(site: &Site, deploy: &str) {
     let run = site.try_run_with_token(&format!("export LEEWARD_CHECK_SECONDS=20; {deploy}"));
+    assert_eq!(run.code, Some(1), "{}", run.output);
     assert!(run.output.contains("has no result"), "{}", run.output);
     assert!(!run.output.contains("has passed"), "{}", run.output);
 
