@@ -343,7 +343,7 @@ fn failed(message: String) -> ForwardError {
 fn from_request_error(mut error: RequestError, namespace: &str) -> ForwardError {
     if error.reason == ErrorReason::Forbidden {
         let account = format!(
-            "use an account that may `get` `services`, `list` `pods`, and `get` and `create` \
+            "use an account that may `get` `services`, `get` and `list` `pods`, and `get` and `create` \
              `pods/portforward` in namespace `{namespace}`"
         );
         error = error.hint(if is_in_pod() {

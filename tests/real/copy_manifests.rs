@@ -125,7 +125,7 @@ pub(crate) fn a_gap_that_the_operator_found_is_copied(testbed: &Testbed) {
     site.write_script(&[]);
     let output = site.run_script(0);
     assert!(
-        output.contains("binlogs of old: none copied, because old/db/ has none"),
+        output.contains("storage old has no binlogs in old/db/"),
         "{output}"
     );
     assert_gaps(&["condition"]);
