@@ -400,6 +400,31 @@ fn an_open_resume_does_not_hide_that_its_failover_was_reverted() {
     assert_eq!(world.scheduled_storages(), ["new"; 2]);
 }
 
+#[test]
+fn a_cluster_whose_collector_crashes_waits_for_its_storage_and_suggests_a_diagnosis() {
+    let mut world = World::healthy();
+    world.old.set_down(true);
+    for site in &world.sites {
+        site.crash_collector(&world.old.url(), world.now);
+        let mut cluster = site.cluster();
+        cluster["status"]["conditions"] = serde_json::json!([
+            {"type": "error", "status": "True", "lastTransitionTime": world.now.to_string()},
+        ]);
+        site.api.put(cluster);
+    }
+
+    let report = world.advance();
+
+    report.assert_reasons(["temporary-fault"; 2]);
+    let event = report.clusters()[0]["waiting_for"].as_str().unwrap();
+    assert!(event.starts_with("`old` to recover"), "{event}");
+    let diagnosis = world.follow(&report.hints()[0]);
+    assert!(
+        diagnosis.stdout.contains("EndpointUnreachable"),
+        "{diagnosis:?}"
+    );
+}
+
 /// Crashes the collectors before the operator has noticed, so that backups still start.
 fn crash_collectors_of_ready_clusters(world: &World, url: &str) {
     for site in &world.sites {

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::{World, applied_by, installed_by_helm};
 use crate::support::repo::{Run, TestRepo};
-use crate::support::two_sites::{CLUSTER, CONTEXTS, NO_CONTEXTS};
+use crate::support::two_sites::{CLUSTER, CONTEXTS, NO_CONTEXTS, TwoSites};
 
 impl World {
     fn without_config(self) -> Self {
@@ -89,6 +89,22 @@ fn without_a_terminal_an_existing_file_is_kept_and_its_entries_are_printed() {
         "{run:?}"
     );
     assert_eq!(world.repo.git(&["status", "--short"]), "");
+}
+
+#[test]
+fn a_cluster_that_is_not_deployed_yet_gets_the_remedy_for_that() {
+    let world = World::new(TwoSites::new(CONTEXTS).repo);
+
+    let report = world
+        .repo
+        .leeward(&["init", "--format", "json"])
+        .success()
+        .json();
+
+    assert_eq!(report["sources"][0]["state"], "contradicted");
+    let text = report.to_string();
+    assert!(text.contains("deploy the cluster first"), "{report:#}");
+    assert!(!text.contains("assumed files"), "{report:#}");
 }
 
 #[test]
