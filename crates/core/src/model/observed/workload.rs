@@ -132,7 +132,7 @@ impl PodState {
                 String::new()
             },
             containers: container_statuses
-                .map(ContainerState::from_status)
+                .map(|status| ContainerState::from_status(status, &object["spec"]))
                 .collect(),
         }
     }
@@ -140,7 +140,15 @@ impl PodState {
 
 impl ContainerState {
     /// Reads an entry of `containerStatuses`.
-    fn from_status(status: &Value) -> Self {
+    fn from_status(status: &Value, pod_spec: &Value) -> Self {
+        // The status may name the image by its digest, or by any other tag that the node has for it.
+        let declared = ["initContainers", "containers"]
+            .into_iter()
+            .filter_map(|field| pod_spec[field].as_array())
+            .flatten()
+            .find(|container| container["name"] == status["name"]);
+        let image = declared.and_then(|container| container.get("image"));
+
         let waiting = &status["state"]["waiting"];
         let terminated = [&status["state"], &status["lastState"]]
             .into_iter()
@@ -149,7 +157,7 @@ impl ContainerState {
 
         Self {
             name: string_or_empty(&status["name"]),
-            image: string_or_empty(&status["image"]),
+            image: string_or_empty(image.unwrap_or(&status["image"])),
             restarts: count_or_zero(&status["restartCount"]),
             is_running: status["state"]["running"].is_object(),
             started_at: parse_time(&status["state"]["running"]["startedAt"]),
@@ -249,6 +257,19 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn the_image_of_a_container_comes_from_the_spec() {
+        let pod = PodState::from_value(&json!({
+            "spec": {"containers": [
+                {"name": "proxy", "image": "proxy:2"},
+                {"name": "operator", "image": "operator:1.20.0"},
+            ]},
+            "status": {"containerStatuses": [{"name": "operator", "image": "sha256:0a1b"}]},
+        }));
+
+        assert_eq!(pod.containers[0].image, "operator:1.20.0");
+    }
 
     #[test]
     fn parses_why_a_pod_is_not_running() {
