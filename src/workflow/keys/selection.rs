@@ -68,8 +68,8 @@ pub(super) fn resolve_scope<'a>(
             admins::check_confirmed(&scope, workspace.base()?.clusters()?)?;
         }
     }
-    scope.choose_site(settings, git.as_ref());
     apply_connection_settings(request, &mut scope.locations)?;
+    scope.choose_site(settings, git.as_ref());
     check_trust(&scope)?;
     Ok((scope, git))
 }
@@ -373,13 +373,13 @@ fn scope_of_target(
 
     if scope.locations.is_empty() {
         let message = format!(
-            "leeward.yaml has no target `{}` on the base branch; a new target has to be merged and fetched first",
+            "leeward.yaml has no target `{}` on the base branch; merge and fetch a new target first, or describe it with flags",
             target_name.escape_debug()
         );
         let flags = match closest_name(target_name, known_targets.iter().map(String::as_str)) {
             Some(name) => Arguments::new().flag(Flag::TO, name),
             None => Arguments::new()
-                .flag(Flag::TO, placeholder("NAME"))
+                .flag(Flag::TO, target_name)
                 .flag(Flag::ENDPOINT, placeholder("URL"))
                 .flag(Flag::BUCKET, placeholder("NAME")),
         };

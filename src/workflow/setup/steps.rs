@@ -266,8 +266,13 @@ impl SetupState<'_> {
             .filter_map(|(is_needed, edit)| is_needed.then_some(edit))
             .collect();
         let mut sentences = vec![format!("In leeward.yaml, {}.", join_with_and(&edits))];
+        if self.lacks_context() {
+            sentences.push(
+                "A context is found by itself only if the cluster already runs there.".to_owned(),
+            );
+        }
         if needs_target {
-            sentences.push("The target's bucket and Secret have to exist; on MinIO, `leeward key --to TARGET --credentials FILE` helps with both.".to_owned());
+            sentences.push("The target's bucket and Secret have to exist; on MinIO, `leeward key --to TARGET --endpoint URL --bucket NAME --credentials FILE --admin-credentials FILE` helps with both.".to_owned());
         }
         if self.buffer_gib > 0 {
             sentences.push(format!(

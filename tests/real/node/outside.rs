@@ -141,7 +141,14 @@ fn create_keys(node: &Node) {
     for (server, selection) in [
         ("minio", "--storage minio"),
         ("vault", "--to dr --ca-file $NODE/pki/storage-ca.crt"),
+        // A target that is not merged yet.
+        (
+            "vault",
+            "--to new --endpoint https://vault.storage:9000 --bucket new --context prod \
+             --ca-file $NODE/pki/storage-ca.crt",
+        ),
     ] {
+        node.run(&format!("rm -f new-{server}.env"));
         let files =
             format!("--credentials ../new-{server}.env --admin-credentials ../{server}.env");
         expect(
