@@ -67,7 +67,7 @@ pub(super) fn preview_commit(
         },
         head: Some(commit.to_owned()),
         clusters: Vec::new(),
-        restrictor: request.restrictor,
+        restrictor: request.restrictor_override(),
         build: request.build,
         live: LiveOptions {
             files: live_files.to_vec(),

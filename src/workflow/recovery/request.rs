@@ -11,6 +11,7 @@ use super::selection::diagnosis::SavedDiagnosis;
 use crate::kubernetes::KubeOptions;
 use crate::kustomize::restrict::Restrictor;
 use crate::model::cluster::ClusterId;
+use crate::model::config::LoadRestrictor;
 use crate::model::incident::{Action, Stage};
 use crate::model::repair::RepairSettings;
 use crate::model::setting::Setting;
@@ -51,6 +52,15 @@ impl RecoveryRequest {
     /// Returns the value of `--context`.
     pub(super) fn context(&self) -> Option<&str> {
         self.access.as_ref()?.context.as_deref()
+    }
+
+    /// Returns the load restrictor that replaces that of each root. Discovery knows only the
+    /// `leeward.yaml` of the base, so the setting of another file counts as an override too.
+    pub(crate) fn restrictor_override(&self) -> Option<Restrictor> {
+        let file = self.config.as_ref();
+        let setting = file.and_then(|file| file.config.load_restrictor);
+        let from_file = (setting == Some(LoadRestrictor::None)).then_some(Restrictor::None);
+        self.restrictor.or(from_file)
     }
 
     /// Returns the first verdict for a cluster.

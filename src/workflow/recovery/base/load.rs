@@ -140,7 +140,7 @@ impl<'a> PlanContext<'a> {
         let root_paths: BTreeSet<RepoPath> = roots.iter().map(|root| root.path.clone()).collect();
 
         for root in &mut roots {
-            root.restrictor = request.restrictor.unwrap_or(root.restrictor);
+            root.restrictor = request.restrictor_override().unwrap_or(root.restrictor);
             // A plain folder (one without a kustomization) can have other roots as subfolders. They
             // stay separate, unless this run creates a kustomization that includes them.
             if !creates_kustomization {

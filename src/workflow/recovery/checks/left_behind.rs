@@ -116,7 +116,10 @@ fn read_other_roots(state: &PlanContext, findings: &mut Vec<Finding>) -> Vec<Loa
 
     roots.retain(|root| !loaded.contains(&root.path));
     for root in &mut roots {
-        root.restrictor = state.request.restrictor.unwrap_or(root.restrictor);
+        root.restrictor = state
+            .request
+            .restrictor_override()
+            .unwrap_or(root.restrictor);
         // Leave out nested roots, whose clusters would otherwise be counted twice.
         root.manifests.retain(|path| !root_paths.contains(path));
     }
