@@ -187,9 +187,51 @@ fn a_values_file_is_named_by_its_path_until_a_site_shows_its_release() {
 }
 
 #[test]
+fn a_deployed_overlay_may_be_inside_an_excluded_base() {
+    let repo = TestRepo::with_files([
+        ("shared/cluster.yaml", CLUSTER),
+        ("shared/kustomization.yaml", "resources: [cluster.yaml]\n"),
+        (
+            "shared/prod/kustomization.yaml",
+            "resources: [../cluster.yaml]\n",
+        ),
+        ("leeward.yaml", CONFIG),
+    ]);
+    repo.append(
+        "leeward.yaml",
+        "loadRestrictor: none\ndeployedRoots: [shared/prod]\nnotClusters: [shared]\n",
+    );
+    repo.commit("Declare the deployed folder");
+
+    let plan = repo
+        .leeward(&["plan", "--all", "--format", "json"])
+        .success()
+        .json();
+
+    let clusters = plan["clusters"].as_array().unwrap();
+    assert_eq!(clusters.len(), 1, "{plan:#}");
+    assert!(clusters[0].to_string().contains("shared/prod"), "{plan:#}");
+}
+
+#[test]
+fn the_load_restrictor_of_an_unmerged_file_applies() {
+    let repo = TestRepo::with_files([
+        ("cluster.yaml", CLUSTER),
+        ("prod/kustomization.yaml", "resources: [../cluster.yaml]\n"),
+        ("leeward.yaml", CONFIG),
+    ]);
+    let plan = ["plan", "--config", "leeward.yaml"];
+    assert_eq!(repo.leeward(&plan).code, REFUSED);
+
+    repo.append("leeward.yaml", "loadRestrictor: none\n");
+
+    repo.leeward(&plan).success();
+}
+
+#[test]
 fn a_path_cannot_be_both_deployed_and_no_cluster() {
     let world = World::with_live_flux(NO_CONTEXTS);
-    world.configure("deployedRoots: [sites/eu]\nnotClusters: [sites]\n");
+    world.configure("deployedRoots: [sites/eu]\nnotClusters: [sites/eu]\n");
 
     let run = world.repo.leeward(&["plan"]);
     assert!(

@@ -23,10 +23,11 @@ impl DeclaredSources {
             not_clusters: parse_paths("notClusters", not_clusters)?,
         };
 
+        // A deployed overlay may be inside an excluded folder, such as its base.
         if let Some(root) = sources
             .deployed_roots
-            .iter()
-            .find(|root| sources.is_excluded(root))
+            .intersection(&sources.not_clusters)
+            .next()
         {
             let message = format!("`{root}` is in `deployedRoots`, but `notClusters` excludes it");
             return Err(refused(message).hint("remove one of the entries"));
