@@ -18,7 +18,9 @@ use crate::model::observed::{BackupObject, BackupState, ClusterState};
 use crate::model::version::{Quirk, Version, VersionRules};
 pub use data_deletion::{DeletionDecision, DeletionRequest, KeptRestorePoints};
 pub use deletion::{BackupDeletion, DeletionBlocker, deletion_hint, plan_deletions};
-pub(crate) use rclone::{ClusterSite, delete_binlogs_command, rclone_command};
+pub(crate) use rclone::{
+    ClusterSite, delete_binlogs_command, describe_rclone_variables, rclone_command,
+};
 pub use volume::BackupVolume;
 pub(crate) use volume::describe_volumes;
 

@@ -1,12 +1,12 @@
 //! Builds the `rclone` commands that delete objects which the operator leaves in a bucket. They
-//! take their keys from the `AWS_*` variables.
+//! take their keys from the `AWS_*` variables, and a private CA from `RCLONE_CA_CERT`.
 
 use std::collections::BTreeMap;
 
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::observed::BackupObject;
 use crate::model::port_forward::ServicePort;
-use crate::suggestion::{Arguments, SuggestedCommand, placeholder};
+use crate::suggestion::{Arguments, SuggestedCommand};
 
 const ENV_AUTH_FLAG: &str = "--s3-env-auth";
 
@@ -29,6 +29,20 @@ pub(super) fn is_rclone_command(command: &SuggestedCommand) -> bool {
     command.has_flag(ENV_AUTH_FLAG)
 }
 
+/// Describes the variables that the commands for `storages` read.
+pub(crate) fn describe_rclone_variables<'a>(
+    storages: impl IntoIterator<Item = &'a Storage>,
+) -> &'static str {
+    let has_own_ca = |storage: &Storage| {
+        storage.value.pointer("/s3/caBundle").is_some() && storage.verifies_tls()
+    };
+    if storages.into_iter().any(has_own_ca) {
+        "the target's key in the `AWS_*` variables and, unless a port is forwarded, the file of its CA in `RCLONE_CA_CERT`"
+    } else {
+        "the target's key in the `AWS_*` variables"
+    }
+}
+
 /// Returns a command that applies `operation` to `BUCKET/KEY` on the server of an S3 storage. More
 /// flags of rclone can be appended.
 pub(crate) fn rclone_command(
@@ -39,9 +53,6 @@ pub(crate) fn rclone_command(
 ) -> SuggestedCommand {
     let (url, _) = storage.url_and_bucket();
     let service = ServicePort::parse(&storage.endpoint(), site.namespace);
-    let is_always_forwarded = service.as_ref().is_some_and(|service| service.is_certain);
-    let has_own_ca = storage.value.pointer("/s3/caBundle").is_some() && storage.verifies_tls();
-    let needs_ca = has_own_ca && !is_always_forwarded;
 
     let program = match &service {
         Some(service) => rclone_behind_forward(service, storage, site),
@@ -54,7 +65,6 @@ pub(crate) fn rclone_command(
         .switch(ENV_AUTH_FLAG)
         .optional_flag("--s3-endpoint", url)
         .optional_flag("--s3-region", storage.string_field("region"))
-        .optional_flag("--ca-cert", needs_ca.then(|| placeholder("FILE")))
         .switch_if("--no-check-certificate", !storage.verifies_tls())
 }
 

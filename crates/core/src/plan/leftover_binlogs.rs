@@ -5,7 +5,9 @@
 
 use super::stage::cleanup::deletion_request;
 use super::{ClusterPlan, PlanSubject};
-use crate::backups::{ClusterSite, DeletionDecision, delete_binlogs_command};
+use crate::backups::{
+    ClusterSite, DeletionDecision, delete_binlogs_command, describe_rclone_variables,
+};
 use crate::integrity::{CheckedBackup, Continuity};
 use crate::model::backup::Storage;
 use crate::model::cluster::Cluster;
@@ -116,7 +118,8 @@ impl LeftoverBinlogs<'_> {
         }
 
         let message = format!(
-            "no remaining Backup needs the binlogs in `{location}`: delete them, with the target's key in the `AWS_*` variables"
+            "no remaining Backup needs the binlogs in `{location}`: delete them, with {}",
+            describe_rclone_variables([self.storage])
         );
         plan.findings
             .push(Finding::warn(ids::BINLOGS_LEFT, message).hint(command));

@@ -333,15 +333,15 @@ fn objects_behind_a_service_are_deleted_through_a_forward_to_the_site() {
         short.contains("kubectl port-forward service/minio :9000 -n shop --context eu |"),
         "{short}"
     );
-    assert!(!short.contains("--ca-cert"), "{short}");
 
-    // This may be a DNS name, for which rclone needs the CA.
+    // This may be a DNS name too.
     let ambiguous = command_for("https://minio.storage");
     assert!(
         ambiguous.contains("service/minio :443 -n storage"),
         "{ambiguous}"
     );
-    assert!(ambiguous.contains("--ca-cert FILE"), "{ambiguous}");
+    // A placeholder would make it fail, even behind a forward.
+    assert!(!ambiguous.contains("FILE"), "{ambiguous}");
 
     assert!(command_for("https://minio.b.example").starts_with("rclone delete "));
 }

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use super::protect::new_incident;
 use crate::backups::{
     BackupDeletion, BackupVolume, DeletionBlocker, DeletionDecision, DeletionRequest,
-    deletion_hint, describe_volumes,
+    deletion_hint, describe_rclone_variables, describe_volumes,
 };
 use crate::lifecycle::{CleanupFacts, IncidentState, StepBeforeCleanup, step_before_cleanup};
 use crate::model::backup::{BackupSpec, Storage};
@@ -437,7 +437,12 @@ fn advise_deletion(request: &DeletionRequest, deletions: &[BackupDeletion]) -> S
         losses.push_str(". Other backups restore the same times");
     }
     if deletions.iter().any(BackupDeletion::needs_rclone) {
-        losses.push_str(". rclone needs the target's key in the `AWS_*` variables");
+        let storages = request
+            .storages
+            .iter()
+            .map(|name| &request.spec.storages[name]);
+        losses.push_str(". rclone needs ");
+        losses.push_str(describe_rclone_variables(storages));
     }
 
     let is_in_bucket = |name: &String| !request.spec.storages[name].is_volume();
