@@ -1,6 +1,6 @@
 //! Gives restarts, rollouts and restores a bounded time to pass before they count as failures.
 
-use jiff::{SignedDuration, Timestamp};
+use jiff::{RoundMode, SignedDuration, Timestamp, TimestampRound, Unit};
 
 use super::verdict::Risk;
 use super::{Reconciler, Step};
@@ -29,7 +29,12 @@ pub(super) struct GracePeriod {
 
 impl GracePeriod {
     pub(super) fn to_progress(&self, message: impl Into<String>) -> Progress {
-        let event = format!("{}, until {}", self.event, format_time(self.deadline));
+        // The time is shown without seconds, and must not seem to have passed.
+        let next_minute = TimestampRound::new()
+            .smallest(Unit::Minute)
+            .mode(RoundMode::Ceil);
+        let deadline = self.deadline.round(next_minute).unwrap_or(self.deadline);
+        let event = format!("{}, until {}", self.event, format_time(deadline));
         Progress::new(self.reason, message)
             .waiting_for(event)
             .hints(self.hint.clone())
