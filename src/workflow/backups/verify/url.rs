@@ -440,7 +440,9 @@ impl OpenUrl {
     /// Like [`Self::search`], with an error that ends the command.
     fn search_or_fail(&self) -> anyhow::Result<SearchResult> {
         let to_failure = |error: RequestError| {
-            let check_url = "check the scheme, host and port of the URL".into();
+            let check_url =
+                "check the scheme, host and port of the URL; for a Service, add `--context NAME`"
+                    .into();
             let hint = error.hint.or(error.reason.is_outage().then_some(check_url));
             external(error.message).optional_hint(hint)
         };
