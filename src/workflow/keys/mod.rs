@@ -49,7 +49,7 @@ use jiff::civil::Date;
 use crate::failure::{Failure, external, refused};
 use crate::model::live::{ErrorReason, RequestError};
 use crate::report::KeyReport;
-use crate::s3::{MinioAdmin, S3Credentials};
+use crate::s3::{MinioAdmin, S3Credentials, TlsTrust};
 use crate::state::Workspace;
 use crate::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
 use crate::workflow::recovery::RecoveryOutcome;
@@ -229,10 +229,27 @@ impl<'a> KeyContext<'a> {
             ErrorReason::Conflict => {
                 refused(error.message).hint(SuggestedCommand::program("rm").operand(file))
             }
+            ErrorReason::Unreachable if !self.settings.is_unattended => {
+                let hint = error.hint.or_else(|| self.suggest_connection_flags());
+                external(error.message).optional_hint(hint)
+            }
             _ => Failure {
                 hint: error.hint,
                 ..external(error.message)
             },
         }
+    }
+
+    /// Names the flags that a connection to the server may lack.
+    fn suggest_connection_flags(&self) -> Option<Hint> {
+        let server = self.scope.server();
+        let mut advice = Vec::new();
+        if server.endpoint.service_port().is_some() && server.endpoint.site().is_none() {
+            advice.push("if the server is a Service, add `--context NAME`");
+        }
+        if server.uses_tls() && server.trust == TlsTrust::System {
+            advice.push("if its CA is private, add `--ca-file FILE`");
+        }
+        (!advice.is_empty()).then(|| advice.join("; ").into())
     }
 }

@@ -5,7 +5,7 @@ use super::{KeyContext, KeyRequest, KeyStorage, key_file};
 use crate::model::server_id::SiteId;
 use crate::next::key::{KeyPurpose, WorkingKey};
 use crate::report::{KeyCall, KeyFolder, KeyOperation, KeyReport};
-use crate::suggestion::{Flag, SuggestedCommand};
+use crate::suggestion::{Flag, SuggestedCommand, placeholder};
 
 impl KeyContext<'_> {
     pub(super) fn build_report(&self, operation: KeyOperation, tests: &[FolderTest]) -> KeyReport {
@@ -60,7 +60,13 @@ impl KeyContext<'_> {
             requested_clusters: &requested_clusters,
             added_clusters: &self.scope.added_clusters,
         };
-        let command = key.propose_command(&request.propose_flags)?;
+        let mut command = key.propose_command(&request.propose_flags)?;
+
+        // The backup pods need the CA too, and take it from a Secret.
+        let has_private_ca = request.ca_file.is_some() && self.scope.server().uses_tls();
+        if has_private_ca && matches!(key.purpose, KeyPurpose::NewTarget) {
+            command = command.flag(Flag::CA_SECRET, placeholder("NAME/ca.crt"));
+        }
 
         // Unless `leeward.yaml` has the context, `propose` needs it to test the key in the Secret.
         let is_configured = self

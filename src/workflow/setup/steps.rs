@@ -272,7 +272,7 @@ impl SetupState<'_> {
             );
         }
         if needs_target {
-            sentences.push("The target's bucket and Secret have to exist; on MinIO, `leeward key --to TARGET --endpoint URL --bucket NAME --credentials FILE --admin-credentials FILE` helps with both.".to_owned());
+            sentences.push("The target's bucket and Secret have to exist; on MinIO, `leeward key --to TARGET --endpoint URL --bucket NAME --credentials FILE --admin-credentials FILE` creates the bucket and a key.".to_owned());
         }
         if self.buffer_gib > 0 {
             sentences.push(format!(

@@ -80,6 +80,7 @@ pub(crate) fn commands_forward_a_port_by_themselves(_: &Testbed) {
 
     verify_and_check(&node);
     create_keys(&node);
+    complete_key_command(&node);
     copy_backup(&node);
     refuse_forward(&node);
     stop_storage(&node);
@@ -141,14 +142,7 @@ fn create_keys(node: &Node) {
     for (server, selection) in [
         ("minio", "--storage minio"),
         ("vault", "--to dr --ca-file $NODE/pki/storage-ca.crt"),
-        // A target that is not merged yet.
-        (
-            "vault",
-            "--to new --endpoint https://vault.storage:9000 --bucket new --context prod \
-             --ca-file $NODE/pki/storage-ca.crt",
-        ),
     ] {
-        node.run(&format!("rm -f new-{server}.env"));
         let files =
             format!("--credentials ../new-{server}.env --admin-credentials ../{server}.env");
         expect(
@@ -162,6 +156,20 @@ fn create_keys(node: &Node) {
             "source new-{server}.env\nmc admin user svcacct info {server} $AWS_ACCESS_KEY_ID"
         ));
     }
+}
+
+/// Each error names the flag that the command lacks, and the proposal needs the CA too.
+fn complete_key_command(node: &Node) {
+    let command = "leeward key --to other --endpoint https://vault.storage:9000 --bucket other \
+                   --credentials ../other.env --admin-credentials ../vault.env";
+    expect(node, command, EXTERNAL, &["add `--context NAME`"]);
+
+    let command = format!("{command} --context prod");
+    expect(node, &command, EXTERNAL, &["add `--ca-file FILE`"]);
+
+    let command = format!("{command} --ca-file $NODE/pki/storage-ca.crt");
+    expect(node, &command, SUCCESS, &["--ca-secret NAME/ca.crt"]);
+    node.run("mc ls vault/other");
 }
 
 fn copy_backup(node: &Node) {
