@@ -69,11 +69,11 @@ impl KeyContext<'_> {
         }
 
         // Unless `leeward.yaml` has the context, `propose` needs it to test the key in the Secret.
-        let is_configured = self
-            .scope
-            .clusters
-            .iter()
-            .all(|scoped| matches!(scoped.cluster.placement().site, SiteId::Context(Some(_))));
+        let clusters = &self.scope.clusters;
+        let is_configured = !clusters.is_empty()
+            && clusters
+                .iter()
+                .all(|scoped| matches!(scoped.cluster.placement().site, SiteId::Context(Some(_))));
         Some(match self.settings.contexts.as_slice() {
             [only] if !is_configured && !command.has_flag(Flag::CONTEXT) => {
                 command.flag(Flag::CONTEXT, only)

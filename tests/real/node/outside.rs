@@ -160,15 +160,17 @@ fn create_keys(node: &Node) {
 
 /// Each error names the flag that the command lacks, and the proposal needs the CA too.
 fn complete_key_command(node: &Node) {
-    let command = "leeward key --to other --endpoint https://vault.storage:9000 --bucket other \
-                   --credentials ../other.env --admin-credentials ../vault.env";
+    // The repository would supply the context.
+    let command = "cd ~ && leeward key --to other --endpoint https://vault.storage:9000 \
+                   --bucket other --credentials other.env --admin-credentials vault.env";
     expect(node, command, EXTERNAL, &["add `--context NAME`"]);
 
     let command = format!("{command} --context prod");
     expect(node, &command, EXTERNAL, &["add `--ca-file FILE`"]);
 
     let command = format!("{command} --ca-file $NODE/pki/storage-ca.crt");
-    expect(node, &command, SUCCESS, &["--ca-secret NAME/ca.crt"]);
+    let proposal = ["--ca-secret NAME/ca.crt", "--context prod"];
+    expect(node, &command, SUCCESS, &proposal);
     node.run("mc ls vault/other");
 }
 
