@@ -4,6 +4,7 @@ use serde_json::Value;
 
 use super::{CheckKind, CheckResult, Health, Readiness, check_access, check_storage_class};
 use crate::model::backup::Storage;
+use crate::model::cause::Cause;
 use crate::model::finding::{Finding, ids};
 use crate::model::probe::{ProbeFinding, ProbeLog};
 use crate::model::service::is_service;
@@ -46,7 +47,15 @@ pub fn judge_target(
             format!("leeward's machine cannot reach {}", storage.endpoint())
         }
         (Health::CannotJudge(cause), Some(_)) => {
-            format!("from leeward's machine, {}", cause.description())
+            let reason = format!("from leeward's machine, {}", cause.description());
+            let finding = unchecked_target(target, &reason);
+            return if cause == Cause::TlsUnknownCa {
+                finding.hint(
+                    "for a private CA, name the Secret from which the pods take it, with `--ca-secret NAME/KEY` or `ca` of the target",
+                )
+            } else {
+                finding
+            };
         }
         _ => {
             let reason = key.err().unwrap_or("its response is unknown");
@@ -133,7 +142,6 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::diagnose::Cause;
     use crate::model::finding::Level;
 
     #[test]
@@ -173,6 +181,24 @@ mod tests {
             Health::from_probe(&refused),
             Health::CannotJudge(Cause::CannotTell)
         );
+    }
+
+    #[test]
+    fn an_unknown_ca_needs_a_secret_for_the_pods() {
+        let storage = Storage {
+            name: "dr".to_owned(),
+            value: json!({"type": "s3", "s3": {"endpointUrl": "https://dr.example", "bucket": "b"}}),
+        };
+        let mut log = ProbeLog::default();
+        log.push_line(
+            "connection: https://dr.example (192.0.2.1): invalid peer certificate: UnknownIssuer",
+        );
+        log.has_reached_host = true;
+
+        let finding = judge_target("dr", &storage, &log, Err("no key"));
+
+        assert_eq!(finding.level, Level::Warn);
+        assert!(finding.hint.unwrap().to_string().contains("--ca-secret"));
     }
 
     #[test]

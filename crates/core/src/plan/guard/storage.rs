@@ -249,7 +249,8 @@ fn check_region(context: &GuardContext) -> Option<Finding> {
             target.name
         );
         return Some(
-            Finding::warn(ids::REGION_MISSING, message).hint(format!("region: {DEFAULT_REGION}")),
+            Finding::warn(ids::REGION_MISSING, message)
+                .hint("name the server's region with `--region`, or with `region` of the target"),
         );
     }
 

@@ -203,7 +203,7 @@ fn warns_about_a_target_without_a_region() {
             "region-missing",
             "warn: target `minio-b` has no region, so `us-east-1` is written: only some \
              servers take any\n  \
-             hint: region: us-east-1",
+             hint: name the server's region with `--region`, or with `region` of the target",
         );
     PlanCase::failover().assert_findings("region-missing", "");
 }
