@@ -65,7 +65,7 @@ impl KeyContext<'_> {
         // The backup pods need the CA too, and take it from a Secret.
         let has_private_ca = request.ca_file.is_some() && self.scope.server().uses_tls();
         if has_private_ca && matches!(key.purpose, KeyPurpose::NewTarget) {
-            command = command.flag(Flag::CA_SECRET, placeholder("NAME/ca.crt"));
+            command = command.flag(Flag::CA_SECRET, placeholder("CA_SECRET/ca.crt"));
         }
 
         // Unless `leeward.yaml` has the context, `propose` needs it to test the key in the Secret.

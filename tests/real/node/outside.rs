@@ -169,7 +169,7 @@ fn complete_key_command(node: &Node) {
     expect(node, &command, EXTERNAL, &["add `--ca-file FILE`"]);
 
     let command = format!("{command} --ca-file $NODE/pki/storage-ca.crt");
-    let proposal = ["--ca-secret NAME/ca.crt", "--context prod"];
+    let proposal = ["--ca-secret CA_SECRET/ca.crt", "--context prod"];
     expect(node, &command, SUCCESS, &proposal);
     node.run("mc ls vault/other");
 }

@@ -355,7 +355,7 @@ impl Report for KeyReport {
         if self.is_target && self.next.is_some() {
             writer.sentence(
                 "The next command moves the backups to this target. If you are only preparing for \
-                 an outage, run `leeward check` instead.",
+                 an outage, run `leeward check` instead, once the target is in the merged leeward.yaml.",
             );
         }
         writer.next_commands(&self.next);
