@@ -23,7 +23,6 @@ impl DeclaredSources {
             not_clusters: parse_paths("notClusters", not_clusters)?,
         };
 
-        // A deployed overlay may be inside an excluded folder, such as its base.
         if let Some(root) = sources
             .deployed_roots
             .intersection(&sources.not_clusters)
@@ -35,12 +34,13 @@ impl DeclaredSources {
         Ok(sources)
     }
 
-    /// Returns whether `notClusters` names the path or a folder above it.
+    /// Returns whether `notClusters` names the path or a folder above it. The nearest entry decides, so
+    /// a folder in `deployedRoots` may be inside an excluded one.
     pub fn is_excluded(&self, path: &RepoPath) -> bool {
-        self.not_clusters.contains(path)
-            || path
-                .ancestors()
-                .any(|folder| self.not_clusters.contains(&folder))
+        let nearest = std::iter::once(path.clone())
+            .chain(path.ancestors())
+            .find(|path| self.not_clusters.contains(path) || self.deployed_roots.contains(path));
+        nearest.is_some_and(|path| self.not_clusters.contains(&path))
     }
 }
 
@@ -56,4 +56,27 @@ fn parse_paths(field: &str, paths: &[String]) -> Result<BTreeSet<RepoPath>, Fail
             })
         })
         .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_nearest_entry_decides() {
+        let deployed = ["shared/prod".to_owned()];
+        let excluded = ["shared".to_owned(), "shared/prod/old.yaml".to_owned()];
+        let sources = DeclaredSources::parse(&deployed, &excluded).unwrap();
+
+        for (path, expected) in [
+            ("shared/cluster.yaml", true),
+            ("shared/prod", false),
+            ("shared/prod/cluster.yaml", false),
+            ("shared/prod/old.yaml", true),
+            ("other", false),
+        ] {
+            let is_excluded = sources.is_excluded(&RepoPath::parse(path).unwrap());
+            assert_eq!(is_excluded, expected, "{path}");
+        }
+    }
 }
