@@ -29,6 +29,9 @@ const CLASSES: [&str; 14] = [
     "two managers",
     "what cannot be changed",
 ];
+/// The additional classes for server-side apply. With client-side apply, `preview` does not predict
+/// their outcome.
+const SERVER_SIDE_CLASSES: [&str; 1] = ["an undeclared field"];
 
 /// One entry of `scenarios.yaml`, placed in its own namespace.
 #[derive(Debug, Clone)]
@@ -67,7 +70,7 @@ pub(crate) fn scenarios(controller: ControllerMode) -> Vec<FidelityScenario> {
     classes.sort_unstable();
     assert_eq!(
         classes,
-        CLASSES,
+        required_classes(controller),
         "a class of the table has no scenario for {}, or several",
         controller.name()
     );
@@ -77,6 +80,20 @@ pub(crate) fn scenarios(controller: ControllerMode) -> Vec<FidelityScenario> {
     selected
         .map(|(number, entry)| parse_scenario(controller, number, entry, &bases))
         .collect()
+}
+
+/// Returns the classes that must have a scenario for a controller, in sorted order.
+fn required_classes(controller: ControllerMode) -> Vec<&'static str> {
+    let mut classes = CLASSES.to_vec();
+    if matches!(
+        controller,
+        ControllerMode::Flux | ControllerMode::ArgoServerSide
+    ) {
+        classes.extend(SERVER_SIDE_CLASSES);
+    }
+
+    classes.sort_unstable();
+    classes
 }
 
 /// Returns whether `LEEWARD_FIDELITY=all` is set.
