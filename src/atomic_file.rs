@@ -83,7 +83,11 @@ impl PendingFile {
             DEFAULT_PERMISSIONS
         };
         let mut options = OpenOptions::new();
-        options.write(true).create_new(true).mode(permissions);
+        options
+            .read(true)
+            .write(true)
+            .create_new(true)
+            .mode(permissions);
 
         let temporary = tempfile::Builder::new()
             .prefix(".leeward-")

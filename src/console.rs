@@ -10,7 +10,6 @@ use anstream::{AutoStream, ColorChoice};
 use owo_colors::OwoColorize as _;
 
 use crate::cli::Color;
-use crate::output_filter;
 use crate::report::{Style, StyledText};
 
 /// An answer that the user can pick at a prompt.
@@ -39,7 +38,7 @@ impl Console {
     /// Fails if stdout cannot be written. A closed pipe is not a failure.
     pub fn print(&self, text: &str) -> std::io::Result<()> {
         progress::finish();
-        let text = output_filter::apply(text);
+
         let mut stream = AutoStream::new(std::io::stdout(), self.color_choice).lock();
         match stream
             .write_all(text.as_bytes())
@@ -57,9 +56,7 @@ impl Console {
     /// Like [`Self::error`], in at most five lines.
     #[doc(hidden)]
     pub fn short_error(&self, causes: &[String], hint: Option<&str>) {
-        // The filter would not recognize a secret that is cut in two.
-        let causes = causes.iter().map(|text| output_filter::apply(text));
-        self.error(&abbreviate::abbreviate(causes.collect(), hint), hint);
+        self.error(&abbreviate::abbreviate(causes.to_vec(), hint), hint);
     }
 
     /// Writes an error, its causes (outermost first) and a hint.
@@ -80,7 +77,6 @@ impl Console {
 
     /// Writes to stderr. Errors are ignored, because there is nowhere left to report them.
     fn write(&self, text: &str) {
-        let text = output_filter::apply(text);
         let mut stream = AutoStream::new(std::io::stderr(), self.color_choice).lock();
         drop(
             stream

@@ -16,7 +16,7 @@
 //! - `http_client`, `small_request`, `download`, `pushgateway` and `backoff` send HTTP requests.
 //! - `files` reads the user's files, `atomic_file` writes them, and `process` runs other programs.
 //! - `parallel` and `memo` share work between threads.
-//! - `errors` converts errors, `output_filter` hides secrets, and [`verbose`] logs each request.
+//! - `errors` converts errors, and [`verbose`] logs each request.
 //! - `stand_ins` has the servers of the demo.
 //! - `compat` has the released items that leeward no longer uses.
 //!
@@ -37,7 +37,7 @@ pub mod git;
 mod http_client;
 pub mod kubernetes;
 mod memo;
-mod output_filter;
+
 mod parallel;
 mod process;
 mod pushgateway;

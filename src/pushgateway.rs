@@ -9,7 +9,6 @@ use reqwest::{Method, Url};
 
 use crate::backoff::Backoff;
 use crate::failure::{Failure, external, usage};
-use crate::output_filter;
 use crate::small_request;
 
 const MAX_URL_BYTES: usize = 4096;
@@ -96,7 +95,7 @@ impl Group {
         let request = small_request::build(small_request::client(&self.0, TIMEOUT)?)?
             .request(method, self.0.clone())
             .header(CONTENT_TYPE, "text/plain; version=0.0.4")
-            .body(output_filter::apply(text));
+            .body(text.to_owned());
         Ok(small_request::send_blocking(request)?.status())
     }
 }

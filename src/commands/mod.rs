@@ -41,7 +41,6 @@ use crate::cli::{AddedFlags, Cli, CliCommand, CommandLine, Format, GlobalFlags};
 use crate::console::Console;
 use crate::failure::{Failure, usage};
 use crate::kubernetes::forwarded_services;
-use crate::output_filter;
 use crate::report::{Report, StyledText, escaped};
 use crate::state::settings::Settings;
 use crate::state::{BuildOptions, RepositoryOptions, Workspace};
@@ -50,9 +49,6 @@ use monitoring::Monitoring;
 
 /// Separates the screens of a long output. An interactive terminal waits for Enter there.
 pub const SCREEN_END: char = '\u{c}';
-
-const HIDDEN_VALUES_NOTE: &str = "`***` stands for a value that the cluster gets from a Secret: \
-    take it from the live cluster before you run a printed command";
 
 /// The output and exit code of a command.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -158,7 +154,7 @@ pub fn run_as(
     let format = GlobalFlags::from_cli(cli).report_format();
     let show_note = |note: &str| Console::new(cli.color).note(&escaped(note));
     let monitoring = Monitoring::from_environment(&show_note);
-    let mut output = match &cli.command {
+    match &cli.command {
         CliCommand::Advance(args) => advance::run(args, format, now, monitoring, show_progress),
         CliCommand::Check(args) => check::run(args, format, now, monitoring),
         CliCommand::Init(args) => init::run(args, program, format, &Console::new(cli.color)),
@@ -178,12 +174,7 @@ pub fn run_as(
         CliCommand::Completions { shell } => Ok(CommandOutput::success(complete::script(*shell)?)),
         CliCommand::Man => reference::man(),
         CliCommand::Overview(args) => status::run_overview(args, format, now),
-    }?;
-
-    if cli.format == Format::Text && output_filter::has_secret(&output.text) {
-        output.notes.push(HIDDEN_VALUES_NOTE.to_owned());
     }
-    Ok(output)
 }
 
 /// Returns a note for each Service that this process has reached through the API server.

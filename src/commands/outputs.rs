@@ -14,7 +14,6 @@ use crate::cli::PipelineArgs;
 use crate::errors::error_messages;
 use crate::failure::{hint_of, kind_of};
 use crate::model::finding::{Finding, Level};
-use crate::output_filter;
 use crate::report::FindingReport;
 use crate::{atomic_file, report};
 
@@ -194,7 +193,7 @@ fn random_delimiter() -> anyhow::Result<String> {
 }
 
 fn append(path: &Path, text: &str) -> anyhow::Result<()> {
-    atomic_file::append(path, &output_filter::apply(text))
+    atomic_file::append(path, text)
         .with_context(|| format!("failed to write to `{}`", path.display()))
 }
 

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 
 use crate::model::quantity::format_size;
-use crate::{output_filter, redact, report};
+use crate::{redact, report};
 
 const DOWNLOAD_LINE_INTERVAL: Duration = Duration::from_secs(10);
 
@@ -162,7 +162,7 @@ fn create_bar() -> ProgressBar {
 }
 
 fn sanitize(text: &str) -> String {
-    report::escaped(&output_filter::apply(&redact::redact_url_credentials(text)))
+    report::escaped(&redact::redact_url_credentials(text))
 }
 
 fn write_line(line: &str) {

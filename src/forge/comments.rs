@@ -62,7 +62,7 @@ impl Forge {
         kind: &str,
         parts: &[String],
     ) -> anyhow::Result<CommentCounts> {
-        let parts: Vec<String> = parts.iter().map(|part| self.sanitize(part)).collect();
+        let parts: Vec<String> = parts.iter().map(|part| self.api().sanitize(part)).collect();
         self.validate_parts(&parts, kind)?;
         let result = self
             .reconcile_comments(pull_number, kind, &parts)

@@ -32,7 +32,6 @@ use std::time::Duration;
 use jiff::Timestamp;
 
 use crate::failure::Failure;
-use crate::output_filter;
 use api::{Api, ProjectClient};
 pub use comments::comment_name;
 pub use detect::Project;
@@ -86,11 +85,6 @@ impl Forge {
     /// Returns the maximum size of the generated part of a description, in bytes.
     pub fn max_body_bytes(&self) -> usize {
         self.project.kind.max_text_bytes() - MARKER_BYTES
-    }
-
-    /// Removes values from Secrets, and disarms the text that the forge would take for a command.
-    fn sanitize(&self, text: &str) -> String {
-        self.api().sanitize(&output_filter::apply(text))
     }
 
     fn api(&self) -> &'static dyn Api {

@@ -15,7 +15,6 @@ use super::types::{
     ReopenPolicy,
 };
 use crate::failure::{Failure, refused};
-use crate::output_filter;
 use crate::suggestion::{Flag, Hint, placeholder};
 
 /// A title length that every forge accepts, even with a draft prefix added.
@@ -51,7 +50,7 @@ impl Forge {
     ) -> Result<PullRequestOutcome, ApiError> {
         let spec = &PullRequestSpec {
             title: normalize_title(&spec.title),
-            body: self.sanitize(&spec.body),
+            body: self.api().sanitize(&spec.body),
             ..spec.clone()
         };
         self.check_length(&body::new_description(spec, marker), &spec.head)?;
@@ -242,7 +241,7 @@ impl Forge {
     ) -> anyhow::Result<bool> {
         let content = body::Content {
             title: &normalize_title(title),
-            text: &self.sanitize(text),
+            text: &self.api().sanitize(text),
             reviewers: None,
         };
         let edit = body::plan_content_edit(&pull.title, &pull.body, &content, marker);
@@ -358,7 +357,6 @@ fn check_same_base(pull: &PullRequest, base: &str) -> Result<(), Failure> {
 
 /// Collapses a title into one line, and truncates it if it is too long.
 fn normalize_title(title: &str) -> String {
-    let title = output_filter::apply(title);
     let line = title
         .split(|c: char| c.is_whitespace() || c.is_control())
         .filter(|word| !word.is_empty());

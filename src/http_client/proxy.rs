@@ -10,6 +10,7 @@ use http::Uri;
 use ipnet::IpNet;
 
 use crate::failure::{Failure, refused};
+use crate::redact::Resolved;
 
 const NO_PROXY_VARIABLES: [&str; 2] = ["NO_PROXY", "no_proxy"];
 
@@ -54,7 +55,16 @@ pub(crate) fn from_environment(server: &Uri) -> Result<Option<Uri>, Failure> {
 pub(crate) fn bypass_command(host: &str) -> String {
     let host = host.trim_matches(['[', ']']);
     let name = first_variable(NO_PROXY_VARIABLES).map_or("NO_PROXY", |(name, _)| name);
-    format!("export {name}=\"${{{name}:+${name},}}{host}\"")
+    let host = Resolved::new(host);
+    let others = format!("${{{name}:+${name},}}");
+    if host.is_secret() {
+        format!(
+            "export {name}=\"{others}\"{}",
+            host.to_argument().to_shell_word()
+        )
+    } else {
+        format!("export {name}=\"{others}{host}\"")
+    }
 }
 
 /// Returns the name and the value of the first variable that is not empty.

@@ -30,6 +30,7 @@ use crate::memo::Memo;
 use crate::model::live::{ErrorReason, RequestError};
 use crate::model::percent::encode_segment;
 use crate::model::port_forward::{Backend, BackendError, ServicePort, SiteAccess};
+use crate::redact::{Resolved, secret_filter};
 
 const BUFFER_BYTES: usize = 64 * 1024;
 /// How long a failure is reused, so that a check of many backups asks and waits only once.
@@ -133,6 +134,9 @@ impl Site {
             ForwardError::Failed(error.optional_hint(failure.hint))
         })?;
 
+        if let Some(context) = &connection.context {
+            secret_filter().declare_context(context);
+        }
         let mut transport = connection.transport;
         // A forward can last for hours, so each attempt has its own limit instead.
         transport.set_time_limit(Duration::MAX);
@@ -341,10 +345,14 @@ fn failed(message: String) -> ForwardError {
 
 /// Names all rights of a forward if one is missing, so that the user has to ask only once.
 fn from_request_error(mut error: RequestError, namespace: &str) -> ForwardError {
+    let shown = Resolved::new(namespace).to_string();
+    error.message = error
+        .message
+        .replace(&format!("`{namespace}`"), &format!("`{shown}`"));
     if error.reason == ErrorReason::Forbidden {
         let account = format!(
             "use an account that may `get` `services`, `get` and `list` `pods`, and `get` and `create` \
-             `pods/portforward` in namespace `{namespace}`"
+             `pods/portforward` in namespace `{shown}`"
         );
         error = error.hint(if is_in_pod() {
             format!("if this pod runs in that site, check that the Service exists and that the pod may use DNS; otherwise {account}")

@@ -10,8 +10,7 @@ use serde_json::Value;
 use super::forbidden;
 use super::transport::RawResponse;
 use crate::model::live::{ErrorReason, RequestError};
-use crate::output_filter;
-use crate::redact::Redactor;
+use crate::redact::{Redactor, redact_quoted, secret_filter};
 
 const MAX_MESSAGE_CHARS: usize = 600;
 
@@ -47,7 +46,8 @@ impl RequestLabel {
 
     /// Redacts and shortens text from the response, for quoting it in an error.
     fn sanitize(&self, text: &str) -> String {
-        self.redactor.redact_to_single_line(text, MAX_MESSAGE_CHARS)
+        self.redactor
+            .redact_to_single_line(&redact_quoted(text), MAX_MESSAGE_CHARS)
     }
 }
 
@@ -96,7 +96,7 @@ pub(super) fn classify(response: &RawResponse, label: &RequestLabel) -> ApiRespo
 
     match (response.code, value, status) {
         (200 | 201, Some(value), None) => {
-            output_filter::observe(&value);
+            observe_settings(&value);
             ApiResponse::Value(value)
         }
         (404, _, Some(status)) if status.reason == "NotFound" => match status.details {
@@ -105,6 +105,16 @@ pub(super) fn classify(response: &RawResponse, label: &RequestLabel) -> ApiRespo
         },
         (404, ..) => ApiResponse::Bare404,
         (_, _, status) => ApiResponse::Error(to_error(response, status.as_ref(), label)),
+    }
+}
+
+/// Passes an object, or the items of a list, to the filter that finds the values from Secrets.
+fn observe_settings(response: &Value) {
+    let kind = response["kind"].as_str().unwrap_or_default();
+    let mut filter = secret_filter();
+    match (kind.strip_suffix("List"), response["items"].as_array()) {
+        (Some(kind), Some(items)) => items.iter().for_each(|item| filter.observe(kind, item)),
+        _ => filter.observe(kind, response),
     }
 }
 

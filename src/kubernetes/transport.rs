@@ -21,6 +21,7 @@ use super::send_error::{self, SendError};
 use crate::backoff::Backoff;
 use crate::model::live::{ErrorReason, RequestError};
 use crate::model::port_forward::Backend;
+use crate::redact::redact_quoted;
 use crate::suggestion::{Flag, Hint};
 
 pub(super) const MAX_IN_FLIGHT: usize = 32;
@@ -294,7 +295,7 @@ impl Transport {
         tracing::info_span!(
             "kubernetes",
             method = request.method,
-            url = %format_args!("{}{}", self.server, request.path)
+            url = %format_args!("{}{}", self.server, redact_quoted(&request.path))
         )
     }
 

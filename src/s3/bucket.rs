@@ -13,6 +13,7 @@ use super::send::send;
 use super::{S3Credentials, S3Location, StalledServers, TlsTrust, new_runtime};
 use crate::failure::Failure;
 use crate::model::live::{ErrorReason, RequestError};
+use crate::redact::Resolved;
 use crate::suggestion::{Flag, Hint, placeholder};
 
 /// A bucket with the credentials to read it. The location's prefix is ignored: all keys are
@@ -62,8 +63,10 @@ impl Bucket {
         if let TlsTrust::UnreadBundle { secret, key } = &location.trust
             && location.uses_tls()
         {
-            let message =
-                format!("the certificates in key `{key}` of Secret `{secret}` were not read");
+            let message = format!(
+                "the certificates in key `{key}` of Secret `{}` were not read",
+                Resolved::new(secret)
+            );
             return Err(RequestError::new(ErrorReason::NotRequested, message)
                 .hint(Hint::flag(Flag::CA_FILE, placeholder("FILE"))));
         }
@@ -100,7 +103,7 @@ impl Bucket {
         if stalled.contains(&self.location) {
             let message = format!(
                 "`{}` did not answer an earlier request in time",
-                self.location.endpoint.authority()
+                Resolved::new(self.location.endpoint.authority())
             );
             let reason = ErrorReason::TimedOut;
             let route = &self.connection.client.route;

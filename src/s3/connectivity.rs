@@ -28,7 +28,7 @@ pub(super) async fn probe_connection(
     recorder: &mut ProbeRecorder,
 ) -> bool {
     let url = endpoint.url();
-    let _timer = tracing::info_span!("connect to", %url);
+    let _timer = tracing::info_span!("connect to", url = %endpoint.resolved_url());
     let reason = match resolve(endpoint, deadline).await {
         Ok(addresses) => {
             let ips: Vec<String> = addresses

@@ -22,6 +22,7 @@ use super::send::{MAX_BODY_BYTES, without_query};
 use crate::backoff::{Backoff, jitter};
 use crate::http_client::is_certificate_error;
 use crate::model::live::{ErrorReason, RequestError};
+use crate::redact::{Resolved, redact_quoted};
 
 const MAX_RETRIES: u32 = 2;
 /// The further retries of a throttled request, for as long as other requests succeed.
@@ -212,8 +213,7 @@ impl Attempt<'_> {
         let error = route_error.unwrap_or_else(|| {
             let message = format!(
                 "the storage did not answer: {}",
-                describe_transport_error(cause)
-            );
+                redact_quoted(&describe_transport_error(cause)) );
             let hint = "check the names and dates in the server's certificate, and that its CA is in `s3.caBundle`, in `SSL_CERT_FILE` for a storage without one, or in `--ca-file` for `--url`";
             RequestError::new(ErrorReason::Unreachable, message)
                 .optional_hint(is_certificate_error(cause).then_some(hint))
@@ -304,7 +304,9 @@ fn interrupted_download(request: &S3Request) -> RequestError {
     let path = percent_decode_str(request.url.path()).decode_utf8_lossy();
     let message = format!(
         "the download of `{}` broke off: the object is damaged on the storage's disks, or the network is unreliable",
-        path.trim_start_matches('/').escape_debug()
+        Resolved::new(path.trim_start_matches('/'))
+            .to_string()
+            .escape_debug()
     );
     RequestError::new(ErrorReason::CannotTell, message)
 }

@@ -8,6 +8,7 @@ use crate::model::backup::Storage;
 use crate::model::location::{Endpoint, EndpointError, mask_user_info, region_from_url};
 use crate::model::percent::percent_decode;
 use crate::model::target;
+use crate::redact::{Resolved, redact_quoted};
 use crate::suggestion::{Flag, Hint, placeholder};
 
 /// The region that the operator's backup scripts use if a storage sets none
@@ -190,7 +191,8 @@ impl S3Location {
         // The `bucket` setting can be `BUCKET/PATH`. The `prefix` setting is appended to that path.
         let bucket_path = bucket_path.unwrap_or_default();
         let (bucket, bucket_prefix) = bucket_path.split_once('/').unwrap_or((bucket_path, ""));
-        let invalid_setting = |failure: Failure| UnsupportedStorage::Setting(failure.message);
+        let invalid_setting =
+            |failure: Failure| UnsupportedStorage::Setting(redact_quoted(&failure.message));
         let prefixes = [
             target::parse_prefix(bucket_prefix).map_err(invalid_setting)?,
             target::parse_prefix(storage.string_field("prefix").unwrap_or_default())
@@ -222,6 +224,15 @@ impl S3Location {
         format!("{}{slash}{}", self.bucket, self.prefix)
     }
 
+    /// Returns a setting or a path of this location with its origin.
+    pub(crate) fn resolved(&self, value: impl AsRef<str>) -> Resolved {
+        Resolved::at(self.endpoint.authority(), value)
+    }
+
+    pub(crate) fn resolved_path(&self) -> Resolved {
+        self.resolved(self.path())
+    }
+
     /// Returns the location in the form that [`Self::from_url`] parses.
     pub fn url(&self) -> String {
         match self.style {
@@ -244,13 +255,11 @@ impl S3Location {
             }
         };
 
-        let Self {
-            endpoint, region, ..
-        } = self;
         format!(
-            "place {} s3://{} in {region}; certificates: {trust_description}",
-            endpoint.url(),
-            self.path()
+            "place {} s3://{} in {}; certificates: {trust_description}",
+            self.endpoint.url(),
+            self.resolved_path(),
+            self.resolved(&self.region)
         )
     }
 }
@@ -274,7 +283,7 @@ fn parse_endpoint(
     Endpoint::parse(url).map_err(|error| {
         UnsupportedStorage::Setting(format!(
             "`{field}` `{}` {error}",
-            shown_value.escape_debug()
+            Resolved::new(shown_value).to_string().escape_debug()
         ))
     })
 }

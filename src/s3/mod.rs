@@ -45,6 +45,7 @@ use jiff::Timestamp;
 use crate::failure::{Failure, external};
 use crate::model::probe::{ProbeFinding, ProbeLog};
 use crate::parallel;
+
 use exchange::Exchange;
 use route::{Route, RouteError};
 use send::time_left;
@@ -124,6 +125,7 @@ impl ProbeRecorder {
         if self.log.contains(ProbeFinding::ProxyFailed) {
             return;
         }
+
         self.log.push_finding(ProbeFinding::ProxyFailed, cause);
         self.add_summary(format!("storage not reached ({cause})"));
         if let Some(hint) = &self.log.proxy_hint {

@@ -13,7 +13,7 @@ use crate::failure::{Failure, external};
 use crate::http_client::{self, proxy};
 use crate::model::live::{ErrorReason, RequestError};
 use crate::model::location::Endpoint;
-use crate::redact::Redactor;
+use crate::redact::{Redactor, redact_quoted};
 
 #[derive(Clone)]
 pub(super) struct Proxy {
@@ -79,7 +79,7 @@ impl Proxy {
         }
         // The innermost error is that of the socket, the tunnel or TLS, none of which knows the URL.
         let cause = http_client::causes(error).last()?.to_string();
-        Some(Redactor::default().redact_to_single_line(&cause, MAX_MESSAGE_CHARS))
+        Some(Redactor::default().redact_to_single_line(&redact_quoted(&cause), MAX_MESSAGE_CHARS))
     }
 
     /// Describes a response that a proxy may have written. Its body is never quoted, because error

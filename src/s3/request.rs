@@ -77,7 +77,7 @@ impl RequestSigner {
         let invalid_endpoint = || {
             refused(format!(
                 "`{}` is no endpoint that can be asked",
-                location.endpoint.url()
+                location.endpoint.resolved_url()
             ))
         };
         let server_url = Url::parse(location.endpoint.url()).map_err(|_| invalid_endpoint())?;

@@ -9,6 +9,7 @@ use super::exchange::Exchange;
 use super::request::S3Request;
 use super::response::S3Response;
 use super::route::Route;
+use crate::redact::Resolved;
 
 /// Only this much of a body is searched for an error.
 pub(super) const MAX_BODY_BYTES: usize = 64 * 1024;
@@ -21,8 +22,8 @@ pub(super) fn time_left(deadline: Instant) -> Duration {
 }
 
 /// Returns the part of a URL that `-v` logs.
-pub(super) fn without_query(url: &Url) -> &str {
-    url.as_str().split('?').next().unwrap_or_default()
+pub(super) fn without_query(url: &Url) -> Resolved {
+    Resolved::new(url.as_str().split('?').next().unwrap_or_default())
 }
 
 pub(super) async fn send(client: &Client, request: S3Request, deadline: Instant) -> Exchange {

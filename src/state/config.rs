@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
 
-use crate::failure::refused;
+use crate::failure::{Failure, refused};
 use crate::git::{Repository, Tree};
 use crate::kustomize::encoding;
 use crate::kustomize::files::Files as _;
@@ -30,7 +30,7 @@ impl ConfigFile {
             yaml::MAX_CONFIG_BYTES as u64,
             Hint::flag(Flag::CONFIG, placeholder("FILE")),
         )
-        .and_then(|text| Config::parse(&text))
+        .and_then(|text| parse_config(&text))
         .with_context(|| format!("failed to read config `{}`", path.display()))?;
 
         Ok(Self {
@@ -41,12 +41,16 @@ impl ConfigFile {
     }
 }
 
+fn parse_config(text: &str) -> Result<Config, Failure> {
+    Config::parse(text).inspect(|config| redact::secret_filter().declare_targets(config))
+}
+
 /// Parses the `leeward.yaml` of a tree, if it has one.
 pub fn read_committed_config(tree: &Tree<'_>) -> anyhow::Result<Option<Config>> {
     let Some((name, text)) = config_text(tree)? else {
         return Ok(None);
     };
-    Ok(Some(Config::parse(&text).with_context(|| {
+    Ok(Some(parse_config(&text).with_context(|| {
         format!("failed to read config `{name}`")
     })?))
 }

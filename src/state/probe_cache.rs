@@ -16,6 +16,7 @@ use crate::memo::Memo;
 use crate::model::finding::Finding;
 use crate::model::probe::ProbeLog;
 use crate::parallel;
+use crate::redact::Resolved;
 use crate::s3::{AddressingStyle, StalledServers, StorageProbe, probe};
 
 type ProbeResult = Result<ProbeLog, Failure>;
@@ -76,8 +77,9 @@ impl ProbeCache {
         if started.elapsed() >= timeout {
             self.stalled.insert(&request.location);
         }
+        let server = Resolved::new(request.location.endpoint.authority());
         if let Ok(log) = &result
-            && let Some(finding) = log.proxy_finding(request.location.endpoint.authority())
+            && let Some(finding) = log.proxy_finding(&server.to_string())
         {
             self.lock_proxy_findings()
                 .insert(finding.message.clone(), finding);

@@ -12,6 +12,7 @@ use serde_json::Value;
 use super::encryption::{decrypt, encrypt};
 use crate::failure::Failure;
 use crate::model::live::{ErrorReason, RequestError};
+use crate::redact::redact_quoted;
 use crate::s3::client::Client;
 use crate::s3::exchange::Exchange;
 use crate::s3::request::{RequestSigner, S3Request};
@@ -192,7 +193,11 @@ pub(super) fn require_response(
         return Err(error);
     }
     exchange.response.map_err(|reason| {
-        let message = format!("`{}` does not answer: {reason}", location.endpoint.url());
+        let message = format!(
+            "`{}` does not answer: {}",
+            location.endpoint.resolved_url(),
+            redact_quoted(&reason)
+        );
         RequestError::new(ErrorReason::Unreachable, message)
     })
 }

@@ -15,6 +15,7 @@ use crate::kustomize::restrict::Restrictor;
 use crate::memo::Memo;
 use crate::model::cluster::Cluster;
 use crate::model::path::RepoPath;
+use crate::redact::secret_filter;
 
 pub(super) type BuildCache = Memo<BuildKey, CachedBuild>;
 
@@ -97,7 +98,7 @@ impl Deployment {
         root: &Root,
         builder: &Builder,
     ) -> anyhow::Result<Vec<Cluster>> {
-        match self.build_cluster_manifests(root, builder) {
+        let clusters = match self.build_cluster_manifests(root, builder) {
             Ok(built) => read_clusters(root, &apply_flux_changes(built, root)),
             Err(error) if self.needs_outside_files(root, &error, builder) => {
                 let hint =
@@ -105,7 +106,8 @@ impl Deployment {
                 Err(with_hint(&error, hint))
             }
             Err(error) => Err(error),
-        }
+        };
+        clusters.inspect_err(|_| secret_filter().declare_unread_root())
     }
 
     /// Like [`Self::load_clusters`], but misses no cluster because of the load restrictor. No report

@@ -9,6 +9,7 @@ use crate::fleet::Fleet;
 use crate::model::cluster::Cluster;
 use crate::model::config::Config;
 use crate::parallel;
+use crate::redact::secret_filter;
 use crate::state::unread::UnreadSource;
 
 /// The clusters of a commit, and the sources whose clusters it lacks.
@@ -63,6 +64,7 @@ impl Deployment {
                 broken_roots,
             })
         })
+        .inspect_err(|_| secret_filter().declare_unread_root())
     }
 
     fn build_fleet(&self, config: Config) -> anyhow::Result<(Fleet, Vec<BrokenRoot>)> {

@@ -9,7 +9,7 @@ use crate::model::cluster::Cluster;
 use crate::model::helm::Release;
 use crate::model::object::Object;
 use crate::model::substitution::find_variable;
-use crate::output_filter;
+use crate::redact::secret_filter;
 
 /// Reads the clusters of a build, as the controller applies it.
 pub fn read_clusters(root: &Root, built: &BuildOutput) -> anyhow::Result<Vec<Cluster>> {
@@ -35,10 +35,10 @@ pub fn read_clusters(root: &Root, built: &BuildOutput) -> anyhow::Result<Vec<Clu
 
     for cluster in &clusters {
         if root.owner.is_none() {
-            output_filter::declare(cluster, None);
+            secret_filter().declare(cluster, None);
         }
         for owner in root.owners() {
-            output_filter::declare(cluster, owner.substitution.as_ref());
+            secret_filter().declare(cluster, owner.substitution.as_ref());
         }
     }
     Ok(clusters)

@@ -145,7 +145,10 @@ pub(super) fn delete_unused(observer: &Observer<'_>, remote: &Remote<'_>, log: &
             Ok(Some(message)) => Finding::note(ids::KEY_UNUSED, message),
             Err(error) => {
                 let reason = to_failure(&error).message;
-                let message = format!("unused keys may remain on {endpoint}: {reason}");
+                let message = format!(
+                    "unused keys may remain on {}: {reason}",
+                    storage.resolved(endpoint)
+                );
                 Finding::warn(ids::KEY_UNUSED, message)
             }
         };

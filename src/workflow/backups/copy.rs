@@ -13,10 +13,12 @@ use super::BackupsRequest;
 use crate::backups::RetainedBackup;
 use crate::failure::refused;
 use crate::model::backup::{BackupSpec, Storage};
+use crate::model::location::canonical_endpoint_in_region;
 use crate::model::name::parse_object_name;
 use crate::model::observed::ClusterState;
 use crate::model::port_forward::ServicePort;
 use crate::model::target::{SecretKeyRef, parse_prefix};
+use crate::redact::Resolved;
 use crate::render::copy::{
     BackupCopy, BinlogCopy, CopyRestore, CopyScript, Destination, Destinations, RcloneRemote,
     RestoreOptions, RestoreSource, render_copy_restore, render_gap_condition, render_pitr_section,
@@ -67,7 +69,8 @@ pub(super) fn plan_copies(
     );
     if collects_below(spec, namespace, &target.endpoint(), &shared_folder) {
         return Err(unusable(format!(
-            "the binlog collector writes below `{shared_folder}`, where copies go"
+            "the binlog collector writes below `{}`, where copies go",
+            target.resolved(&shared_folder)
         ))
         .into());
     }
@@ -163,12 +166,14 @@ fn collects_below(spec: &BackupSpec, namespace: &str, endpoint: &str, folder: &s
 /// Returns the command that checks a copy on `target` and writes a manifest with `pitr`. The script
 /// adds the URLs.
 fn check_command(target: &RcloneRemote, cluster: &str) -> SuggestedCommand {
+    let endpoint = canonical_endpoint_in_region(&target.endpoint, Some(&target.region));
+    let argument = |setting: &str| Resolved::at(&endpoint, setting).to_argument();
     let secret = Some(target.secret.as_str()).filter(|name| !name.is_empty());
 
     SuggestedCommand::leeward(Subcommand::Backups)
         .switch(Flag::VERIFY)
         .flag(Flag::CREDENTIALS, placeholder("FILE"))
-        .flag(Flag::REGION, target.region.as_str())
+        .flag(Flag::REGION, argument(&target.region))
         .optional_flag(
             Flag::CA_FILE,
             target.ca.as_ref().map(|_| placeholder("CA_FILE")),
@@ -176,7 +181,7 @@ fn check_command(target: &RcloneRemote, cluster: &str) -> SuggestedCommand {
         .switch_if(Flag::NO_VERIFY_TLS, target.skips_tls_verification)
         .flag(Flag::RESTORE_MANIFEST, "restore.yaml")
         .flag(Flag::CLUSTER, cluster)
-        .optional_flag(Flag::CREDENTIALS_SECRET, secret)
+        .optional_flag(Flag::CREDENTIALS_SECRET, secret.map(argument))
 }
 
 /// Returns a folder name that distinguishes a cluster from those with the same name on other API
@@ -404,7 +409,9 @@ impl CopyPlanner<'_> {
             let url = format!("{}/{folder}", self.script.remotes[0].endpoint);
             anyhow::Ok(Destination {
                 manifest: render(&RestoreSource::new(&self.target, &folder))?,
-                url_flag: Arguments::new().flag(url_flag, url).to_string(),
+                url_flag: Arguments::new()
+                    .flag(url_flag, Resolved::new(url).to_argument())
+                    .to_string(),
                 folder,
             })
         };

@@ -25,7 +25,6 @@ use crate::model::backup::{BackupSpec, Storage};
 use crate::model::live::RequestError;
 use crate::model::name::closest_name;
 use crate::model::observed::BackupObject;
-use crate::output_filter;
 use crate::report::{BackupsReport, RetainedBackupReport, StorageSummary};
 use crate::state::sites::{BackupCache, ClusterStorages, ConnectedCluster, LiveCluster};
 use crate::state::{RepositoryOptions, Workspace};
@@ -167,9 +166,7 @@ fn report_cluster(
         for reason in &copies.skip_messages {
             notes.push(format!("not copied: {reason}"));
         }
-        script = Some(refuse_secrets(crate::render::copy::render_copy_script(
-            &copies,
-        )?)?);
+        script = Some(crate::render::copy::render_copy_script(&copies)?);
     } else if request.reads_secrets {
         sizes = measure_sizes(storages, new_checker(), &retained);
     }
@@ -354,15 +351,4 @@ fn suggest_copy(
                 access.kubeconfig.as_deref().map(Path::display),
             ),
     )
-}
-
-/// Refuses a script that the output filter would change, since it could not run.
-fn refuse_secrets(script: String) -> Result<String, Failure> {
-    if output_filter::has_secret(&script) {
-        let message = "the script would show a location that the cluster gets from a Secret";
-        let hint =
-            "to see it anyway, pass --repo with a repository that has only your leeward.yaml";
-        return Err(refused(message).hint(hint));
-    }
-    Ok(script)
 }

@@ -5,6 +5,7 @@
 //! settings, with secrets masked. It is untrusted input, so no path or link in it may lead out of its folder.
 
 use std::fs::File;
+use std::io::{self, BufRead as _, BufReader, BufWriter, Seek as _, Write as _};
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
@@ -17,7 +18,7 @@ use crate::diagnose::{ClusterSnapshot, ContainerLogId, SettingsEvidence};
 use crate::failure::{Failure, refused};
 use crate::files::{check_empty_folder, read};
 use crate::model::path::RepoPath;
-use crate::output_filter;
+use crate::redact::redact_quoted;
 use crate::suggestion::{Flag, Hint, placeholder};
 
 const INDEX_FILE: &str = "evidence.json";
@@ -59,7 +60,7 @@ pub(super) struct BundleWriter {
     folder: PathBuf,
     logs: Vec<BundledLog>,
     /// The files of `logs`, which get their names when the bundle is finished.
-    pending_logs: Vec<PendingFile>,
+    pending_logs: Vec<(PathBuf, PendingFile)>,
     /// The files and folders to remove if the bundle is not finished.
     created_paths: Vec<PathBuf>,
 }
@@ -99,7 +100,7 @@ impl BundleWriter {
         let pending = PendingFile::create(&path, WriteMode::Create).with_context(context)?;
         let log_file = pending.as_file().try_clone().with_context(context)?;
 
-        self.pending_logs.push(pending);
+        self.pending_logs.push((path.clone(), pending));
         self.created_paths.push(path);
         self.logs.push(BundledLog {
             name: name.to_owned(),
@@ -117,18 +118,21 @@ impl BundleWriter {
         settings: &SettingsEvidence,
     ) -> anyhow::Result<()> {
         let folder = self.folder.clone();
-        for log in self.pending_logs.drain(..) {
-            log.commit().with_context(|| save_error_context(&folder))?;
+        for (path, log) in self.pending_logs.drain(..) {
+            save_log(&path, log.as_file()).with_context(|| save_error_context(&folder))?;
         }
 
         let mut write = |file: &str, text: String| {
             self.created_paths.push(folder.join(file));
-            let text = output_filter::apply(&text) + "\n";
+            let text = text + "\n";
             atomic_file::write(&folder.join(file), text, WriteMode::Create)
                 .with_context(|| save_error_context(&folder))
         };
         if let Some(snapshot) = snapshot {
-            write(OBJECTS_FILE, serde_json::to_string_pretty(snapshot)?)?;
+            write(
+                OBJECTS_FILE,
+                serde_json::to_string_pretty(&snapshot.to_shareable())?,
+            )?;
         }
         if !settings.is_empty() {
             write(SETTINGS_FILE, serde_json::to_string_pretty(settings)?)?;
@@ -169,6 +173,24 @@ impl Drop for BundleWriter {
 
 pub(super) fn evidence_hint() -> Hint {
     Hint::flag(Flag::EVIDENCE, placeholder("DIR"))
+}
+
+/// Copies a log to `path` without the values from Secrets. They are known only once the live cluster
+/// has been read, which is after the log files.
+fn save_log(path: &Path, mut log: &File) -> io::Result<()> {
+    let saved = PendingFile::create(path, WriteMode::Create)?;
+    let mut writer = BufWriter::new(saved.as_file());
+
+    log.rewind()?;
+    let mut reader = BufReader::new(log);
+    let mut line = Vec::new();
+    while reader.read_until(b'\n', &mut line)? > 0 {
+        writer.write_all(redact_quoted(&String::from_utf8_lossy(&line)).as_bytes())?;
+        line.clear();
+    }
+
+    writer.into_inner()?;
+    saved.commit()
 }
 
 /// Returns the context for any error while a bundle is written.

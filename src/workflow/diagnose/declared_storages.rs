@@ -16,6 +16,7 @@ use crate::diagnose::{
 };
 use crate::model::cluster::Cluster;
 use crate::model::setting::Setting;
+use crate::redact::redact_quoted;
 use crate::state::deployment::ClusterSet;
 
 /// The time limit for the searches in Git's history together.
@@ -169,5 +170,6 @@ fn may_be_at(logged: &str, address: &str) -> bool {
 /// Returns whether the cited lines are also about `address`, on another host than `logged`.
 fn is_second_host(suspect: &Suspect, logged: &str, address: &str) -> bool {
     let host = address.rsplit_once(':').map_or(address, |(host, _)| host);
-    !logged.contains(host) && (suspect.citations.iter()).any(|line| line.text.contains(host))
+    !logged.contains(host)
+        && (suspect.citations.iter()).any(|line| line.text.contains(&redact_quoted(host)))
 }

@@ -15,6 +15,7 @@ use crate::model::observed::BackupState;
 use crate::model::server_id::ServerMatch;
 use crate::model::target_entry::TargetType;
 use crate::plan::selection::storages_in_use;
+use crate::redact::Resolved;
 use crate::state::deployment::ClusterSet;
 
 /// The results of the search for a recovery target that go into the report.
@@ -82,8 +83,9 @@ pub(super) fn complete_subject(
         && let Some(incident) = history.find_ongoing_outage(endpoint, None)
     {
         advice.already_recovered = Some(format!(
-            "incident `{}` has already moved backups away from `{endpoint}`",
-            incident.id
+            "incident `{}` has already moved backups away from `{}`",
+            incident.id,
+            Resolved::new(endpoint)
         ));
     }
     if let Some(storage) = &subject.storage

@@ -12,7 +12,6 @@ use crate::diagnose::{ContainerLogId, Log, Observed, is_probe, scan_probe};
 use crate::failure::refused;
 use crate::model::probe::ProbeLog;
 use crate::next::diagnose::diagnose_output_of;
-use crate::output_filter;
 use crate::redact::line::redact_line;
 use crate::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
 
@@ -137,7 +136,7 @@ impl LogInput {
         if let Some(probe) = self.probe_log()? {
             let masked = probe.masked(redact_line);
             if let Some(mut file) = file {
-                file.write_all(output_filter::apply(&masked.text()).as_bytes())
+                file.write_all(masked.text().as_bytes())
                     .context("failed to save a log")?;
             }
             return Ok(scan_probe(&self.name, &masked));

@@ -9,7 +9,6 @@ use std::io::Write as _;
 use anyhow::Context as _;
 
 use crate::diagnose::{Log, LogContext, Masker, Scanner};
-use crate::output_filter;
 
 pub(super) struct LogSink {
     masker: Masker,
@@ -68,9 +67,9 @@ impl LogSink {
 
     fn scan_and_save(&mut self, masked: &[u8]) {
         self.scanner.feed(masked);
-        let filtered = output_filter::apply(&String::from_utf8_lossy(masked));
+
         if let Some(file) = &mut self.file
-            && let Err(error) = file.write_all(filtered.as_bytes())
+            && let Err(error) = file.write_all(masked)
         {
             self.write_error.get_or_insert(error);
         }

@@ -11,6 +11,7 @@ use crate::diagnose::{Diagnosis, Evidence, Remedy, is_probe};
 use crate::errors::to_failure;
 use crate::model::backup::Storage;
 use crate::next::diagnose::CLUSTER_PLACEHOLDER;
+use crate::redact::Resolved;
 use crate::report::{DiagnosisReport, abbreviate_list};
 use crate::state::Workspace;
 use crate::state::deployment::ClusterSet;
@@ -252,7 +253,7 @@ pub(super) fn describe_left_out(workspace: &Workspace, report: &DiagnosisReport)
     }
     (!others.is_empty()).then(|| {
         format!(
-            "the next command leaves these clusters on {endpoint}: {}. Without `--cluster`, all clusters of each context are diagnosed",
+            "the next command leaves these clusters on {}: {}. Without `--cluster`, all clusters of each context are diagnosed", Resolved::new(endpoint),
             abbreviate_list(&others)
         )
     })

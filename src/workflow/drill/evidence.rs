@@ -2,15 +2,20 @@
 
 use std::time::{Duration, Instant};
 
+use serde_json::Value;
+
 use super::namespace::{DrillNamespace, request_failure};
 use super::scope::Scope;
-use crate::drill::{BackupAfterFailure, DrillObjects, DrillPlan, DrillSource, diagnose_restore};
+use crate::drill::{
+    BackupAfterFailure, DeclaredSource, DrillObjects, DrillPlan, DrillSource, diagnose_restore,
+};
 use crate::errors::to_failure;
 use crate::failure::Failure;
 use crate::integrity::CheckedBackup;
 use crate::model::cluster::ClusterId;
 use crate::model::drill::DrillFailure;
 use crate::model::observed::{BackupObject, ClusterState};
+use crate::state::deployment::{read_clusters, select_one_cluster};
 use crate::state::sites::ClusterStorages;
 use crate::workflow::shared::integrity::{BackupChecker, CheckOptions, StorageKeys};
 use crate::workflow::shared::probes::list_storage_classes;
@@ -72,6 +77,38 @@ impl DrilledCluster<'_> {
             bucket.is_ok_and(|bucket| bucket.denies_head())
         })?;
         Ok(plan)
+    }
+
+    /// Returns the copy from which a step builds its manifests. A dry run prints them, so its copy
+    /// lacks the values from Secrets.
+    pub(super) fn copy_for_manifests(&self, copy: &Value) -> Result<Value, StepError> {
+        if !self.scope.request.is_dry_run {
+            return Ok(copy.clone());
+        }
+
+        let read_root = || {
+            let root = self.scope.deployment.root_at(&self.id.root)?;
+            let built = self.scope.deployment.build_as_applied(&root)?;
+            let clusters = read_clusters(&root, &built)?;
+            let cluster = select_one_cluster(&clusters, Some(&self.id.to_string()))?.clone();
+            anyhow::Ok((root, built, cluster))
+        };
+        let (root, built, cluster) = read_root().map_err(|error| to_failure(&error))?;
+        let mut objects = built.objects.iter().map(|built| &built.object);
+        let manifest = objects.find(|object| {
+            let namespace = object.id.namespace.as_deref();
+            object.is_cluster()
+                && object.id.name == self.id.name
+                && namespace.is_none_or(|namespace| self.id.may_be_in(namespace))
+        });
+
+        let declared = DeclaredSource {
+            cluster: &cluster,
+            manifest: manifest.map(|object| &object.value),
+            substitution: root.owners().find_map(|owner| owner.substitution.as_ref()),
+        };
+        let (live, _) = self.observe()?;
+        Ok(declared.hide_in_copy(copy, &live, self.scope.settings)?)
     }
 
     /// Never fails, because a read that keeps failing must not keep the copy alive.

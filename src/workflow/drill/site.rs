@@ -5,14 +5,15 @@ use serde_json::Value;
 use super::evidence::{DrilledCluster, StepError};
 use super::namespace::{DrillNamespace, request_failure};
 use super::scope::{Scope, Site};
-use crate::drill::{Action, DrillObjects, Queue, Removal, Step, build_check_job, decide};
+use crate::drill::{
+    Action, DrillObjects, Queue, Removal, Step, build_check_job, decide, hide_in_restore,
+};
 use crate::errors::to_failure;
 use crate::failure::{Failure, refused};
 use crate::model::cluster::ClusterId;
 use crate::model::drill::{DrillFailure, DrillRecords, NAME, ProvenRestore};
 use crate::model::live::ErrorReason;
 use crate::model::observed::Meta;
-use crate::output_filter;
 use crate::report::drill::{ClusterDrill, DrillError, DrillState, RunningDrill, SiteDrill};
 use crate::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
 
@@ -165,7 +166,7 @@ impl<'a> SiteRun<'a> {
             }
             Action::CreateCopy => {
                 let plan = cluster.plan(namespace)?;
-                let copy = &plan.source.copy;
+                let copy = &cluster.copy_for_manifests(&plan.source.copy)?;
                 let job =
                     build_check_job(copy, &plan.expectation, &settings.checks_for(cluster.id));
                 let description = format!(
@@ -183,10 +184,12 @@ impl<'a> SiteRun<'a> {
                     "restore backup `{}` from `{}`",
                     plan.expectation.backup, plan.expectation.storage
                 );
-                (description, vec![plan.build_restore(copy)])
+                let copy = cluster.copy_for_manifests(copy)?;
+                (description, vec![plan.build_restore(&copy)])
             }
             Action::CreateCheck { copy, expectation } => {
-                let job = build_check_job(copy, &expectation, &settings.checks_for(cluster.id));
+                let copy = cluster.copy_for_manifests(copy)?;
+                let job = build_check_job(&copy, &expectation, &settings.checks_for(cluster.id));
                 ("check the restored data".to_owned(), vec![job])
             }
         };
@@ -202,6 +205,7 @@ impl<'a> SiteRun<'a> {
         mut manifests: Vec<Value>,
     ) -> Result<(), StepError> {
         if self.scope.request.is_dry_run {
+            manifests.iter_mut().for_each(hide_in_restore);
             self.report.manifests = manifests;
             self.report.steps.push(description);
             self.wait(Some(cluster), "a run without `--dry-run`".to_owned());
@@ -223,11 +227,8 @@ impl<'a> SiteRun<'a> {
         &mut self,
         namespace: &mut DrillNamespace<'_>,
         cluster: &DrilledCluster<'_>,
-        mut result: Result<ProvenRestore, DrillFailure>,
+        result: Result<ProvenRestore, DrillFailure>,
     ) -> Result<(), Failure> {
-        if let Err(failure) = &mut result {
-            failure.message = output_filter::apply(&failure.message);
-        }
         let copy_uid = cluster
             .objects
             .copy()

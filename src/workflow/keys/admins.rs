@@ -48,7 +48,7 @@ pub(super) fn find_listed(scope: &mut KeyScope) -> Result<S3Credentials, Failure
     }
 
     let server = scope.server();
-    let url = server.endpoint.url();
+    let url = server.endpoint.resolved_url();
     find_in_environment(&server.endpoint)?
         .ok_or_else(|| refused(format!("`{VARIABLE}` has no entry for `{url}`")))
 }
@@ -73,7 +73,7 @@ pub(super) fn check_confirmed(scope: &KeyScope, in_git: &ClusterSet) -> Result<(
             let message = format!(
                 "only the live cluster says that `{}` is at {}; confirm the address before keys are sent there",
                 storage.name,
-                endpoint.url()
+                endpoint.resolved_url()
             );
             return Err(refused(message).hint(Hint::flag(Flag::LOCAL_ENDPOINT, placeholder("URL"))));
         }
@@ -85,7 +85,7 @@ pub(super) fn check_confirmed(scope: &KeyScope, in_git: &ClusterSet) -> Result<(
 pub(super) fn check_authentic(scope: &KeyScope) -> Result<(), Failure> {
     let server = scope.server();
     if server.uses_tls() && server.trust == TlsTrust::Any {
-        let url = server.endpoint.url();
+        let url = server.endpoint.resolved_url();
         return Err(refused(format!(
             "with `verifyTLS: false`, any server could answer for `{url}`"
         )));

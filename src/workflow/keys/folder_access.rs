@@ -227,7 +227,7 @@ impl KeyContext<'_> {
             if !is_needed {
                 warnings.push(format!(
                     "the key does not work in {}, where copies of backups go",
-                    test.folder.location.path()
+                    test.folder.location.resolved_path()
                 ));
             }
             is_needed

@@ -14,6 +14,7 @@ use crate::failure::{Failure, external, refused};
 use crate::keys::{ScopedCluster, check_backups, check_collector};
 use crate::kubernetes::ListRequest;
 use crate::model::live::RequestError;
+use crate::redact::Resolved;
 use crate::s3::S3Credentials;
 
 impl KeyContext<'_> {
@@ -86,7 +87,8 @@ impl KeyContext<'_> {
                     source.file
                 );
                 return Err(refused(message).hint(format!(
-                    "replace Secret `{name}` in Git, and merge that first"
+                    "replace Secret `{}` in Git, and merge that first",
+                    Resolved::new(name)
                 )));
             }
         }
@@ -124,7 +126,8 @@ impl KeyContext<'_> {
             };
 
             let failure = refused(format!(
-                "Secret `{namespace}/{name}` {problem} in {}",
+                "Secret `{namespace}/{}` {problem} in {}",
+                Resolved::new(name),
                 cluster.client.describe()
             ));
             return Err(if cluster.rotated_secrets.contains(name) {

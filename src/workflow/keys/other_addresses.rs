@@ -12,6 +12,7 @@ use crate::failure::{Failure, refused};
 use crate::model::backup::Storage;
 use crate::model::cluster::Cluster;
 use crate::model::location::canonical_aws_endpoint;
+use crate::redact::Resolved;
 use crate::state::Sites;
 
 impl KeyContext<'_> {
@@ -33,7 +34,8 @@ impl KeyContext<'_> {
                 match secret {
                     Ok(secret) if contains_key(secret, old_keys) => {
                         let message = format!(
-                            "Secret `{name}` of `{id}` has the old key too, and its storage may be the same server under another address"
+                            "Secret `{}` of `{id}` has the old key too, and its storage may be the same server under another address",
+                            Resolved::new(name)
                         );
                         return Err(refused(message).hint("put a new key into that Secret first; if it is for another server, you can disable this key with mc"));
                     }

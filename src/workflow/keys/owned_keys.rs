@@ -23,6 +23,7 @@ use crate::model::new_key::fingerprint;
 use crate::model::port_forward::SiteAccess;
 use crate::model::server_id::ServerMatch;
 use crate::model::server_key::ServerKey;
+use crate::redact::Resolved;
 use crate::s3::{MinioAdmin, S3Credentials, S3Location};
 use crate::state::Workspace;
 
@@ -126,7 +127,7 @@ impl<'a> OwnedKeys<'a> {
         let times: Vec<String> = unused.values().map(Timestamp::to_string).collect();
         Ok(Some(format!(
             "deleted the unused {noun} that leeward created on {} at {}",
-            self.endpoint,
+            Resolved::new(&self.endpoint),
             times.join(", ")
         )))
     }

@@ -16,7 +16,7 @@ impl KeyContext<'_> {
             operation,
             storage: self.scope.name.clone(),
             is_target: self.scope.is_target,
-            endpoint: self.scope.server().endpoint.url().to_owned(),
+            endpoint: self.scope.server().endpoint.resolved_url().to_string(),
             file: self
                 .key_file
                 .map(|file| file.display().to_string())
@@ -86,7 +86,7 @@ impl KeyContext<'_> {
 fn report_folder(test: &FolderTest) -> KeyFolder {
     let location = &test.folder.location;
     KeyFolder {
-        path: location.path(),
+        path: location.resolved_path().to_string(),
         calls: test
             .result
             .operations
@@ -94,10 +94,10 @@ fn report_folder(test: &FolderTest) -> KeyFolder {
             .map(|call| KeyCall::new(call.operation, call.result.clone()))
             .collect(),
         can_list_outside: test.result.has_wider_access,
-        leftover_object: test
-            .result
-            .leftover_key
-            .as_ref()
-            .map(|key| format!("{}/{key}", location.bucket)),
+        leftover_object: test.result.leftover_key.as_ref().map(|key| {
+            location
+                .resolved(format!("{}/{key}", location.bucket))
+                .to_string()
+        }),
     }
 }

@@ -124,7 +124,7 @@ impl KeyContext<'_> {
             };
             let message = format!(
                 "the new key of {source} is not known to work in `{}`, so the old one stays",
-                failed_test.folder.location.path()
+                failed_test.folder.location.resolved_path()
             );
             // With `--read-secrets`, `leeward key` finds every folder of the old key, and can grant
             // them to the new one. The user's flags may have that switch already.

@@ -19,6 +19,7 @@ use crate::model::target::Target;
 use crate::model::target_entry::TargetSyntax;
 use crate::plan::selection::{Outage, storages_in_use, unknown_storage_error};
 use crate::plan::storage_endpoint;
+use crate::redact::Resolved;
 use crate::s3::{AddressingStyle, S3Location, TlsTrust};
 use crate::state::Workspace;
 use crate::state::deployment::{ClusterSet, select_one_cluster};
@@ -177,7 +178,8 @@ pub(super) fn check_trust(scope: &KeyScope) -> Result<(), Failure> {
             && let TlsTrust::UnreadBundle { secret, key: entry } = &location.trust
         {
             let message = format!(
-                "the storage's certificates are in key `{entry}` of Secret `{secret}`, which was not read"
+                "the storage's certificates are in key `{entry}` of Secret `{}`, which was not read",
+                Resolved::new(secret)
             );
             return Err(refused(message).hint(Hint::flag(Flag::CA_FILE, placeholder("FILE"))));
         }

@@ -2,6 +2,7 @@
 
 use super::KeyContext;
 use super::key_file::{self, OLD_KEY_VARIABLE};
+use crate::redact::Resolved;
 use crate::report::abbreviate_list;
 use crate::s3::S3Credentials;
 
@@ -11,7 +12,7 @@ impl KeyContext<'_> {
         if self.scope.is_endpoint_ambiguous {
             warnings.push(format!(
 "{} is not one server for all clusters: check that {}, where this machine tested the key, is the right one",
-self.scope.endpoint, self.scope.server().endpoint.url()));
+Resolved::new(&self.scope.endpoint), self.scope.server().endpoint.resolved_url()));
         }
         if !self.scope.added_clusters.is_empty() {
             warnings.push(format!(
@@ -20,7 +21,7 @@ self.scope.endpoint, self.scope.server().endpoint.url()));
             ));
         }
 
-        for endpoint in &self.extra_folders.other_endpoints {
+        for endpoint in self.extra_folders.other_endpoints.iter().map(Resolved::new) {
             warnings.push(format!(
                 "Backups on {endpoint} use the same Secret, and the key was not tested there"
             ));

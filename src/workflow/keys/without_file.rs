@@ -23,6 +23,7 @@ use crate::model::incident::Stage;
 use crate::model::new_key::NewKey;
 use crate::model::path::RepoPath;
 use crate::model::server_key::KeyOrigin;
+use crate::redact::Resolved;
 use crate::report::KeyOperation;
 use crate::s3::{MinioAdmin, S3Credentials};
 use crate::state::incidents::Incidents;
@@ -288,7 +289,7 @@ impl KeyContext<'_> {
                     ..external(error.message.clone())
                 })?;
                 keys.push(
-                    S3Credentials::from_secret(secret, format!("Secret `{name}`"))
+                    S3Credentials::from_secret(secret, format!("Secret `{}`", Resolved::new(name)))
                         .map_err(needs_key_file)?,
                 );
             }

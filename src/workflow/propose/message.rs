@@ -2,6 +2,7 @@
 
 use crate::model::incident::{Action, Stage};
 use crate::plan::Plan;
+use crate::redact::Resolved;
 use crate::workflow::recovery::{Recovery, RecoveryRequest, build_report};
 
 pub(super) fn commit_message(recovery: &Recovery, request: &RecoveryRequest) -> String {
@@ -47,8 +48,9 @@ fn describe_reason(plan: &Plan) -> String {
     let recorded_reason = planned.map_or("", |(_, incident)| &incident.cause.reason);
     let endpoint = planned
         .and_then(|(cluster, incident)| {
-            let storage = incident.affected.storages.first().map(String::as_str);
-            cluster.known_endpoint(incident).or(storage)
+            let storage = incident.affected.storages.first().cloned();
+            let endpoint = cluster.known_endpoint(incident).map(Resolved::new);
+            endpoint.map(|endpoint| endpoint.to_string()).or(storage)
         })
         .unwrap_or_default();
 

@@ -10,8 +10,7 @@ use serde_json::Value;
 
 use crate::atomic_file::{PendingFile, WriteMode};
 use crate::failure::{external, refused};
-use crate::output_filter;
-use crate::render::copy::fill_in_secrets;
+
 use crate::report::{Report as _, VerdictListReport, VerdictReport};
 use crate::suggestion::{Flag, Hint, placeholder};
 
@@ -81,12 +80,6 @@ pub(crate) fn ensure_writable(
 
 pub(crate) fn write(file: &Path, kind: OutputKind, content: &str) -> anyhow::Result<()> {
     let context = || kind.error_context(file);
-    let content = match kind {
-        OutputKind::Verdict => output_filter::apply(content),
-        // A Restore with `***` in its location would be accepted, and fail after erasing the data.
-        OutputKind::Restores => fill_in_secrets(content, output_filter::apply),
-    };
-
     let replacement = create_replacement(file, kind).with_context(context)?;
     replacement
         .as_file()

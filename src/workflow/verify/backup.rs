@@ -297,7 +297,7 @@ pub(super) fn backup_report(backup: &BackupObject) -> CheckedBackup {
         name: backup.meta.name.clone(),
         storage: backup.storage.clone(),
         state: backup.state.to_string(),
-        destination: backup.destination.clone(),
+        destination: backup.resolved_destination().to_string(),
         completed: backup.completed_at.map(|time| time.to_string()),
     }
 }

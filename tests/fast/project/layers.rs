@@ -44,7 +44,7 @@ fn may_import(importer: &str, imported: &str) -> bool {
         }
         "files" => &["kustomize", "s3"],
         "atomic_file" | "backoff" | "errors" | "memo" | "parallel" | "process" | "http_client"
-        | "output_filter" | "stand_ins" | "verbose" | "integrity" => &[],
+        | "stand_ins" | "verbose" | "integrity" => &[],
         "advance" => &[
             "diagnose",
             "integrity",
@@ -64,7 +64,7 @@ fn may_import(importer: &str, imported: &str) -> bool {
             "render",
         ],
         "backups" | "compatibility" => &["integrity"],
-        "drill" => &["diagnose", "integrity", "readiness", "render"],
+        "drill" => &["diagnose", "integrity", "preview", "readiness", "render"],
         "diagnose" => &["compatibility", "integrity"],
         "verify" => &[
             "diagnose",
@@ -101,11 +101,9 @@ fn may_import(importer: &str, imported: &str) -> bool {
             "verify",
         ],
         "git" => &["atomic_file", "backoff", "kustomize", "process"],
-        "forge" => &["backoff", "http_client", "output_filter"],
-        "kubernetes" => &["backoff", "errors", "http_client", "memo", "output_filter"],
-        "small_request" => &["backoff", "http_client"],
-        "download" => &["backoff", "http_client", "small_request"],
-        "pushgateway" => &["backoff", "http_client", "output_filter", "small_request"],
+        "kubernetes" => &["backoff", "errors", "http_client", "memo"],
+        "forge" | "small_request" => &["backoff", "http_client"],
+        "download" | "pushgateway" => &["backoff", "http_client", "small_request"],
         "s3" => &[
             "backoff",
             "http_client",
@@ -123,7 +121,7 @@ fn may_import(importer: &str, imported: &str) -> bool {
             "setup",
             "state",
         ],
-        "console" => &["cli", "output_filter", "report"],
+        "console" => &["cli", "report"],
         other => panic!("add the module `{other}` to `may_import`"),
     };
 

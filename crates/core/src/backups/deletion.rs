@@ -138,10 +138,7 @@ pub fn deletion_hint(deletions: &[BackupDeletion]) -> Option<Hint> {
     match commands.as_slice() {
         [] => None,
         &[only] => Some(only.clone().into()),
-        several => {
-            let commands = several.iter().map(ToString::to_string);
-            Some(commands.collect::<Vec<_>>().join(" && ").into())
-        }
+        several => Some(SuggestedCommand::chain(several).into()),
     }
 }
 

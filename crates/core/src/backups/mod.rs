@@ -16,6 +16,7 @@ use crate::model::backup::BackupSpec;
 use crate::model::cron::Cron;
 use crate::model::observed::{BackupObject, BackupState, ClusterState};
 use crate::model::version::{Quirk, Version, VersionRules};
+use crate::redact::Resolved;
 pub use data_deletion::{DeletionDecision, DeletionRequest, KeptRestorePoints};
 pub use deletion::{BackupDeletion, DeletionBlocker, deletion_hint, plan_deletions};
 pub(crate) use rclone::{
@@ -216,7 +217,7 @@ fn required_secrets(backup: &BackupObject, spec: &BackupSpec) -> Vec<String> {
 
     names
         .filter(|name| !name.is_empty())
-        .map(str::to_owned)
+        .map(|name| Resolved::new(name).to_string())
         .collect()
 }
 

@@ -52,7 +52,10 @@ pub(crate) fn rclone_command(
     site: ClusterSite<'_>,
 ) -> SuggestedCommand {
     let (url, _) = storage.url_and_bucket();
-    let service = ServicePort::parse(&storage.endpoint(), site.namespace);
+    let argument = |value: &str| storage.resolved(value).to_argument();
+    // A forward would name the Service. Its variable can hold the address of the user's own forward.
+    let service = ServicePort::parse(&storage.endpoint(), site.namespace)
+        .filter(|_| !storage.resolved_endpoint().is_secret());
 
     let program = match &service {
         Some(service) => rclone_behind_forward(service, storage, site),
@@ -60,11 +63,11 @@ pub(crate) fn rclone_command(
     };
     program
         .operand(operation)
-        .operand(format!(":s3:{path}"))
+        .operand(argument(path).with_prefix(":s3:"))
         .flag("--s3-provider", if url.is_some() { "Other" } else { "AWS" })
         .switch(ENV_AUTH_FLAG)
-        .optional_flag("--s3-endpoint", url)
-        .optional_flag("--s3-region", storage.string_field("region"))
+        .optional_flag("--s3-endpoint", url.map(argument))
+        .optional_flag("--s3-region", storage.string_field("region").map(argument))
         .switch_if("--no-check-certificate", !storage.verifies_tls())
 }
 

@@ -12,6 +12,7 @@ use crate::model::drill::{CLEANUP_LIMIT, DrillFailure, Fault, NAME, ProvenRestor
 use crate::model::drill_settings::DrillSettings;
 use crate::model::duration::format_duration;
 use crate::model::observed::{ClusterState, JobState, Meta};
+use crate::redact::redact_quoted;
 
 /// The next step on a site. A cluster is named as `NAMESPACE/NAME`.
 #[derive(Debug, Clone, PartialEq)]
@@ -206,7 +207,8 @@ impl<'a> ActiveDrill<'a> {
             self.objects.job(NAME),
         ) {
             ("Failed", _) => {
-                let comment = status["comments"].as_str().unwrap_or("no reason was given");
+                let comment =
+                    redact_quoted(status["comments"].as_str().unwrap_or("no reason was given"));
                 self.diagnose(expectation, DrillCause::RestoreFailed.failure(
                     Fault::Unknown,
                     format!("the Restore of backup `{}` failed ({comment})", expectation.backup),

@@ -7,6 +7,7 @@ use super::objects::{REPLAY_JOB, STATEFUL_SET, is_drill_job};
 use super::{DrillCause, DrillObjects, install_operator_command};
 use crate::model::drill::{DrillFailure, Fault};
 use crate::model::observed::{ClusterState, Meta, ObservedEvent, PodState};
+use crate::redact::redact_quoted;
 
 /// The time in which a controller reacts, or a quota is recounted.
 const REACTION_LIMIT: SignedDuration = SignedDuration::from_mins(3);
@@ -43,7 +44,7 @@ pub(super) fn find_obstacle(objects: &DrillObjects, now: Timestamp) -> Option<Dr
     let reason = if copy.is_in_error() && objects.restore().is_none() && is_overdue(&copy.meta) {
         format!(
             "the operator cannot start the copy: {}",
-            copy.messages.join("; ")
+            redact_quoted(&copy.messages.join("; "))
         )
     } else {
         let pods = objects.drill_pods();
@@ -107,7 +108,8 @@ fn find_rejection(objects: &DrillObjects) -> Option<(Timestamp, String)> {
         let is_own = event.name == STATEFUL_SET || is_drill_job(&event.name);
         let is_current = event.last_seen >= stage.created_at && event.last_seen > newest_pod;
         let since = Meta::from_object(object).created_at?;
-        (event.reason == "FailedCreate" && is_own && is_current).then_some((since, event.message))
+        (event.reason == "FailedCreate" && is_own && is_current)
+            .then(|| (since, redact_quoted(&event.message)))
     };
     objects.events.iter().filter_map(to_rejection).min()
 }
@@ -121,7 +123,7 @@ fn describe_pending_pod(pod: &PodState) -> Option<String> {
     if !pod.scheduling_error.is_empty() {
         return Some(format!(
             "pod `{name}` cannot be scheduled: {}",
-            pod.scheduling_error
+            redact_quoted(&pod.scheduling_error)
         ));
     }
 
@@ -130,5 +132,8 @@ fn describe_pending_pod(pod: &PodState) -> Option<String> {
         .iter()
         .filter_map(|container| container.waiting.as_ref());
     let (reason, message) = waiting.find(|(_, message)| !message.is_empty())?;
-    Some(format!("pod `{name}` is in `{reason}`: {message}"))
+    Some(format!(
+        "pod `{name}` is in `{reason}`: {}",
+        redact_quoted(message)
+    ))
 }

@@ -291,15 +291,6 @@ impl Storage {
         }
     }
 
-    /// Like [`Self::qualified_endpoint`], for a message. A variable keeps its spelling.
-    #[doc(hidden)]
-    pub fn display_endpoint(&self, namespace: Option<&str>) -> String {
-        match self.string_field("endpointUrl") {
-            Some(url) if url.contains("${") => super::location::mask_user_info(url),
-            _ => self.qualified_endpoint(namespace),
-        }
-    }
-
     /// Returns the address to which this machine connects: [`Self::endpoint`], with a short Service
     /// name completed by the cluster's `namespace`.
     #[doc(hidden)]

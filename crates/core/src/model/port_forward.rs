@@ -1,6 +1,5 @@
 //! Decides which Service an endpoint names, and which pod a port forward to it has to reach.
 
-use std::fmt;
 use std::path::PathBuf;
 
 use serde_json::Value;
@@ -148,12 +147,6 @@ impl ServicePort {
             .find(|entry| entry["port"] == self.port && entry["protocol"] != "UDP")
             .ok_or(BackendError::NoPort(self.port))?;
         Ok(entry.get("targetPort").unwrap_or(&entry["port"]).clone())
-    }
-}
-
-impl fmt::Display for ServicePort {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(formatter, "Service `{}/{}`", self.namespace, self.name)
     }
 }
 

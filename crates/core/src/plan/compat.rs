@@ -1,9 +1,7 @@
 //! Keeps programs compiling that were written against an earlier release. leeward uses none of these
 //! items.
 
-use serde_json::Value;
-
-use super::{ClusterPlan, LiveRecords};
+use super::ClusterPlan;
 use crate::model::finding::{Finding, ids};
 use crate::model::incident::{Action, Incident};
 
@@ -16,13 +14,6 @@ pub fn find_open_incident<'a>(
     let matching = known
         .filter(|incident| incident.action == action && incident.affected.endpoint == endpoint);
     matching.max_by(|a, b| a.opened_at.cmp(&b.opened_at))
-}
-
-impl LiveRecords {
-    /// Returns the backup settings after `plan`, with the records.
-    pub fn settings_after(&self, plan: &ClusterPlan) -> Value {
-        self.filtered_settings_after(plan, str::to_owned)
-    }
 }
 
 impl ClusterPlan {

@@ -24,6 +24,7 @@ use crate::model::finding::{Finding, ids};
 use crate::model::incident::{Action, MovedSchedule};
 use crate::model::schedule_name::name_during_incident;
 use crate::model::version::VersionRules;
+use crate::redact::Resolved;
 use crate::suggestion::{Flag, Hint, placeholder};
 
 /// Adds the target's storages to the draft, and points the affected schedules and binlogs at them.
@@ -100,7 +101,7 @@ fn refuse_same_server(
     };
     let message = format!(
         "target `{name}` is on `{}`, {description}",
-        affected.endpoint
+        Resolved::new(&affected.endpoint)
     );
 
     Err(Finding::refuse(ids::TARGET_IS_FAILED_PLACE, message)

@@ -87,6 +87,7 @@ impl LeftoverBinlogs<'_> {
             .find_other_user(plan, &location)
             .or_else(|| self.find_needing_backup())
             .or_else(|| self.find_missing_replacement());
+        let location = self.storage.resolved(&location);
         if let Some(reason) = reason {
             let message = format!("keep the binlogs in `{location}`: {reason}");
             plan.findings
@@ -113,7 +114,7 @@ impl LeftoverBinlogs<'_> {
             *message = format!(
                 "{message}. The command also deletes the binlogs in `{location}`, which no other Backup needs"
             );
-            *hint = format!("{hint} && {command}").into();
+            *hint = command.after(&hint.to_string()).into();
             return;
         }
 

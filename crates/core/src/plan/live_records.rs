@@ -12,7 +12,7 @@ use crate::failure::{Failure, refused};
 use crate::model::backup::BackupSpec;
 use crate::model::cluster::Cluster;
 use crate::model::incident::{Action, Incident, MovedSchedule, REVISION_ANNOTATION, Stage};
-use crate::redact::REDACTED;
+use crate::redact::{REDACTED, Resolved};
 
 /// The name of a record's annotation is this prefix and the incident id.
 const ANNOTATION_PREFIX: &str = "leeward/incident-";
@@ -157,9 +157,8 @@ impl LiveRecords {
         chain
     }
 
-    /// Like [`Self::settings_after`], but passes the text of a new record through `filter`.
-    #[doc(hidden)]
-    pub fn filtered_settings_after(&self, plan: &ClusterPlan, filter: fn(&str) -> String) -> Value {
+    /// Returns the backup settings after `plan`, with the records.
+    pub fn settings_after(&self, plan: &ClusterPlan) -> Value {
         let mut annotations = self.annotations.clone();
 
         if let Some(incident) = &plan.incident {
@@ -173,10 +172,7 @@ impl LiveRecords {
             if has_later_stage(plan, incident)
                 && let Some(storage) = recorded_on.or(incident.affected.storages.first()).cloned()
             {
-                annotations.insert(
-                    incident.id.clone(),
-                    (storage, filter(&format_record(incident))),
-                );
+                annotations.insert(incident.id.clone(), (storage, format_record(incident)));
             }
         }
 
@@ -203,6 +199,10 @@ fn has_later_stage(plan: &ClusterPlan, incident: &Incident) -> bool {
 
 fn format_record(incident: &Incident) -> String {
     let mut record = json!(incident);
+    if Resolved::new(&incident.affected.endpoint).is_secret() {
+        record["from"]["endpoint"] = REDACTED.into();
+    }
+
     if let Some(fields) = record.as_object_mut() {
         fields.retain(|field, _| !OMITTED_FIELDS.contains(&field.as_str()));
     }

@@ -14,8 +14,10 @@ use crate::model::backup::Storage;
 use crate::model::finding::{Finding, ids};
 use crate::model::incident::{Action, Stage};
 use crate::model::live::{ErrorReason, RequestError};
+use crate::model::location_template::has_variable;
 use crate::model::observed::{BackupObject, BackupState};
 use crate::model::version::Quirk;
+use crate::redact::Resolved;
 use crate::suggestion::{ArgumentValue, SuggestedCommand, placeholder};
 
 /// A Secret that backups need after the merge.
@@ -67,6 +69,8 @@ impl ClusterPlan {
         self.destinations(stage)
             .into_iter()
             .flat_map(|destination| secrets_of(destination.storage))
+            // No Secret has the name of a variable. The test of the destination reads the live one.
+            .filter(|secret| !has_variable(&secret.name))
             .collect()
     }
 
@@ -107,7 +111,10 @@ impl ClusterPlan {
     /// `listing` is the number of objects in the folder of [`Self::binlog_storage_to_list`].
     pub fn check_binlog_folder(&mut self, listing: Result<usize, RequestError>) {
         let storage = self.binlog_storage_to_list();
-        let Some(location) = storage.and_then(Storage::binlog_location) else {
+        let Some(location) = storage
+            .and_then(Storage::binlog_location)
+            .map(Resolved::new)
+        else {
             return;
         };
 
@@ -151,23 +158,31 @@ impl ClusterPlan {
         for (secret, state) in &facts.secrets {
             let name = &secret.name;
             let finding = match state {
-                SecretState::Exists => {
-                    Finding::note(ids::SECRET_FOUND, format!("Secret `{name}` exists"))
-                }
+                SecretState::Exists => Finding::note(
+                    ids::SECRET_FOUND,
+                    format!("Secret `{}` exists", Resolved::new(name)),
+                ),
                 SecretState::HasBothKeys => Finding::note(
                     ids::SECRET_FOUND,
-                    format!("Secret `{name}` has an access key and a secret key"),
+                    format!(
+                        "Secret `{}` has an access key and a secret key",
+                        Resolved::new(name)
+                    ),
                 ),
                 SecretState::Incomplete(reason) => Finding::warn(
                     ids::SECRET_INCOMPLETE,
-                    format!("Secret `{name}` is incomplete, so backups would fail: {reason}"),
+                    format!(
+                        "Secret `{}` is incomplete, so backups would fail: {reason}",
+                        Resolved::new(name)
+                    ),
                 )
                 .hint(format!(
-                    "give Secret `{name}` the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`"
+                    "give Secret `{}` the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`",
+                    Resolved::new(name)
                 )),
                 SecretState::Missing => self.warn_missing_secret(secret, facts),
                 SecretState::Unread(reason) => {
-                    self.note_failed_read(&format!("Secret `{name}`"), reason);
+                    self.note_failed_read(&format!("Secret `{}`", Resolved::new(name)), reason);
                     continue;
                 }
             };
@@ -178,7 +193,10 @@ impl ClusterPlan {
     fn warn_missing_secret(&self, secret: &RequiredSecret, facts: &SiteFacts) -> Finding {
         let name = &secret.name;
         if facts.secrets_in_git.contains(name) {
-            let message = format!("Secret `{name}` is in Git, but not yet in the cluster");
+            let message = format!(
+                "Secret `{}` is in Git, but not yet in the cluster",
+                Resolved::new(name)
+            );
             return Finding::warn(ids::SECRET_NOT_APPLIED, message)
                 .hint("check that the controller applies this folder");
         }
@@ -186,7 +204,7 @@ impl ClusterPlan {
         let create = SuggestedCommand::kubectl("create")
             .operand("secret")
             .operand("generic")
-            .operand(name)
+            .operand(Resolved::new(name).to_argument())
             .optional_flag("--context", facts.context)
             .flag(
                 "-n",
@@ -203,8 +221,10 @@ impl ClusterPlan {
                 "",
             ),
         };
-        let message =
-            format!("Secret `{name}` does not exist, so backups would fail. Create it{file}");
+        let message = format!(
+            "Secret `{}` does not exist, so backups would fail. Create it{file}",
+            Resolved::new(name)
+        );
         Finding::warn(ids::SECRET_MISSING, message).hint(create)
     }
 

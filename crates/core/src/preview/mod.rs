@@ -24,7 +24,7 @@ mod git_only;
 mod identity;
 mod input;
 mod object;
-mod origins;
+pub(crate) mod origins;
 mod outcome;
 mod phrases;
 mod redaction;

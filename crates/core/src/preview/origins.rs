@@ -20,6 +20,7 @@ use super::diff::field_path::FieldPath;
 use super::diff::normalize::encode_base64;
 use super::schema::KindSchema;
 use super::{ApplyMethod, RootController};
+use crate::model::cluster::Cluster;
 use crate::model::helm::UnreadValues;
 use crate::model::object::ObjectId;
 use crate::model::substitution::{Substitution, split_at_references};
@@ -148,6 +149,30 @@ impl Origins {
         (self.managers.as_ref())
             .is_some_and(|managers| has_manual_edit(managers, self.method, path))
     }
+}
+
+/// Returns the `live` cluster with only the values that a preview would show. `manifest` is that in
+/// Git, unless Helm renders it, and `substitution` is that of its Flux Kustomization.
+pub(crate) fn hide_live_values(
+    live: &Value,
+    declared: &Cluster,
+    manifest: Option<&Value>,
+    substitution: Option<&Substitution>,
+) -> Value {
+    let mut origins = Origins {
+        has_secret_source: substitution.is_some_and(Substitution::may_have_secrets),
+        managers: Some(Vec::new()),
+        ..Origins::default()
+    };
+    let source = &declared.backup_source;
+    let predicted = source.predicted_object().map(|object| &object.value);
+    if let Some(manifest) = predicted.or(manifest) {
+        origins.add_prediction(manifest, UnreadValues::from_source(source));
+    }
+
+    let mut shown = origins.restore_references(live);
+    origins.hide(&mut shown["spec"], "/spec");
+    shown
 }
 
 /// Like [`Origins::restore_references`], for the `stringData` of a Secret, which the API server

@@ -49,8 +49,8 @@ fn judge_responses(
         };
         let message = format!(
             "`{name}` ({}/{}): {}{operations}",
-            storage.endpoint(),
-            storage.bucket().unwrap_or_default(),
+            storage.resolved_endpoint(),
+            storage.resolved(storage.bucket().unwrap_or_default()),
             suspect.cause.description_for("the server")
         );
         let result = check.not_ready(suspect.cause.name(), message);
@@ -69,7 +69,10 @@ fn judge_responses(
             "check this machine's route to it; if only pods have one, use `leeward init --cronjob`"
         };
         check
-            .cannot_tell(format!("this machine cannot reach `{name}` at {endpoint}"))
+            .cannot_tell(format!(
+                "this machine cannot reach `{name}` at {}",
+                storage.resolved_endpoint()
+            ))
             .hint(hint)
     })
 }
@@ -101,7 +104,7 @@ pub fn check_write(name: &str, log: &ProbeLog) -> Option<CheckResult> {
 fn suggest_fix(suspect: &Suspect, storage: &Storage) -> String {
     let advice = match (suspect.cause, suspect.advice.remedy) {
         (_, Remedy::Rotate) => {
-            let secret = storage.credentials_secret().unwrap_or_default();
+            let secret = storage.resolved(storage.credentials_secret().unwrap_or_default());
             return format!("put a working key for this server into Secret `{secret}`");
         }
         (Cause::BucketMissing, _) => "create the bucket, or correct its name",

@@ -8,6 +8,7 @@ use super::{CheckKind, CheckResult};
 use crate::model::duration::format_time;
 use crate::model::finding::ids;
 use crate::model::probe::ValidityPeriod;
+use crate::redact::Resolved;
 
 const KEY_NOTICE_DAYS: i32 = 30;
 const MAX_CERTIFICATE_NOTICE: SignedDuration = SignedDuration::from_hours(30 * 24);
@@ -66,9 +67,12 @@ pub fn check_key_expiry(
 
     let describe = |phrase| format!("the key of `{target}` {phrase}, according to {source}");
     let result = match describe_key_expiry(expiry.date(), now) {
-        Some(phrase) => check.not_ready(ids::KEY_EXPIRES, describe(phrase)).hint(format!(
-            "put a new key into Secret `{secret}`, and update `keyExpires` if leeward.yaml has it"
-        )),
+        Some(phrase) => check
+            .not_ready(ids::KEY_EXPIRES, describe(phrase))
+            .hint(format!(
+                "put a new key into Secret `{}`, and update `keyExpires` if leeward.yaml has it",
+                Resolved::new(secret)
+            )),
         None => check.ready(describe(format!("is valid until {}", expiry.date()))),
     };
     CheckResult {

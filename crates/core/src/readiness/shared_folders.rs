@@ -15,6 +15,7 @@ use crate::model::finding::{Finding, ids};
 use crate::model::location_template::has_variable;
 use crate::model::observed::{BackupObject, ClusterState};
 use crate::model::server_id::ServerId;
+use crate::redact::Resolved;
 
 const SEPARATION_HINT: &str =
     "give each cluster a new storage with its own folder in `bucket`, and then take a full backup";
@@ -224,7 +225,7 @@ fn warn_overwritten_backups(schedule: &Schedule, other: &Writer) -> Finding {
 fn report_overwritten_backup(upload: &Upload, other: &ClusterId) -> CheckResult {
     let message = format!(
         "`{other}` has written a backup over the newest one, `{}`, so that may have the data of either cluster",
-        upload.destination
+        Resolved::new(&upload.destination)
     );
     let finding = Finding::warn(ids::PLACE_SHARED, message).hint(SEPARATION_HINT);
     CheckKind::Backup.failed_by(&finding)

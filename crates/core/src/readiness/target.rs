@@ -44,7 +44,10 @@ pub fn judge_target(
             access.message
         }
         (Health::CannotJudge(_), Some(_)) if !log.has_reached_host => {
-            format!("leeward's machine cannot reach {}", storage.endpoint())
+            format!(
+                "leeward's machine cannot reach {}",
+                storage.resolved_endpoint()
+            )
         }
         (Health::CannotJudge(cause), Some(_)) => {
             let reason = format!("from leeward's machine, {}", cause.description());
@@ -104,7 +107,10 @@ pub fn discount_service_probe(
         return result;
     }
 
-    let message = format!("{endpoint} may have led to the Service of another site");
+    let message = format!(
+        "{} may have led to the Service of another site",
+        storage.resolved_endpoint()
+    );
     result
         .check
         .not_checked(message)

@@ -1,77 +1,121 @@
-//! Keeps the values that a cluster gets from Secrets out of all output.
+//! Learns which settings of the live clusters come from Secrets.
 //!
 //! leeward needs some of them, such as the endpoint that it probes, and they return in Backups, logs
-//! and error messages. The filter learns them from each live cluster and its declaration in Git, in
-//! whichever order those are read.
+//! and error messages. The filter compares each live cluster with Git, in whichever order they are read.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 
-use super::declaration::Declaration;
-use super::known_fields::{is_known_field, scalar_text, visit_scalars};
-use super::{MIN_SECRET_LENGTH, REDACTED, Redactor};
+use super::origin::{self, Comparison, DeclaredCluster, storage_settings, to_settings};
+use super::spellings::{Spellings, SpellingsBuilder};
+use crate::model::backup::Storage;
+
 use crate::model::cluster::Cluster;
-use crate::model::helm::UnreadValues;
+use crate::model::config::Config;
 use crate::model::object::{BACKUP_KIND, PXC_KIND};
 use crate::model::substitution::Substitution;
-
-/// A word of this length does not occur in leeward's own text.
-const MIN_DISTINCTIVE_LETTERS: usize = 16;
-/// A slash in text and in HTML.
-const SLASHES: [&str; 2] = ["/", "&#x2f;"];
 
 /// Collects the values from Secrets, and redacts them.
 #[derive(Default)]
 pub struct SecretFilter {
-    /// The clusters with values from Secrets, by name. Git may not have the namespace.
-    declarations: BTreeMap<String, Vec<Declaration>>,
-    /// The settings of the live clusters as JSON, by name.
-    observations: BTreeMap<String, BTreeSet<String>>,
-    secret_words: BTreeSet<String>,
-    /// The words that Git has in clear text. Redacting one would only show that a Secret has it too.
-    public_words: BTreeSet<String>,
+    /// By the name of the cluster, because Git may not have its namespace.
+    declarations: BTreeMap<String, Vec<DeclaredCluster>>,
+    /// The targets of `leeward.yaml`.
+    targets: Vec<Storage>,
+    /// The contexts of port forwards.
+    contexts: BTreeSet<String>,
+    observations: BTreeSet<Observation>,
+    /// Whether a part of the repository could not be read.
+    has_unread_root: bool,
+    may_have_secrets: bool,
     /// Built when it is first needed after a change.
-    redactor: Option<Redactor>,
+    spellings: Option<Spellings>,
+}
+
+/// The settings of a live cluster, or those that one of its Backups has recorded.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Observation {
+    namespace: String,
+    cluster: String,
+    is_backup: bool,
+    /// As JSON, which can be ordered.
+    settings: String,
 }
 
 impl SecretFilter {
     /// Adds a cluster from Git. `substitution` is that of its Flux Kustomization.
     pub fn declare(&mut self, cluster: &Cluster, substitution: Option<&Substitution>) {
-        let mut manifest = json!({"spec": {
-            "backup": cluster.backup.value,
-            "pxc": {"image": cluster.server.image},
-        }});
-        self.public_words.extend(words(&cluster.id.to_string()));
-        visit_scalars(&mut manifest, "", &mut |_, scalar| {
-            self.public_words.extend(words(&scalar_text(scalar)));
-        });
-        self.redactor = None;
-
-        // If Git shows no substitution, a variable may come from anywhere.
-        let secret_variables = match substitution {
-            Some(known) => Some(known.clone()).filter(Substitution::may_have_secrets),
-            None => Some(Substitution::default()),
-        };
-        let source = &cluster.backup_source;
-        let unread_values = (source.release().zip(source.document()))
-            .map(|(release, document)| UnreadValues::from_release(release, document));
-        let declaration = Declaration::new(
-            manifest,
-            secret_variables,
-            unread_values.unwrap_or_default(),
-        );
-        if !declaration.has_secret_fields() {
+        let declared = DeclaredCluster::new(cluster, substitution);
+        let name = &cluster.id.name;
+        if (self.declarations.get(name)).is_some_and(|namesakes| namesakes.contains(&declared)) {
             return;
         }
 
-        let name = &cluster.id.name;
-        let declarations = self.declarations.entry(name.clone()).or_default();
-        if !declarations.contains(&declaration) {
-            for settings in self.observations.get(name).into_iter().flatten() {
-                self.secret_words.extend(find_words(&declaration, settings));
+        // Each plan declares its clusters again, which must not rebuild the spellings of all.
+        if self.spellings.is_some() && self.changes_origins(name, &declared) {
+            self.spellings = None;
+        }
+        self.may_have_secrets |= declared.may_have_secrets();
+        self.declarations
+            .entry(name.clone())
+            .or_default()
+            .push(declared);
+    }
+
+    /// Returns whether `declared` is the first declaration of its cluster, or explains a live object
+    /// better than the others.
+    fn changes_origins(&self, name: &str, declared: &DeclaredCluster) -> bool {
+        let namespace = declared.namespace.as_deref().unwrap_or_default();
+        let is_better = |observation: &Observation| {
+            let (live, best) = self.compare(observation);
+            declared.compare(&live, self.has_unread_root).distance() < best.distance()
+        };
+
+        let mut observations = self.observations.iter().filter(|observation| {
+            observation.cluster == name && declared.may_be_in(&observation.namespace)
+        });
+        self.find_declarations(namespace, name).next().is_none() || observations.any(is_better)
+    }
+
+    /// Adds the targets of `leeward.yaml`, whose settings are public.
+    #[doc(hidden)]
+    pub fn declare_targets(&mut self, config: &Config) {
+        let own_targets = config.clusters.values().flat_map(|entry| &entry.targets);
+        for (name, entry) in config.targets.iter().chain(own_targets) {
+            let s3 = json!({
+                "endpointUrl": entry.endpoint,
+                "bucket": entry.bucket,
+                "prefix": entry.prefix,
+                "region": entry.region,
+                "credentialsSecret": entry.credentials_secret,
+            });
+            let target = Storage {
+                name: name.clone(),
+                value: json!({"type": "s3", "s3": s3}),
+            };
+            if entry.bucket.is_some() && !self.targets.contains(&target) {
+                self.targets.push(target);
+                self.spellings = None;
             }
-            declarations.push(declaration);
+        }
+    }
+
+    /// Adds a kubeconfig context. A probe's log names it.
+    #[doc(hidden)]
+    pub fn declare_context(&mut self, name: &str) {
+        if self.contexts.insert(name.to_owned()) {
+            self.spellings = None;
+        }
+    }
+
+    /// Records that a root could not be read. An address that no other root has may then be secret.
+    #[doc(hidden)]
+    pub fn declare_unread_root(&mut self) {
+        if !self.has_unread_root {
+            self.has_unread_root = true;
+            self.may_have_secrets = true;
+            self.spellings = None;
         }
     }
 
@@ -79,188 +123,99 @@ impl SecretFilter {
     /// its storage had.
     pub fn observe(&mut self, kind: &str, object: &Value) {
         let spec = &object["spec"];
-        let (name, settings) = match kind {
+        let (cluster, settings) = match kind {
             PXC_KIND => (
                 &object["metadata"]["name"],
-                json!({"backup": spec["backup"], "pxc": {"image": spec["pxc"]["image"]}}),
+                to_settings(&spec["backup"], &spec["pxc"]["image"]),
             ),
             BACKUP_KIND => {
-                let storage = spec["storageName"].as_str().unwrap_or_default();
-                let storages = json!({storage: {"s3": object["status"]["s3"]}});
-                (
-                    &spec["pxcCluster"],
-                    json!({"backup": {"storages": storages}}),
-                )
+                let name = spec["storageName"].as_str().unwrap_or_default();
+                let storage = json!({"type": "s3", "s3": object["status"]["s3"]});
+                (&spec["pxcCluster"], storage_settings(name, &storage))
             }
             _ => return,
         };
 
-        let name = name.as_str().unwrap_or_default();
-        let settings = json!({"spec": settings}).to_string();
-        let observations = self.observations.entry(name.to_owned()).or_default();
-        if !observations.contains(&settings) {
-            for declaration in self.declarations.get(name).into_iter().flatten() {
-                self.secret_words.extend(find_words(declaration, &settings));
-                self.redactor = None;
-            }
-            observations.insert(settings);
+        let to_text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
+        let is_new = self.observations.insert(Observation {
+            namespace: to_text(&object["metadata"]["namespace"]),
+            cluster: to_text(cluster),
+            is_backup: kind == BACKUP_KIND,
+            settings: settings.to_string(),
+        });
+        if is_new {
+            self.spellings = None;
         }
     }
 
-    /// Redacts a text in any format.
-    ///
-    /// A bucket can be called `backups`, which is also a command and a key of leeward's JSON. So an
-    /// ordinary word or a number is redacted only as a part of an address, or between backticks.
+    /// Redacts the text of another program, such as a log or a status message.
     pub fn redact(&mut self, text: &str) -> String {
-        let secrets = self.secret_words.difference(&self.public_words);
-        let (ordinary, distinctive): (Vec<&String>, Vec<&String>) =
-            secrets.partition(|word| is_ordinary(word));
-        let redactor = (self.redactor).get_or_insert_with(|| Redactor::new(distinctive));
-
-        let text = redactor.replace_known(text, &[]);
-        (ordinary.iter()).fold(text, |text, word| redact_in_addresses(&text, word))
-    }
-}
-
-/// Returns the words of the live `settings` that come from Secrets.
-fn find_words(declaration: &Declaration, settings: &str) -> Vec<String> {
-    let mut live: Value = serde_json::from_str(settings).unwrap_or_default();
-    let mut values = declaration.restore_references(&mut live);
-
-    // Only the known fields reach a report, and there a name is needed to act on it.
-    visit_scalars(&mut live, "", &mut |pointer, scalar| {
-        let is_name = pointer.ends_with("/name") || pointer.ends_with("/storageName");
-        let is_reported = is_known_field(pointer) && !is_name && !pointer.contains("/leeward~1");
-        if is_reported && declaration.is_secret_field(pointer) {
-            values.extend(scalar.as_str().map(str::to_owned));
+        match self.spellings() {
+            Some(spellings) => spellings.redact_quoted(text),
+            None => text.to_owned(),
         }
-    });
-    values.iter().flat_map(|value| words(value)).collect()
-}
+    }
 
-/// Splits a value where leeward splits addresses and wraps lines. It prints hosts in lower case.
-/// A port is left out, because other servers have it too.
-fn words(value: &str) -> Vec<String> {
-    let without_scheme = value.split_once("://").map_or(value, |(_, rest)| rest);
-    without_scheme
-        .split(|c: char| c.is_whitespace() || matches!(c, '/' | ':' | '@'))
-        .filter(|word| word.len() >= MIN_SECRET_LENGTH && word.parse::<u16>().is_err())
-        .flat_map(|word| [word.to_owned(), word.to_lowercase()])
-        .collect()
-}
+    /// Returns the [template](super::template) for a setting or an address, or `None` if it may be shown.
+    pub(super) fn find_template(&mut self, endpoint: Option<&str>, text: &str) -> Option<String> {
+        self.spellings()?.find_template(endpoint, text)
+    }
 
-fn is_ordinary(word: &str) -> bool {
-    let is_uniform = word.bytes().all(|byte| byte.is_ascii_lowercase())
-        || word.bytes().all(|byte| byte.is_ascii_digit());
-    is_uniform && word.len() < MIN_DISTINCTIVE_LETTERS
-}
+    /// Returns the declarations that may be those of a live cluster.
+    fn find_declarations(
+        &self,
+        namespace: &str,
+        name: &str,
+    ) -> impl Iterator<Item = &DeclaredCluster> {
+        let namesakes = self.declarations.get(name).into_iter().flatten();
+        namesakes.filter(move |declared| declared.may_be_in(namespace))
+    }
 
-/// Redacts `word` where it is a folder, a host with a port, or a name between backticks.
-fn redact_in_addresses(text: &str, word: &str) -> String {
-    let is_word_character = |c: char| c.is_alphanumeric() || matches!(c, '.' | '-' | '_');
-    let mut output = String::new();
-    let mut copied_to = 0;
-    for (start, _) in text.match_indices(word) {
-        let (before, after) = (&text[..start], &text[start + word.len()..]);
-        let is_whole =
-            !before.ends_with(is_word_character) && !after.starts_with(is_word_character);
-        let has_port = (after.strip_prefix(':'))
-            .is_some_and(|port| port.starts_with(|c: char| c.is_ascii_digit()));
-        let is_quoted = before.ends_with('`') && after.starts_with('`');
-        let is_folder = SLASHES
+    /// Returns the settings of `observation`, and their origins.
+    fn compare(&self, observation: &Observation) -> (Value, Comparison) {
+        let live: Value = serde_json::from_str(&observation.settings).unwrap_or_default();
+        let declarations = self.find_declarations(&observation.namespace, &observation.cluster);
+        let comparison = origin::compare(&live, declarations, self.has_unread_root);
+        (live, comparison)
+    }
+
+    fn spellings(&mut self) -> Option<&Spellings> {
+        if self.may_have_secrets && self.spellings.is_none() {
+            self.spellings = Some(self.build_spellings());
+        }
+        self.spellings.as_ref()
+    }
+
+    fn build_spellings(&self) -> Spellings {
+        let mut builder = SpellingsBuilder::new(&self.targets, &self.contexts);
+        for (name, namesakes) in &self.declarations {
+            for declared in namesakes {
+                builder.add_declared(name, declared);
+            }
+        }
+
+        let (backups, clusters): (Vec<_>, Vec<_>) = self
+            .observations
             .iter()
-            .any(|slash| before.ends_with(slash) || after.starts_with(slash));
+            .partition(|observation| observation.is_backup);
+        let mut comparisons: Vec<_> = clusters
+            .into_iter()
+            .map(|cluster| self.compare(cluster))
+            .collect();
+        let settings = comparisons
+            .iter()
+            .flat_map(|(_, comparison)| &comparison.settings);
+        let current_values: BTreeSet<String> =
+            settings.map(|setting| setting.value.clone()).collect();
 
-        if is_whole && (is_folder || has_port || is_quoted) {
-            output.extend([&text[copied_to..start], REDACTED]);
-            copied_to = start + word.len();
+        for backup in backups {
+            let (live, mut comparison) = self.compare(backup);
+            comparison.mark_earlier_values(&current_values);
+            comparisons.push((live, comparison));
         }
+        builder.build(&comparisons)
     }
-    output + &text[copied_to..]
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::model::object::Object;
-    use crate::model::path::RepoPath;
-
-    fn manifest(endpoint: &str, bucket: &str) -> Value {
-        let storage = json!({"type": "s3", "s3": {"endpointUrl": endpoint, "bucket": bucket}});
-        json!({"apiVersion": "pxc.percona.com/v1", "kind": PXC_KIND,
-            "metadata": {"name": "db", "namespace": "shop"},
-            "spec": {"backup": {"storages": {"main": storage}}}})
-    }
-
-    fn declare(filter: &mut SecretFilter, manifest: Value, source_kind: &str) {
-        let root = RepoPath::parse("site").unwrap();
-        let cluster = Cluster::from_object(&root, &Object::new(manifest), None);
-        let post_build = json!({"substituteFrom": [{"kind": source_kind, "name": "vars"}]});
-        let substitution = Substitution::from_post_build(&post_build);
-        filter.declare(&cluster.unwrap().unwrap(), substitution.as_ref());
-    }
-
-    #[test]
-    fn learns_the_values_in_either_order() {
-        let declared = manifest("https://${HOST}:9000", "${BUCKET}/db");
-        let live = manifest("https://S3.example:9000", "dumps-7/db");
-
-        let mut git_first = SecretFilter::default();
-        declare(&mut git_first, declared.clone(), "Secret");
-        git_first.observe(PXC_KIND, &live);
-        let mut live_first = SecretFilter::default();
-        live_first.observe(PXC_KIND, &live);
-        declare(&mut live_first, declared, "Secret");
-
-        for mut filter in [git_first, live_first] {
-            let text = filter.redact("`s3.example:9000/dumps-7/db` is down");
-            assert_eq!(text, "`***:9000/***/db` is down");
-        }
-    }
-
-    #[test]
-    fn shows_values_from_a_config_map_and_those_that_another_site_has_in_git() {
-        let live = manifest("https://s3.example", "dumps");
-        let mut filter = SecretFilter::default();
-        filter.observe(PXC_KIND, &live);
-
-        declare(&mut filter, manifest("${URL}", "dumps"), "ConfigMap");
-        assert_eq!(filter.redact("s3.example"), "s3.example");
-
-        declare(&mut filter, manifest("${URL}", "dumps"), "Secret");
-        assert_eq!(filter.redact("s3.example"), "***");
-
-        declare(&mut filter, live, "Secret");
-        assert_eq!(filter.redact("s3.example"), "s3.example");
-    }
-
-    #[test]
-    fn a_backup_reveals_an_earlier_location() {
-        let mut filter = SecretFilter::default();
-        declare(&mut filter, manifest("https://s3", "${BUCKET}"), "Secret");
-        let backup = json!({"spec": {"pxcCluster": "db", "storageName": "main"},
-            "status": {"s3": {"bucket": "dumps-6"}}});
-
-        filter.observe(BACKUP_KIND, &backup);
-
-        assert_eq!(filter.redact("s3://dumps-6/full"), "s3://***/full");
-    }
-
-    #[test]
-    fn an_ordinary_word_is_redacted_only_in_an_address() {
-        let mut filter = SecretFilter::default();
-        declare(&mut filter, manifest("${URL}", "${BUCKET}"), "Secret");
-        filter.observe(PXC_KIND, &manifest("http://minio:9000", "backups"));
-
-        for (text, expected) in [
-            ("minio:9000/backups/db", "***:9000/***/db"),
-            ("s3&#x2f;backups)", "s3&#x2f;***)"),
-            ("bucket `backups`", "bucket `***`"),
-            ("leeward backups", "leeward backups"),
-            (r#"{"backups": 9000}"#, r#"{"backups": 9000}"#),
-            ("old/backups.txt", "old/backups.txt"),
-        ] {
-            assert_eq!(filter.redact(text), expected);
-        }
-    }
-}
+mod tests;

@@ -3,6 +3,8 @@
 //!
 //! Where a value comes from decides first: `declaration` finds the values that a controller fills in
 //! from Secrets, and `known_fields` lists what is shown of other text that only the cluster has.
+//! A message writes a live setting as a `Resolved`, and passes the text of another program through
+//! `redact_quoted`. Nothing filters the finished output.
 //!
 //! The rest is best effort. The [`mod@line`] module finds secrets by pattern, in logs and in the
 //! strings of objects. A [`Redactor`] holds known secret values and finds them in various encodings.
@@ -16,10 +18,14 @@ mod helm_values;
 pub(crate) mod known_fields;
 pub mod line;
 mod names;
+mod origin;
 #[cfg(test)]
 mod properties;
+mod resolved;
 mod sanitize;
 mod secrets;
+mod spellings;
+mod template;
 
 use std::collections::HashSet;
 use std::ops::Range;
@@ -34,6 +40,9 @@ pub use filter::SecretFilter;
 use find::SecretFinder;
 pub use line::redact_lines;
 pub use names::is_sensitive_key;
+#[doc(hidden)]
+pub use resolved::{Resolved, redact_quoted, secret_filter};
+pub(crate) use resolved::{SETTING_FIELDS, hide_in_object, serialize_quoted, serialize_resolved};
 pub use sanitize::sanitize_line;
 pub use secrets::{FORGE_TOKENS, is_secret, secret_values};
 

@@ -9,19 +9,19 @@ mod options;
 mod restore;
 mod settings;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
 use serde::Serialize;
 use sha2::{Digest as _, Sha256};
 
 use super::template;
-use crate::model::location::Endpoint;
+use crate::model::location::{Endpoint, canonical_endpoint_in_region};
 use crate::model::port_forward::ServicePort;
 use crate::model::target::SecretKeyRef;
+use crate::redact::Resolved;
+use crate::suggestion::variables::require_variables;
 
-#[doc(hidden)]
-pub use options::fill_in_secrets;
 pub use options::{RestoreOptions, fill_in};
 pub use restore::{
     CopyRestore, RestoreSource, render_copy_restore, render_gap_condition, render_pitr_section,
@@ -156,11 +156,18 @@ struct ScriptInput<'a> {
     #[serde(flatten)]
     script: &'a CopyScript,
     forwards: Vec<ForwardedRemote<'a>>,
+    endpoints: BTreeMap<&'a str, String>,
+    /// The command that stops the script unless its shell variables are set.
+    variable_check: Option<String>,
 }
 
 impl<'a> ForwardedRemote<'a> {
     fn new(remote: &'a RcloneRemote, namespace: &str) -> Option<Self> {
         let endpoint = Endpoint::parse(&remote.endpoint).ok()?;
+        // A forward would name the Service.
+        if endpoint.resolved_url().is_secret() {
+            return None;
+        }
         let service = ServicePort::parse(endpoint.authority(), Some(namespace))?;
         let (scheme, host_and_port) = endpoint.url().split_once("://")?;
         let host = host_and_port
@@ -179,6 +186,54 @@ impl<'a> ForwardedRemote<'a> {
     }
 }
 
+impl CopyScript {
+    /// Returns the canonical endpoint of each remote.
+    fn endpoints(&self) -> BTreeMap<&str, String> {
+        let to_endpoint = |remote: &RcloneRemote| {
+            canonical_endpoint_in_region(&remote.endpoint, Some(&remote.region))
+        };
+        let remotes = self.remotes.iter();
+        remotes
+            .map(|remote| (remote.name.as_str(), to_endpoint(remote)))
+            .collect()
+    }
+
+    /// Returns the variables that stand for the settings from Secrets.
+    fn shell_variables(&self) -> Vec<String> {
+        let endpoints = self.endpoints();
+        let mut variables = Vec::new();
+        let mut add = |remote: &str, settings: &[&String]| {
+            let endpoint = endpoints.get(remote).map_or("", String::as_str);
+            for setting in settings {
+                variables.extend(
+                    Resolved::at(endpoint, setting)
+                        .to_argument()
+                        .shell_variables(),
+                );
+            }
+        };
+
+        for remote in &self.remotes {
+            add(
+                &remote.name,
+                &[&remote.endpoint, &remote.region, &remote.secret],
+            );
+            if let Some(ca) = &remote.ca {
+                add(&remote.name, &[&ca.secret]);
+            }
+        }
+        for copy in &self.backups {
+            add(&copy.remote, &[&copy.from]);
+            add("TO", &[&copy.to.own.folder]);
+        }
+        for copy in &self.binlogs {
+            add(&copy.remote, &[&copy.from, &copy.backups_folder]);
+            add("TO", &[&copy.to.own.folder]);
+        }
+        variables
+    }
+}
+
 /// Returns the script.
 ///
 /// # Errors
@@ -190,6 +245,8 @@ pub fn render_copy_script(copies: &CopyScript) -> anyhow::Result<String> {
         forwards: remotes
             .filter_map(|remote| ForwardedRemote::new(remote, &copies.namespace))
             .collect(),
+        endpoints: copies.endpoints(),
+        variable_check: require_variables(copies.shell_variables()),
     };
     Ok(String::from_utf8(template::render("copy.sh.j2", &input)?)?)
 }

@@ -7,8 +7,8 @@ use super::yaml_edit::write_document;
 use crate::model::finding::ids;
 use crate::model::object::child_pointer;
 use crate::plan::{BackupChange, ClusterPlan};
-use crate::redact::Redactor;
 use crate::redact::known_fields::{has_only_known_text, hide_unknown_text};
+use crate::redact::{Redactor, Resolved, hide_in_object};
 
 const BACKUP_POINTER: &str = "/spec/backup";
 
@@ -83,17 +83,15 @@ impl BlockForm {
 }
 
 /// Removes each scalar or list from `settings` that has free text, which only the live cluster may
-/// know, or text for which `is_secret` holds. Returns the paths of those that `live` lacks: the user
+/// know, or a value from a Secret. Returns the paths of those that `live` lacks: the user
 /// has to fill them in.
 #[doc(hidden)]
-pub fn omit_free_text(
-    settings: &mut Value,
-    live: &Value,
-    is_secret: &dyn Fn(&str) -> bool,
-) -> Vec<String> {
+pub fn omit_free_text(settings: &mut Value, live: &Value) -> Vec<String> {
+    let shown = without_secrets(settings);
     let mut missing = Vec::new();
     retain_fields(settings, BACKUP_POINTER, &mut |pointer, value| {
-        let is_shown = has_only_known_text(value, pointer) && !is_secret(&value.to_string());
+        let is_secret = shown.pointer(&pointer[BACKUP_POINTER.len()..]) != Some(value);
+        let is_shown = has_only_known_text(value, pointer) && !is_secret;
         if !is_shown && live.pointer(pointer) != Some(value) {
             let keys = pointer[BACKUP_POINTER.len() + 1..].split('/');
             missing.push(keys.map(unescape).collect::<Vec<_>>().join("."));
@@ -103,15 +101,40 @@ pub fn omit_free_text(
     missing
 }
 
+/// Returns whether the result of [`render_live_patch`] has a value from a Secret.
+#[doc(hidden)]
+pub fn has_secret_in_patch(live: &Value, settings: &Value) -> bool {
+    let shown_patch = render_live_patch(&without_secrets(live), &without_secrets(settings));
+    shown_patch != render_live_patch(live, settings)
+}
+
+fn without_secrets(object: &Value) -> Value {
+    let mut shown = object.clone();
+    hide_in_object(&mut shown);
+    shown
+}
+
 impl ClusterPlan {
-    /// Hides the free text that a plan for a live cluster has copied to its new storages.
+    /// Hides the free text and the values from Secrets that a plan has taken from a live cluster.
     #[doc(hidden)]
     pub fn hide_live_text(&mut self) {
         for change in &mut self.changes_on_merge {
-            if let BackupChange::AddStorage { name, value, .. } = change {
-                let storages = format!("{BACKUP_POINTER}/storages");
-                hide_unknown_text(value, &child_pointer(&storages, name));
+            match change {
+                BackupChange::AddStorage { name, value, .. } => {
+                    let storages = format!("{BACKUP_POINTER}/storages");
+                    hide_unknown_text(value, &child_pointer(&storages, name));
+                    hide_in_object(value);
+                }
+                BackupChange::SetStorageField {
+                    was: Some(Value::String(text)),
+                    ..
+                } => *text = Resolved::new(&text).to_string(),
+                _ => {}
             }
+        }
+        if let Some(incident) = &mut self.incident {
+            let endpoint = &mut incident.affected.endpoint;
+            *endpoint = Resolved::new(&endpoint).to_string();
         }
         // The block has no secret, and names what it leaves out.
         self.findings

@@ -13,8 +13,10 @@ use minijinja::{
     AutoEscape, Environment, Error, ErrorKind, UndefinedBehavior, default_auto_escape_callback,
     escape_formatter,
 };
+use regex::Regex;
 use serde::Serialize;
 
+use crate::redact::{Resolved, SETTING_FIELDS};
 use crate::suggestion::quoted;
 
 /// Pairs each file name with the content of that file in `templates/`.
@@ -67,6 +69,8 @@ static ENVIRONMENT: LazyLock<Environment> = LazyLock::new(|| {
     environment.set_syntax(syntax);
     environment.add_filter("comment", comment_filter);
     environment.add_filter("word", word_filter);
+    environment.add_filter("setting", setting_filter);
+    environment.add_filter("manifest", manifest_filter);
     environment.set_auto_escape_callback(|name| {
         let is_script = name.ends_with(".sh.j2");
         if is_script {
@@ -137,6 +141,37 @@ fn comment_filter(text: &str) -> Result<Value, Error> {
         ));
     }
     Ok(Value::from_safe_string(text.to_owned()))
+}
+
+/// The `setting` filter. Writes a setting of the storage at `endpoint` as one shell word, with variables
+/// for its secret parts.
+fn setting_filter(setting: &str, endpoint: &str) -> Value {
+    let argument = Resolved::at(endpoint, setting).to_argument();
+    Value::from_safe_string(argument.to_shell_word())
+}
+
+/// The `manifest` filter. Like [`setting_filter`], for each setting in the text of a manifest.
+fn manifest_filter(manifest: &str, endpoint: &str) -> Value {
+    static SETTING: LazyLock<Regex> = LazyLock::new(|| {
+        let fields = SETTING_FIELDS.join("|");
+        let pattern = format!(r#"(?m)^ *(?:"?(?:{fields})"?|"caBundle": .*"name"): ?"([^"]*)""#);
+        Regex::new(&pattern).expect("the pattern is valid")
+    });
+
+    let mut word = String::new();
+    let mut copied_to = 0;
+    for value in SETTING
+        .captures_iter(manifest)
+        .filter_map(|found| found.get(1))
+    {
+        let setting = Resolved::at(endpoint, value.as_str());
+        if setting.is_secret() {
+            word.push_str(&quoted(&manifest[copied_to..value.start()]));
+            word.push_str(&setting.to_argument().to_shell_word());
+            copied_to = value.end();
+        }
+    }
+    Value::from_safe_string(word + &quoted(&manifest[copied_to..]))
 }
 
 /// The `word` filter. Writes a name unquoted, and rejects one that would need quotes.

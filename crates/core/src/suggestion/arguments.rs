@@ -3,24 +3,66 @@
 use std::fmt;
 use std::path::Path;
 
-use super::{Flag, quoted};
+use super::{Flag, quoted, variables};
 
 /// The unquoted value of a flag or an operand. Anything that implements `Display` converts into it.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ArgumentValue {
     text: String,
-    is_placeholder: bool,
+    kind: ValueKind,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum ValueKind {
+    Literal,
+    Placeholder,
+    /// The shell fills in the parts that come from a Secret.
+    Template,
 }
 
 /// Returns a value that the user has to fill in, such as `NAME` or `https://HOST:PORT`.
 pub fn placeholder(text: impl Into<String>) -> ArgumentValue {
     ArgumentValue {
         text: text.into(),
-        is_placeholder: true,
+        kind: ValueKind::Placeholder,
     }
 }
 
 impl ArgumentValue {
+    pub(crate) fn from_template(template: &str) -> Self {
+        Self {
+            text: template.to_owned(),
+            kind: ValueKind::Template,
+        }
+    }
+
+    #[must_use]
+    pub(crate) fn with_prefix(mut self, prefix: &str) -> Self {
+        self.text.insert_str(0, prefix);
+        self
+    }
+
+    pub(super) fn into_text(self) -> String {
+        self.text
+    }
+
+    /// Returns the value as one word for a shell.
+    #[doc(hidden)]
+    pub fn to_shell_word(&self) -> String {
+        match self.kind {
+            ValueKind::Template => variables::to_shell_word(&self.text),
+            ValueKind::Literal | ValueKind::Placeholder => quoted(&self.text),
+        }
+    }
+
+    /// Returns the variables that [`Self::to_shell_word`] reads.
+    pub(crate) fn shell_variables(&self) -> Vec<String> {
+        match self.kind {
+            ValueKind::Template => variables::shell_variables(&self.text).collect(),
+            ValueKind::Literal | ValueKind::Placeholder => Vec::new(),
+        }
+    }
+
     /// Returns `value` if it is known, and otherwise the placeholder `name`.
     pub fn known_or(value: Option<impl Into<Self>>, name: &str) -> Self {
         value.map_or_else(|| placeholder(name), Into::into)
@@ -59,7 +101,7 @@ impl<T: fmt::Display> From<T> for ArgumentValue {
     fn from(value: T) -> Self {
         Self {
             text: value.to_string(),
-            is_placeholder: false,
+            kind: ValueKind::Literal,
         }
     }
 }
@@ -180,17 +222,17 @@ impl Arguments {
         self.flag_names().any(|flag| flag == name)
     }
 
-    /// Returns the arguments as a program receives them, without quotes.
-    pub(super) fn words(&self) -> Vec<String> {
+    /// Returns the arguments as a program receives them.
+    pub(super) fn words(&self) -> Vec<ArgumentValue> {
         let mut words = Vec::new();
         for argument in &self.0 {
             match argument {
-                Argument::Switch(name) => words.push(name.clone()),
-                Argument::Operand(value) => words.push(value.text.clone()),
+                Argument::Switch(name) => words.push(name.into()),
+                Argument::Operand(value) => words.push(value.clone()),
                 Argument::Flag { name, value } if value.looks_like_flag() => {
-                    words.push(format!("{name}={}", value.text));
+                    words.push(value.clone().with_prefix(&format!("{name}=")));
                 }
-                Argument::Flag { name, value } => words.extend([name.clone(), value.text.clone()]),
+                Argument::Flag { name, value } => words.extend([name.into(), value.clone()]),
             }
         }
 
@@ -200,8 +242,13 @@ impl Arguments {
     pub(super) fn placeholders(&self) -> impl Iterator<Item = String> {
         let values = self.0.iter().filter_map(Argument::value);
         values
-            .filter(|value| value.is_placeholder)
+            .filter(|value| value.kind != ValueKind::Literal)
             .map(|value| value.text.clone())
+    }
+
+    pub(super) fn shell_variables(&self) -> impl Iterator<Item = String> {
+        let values = self.0.iter().filter_map(Argument::value);
+        values.flat_map(ArgumentValue::shell_variables)
     }
 
     /// Applies `redact` to each value. A value that changes becomes a placeholder.
@@ -223,7 +270,7 @@ impl fmt::Display for Arguments {
     }
 }
 
-pub(super) fn shell_line(words: &[String]) -> String {
-    let words: Vec<String> = words.iter().map(|word| quoted(word)).collect();
+pub(super) fn shell_line(words: &[ArgumentValue]) -> String {
+    let words: Vec<String> = words.iter().map(ArgumentValue::to_shell_word).collect();
     words.join(" ")
 }

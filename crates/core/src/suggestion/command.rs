@@ -4,6 +4,7 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 
 use super::arguments::shell_line;
+use super::variables::require_variables;
 use super::{ArgumentValue, Arguments, Flag};
 
 /// A subcommand of leeward that can be suggested.
@@ -257,7 +258,12 @@ impl SuggestedCommand {
 
     /// Returns the program and its arguments, for running the command without a shell.
     pub fn args(&self) -> Vec<String> {
-        let mut args: Vec<String> = match &self.program {
+        let words = self.words().into_iter();
+        words.map(ArgumentValue::into_text).collect()
+    }
+
+    fn words(&self) -> Vec<ArgumentValue> {
+        let mut args: Vec<ArgumentValue> = match &self.program {
             Program::Leeward(subcommand) => vec!["leeward".into(), subcommand.name().into()],
             Program::Drill => vec!["leeward".into(), "drill".into()],
             Program::Git {
@@ -271,7 +277,7 @@ impl SuggestedCommand {
                 vec![
                     "git".into(),
                     "-C".into(),
-                    repo.display().to_string(),
+                    repo.display().into(),
                     (*subcommand).into(),
                 ]
             }
@@ -299,14 +305,52 @@ impl SuggestedCommand {
         let input_values = self.input.iter_mut().flat_map(|input| input.values_mut());
         input_values.chain(self.arguments.values_mut()).collect()
     }
+
+    /// Joins the commands with `&&`. The line stops before its first command unless the shell
+    /// variables of all are set.
+    pub(crate) fn chain(commands: &[&Self]) -> String {
+        let variables = commands
+            .iter()
+            .flat_map(|command| command.shell_variables());
+        let steps = commands.iter().map(|command| command.pipeline());
+        let line: Vec<String> = require_variables(variables)
+            .into_iter()
+            .chain(steps)
+            .collect();
+        line.join(" && ")
+    }
+
+    /// Like [`Self::chain`], after a line that is already formatted.
+    pub(crate) fn after(&self, line: &str) -> String {
+        let check = require_variables(self.shell_variables());
+        let check = check.map(|check| check + " && ");
+        let check = check
+            .filter(|check| !line.starts_with(check))
+            .unwrap_or_default();
+        format!("{check}{line} && {}", self.pipeline())
+    }
+
+    fn shell_variables(&self) -> Vec<String> {
+        let mut variables = self.input().map(Self::shell_variables).unwrap_or_default();
+        variables.extend(self.arguments.shell_variables());
+        variables
+    }
+
+    fn pipeline(&self) -> String {
+        let line = shell_line(&self.words());
+        match &self.input {
+            Some(input) => format!("{} | {line}", input.pipeline()),
+            None => line,
+        }
+    }
 }
 
 impl fmt::Display for SuggestedCommand {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if let Some(input) = &self.input {
-            write!(formatter, "{input} | ")?;
-        }
-
-        formatter.write_str(&shell_line(&self.args()))
+        // A missing variable ends only its own part of a pipeline.
+        formatter.write_str(&match self.input {
+            Some(_) => Self::chain(&[self]),
+            None => self.pipeline(),
+        })
     }
 }

@@ -12,6 +12,7 @@ mod hint;
 mod quote;
 #[cfg(test)]
 mod tests;
+pub(crate) mod variables;
 
 pub use arguments::{ArgumentValue, Arguments, placeholder};
 pub use command::{Subcommand, SuggestedCommand};

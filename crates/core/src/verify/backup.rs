@@ -165,7 +165,7 @@ fn check_existing(backup: &BackupObject, pods: &BackupPods, now: Timestamp) -> C
     match backup.state {
         BackupState::Succeeded => {
             let took = duration_suffix(backup);
-            let destination = &backup.destination;
+            let destination = backup.resolved_destination();
             return Check::passed(
                 CheckName::Backup,
                 format!("`{name}` Succeeded{took}, {destination}"),

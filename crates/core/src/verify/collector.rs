@@ -13,6 +13,7 @@ use super::object_status::text_at;
 use super::verdict::{Check, CheckName};
 use crate::model::backup::Storage;
 use crate::model::live::RequestError;
+use crate::redact::Resolved;
 
 const SECRET_NAME_POINTER: &str = "/valueFrom/secretKeyRef/name";
 /// Log lines that show that the storage responded. Before one appears, a running collector can hang
@@ -221,6 +222,7 @@ fn outdated_setting(deployment: &Value, storage: &Storage) -> Option<String> {
     let live_secret = env_field("ACCESS_KEY_ID", SECRET_NAME_POINTER);
     let secret = storage.credentials_secret().unwrap_or_default();
     if live_secret != secret {
+        let [live_secret, secret] = [live_secret, secret].map(Resolved::new);
         return Some(format!(
             "still reads Secret `{live_secret}`, not `{secret}`"
         ));
@@ -237,6 +239,7 @@ fn outdated_setting(deployment: &Value, storage: &Storage) -> Option<String> {
     let live_bucket = env_field("S3_BUCKET_URL", "/value");
     let bucket = bucket.unwrap_or_default();
     let is_same = live_bucket.trim_end_matches('/') == bucket.trim_end_matches('/');
+    let [live_bucket, bucket] = [live_bucket, bucket].map(|path| storage.resolved(path));
     (!is_same).then(|| format!("still uploads to `{live_bucket}`, not to `{bucket}`"))
 }
 

@@ -10,6 +10,7 @@ use crate::model::backup::Storage;
 use crate::model::backup_destination::BackupDestination;
 use crate::model::location_template::matches_template;
 use crate::model::observed::BackupObject;
+use crate::redact::Resolved;
 
 pub fn check_location(backup: &BackupObject, storage: &Storage) -> Check {
     match storage.kind() {
@@ -23,7 +24,7 @@ pub fn check_location(backup: &BackupObject, storage: &Storage) -> Check {
         kind => {
             let message = format!(
                 "leeward cannot check the location of a backup of type `{kind}`: `{}`",
-                backup.destination
+                backup.resolved_destination()
             );
             return Check::cannot_tell(CheckName::Location, message);
         }
@@ -35,8 +36,8 @@ pub fn check_location(backup: &BackupObject, storage: &Storage) -> Check {
             CheckName::Location,
             format!(
                 "it is on {}, below {}",
-                storage.endpoint(),
-                destination_prefix(storage)
+                storage.resolved_endpoint(),
+                storage.resolved(destination_prefix(storage))
             ),
         ),
     }
@@ -49,7 +50,9 @@ pub fn location_mismatch(
     endpoint: Option<String>,
     storage: &Storage,
 ) -> Option<String> {
-    let Some(parsed) = BackupDestination::parse(destination) else {
+    let parsed = BackupDestination::parse(destination);
+    let destination = storage.resolved(destination);
+    let Some(parsed) = parsed else {
         return Some(format!(
             "gives `{destination}` as its location, which is not in a bucket"
         ));
@@ -59,12 +62,15 @@ pub fn location_mismatch(
     let normalized = format!("s3://{}/{}", parsed.bucket, parsed.path);
 
     // A subfolder does not count, because it can be the location of another storage.
-    let is_directly_in_prefix = normalized
-        .rfind('/')
-        .is_some_and(|slash| matches_template(&prefix, &normalized[..=slash]));
+    // A saved verdict has the folder as it is shown.
+    let shown_prefix = storage.resolved(&prefix).to_string();
+    let is_directly_in_prefix = normalized.rfind('/').is_some_and(|slash| {
+        let folder = &normalized[..=slash];
+        folder == shown_prefix || matches_template(&prefix, folder)
+    });
     if !is_directly_in_prefix {
         return Some(format!(
-            "gives `{destination}` as its location, which is not below `{prefix}` of `{}`",
+            "gives `{destination}` as its location, which is not below `{shown_prefix}` of `{}`",
             storage.name
         ));
     }
@@ -72,8 +78,9 @@ pub fn location_mismatch(
     // A backup that reports no endpoint is accepted.
     let other_endpoint = endpoint.filter(|endpoint| *endpoint != storage.endpoint())?;
     Some(format!(
-        "gives `{other_endpoint}` as its location, not `{}`",
-        storage.endpoint()
+        "gives `{}` as its location, not `{}`",
+        Resolved::new(other_endpoint),
+        storage.resolved_endpoint()
     ))
 }
 

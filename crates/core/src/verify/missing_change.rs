@@ -12,6 +12,7 @@ use crate::lifecycle::IncidentState;
 use crate::model::backup::{BackupSpec, Schedule};
 use crate::model::incident::{Incident, MovedSchedule, REVISION_ANNOTATION, Stage};
 use crate::model::schedule_name::is_name_during_incident;
+use crate::redact::Resolved;
 
 /// Describes the first change that the incident records but `spec` lacks.
 pub fn find_missing_change(incident: &Incident, spec: &BackupSpec) -> Option<String> {
@@ -140,7 +141,7 @@ fn secret_mismatch(incident: &Incident, spec: &BackupSpec) -> Option<String> {
         .iter()
         .filter_map(|name| spec.storages.get(name));
     let outdated = rotated.find(|storage| storage.credentials_secret() != Some(new_secret))?;
-    let actual_secret = outdated.credentials_secret().unwrap_or_default();
+    let actual_secret = Resolved::new(outdated.credentials_secret().unwrap_or_default());
 
     Some(format!(
         "storage `{}` has Secret `{actual_secret}` in the build, not `{new_secret}`",

@@ -4,6 +4,8 @@
 use jiff::Timestamp;
 use serde_json::Value;
 
+use crate::redact::redact_quoted;
+
 const MAX_MESSAGE_CHARS: usize = 300;
 const SECRET_MARKERS: [&str; 5] = [
     "Secret/",
@@ -18,7 +20,10 @@ const HELM_VALUE_MARKERS: [&str; 3] = [" --set", "credentialsAccessKey", "creden
 /// Shortens a status message to one line. A message about a Secret or with Helm values is
 /// withheld, because it may contain a secret.
 pub(super) fn quote_message(message: &str) -> String {
-    let line = message.split_whitespace().collect::<Vec<_>>().join(" ");
+    let line = redact_quoted(message)
+        .split_whitespace()
+        .collect::<Vec<_>>()
+        .join(" ");
     if SECRET_MARKERS.iter().any(|marker| line.contains(marker)) {
         return "its message is about a Secret and is not shown".to_owned();
     }

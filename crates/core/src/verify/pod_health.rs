@@ -7,6 +7,7 @@ use super::FailingPod;
 use crate::diagnose::{Cause, Confidence, Evidence, Remedy, Scanner, diagnose};
 use crate::model::live::RequestError;
 use crate::model::observed::{ContainerState, PodState};
+use crate::redact::redact_quoted;
 use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand};
 
 const MAX_STATUS_MESSAGE_CHARS: usize = 200;
@@ -51,7 +52,7 @@ impl PodHealth {
     }
 
     fn cannot_start(pod: &PodState, reason: &str, status_message: &str) -> Self {
-        let single_line = status_message
+        let single_line = redact_quoted(status_message)
             .split_whitespace()
             .collect::<Vec<_>>()
             .join(" ");

@@ -13,6 +13,7 @@ use crate::model::backup::{BackupSpec, Storage};
 use crate::model::json_fields::non_empty;
 use crate::model::observed::{BackupObject, BackupState};
 use crate::model::repair::RepairedSetting;
+use crate::redact::Resolved;
 
 /// The conditions under which a backup proves a change.
 #[derive(Debug, Clone, Copy)]
@@ -89,7 +90,7 @@ impl ProofCriteria<'_> {
         if storage.kind() != "s3" || !backup.destination.starts_with("s3://") {
             return Some(format!(
                 "is at `{}`: only a backup on S3 proves that binlogs can be stored",
-                backup.destination
+                backup.resolved_destination()
             ));
         }
 
@@ -134,6 +135,7 @@ impl ProofCriteria<'_> {
         if let (Some(used), Some(expected)) = (used, expected)
             && used != expected
         {
+            let [used, expected] = [used, expected].map(Resolved::new);
             return Some(format!("used Secret `{used}`, not `{expected}`"));
         }
 

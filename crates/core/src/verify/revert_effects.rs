@@ -10,6 +10,7 @@
 use super::missing_change::setting_mismatch;
 use crate::model::backup::BackupSpec;
 use crate::model::incident::{Incident, Stage};
+use crate::redact::Resolved;
 
 /// Returns the harmful effects of a revert, if there are any.
 ///
@@ -107,7 +108,7 @@ fn credentials_effect(incident: &Incident, spec: &BackupSpec) -> Option<String> 
         .filter_map(|name| spec.storages.get(name));
     let reverted =
         rotated_storages.find(|storage| storage.credentials_secret() != Some(new_secret))?;
-    let old_secret = reverted.credentials_secret().unwrap_or_default();
+    let old_secret = Resolved::new(reverted.credentials_secret().unwrap_or_default());
 
     Some(format!(
         "`{}` uses Secret `{old_secret}` again, not `{new_secret}`",

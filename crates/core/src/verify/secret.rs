@@ -6,7 +6,8 @@
 
 use super::verdict::{Check, CheckName};
 use crate::model::live::RequestError;
-use crate::model::shell::{is_safe_operand, kubectl_command};
+use crate::model::shell::is_safe_operand;
+use crate::redact::Resolved;
 use crate::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
 
 /// The keys that the operator reads (docs/internals/operator.md 8).
@@ -53,7 +54,10 @@ pub fn check_secrets(secrets: &[ObservedSecret], successful_backup: Option<&str>
         .iter()
         .find(|secret| secret.state == SecretState::AwaitsNewKey)
     {
-        let message = format!("Secret `{}` does not have the new key yet", secret.name);
+        let message = format!(
+            "Secret `{}` does not have the new key yet",
+            shown_name(secret)
+        );
         return Some(
             Check::waiting(CheckName::Secret, message).optional_hint(describe_command(secret)),
         );
@@ -61,7 +65,7 @@ pub fn check_secrets(secrets: &[ObservedSecret], successful_backup: Option<&str>
 
     let names = secrets
         .iter()
-        .map(|secret| format!("`{}`", secret.name))
+        .map(|secret| format!("`{}`", shown_name(secret)))
         .collect::<Vec<_>>()
         .join(", ");
     let is_unread = |secret: &ObservedSecret| {
@@ -93,7 +97,7 @@ pub fn check_secrets(secrets: &[ObservedSecret], successful_backup: Option<&str>
 /// Reports the first missing Secret, or else the first one that lacks a key.
 fn find_failure(secrets: &[ObservedSecret]) -> Option<Check> {
     let failed = |secret: &ObservedSecret, problem: &str| {
-        let message = format!("Secret `{}` {problem}", secret.name);
+        let message = format!("Secret `{}` {problem}", shown_name(secret));
         Check::failed(CheckName::Secret, message)
     };
 
@@ -126,7 +130,7 @@ fn check_unread(secrets: &[ObservedSecret], names: &str, successful_backup: Opti
         if let SecretState::Unread(error) = &secret.state {
             return Check::unread(
                 CheckName::Secret,
-                &format!("Secret `{}`", secret.name),
+                &format!("Secret `{}`", shown_name(secret)),
                 error,
             );
         }
@@ -136,10 +140,21 @@ fn check_unread(secrets: &[ObservedSecret], names: &str, successful_backup: Opti
         .hint(Hint::flag(Flag::SECRETS, "metadata"))
 }
 
+fn shown_name(secret: &ObservedSecret) -> String {
+    match secret.name.split_once('/') {
+        Some((namespace, name)) => format!("{namespace}/{}", Resolved::new(name)),
+        None => Resolved::new(&secret.name).to_string(),
+    }
+}
+
 /// Returns a command that shows the keys of a Secret and its owner, but no value.
 fn describe_command(secret: &ObservedSecret) -> Option<SuggestedCommand> {
     let (namespace, name) = secret.name.split_once('/')?;
-    kubectl_command("describe", "secret", name, Some(namespace))
+    let command = SuggestedCommand::kubectl("describe")
+        .operand("secret")
+        .operand(Resolved::new(name).to_argument())
+        .flag("-n", namespace);
+    (is_safe_operand(name) && is_safe_operand(namespace)).then_some(command)
 }
 
 fn create_command(secret: &ObservedSecret) -> Option<SuggestedCommand> {
@@ -151,7 +166,7 @@ fn create_command(secret: &ObservedSecret) -> Option<SuggestedCommand> {
     let create = (SuggestedCommand::kubectl("create")
         .operand("secret")
         .operand("generic"))
-    .operand(name)
+    .operand(Resolved::new(name).to_argument())
     .flag("-n", namespace);
     if secret.required_keys == REQUIRED_SECRET_KEYS {
         return Some(create.flag("--from-env-file", placeholder("FILE")));

@@ -14,6 +14,7 @@ use crate::model::live::{ErrorReason, ReadResult};
 use crate::model::object::{BACKUP_KIND, ObjectId, PXC_GROUP};
 use crate::model::observed::{BackupObject, BackupState};
 use crate::next::full_backup_command;
+use crate::redact::Resolved;
 use crate::report::{
     BackupVerificationReport, CheckedCluster, ClusterVerification, SkippedBackup, VerifiedBackup,
 };
@@ -181,9 +182,12 @@ fn find_key_owners(
         return Ok(owners.into_iter().map(|(_, storage)| storage).collect());
     }
 
-    let describe = |(endpoint, storage): (String, Option<String>)| match storage {
-        Some(storage) => format!("`{endpoint}` (storage {storage})"),
-        None => format!("`{endpoint}`"),
+    let describe = |(endpoint, storage): (String, Option<String>)| {
+        let endpoint = Resolved::new(endpoint);
+        match storage {
+            Some(storage) => format!("`{endpoint}` (storage {storage})"),
+            None => format!("`{endpoint}`"),
+        }
     };
     let servers: Vec<String> = servers.into_iter().map(describe).collect();
     let message = format!(
@@ -298,7 +302,7 @@ fn verify_backup(
     Ok(VerifiedBackup {
         name: backup.meta.name.clone(),
         storage: backup.storage.clone(),
-        destination: backup.destination.clone(),
+        destination: backup.resolved_destination().to_string(),
         restorability,
     })
 }

@@ -8,6 +8,7 @@ use crate::kubernetes::KubeClient;
 use crate::model::backup::Storage;
 use crate::model::live::ErrorReason;
 use crate::model::observed::ClusterState;
+use crate::redact::Resolved;
 use crate::state::sites::ClusterStorages;
 use crate::workflow::shared::integrity::{StorageSecrets, read_secrets};
 
@@ -28,7 +29,7 @@ pub(super) fn read(client: &KubeClient, observed: &Observed) -> (StorageSecrets,
     for (name, result) in read_secrets(cluster, names) {
         match result {
             Err(error) if error.reason != ErrorReason::Absent => gaps.push(FailedRead {
-                label: format!("Secret `{name}`"),
+                label: format!("Secret `{}`", Resolved::new(name)),
                 error,
             }),
             known => {

@@ -115,7 +115,7 @@ fn describe_unread(storage: &Storage, error: RequestError) -> Finding {
     };
     let message = format!(
         "any binlogs in `{}` stay, because that folder was not read: {}",
-        storage.binlog_location().unwrap_or_default(),
+        storage.resolved(storage.binlog_location().unwrap_or_default()),
         error.message
     );
     Finding::new(ids::BINLOGS_LEFT, level, message).optional_hint(error.hint)

@@ -15,7 +15,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use jiff::Timestamp;
-use serde_json::Value;
 
 use super::base::PlanContext;
 use super::base::without_incident::BaseWithoutIncident;
@@ -41,7 +40,6 @@ use crate::model::incident::Stage;
 use crate::model::path::RepoPath;
 use crate::next::FlagOrder;
 use crate::next::manual::{ManualCommands, plan_accepted};
-use crate::output_filter;
 use crate::plan::{self, ClusterPlan};
 use crate::readiness::RehearsalError;
 use crate::redact::{Redactor, secret_values};
@@ -344,13 +342,6 @@ fn create_redactor(plan: &ClusterPlan) -> Redactor {
     Redactor::new(settings.into_iter().flat_map(secret_values))
 }
 
-/// Returns the backup settings after the change. The record of an incident names the old endpoint,
-/// and is pasted into Git, so it is filtered too.
-fn planned_settings(plan: &ClusterPlan, live: &ManualCluster) -> Value {
-    live.records
-        .filtered_settings_after(plan, output_filter::apply)
-}
-
 /// Renders the block of a cluster, and adds the findings about it to `plan`.
 fn describe_change(
     plan: &mut ClusterPlan,
@@ -359,8 +350,8 @@ fn describe_change(
 ) -> ManualChange {
     let form = &live.definition.form;
     let name = &live.cluster.id.name;
-    let mut settings = planned_settings(plan, live);
-    let missing = omit_free_text(&mut settings, &live.object, &output_filter::has_secret);
+    let mut settings = live.records.settings_after(plan);
+    let missing = omit_free_text(&mut settings, &live.object);
     let PastedBlock {
         value,
         yaml,

@@ -3,14 +3,13 @@
 
 use serde_json::Value;
 
-use super::{ManualClusters, create_redactor, planned_settings};
+use super::{ManualClusters, create_redactor};
 use crate::direct_script::{EXIT_STATUS, ScriptBlock, patch_without_ownership, render_blocks};
 use crate::failure::{Failure, refused};
 use crate::kubernetes::KubeOptions;
 use crate::model::object::{ObjectId, PXC_GROUP, PXC_KIND};
-use crate::output_filter;
 use crate::plan::Plan;
-use crate::render::manual::render_live_patch;
+use crate::render::manual::{has_secret_in_patch, render_live_patch};
 use crate::report::ManualChange;
 use crate::workflow::recovery::direct::to_kubectl;
 
@@ -31,14 +30,15 @@ pub(super) fn render(
         let id = &plan.cluster.id;
         let name = id.namespaced_name();
         let live = &clusters[id];
-        let operations = render_live_patch(&live.object, &planned_settings(plan, live));
+        let settings = live.records.settings_after(plan);
+        let operations = render_live_patch(&live.object, &settings);
         if operations.is_empty() {
             continue;
         }
 
         let patch = Value::from(operations);
         if create_redactor(plan).redact_json(&patch) != patch
-            || output_filter::has_secret(&patch.to_string())
+            || has_secret_in_patch(&live.object, &settings)
         {
             let message = format!(
                 "a value of the change of `{name}` may be a secret, which leeward does not print"

@@ -20,7 +20,7 @@ use crate::plan::selection::{
     is_host_of,
 };
 use crate::plan::{ClusterReadiness, ReadinessSource};
-use crate::redact::redact_lines;
+use crate::redact::{redact_lines, redact_quoted};
 use crate::report::{ClockReport, DiagnosisFilter, DiagnosisReport, select_supporting};
 use crate::suggestion::SuggestedCommand;
 use crate::workflow::recovery::base::PlanContext;
@@ -208,10 +208,13 @@ impl SavedDiagnosis {
     /// Returns one sentence with the cause, the confidence and the first line of evidence.
     pub(crate) fn summarize(&self) -> String {
         let leading = &self.report.leading_suspect;
-        let line = leading
-            .evidence
-            .first()
-            .map(|citation| format!(", {}: {}", citation.position(), citation.text));
+        let line = leading.evidence.first().map(|citation| {
+            format!(
+                ", {}: {}",
+                citation.position(),
+                redact_quoted(&citation.text)
+            )
+        });
         format!(
             "diagnosed {} ({}){}",
             self.cause(),

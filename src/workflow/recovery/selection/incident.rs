@@ -20,10 +20,9 @@ use crate::model::repair::RepairSettings;
 use crate::model::server_id::ServerId;
 use crate::model::target::Target;
 use crate::model::target_entry::TargetType;
-use crate::output_filter;
 use crate::plan::selection::describe_open_incidents;
 use crate::plan::{generate_incident_id, storage_endpoint};
-use crate::redact::sanitize_line;
+use crate::redact::{Resolved, sanitize_line};
 use crate::report::ClockReport;
 use crate::state::incidents::branch_name;
 use crate::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand};
@@ -256,7 +255,7 @@ fn resolve_cause(
     let diagnosed = request
         .diagnosis
         .as_ref()
-        .map(|diagnosis| sanitize_line(&output_filter::apply(&diagnosis.summarize())));
+        .map(|diagnosis| sanitize_line(&diagnosis.summarize()));
     let given = request.incident.reason.as_deref().map(sanitize_line);
     // Another diagnosis of the same cause quotes a newer line, which is no reason for a commit.
     let is_same_cause =
@@ -426,9 +425,12 @@ pub(crate) fn find_failed_servers(
         .collect();
     let shares_incident = state.request.incident.stage != Stage::Protect && incidents.len() == 1;
     if servers.len() > 1 && endpoints.len() > 1 && !shares_incident {
+        let shown = endpoints
+            .iter()
+            .map(|endpoint| Resolved::new(endpoint).to_string());
         let message = format!(
             "the clusters' storages have different endpoints: `{}`",
-            Vec::from_iter(endpoints).join("`, `")
+            shown.collect::<Vec<_>>().join("`, `")
         );
         return Err(refused(message).hint("one run for each endpoint").into());
     }

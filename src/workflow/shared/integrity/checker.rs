@@ -265,7 +265,7 @@ impl BackupChecker {
         let Some(destination) = BackupDestination::parse(&backup.destination) else {
             let message = format!(
                 "leeward reads only backups on S3, and this one is at `{}`",
-                backup.destination.escape_debug()
+                backup.resolved_destination().to_string().escape_debug()
             );
             return Err(RequestError::new(ErrorReason::NotModelled, message));
         };

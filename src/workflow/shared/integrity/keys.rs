@@ -16,6 +16,7 @@ use crate::kubernetes::{ReadDetail, ReadRequest};
 use crate::model::backup::Storage;
 use crate::model::live::{ErrorReason, ReadResult, RequestError};
 use crate::model::object::ObjectId;
+use crate::redact::Resolved;
 use crate::s3::{Bucket, S3Credentials, S3Location, StalledServers, TlsTrust, UnsupportedStorage};
 use crate::state::sites::ClusterStorages;
 use crate::suggestion::{Flag, Hint};
@@ -217,7 +218,7 @@ impl StorageKeys {
     ) -> Option<Result<Vec<u8>, RequestError>> {
         let decode = |secret: Value| {
             files::decode_secret_entry(&secret, key).ok_or_else(|| {
-                let message = format!("Secret `{name}` has no entry `{key}`");
+                let message = format!("Secret `{}` has no entry `{key}`", Resolved::new(name));
                 RequestError::new(ErrorReason::Rejected, message)
             })
         };
@@ -244,8 +245,11 @@ impl StorageKeys {
 
         let name = storage.credentials_secret().unwrap_or_default();
         if let Some(secret) = self.read_secret(cluster, name) {
-            return S3Credentials::from_secret(&secret?, format!("Secret `{name}`"))
-                .map_err(|reason| RequestError::new(ErrorReason::Rejected, reason));
+            return S3Credentials::from_secret(
+                &secret?,
+                format!("Secret `{}`", Resolved::new(name)),
+            )
+            .map_err(|reason| RequestError::new(ErrorReason::Rejected, reason));
         }
 
         let from_environment = self.environment_keys.clone().filter(|_| may_use_given_keys);
@@ -272,7 +276,11 @@ impl StorageKeys {
         let secret = read_secrets(cluster, [name]).remove(name)?;
         Some(secret.map_err(|mut error| {
             if error.reason == ErrorReason::CannotTell {
-                error.message = format!("failed to read Secret `{name}`: {}", error.message);
+                error.message = format!(
+                    "failed to read Secret `{}`: {}",
+                    Resolved::new(name),
+                    error.message
+                );
             }
             error
         }))
@@ -296,7 +304,7 @@ pub(crate) fn read_secrets<'a>(
             ReadResult::Found(secret) => Ok(cluster.filter_secret(secret)),
             ReadResult::Absent(_) => Err(RequestError::new(
                 ErrorReason::Absent,
-                format!("Secret `{}` does not exist", id.name),
+                format!("Secret `{}` does not exist", Resolved::new(&id.name)),
             )),
             ReadResult::Unread(error) => Err(error),
         };

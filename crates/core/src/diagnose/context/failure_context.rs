@@ -204,7 +204,7 @@ fn pending_deletions(
         Some(PendingDeletion {
             name: backup.meta.name.clone(),
             storage: backup.storage.clone(),
-            destination: backup.destination.clone(),
+            destination: backup.resolved_destination().to_string(),
             finalizer: backup.meta.finalizers[index].clone(),
             finalizer_index: index,
         })

@@ -14,6 +14,7 @@ use crate::model::cause::Cause;
 use crate::model::duration::format_duration;
 use crate::model::finding::{Finding, ids};
 use crate::model::observed::{BackupObject, BackupState, ContainerState, JobState, LeaseState};
+use crate::redact::{Resolved, redact_quoted};
 use crate::suggestion::{Flag, Subcommand, SuggestedCommand, placeholder};
 
 /// The waiting reasons of a container whose image cannot be pulled.
@@ -151,7 +152,8 @@ fn check_server_image(observed: &Observed) -> Option<Finding> {
     })?;
     let message = format!(
         "pod `{}/{}` of a storage cannot pull `{image}`: Docker Hub and quay.io are reported to refuse anonymous pulls of MinIO. Copy the same release to your own registry from a node or mirror that has it, or build it from source; then move the backups: `leeward plan --action move`",
-        pod.meta.namespace, pod.meta.name
+        Resolved::new(&pod.meta.namespace),
+        redact_quoted(&pod.meta.name)
     );
     Some(Finding::warn(ids::SERVER_IMAGE_GONE, message).hint(format!("image: REGISTRY/{image}")))
 }

@@ -14,6 +14,7 @@ use crate::diagnose::settings::settings_evidence::format_time;
 use crate::model::cause::{Cause, Remedy};
 use crate::model::finding::{Finding, ids};
 use crate::model::observed::{BackupObject, BackupState, JobState};
+use crate::redact::Resolved;
 
 /// The number of Backups that the operator deletes at once (docs/internals/operator.md 12.13).
 const DELETION_WORKERS: usize = 10;
@@ -162,7 +163,7 @@ pub(super) fn check_deletions(observed: &Observed, explained: &[&str]) -> Option
         (Some(_), secret) => format!(
             "It ends when the operator can delete the data on storage `{}`{}; removing the finalizer keeps the data",
             backup.storage,
-            secret.map_or_else(String::new, |name| format!(" with Secret `{name}`"))
+            secret.map_or_else(String::new, |name| format!(" with Secret `{}`", Resolved::new(name)))
         ),
     };
     let others = match hanging.len() {

@@ -19,7 +19,8 @@ use crate::model::live::RequestError;
 use crate::model::observed::{
     BackupObject, ClaimState, ClusterState, JobState, LeaseState, ObservedEvent, PodState,
 };
-use crate::redact::redact_lines;
+use crate::redact::known_fields::visit_scalars;
+use crate::redact::{hide_in_object, redact_lines, redact_quoted};
 
 /// The label for Backup objects in the list of failed reads.
 pub const BACKUPS_LABEL: &str = "Backups";
@@ -133,10 +134,33 @@ pub struct Observed {
 impl ClusterSnapshot {
     /// Removes the fields that a diagnosis does not need, and masks secrets in the rest.
     pub fn mask(&mut self) {
-        self.cluster
-            .iter_mut()
-            .chain(&mut self.lease)
-            .for_each(redact_object);
+        self.objects_mut().for_each(redact_object);
+        for failed_read in &mut self.failed_reads {
+            failed_read.error.message = redact_lines(&failed_read.error.message);
+        }
+        for text in self.checked_backups.texts_mut() {
+            *text = redact_lines(text);
+        }
+    }
+
+    /// Returns a copy without the values that the cluster gets from Secrets. [`Self::mask`] keeps
+    /// them, because probes need the addresses.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn to_shareable(&self) -> Self {
+        let mut snapshot = self.clone();
+        for object in snapshot.objects_mut() {
+            // A diagnosis compares the endpoints with the logs, so both get the same spelling.
+            let mut urls = Vec::new();
+            visit_endpoints(object, |url| urls.push(redact_quoted(url)));
+            hide_in_object(object);
+            let mut urls = urls.into_iter();
+            visit_endpoints(object, |url| *url = urls.next().unwrap_or_default());
+        }
+        snapshot
+    }
+
+    fn objects_mut(&mut self) -> impl Iterator<Item = &mut Value> {
         let lists = [
             &mut self.backups,
             &mut self.jobs,
@@ -148,15 +172,19 @@ impl ClusterSnapshot {
             &mut self.claims,
             &mut self.restores,
         ];
-
-        lists.into_iter().flatten().for_each(redact_object);
-        for failed_read in &mut self.failed_reads {
-            failed_read.error.message = redact_lines(&failed_read.error.message);
-        }
-        for text in self.checked_backups.texts_mut() {
-            *text = redact_lines(text);
-        }
+        let single = self.cluster.iter_mut().chain(&mut self.lease);
+        single.chain(lists.into_iter().flatten())
     }
+}
+
+fn visit_endpoints(object: &mut Value, mut visit: impl FnMut(&mut String)) {
+    visit_scalars(object, "", &mut |pointer, value| {
+        if let Value::String(url) = value
+            && pointer.ends_with("/endpointUrl")
+        {
+            visit(url);
+        }
+    });
 }
 
 impl Observed {

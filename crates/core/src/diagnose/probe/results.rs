@@ -12,6 +12,7 @@ use crate::diagnose::text::line_text::{endpoint, truncate_for_display};
 use crate::model::cause::{Cause, Confidence};
 use crate::model::probe::{ProbeFinding, ProbeLog};
 use crate::redact::line::redact_line;
+use crate::redact::redact_quoted;
 
 /// The name of a probe's log. It stresses that the requests came from this machine and not from the
 /// pods.
@@ -46,6 +47,7 @@ pub fn probe_log_name(storage: &str) -> String {
 
 /// Converts the output of a probe into a log.
 pub fn scan_probe(name: &str, probe: &ProbeLog) -> Log {
+    let quote = |text: &str| truncate_for_display(&redact_quoted(&redact_line(text)));
     let mut scanner = Scanner::new(name);
     let mut summary = String::new();
     let mut leftovers = Vec::new();
@@ -56,12 +58,10 @@ pub fn scan_probe(name: &str, probe: &ProbeLog) -> Log {
         }
         if finding == Some(ProbeFinding::Leftover) {
             let message = line.trim_start_matches(ProbeFinding::Leftover.line_prefix());
-            leftovers.push(truncate_for_display(&redact_line(message)));
+            leftovers.push(quote(message));
         }
         if finding == Some(ProbeFinding::Summary) {
-            summary = truncate_for_display(&redact_line(
-                line.trim_start_matches(ProbeFinding::Summary.line_prefix()),
-            ));
+            summary = quote(line.trim_start_matches(ProbeFinding::Summary.line_prefix()));
         }
     }
 

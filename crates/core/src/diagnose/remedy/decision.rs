@@ -30,6 +30,7 @@ use crate::model::job::Job;
 use crate::model::observed::BackupState;
 use crate::model::setting::SuggestedSetting;
 use crate::model::version::{Version, VersionSource};
+use crate::redact::Resolved;
 
 const OVERDUE_BINLOGS: &str = "if the database has had writes since the backup, find out from the log of the binlog collector why it does not upload";
 const STOPPED_COLLECTOR: &str =
@@ -333,7 +334,9 @@ fn advice_for_mistake(diagnosis: &Diagnosis, record: &WorkedBefore) -> Option<Ad
         (TrackRecord::Changed, Some(change)) if !change.undo_weakens_tls(leading.cause) => {
             let repair = change.undo();
             let undo = match (&change.from, &record.commit) {
-                (Some(value), _) => format!("set `{}` back to `{value}`", change.field),
+                (Some(value), _) => {
+                    format!("set `{}` back to `{}`", change.field, Resolved::new(value))
+                }
                 (None, Some(commit)) => format!("revert commit {}", commit.short_id()),
                 (None, None) => format!("remove `{}` again", change.field),
             };

@@ -9,7 +9,7 @@ use crate::diagnose::weigh::suspect::Suspect;
 use crate::model::cause::{Cause, Remedy};
 use crate::model::setting::{Setting, SuggestedSetting};
 use crate::model::version::{Quirk, VersionRules};
-use crate::redact::REDACTED;
+use crate::redact::{REDACTED, Resolved, redact_quoted};
 
 /// The first minor `crVersion` whose binlog collector has a time limit
 /// (docs/internals/operator.md 13).
@@ -72,6 +72,7 @@ pub(super) fn fit_to_cluster(advice: &mut Advice, storage: &FailingStorage<'_>) 
             repair.value = None;
         } else if current == value {
             advice.remedy = Remedy::LookFurther;
+            let current = Resolved::new(current);
             advice.text = format!(
                 "this error usually calls for `{field}: {current}`, which is already set: check that the setting is live and older than the error"
             );
@@ -79,8 +80,10 @@ pub(super) fn fit_to_cluster(advice: &mut Advice, storage: &FailingStorage<'_>) 
         }
     }
 
-    // A value with a masked password would not work when typed.
-    repair.value.take_if(|value| value.contains(REDACTED));
+    // A value with a masked password would not work when typed, and a repair commits its value.
+    repair
+        .value
+        .take_if(|value| value.contains(REDACTED) || Resolved::new(value).is_secret());
     advice.repair = Some(repair);
 }
 
@@ -117,7 +120,8 @@ fn url_with_other_scheme(suspect: &Suspect, storage: &FailingStorage<'_>) -> Opt
     } else {
         format!("https://{rest}")
     };
-    let is_cited = |url: &str| (suspect.citations.iter()).any(|line| line.text.contains(url));
+    let is_cited =
+        |url: &str| (suspect.citations.iter()).any(|line| line.text.contains(&redact_quoted(url)));
     (is_cited(url) || !is_cited(&swapped)).then_some(swapped)
 }
 

@@ -34,12 +34,13 @@ const HOST_MARKERS: [&str; 5] = [
 ];
 
 /// Matches hosts outside URLs, in DNS errors and in the connection errors of curl, urllib3 and Go.
+/// In saved evidence, a variable or `***` can stand for a part of a host.
 static HOST_PATTERN: LazyLock<Regex> = LazyLock::new(|| {
     regex(concat!(
-        r"(?i)\blookup ([a-z0-9][\w.-]*)",
-        r"|connect to ([a-z][\w.-]*)(?:(?: port |:)(\d+))",
-        r"|dial tcp ([a-z][\w.-]*):(\d+)",
-        r"|resolve host:? '?([a-z0-9][\w.-]*\.[\w.-]+)",
+        r"(?i)\blookup ([a-z0-9$*][\w.${}*-]*)",
+        r"|connect to ([a-z$*][\w.${}*-]*)(?:(?: port |:)(\d+))",
+        r"|dial tcp ([a-z$*][\w.${}*-]*):(\d+)",
+        r"|resolve host:? '?([a-z0-9][\w.-]*\.[\w.${}*-]+|[$*][\w.${}*-]+)",
         r"|\bhost='([^']+)'(?:, port=(\d+))?",
     ))
 });

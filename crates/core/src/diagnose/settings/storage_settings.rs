@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Serialize, Serializer};
 use serde_json::{Value, json};
 
 use crate::model::backup::{BackupSpec, Storage};
@@ -13,6 +13,7 @@ use crate::model::cause::Cause;
 use crate::model::location::{canonical_endpoint, mask_user_info};
 use crate::model::observed::BackupObject;
 use crate::model::setting::{Setting, SuggestedSetting};
+use crate::redact::{Resolved, serialize_resolved};
 
 /// The bucket is no [`Setting`], because a repair cannot change it.
 const BUCKET_FIELD: &str = "s3.bucket";
@@ -21,8 +22,10 @@ const BUCKET_FIELD: &str = "s3.bucket";
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StorageSettings {
     /// The canonical `host:port`.
+    #[serde(serialize_with = "serialize_resolved")]
     pub(crate) address: String,
     /// The values by field name, as the flags of a repair take them. Unset fields are left out.
+    #[serde(serialize_with = "serialize_values")]
     values: BTreeMap<String, String>,
 }
 
@@ -32,8 +35,10 @@ pub struct SettingChange {
     /// The field, relative to the storage.
     pub field: String,
     /// The earlier value, or null if the field was not set.
+    #[serde(serialize_with = "serialize_resolved")]
     pub from: Option<String>,
     /// The current value, or null if the field is not set.
+    #[serde(serialize_with = "serialize_resolved")]
     pub to: Option<String>,
 }
 
@@ -101,6 +106,17 @@ impl StorageSettings {
     }
 }
 
+fn serialize_values<S: Serializer>(
+    values: &BTreeMap<String, String>,
+    serializer: S,
+) -> Result<S::Ok, S::Error> {
+    serializer.collect_map(
+        values
+            .iter()
+            .map(|(field, value)| (field, Resolved::new(value))),
+    )
+}
+
 impl SettingChange {
     /// Returns the repair that undoes the change. A repair cannot remove a field or change the
     /// bucket, and a diagnosis never suggests turning off TLS verification.
@@ -135,7 +151,10 @@ impl SettingChange {
 impl fmt::Display for SettingChange {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let quote = |value: &Option<String>| {
-            (value.as_ref()).map_or_else(|| "unset".to_owned(), |value| format!("`{value}`"))
+            (value.as_ref()).map_or_else(
+                || "unset".to_owned(),
+                |value| format!("`{}`", Resolved::new(value)),
+            )
         };
         let (from, to) = (quote(&self.from), quote(&self.to));
         write!(f, "`{}` {from} → {to}", self.field)

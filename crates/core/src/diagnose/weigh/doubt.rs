@@ -12,6 +12,7 @@ use crate::diagnose::scan::line_subject::{Relevance, StorageHosts};
 use crate::diagnose::text::line_text::contains_any;
 use crate::model::cause::{Cause, Remedy};
 use crate::model::location::canonical_aws_endpoint;
+use crate::redact::redact_quoted;
 
 /// How long a successful upload counts against an error. An error that lasts longer shows a change.
 const RECENT_UPLOAD: SignedDuration = SignedDuration::from_secs(60);
@@ -74,7 +75,10 @@ fn doubt_from_host(
 
     let is_unrelated = hosts.relevance(&request.subject) == Relevance::Unrelated;
     let server = if is_unrelated {
-        format!("`{host}`, which is not a storage of the cluster")
+        format!(
+            "`{}`, which is not a storage of the cluster",
+            redact_quoted(&host)
+        )
     } else if canonical_aws_endpoint(&host, None).is_some() && cause == Cause::AccessKeyUnknown {
         "Amazon S3, the default if `endpointUrl` is missing or misspelt".to_owned()
     } else {

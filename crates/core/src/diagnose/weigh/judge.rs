@@ -19,6 +19,7 @@ use crate::diagnose::evidence::{DatedLog, Log, LogOrigin, MatchedLines};
 use crate::diagnose::remedy::advice::Check;
 use crate::diagnose::scan::line_subject::{MINIO_DEPENDENCY, Relevance, StorageHosts};
 use crate::model::cause::Confidence;
+use crate::redact::redact_quoted;
 
 const MAX_OTHER_HOST_NOTES: usize = 3;
 
@@ -151,7 +152,7 @@ fn groups<'a>(logs: &[&'a Log]) -> impl Iterator<Item = (&'a Log, &'a MatchedLin
 fn other_host_notes(logs: &[&Log], hosts: &StorageHosts) -> Vec<String> {
     let mut notes: Vec<String> = Vec::new();
     for (log, matched) in groups(logs) {
-        let host = matched.subject.host();
+        let host = matched.subject.host().as_deref().map(redact_quoted);
         let subject = match relevance(log, matched, hosts) {
             Relevance::Storage => continue,
             Relevance::Service(service) if service == &MINIO_DEPENDENCY => continue,

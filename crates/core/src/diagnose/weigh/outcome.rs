@@ -14,6 +14,7 @@ use crate::diagnose::probe::results::{includes_write, is_probe, is_unused_storag
 use crate::diagnose::remedy::advice::{Advice, Check};
 use crate::model::cause::{Cause, Confidence};
 use crate::model::job::Job;
+use crate::redact::redact_quoted;
 
 /// Returns `Healthy` or `CannotTell` for logs that show no current cause, with the supporting
 /// lines.
@@ -91,10 +92,10 @@ pub(super) fn healthy_or_unknown(
 
 /// Returns `CannotTell` for a failed call to a server that may or may not be the storage.
 pub(super) fn unidentified_peer(log: &Log, matched: &MatchedLines) -> Suspect {
-    let server = matched
-        .subject
-        .host()
-        .map_or_else(|| "a server".to_owned(), |host| format!("`{host}`"));
+    let server = matched.subject.host().map_or_else(
+        || "a server".to_owned(),
+        |host| format!("`{}`", redact_quoted(&host)),
+    );
     let citation = Citation::new(log, matched, &matched.latest_line);
     let mut suspect = Suspect::new(Cause::CannotTell, Confidence::Possible, vec![citation]);
     suspect.job = matched.job;

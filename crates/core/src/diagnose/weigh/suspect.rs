@@ -11,6 +11,7 @@ use crate::diagnose::probe::results::PROBE_LOG_NAME;
 use crate::diagnose::remedy::advice::Advice;
 use crate::model::cause::{Cause, Confidence};
 use crate::model::job::Job;
+use crate::redact::redact_quoted;
 
 /// How many lines are cited for a cause.
 pub(super) const MAX_CITATIONS: usize = 3;
@@ -124,7 +125,7 @@ impl Citation {
         Self {
             source: log.name.clone(),
             line: (log.context.source != LogOrigin::ObjectStatus).then_some(line.number),
-            text: quote_error(&line.text),
+            text: quote_error(&redact_quoted(&line.text)),
             signature: matched.signature.id.to_owned(),
             documented_in: matched.signature.source.to_owned(),
             error: line.fields.clone(),

@@ -3,6 +3,7 @@
 use serde_json::Value;
 
 use super::Release;
+use crate::model::backup_source::BackupSource;
 
 /// The reach of a release's unread values. The chart has most fields of `spec` under the same path.
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -14,6 +15,13 @@ pub(crate) struct UnreadValues {
 }
 
 impl UnreadValues {
+    /// Returns an empty value for a cluster that has a manifest.
+    pub(crate) fn from_source(source: &BackupSource) -> Self {
+        (source.release().zip(source.document()))
+            .map(|(release, document)| Self::from_release(release, document))
+            .unwrap_or_default()
+    }
+
     /// `document` has the values that leeward writes to.
     pub(crate) fn from_release(release: &Release, document: &Value) -> Self {
         let references = document["spec"]["valuesFrom"].as_array().into_iter();

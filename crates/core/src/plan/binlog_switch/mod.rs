@@ -142,7 +142,7 @@ impl<'a> BinlogSwitch<'a> {
     fn find_access_problem(&self) -> Option<Finding> {
         let name = &self.storage.name;
         let secret = match self.storage.credentials_secret() {
-            Some(secret) => format!("Secret `{secret}`"),
+            Some(secret) => format!("Secret `{}`", self.storage.resolved(secret)),
             None if !self.subject.current.unread_values().is_empty() => "the Secret".to_owned(),
             // At stage `resume`, the guard for the target reports this.
             None => {
@@ -151,7 +151,7 @@ impl<'a> BinlogSwitch<'a> {
             }
         };
         let bucket = match self.storage.bucket() {
-            Some(bucket) => format!("bucket `{bucket}`"),
+            Some(bucket) => format!("bucket `{}`", self.storage.resolved(bucket)),
             None => "the bucket".to_owned(),
         };
 
@@ -172,7 +172,7 @@ impl<'a> BinlogSwitch<'a> {
                 let hint = if self.subject.current.is_address_unknown(self.storage) {
                     format!("create {bucket} on the server of `{name}`")
                 } else {
-                    format!("create {bucket} on `{}`", self.storage.endpoint())
+                    format!("create {bucket} on `{}`", self.storage.resolved_endpoint())
                 };
                 (format!("{bucket} of `{name}` does not exist"), hint.into())
             }
@@ -330,13 +330,14 @@ impl<'a> BinlogSwitch<'a> {
     fn remove_cache_command(&self) -> Hint {
         let storage = self.storage;
         if self.subject.current.is_address_unknown(storage) {
-            let key = cache_key(storage);
+            let key = storage.resolved(cache_key(storage));
             return format!("delete `{key}` from storage `{}`", storage.name).into();
         }
 
         let (bucket, _) = storage.binlog_folder();
         let path = format!("{bucket}/{}", cache_key(storage));
         if storage.kind() != "s3" {
+            let path = storage.resolved(path);
             return format!("delete `{path}` from storage `{}`", storage.name).into();
         }
 

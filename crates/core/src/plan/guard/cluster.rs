@@ -5,6 +5,7 @@ use crate::model::cluster::Cluster;
 use crate::model::finding::{Finding, ids};
 use crate::model::incident::{Action, Stage};
 use crate::model::version::Quirk;
+use crate::redact::Resolved;
 use crate::suggestion::quoted;
 
 pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
@@ -107,7 +108,8 @@ fn check_rotated_secrets(context: &GuardContext) -> Vec<Finding> {
         }
         // The Secret keeps its name, so the user has to replace its content.
         let message = format!(
-            "put the new keys into Secret `{original_secret}` before you merge this, because the binlog collector reads them when it restarts; do not disable a working key before that"
+            "put the new keys into Secret `{}` before you merge this, because the binlog collector reads them when it restarts; do not disable a working key before that",
+            Resolved::new(original_secret)
         );
         return vec![Finding::warn(ids::SECRET_CONTENT, message)];
     };
@@ -122,7 +124,8 @@ fn check_rotated_secrets(context: &GuardContext) -> Vec<Finding> {
     let mut findings = Vec::new();
     for old in old_secrets.iter().filter(|old| *old != new_secret) {
         let message = format!(
-            "keep Secret `{old}` with working keys as long as any Backup uses it (new backups use `{new_secret}`)"
+            "keep Secret `{}` with working keys as long as any Backup uses it (new backups use `{new_secret}`)",
+            Resolved::new(old)
         );
         findings.push(Finding::warn(ids::OLD_SECRET, message));
     }

@@ -9,6 +9,7 @@ use crate::model::backup::Storage;
 use crate::model::finding::{Finding, ids};
 use crate::model::incident::{Incident, Stage};
 use crate::plan::hints::protect_command;
+use crate::redact::Resolved;
 use crate::suggestion::SuggestedCommand;
 
 pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
@@ -36,8 +37,9 @@ fn check_failed_storages(context: &GuardContext, merged: &Incident) -> Vec<Findi
                 if cluster.server_at(&endpoint) != cluster.server_at(&merged.affected.endpoint) =>
             {
                 format!(
-                    "storage `{name}` failed on `{}` and is now on `{endpoint}`: its backups are still on the old one",
-                    merged.affected.endpoint
+                    "storage `{name}` failed on `{}` and is now on `{}`: its backups are still on the old one",
+                    Resolved::new(&merged.affected.endpoint),
+                    Resolved::new(endpoint)
                 )
             }
             Some(_) => continue,

@@ -19,6 +19,7 @@ use crate::model::version::Quirk;
 use crate::plan::ClusterPlan;
 use crate::plan::hints::test_backup_command;
 use crate::plan::request::BackupProof;
+use crate::redact::Resolved;
 use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
 
 /// The default of `pitr.timeoutSeconds` (docs/internals/operator.md 1), which is long enough to
@@ -65,7 +66,7 @@ pub(in crate::plan) fn check_failback(context: &GuardContext) -> Vec<Finding> {
 fn check_ignored_prefix(context: &GuardContext) -> Option<Finding> {
     let backup = &context.subject.without_overlay.backup;
     let storage = backup.storages.get(backup.active_pitr_storage()?)?;
-    let prefix = storage.string_field("prefix")?;
+    let prefix = storage.resolved(storage.string_field("prefix")?);
     let message = format!(
         "point-in-time recovery ignores `prefix: {prefix}` of `{}`, so its binlogs are at the top of the bucket",
         storage.name
@@ -205,7 +206,7 @@ fn check_unmoved_binlogs(context: &GuardContext) -> Option<Finding> {
     let message = format!(
         "point-in-time recovery stays on `{}`, at `{}`: if that storage failed too, it stops every backup",
         storage.name,
-        storage.endpoint()
+        storage.resolved_endpoint()
     );
 
     // Suggest failing over that storage too, unless it is the one that the backups move to.
@@ -268,7 +269,7 @@ fn check_location_is_empty(context: &GuardContext, level: Level) -> Option<Findi
     }
 
     let name = &context.desired.incident.destination.binlog_storage;
-    let location = context.desired.backup.storages.get(name)?.location()?;
+    let location = Resolved::new(context.desired.backup.storages.get(name)?.location()?);
     let message = format!(
         "`{location}` may already contain binlogs, which would be mistaken for this cluster's: set `binlogsEmpty: true` if it is empty"
     );

@@ -58,7 +58,7 @@ pub(super) fn changed_storages<'a>(
 fn check_same_bucket(context: &GuardContext) -> Option<Finding> {
     let describe = |storage: &Storage| {
         let (bucket, prefix) = storage.bucket_and_prefix();
-        format!("{bucket}/{prefix}").trim_matches('/').to_owned()
+        storage.resolved(format!("{bucket}/{prefix}").trim_matches('/'))
     };
     let (before, after) = changed_storages(context)
         .find(|(before, after)| before.bucket().is_some() && describe(before) != describe(after))?;
@@ -97,8 +97,9 @@ fn check_region_of_endpoint(context: &GuardContext) -> Option<Finding> {
             Hint::flag(Flag::REGION, &url_region)
         };
         let message = format!(
-            "`{}` would sign for `{region}`, but its endpoint serves only `{url_region}`",
-            storage.name
+            "`{}` would sign for `{}`, but its endpoint serves only `{url_region}`",
+            storage.name,
+            storage.resolved(region)
         );
         Some(Finding::refuse(ids::REGION_CONFLICT, message).hint(hint))
     })

@@ -12,6 +12,7 @@ use crate::model::incident::Stage;
 use crate::model::observed::{BackupObject, BackupState, JobState};
 use crate::model::setting::Setting;
 use crate::plan::repair::{AddressEvidence, OtherServer, find_other_server, has_same_host};
+use crate::redact::Resolved;
 use crate::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand, placeholder};
 
 pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
@@ -95,7 +96,7 @@ impl AddressChange<'_> {
     /// Refuses the address of a target, or of a storage of the cluster that has other keys.
     fn refuse_known_other_server(&self) -> Option<Finding> {
         let subject = self.context.subject;
-        let endpoint = self.after.endpoint();
+        let endpoint = self.after.resolved_endpoint();
         let (kind, name) = match find_other_server(subject, self.before, self.after)? {
             OtherServer::Target(name) => ("target", name),
             OtherServer::Storage(name) => ("storage", name),
@@ -103,7 +104,7 @@ impl AddressChange<'_> {
 
         let message = format!(
             "`{endpoint}` is the server of {kind} `{name}`, so the backups on `{}` would be left behind: fail over, or use `--action move` if that storage works",
-            self.before.endpoint()
+            self.before.resolved_endpoint()
         );
         let failover = SuggestedCommand::leeward(Subcommand::Plan)
             .flag(Flag::CLUSTER, &subject.current.id)
@@ -113,7 +114,10 @@ impl AddressChange<'_> {
     }
 
     fn check_same_server(&self) -> Option<Finding> {
-        let (old, new) = (self.before.endpoint(), self.after.endpoint());
+        let (old, new) = (
+            self.before.resolved_endpoint(),
+            self.after.resolved_endpoint(),
+        );
         let stranded = |missing: String| {
             let message = format!(
                 "`{new}` does not have {missing}, so it is not the server of `{}`: fail over to it instead",
@@ -129,11 +133,11 @@ impl AddressChange<'_> {
         };
 
         match &self.context.subject.repair.address {
-            AddressEvidence::BucketMissing(bucket) => Some(stranded(format!("bucket `{bucket}`"))),
-            AddressEvidence::BackupMissing(path) => Some(stranded(format!("backup `{path}`"))),
+            AddressEvidence::BucketMissing(bucket) => Some(stranded(format!("bucket `{}`", Resolved::new(bucket)))),
+            AddressEvidence::BackupMissing(path) => Some(stranded(format!("backup `{}`", Resolved::new(path)))),
             AddressEvidence::BackupFound(path) => Some(Finding::note(
                 ids::SAME_SERVER,
-                format!("`{new}` has the existing backup `{path}`"),
+                format!("`{new}` has the existing backup `{}`", Resolved::new(path)),
             )),
             // Only the scheme changes.
             _ if old == new => None,
@@ -159,7 +163,10 @@ impl AddressChange<'_> {
 
     /// `error` is the reason why a listing at the new address failed, if one was tried.
     fn judge_without_listing(&self, error: Option<&str>) -> Finding {
-        let (old, new) = (self.before.endpoint(), self.after.endpoint());
+        let (old, new) = (
+            self.before.resolved_endpoint(),
+            self.after.resolved_endpoint(),
+        );
         let has_no_backups = self.backups().is_some_and(|mut backups| {
             backups.all(|backup| backup.state != BackupState::Succeeded)
         });

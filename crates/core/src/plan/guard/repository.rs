@@ -13,6 +13,7 @@ use crate::model::substitution::find_variable;
 use crate::model::target::Target;
 use crate::plan::POD_FIELDS;
 use crate::plan::changes::BackupChange;
+use crate::redact::Resolved;
 
 pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
     let mut findings = check_secrets(context);
@@ -60,7 +61,8 @@ fn missing_secret_finding(context: &GuardContext, name: &str) -> Finding {
     {
         let built_name = &renamed.built_name;
         let message = format!(
-            "the build renames Secret `{name}` to `{built_name}`, so the cluster would not find it"
+            "the build renames Secret `{}` to `{built_name}`, so the cluster would not find it",
+            Resolved::new(name)
         );
         return Finding::refuse(ids::SECRET_RENAMED, message)
             .hint(format!("credentialsSecret: {built_name}"));
@@ -74,22 +76,28 @@ fn missing_secret_finding(context: &GuardContext, name: &str) -> Finding {
     {
         let other_namespace = &foreign.namespace;
         let message = format!(
-            "the build puts Secret `{name}` into namespace `{other_namespace}`, not into the cluster's"
+            "the build puts Secret `{}` into namespace `{other_namespace}`, not into the cluster's",
+            Resolved::new(name)
         );
         return Finding::warn(ids::SECRET_ELSEWHERE, message)
             .hint(format!("namespace: {}", display_namespace(context)));
     }
 
     if matches!(context.subject.target, Some(Target::Listed(_))) {
-        let message =
-            format!("Secret `{name}` of this storage is neither in Git nor in leeward.yaml");
+        let message = format!(
+            "Secret `{}` of this storage is neither in Git nor in leeward.yaml",
+            Resolved::new(name)
+        );
         return Finding::warn(ids::SECRET_UNKNOWN, message)
             .hint("add this storage as a target to leeward.yaml");
     }
 
     Finding::note(
         ids::SECRET_DECLARED,
-        format!("assuming that Secret `{name}` exists: no access to the cluster to check it"),
+        format!(
+            "assuming that Secret `{}` exists: no access to the cluster to check it",
+            Resolved::new(name)
+        ),
     )
 }
 

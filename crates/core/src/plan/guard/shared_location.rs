@@ -16,6 +16,7 @@ use crate::model::placement::Placement;
 use crate::model::server_id::{ServerId, ServerMatch};
 use crate::model::{cron, service};
 use crate::plan::{BackupChange, ClusterPlan};
+use crate::redact::Resolved;
 
 /// Limits how many clusters each cluster is compared with, because a whole fleet may share one
 /// location.
@@ -109,7 +110,7 @@ pub(super) fn check(plans: &[ClusterPlan], others: &[Cluster]) -> Vec<PlanFindin
         }
 
         findings.extend(check_location(
-            &sharers[0].after[0].location,
+            &Resolved::new(&sharers[0].after[0].location).to_string(),
             &sharers,
             plans.len(),
         ));

@@ -125,7 +125,7 @@ fn check_storage(context: &GuardContext, storage: &Storage) -> Vec<Finding> {
         && !url.contains("${")
         && let Err(error) = Endpoint::parse(url)
     {
-        let url = mask_user_info(url);
+        let url = mask_user_info(&storage.resolved(url).to_string());
         add(
             ids::ENDPOINT_UNUSABLE,
             format!("endpoint `{url}` of storage `{name}` {error}"),
@@ -319,7 +319,10 @@ fn check_failed_before(context: &GuardContext) -> Option<Finding> {
         return check_failed_endpoint(context);
     };
 
-    let location = storage.location().unwrap_or_else(|| storage.name.clone());
+    let location = storage.location().map_or_else(
+        || storage.name.clone(),
+        |location| storage.resolved(location).to_string(),
+    );
     let incident = &failure.incident;
     Some(match &failure.recovery {
         StorageRecovery::Unproven => {

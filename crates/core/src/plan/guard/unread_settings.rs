@@ -6,6 +6,7 @@ use crate::model::finding::{Finding, ids};
 use crate::model::incident::{Incident, Stage};
 use crate::plan::ClusterPlan;
 use crate::plan::binlog_switch::refuse_missing_secret;
+use crate::redact::Resolved;
 
 impl ClusterPlan {
     /// Checks the settings that were unknown when the plan was made from Git.
@@ -46,8 +47,9 @@ fn check_target_endpoint(incident: &Incident, desired: &BackupSpec) -> Option<Fi
         .find(|name| endpoint_of(name).as_ref() == Some(&endpoint))?;
 
     let message = format!(
-        "target `{}` is on `{endpoint}`, as is `{storage}` in the live cluster",
-        destination.target
+        "target `{}` is on `{}`, as is `{storage}` in the live cluster",
+        destination.target,
+        Resolved::new(endpoint)
     );
     Some(
         Finding::refuse(ids::TARGET_IS_FAILED_PLACE, message)

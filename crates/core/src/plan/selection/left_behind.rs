@@ -11,6 +11,7 @@ use crate::model::repair::RepairSettings;
 use crate::model::server_id::{ServerId, ServerMatch};
 use crate::plan::{ClusterInstance, Plan, would_change};
 use crate::redact;
+use crate::redact::Resolved;
 use crate::suggestion::Hint;
 
 /// How sure it is that a cluster writes to the old storage. `Certain` sorts first, so `min` picks
@@ -32,6 +33,8 @@ pub struct OldStorage<'a> {
     /// For a rotation, the Secrets that have the old key.
     secrets: BTreeSet<&'a str>,
     is_repaired: bool,
+    /// Whether Helm values that leeward cannot read may have another endpoint than `endpoints`.
+    is_address_unknown: bool,
 }
 
 /// A cluster that leeward could change, but that is not in the plan.
@@ -61,6 +64,7 @@ impl<'a> OldStorage<'a> {
             old.names.insert(name);
             if let Some(storage) = planned.cluster.backup.storages.get(name) {
                 old.endpoints.insert(storage.endpoint());
+                old.is_address_unknown |= planned.cluster.is_address_unknown(storage);
                 old.servers.insert(planned.cluster.server_of(storage));
                 if plan.action == Action::Rotate {
                     old.secrets.extend(storage.credentials_secret());
@@ -130,9 +134,10 @@ impl<'a> OldStorage<'a> {
     }
 
     fn describe(&self, usage: Usage) -> String {
-        let mut locations: Vec<&str> = self.endpoints.iter().map(String::as_str).collect();
-        if locations.is_empty() {
-            locations.extend(&self.names);
+        let endpoints = self.endpoints.iter().map(Resolved::new);
+        let mut locations: Vec<String> = endpoints.map(|endpoint| endpoint.to_string()).collect();
+        if locations.is_empty() || self.is_address_unknown {
+            locations = self.names.iter().map(ToString::to_string).collect();
         }
 
         let certainty = if usage == Usage::Certain {

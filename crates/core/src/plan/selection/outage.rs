@@ -7,6 +7,7 @@ use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::incident::{FoundIncident, Incident, Stage};
 use crate::model::name::{abbreviate_list, closest_name};
 use crate::model::server_id::{ServerId, ServerMatch, SiteId};
+use crate::redact::REDACTED;
 use crate::suggestion::{ArgumentValue, Flag, Hint, placeholder};
 
 /// The storage that failed.
@@ -51,8 +52,12 @@ impl Outage {
         }
 
         let describe = |members: &Vec<&Cluster>| {
-            let namespace = members[0].id.namespace.as_deref();
-            let endpoint = members[0].backup.storages[storage].display_endpoint(namespace);
+            let endpoint = members.iter().find_map(|cluster| {
+                let storage = &cluster.backup.storages[storage];
+                (!cluster.is_address_unknown(storage))
+                    .then(|| storage.display_endpoint(cluster.id.namespace.as_deref()))
+            });
+            let endpoint = endpoint.as_deref().unwrap_or(REDACTED);
             let ids = list_cluster_ids(members.iter().map(|cluster| &cluster.id));
             match &members[0].placement().site {
                 SiteId::Context(Some(context)) => {

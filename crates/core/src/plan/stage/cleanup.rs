@@ -22,6 +22,7 @@ use crate::plan::changes::{BackupChange, StorageRole, diff_specs};
 use crate::plan::desired::{BackupDraft, DesiredState, parse_spec};
 use crate::plan::hints::leave_buffer_command;
 use crate::plan::request::{PlanSubject, StageRequest, StorageScope};
+use crate::redact::Resolved;
 use crate::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand, placeholder};
 
 pub(super) fn desired_state(
@@ -312,7 +313,8 @@ pub(in crate::plan) fn check(
 
     for secret in secrets_before.difference(&secrets_after) {
         let message = format!(
-            "no storage of this cluster uses Secret `{secret}` now: keep it if a target in leeward.yaml names it, or if you may restore from that storage"
+            "no storage of this cluster uses Secret `{}` now: keep it if a target in leeward.yaml names it, or if you may restore from that storage",
+            Resolved::new(secret)
         );
         findings.push(Finding::note(ids::SECRET_UNUSED, message));
     }

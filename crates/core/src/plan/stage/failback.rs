@@ -22,6 +22,7 @@ use crate::plan::hints::test_backup_command;
 use crate::plan::repair::{ClusterReadiness, collector_settings_differ};
 use crate::plan::request::{BackupProof, PlanSubject, StageRequest};
 use crate::plan::retention::check_pruning_resumes;
+use crate::redact::Resolved;
 use crate::suggestion::{ArgumentValue, Flag, Subcommand, SuggestedCommand};
 
 pub(super) fn desired_state(
@@ -243,7 +244,8 @@ fn secret_switch_warnings(merged: &Incident, subject: &PlanSubject) -> Vec<Findi
     let new_secret = &merged.destination.target;
     let old_secret = old_secret(subject);
     let content_message = format!(
-        "Secret `{old_secret}` needs working keys before you merge this: no backup can prove them earlier"
+        "Secret `{}` needs working keys before you merge this: no backup can prove them earlier",
+        Resolved::new(old_secret)
     );
     let keep_message = format!(
         "keep Secret `{new_secret}` with working keys as long as any Backup uses it (new backups use `{old_secret}`)"

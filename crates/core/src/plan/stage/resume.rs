@@ -25,6 +25,7 @@ use crate::plan::drift::find_returned_schedule;
 use crate::plan::hints::{leave_buffer_command, protect_command};
 use crate::plan::request::{PlanSubject, StageRequest};
 use crate::plan::retention;
+use crate::redact::Resolved;
 use crate::suggestion::{Flag, Hint};
 
 pub(super) fn desired_state(
@@ -322,7 +323,8 @@ fn refuse_wrong_binlog_storage(merged: &Incident, cluster: &Cluster) -> Result<(
         .unwrap_or_default();
     if cluster.server_at(&endpoint) == cluster.server_at(&merged.affected.endpoint) {
         let message = format!(
-            "point-in-time recovery would go to `{pitr_storage}` on `{endpoint}`, the failed endpoint"
+            "point-in-time recovery would go to `{pitr_storage}` on `{}`, the failed endpoint",
+            Resolved::new(endpoint)
         );
         return Err(Finding::refuse(ids::PITR_ELSEWHERE, message).hint(protect_command(merged)));
     }

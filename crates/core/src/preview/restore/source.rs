@@ -17,6 +17,7 @@ use crate::model::object::ObjectId;
 use crate::model::observed::{BackupObject, BackupState};
 use crate::model::quantity::{Quantity, format_size};
 use crate::model::server::ServerSettings;
+use crate::redact::Resolved;
 use crate::suggestion::{Flag, Subcommand, SuggestedCommand};
 
 /// Where a Restore reads its data.
@@ -218,19 +219,22 @@ impl Review<'_> {
                 ReadResult::Absent(_) => self.fail(
                     format!(
                         "Secret `{}` does not exist, and the Jobs of a Restore need it",
-                        id.name
+                        Resolved::new(&id.name)
                     ),
                     "create it in the namespace of the Restore",
                 ),
                 // If not even the cluster was read, a flag for Secrets does not help.
                 ReadResult::Unread(_) if restore.live_cluster(self.live).is_none() => {
                     self.skip(
-                        &format!("whether Secret `{}` exists", id.name),
+                        &format!("whether Secret `{}` exists", Resolved::new(&id.name)),
                         "it was not read",
                     );
                 }
                 ReadResult::Unread(error) => {
-                    self.skip_unread(&format!("whether Secret `{}` exists", id.name), error);
+                    self.skip_unread(
+                        &format!("whether Secret `{}` exists", Resolved::new(&id.name)),
+                        error,
+                    );
                 }
             }
         }

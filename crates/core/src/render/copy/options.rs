@@ -174,21 +174,6 @@ fn hide_option_values(arguments: &str) -> String {
     words.collect::<Vec<_>>().join(" ")
 }
 
-/// Replaces each value in the text of manifests that `redact` changes with a stand-in.
-#[doc(hidden)]
-pub fn fill_in_secrets(manifests: &str, redact: impl Fn(&str) -> String) -> String {
-    let replace = |line: &str| {
-        let redacted = redact(line);
-        match redacted.split_once(": ") {
-            Some((field, value)) if redacted != line => {
-                format!("{field}: {}\n", fill_in(value.trim().trim_matches('"')))
-            }
-            _ => redacted,
-        }
-    };
-    manifests.split_inclusive('\n').map(replace).collect()
-}
-
 /// Returns the stand-in for a string that the user has to fill in.
 pub fn fill_in(description: &str) -> Value {
     json!({FILL_IN: description})

@@ -182,7 +182,7 @@ impl RetainedBackupReport {
             state: backup.state.to_string(),
             created: backup.meta.created_at,
             completed: backup.completed_at,
-            destination: backup.destination.clone(),
+            destination: backup.resolved_destination().to_string(),
             bytes,
             retention_reason: retained.reason.as_str(),
             runs_left: retained.runs_left,

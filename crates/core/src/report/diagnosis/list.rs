@@ -9,6 +9,7 @@ use serde::Serialize;
 use super::{DiagnosisReport, text};
 use crate::diagnose::{Cause, Confidence, Remedy};
 use crate::model::finding::Level;
+use crate::redact::{Resolved, serialize_resolved};
 use crate::report::clock::{self, format_time};
 use crate::report::cluster_row::{ClusterRow, write_read_errors};
 use crate::report::phrases::{abbreviate_list, pluralize};
@@ -48,6 +49,7 @@ pub struct SuggestedRecovery {
     /// The clusters that it recovers.
     pub clusters: Vec<String>,
     /// The endpoint that fails: host and port.
+    #[serde(serialize_with = "serialize_resolved")]
     pub endpoint: Option<String>,
     /// The clusters in Git that write to the same endpoint, and whose diagnosis is missing or calls
     /// for no recovery.
@@ -179,7 +181,7 @@ impl DiagnosisList {
     fn write_findings(&self, writer: &mut TextWriter) {
         let is_healthy = |report: &DiagnosisReport| report.leading_suspect.cause == Cause::Healthy;
         self.write_grouped(writer, "cause", |report| {
-            let endpoint = report.failing_endpoint();
+            let endpoint = report.failing_endpoint().map(Resolved::new);
             let at = endpoint.map(|endpoint| format!(" ({endpoint})"));
             let cause = report.leading_suspect.cause.description() + &at.unwrap_or_default();
             Vec::from_iter((!is_healthy(report)).then_some(cause))
@@ -254,7 +256,8 @@ impl Report for DiagnosisList {
         write_read_errors(&mut writer, self.clusters.iter().map(|entry| &entry.row));
         for recovery in &self.recoveries {
             if let (Some(endpoint), false) = (&recovery.endpoint, recovery.left_out.is_empty()) {
-                let names = abbreviate_list(&recovery.left_out);
+                let (endpoint, names) =
+                    (Resolved::new(endpoint), abbreviate_list(&recovery.left_out));
                 let warning =
                     format!("the next command leaves these clusters on {endpoint}: {names}");
                 writer.repeat_label();

@@ -23,6 +23,7 @@ use crate::diagnose::{
 use crate::model::job::Job;
 use crate::model::live::ErrorReason;
 use crate::model::setting::SuggestedSetting;
+use crate::redact::{serialize_quoted, serialize_resolved};
 use crate::suggestion::{Arguments, Hint};
 pub use list::{DiagnosedCluster, DiagnosisList, SuggestedRecovery};
 pub use support::{DiagnosisFilter, select_supporting};
@@ -140,6 +141,7 @@ pub struct SuspectReport {
     #[serde(rename = "claim")]
     pub cause_description: String,
     /// The endpoint that the evidence names: host and port.
+    #[serde(serialize_with = "serialize_quoted")]
     pub endpoint: Option<String>,
     /// The operations of S3 that the evidence names.
     pub operations: Vec<String>,
@@ -175,6 +177,7 @@ pub struct SiteReport {
     /// The storages on the same endpoint, the failing one first.
     pub storages: Vec<String>,
     /// The endpoint that they share, if it is known: host and port.
+    #[serde(serialize_with = "serialize_resolved")]
     pub endpoint: Option<String>,
     /// When backups to the endpoint began to fail.
     #[serde(rename = "since")]

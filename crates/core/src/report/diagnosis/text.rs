@@ -4,6 +4,7 @@
 
 use super::{DiagnosisReport, FailedReadReport, SiteReport, SuspectReport, TargetVerdict};
 use crate::diagnose::{Cause, ProbeSummary, Remedy, TrackRecord, WorkedBefore, is_probe};
+use crate::redact::{Resolved, redact_quoted};
 use crate::report::StyledText;
 use crate::report::clock::{self, ClockReport, format_time};
 use crate::report::finding::WHOLE_RUN;
@@ -325,8 +326,8 @@ fn describe_location(report: &DiagnosisReport) -> Option<String> {
         .iter()
         .filter(|endpoint| Some(*endpoint) != configured_endpoint);
     let from_logs = other_endpoint
-        .chain(&report.leading_suspect.operations)
-        .cloned()
+        .map(|endpoint| redact_quoted(endpoint))
+        .chain(report.leading_suspect.operations.iter().cloned())
         .collect::<Vec<_>>()
         .join(", ");
     let Some(site) = site else {
@@ -334,7 +335,7 @@ fn describe_location(report: &DiagnosisReport) -> Option<String> {
     };
 
     let endpoint = configured_endpoint
-        .map(|endpoint| format!(": {endpoint}"))
+        .map(|endpoint| format!(": {}", Resolved::new(endpoint)))
         .unwrap_or_default();
     let log_details = if from_logs.is_empty() {
         String::new()

@@ -51,7 +51,7 @@ impl ClusterOutcome {
             location: if plan.cluster.is_address_unknown(storage) {
                 Some(storage.name.clone())
             } else {
-                location.map(|location| redactor.redact(&location))
+                location.map(|location| redactor.redact(&storage.resolved(location).to_string()))
             },
         };
         let for_backups = |storage: &Storage| to_destination(storage, storage.location());

@@ -4,6 +4,7 @@ use super::inline::{code, literal, sentence};
 use crate::diagnose::Cause;
 use crate::model::finding::ids;
 use crate::model::incident::{Incident, Stage};
+use crate::redact::Resolved;
 use crate::report::PlanReport;
 use crate::report::clock::format_time;
 use crate::report::plan::Effect;
@@ -85,7 +86,11 @@ fn explain_first_stage(report: &PlanReport) -> String {
     let recorded = RecordedReason::new(report);
     let storage = match first_incident(report) {
         Some(incident) if incident.affected.endpoint.contains(':') => {
-            format!("`{}` (`{}`)", report.storage, incident.affected.endpoint)
+            format!(
+                "`{}` (`{}`)",
+                report.storage,
+                Resolved::new(&incident.affected.endpoint)
+            )
         }
         _ => format!("`{}`", report.storage),
     };
