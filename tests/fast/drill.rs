@@ -113,6 +113,38 @@ fn a_dry_run_prints_the_manifests_and_writes_nothing() {
 }
 
 #[test]
+fn a_dry_run_has_the_variables_of_git_in_place_of_their_values() {
+    let stored = start();
+    let repo = &stored.sites.repo;
+    let pxc =
+        "  pxc: {image: 'registry.${DOMAIN}/pxc:8.0', nodeSelector: {customer: '${CUSTOMER}'}}\n";
+    repo.append("us/db.yaml", pxc);
+    repo.replace("us/db.yaml", "pxc/us/full", "'pxc/${SITE}/full'");
+    repo.commit("Take values from a Secret");
+    let api = stored.site("us").api;
+    api.change(&pxc_path("shop", CLUSTERS, "db"), |cluster| {
+        let pxc = &mut cluster["spec"]["pxc"];
+        pxc["image"] = "registry.canary.example/pxc:8.0".into();
+        pxc["nodeSelector"] = json!({"customer": "canary-1", "added": "canary-2"});
+    });
+
+    let run = stored.leeward(&["drill", "--dry-run", "--cluster", "us:db"]);
+
+    assert!(!format!("{run:?}").contains("canary"), "{run:?}");
+    assert!(!run.stdout.contains("pxc/us/full"), "{run:?}");
+    let mut manifests = yaml::parse_documents(&run.success().stdout).unwrap();
+    manifests.retain(Value::is_object);
+    let pxc = &manifests[0]["spec"]["pxc"];
+    assert_eq!(pxc["image"], "registry.${DOMAIN}/pxc:8.0");
+    assert_eq!(
+        pxc["nodeSelector"],
+        json!({"customer": "${CUSTOMER}", "added": "***"})
+    );
+    let source = &manifests[1]["spec"]["backupSource"];
+    assert_eq!(source["s3"]["bucket"], "pxc/${SITE}/full");
+}
+
+#[test]
 fn a_missing_key_or_a_damaged_backup_creates_nothing() {
     let stored = start();
     stored.site("eu").api.remove(KEY_PATH);

@@ -19,6 +19,7 @@
 //! - `kustomize-newer`: kustomize 5.5.0, 5.6.0, 5.7.1, 5.8.1 and 5.8.2 on 13 small kustomizations.
 //! - `reports`, `more-reports`: 52 logs rebuilt or inferred from public bug reports, and three
 //!   constructed ones.
+//! - `masks`: constructed repositories and live objects, whose secrets are made up.
 //! - `pasted`, `secrets-and-text/pasted-table`: constructed output of `kubectl`.
 //!
 //! The recorded cases have this layout:

@@ -9,7 +9,7 @@ use super::site::{
 use crate::support::exit_code::REFUSED;
 use crate::support::kube_api::FakeKubeApi;
 use crate::support::leaks::assert_no_file_contains;
-use crate::support::repo::{Run, TestRepo, files_below};
+use crate::support::repo::{NOW, Run, TestRepo, files_below};
 
 const CANARY: &str = "Canary";
 const PROPOSE: [&str; 5] = ["propose", "--storage", "main", "--incident", "main-1122"];
@@ -133,6 +133,56 @@ fn a_decrypted_value_is_neither_shown_nor_a_manual_change() {
     let encrypted = read_fixture("encrypted-config-map.yaml");
     assert_value_is_hidden(&repo_with_file(&encrypted), &live);
     assert_value_is_a_manual_change(&repo_with_file(&to_yaml(&config_map("plain"))), &live);
+}
+
+#[test]
+fn saved_evidence_gives_the_same_cause_without_the_address() {
+    let on_endpoint = |url: &str| {
+        let storage = json!({"s3": {"endpointUrl": url}});
+        json!({"spec": {"backup": {"storages": {"main": storage, "binlogs": storage}}}})
+    };
+    let url = "https://s3.Canary.invalid:9000";
+    let errors = [
+        format!("Put \"{url}/pxc/full/a\": dial tcp: lookup s3.Canary.invalid: no such host"),
+        "dial tcp: lookup s3.Canary.invalid: no such host".to_owned(),
+    ];
+
+    // Git has no variable for the last endpoint, as if a patch of Flux had replaced it.
+    for in_git in [
+        "https://s3.${DOMAIN}:9000",
+        "${URL}",
+        "https://other.invalid",
+    ] {
+        for error in &errors {
+            let repo = repo_with(|repo| {
+                repo.write(MANIFEST, &to_yaml(&cluster_with(&on_endpoint(in_git))));
+                repo.append(FLUX, SUBSTITUTION);
+            });
+            let backup = json!({
+                "apiVersion": "pxc.percona.com/v1",
+                "kind": "PerconaXtraDBClusterBackup",
+                "metadata": {"name": "b", "namespace": "shop", "creationTimestamp": NOW},
+                "spec": {"pxcCluster": "db", "storageName": "main"},
+                "status": {"state": "Failed", "error": error, "s3": {"endpointUrl": url}},
+            });
+            let api = FakeKubeApi::start(vec![live_cluster_with(&on_endpoint(url)), backup]);
+            repo.write("../kubeconfig", &api.kubeconfig());
+
+            repo.write("../job.log", error);
+
+            for flags in [
+                "--log ../job.log --kubeconfig ../kubeconfig --no-probe --save ../saved",
+                "--evidence ../saved",
+            ] {
+                let line = format!("diagnose --format json {flags}");
+                let run = repo.leeward(&line.split(' ').collect::<Vec<_>>());
+
+                assert_eq!(run.json()["cause"], "DnsFailure", "{in_git}: {run:?}");
+                assert!(!run.stdout.to_lowercase().contains("canary"), "{run:?}");
+            }
+            assert_no_file_contains(&repo.temp_dir().join("saved"), &[CANARY, "canary"]);
+        }
+    }
 }
 
 #[test]

@@ -1,8 +1,7 @@
-//! Plants random values in the live objects of two sites, and searches everything that leeward
-//! writes during an outage for them.
+//! Plants values in the live objects of two sites, and records everything that leeward writes during
+//! an outage. No value may appear there, and other values must give the same record.
 
-use std::fmt::Write as _;
-
+use regex::Regex;
 use serde_json::{Value, json};
 
 use crate::advance::helm::helm_release;
@@ -16,7 +15,10 @@ const CIPHERTEXT: &str = "ENC[AES256_GCM,data:AA==,iv:AA==,tag:AA==,type:str]";
 /// Lets an endpoint differ from all others on this machine, and still reach the fake server.
 const SECRET_HOST: &str = "localhost";
 
-const COMMANDS: [&str; 12] = [
+/// Ends the source of what a command has written to stderr.
+const STDERR: &str = " (stderr)";
+
+const COMMANDS: [&str; 15] = [
     "status",
     "status --context eu",
     "check --read-secrets",
@@ -25,6 +27,9 @@ const COMMANDS: [&str; 12] = [
     "diagnose --cluster eu:db --context eu --read-secrets",
     "backups --cluster eu:db --context eu --read-secrets",
     "backups --cluster eu:db --context eu --read-secrets --verify",
+    "backups --cluster eu:db --context eu --read-secrets --copy-to new",
+    "key --cluster eu:db --storage old --context eu --read-secrets --credentials ../key.env",
+    "plan --cluster eu:db --storage old --context eu --action repair --region eu-9",
     "plan --all --storage old --context eu --read-secrets",
     "plan --cluster eu:db --storage old --context eu --manual",
     "plan --cluster eu:db --storage old --context eu --manual --direct",
@@ -80,22 +85,75 @@ impl Planter {
     }
 
     #[track_caller]
-    fn assert_absent(&self, source: &str, text: &str) {
-        let mut leaks = (text.lines())
-            .filter(|line| self.values.iter().any(|value| line.contains(value)))
-            .peekable();
-        assert!(
-            leaks.peek().is_none(),
-            "`{source}` shows:\n{}",
-            leaks.collect::<Vec<_>>().join("\n")
-        );
+    fn assert_absent(&self, record: &Record) {
+        let mut leaks = Vec::new();
+        for (source, text) in &record.0 {
+            let has_value = |line: &&str| self.values.iter().any(|value| line.contains(value));
+            let lines = text.lines().filter(has_value);
+            leaks.extend(lines.map(|line| format!("`{source}` shows: {line}")));
+        }
+        assert!(leaks.is_empty(), "{}", leaks.join("\n"));
     }
 
-    /// Runs each command in each format, and searches its output, its files and its metrics.
-    fn search_commands(&self, world: &mut World) {
+    /// Takes an outage through the stages protect, resume and failback.
+    fn record_outage(&mut self, world: &mut World) -> Record {
+        let mut record = Record::default();
+        world.start_outage();
+        self.edit_live_objects(world);
+
+        record.advance(world, "approval");
+        record.run_commands(world);
+        world.merge_and_apply();
+        record.advance(world, "backup");
+        world.run_backups();
+        record.advance(world, "approval");
+        world.merge_and_apply();
+        reconcile(world);
+        self.edit_live_objects(world);
+        record.run_commands(world);
+        assert_eq!(world.scheduled_storages(), ["new"; 2]);
+
+        world.apply();
+        world.old.set_down(false);
+        record.advance(world, "backup");
+        world.run_backups();
+        world.probe_for_an_hour();
+        record.advance(world, "approval");
+
+        let pulls = format!("{:#?}", world.pulls()).replace("\\n", "\n");
+        record.add("the pull requests", pulls);
+        let branches = world.pulls().into_iter().map(|pull| pull.head);
+        record.add("the branches", branches.collect::<Vec<_>>().join("\n"));
+        let history = ["log", "--all", "--patch", "--topo-order", "--format=%B"];
+        record.add("the history", world.hosted.origin.git(&history));
+        record
+    }
+}
+
+/// The texts that leeward has written, each with its source.
+#[derive(Default)]
+struct Record(Vec<(String, String)>);
+
+impl Record {
+    fn add(&mut self, source: &str, text: String) {
+        self.0.push((source.to_owned(), text));
+    }
+
+    fn advance(&mut self, world: &mut World, expected_reason: &str) {
+        reconcile(world);
+        let report = world.advance();
+        report.assert_reasons([expected_reason; 2]);
+        self.add("advance", format!("{:#}", report.0));
+    }
+
+    /// Runs each command in each format, and adds its output, its files and its metrics.
+    fn run_commands(&mut self, world: &mut World) {
         let gateway = Server::always(Response::new(200, ""));
-        let files = tempfile::tempdir().unwrap();
-        let folder = files.path().display();
+        let folder = format!("output-{}", self.0.len());
+        let files = world.hosted.local.temp_dir().join(&folder);
+        std::fs::create_dir(&files).unwrap();
+        let key = "AWS_ACCESS_KEY_ID=other-key\nAWS_SECRET_ACCESS_KEY=other-secret\n";
+        world.hosted.local.write("../key.env", key);
 
         let mut lines = Vec::new();
         for command in COMMANDS {
@@ -106,9 +164,9 @@ impl Planter {
             "check --read-secrets --format html".to_owned(),
             "check --read-secrets --format prometheus".to_owned(),
             format!(
-                "diagnose --cluster eu:db --context eu --save {folder}/saved --format markdown"
+                "diagnose --cluster eu:db --context eu --save ../{folder}/saved --format markdown"
             ),
-            format!("verify --cluster eu:db --context eu --verdict-out {folder}/verdict.json"),
+            format!("verify --cluster eu:db --context eu --verdict-out ../{folder}/verdict.json"),
         ]);
         for pull in world.open_pulls() {
             let preview = format!("preview --head origin/{}", pull.head);
@@ -121,47 +179,40 @@ impl Planter {
             command.env("LEEWARD_PUSHGATEWAY", gateway.url());
             let run = Run::from_output(command.output().unwrap());
             assert!(!run.stderr.contains("Usage:"), "{run:?}");
-            self.assert_absent(&line, &format!("{}\n{}", run.stdout, run.stderr));
+            self.add(&line, run.stdout);
+            self.add(&format!("{line}{STDERR}"), run.stderr);
         }
 
-        assert!(!gateway.requests().is_empty());
-        self.assert_absent("the metrics", &format!("{:#?}", gateway.requests()));
-        let saved = files_below(files.path());
+        let requests = gateway.requests();
+        assert!(!requests.is_empty());
+        for request in requests {
+            self.add(
+                "the metrics",
+                String::from_utf8_lossy(&request.body).into_owned(),
+            );
+        }
+        let saved = files_below(&files);
         assert!(!saved.is_empty());
         for (path, bytes) in saved {
-            self.assert_absent(&path.to_string_lossy(), &String::from_utf8_lossy(&bytes));
+            let name = path.file_name().unwrap().to_string_lossy();
+            self.add(&name, String::from_utf8_lossy(&bytes).into_owned());
         }
     }
 
-    /// Takes an outage through the stages protect and resume.
-    fn search_outage(&mut self, world: &mut World) {
-        world.start_outage();
-        self.edit_live_objects(world);
-        let mut reports = String::new();
-        let mut advance = |world: &mut World, expected: &str| {
-            reconcile(world);
-            let report = world.advance();
-            report.assert_reasons([expected; 2]);
-            writeln!(reports, "{:#?}", report.clusters()).unwrap();
-        };
-
-        advance(world, "approval");
-        self.search_commands(world);
-        world.merge_and_apply();
-        advance(world, "backup");
-        world.run_backups();
-        advance(world, "approval");
-        world.merge_and_apply();
-        reconcile(world);
-        self.edit_live_objects(world);
-        self.search_commands(world);
-
-        assert_eq!(world.scheduled_storages(), ["new"; 2]);
-        self.assert_absent("advance", &reports);
-        let pulls = format!("{:#?}", world.pulls()).replace("\\n", "\n");
-        self.assert_absent("the pull requests", &pulls);
-        let history = world.hosted.origin.git(&["log", "--all", "--patch"]);
-        self.assert_absent("the history", &history);
+    /// Returns the words in short runs, without the ports, durations, digests and temporary folders
+    /// that differ between any two records. So does the order of the calls that `--verbose` logs.
+    fn stable_phrases(&self) -> Vec<String> {
+        let varying = Regex::new(r":\d{5}\b|\d+\s+ms\b|\b[0-9a-f]{7,}\b|\.tmp\w+").unwrap();
+        let mut phrases = Vec::new();
+        for (source, text) in &self.0 {
+            if !source.ends_with(&format!("--verbose{STDERR}")) {
+                let stable = varying.replace_all(text, "#");
+                let words: Vec<&str> = stable.split_whitespace().collect();
+                let runs = words.chunks(10);
+                phrases.extend(runs.map(|run| format!("{source}: {}", run.join(" "))));
+            }
+        }
+        phrases
     }
 }
 
@@ -211,34 +262,94 @@ fn reconcile(world: &World) {
     }
 }
 
+/// Returns a world whose storages take their address and the name of their Secret from variables.
+/// `values` has those of the variables, and of [`CIPHERTEXT`].
+fn world_with_variables(values: &Value) -> World {
+    let world = World::healthy_with(|repo| {
+        write_kustomizations(repo);
+        repo.write(&format!("../{FILLED_IN}"), &values.to_string());
+        repo.replace(MANIFEST, "127.0.0.1", "${S3_HOST}");
+        edit_manifest(repo, |cluster| {
+            let spec = &mut cluster["spec"];
+            spec["pxc"] = json!({"image": "pxc:${TAG}", "annotations": {"license": CIPHERTEXT}});
+            let storages = &mut spec["backup"]["storages"];
+            storages["old"]["containerOptions"] = encryption_options("${KEY}");
+            storages["old"]["s3"]["bucket"] = "pxc/${FOLDER}/dumps-${ACCOUNT}".into();
+            storages["old-binlogs"]["s3"]["bucket"] = "pxc/${FOLDER}/logs.${ACCOUNT}".into();
+            for name in ["old", "old-binlogs"] {
+                storages[name]["s3"]["region"] = "${REGION}".into();
+                storages[name]["s3"]["credentialsSecret"] = "${TEAM}-s3".into();
+            }
+        });
+    });
+
+    for site in &world.sites {
+        let mut secret = site.api.objects("secrets").remove(0);
+        secret["metadata"]["name"] = format!("{}-s3", values["${TEAM}"].as_str().unwrap()).into();
+        site.api.put(secret);
+    }
+    world
+}
+
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn no_command_shows_a_substituted_decrypted_or_live_value() {
     let mut planter = Planter::new(1);
-    planter.values.push(SECRET_HOST.to_owned());
     let key = planter.next();
-    let values = json!({"${HOST}": SECRET_HOST, "${FOLDER}": planter.next(), "${KEY}": key,
-        "${TAG}": planter.next(), CIPHERTEXT: planter.next()});
-
-    let mut world = World::healthy_with(|repo| {
-        write_kustomizations(repo);
-        repo.write(&format!("../{FILLED_IN}"), &values.to_string());
-        repo.replace(MANIFEST, "127.0.0.1", "${HOST}");
-        repo.replace(MANIFEST, "bucket: pxc/full", "bucket: 'pxc/${FOLDER}'");
-        edit_manifest(repo, |cluster| {
-            let spec = &mut cluster["spec"];
-            spec["pxc"] = json!({"image": "pxc:${TAG}", "annotations": {"license": CIPHERTEXT}});
-            spec["backup"]["storages"]["old"]["containerOptions"] = encryption_options("${KEY}");
-        });
+    let values = json!({
+        "${S3_HOST}": SECRET_HOST, "${FOLDER}": "quince", "${ACCOUNT}": "481516234200",
+        "${REGION}": planter.next(), "${TEAM}": planter.next(), "${KEY}": key,
+        "${TAG}": planter.next(), CIPHERTEXT: planter.next(),
     });
+    let fixed_values = [SECRET_HOST, "quince", "481516234200"];
+    planter.values.extend(fixed_values.map(str::to_owned));
+
+    let mut world = world_with_variables(&values);
     let idle = world.advance_text();
     assert!(!idle.contains("its settings could not be read"), "{idle}");
-    planter.search_outage(&mut world);
+    let record = planter.record_outage(&mut world);
 
+    planter.assert_absent(&record);
     for site in &world.sites {
         let options = &site.backup_spec()["storages"]["new"]["containerOptions"];
         assert_eq!(*options, encryption_options(&key));
     }
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_value_that_is_part_of_other_text_changes_nothing() {
+    // The API servers and the target are on this host too.
+    let record_with = |[folder, account, region, team, key]: [&str; 5]| {
+        let mut world = world_with_variables(&json!({
+            "${S3_HOST}": "127.0.0.1", "${FOLDER}": folder, "${ACCOUNT}": account,
+            "${REGION}": region, "${TEAM}": team, "${KEY}": key, "${TAG}": "8.0", CIPHERTEXT: key,
+        }));
+        let record = Planter::new(3).record_outage(&mut world);
+
+        let target = format!("{}/dr/", world.new.url().trim_start_matches("http://"));
+        assert!(
+            world.pulls()[0].body.contains(&target),
+            "{:?}",
+            world.pulls()
+        );
+        record.stable_phrases()
+    };
+
+    let unrelated = record_with([
+        "quince",
+        "481516234200",
+        "xq-north-7",
+        "walrus",
+        "sesame-street",
+    ]);
+    // Parts of branches, ids, links, the target and leeward's own text.
+    let related = record_with(["protect", "1122", "us-east-1", "leeward", "forge"]);
+
+    let differences = unrelated.iter().zip(&related).filter(|(a, b)| a != b);
+    let differences: Vec<_> = differences.take(20).collect();
+    assert!(differences.is_empty(), "{differences:#?}");
+    assert_eq!(unrelated.len(), related.len());
 }
 
 /// Moves settings of the storage `old` from the Helm values in Git into a Secret.
@@ -268,7 +379,9 @@ fn no_command_shows_a_value_that_helm_takes_from_a_secret() {
             secret
         });
     });
-    planter.search_outage(&mut world);
+    let record = planter.record_outage(&mut world);
+
+    planter.assert_absent(&record);
 }
 
 #[test_with::executable(helm)]
