@@ -285,6 +285,10 @@ const AUTOMATION_TESTS: &[RealTest] = &[
         [OPERATOR, FLUX, MINIO, SOPS]
     ),
     test!(
+        advance::secret_domain::every_link_opens_and_every_command_runs,
+        [OPERATOR, FLUX, MINIO, RCLONE, MOUNTS]
+    ),
+    test!(
         advance::refused_key::replaces_a_disabled_key_through_sops_and_flux,
         [OPERATOR, FLUX, MINIO, SOPS]
     ),

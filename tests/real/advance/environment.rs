@@ -2,15 +2,17 @@
 
 use std::cell::Cell;
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::process::{Command, Output};
 use std::time::Duration;
 
 use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
 
 use super::sites::{BUCKET, OperatorSite, PlainSite, scheduled_backup};
+use crate::support::git;
 use crate::support::two_sites::{SITES, merge_kubeconfigs};
 use crate::testbed::argocd::{ArgoApplyMode, ArgoSyncPolicy, application};
+use crate::testbed::domain::{DOMAIN, STORAGE_HOST, TARGET_HOST};
 use crate::testbed::gitea::{FileTree, GiteaRepo};
 use crate::testbed::kubernetes::ControlPlane;
 use crate::testbed::operator::CLUSTER;
@@ -22,9 +24,15 @@ use crate::testbed::{Testbed, program, pxc_objects};
 use crate::verify_failures::recovery::GitOpsController;
 
 const SECRET: &str = "minio-keys";
+/// A folder in the bucket of A, whose name only Flux's Secret has.
+pub(super) const SECRET_FOLDER: &str = "canary-7";
+/// The content of Flux's Secret, for [`Variation::has_secret_domain`].
+pub(super) const SECRET_VARIABLES: [(&str, &str); 2] =
+    [("SECRET_DOMAIN", DOMAIN), ("SECRET_FOLDER", SECRET_FOLDER)];
 
 /// How an environment differs from the usual one.
 #[derive(Clone, Copy, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "the options are independent")]
 pub(super) struct Variation {
     /// Turns the grace periods off, for a test that cannot wait for them in real time.
     pub(super) acts_at_once: bool,
@@ -38,6 +46,8 @@ pub(super) struct Variation {
     pub(super) own_storage: Option<&'static str>,
     /// Puts the storage of the schedules on B, so that A receives only binlogs.
     pub(super) has_binlog_server: bool,
+    /// Puts the forge, A and B on one domain. Git has [`SECRET_VARIABLES`] in the location of A.
+    pub(super) has_secret_domain: bool,
 }
 
 impl Variation {
@@ -45,6 +55,12 @@ impl Variation {
         let mut settings = backup_settings(site, storage_a);
         if self.has_binlog_server {
             settings["storages"]["minio-a"]["s3"]["endpointUrl"] = storage_b.pod_endpoint().into();
+        }
+        if self.has_secret_domain {
+            for storage in settings["storages"].as_object_mut().unwrap().values_mut() {
+                let bucket = storage["s3"]["bucket"].as_str().unwrap();
+                storage["s3"]["bucket"] = format!("{bucket}/{SECRET_FOLDER}").into();
+            }
         }
         settings
     }
@@ -89,10 +105,17 @@ impl<'a> TwoSiteEnv<'a> {
             server.create_bucket(BUCKET).unwrap();
             server
         };
-        let [mut storage_a, storage_b] = storage_names.map(start_storage);
+        let [mut storage_a, mut storage_b] = storage_names.map(start_storage);
         if let Some(host) = variation.pod_host {
             storage_a.set_pod_host(host);
         }
+        let gitea = if variation.has_secret_domain {
+            storage_a.set_pod_host(STORAGE_HOST);
+            storage_b.set_pod_host(TARGET_HOST);
+            testbed.domain_gitea()
+        } else {
+            testbed.gitea()
+        };
 
         let single_node = json!({"size": 1});
         let flags = json!({"pxcSize": true, "proxySize": true});
@@ -113,7 +136,7 @@ impl<'a> TwoSiteEnv<'a> {
             create_secret(server, &pxc.namespace);
         }
 
-        let repository = testbed.gitea().create_repository(storage_names[0]).unwrap();
+        let repository = gitea.create_repository(storage_names[0]).unwrap();
         let mut files = repository_files(&pxc, &storage_a, &storage_b, variation);
         if matches!(controller, GitOpsController::Argo) {
             for (site, object) in SITES.iter().zip(applications(&repository)) {
@@ -152,12 +175,7 @@ impl<'a> TwoSiteEnv<'a> {
         match self.controller {
             GitOpsController::Flux => {
                 for (flux, site) in [testbed.operator_flux(), testbed.flux()].iter().zip(SITES) {
-                    let spec = self.storage_of_us.as_ref().map_or(json!({}), |own| {
-                        let server = if site == "us" { own } else { &self.storage_a };
-                        let variables =
-                            json!({"HOST": "127.0.0.1", "PORT": server.port().to_string()});
-                        json!({"postBuild": {"substitute": variables}})
-                    });
+                    let spec = self.provide_variables(site);
                     flux.deploy_folders(repository, &[site], &spec).unwrap();
                 }
             }
@@ -168,6 +186,27 @@ impl<'a> TwoSiteEnv<'a> {
                 argo.deploy(&applications(repository)).unwrap();
             }
         }
+    }
+
+    /// Returns the fields of a site's `Kustomization` that fill in the variables in Git. Creates
+    /// the Secret that they name, if any.
+    fn provide_variables(&self, site: &str) -> Value {
+        if self.variation.has_secret_domain {
+            let name = format!("{}-variables", self.repository.name);
+            let literals =
+                SECRET_VARIABLES.map(|(key, value)| format!("--from-literal={key}={value}"));
+            self.run_script(&format!(
+                "kubectl --context {site} -n flux-system create secret generic {name} {}",
+                literals.join(" ")
+            ));
+            return json!({"postBuild": {"substituteFrom": [{"kind": "Secret", "name": name}]}});
+        }
+
+        self.storage_of_us.as_ref().map_or(json!({}), |own| {
+            let server = if site == "us" { own } else { &self.storage_a };
+            let variables = json!({"HOST": "127.0.0.1", "PORT": server.port().to_string()});
+            json!({"postBuild": {"substitute": variables}})
+        })
     }
 
     /// Waits until both controllers have applied a revision, and the operators have seen it.
@@ -270,8 +309,9 @@ impl<'a> TwoSiteEnv<'a> {
         std::fs::read_to_string(self.repository.folder().join(path)).unwrap()
     }
 
-    /// Runs `leeward advance` in a fresh, shallow clone, and returns its report.
-    pub(super) fn advance(&self) -> Value {
+    /// Makes `command` run in a fresh, shallow clone, with the identity and the token of the bot.
+    pub(super) fn use_fresh_clone(&self, command: &mut Command) {
+        let gitea = self.repository.server;
         let number = self.clone_count.replace(self.clone_count.get() + 1);
         let clone = self.kubeconfig.with_file_name(format!("clone-{number}"));
         let url = self
@@ -280,30 +320,44 @@ impl<'a> TwoSiteEnv<'a> {
             .unwrap();
         let clone_args = ["clone", "-q", "--depth=1", &url, clone.to_str().unwrap()];
         self.repository.git(&clone_args).unwrap();
+        git::run(
+            &clone,
+            &["remote", "set-url", "origin", &gitea.public_url(&url)],
+        );
 
-        let mut leeward = self.command(env!("CARGO_BIN_EXE_leeward"));
+        command.current_dir(clone).env("GITEA_TOKEN", gitea.token());
         for role in ["AUTHOR", "COMMITTER"] {
-            leeward.env(format!("GIT_{role}_NAME"), "bot");
-            leeward.env(format!("GIT_{role}_EMAIL"), "bot@example.test");
+            command.env(format!("GIT_{role}_NAME"), "bot");
+            command.env(format!("GIT_{role}_EMAIL"), "bot@example.test");
         }
+    }
+
+    /// Runs `leeward advance` with `flags` in a fresh, shallow clone.
+    pub(super) fn run_advance(&self, flags: &[&str]) -> Output {
+        let mut leeward = self.command(env!("CARGO_BIN_EXE_leeward"));
+        self.use_fresh_clone(&mut leeward);
         if !self.clock_lead.is_zero() {
             #[expect(clippy::disallowed_methods, reason = "the servers use the real clock")]
             let now = Timestamp::now() + self.clock_lead;
             leeward.env("LEEWARD_NOW", now.to_string());
         }
-        let output = (leeward.arg("advance").current_dir(clone))
-            .env("GITEA_TOKEN", self.testbed.gitea().token())
+        let output = (leeward.arg("advance").args(flags))
             .env("KUBECONFIG", self.account_kubeconfig())
-            .env("LEEWARD_FORMAT", "json")
             .output()
             .unwrap();
 
         let text = String::from_utf8_lossy(&output.stdout);
         assert!(output.stderr.is_empty(), "{output:?}");
-        for secret in [ROOT_SECRET, self.testbed.gitea().token()] {
+        for secret in [ROOT_SECRET, self.repository.server.token()] {
             assert!(!text.contains(secret), "{text}");
         }
-        let report: Value = serde_json::from_str(&text).unwrap();
+        output
+    }
+
+    /// Runs `leeward advance` in a fresh, shallow clone, and returns its report.
+    pub(super) fn advance(&self) -> Value {
+        let output = self.run_advance(&["--format=json"]);
+        let report: Value = serde_json::from_slice(&output.stdout).unwrap();
         let is_calm = matches!(report["state"].as_str(), Some("idle" | "waiting"));
         assert_eq!(output.status.success(), is_calm, "{output:?}");
         report
@@ -311,7 +365,7 @@ impl<'a> TwoSiteEnv<'a> {
 
     /// Merges a pull request on the forge and waits until it is applied. Returns its stage.
     pub(super) fn merge_and_apply(&self, number: u64) -> String {
-        let gitea = self.testbed.gitea();
+        let gitea = self.repository.server;
         let path = format!("{}/pulls/{number}", self.repository.api_path());
         let pull = gitea.api("GET", &path, None).unwrap();
 
@@ -331,20 +385,21 @@ impl<'a> TwoSiteEnv<'a> {
         {
             let line = hint.as_str().unwrap();
             assert!(line.contains("kubectl delete "), "{line}");
-            self.run_with_rclone(line);
+            run_checked(&mut self.shell_with_rclone(line));
         }
     }
 
-    /// Like [`Self::run_script`], with rclone and the key of the storages.
-    fn run_with_rclone(&self, script: &str) {
+    /// Returns a shell that runs `script` as the administrator, with rclone and the key of the storages.
+    pub(super) fn shell_with_rclone(&self, script: &str) -> Command {
         let rclone = program::path("rclone").unwrap();
         let folder = rclone.parent().unwrap().display();
-        run_checked(
-            (self.command("sh").args(["-c", script]))
-                .env("PATH", format!("{folder}:{}", Self::search_path()))
-                .env("AWS_ACCESS_KEY_ID", ROOT_USER)
-                .env("AWS_SECRET_ACCESS_KEY", ROOT_SECRET),
-        );
+        let mut shell = self.command("sh");
+        shell
+            .args(["-c", script])
+            .env("PATH", format!("{folder}:{}", Self::search_path()))
+            .env("AWS_ACCESS_KEY_ID", ROOT_USER)
+            .env("AWS_SECRET_ACCESS_KEY", ROOT_SECRET);
+        shell
     }
 
     pub(super) fn assert_original_files_are_deployed(&self) {
@@ -367,7 +422,11 @@ impl<'a> TwoSiteEnv<'a> {
     }
 
     fn command(&self, program: &str) -> Command {
-        let mut command = self.testbed.command(program);
+        let mut command = if self.variation.has_secret_domain {
+            self.testbed.domain_command(program)
+        } else {
+            self.testbed.command(program)
+        };
         command.env("KUBECONFIG", &self.kubeconfig);
         command
     }
@@ -380,7 +439,7 @@ pub(super) fn run_as_administrator(
     kubeconfig: &Path,
     script: &str,
 ) -> String {
-    let token = testbed.gitea().token();
+    let token = repository.server.token();
     let mut command = testbed.command("sh");
     command
         .args(["-c", script])
@@ -431,7 +490,7 @@ fn repository_files(
 ) -> FileTree {
     let target = json!({
         "type": "s3",
-        "endpoint": storage_b.endpoint(),
+        "endpoint": storage_b.pod_endpoint(),
         "bucket": BUCKET,
         "region": "us-east-1",
         "credentialsSecret": SECRET,
@@ -460,6 +519,11 @@ fn repository_files(
         let mut yaml = serde_yaml::to_string(&manifest).unwrap();
         if variation.own_storage.is_some() {
             yaml = yaml.replace(&storage_a.endpoint(), "http://${HOST}:${PORT}");
+        }
+        if variation.has_secret_domain {
+            for (name, value) in SECRET_VARIABLES {
+                yaml = yaml.replace(value, &format!("${{{name}}}"));
+            }
         }
         files.insert(format!("{site}/cluster.yaml"), yaml);
         let kustomization = "resources:\n  - cluster.yaml\n".to_owned();

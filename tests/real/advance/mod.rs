@@ -16,6 +16,7 @@ pub(crate) mod pipeline;
 mod pod;
 pub(crate) mod refused_key;
 pub(crate) mod rules;
+pub(crate) mod secret_domain;
 pub(crate) mod secrets;
 pub(crate) mod servers;
 pub(crate) mod sites;
@@ -86,11 +87,26 @@ fn advance_to_cleanup(
     next_backup: &str,
     before_deletions: impl Fn(&TwoSiteEnv<'_>),
 ) -> Vec<Value> {
+    let delete = |env: &TwoSiteEnv<'_>, clusters: &[Value]| {
+        before_deletions(env);
+        env.run_printed_deletions(clusters);
+    };
+    advance_to_cleanup_with(env, next_backup, TwoSiteEnv::advance, delete)
+}
+
+/// Like [`advance_to_cleanup`]. `advance` returns the report of each round, and `delete` gets its
+/// clusters once their Backups on B have to go.
+fn advance_to_cleanup_with<'a>(
+    env: &mut TwoSiteEnv<'a>,
+    next_backup: &str,
+    mut advance: impl FnMut(&TwoSiteEnv<'a>) -> Value,
+    delete: impl Fn(&TwoSiteEnv<'a>, &[Value]),
+) -> Vec<Value> {
     let mut merged_stages = Vec::new();
     let mut findings = Vec::new();
     let mut is_a_down = true;
     for round in 0.. {
-        let report = env.advance();
+        let report = advance(env);
         assert!(round < MAX_ROUNDS, "{report:#}");
         findings.extend_from_slice(report["findings"].as_array().unwrap());
         if report["state"] == "idle" {
@@ -110,8 +126,7 @@ fn advance_to_cleanup(
             merged_stages.push(env.merge_and_apply(number));
         } else if report["state"] != "waiting" {
             assert!(all("refused"), "{report:#}");
-            before_deletions(env);
-            env.run_printed_deletions(&clusters);
+            delete(env, &clusters);
         } else if all("original-storage") && is_a_down {
             env.storage_a.restart().unwrap();
             is_a_down = false;

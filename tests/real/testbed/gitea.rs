@@ -17,6 +17,8 @@ use crate::testbed::sandbox::{Sandbox, free_port};
 use crate::testbed::wait::wait_until;
 
 const START_TIMEOUT: Duration = Duration::from_secs(90);
+/// The address on which every server listens.
+pub(super) const LOOPBACK: &str = "127.0.0.1";
 /// The administrator, who owns all repositories.
 const USER: &str = "bot";
 /// The password of every user.
@@ -29,6 +31,8 @@ pub(crate) struct GiteaServer {
     process: Option<ServerProcess>,
     /// The name of the sandbox folder with the server's data.
     name: &'static str,
+    /// The host in the server's links.
+    public_host: &'static str,
     port: u16,
     token: String,
     sandbox: Arc<Sandbox>,
@@ -37,13 +41,17 @@ pub(crate) struct GiteaServer {
 /// A public repository on Gitea and its local work tree.
 pub(crate) struct GiteaRepo<'a> {
     pub(crate) name: String,
-    server: &'a GiteaServer,
+    pub(crate) server: &'a GiteaServer,
     folder: PathBuf,
 }
 
 impl GiteaServer {
     /// Starts Gitea and creates the administrator with a token.
-    pub(crate) fn start(sandbox: &Arc<Sandbox>, name: &'static str) -> Result<Self, String> {
+    pub(crate) fn start(
+        sandbox: &Arc<Sandbox>,
+        name: &'static str,
+        public_host: &'static str,
+    ) -> Result<Self, String> {
         let folder = sandbox.folder(name);
         let port = free_port();
         // The pinned build reads its templates from a folder. The prebuilt program embeds them.
@@ -57,6 +65,7 @@ impl GiteaServer {
             &folder.display().to_string(),
             &assets.display().to_string(),
             &user,
+            public_host,
             port,
         );
 
@@ -65,6 +74,7 @@ impl GiteaServer {
         let mut server = Self {
             process: None,
             name,
+            public_host,
             port,
             token: String::new(),
             sandbox: Arc::clone(sandbox),
@@ -172,6 +182,15 @@ impl GiteaServer {
     /// Returns the base URL.
     pub(crate) fn origin(&self) -> String {
         format!("http://127.0.0.1:{}", self.port)
+    }
+
+    /// Returns `url` with the host that the server's links have.
+    pub(crate) fn public_url(&self, url: &str) -> String {
+        url.replace(LOOPBACK, self.public_host)
+    }
+
+    pub(crate) fn port(&self) -> u16 {
+        self.port
     }
 
     /// Sends an API request as the administrator and returns the response body.
@@ -333,10 +352,10 @@ impl GiteaRepo<'_> {
 
 /// Returns an `app.ini` that enables only the API and Git over HTTP, on loopback. Actions are off in
 /// a new repository, because they add work to every push.
-fn render_config(folder: &str, assets: &str, user: &str, port: u16) -> String {
+fn render_config(folder: &str, assets: &str, user: &str, host: &str, port: u16) -> String {
     format!(
         "RUN_MODE = prod\nRUN_USER = {user}\nWORK_PATH = {folder}\nI_AM_BEING_UNSAFE_RUNNING_AS_ROOT = true\n\
-         [server]\nPROTOCOL = http\nHTTP_ADDR = 127.0.0.1\nHTTP_PORT = {port}\nROOT_URL = http://127.0.0.1:{port}/\n\
+         [server]\nPROTOCOL = http\nHTTP_ADDR = 127.0.0.1\nHTTP_PORT = {port}\nROOT_URL = http://{host}:{port}/\n\
          STATIC_ROOT_PATH = {assets}\nDISABLE_SSH = true\nSTART_SSH_SERVER = false\nOFFLINE_MODE = true\n\
          LFS_START_SERVER = false\n\
          [database]\nDB_TYPE = sqlite3\nPATH = {folder}/gitea.db\n\

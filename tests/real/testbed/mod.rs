@@ -10,6 +10,7 @@ pub(crate) mod argocd_processes;
 pub(crate) mod certificate;
 pub(crate) mod chart_repository;
 pub(crate) mod crashing_proxy;
+pub(crate) mod domain;
 pub(crate) mod flux;
 pub(crate) mod gitea;
 pub(crate) mod http_client;
@@ -34,7 +35,7 @@ use std::time::Instant;
 use crate::preview::environment::PreviewEnv;
 use crate::testbed::argocd_processes::ArgoCd;
 use crate::testbed::flux::FluxControllers;
-use crate::testbed::gitea::GiteaServer;
+use crate::testbed::gitea::{GiteaServer, LOOPBACK};
 use crate::testbed::kubernetes::ControlPlane;
 use crate::testbed::operator::RunningOperator;
 use crate::testbed::process::{ServerProcess, clean_command};
@@ -44,6 +45,7 @@ use crate::testbed::sandbox::Sandbox;
 /// The components that all tests share. Each test uses its own namespaces and repositories.
 pub(crate) struct Testbed {
     argo: OnceLock<Result<ArgoCd, String>>,
+    domain_gitea: OnceLock<Result<GiteaServer, String>>,
     flux: OnceLock<Result<FluxControllers, String>>,
     gitea: OnceLock<Result<GiteaServer, String>>,
     kubernetes: OnceLock<Result<Arc<ControlPlane>, String>>,
@@ -60,6 +62,7 @@ impl Testbed {
     pub(crate) fn new() -> Self {
         Self {
             argo: OnceLock::new(),
+            domain_gitea: OnceLock::new(),
             flux: OnceLock::new(),
             gitea: OnceLock::new(),
             kubernetes: OnceLock::new(),
@@ -110,7 +113,14 @@ impl Testbed {
 
     pub(crate) fn gitea(&self) -> &GiteaServer {
         get_or_start("Gitea", &self.gitea, || {
-            GiteaServer::start(&self.sandbox, "gitea")
+            GiteaServer::start(&self.sandbox, "gitea", LOOPBACK)
+        })
+    }
+
+    /// Returns a Gitea whose links are on [`domain::FORGE_HOST`].
+    pub(crate) fn domain_gitea(&self) -> &GiteaServer {
+        get_or_start("the domain's Gitea", &self.domain_gitea, || {
+            GiteaServer::start(&self.sandbox, "domain-gitea", domain::FORGE_HOST)
         })
     }
 
@@ -145,6 +155,11 @@ impl Testbed {
         clean_command(&self.sandbox, program)
     }
 
+    /// Like [`Self::command`], for a program that has to resolve the hosts of [`domain`].
+    pub(crate) fn domain_command(&self, program: &str) -> Command {
+        domain::command(&self.sandbox, program)
+    }
+
     /// Starts a server for one test.
     pub(crate) fn start_process(
         &self,
@@ -156,7 +171,7 @@ impl Testbed {
 
     /// Starts a separate Gitea, which the test may stop.
     pub(crate) fn start_gitea(&self, name: &'static str) -> GiteaServer {
-        GiteaServer::start(&self.sandbox, name).unwrap()
+        GiteaServer::start(&self.sandbox, name, LOOPBACK).unwrap()
     }
 
     /// Starts an S3 server for one test. `name` must be unique in the run.
@@ -195,6 +210,7 @@ impl Testbed {
                 .flat_map(FluxControllers::memory_usage),
         );
         usage.extend(if_running(&self.gitea).map(GiteaServer::memory_usage));
+        usage.extend(if_running(&self.domain_gitea).map(GiteaServer::memory_usage));
         usage.extend(
             if_running(&self.flux)
                 .into_iter()

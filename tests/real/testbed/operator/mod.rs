@@ -19,9 +19,9 @@ use serde_json::{Value, json};
 use crate::testbed::http_client::check_health;
 use crate::testbed::kubernetes::ControlPlane;
 use crate::testbed::process::{ServerProcess, program_command};
-use crate::testbed::program;
 use crate::testbed::sandbox::Sandbox;
 use crate::testbed::wait::wait_until;
+use crate::testbed::{domain, program};
 pub(crate) use nodes::MISSING_SECRET;
 use nodes::SimulatedNodes;
 pub(crate) use simulate::PodExit;
@@ -269,10 +269,10 @@ fn operator_command(
     Ok(operator)
 }
 
-/// Returns an `/etc/hosts` that resolves the database services and pods of every test namespace to
-/// 127.0.0.1.
+/// Returns an `/etc/hosts` that resolves the database services and pods of every test namespace,
+/// and the hosts of [`domain`], to 127.0.0.1.
 fn hosts_file() -> String {
-    let mut hosts = "127.0.0.1 localhost\n".to_owned();
+    let mut hosts = domain::hosts_file();
     for namespace in test_namespaces() {
         let services = ["pxc", "pxc-unready", "haproxy"]
             .map(|service| format!("{CLUSTER}-{service}.{namespace}"));
