@@ -33,6 +33,7 @@ const QUOTED_FIELDS: [&str; 6] = ["comments", "error", "image", "imageID", "mess
 static FILTER: LazyLock<Mutex<SecretFilter>> = LazyLock::new(Mutex::default);
 
 /// Returns the filter of this process. Git has to be added before a live value is formatted.
+#[doc(hidden)]
 pub fn secret_filter() -> MutexGuard<'static, SecretFilter> {
     FILTER.lock().unwrap_or_else(PoisonError::into_inner)
 }
@@ -40,6 +41,7 @@ pub fn secret_filter() -> MutexGuard<'static, SecretFilter> {
 /// Hides the values from Secrets in a log line, the error of a server or a status message.
 ///
 /// This searches for words, so it must not get a text from Git or from leeward itself.
+#[doc(hidden)]
 pub fn redact_quoted(text: &str) -> String {
     secret_filter().redact(text)
 }
@@ -48,6 +50,7 @@ pub fn redact_quoted(text: &str) -> String {
 ///
 /// `Display`, `Debug` and `Serialize` write that part as Git spells it, or else as `***`.
 #[derive(Clone, PartialEq, Eq)]
+#[doc(hidden)]
 pub struct Resolved {
     value: String,
     /// `None` if the value may be shown.
