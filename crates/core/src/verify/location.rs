@@ -10,7 +10,7 @@ use crate::model::backup::Storage;
 use crate::model::backup_destination::BackupDestination;
 use crate::model::location_template::matches_template;
 use crate::model::observed::BackupObject;
-use crate::redact::Resolved;
+use crate::redact::{REDACTED, Resolved};
 
 pub fn check_location(backup: &BackupObject, storage: &Storage) -> Check {
     match storage.kind() {
@@ -62,15 +62,13 @@ pub fn location_mismatch(
     let normalized = format!("s3://{}/{}", parsed.bucket, parsed.path);
 
     // A subfolder does not count, because it can be the location of another storage.
-    // A saved verdict has the folder as it is shown.
-    let shown_prefix = storage.resolved(&prefix).to_string();
-    let is_directly_in_prefix = normalized.rfind('/').is_some_and(|slash| {
-        let folder = &normalized[..=slash];
-        folder == shown_prefix || matches_template(&prefix, folder)
-    });
+    let is_directly_in_prefix = normalized
+        .rfind('/')
+        .is_some_and(|slash| matches_template(&prefix, &normalized[..=slash]));
     if !is_directly_in_prefix {
         return Some(format!(
-            "gives `{destination}` as its location, which is not below `{shown_prefix}` of `{}`",
+            "gives `{destination}` as its location, which is not below `{}` of `{}`",
+            storage.resolved(&prefix),
             storage.name
         ));
     }
@@ -82,6 +80,22 @@ pub fn location_mismatch(
         Resolved::new(other_endpoint),
         storage.resolved_endpoint()
     ))
+}
+
+/// Like [`location_mismatch`], for the destination in a saved verdict. That has the variables of Git in
+/// place of values from Secrets. One with `***` could be anywhere.
+pub(super) fn saved_location_mismatch(destination: &str, storage: &Storage) -> Option<String> {
+    if destination.contains(REDACTED) {
+        return Some(format!(
+            "is at `{destination}`, a location that only the live Backup shows"
+        ));
+    }
+
+    let shown_prefix = storage.resolved(destination_prefix(storage)).to_string();
+    match destination.strip_prefix(&shown_prefix) {
+        Some(name) if !name.is_empty() && !name.contains('/') => None,
+        _ => location_mismatch(destination, None, storage),
+    }
 }
 
 fn destination_prefix(storage: &Storage) -> String {
@@ -168,6 +182,26 @@ mod tests {
         // The backup reports no endpoint.
         let (outcome, _) = run_check("s3://dr/c1-x-full", "", "dr", "");
         assert_eq!(outcome, Outcome::Passed);
+    }
+
+    #[test]
+    fn only_a_saved_verdict_may_have_the_variables_of_git() {
+        let storage = Storage {
+            name: "main".to_owned(),
+            value: json!({"type": "s3", "s3": {"bucket": "dr/${SITE}"}}),
+        };
+        let accepts = |destination| saved_location_mismatch(destination, &storage).is_none();
+
+        assert!(accepts("s3://dr/${SITE}/db-full") && accepts("s3://dr/eu/db-full"));
+        for destination in [
+            "s3://dr/${ZONE}/db-full",
+            "s3://dr/***/db-full",
+            "s3://dr/${SITE}/a/db-full",
+        ] {
+            assert!(!accepts(destination), "{destination}");
+        }
+        // Flux has not substituted the variable.
+        assert!(location_mismatch("s3://dr/${SITE}/db-full", None, &storage).is_some());
     }
 
     #[test]

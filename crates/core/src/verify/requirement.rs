@@ -10,7 +10,8 @@
 use jiff::{SignedDuration, Timestamp};
 
 use super::claim::{CheckedBackup, OverlayHistory, VerdictClaim};
-use super::{BackupDestination, ProofCriteria, location_mismatch};
+use super::location::saved_location_mismatch;
+use super::{BackupDestination, ProofCriteria};
 use crate::lifecycle::has_resume_stage;
 use crate::model::backup::Storage;
 use crate::model::cluster::Cluster;
@@ -252,7 +253,7 @@ impl BackupRequirement<'_> {
         if let Some(s3_storage) = s3_storage
             && destination.starts_with("s3://")
         {
-            return location_mismatch(destination, None, s3_storage)
+            return saved_location_mismatch(destination, s3_storage)
                 .map(|reason| sanitize_line(&reason));
         }
 
