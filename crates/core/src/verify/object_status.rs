@@ -20,10 +20,7 @@ const HELM_VALUE_MARKERS: [&str; 3] = [" --set", "credentialsAccessKey", "creden
 /// Shortens a status message to one line. A message about a Secret or with Helm values is
 /// withheld, because it may contain a secret.
 pub(super) fn quote_message(message: &str) -> String {
-    let line = redact_quoted(message)
-        .split_whitespace()
-        .collect::<Vec<_>>()
-        .join(" ");
+    let line = message.split_whitespace().collect::<Vec<_>>().join(" ");
     if SECRET_MARKERS.iter().any(|marker| line.contains(marker)) {
         return "its message is about a Secret and is not shown".to_owned();
     }
@@ -33,6 +30,9 @@ pub(super) fn quote_message(message: &str) -> String {
     {
         return "its message has Helm values and is not shown".to_owned();
     }
+
+    // Masking could change a marker, so it comes last.
+    let line = redact_quoted(&line);
     match line.char_indices().nth(MAX_MESSAGE_CHARS) {
         Some((end, _)) => format!("{}…", &line[..end]),
         None => line,

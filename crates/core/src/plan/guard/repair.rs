@@ -11,7 +11,8 @@ use crate::model::setting::Setting;
 use crate::model::version::Quirk;
 use crate::plan::repair::{CollectorDecision, ReadinessSource, decide_for_collector};
 use crate::plan::request::StorageScope;
-use crate::suggestion::{Flag, Hint, placeholder};
+use crate::redact::REDACTED;
+use crate::suggestion::{ArgumentValue, Flag, Hint, placeholder};
 
 pub(in crate::plan) fn check(context: &GuardContext) -> Vec<Finding> {
     match (context.request.action, context.request.stage) {
@@ -81,12 +82,15 @@ fn check_same_bucket(context: &GuardContext) -> Option<Finding> {
 fn check_region_of_endpoint(context: &GuardContext) -> Option<Finding> {
     let settings = &context.subject.repair.settings;
     changed_storages(context).find_map(|(_, storage)| {
-        let url_region = region_from_url(storage.url_and_bucket().0?)?;
+        let url = storage.url_and_bucket().0?;
+        let url_region = region_from_url(url)?;
         let region = storage.string_field("region")?;
-        if region == url_region || region.contains('$') {
+        if region == url_region || region.contains('$') || url_region.contains('$') {
             return None;
         }
 
+        // The region in an endpoint from a Secret is a part of that value.
+        let public_region = (!storage.resolved(url).is_secret()).then_some(url_region);
         let hint = if settings.get(Setting::Region).is_some() {
             let suffix = if region.starts_with("cn-") { ".cn" } else { "" };
             Hint::flag(
@@ -94,12 +98,16 @@ fn check_region_of_endpoint(context: &GuardContext) -> Option<Finding> {
                 format!("https://s3.{region}.amazonaws.com{suffix}"),
             )
         } else {
-            Hint::flag(Flag::REGION, &url_region)
+            Hint::flag(
+                Flag::REGION,
+                ArgumentValue::known_or(public_region.as_ref(), "REGION"),
+            )
         };
         let message = format!(
-            "`{}` would sign for `{}`, but its endpoint serves only `{url_region}`",
+            "`{}` would sign for `{}`, but its endpoint serves only `{}`",
             storage.name,
-            storage.resolved(region)
+            storage.resolved(region),
+            public_region.as_deref().unwrap_or(REDACTED)
         );
         Some(Finding::refuse(ids::REGION_CONFLICT, message).hint(hint))
     })
