@@ -11,6 +11,7 @@ use crate::diagnose::{Cause, Confidence, Diagnosis, Observed, ProbeSummary, Reme
 use crate::model::backup::Storage;
 use crate::model::cluster::Cluster;
 use crate::model::incident::Incident;
+use crate::model::location::is_recorded_endpoint;
 use crate::model::observed::BackupState;
 use crate::model::server_id::ServerMatch;
 use crate::model::target_entry::TargetType;
@@ -307,14 +308,14 @@ impl OutageHistory<'_> {
         let recorded = &incident.affected.endpoint;
         let owners = self.declared.select(&[incident.cluster.to_selector()]);
         let Some(owner) = owners.first().filter(|_| !self.clusters.is_empty()) else {
-            return recorded == endpoint;
+            return is_recorded_endpoint(recorded, endpoint);
         };
 
         let failed = owner.server_at(recorded);
         self.clusters.iter().any(
             |cluster| match cluster.server_at(endpoint).compare(&failed) {
                 ServerMatch::Same => true,
-                ServerMatch::Unknown => recorded == endpoint,
+                ServerMatch::Unknown => is_recorded_endpoint(recorded, endpoint),
                 ServerMatch::Different => false,
             },
         )

@@ -5,6 +5,7 @@
 
 use serde::Serialize;
 
+use super::location_template::lowercase_literals;
 use super::port_forward::{ServicePort, SiteAccess};
 use super::service;
 
@@ -166,8 +167,15 @@ pub fn canonical_endpoint_in_region(url: &str, region: Option<&str>) -> String {
     let without_path = rest.split(['/', '?', '#']).next().unwrap_or_default();
     let host_and_port = without_path.rsplit('@').next().unwrap_or_default();
     let authority = normalize_authority(&scheme.to_ascii_lowercase(), host_and_port)
-        .unwrap_or_else(|| host_and_port.to_ascii_lowercase());
+        .unwrap_or_else(|| lowercase_literals(host_and_port));
     canonical_aws_endpoint(&authority, region).unwrap_or(authority)
+}
+
+/// Returns whether an incident has `recorded` this canonical `endpoint`. Up to version 0.3, the names of
+/// variables were recorded in lower case.
+#[doc(hidden)]
+pub fn is_recorded_endpoint(recorded: &str, endpoint: &str) -> bool {
+    recorded.eq_ignore_ascii_case(endpoint)
 }
 
 /// Maps an alias of an Amazon S3 endpoint to `s3.REGION.amazonaws.com:443`. Global endpoints use
@@ -246,6 +254,14 @@ mod tests {
         assert_eq!(
             canonical_endpoint("https://minio.a.example"),
             "minio.a.example:443"
+        );
+    }
+
+    #[test]
+    fn a_variable_keeps_its_case() {
+        assert_eq!(
+            canonical_endpoint("https://S3.${Domain}:${PORT}/dumps"),
+            "s3.${Domain}:${PORT}"
         );
     }
 

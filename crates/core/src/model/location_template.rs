@@ -49,6 +49,21 @@ pub(crate) fn variables(text: &str) -> impl Iterator<Item = &str> {
     VARIABLE.find_iter(text).map(|found| found.as_str())
 }
 
+/// Converts the text around the variables to lower case.
+pub(crate) fn lowercase_literals(text: &str) -> String {
+    if !has_variable(text) {
+        return text.to_ascii_lowercase();
+    }
+
+    let mut variables = variables(text);
+    let mut lowercase = String::new();
+    for literal in VARIABLE.split(text) {
+        lowercase.push_str(&literal.to_ascii_lowercase());
+        lowercase.extend(variables.next());
+    }
+    lowercase
+}
+
 /// Splits a path or a URL at each `/`, `:` and `@` that is not part of a variable.
 pub(crate) fn segments(text: &str) -> impl Iterator<Item = &str> {
     static SEGMENT: LazyLock<Regex> = LazyLock::new(|| {

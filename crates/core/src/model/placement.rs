@@ -5,16 +5,18 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::backup::Storage;
+use super::backup::{BackupSpec, Storage};
 use super::cluster::Cluster;
 use super::config::Config;
+use super::location::is_recorded_endpoint;
+use super::location_template::has_variable;
 use super::observed::ClusterState;
 use super::path::RepoPath;
 use super::server_id::{ServerId, SiteId};
 use super::substitution::find_variable;
 
 /// The fields of an S3 storage that say where its objects are.
-const LOCATION_FIELDS: [&str; 4] = ["endpointUrl", "region", "bucket", "prefix"];
+pub(crate) const LOCATION_FIELDS: [&str; 4] = ["endpointUrl", "region", "bucket", "prefix"];
 
 /// The site of a cluster, and the addresses that only its live object shows.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -53,8 +55,9 @@ impl Placement {
     pub fn server_at(&self, endpoint: &str, namespace: Option<&str>) -> ServerId {
         let endpoint = self
             .live_endpoints
-            .get(endpoint)
-            .map_or(endpoint, String::as_str);
+            .iter()
+            .find(|(in_git, _)| is_recorded_endpoint(endpoint, in_git))
+            .map_or(endpoint, |(_, live)| live);
         ServerId::new(endpoint, &self.site, namespace)
     }
 }
@@ -161,12 +164,12 @@ impl Cluster {
             let Some(live) = resolved.storages.get(name) else {
                 continue;
             };
-            let Some(s3) = storage.value.get_mut("s3").and_then(Value::as_object_mut) else {
+            if !matches!(storage.value["s3"], Value::Object(_) | Value::Null) {
                 continue;
-            };
+            }
             for field in LOCATION_FIELDS {
                 if let Some(value) = live.value["s3"].get(field) {
-                    s3.insert(field.to_owned(), value.clone());
+                    storage.value["s3"][field] = value.clone();
                 }
             }
         }
@@ -188,6 +191,17 @@ impl Storage {
         LOCATION_FIELDS
             .into_iter()
             .find_map(|field| find_variable(&self.value["s3"][field]))
+    }
+
+    /// Returns the name of the storage's Secret. If that has a variable, the `live` settings decide.
+    #[doc(hidden)]
+    pub fn secret_on_site<'a>(&'a self, live: &'a BackupSpec) -> Option<&'a str> {
+        let name = self.credentials_secret()?;
+        if has_variable(name) {
+            live.storages.get(&self.name)?.credentials_secret()
+        } else {
+            Some(name)
+        }
     }
 
     /// Returns whether the storage and a canonical `endpoint` are one server for a pod in `namespace`.

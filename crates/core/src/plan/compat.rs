@@ -4,6 +4,7 @@
 use super::ClusterPlan;
 use crate::model::finding::{Finding, ids};
 use crate::model::incident::{Action, Incident};
+use crate::model::location::is_recorded_endpoint;
 
 /// Returns the newest incident with this action and endpoint.
 pub fn find_open_incident<'a>(
@@ -11,8 +12,9 @@ pub fn find_open_incident<'a>(
     action: Action,
     endpoint: &str,
 ) -> Option<&'a Incident> {
-    let matching = known
-        .filter(|incident| incident.action == action && incident.affected.endpoint == endpoint);
+    let matching = known.filter(|incident| {
+        incident.action == action && is_recorded_endpoint(&incident.affected.endpoint, endpoint)
+    });
     matching.max_by(|a, b| a.opened_at.cmp(&b.opened_at))
 }
 

@@ -16,6 +16,7 @@ use crate::integrity::CheckedBackup;
 use crate::model::backup::Storage;
 use crate::model::cluster::Cluster;
 use crate::model::incident::{Action, Incident, IncidentCause, Stage};
+use crate::model::location::is_recorded_endpoint;
 use crate::model::name::IncidentId;
 use crate::model::observed::BackupObject;
 use crate::model::target::Target;
@@ -145,7 +146,7 @@ impl PriorStorageFailure {
     /// Returns whether `storage` has the same endpoint and bucket, regardless of its name.
     pub fn matches(&self, storage: &Storage) -> bool {
         let matches_bucket = self.bucket.is_none() || self.bucket.as_deref() == storage.bucket();
-        storage.endpoint() == self.endpoint && matches_bucket
+        is_recorded_endpoint(&self.endpoint, &storage.endpoint()) && matches_bucket
     }
 }
 

@@ -16,6 +16,7 @@ use crate::diagnose::text::line_text::{authorities, regex, without_names};
 use crate::diagnose::text::log_metadata::strip_metadata;
 use crate::model::backup::Storage;
 use crate::model::cause::Cause::{self, ClusterWiring, DatabaseSide, SecretMissing};
+use crate::model::location_template::lowercase_literals;
 use crate::model::observed::BackupObject;
 
 /// How many hosts of one line are kept.
@@ -224,7 +225,7 @@ fn hosts_outside_urls(line: &str) -> Vec<String> {
             let parts: Vec<&str> = groups
                 .map(|group| group.as_str().trim_end_matches('.'))
                 .collect();
-            parts.join(":").to_lowercase()
+            lowercase_literals(&parts.join(":"))
         })
         .collect()
 }

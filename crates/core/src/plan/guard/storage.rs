@@ -9,6 +9,7 @@ use super::GuardContext;
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::finding::{Finding, Level, ids};
 use crate::model::incident::Action;
+use crate::model::location::is_recorded_endpoint;
 use crate::model::location::{Endpoint, mask_user_info, region_from_url};
 use crate::model::name::is_dns_label;
 use crate::model::server_id::ServerMatch;
@@ -354,7 +355,7 @@ fn check_failed_endpoint(context: &GuardContext) -> Option<Finding> {
             .subject
             .failed_storages
             .iter()
-            .find(|failure| failure.endpoint == storage.endpoint())
+            .find(|failure| is_recorded_endpoint(&failure.endpoint, &storage.endpoint()))
     };
     let (storage, failure) = context
         .target_storages()

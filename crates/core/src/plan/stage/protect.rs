@@ -14,6 +14,7 @@ use crate::model::incident::{
     Action, AffectedStorages, EXPIRY_ANNOTATION, Incident, IncidentCluster, IncidentTarget,
     PitrBefore, Stage,
 };
+use crate::model::location::is_recorded_endpoint;
 use crate::plan::affected::{AffectedSet, find_affected};
 use crate::plan::binlogs::BinlogDestination;
 use crate::plan::changes::diff_specs;
@@ -197,6 +198,13 @@ pub(super) fn new_incident(
     draft: BackupDraft,
 ) -> Incident {
     let cluster = &subject.without_overlay;
+    // Another spelling is no reason to change a merged record.
+    let recorded_endpoint = subject
+        .incident_in_base
+        .as_ref()
+        .map(|merged| &merged.affected.endpoint)
+        .filter(|recorded| is_recorded_endpoint(recorded, &affected.endpoint));
+
     Incident {
         api_version: "leeward/v1".to_owned(),
         kind: "Incident".to_owned(),
@@ -218,7 +226,7 @@ pub(super) fn new_incident(
         },
         affected: AffectedStorages {
             storages: affected.storages.clone(),
-            endpoint: affected.endpoint.clone(),
+            endpoint: recorded_endpoint.unwrap_or(&affected.endpoint).clone(),
         },
         destination: draft.destination,
         schedules: draft.moved_schedules,

@@ -375,3 +375,21 @@ fn warns_about_a_schedule_added_on_the_failed_storage() {
          hint: leeward propose --incident inc1-2 --cluster prod:pxc-a/cluster1 --storage minio-a --to minio-b",
     );
 }
+
+#[test]
+fn an_incident_with_a_variable_in_lower_case_continues() {
+    let mut case = PlanCase::failover()
+        .patch_manifest("storages: {minio-a: {s3: {endpointUrl: 'https://s3.${DOMAIN}:9000'}}}")
+        .merged();
+    let merged = case.subject.incident_in_base.as_mut().unwrap();
+    assert_eq!(merged.affected.endpoint, "s3.${DOMAIN}:9000");
+    merged.affected.endpoint.make_ascii_lowercase();
+
+    for plan in [case.plan(), case.confirm_resume().plan()] {
+        assert!(!plan.is_refused(), "{:?}", plan.findings);
+        assert_eq!(
+            plan.incident.unwrap().affected.endpoint,
+            "s3.${domain}:9000"
+        );
+    }
+}
