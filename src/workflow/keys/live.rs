@@ -65,12 +65,7 @@ impl DeployedClusters {
             cluster, storages, ..
         } in &scope.clusters
         {
-            let rotated_secrets = storages
-                .iter()
-                .filter_map(Storage::credentials_secret)
-                .map(str::to_owned)
-                .collect();
-            match reader.read_cluster(&cluster.id, &rotated_secrets) {
+            match reader.read_cluster(&cluster.id, storages) {
                 Ok(()) => {}
                 Err(error) if settings.reads_secrets() => {
                     return Err(error.context(format!(
@@ -100,7 +95,7 @@ impl DeployedClusters {
     ) -> Self {
         let mut reader = ClusterReader::new(sites, settings, git, scope);
         for Cluster { id, .. } in clusters {
-            if let Err(error) = reader.read_cluster(id, &BTreeSet::new()) {
+            if let Err(error) = reader.read_cluster(id, &[]) {
                 reader.live.unread.insert(id.clone(), to_failure(&error));
             }
         }
@@ -192,11 +187,7 @@ impl<'a> ClusterReader<'a> {
 
     /// Looks for a cluster on each API server that may run it, and records the result in
     /// `self.live`.
-    fn read_cluster(
-        &mut self,
-        id: &ClusterId,
-        rotated_secrets: &BTreeSet<String>,
-    ) -> anyhow::Result<()> {
+    fn read_cluster(&mut self, id: &ClusterId, rotated_storages: &[Storage]) -> anyhow::Result<()> {
         let servers = self.candidate_servers(id);
         let message = if servers.is_empty() {
             "no --context"
@@ -227,11 +218,17 @@ impl<'a> ClusterReader<'a> {
                 context: client.context().map(str::to_owned),
                 ..access
             };
+            let live = LiveCluster::new(access, &state, &backups);
+            let rotated_secrets = rotated_storages
+                .iter()
+                .filter_map(|storage| storage.secret_on_site(&live.spec))
+                .map(str::to_owned)
+                .collect();
             let cluster = DeployedCluster {
                 client,
-                live: LiveCluster::new(access, &state, &backups),
+                live,
                 namespace_backups: backups,
-                rotated_secrets: rotated_secrets.clone(),
+                rotated_secrets,
                 secrets: BTreeMap::new(),
             };
 

@@ -264,7 +264,8 @@ pub(super) fn scope_of_storage(
 
         let storages = storages_sharing_key(cluster, &scope.name, &server);
         for storage in &storages {
-            let locations = storage_locations(storage, &cluster.backup)
+            let locations = check_settings_are_read(cluster, storage)
+                .and_then(|()| storage_locations(storage, &cluster.backup))
                 .map_err(|failure| git.explain_unresolved(&cluster.id, failure))?;
             for location in locations {
                 scope.add_location(location);
@@ -281,6 +282,19 @@ pub(super) fn scope_of_storage(
     }
 
     Ok(scope)
+}
+
+/// Refuses a storage whose Secret or bucket may be in Helm values that leeward cannot read.
+fn check_settings_are_read(cluster: &Cluster, storage: &Storage) -> Result<(), Failure> {
+    let Some(field) = cluster.find_unread_key_setting(storage) else {
+        return Ok(());
+    };
+    let message = format!(
+        "Git has no `{field}` for storage `{}` of `{}`, and leeward cannot read all its Helm values",
+        storage.name, cluster.id
+    );
+    let hint = format!("put `{field}` into the values in Git");
+    Err(refused(message).hint(hint))
 }
 
 /// Returns the storages on `server` that have the same Secret as the storage `name`. If the

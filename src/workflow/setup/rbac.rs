@@ -23,7 +23,9 @@ use crate::render::rbac::{
 };
 use crate::render::setup::{CRONJOB_FILE, CronJobSet};
 use crate::report::abbreviate_list;
-use crate::setup::{Account, CiSystem, DeployedKinds, ResourceCatalog, namespace_access};
+use crate::setup::{
+    Account, CiSystem, DeployedKinds, ResourceCatalog, has_unresolved_secret, namespace_access,
+};
 use crate::state::config::{
     ConfigFile, config_text, find_work_tree_config, read_committed_config, uncommitted_config,
 };
@@ -374,6 +376,18 @@ fn describe_config_gaps(
     let has_advance = request.accounts.contains(&Account::Advance);
     if has_advance && config.read_secrets && !config.has_s3_target() {
         notes.push("leeward.yaml has no S3 target yet: run this again once it has one".to_owned());
+    }
+
+    let unresolved: Vec<String> = clusters
+        .iter()
+        .filter(|cluster| has_unresolved_secret(cluster, config))
+        .map(|cluster| cluster.id.to_string())
+        .collect();
+    if has_advance && config.read_secrets && !unresolved.is_empty() {
+        notes.push(format!(
+            "Git does not show the name of a storage's Secret, so let `leeward-advance` get it in a role of your own, for: {}",
+            abbreviate_list(&unresolved)
+        ));
     }
     notes
 }

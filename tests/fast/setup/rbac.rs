@@ -6,7 +6,7 @@ use crate::support::exit_code::{REFUSED, USAGE};
 use crate::support::http::{Response, Server};
 use crate::support::repo::{Run, TestRepo};
 use crate::support::setup::{add_origin, run_script, unconfigured_repo};
-use crate::support::two_sites::{CONFIG, CONTEXTS, flux_kustomization};
+use crate::support::two_sites::{CONFIG, CONTEXTS, MANIFEST, flux_kustomization};
 const TOKEN: &str = "c4nary-of-the-site";
 
 /// Returns a repository whose `leeward.yaml` is not committed yet.
@@ -43,6 +43,20 @@ fn secrets_are_granted_by_name_and_only_with_read_secrets() {
         secret_rules(&repo_with_config("readSecrets: true\n")),
         [expected]
     );
+}
+
+#[test]
+fn a_secret_whose_name_has_a_variable_is_reported() {
+    let repo = repo_with_config("readSecrets: true\n");
+    let is_reported = || {
+        let run = repo.leeward(&["rbac", "--context", "eu"]).success();
+        run.stderr.contains("name of a storage's Secret")
+    };
+    assert!(!is_reported());
+
+    repo.replace(MANIFEST, "Secret: keys", "Secret: '${TEAM}-keys'");
+    repo.commit("Name the Secret after the team");
+    assert!(is_reported());
 }
 
 #[test]

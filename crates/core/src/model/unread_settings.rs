@@ -30,7 +30,7 @@ impl Cluster {
     }
 
     /// Returns whether Git has no endpoint for `storage`, but unread values may.
-    fn is_endpoint_unknown(&self, storage: &Storage) -> bool {
+    pub(crate) fn is_endpoint_unknown(&self, storage: &Storage) -> bool {
         !storage.is_volume()
             && storage.string_field("endpointUrl").is_none()
             && !self.unread_values().is_empty()
@@ -39,6 +39,24 @@ impl Cluster {
     /// Returns whether unread values may have the bucket or the endpoint of `storage`.
     pub(crate) fn is_address_unknown(&self, storage: &Storage) -> bool {
         self.is_location_unknown(storage) || self.is_endpoint_unknown(storage)
+    }
+
+    /// Returns whether Git has neither a Secret nor a key for an S3 `storage`, but unread values may.
+    pub(crate) fn is_secret_unknown(&self, storage: &Storage) -> bool {
+        storage.kind() == "s3"
+            && storage.credentials_secret().is_none()
+            && !self.backup_source.has_inline_keys(&storage.name)
+            && !self.unread_values().is_empty()
+    }
+
+    /// Returns a setting that a new key for `storage` needs, if only unread values may have it.
+    #[doc(hidden)]
+    pub fn find_unread_key_setting(&self, storage: &Storage) -> Option<&'static str> {
+        if self.is_secret_unknown(storage) {
+            Some("credentialsSecret")
+        } else {
+            self.is_location_unknown(storage).then_some("bucket")
+        }
     }
 
     /// Returns the endpoint that `incident` is about, for messages. Returns `None` if the incident

@@ -10,13 +10,14 @@ use jiff::Timestamp;
 use serde_json::Value;
 
 use super::ClusterPlan;
-use crate::model::backup::Storage;
+use crate::model::backup::{BackupSpec, Storage};
 use crate::model::finding::{Finding, ids};
 use crate::model::incident::{Action, Stage};
 use crate::model::live::{ErrorReason, RequestError};
 use crate::model::location_template::has_variable;
 use crate::model::observed::{BackupObject, BackupState};
 use crate::model::version::Quirk;
+use crate::plan::destination::Destination;
 use crate::redact::Resolved;
 use crate::suggestion::{ArgumentValue, SuggestedCommand, placeholder};
 
@@ -66,11 +67,23 @@ pub struct SiteFacts<'a> {
 impl ClusterPlan {
     /// Returns the Secrets of the storages that the stage sends backups or binlogs to.
     pub fn required_secrets(&self, stage: Stage) -> BTreeSet<RequiredSecret> {
+        self.required_secrets_on_site(stage, None)
+    }
+
+    /// Like [`Self::required_secrets`], with the names that only the `live` settings show.
+    #[doc(hidden)]
+    pub fn required_secrets_on_site(
+        &self,
+        stage: Stage,
+        live: Option<&BackupSpec>,
+    ) -> BTreeSet<RequiredSecret> {
+        let secrets_on_site = |destination: Destination<'_>| {
+            let resolved = destination.resolve(&self.cluster, live);
+            secrets_of(resolved.as_ref().unwrap_or(destination.storage))
+        };
         self.destinations(stage)
             .into_iter()
-            .flat_map(|destination| secrets_of(destination.storage))
-            // No Secret has the name of a variable. The test of the destination reads the live one.
-            .filter(|secret| !has_variable(&secret.name))
+            .flat_map(secrets_on_site)
             .collect()
     }
 
@@ -157,6 +170,12 @@ impl ClusterPlan {
 
         for (secret, state) in &facts.secrets {
             let name = &secret.name;
+            if has_variable(name) {
+                let reason = "the live cluster does not show the value of its variable";
+                self.note_failed_read(&format!("Secret `{name}`"), reason);
+                continue;
+            }
+
             let finding = match state {
                 SecretState::Exists => Finding::note(
                     ids::SECRET_FOUND,
@@ -336,7 +355,7 @@ impl ClusterPlan {
     }
 }
 
-fn secrets_of(storage: &Storage) -> impl Iterator<Item = RequiredSecret> {
+fn secrets_of(storage: &Storage) -> impl Iterator<Item = RequiredSecret> + use<> {
     let keys = storage.credentials_secret().map(|name| RequiredSecret {
         name: name.to_owned(),
         content: if storage.kind() == "s3" {

@@ -6,6 +6,7 @@ use serde::Serialize;
 
 use crate::model::cluster::Cluster;
 use crate::model::config::Config;
+use crate::model::location_template::has_variable;
 
 /// The shortest lifetime of a stored token. It leaves the daily `check` two runs to warn.
 pub const MIN_TOKEN_DAYS: u16 = 7;
@@ -98,6 +99,14 @@ pub fn namespace_access(clusters: &[&Cluster], config: &Config) -> Vec<Namespace
             secrets,
         })
         .collect()
+}
+
+/// Returns whether a storage of the cluster may have a Secret whose name only the live cluster shows.
+#[doc(hidden)]
+pub fn has_unresolved_secret(cluster: &Cluster, config: &Config) -> bool {
+    let mut storages = cluster.backup.storages.values();
+    secret_names(cluster, config).any(has_variable)
+        || storages.any(|storage| cluster.is_secret_unknown(storage))
 }
 
 /// Returns the Secrets with the keys and CA certificates of a cluster's storages and targets.

@@ -16,6 +16,8 @@ mod sources;
 mod warnings;
 
 pub use access::MIN_TOKEN_DAYS;
+#[doc(hidden)]
+pub use access::has_unresolved_secret;
 pub use access::{Account, NamespaceAccess, account_namespace, namespace_access, to_label};
 pub use buffer::BufferDraft;
 pub use contexts::{ContextChoice, ContextSource, Sighting, choose_contexts};

@@ -161,8 +161,8 @@ impl<'a> SiteReader<'a> {
     ) -> anyhow::Result<()> {
         let mut details = BTreeMap::new();
         let mut namespaces = BTreeSet::new();
-        for (cluster, _) in clusters.iter() {
-            for secret in cluster.required_secrets(self.stage) {
+        for (cluster, observation) in clusters.iter() {
+            for secret in self.required_secrets(cluster, observation) {
                 let detail = details
                     .entry(secret_id(cluster, &secret))
                     .or_insert(ReadDetail::MetadataOnly);
@@ -193,7 +193,9 @@ impl<'a> SiteReader<'a> {
                 let state = self.interpret_secret(&secret, &objects[&secret_id(cluster, &secret)]);
                 (secret, state)
             };
-            let secrets: Vec<_> = (cluster.required_secrets(self.stage).into_iter())
+            let secrets: Vec<_> = self
+                .required_secrets(cluster, observation)
+                .into_iter()
                 .map(with_state)
                 .collect();
             let has_missing_secret =
@@ -234,6 +236,16 @@ impl<'a> SiteReader<'a> {
         }
 
         Ok(())
+    }
+
+    fn required_secrets(
+        &self,
+        plan: &ClusterPlan,
+        observation: &Observation,
+    ) -> BTreeSet<RequiredSecret> {
+        let state = observation.state.as_ref().ok();
+        let live = state.and_then(|state| state.backup().ok());
+        plan.required_secrets_on_site(self.stage, live.as_ref())
     }
 
     /// Returns the Flux objects that deploy a cluster and have `spec.dependsOn` in Git.

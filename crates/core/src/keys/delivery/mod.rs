@@ -16,6 +16,7 @@ mod store;
 use serde::Serialize;
 
 use crate::discovery::{Sealing, SecretForm, SecretLookup, SecretSource};
+use crate::model::location_template::has_variable;
 use crate::model::path::RepoPath;
 use crate::model::shell::quoted_operand;
 use crate::suggestion::quoted;
@@ -302,6 +303,7 @@ impl DeliveryRequest<'_> {
     }
 
     fn apply_to_cluster(&self) -> Result<DeliverySteps, String> {
+        require_literal_name(self.secret)?;
         let flags = self.connection_flags()?;
         let manifest = self.print_manifest(self.secret, Some(self.require_namespace()?), &flags)?;
         Ok(DeliverySteps::single(format!(
@@ -424,6 +426,16 @@ fn quote_flags(flags: &[String]) -> String {
         .map(|flag| format!(" {}", quoted(flag)))
         .collect();
     words.concat()
+}
+
+/// Rejects the name of a Secret that only Flux can complete, for a command that needs the live name.
+fn require_literal_name(name: &str) -> Result<(), String> {
+    if has_variable(name) {
+        return Err(format!(
+            "the name `{name}` has a variable, so store the key yourself"
+        ));
+    }
+    Ok(())
 }
 
 /// Quotes a name for use as an operand.

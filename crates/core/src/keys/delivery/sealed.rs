@@ -96,6 +96,7 @@ fn seal(
         String::new()
     };
     let namespace = request.require_namespace()?;
+    super::require_literal_name(name)?;
     let manifest = request.print_manifest(name, Some(namespace), &connection)?;
 
     // A certificate in the repository's top folder may belong to any site, so prefer asking the

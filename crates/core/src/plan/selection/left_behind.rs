@@ -223,6 +223,17 @@ impl<'a> OldStorage<'a> {
             return None;
         }
 
+        // The name of the Secret may be in values that leeward cannot read.
+        let usage = self.compare_server(storage, cluster)?;
+        let is_secret_unknown = is_rotation && storage.credentials_secret().is_none();
+        Some(if is_secret_unknown {
+            Usage::Possible
+        } else {
+            usage
+        })
+    }
+
+    fn compare_server(&self, storage: &Storage, cluster: Option<&Cluster>) -> Option<Usage> {
         if let Some(server) = cluster.map(|cluster| cluster.server_of(storage))
             && let Some(closest) = self.servers.iter().map(|old| old.compare(&server)).min()
         {

@@ -65,6 +65,27 @@ fn a_secret_that_was_read_is_no_longer_assumed() {
 }
 
 #[test]
+fn a_secret_whose_name_has_a_variable_is_read_under_its_live_name() {
+    let with_secret = |name: &str| {
+        let patch = format!("storages: {{minio-a: {{s3: {{credentialsSecret: '{name}'}}}}}}");
+        PlanCase::rotate(None).patch_manifest(&patch)
+    };
+    let plan = with_secret("${TEAM}-keys").plan();
+    let live = with_secret("blue-keys").subject.current.backup;
+
+    let secrets = plan.required_secrets_on_site(Stage::Protect, Some(&live));
+    let names: Vec<String> = secrets.into_iter().map(|secret| secret.name).collect();
+    assert_eq!(names, ["blue-keys"]);
+
+    let unresolved = facts(&plan, &SecretState::Missing);
+    let [added, _] = changed_ids(&plan, |plan| plan.check_site(&unresolved));
+    assert!(
+        added.contains(&"read-failed") && !added.contains(&"secret-missing"),
+        "{added:?}"
+    );
+}
+
+#[test]
 fn only_a_secret_that_cannot_arrive_rules_out_a_target() {
     for (state, is_in_git, expected) in [
         (SecretState::Exists, false, None),
