@@ -35,7 +35,7 @@ impl KeyHolders<'_> {
         let Some(source) = cluster.backup.storages.get(storage) else {
             return Err(refused(format!("Git has no storage `{storage}`")).into());
         };
-        let endpoint = source.display_endpoint(cluster.id.namespace.as_deref());
+        let endpoint = cluster.display_endpoint(source);
         let cluster = &self.place(cluster);
         let server = cluster.server_of(source);
 

@@ -87,7 +87,7 @@ impl KeyScope {
                      give it a Secret of its own",
                     reader.storage.name,
                     git.declared.display_name(&reader.cluster.id),
-                    reader.storage.display_endpoint(reader.cluster.id.namespace.as_deref())
+                    reader.cluster.display_endpoint(reader.storage)
                 )
             });
 

@@ -272,8 +272,10 @@ fn world_with_variables(values: &Value) -> World {
         edit_manifest(repo, |cluster| {
             let spec = &mut cluster["spec"];
             spec["pxc"] = json!({"image": "pxc:${TAG}", "annotations": {"license": CIPHERTEXT}});
+            spec["backup"]["schedule"][0]["schedule"] = "${MINUTES} 0 * * *".into();
             let storages = &mut spec["backup"]["storages"];
             storages["old"]["containerOptions"] = encryption_options("${KEY}");
+            storages["old"]["s3"]["storageClass"] = "${TEAM}_IA".into();
             storages["old"]["s3"]["bucket"] = "pxc/${FOLDER}/dumps-${ACCOUNT}".into();
             storages["old-binlogs"]["s3"]["bucket"] = "pxc/${FOLDER}/logs.${ACCOUNT}".into();
             for name in ["old", "old-binlogs"] {
@@ -299,9 +301,9 @@ fn no_command_shows_a_substituted_decrypted_or_live_value() {
     let values = json!({
         "${S3_HOST}": SECRET_HOST, "${FOLDER}": "quince", "${ACCOUNT}": "481516234200",
         "${REGION}": planter.next(), "${TEAM}": planter.next(), "${KEY}": key,
-        "${TAG}": planter.next(), CIPHERTEXT: planter.next(),
+        "${MINUTES}": "7,11,53", "${TAG}": planter.next(), CIPHERTEXT: planter.next(),
     });
-    let fixed_values = [SECRET_HOST, "quince", "481516234200"];
+    let fixed_values = [SECRET_HOST, "quince", "481516234200", "7,11,53"];
     planter.values.extend(fixed_values.map(str::to_owned));
 
     let mut world = world_with_variables(&values);
@@ -310,6 +312,9 @@ fn no_command_shows_a_substituted_decrypted_or_live_value() {
     let record = planter.record_outage(&mut world);
 
     planter.assert_absent(&record);
+    let has_schedule_edit =
+        |(_, text): &(String, String)| text.contains(r#"set `storageName: \"new\"`"#);
+    assert!(record.0.iter().any(has_schedule_edit));
     for site in &world.sites {
         let options = &site.backup_spec()["storages"]["new"]["containerOptions"];
         assert_eq!(*options, encryption_options(&key));
@@ -324,6 +329,7 @@ fn a_value_that_is_part_of_other_text_changes_nothing() {
         let mut world = world_with_variables(&json!({
             "${S3_HOST}": "127.0.0.1", "${FOLDER}": folder, "${ACCOUNT}": account,
             "${REGION}": region, "${TEAM}": team, "${KEY}": key, "${TAG}": "8.0", CIPHERTEXT: key,
+            "${MINUTES}": "0",
         }));
         let record = Planter::new(3).record_outage(&mut world);
 
@@ -350,6 +356,28 @@ fn a_value_that_is_part_of_other_text_changes_nothing() {
     let differences: Vec<_> = differences.take(20).collect();
     assert!(differences.is_empty(), "{differences:#?}");
     assert_eq!(unrelated.len(), related.len());
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_variable_in_the_name_of_a_secret_is_not_taken_literally() {
+    let mut world = world_with_variables(&json!({
+        "${S3_HOST}": "127.0.0.1", "${FOLDER}": "a", "${ACCOUNT}": "1", "${REGION}": "us-east-1",
+        "${TEAM}": "walrus", "${KEY}": "k", "${TAG}": "8.0", "${MINUTES}": "0",
+    }));
+    let key = "AWS_ACCESS_KEY_ID=other-key\nAWS_SECRET_ACCESS_KEY=other-secret\n";
+    world.hosted.local.write("../key.env", key);
+
+    let line = format!(
+        "key --cluster eu:db --storage old --context eu --read-secrets --credentials ../key.env --local-endpoint {}",
+        world.old.url()
+    );
+    let run = world.run(&line.split(' ').collect::<Vec<_>>());
+    let output = format!("{}{}", run.stdout, run.stderr);
+    assert!(output.contains("`${TEAM}-s3` has a variable"), "{output}");
+    for wrong in ["create secret", "old key is not known", "walrus"] {
+        assert!(!output.contains(wrong), "{output}");
+    }
 }
 
 /// Moves settings of the storage `old` from the Helm values in Git into a Secret.
@@ -382,6 +410,25 @@ fn no_command_shows_a_value_that_helm_takes_from_a_secret() {
     let record = planter.record_outage(&mut world);
 
     planter.assert_absent(&record);
+}
+
+#[test_with::executable(helm)]
+#[test]
+fn key_names_the_setting_that_only_unread_values_have() {
+    let mut world = World::healthy_with(|repo| {
+        take_from_secret(
+            repo,
+            |storage| json!({"s3": storage.as_object_mut().unwrap().remove("s3")}),
+        );
+    });
+
+    let line = "key --cluster eu:db --storage old --context eu --credentials ../key.env";
+    let run = world.run(&line.split(' ').collect::<Vec<_>>());
+
+    assert!(
+        run.stderr.contains("Git has no `credentialsSecret`"),
+        "{run:?}"
+    );
 }
 
 #[test_with::executable(helm)]

@@ -10,7 +10,6 @@ use serde_json::{Value, json};
 use super::origin::{self, Comparison, DeclaredCluster, storage_settings, to_settings};
 use super::spellings::{Spellings, SpellingsBuilder};
 use crate::model::backup::Storage;
-
 use crate::model::cluster::Cluster;
 use crate::model::config::Config;
 use crate::model::object::{BACKUP_KIND, PXC_KIND};

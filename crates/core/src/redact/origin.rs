@@ -18,6 +18,8 @@ use crate::model::helm::UnreadValues;
 use crate::model::object::child_pointer;
 use crate::model::substitution::Substitution;
 
+const SCHEDULES_POINTER: &str = "/spec/backup/schedule";
+
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Origin {
     Public,
@@ -178,7 +180,7 @@ pub(super) fn storage_settings(name: &str, storage: &Value) -> Value {
     to_settings(&json!({"storages": {name: storage}}), &Value::Null)
 }
 
-/// Returns the pointer and the text of each known field outside lists.
+/// Returns the pointer and the text of each cron expression, and of each known field outside lists.
 pub(super) fn list_fields(settings: &Value) -> BTreeSet<(String, String)> {
     let mut fields = BTreeSet::new();
     let mut pending = vec![(String::new(), settings)];
@@ -193,6 +195,16 @@ pub(super) fn list_fields(settings: &Value) -> BTreeSet<(String, String)> {
                 fields.insert((pointer, text.clone()));
             }
             _ => {}
+        }
+    }
+
+    let schedules = settings
+        .pointer(SCHEDULES_POINTER)
+        .and_then(Value::as_array);
+    for (index, schedule) in schedules.into_iter().flatten().enumerate() {
+        if let Some(cron) = schedule["schedule"].as_str() {
+            let pointer = format!("{SCHEDULES_POINTER}/{index}/schedule");
+            fields.insert((pointer, cron.to_owned()));
         }
     }
     fields

@@ -12,7 +12,8 @@ use serde_json::Value;
 
 use super::{REDACTED, SecretFilter, template};
 use crate::model::backup::Storage;
-use crate::model::location::{Endpoint, canonical_endpoint_in_region, mask_user_info};
+use crate::model::cluster::Cluster;
+use crate::model::location::{Endpoint, canonical_endpoint_in_region};
 use crate::model::observed::BackupObject;
 use crate::model::port_forward::ServicePort;
 use crate::suggestion::ArgumentValue;
@@ -26,6 +27,14 @@ pub(crate) const SETTING_FIELDS: [&str; 7] = [
     "endpointUrl",
     "prefix",
     "region",
+];
+/// The fields of backup settings that are shown unless Git has a reference there.
+const OTHER_SETTING_FIELDS: [&str; 5] = [
+    "caBundle",
+    "checksumAlgorithm",
+    "schedule",
+    "storageClass",
+    "storageClassName",
 ];
 /// The fields that hold the text of another program, or an image of any container.
 const QUOTED_FIELDS: [&str; 6] = ["comments", "error", "image", "imageID", "message", "note"];
@@ -147,7 +156,9 @@ fn hide_in_field(field: &str, value: &mut Value, endpoint: Option<&str>) {
     let endpoint = own_endpoint.as_deref().or(endpoint);
 
     match value {
-        Value::String(text) if SETTING_FIELDS.contains(&field) || field == "caBundle" => {
+        Value::String(text)
+            if SETTING_FIELDS.contains(&field) || OTHER_SETTING_FIELDS.contains(&field) =>
+        {
             *text = Resolved::look_up(endpoint, text).to_string();
         }
         Value::String(text) if QUOTED_FIELDS.contains(&field) => *text = redact_quoted(text),
@@ -177,16 +188,17 @@ impl Storage {
     pub fn resolved_endpoint(&self) -> Resolved {
         self.resolved(self.endpoint())
     }
+}
 
-    /// Like [`Self::qualified_endpoint`], for a message. A variable keeps its spelling.
+impl Cluster {
+    /// Returns the server of `storage` for a message, or `***` if unread Helm values may have it.
     #[doc(hidden)]
-    pub fn display_endpoint(&self, namespace: Option<&str>) -> String {
-        match self.string_field("endpointUrl") {
-            Some(url) if url.contains("${") => mask_user_info(url),
-            _ => self
-                .resolved(self.qualified_endpoint(namespace))
-                .to_string(),
+    pub fn display_endpoint(&self, storage: &Storage) -> String {
+        if self.is_endpoint_unknown(storage) {
+            return REDACTED.to_owned();
         }
+        let endpoint = storage.qualified_endpoint(self.id.namespace.as_deref());
+        storage.resolved(endpoint).to_string()
     }
 }
 

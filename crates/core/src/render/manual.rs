@@ -129,6 +129,12 @@ impl ClusterPlan {
                     was: Some(Value::String(text)),
                     ..
                 } => *text = Resolved::new(&text).to_string(),
+                BackupChange::MoveSchedule { was, now } => {
+                    for schedule in [was, now] {
+                        schedule.cron = Resolved::new(&schedule.cron).to_string();
+                        hide_in_object(&mut schedule.value);
+                    }
+                }
                 _ => {}
             }
         }

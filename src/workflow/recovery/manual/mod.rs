@@ -44,7 +44,7 @@ use crate::plan::{self, ClusterPlan};
 use crate::readiness::RehearsalError;
 use crate::redact::{Redactor, secret_values};
 use crate::render::manual::{BlockForm, PastedBlock, omit_free_text};
-use crate::render::manual_findings::{refuse_inline_keys, warn_about_omitted, warn_patch_undone};
+use crate::render::manual_findings::{describe_omissions, refuse_inline_keys, warn_patch_undone};
 use crate::report::{ManualChange, ManualForm, list_manual_steps};
 use crate::state::Workspace;
 use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
@@ -363,7 +363,8 @@ fn describe_change(
     plan.findings
         .extend(refuse_inline_keys(plan, form, &live.cluster));
     if !plan.is_refused() {
-        plan.findings.extend(warn_about_omitted(&omitted));
+        let omissions = describe_omissions(plan, omitted);
+        plan.findings.extend(omissions);
     }
     plan.findings.sort_by_key(|finding| finding.level);
 

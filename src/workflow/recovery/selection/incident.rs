@@ -4,7 +4,7 @@
 //! An incident has one action (failover, buffer on volumes, planned move, key rotation or repair)
 //! and goes through stages: protect, resume, failback and cleanup.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
 
@@ -20,9 +20,9 @@ use crate::model::repair::RepairSettings;
 use crate::model::server_id::ServerId;
 use crate::model::target::Target;
 use crate::model::target_entry::TargetType;
+use crate::plan::generate_incident_id;
 use crate::plan::selection::describe_open_incidents;
-use crate::plan::{generate_incident_id, storage_endpoint};
-use crate::redact::{Resolved, sanitize_line};
+use crate::redact::sanitize_line;
 use crate::report::ClockReport;
 use crate::state::incidents::branch_name;
 use crate::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand};
@@ -409,11 +409,14 @@ pub(crate) fn find_failed_servers(
     selected: &[SelectedCluster],
 ) -> anyhow::Result<BTreeSet<ServerId>> {
     let mut servers = BTreeSet::new();
-    let mut endpoints = BTreeSet::new();
+    // The text to show for each endpoint.
+    let mut endpoints = BTreeMap::new();
     for SelectedCluster { id, storage } in selected {
-        if let Some(cluster) = state.cluster(id) {
-            servers.extend(cluster.storage_server(storage));
-            endpoints.extend(storage_endpoint(cluster, storage));
+        if let Some(cluster) = state.cluster(id)
+            && let Some(storage) = cluster.backup.storages.get(storage)
+        {
+            servers.insert(cluster.server_of(storage));
+            endpoints.insert(storage.endpoint(), cluster.display_endpoint(storage));
         }
     }
 
@@ -425,12 +428,9 @@ pub(crate) fn find_failed_servers(
         .collect();
     let shares_incident = state.request.incident.stage != Stage::Protect && incidents.len() == 1;
     if servers.len() > 1 && endpoints.len() > 1 && !shares_incident {
-        let shown = endpoints
-            .iter()
-            .map(|endpoint| Resolved::new(endpoint).to_string());
         let message = format!(
             "the clusters' storages have different endpoints: `{}`",
-            shown.collect::<Vec<_>>().join("`, `")
+            Vec::from_iter(endpoints.into_values()).join("`, `")
         );
         return Err(refused(message).hint("one run for each endpoint").into());
     }

@@ -5,6 +5,7 @@ use super::facts::ClockFacts;
 use crate::model::backup::Schedule;
 use crate::model::binlog::ExpiryFrom;
 use crate::model::cron::{Cron, CronHazard, find_hazard};
+use crate::redact::Resolved;
 
 /// Lists the questions that the available data cannot answer.
 pub fn unknowns(facts: &ClockFacts<'_>) -> Vec<String> {
@@ -81,7 +82,8 @@ pub fn warnings(facts: &ClockFacts<'_>) -> Vec<String> {
 
         warnings.push(format!(
             "cron `{}` of `{}`: {reason}",
-            schedule.cron, schedule.name
+            Resolved::new(&schedule.cron),
+            schedule.name
         ));
     }
 

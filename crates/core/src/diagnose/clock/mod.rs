@@ -27,6 +27,7 @@ use serde::{Deserialize, Serialize};
 use crate::integrity::CheckedBackups;
 use crate::model::backup::Schedule;
 use crate::model::cron::Cron;
+use crate::redact::serialize_resolved;
 
 /// How much data is at risk and how much time is left to act. The field names are part of the JSON
 /// output.
@@ -110,6 +111,7 @@ pub struct ScheduleClock {
     /// Its storage.
     pub storage: String,
     /// Its cron.
+    #[serde(serialize_with = "serialize_resolved")]
     pub cron: String,
     /// The next due time. Null if the cron is invalid or never due, the cluster is paused, or the
     /// schedule was replaced.

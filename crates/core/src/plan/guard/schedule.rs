@@ -13,6 +13,7 @@ use crate::model::cron::{CronHazard, find_hazard};
 use crate::model::finding::{Finding, Level, ids};
 use crate::model::incident::{Action, Stage};
 use crate::model::version::{Quirk, VersionRules};
+use crate::redact::Resolved;
 
 /// The operator truncates cluster and storage names to this length in a backup's name
 /// (docs/internals/operator.md 2).
@@ -114,7 +115,8 @@ pub(crate) fn check_cron(schedule: &Schedule, rules: VersionRules) -> Option<Fin
 
     let message = format!(
         "cron `{}` of schedule `{}`: {reason}",
-        schedule.cron, schedule.name
+        Resolved::new(&schedule.cron),
+        schedule.name
     );
     Some(Finding::warn(ids::CRON_HAZARD, message).hint("change a minute of the cron in the base"))
 }

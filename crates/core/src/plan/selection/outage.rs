@@ -54,8 +54,7 @@ impl Outage {
         let describe = |members: &Vec<&Cluster>| {
             let endpoint = members.iter().find_map(|cluster| {
                 let storage = &cluster.backup.storages[storage];
-                (!cluster.is_address_unknown(storage))
-                    .then(|| storage.display_endpoint(cluster.id.namespace.as_deref()))
+                (!cluster.is_address_unknown(storage)).then(|| cluster.display_endpoint(storage))
             });
             let endpoint = endpoint.as_deref().unwrap_or(REDACTED);
             let ids = list_cluster_ids(members.iter().map(|cluster| &cluster.id));

@@ -252,23 +252,9 @@ fn a_folder_on_the_target_keeps_the_variables_that_leeward_has_copied() {
                 "s3://backups/db/s3.hidden.example/full",
                 "s3://backups/db/s3.${DOMAIN}/full",
             ),
-            ("s3://backups/db/prod-eu/full", "s3://***/full"),
+            ("s3://backups/db/prod-eu/full", "s3://backups/db/***/full"),
+            ("s3://backups/db/other/full", "s3://backups/db/other/full"),
         ],
-    );
-}
-
-#[test]
-fn an_endpoint_from_git_keeps_the_case_of_its_variables() {
-    let mut filter = SecretFilter::default();
-    declare(
-        &mut filter,
-        &at("http://s3.${DOMAIN}:9000", "dumps"),
-        "Secret",
-    );
-
-    assert_shown(
-        &mut filter,
-        &[("s3.${domain}:9000/dumps", "s3.${DOMAIN}:9000/dumps")],
     );
 }
 

@@ -68,8 +68,6 @@ impl<'a> SpellingsBuilder<'a> {
             self.spellings.add_public_name(&name);
             if storage.resolved_location().is_some() && storage.location_variable().is_none() {
                 self.spellings.add_storage(&storage, &storage);
-            } else {
-                self.spellings.add_unresolved_endpoint(&storage);
             }
         }
     }
@@ -112,7 +110,8 @@ impl<'a> SpellingsBuilder<'a> {
 
             let template = self.choose_template(setting, storage);
             // Only Git makes a value public. Another cluster may have it from a Secret.
-            if template == setting.value {
+            // A cron expression is the exception, because unrelated clusters often have the same one.
+            if template == setting.value && !setting.pointer.ends_with("/schedule") {
                 continue;
             }
             let endpoint = storage.map(Storage::endpoint);
@@ -136,32 +135,37 @@ impl<'a> SpellingsBuilder<'a> {
             Origin::Public => Some(value.clone()),
             Origin::Reference(text) => template::is_valid(text).then(|| text.clone()),
             Origin::EarlierReference(_) => None,
-            Origin::Unknown if self.texts_in_git.contains_key(value) => {
-                self.texts_in_git.get(value).cloned()
-            }
-            Origin::Unknown => storage
-                .filter(|storage| self.is_in_target(storage))
-                .and_then(|_| self.spell_target_folder(value)),
+            Origin::Unknown => self.texts_in_git.get(value).cloned(),
         };
+        if let Some(template) = from_git {
+            return template;
+        }
 
-        from_git.unwrap_or_else(|| {
-            self.spellings.add_secret_words(value);
-            let field = setting.pointer.rsplit('/').next().unwrap_or_default();
-            let owner = storage.map_or("cluster", |storage| &storage.name);
-            self.name_variable(&format!("{owner}_{field}"), value)
-        })
+        let field = setting.pointer.rsplit('/').next().unwrap_or_default();
+        let owner = storage.map_or("cluster", |storage| &storage.name);
+        let is_folder = matches!(field, "bucket" | "prefix");
+        let is_in_target = storage.is_some_and(|storage| self.is_in_target(storage));
+        if is_in_target && (is_folder || setting.origin == Origin::Unknown) {
+            return self.spell_target_folder(owner, value);
+        }
+
+        self.spellings.add_secret_words(value);
+        self.name_variable(&format!("{owner}_{field}"), value)
     }
 
     /// Returns the template of a folder that leeward has chosen on a target, and that Git no longer
-    /// has. Its variables are those of the failed storage.
-    fn spell_target_folder(&self, folder: &str) -> Option<String> {
-        let names = folder
-            .split('/')
-            .map(|name| match self.folder_templates.get(name) {
-                Some(template) => template.as_deref(),
-                None => Some(name),
-            });
-        Some(names.collect::<Option<Vec<_>>>()?.join("/"))
+    /// has. Its variables are those of the failed storage. Other clusters share its first folders, so
+    /// it is never hidden as a whole.
+    fn spell_target_folder(&mut self, owner: &str, folder: &str) -> String {
+        let spell = |name: &str| match self.folder_templates.get(name) {
+            Some(Some(template)) => template.clone(),
+            Some(None) => {
+                self.spellings.add_secret_words(name);
+                self.name_variable(&format!("{owner}_folder"), name)
+            }
+            None => name.to_owned(),
+        };
+        folder.split('/').map(spell).collect::<Vec<_>>().join("/")
     }
 
     fn is_in_target(&self, storage: &Storage) -> bool {

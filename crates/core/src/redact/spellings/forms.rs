@@ -44,16 +44,6 @@ impl Spellings {
         }
     }
 
-    /// Gives the variables in the endpoint of a storage from Git their case back. The canonical form
-    /// is in lower case.
-    pub(super) fn add_unresolved_endpoint(&mut self, storage: &Storage) {
-        let url = storage.url_and_bucket().0.unwrap_or_default();
-        let endpoint = storage.endpoint();
-        if url.contains("${") && authority_of(url).eq_ignore_ascii_case(&endpoint) {
-            self.add(Some(&endpoint), &endpoint, authority_of(url));
-        }
-    }
-
     fn add_secret_server(&mut self, endpoint: &str, url: &str, shown_url: &str) {
         let (host, shown_host) = (host_of(url), host_of(shown_url));
         let shown_authority = authority_of(shown_url);
