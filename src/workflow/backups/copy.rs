@@ -10,7 +10,7 @@ use std::path::Path;
 use jiff::Timestamp;
 
 use super::BackupsRequest;
-use crate::backups::RetainedBackup;
+use crate::backups::{RetainedBackup, list_variable_checks};
 use crate::failure::refused;
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::location::canonical_endpoint_in_region;
@@ -21,7 +21,8 @@ use crate::model::target::{SecretKeyRef, parse_prefix};
 use crate::redact::Resolved;
 use crate::render::copy::{
     BackupCopy, BinlogCopy, CopyRestore, CopyScript, Destination, Destinations, RcloneRemote,
-    RestoreOptions, RestoreSource, render_copy_restore, render_gap_condition, render_pitr_section,
+    RestoreOptions, RestoreSource, render_copy_restore, render_copy_script_with,
+    render_gap_condition, render_pitr_section,
 };
 use crate::s3::{AddressingStyle, S3Location, TlsTrust, UnsupportedStorage};
 use crate::state::sites::ConnectedCluster;
@@ -146,6 +147,30 @@ pub(super) fn plan_copies(
     }
 
     Ok(planner.script)
+}
+
+/// Renders a script that first compares its shell variables with the live objects.
+pub(super) fn render_script(
+    copies: &CopyScript,
+    state: &ClusterState,
+    spec: &BackupSpec,
+    retained: &[RetainedBackup],
+) -> anyhow::Result<String> {
+    let [context, kubeconfig] =
+        [&copies.context, &copies.kubeconfig].map(|text| (!text.is_empty()).then_some(text));
+    let access_flags = Arguments::new()
+        .optional_flag(Flag::CONTEXT, context)
+        .optional_flag(Flag::KUBECONFIG, kubeconfig);
+    let backups = retained.iter().map(|entry| &entry.backup);
+
+    let comparisons = list_variable_checks(
+        copies.shell_variables(),
+        state,
+        spec,
+        backups,
+        &access_flags,
+    );
+    render_copy_script_with(copies, &comparisons)
 }
 
 /// Returns whether the collector is configured to write in or below `folder` on `endpoint`. It

@@ -166,7 +166,7 @@ fn report_cluster(
         for reason in &copies.skip_messages {
             notes.push(format!("not copied: {reason}"));
         }
-        script = Some(crate::render::copy::render_copy_script(&copies)?);
+        script = Some(copy::render_script(&copies, state, spec, &retained)?);
     } else if request.reads_secrets {
         sizes = measure_sizes(storages, new_checker(), &retained);
     }

@@ -222,23 +222,27 @@ fn assert_links_open(env: &TwoSiteEnv<'_>, text: &str) {
     }
 }
 
-/// Runs `command` without each variable that it reads. It has to fail before it changes anything.
+/// Runs `command` without each variable that it reads, and with a wrong value. It has to fail before it
+/// changes anything.
 fn assert_needs_its_variables(env: &TwoSiteEnv<'_>, command: &str) {
     for (name, _) in SECRET_VARIABLES
         .iter()
         .filter(|(name, _)| command.contains(name))
     {
-        let mut others = SECRET_VARIABLES.to_vec();
-        others.retain(|(other, _)| other != name);
+        let mut unset = SECRET_VARIABLES.to_vec();
+        unset.retain(|(other, _)| other != name);
+        let wrong = [unset.as_slice(), &[(name, "wrong")]].concat();
 
-        let before = list_backups_and_objects(env);
-        let output = run_in_shell(env, command, &others);
-        assert!(!output.status.success(), "{command}: {output:?}");
-        assert!(
-            String::from_utf8_lossy(&output.stderr).contains(name),
-            "{command}: {output:?}"
-        );
-        assert_eq!(list_backups_and_objects(env), before, "{command}");
+        for (variables, expected_error) in [(unset, *name), (wrong, "condition not met")] {
+            let before = list_backups_and_objects(env);
+            let output = run_in_shell(env, command, &variables);
+            assert!(!output.status.success(), "{command}: {output:?}");
+            assert!(
+                String::from_utf8_lossy(&output.stderr).contains(expected_error),
+                "{command}: {output:?}"
+            );
+            assert_eq!(list_backups_and_objects(env), before, "{command}");
+        }
     }
 }
 
@@ -285,6 +289,21 @@ fn withdraw_and_reopen(env: &TwoSiteEnv<'_>, command: &str, report: &Value) -> O
 
     let output = run_in_shell(env, command, &[]);
     assert_eq!(read_pull()["state"], "closed", "{command}: {output:?}");
+
+    // Gitea closes the pull requests of a deleted branch in the background, also a reopened one.
+    let feed_path = format!("{}/activities/feeds", env.repository.api_path());
+    let find_deletion = || {
+        let feed = gitea.api("GET", &feed_path, None)?;
+        let is_deletion = |entry: &Value| {
+            entry["op_type"] == "delete_branch"
+                && entry["ref_name"]
+                    .as_str()
+                    .is_some_and(|name| name.ends_with(&branch))
+        };
+        let is_found = feed.as_array().unwrap().iter().any(is_deletion);
+        is_found.then_some(()).ok_or_else(|| feed.to_string())
+    };
+    wait_until(Duration::from_mins(1), find_deletion).unwrap();
 
     env.run_script(&format!(
         "git push -q origin FETCH_HEAD:refs/heads/{branch}"

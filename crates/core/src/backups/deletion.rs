@@ -6,7 +6,7 @@ use crate::model::name::parse_object_name;
 use crate::model::observed::BackupObject;
 use crate::suggestion::{Arguments, Hint, SuggestedCommand};
 
-const BACKUP_RESOURCE: &str = "perconaxtradbclusterbackups.pxc.percona.com";
+pub(super) const BACKUP_RESOURCE: &str = "perconaxtradbclusterbackups.pxc.percona.com";
 
 /// The reason why no deletion is suggested.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -56,6 +56,11 @@ pub struct BackupDeletion {
 impl BackupDeletion {
     pub(crate) fn needs_rclone(&self) -> bool {
         self.data_commands.iter().any(is_rclone_command)
+    }
+
+    pub(crate) fn has_variables(&self) -> bool {
+        let mut commands = self.data_commands.iter();
+        commands.any(|command| !command.shell_variables().is_empty())
     }
 
     /// Describes the Backups and what is lost with them.

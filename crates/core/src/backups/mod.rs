@@ -7,6 +7,7 @@ mod data_deletion;
 mod deletion;
 mod rclone;
 mod restore_points;
+mod variable_check;
 mod volume;
 
 use jiff::Timestamp;
@@ -20,8 +21,10 @@ use crate::redact::Resolved;
 pub use data_deletion::{DeletionDecision, DeletionRequest, KeptRestorePoints};
 pub use deletion::{BackupDeletion, DeletionBlocker, deletion_hint, plan_deletions};
 pub(crate) use rclone::{
-    ClusterSite, delete_binlogs_command, describe_rclone_variables, rclone_command,
+    ClusterSite, delete_binlogs_command, delete_file_command, describe_rclone_variables,
 };
+#[doc(hidden)]
+pub use variable_check::list_variable_checks;
 pub use volume::BackupVolume;
 pub(crate) use volume::describe_volumes;
 

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use super::variable_check::{backup_fields, check_variables, storage_fields};
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::observed::BackupObject;
 use crate::model::port_forward::ServicePort;
@@ -20,6 +21,8 @@ const READ_FORWARD: &str = r#"read pid; trap "kill $pid 2>/dev/null" EXIT; read 
 /// The place of a cluster, from which a Service is reached.
 #[derive(Clone, Copy)]
 pub(crate) struct ClusterSite<'a> {
+    /// The name of the cluster.
+    pub(crate) cluster: &'a str,
     pub(crate) namespace: Option<&'a str>,
     /// The flags that select the cluster's API server.
     pub(crate) access_flags: &'a Arguments,
@@ -45,7 +48,7 @@ pub(crate) fn describe_rclone_variables<'a>(
 
 /// Returns a command that applies `operation` to `BUCKET/KEY` on the server of an S3 storage. More
 /// flags of rclone can be appended.
-pub(crate) fn rclone_command(
+fn rclone_command(
     operation: &str,
     storage: &Storage,
     path: &str,
@@ -53,7 +56,7 @@ pub(crate) fn rclone_command(
 ) -> SuggestedCommand {
     let (url, _) = storage.url_and_bucket();
     let argument = |value: &str| storage.resolved(value).to_argument();
-    // A forward would name the Service. Its variable can hold the address of the user's own forward.
+    // A forward would name the Service.
     let service = ServicePort::parse(&storage.endpoint(), site.namespace)
         .filter(|_| !storage.resolved_endpoint().is_secret());
 
@@ -105,13 +108,35 @@ fn rclone_behind_forward(
     shell(&script).operand("rclone").piped_from(forward)
 }
 
+/// Returns the command that deletes the object at `BUCKET/KEY`.
+pub(crate) fn delete_file_command(
+    storage: &Storage,
+    path: &str,
+    site: ClusterSite<'_>,
+) -> SuggestedCommand {
+    let command = rclone_command("deletefile", storage, path, site);
+    check_variables(command, storage_fields(storage, site), site)
+}
+
 /// Returns the command that deletes the collector's files. It leaves subfolders and other files.
-pub(crate) fn delete_binlogs_command(storage: &Storage, site: ClusterSite<'_>) -> SuggestedCommand {
+///
+/// `remaining` are the live storages that the cluster keeps. The variables are compared with those if
+/// possible, so that the command still works after `storage` has been removed.
+pub(crate) fn delete_binlogs_command<'a>(
+    storage: &'a Storage,
+    remaining: impl Iterator<Item = &'a Storage>,
+    site: ClusterSite<'_>,
+) -> SuggestedCommand {
     let (bucket, folder) = storage.binlog_folder();
-    rclone_command("delete", storage, &format!("{bucket}/{folder}/"), site).flag(
+    let command = rclone_command("delete", storage, &format!("{bucket}/{folder}/"), site).flag(
         "--include",
         "/{binlog_*,last-binlog-set-*,gtid-binlog-cache.json}",
-    )
+    );
+
+    let fields = remaining
+        .chain([storage])
+        .flat_map(|other| storage_fields(other, site));
+    check_variables(command, fields, site)
 }
 
 /// Returns the folder and the name of a backup's objects, or `None` unless its destination is one
@@ -134,26 +159,28 @@ pub(super) fn delete_data_commands(
     spec: &BackupSpec,
     access_flags: &Arguments,
 ) -> Vec<SuggestedCommand> {
-    let mut filters: BTreeMap<SuggestedCommand, Arguments> = BTreeMap::new();
+    // By the command without filters and checks.
+    let mut commands: BTreeMap<SuggestedCommand, SuggestedCommand> = BTreeMap::new();
     for backup in backups {
         let Some((folder, name)) = locate_data(backup, spec) else {
             continue;
         };
         let site = ClusterSite {
+            cluster: &backup.cluster,
             namespace: Some(&backup.meta.namespace),
             access_flags,
         };
         let storage = backup.recorded_storage(spec);
-        let command = rclone_command("delete", &storage, &format!("{folder}/"), site);
+        let for_folder = rclone_command("delete", &storage, &format!("{folder}/"), site);
 
+        let command = commands.remove(&for_folder).unwrap_or_else(|| {
+            check_variables(for_folder.clone(), backup_fields(backup, spec, site), site)
+        });
         // The second pattern matches the manifests, `NAME.sst_info/` and the operator's marker files.
-        let filter = filters.entry(command).or_default();
-        *filter = std::mem::take(filter)
+        let command = command
             .flag("--include", format!("/{name}/**"))
             .flag("--include", format!("/{name}.**"));
+        commands.insert(for_folder, command);
     }
-    filters
-        .into_iter()
-        .map(|(command, filter)| command.append(&filter))
-        .collect()
+    commands.into_values().collect()
 }

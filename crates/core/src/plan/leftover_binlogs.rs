@@ -9,7 +9,7 @@ use crate::backups::{
     ClusterSite, DeletionDecision, delete_binlogs_command, describe_rclone_variables,
 };
 use crate::integrity::{CheckedBackup, Continuity};
-use crate::model::backup::Storage;
+use crate::model::backup::{BackupSpec, Storage};
 use crate::model::cluster::Cluster;
 use crate::model::finding::{Finding, ids};
 use crate::model::incident::Stage;
@@ -76,12 +76,13 @@ fn is_about_held_backups(finding: &Finding) -> bool {
 impl LeftoverBinlogs<'_> {
     /// Adds the command that deletes the binlogs to `plan`, or the reason to keep them.
     pub fn add_to_plan(&self, plan: &mut ClusterPlan) {
-        self.add_with_access(plan, &Arguments::new());
+        let spec = plan.desired_spec.clone();
+        self.add_on_site(plan, &spec, &Arguments::new());
     }
 
-    /// Like [`Self::add_to_plan`]. `access_flags` select the site, if the storage is a Service.
+    /// Like [`Self::add_to_plan`], for the site that `access_flags` select and that has the `live` settings.
     #[doc(hidden)]
-    pub fn add_with_access(&self, plan: &mut ClusterPlan, access_flags: &Arguments) {
+    pub fn add_on_site(&self, plan: &mut ClusterPlan, live: &BackupSpec, access_flags: &Arguments) {
         let location = self.storage.binlog_location().unwrap_or_default();
         let reason = self
             .find_other_user(plan, &location)
@@ -96,10 +97,15 @@ impl LeftoverBinlogs<'_> {
         }
 
         let site = ClusterSite {
+            cluster: &plan.cluster.id.name,
             namespace: plan.cluster.id.namespace.as_deref(),
             access_flags,
         };
-        let command = delete_binlogs_command(self.storage, site);
+        let remaining = live
+            .storages
+            .values()
+            .filter(|storage| !self.abandoned_storages.contains(&storage.name));
+        let command = delete_binlogs_command(self.storage, remaining, site);
         let refusal = plan
             .findings
             .iter_mut()

@@ -20,6 +20,7 @@ use crate::model::location::{Endpoint, canonical_endpoint_in_region};
 use crate::model::port_forward::ServicePort;
 use crate::model::target::SecretKeyRef;
 use crate::redact::Resolved;
+use crate::suggestion::SuggestedCommand;
 use crate::suggestion::variables::require_variables;
 
 pub use options::{RestoreOptions, fill_in};
@@ -159,6 +160,8 @@ struct ScriptInput<'a> {
     endpoints: BTreeMap<&'a str, String>,
     /// The command that stops the script unless its shell variables are set.
     variable_check: Option<String>,
+    /// The commands that compare those variables with the live objects.
+    comparisons: Vec<String>,
 }
 
 impl<'a> ForwardedRemote<'a> {
@@ -199,9 +202,10 @@ impl CopyScript {
     }
 
     /// Returns the variables that stand for the settings from Secrets.
-    fn shell_variables(&self) -> Vec<String> {
+    #[doc(hidden)]
+    pub fn shell_variables(&self) -> BTreeSet<String> {
         let endpoints = self.endpoints();
-        let mut variables = Vec::new();
+        let mut variables = BTreeSet::new();
         let mut add = |remote: &str, settings: &[&String]| {
             let endpoint = endpoints.get(remote).map_or("", String::as_str);
             for setting in settings {
@@ -239,6 +243,15 @@ impl CopyScript {
 /// # Errors
 /// Fails if a value for a comment contains a control character.
 pub fn render_copy_script(copies: &CopyScript) -> anyhow::Result<String> {
+    render_copy_script_with(copies, &[])
+}
+
+/// Like [`render_copy_script`], for a script that stops unless the `comparisons` succeed.
+#[doc(hidden)]
+pub fn render_copy_script_with(
+    copies: &CopyScript,
+    comparisons: &[SuggestedCommand],
+) -> anyhow::Result<String> {
     let remotes = copies.remotes.iter();
     let input = ScriptInput {
         script: copies,
@@ -247,6 +260,7 @@ pub fn render_copy_script(copies: &CopyScript) -> anyhow::Result<String> {
             .collect(),
         endpoints: copies.endpoints(),
         variable_check: require_variables(copies.shell_variables()),
+        comparisons: comparisons.iter().map(ToString::to_string).collect(),
     };
     Ok(String::from_utf8(template::render("copy.sh.j2", &input)?)?)
 }

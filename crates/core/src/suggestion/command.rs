@@ -1,5 +1,6 @@
 //! A command that leeward suggests, and its rendering as a shell line.
 
+use std::collections::BTreeSet;
 use std::fmt;
 use std::path::{Path, PathBuf};
 
@@ -92,6 +93,8 @@ pub struct SuggestedCommand {
     pub(super) program: Program,
     pub(super) arguments: Arguments,
     input: Option<Box<Self>>,
+    /// Commands that change nothing, and have to succeed before the first step of a line.
+    preconditions: Vec<Self>,
 }
 
 impl SuggestedCommand {
@@ -100,6 +103,7 @@ impl SuggestedCommand {
             program,
             arguments: Arguments::new(),
             input: None,
+            preconditions: Vec::new(),
         }
     }
 
@@ -187,6 +191,11 @@ impl SuggestedCommand {
     /// Makes the command read the output of `input` from stdin.
     pub fn piped_from(mut self, input: Self) -> Self {
         self.input = Some(Box::new(input));
+        self
+    }
+
+    pub(crate) fn with_precondition(mut self, precondition: Self) -> Self {
+        self.preconditions.push(precondition);
         self
     }
 
@@ -302,35 +311,52 @@ impl SuggestedCommand {
     }
 
     pub(super) fn values_mut(&mut self) -> Vec<&mut ArgumentValue> {
-        let input_values = self.input.iter_mut().flat_map(|input| input.values_mut());
-        input_values.chain(self.arguments.values_mut()).collect()
+        let others = self
+            .preconditions
+            .iter_mut()
+            .chain(self.input.as_deref_mut());
+        let other_values = others.flat_map(Self::values_mut);
+        other_values.chain(self.arguments.values_mut()).collect()
     }
 
-    /// Joins the commands with `&&`. The line stops before its first command unless the shell
-    /// variables of all are set.
+    /// Joins the commands with `&&`. The line stops before the first of them unless the shell
+    /// variables of all are set and their preconditions hold.
     pub(crate) fn chain(commands: &[&Self]) -> String {
-        let variables = commands
-            .iter()
-            .flat_map(|command| command.shell_variables());
-        let steps = commands.iter().map(|command| command.pipeline());
-        let line: Vec<String> = require_variables(variables)
-            .into_iter()
-            .chain(steps)
-            .collect();
+        let mut line = Self::guards(commands);
+        line.extend(commands.iter().map(|command| command.pipeline()));
         line.join(" && ")
     }
 
-    /// Like [`Self::chain`], after a line that is already formatted.
-    pub(crate) fn after(&self, line: &str) -> String {
-        let check = require_variables(self.shell_variables());
-        let check = check.map(|check| check + " && ");
-        let check = check
-            .filter(|check| !line.starts_with(check))
-            .unwrap_or_default();
-        format!("{check}{line} && {}", self.pipeline())
+    /// Like [`Self::chain`], after `steps` that are already formatted.
+    pub(crate) fn after(&self, steps: &str) -> String {
+        let mut line = Self::guards(&[self]);
+        line.extend([steps.to_owned(), self.pipeline()]);
+        line.join(" && ")
     }
 
-    fn shell_variables(&self) -> Vec<String> {
+    /// Returns the preconditions of `commands`, after a check for the variables that none of them reads.
+    fn guards(commands: &[&Self]) -> Vec<String> {
+        let preconditions: BTreeSet<&Self> = commands
+            .iter()
+            .flat_map(|command| &command.preconditions)
+            .collect();
+        let checked: BTreeSet<String> = preconditions
+            .iter()
+            .flat_map(|precondition| precondition.shell_variables())
+            .collect();
+        let unchecked = commands
+            .iter()
+            .flat_map(|command| command.shell_variables())
+            .filter(|name| !checked.contains(name));
+
+        require_variables(unchecked)
+            .into_iter()
+            .chain(preconditions.into_iter().map(Self::pipeline))
+            .collect()
+    }
+
+    /// Returns the variables that the command and its input read.
+    pub(crate) fn shell_variables(&self) -> BTreeSet<String> {
         let mut variables = self.input().map(Self::shell_variables).unwrap_or_default();
         variables.extend(self.arguments.shell_variables());
         variables
@@ -348,9 +374,10 @@ impl SuggestedCommand {
 impl fmt::Display for SuggestedCommand {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         // A missing variable ends only its own part of a pipeline.
-        formatter.write_str(&match self.input {
-            Some(_) => Self::chain(&[self]),
-            None => self.pipeline(),
-        })
+        if self.input.is_some() || !self.preconditions.is_empty() {
+            formatter.write_str(&Self::chain(&[self]))
+        } else {
+            formatter.write_str(&self.pipeline())
+        }
     }
 }

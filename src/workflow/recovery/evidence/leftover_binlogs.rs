@@ -87,7 +87,7 @@ fn check_cluster(
                     clusters: &state.deployment.clusters()?.clusters,
                     has_unread_clusters: !state.deployment.unread_sources()?.is_empty(),
                 };
-                leftover.add_with_access(plan, &subject.access_flags);
+                leftover.add_on_site(plan, spec, &subject.access_flags);
             }
             Err(error) => plan.findings.push(describe_unread(storage, error)),
         }

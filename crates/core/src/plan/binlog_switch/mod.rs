@@ -18,7 +18,7 @@ use cache::Freshness;
 use super::guard::find_different_setting;
 use super::request::PlanSubject;
 use super::stage::failback::{must_pause_pitr, proof_command};
-use crate::backups::{ClusterSite, rclone_command};
+use crate::backups::{ClusterSite, delete_file_command};
 use crate::model::backup::Storage;
 use crate::model::finding::{Finding, Level, ids};
 use crate::model::incident::{Incident, Stage};
@@ -336,15 +336,16 @@ impl<'a> BinlogSwitch<'a> {
 
         let (bucket, _) = storage.binlog_folder();
         let path = format!("{bucket}/{}", cache_key(storage));
-        if storage.kind() != "s3" {
+        if storage.kind() != "s3" || storage.location_variable().is_some() {
             let path = storage.resolved(path);
             return format!("delete `{path}` from storage `{}`", storage.name).into();
         }
 
         let site = ClusterSite {
+            cluster: &self.subject.current.id.name,
             namespace: self.subject.current.id.namespace.as_deref(),
             access_flags: &self.subject.access_flags,
         };
-        rclone_command("deletefile", storage, &path, site).into()
+        delete_file_command(storage, &path, site).into()
     }
 }

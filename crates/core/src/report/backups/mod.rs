@@ -16,7 +16,7 @@ use super::phrases::pluralize;
 use super::writer::TextWriter;
 use super::{Report, StyledText, next_step};
 use crate::backups::{
-    BackupDeletion, BackupVolume, DeletionBlocker, RetainedBackup, RetentionReason,
+    BackupDeletion, BackupVolume, DeletionBlocker, RetainedBackup, RetentionReason, deletion_hint,
 };
 use crate::model::quantity::format_size;
 use crate::suggestion::Hint;
@@ -78,18 +78,41 @@ pub struct DeletionReport {
     pub data_commands: Vec<Hint>,
 }
 
+impl DeletionReport {
+    fn new(deletion: BackupDeletion) -> Self {
+        let mut report = Self {
+            description: deletion.description(),
+            backups: deletion.names.clone(),
+            test_backups: deletion.is_of_test_backups,
+            command: deletion.command.clone().into(),
+            data_commands: deletion
+                .data_commands
+                .iter()
+                .cloned()
+                .map(Hint::from)
+                .collect(),
+        };
+
+        // Shell variables are compared with the Backups, so one line has to do that first.
+        if deletion.has_variables()
+            && let Some(line) = deletion_hint(&[deletion])
+        {
+            report.command = line;
+            report.data_commands.clear();
+        }
+        report
+    }
+}
+
 impl DeletionsReport {
     pub fn new(plan: Result<Vec<BackupDeletion>, DeletionBlocker>) -> Self {
-        let to_report = |deletion: BackupDeletion| DeletionReport {
-            description: deletion.description(),
-            backups: deletion.names,
-            test_backups: deletion.is_of_test_backups,
-            command: deletion.command.into(),
-            data_commands: deletion.data_commands.into_iter().map(Hint::from).collect(),
-        };
         Self {
             deletion_blocked: plan.as_ref().err().map(|blocker| blocker.description()),
-            deletions: plan.into_iter().flatten().map(to_report).collect(),
+            deletions: plan
+                .into_iter()
+                .flatten()
+                .map(DeletionReport::new)
+                .collect(),
         }
     }
 

@@ -32,6 +32,9 @@ pub(super) const LOCAL_FLAGS: [&str; 4] = [
     Flag::CA_FILE.name(),
 ];
 
+/// Replaces a hint that cannot be shown whole.
+const LONG_HINT: &str = "too long to show here. Before the merge, `leeward plan` prints it.";
+
 const MAX_ALERT_ITEMS: usize = 6;
 const MAX_CONSEQUENCE_ITEMS: usize = 3;
 /// The most messages with the same id on the first screen or among the notes.
@@ -269,9 +272,10 @@ fn describe_hints(members: &[(&str, &Finding)], labels: &BTreeMap<&str, String>)
     let mut sentences = Vec::new();
     let mut omitted = 0;
     for (hint, subjects) in by_hint {
-        let Some(hint) = hint.as_ref().and_then(describe_hint) else {
+        let Some(hint) = hint else {
             continue;
         };
+        let hint = describe_hint(hint).unwrap_or_else(|| LONG_HINT.to_owned());
         if is_shared {
             sentences.push(format!(" Hint: {hint}"));
         } else if sentences.len() < MAX_NAMED_CLUSTERS {
