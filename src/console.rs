@@ -38,7 +38,6 @@ impl Console {
     /// Fails if stdout cannot be written. A closed pipe is not a failure.
     pub fn print(&self, text: &str) -> std::io::Result<()> {
         progress::finish();
-
         let mut stream = AutoStream::new(std::io::stdout(), self.color_choice).lock();
         match stream
             .write_all(text.as_bytes())

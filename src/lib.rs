@@ -37,7 +37,6 @@ pub mod git;
 mod http_client;
 pub mod kubernetes;
 mod memo;
-
 mod parallel;
 mod process;
 mod pushgateway;

@@ -213,7 +213,8 @@ impl Attempt<'_> {
         let error = route_error.unwrap_or_else(|| {
             let message = format!(
                 "the storage did not answer: {}",
-                redact_quoted(&describe_transport_error(cause)) );
+                redact_quoted(&describe_transport_error(cause))
+            );
             let hint = "check the names and dates in the server's certificate, and that its CA is in `s3.caBundle`, in `SSL_CERT_FILE` for a storage without one, or in `--ca-file` for `--url`";
             RequestError::new(ErrorReason::Unreachable, message)
                 .optional_hint(is_certificate_error(cause).then_some(hint))

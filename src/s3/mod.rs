@@ -45,7 +45,6 @@ use jiff::Timestamp;
 use crate::failure::{Failure, external};
 use crate::model::probe::{ProbeFinding, ProbeLog};
 use crate::parallel;
-
 use exchange::Exchange;
 use route::{Route, RouteError};
 use send::time_left;

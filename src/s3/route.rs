@@ -19,7 +19,6 @@ use crate::kubernetes::{ForwardError, PortForward, is_in_pod};
 use crate::model::live::{ErrorReason, RequestError};
 use crate::model::location::Endpoint;
 use crate::model::port_forward::ServicePort;
-
 use crate::suggestion::{Flag, Hint, placeholder};
 
 /// A name in `.local` fails only after multicast DNS has timed out.

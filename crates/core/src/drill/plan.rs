@@ -125,9 +125,11 @@ impl DrillPlan {
                     .string_field("credentialsSecret")
                     .unwrap_or_default();
                 let bucket = storage.resolved(bucket);
-                return Err(DrillCause::StorageUnreadable.failure( Fault::Setup, format!("the key in Secret `{secret}` may not send `HeadBucket` for bucket `{bucket}`, which the operator does before a restore"),
-                    "allow the drill's key `s3:ListBucket` on the whole bucket, without a condition on the prefix",
-                ));
+                let message = format!(
+                    "the key in Secret `{secret}` may not send `HeadBucket` for bucket `{bucket}`, which the operator does before a restore"
+                );
+                let hint = "allow the drill's key `s3:ListBucket` on the whole bucket, without a condition on the prefix";
+                return Err(DrillCause::StorageUnreadable.failure(Fault::Setup, message, hint));
             }
         }
         Ok(())
