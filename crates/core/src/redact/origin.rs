@@ -16,6 +16,7 @@ use super::known_fields::{is_known_field, scalar_text};
 use crate::model::cluster::Cluster;
 use crate::model::helm::UnreadValues;
 use crate::model::object::child_pointer;
+use crate::model::path::RepoPath;
 use crate::model::substitution::Substitution;
 
 const SCHEDULES_POINTER: &str = "/spec/backup/schedule";
@@ -41,6 +42,7 @@ pub(super) struct Setting {
 /// The settings of a cluster as one root has them.
 #[derive(Debug, PartialEq)]
 pub(super) struct DeclaredCluster {
+    pub(super) root: RepoPath,
     pub(super) namespace: Option<String>,
     pub(super) settings: Value,
     declaration: Declaration,
@@ -61,6 +63,7 @@ impl DeclaredCluster {
         let unread_values = UnreadValues::from_source(&cluster.backup_source);
 
         Self {
+            root: cluster.id.root.clone(),
             namespace: cluster.id.namespace.clone(),
             declaration: Declaration::new(settings.clone(), secret_variables, unread_values),
             settings,

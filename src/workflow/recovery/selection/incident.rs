@@ -430,7 +430,7 @@ pub(crate) fn find_failed_servers(
     if servers.len() > 1 && endpoints.len() > 1 && !shares_incident {
         let message = format!(
             "the clusters' storages have different endpoints: `{}`",
-            Vec::from_iter(endpoints.into_values()).join("`, `")
+            endpoints.into_values().collect::<Vec<_>>().join("`, `")
         );
         return Err(refused(message).hint("one run for each endpoint").into());
     }

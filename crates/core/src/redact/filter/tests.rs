@@ -259,6 +259,28 @@ fn a_folder_on_the_target_keeps_the_variables_that_leeward_has_copied() {
 }
 
 #[test]
+fn a_folder_on_the_target_keeps_the_names_from_git() {
+    // The target's bucket, the root and the cluster have these names too.
+    let mut filter = filter_for(
+        &at("https://s3", "${A}/${B}/${C}"),
+        &at("https://s3", "backups/site/db"),
+    );
+    let s3 = at(
+        "https://s3-dr.corp.example",
+        "backups/site/db/backups/site/db",
+    );
+    observe_backup(&mut filter, "spare", &json!({"s3": s3}));
+
+    assert_shown(
+        &mut filter,
+        &[(
+            "s3-dr.corp.example:443/backups/site/db/backups/site/db",
+            "s3-dr.corp.example:443/backups/site/db/${A}/${B}/${C}",
+        )],
+    );
+}
+
+#[test]
 fn an_earlier_value_gets_a_variable_of_its_own() {
     let mut filter = filter_for(
         &at("https://s3", "dumps/${SITE}"),

@@ -1,6 +1,7 @@
 //! Chooses the template of each live setting from its origin.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 
 use serde_json::{Value, json};
 
@@ -13,6 +14,9 @@ use crate::redact::origin::{
 };
 use crate::redact::template;
 
+/// Limits the search for the root of a cluster in a folder, which takes cubic time.
+const MAX_FOLDER_DEPTH: usize = 32;
+
 #[derive(Default)]
 pub(in crate::redact) struct SpellingsBuilder<'a> {
     spellings: Spellings,
@@ -21,6 +25,8 @@ pub(in crate::redact) struct SpellingsBuilder<'a> {
     texts_in_git: BTreeMap<String, String>,
     /// The hosts and folder names that have a value from a Secret, with their template if Git has one.
     folder_templates: BTreeMap<String, Option<String>>,
+    /// `ROOT/NAME` of each cluster, which is a part of its folder on a target.
+    cluster_folders: BTreeSet<String>,
     /// The value of each variable that leeward has named.
     own_variables: BTreeMap<String, String>,
 }
@@ -45,6 +51,9 @@ impl<'a> SpellingsBuilder<'a> {
         self.spellings
             .add_public_name(declared.namespace.as_deref().unwrap_or_default());
         self.add_public(&declared.settings);
+        if let Ok(folder) = declared.root.join(name) {
+            self.cluster_folders.insert(folder.as_str().to_owned());
+        }
     }
 
     /// `comparisons` has the settings of each live object, and their origins.
@@ -144,9 +153,10 @@ impl<'a> SpellingsBuilder<'a> {
         let field = setting.pointer.rsplit('/').next().unwrap_or_default();
         let owner = storage.map_or("cluster", |storage| &storage.name);
         let is_folder = matches!(field, "bucket" | "prefix");
-        let is_in_target = storage.is_some_and(|storage| self.is_in_target(storage));
-        if is_in_target && (is_folder || setting.origin == Origin::Unknown) {
-            return self.spell_target_folder(owner, value);
+        if let Some(target) = storage.and_then(|storage| self.find_target(storage))
+            && (is_folder || setting.origin == Origin::Unknown)
+        {
+            return self.spell_target_folder(target, owner, value);
         }
 
         self.spellings.add_secret_words(value);
@@ -156,22 +166,53 @@ impl<'a> SpellingsBuilder<'a> {
     /// Returns the template of a folder that leeward has chosen on a target, and that Git no longer
     /// has. Its variables are those of the failed storage. Other clusters share its first folders, so
     /// it is never hidden as a whole.
-    fn spell_target_folder(&mut self, owner: &str, folder: &str) -> String {
-        let spell = |name: &str| match self.folder_templates.get(name) {
-            Some(Some(template)) => template.clone(),
-            Some(None) => {
-                self.spellings.add_secret_words(name);
-                self.name_variable(&format!("{owner}_folder"), name)
-            }
-            None => name.to_owned(),
-        };
-        folder.split('/').map(spell).collect::<Vec<_>>().join("/")
+    fn spell_target_folder(&mut self, target: &Storage, owner: &str, folder: &str) -> String {
+        let names: Vec<&str> = folder.split('/').collect();
+        let (bucket, prefix) = target.bucket_and_prefix();
+        let target_length = std::iter::once(bucket.as_str())
+            .chain(prefix.split('/'))
+            .zip(&names)
+            .take_while(|(of_target, name)| of_target == *name)
+            .count();
+        let cluster_folder = self.find_cluster_folder(&names, target_length);
+
+        let mut templates = Vec::new();
+        for (index, &name) in names.iter().enumerate() {
+            // A name from Git stays, even if a Secret has it too.
+            let is_from_git = index < target_length || cluster_folder.contains(&index);
+            templates.push(
+                match self.folder_templates.get(name).filter(|_| !is_from_git) {
+                    Some(Some(template)) => template.clone(),
+                    Some(None) => {
+                        self.spellings.add_secret_words(name);
+                        self.name_variable(&format!("{owner}_folder"), name)
+                    }
+                    None => name.to_owned(),
+                },
+            );
+        }
+        templates.join("/")
     }
 
-    fn is_in_target(&self, storage: &Storage) -> bool {
-        let location = format!("{}/", storage.location().unwrap_or_default());
-        let mut folders = self.targets.iter().filter_map(Storage::location);
-        folders.any(|folder| location.starts_with(&format!("{folder}/")))
+    /// Returns the first place, from `first` on, at which `names` has `ROOT/NAME` of a cluster.
+    fn find_cluster_folder(&self, names: &[&str], first: usize) -> Range<usize> {
+        let length = names.len().min(MAX_FOLDER_DEPTH);
+        (first..length)
+            .flat_map(|start| (start + 1..=length).rev().map(move |end| start..end))
+            .find(|range| {
+                self.cluster_folders
+                    .contains(&names[range.clone()].join("/"))
+            })
+            .unwrap_or_default()
+    }
+
+    /// Returns the target in whose folder `storage` is.
+    fn find_target(&self, storage: &Storage) -> Option<&'a Storage> {
+        let location = format!("{}/", storage.location()?);
+        self.targets.iter().find(|target| {
+            let folder = target.location();
+            folder.is_some_and(|folder| location.starts_with(&format!("{folder}/")))
+        })
     }
 
     /// Numbers the variable if a storage of the same name has another value.

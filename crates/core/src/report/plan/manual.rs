@@ -57,7 +57,7 @@ impl ManualChange {
         };
 
         format!(
-            "Merge this into {document} of {}{location}. Replace the list `schedule`, keep every \
+            "Merge this into {document} of {}{location}. Replace each list as a whole, keep every \
              field that is not shown, and change no other cluster:",
             self.cluster
         )

@@ -33,7 +33,7 @@ pub(super) const LOCAL_FLAGS: [&str; 4] = [
 ];
 
 /// Replaces a hint that cannot be shown whole.
-const LONG_HINT: &str = "too long to show here. Before the merge, `leeward plan` prints it.";
+const LONG_HINT: &str = "too long to show here. Before the merge, `leeward plan` prints it with the `--incident` and `--stage` of this change.";
 
 const MAX_ALERT_ITEMS: usize = 6;
 const MAX_CONSEQUENCE_ITEMS: usize = 3;
