@@ -7,7 +7,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 
-use super::origin::{self, Comparison, DeclaredCluster, storage_settings, to_settings};
+use super::origin::{
+    self, Comparison, DeclaredCluster, list_fields, storage_settings, to_settings,
+};
 use super::spellings::{Spellings, SpellingsBuilder};
 use crate::model::backup::Storage;
 use crate::model::cluster::Cluster;
@@ -24,22 +26,37 @@ pub struct SecretFilter {
     targets: Vec<Storage>,
     /// The contexts of port forwards.
     contexts: BTreeSet<String>,
-    observations: BTreeSet<Observation>,
+    /// By the name and then the namespace of the cluster.
+    observations: BTreeMap<String, BTreeMap<String, BTreeSet<Observation>>>,
     /// Whether a part of the repository could not be read.
     has_unread_root: bool,
     may_have_secrets: bool,
-    /// Built when it is first needed after a change.
-    spellings: Option<Spellings>,
+    /// Created when it is first needed, and again if an origin that it has used turns out wrong.
+    builder: Option<SpellingsBuilder>,
+    /// The observations that `builder` does not have yet. A fleet is often read one cluster at a time,
+    /// so they are added without building the others again.
+    pending: BTreeSet<Observation>,
 }
 
 /// The settings of a live cluster, or those that one of its Backups has recorded.
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 struct Observation {
     namespace: String,
     cluster: String,
     is_backup: bool,
     /// As JSON, which can be ordered.
     settings: String,
+}
+
+impl Observation {
+    fn parse_settings(&self) -> Value {
+        serde_json::from_str(&self.settings).unwrap_or_default()
+    }
+
+    fn values(&self) -> BTreeSet<String> {
+        let fields = list_fields(&self.parse_settings());
+        fields.into_iter().map(|(_, value)| value).collect()
+    }
 }
 
 impl SecretFilter {
@@ -51,9 +68,11 @@ impl SecretFilter {
             return;
         }
 
-        // Each plan declares its clusters again, which must not rebuild the spellings of all.
-        if self.spellings.is_some() && self.changes_origins(name, &declared) {
-            self.spellings = None;
+        if self.builder.is_some() && self.changes_origins(name, &declared) {
+            self.builder = None;
+        }
+        if let Some(builder) = &mut self.builder {
+            builder.add_declared(name, &declared);
         }
         self.may_have_secrets |= declared.may_have_secrets();
         self.declarations
@@ -62,19 +81,21 @@ impl SecretFilter {
             .push(declared);
     }
 
-    /// Returns whether `declared` is the first declaration of its cluster, or explains a live object
-    /// better than the others.
+    /// Returns whether `declared` is the first declaration of a live object, or explains it better
+    /// than the others.
     fn changes_origins(&self, name: &str, declared: &DeclaredCluster) -> bool {
-        let namespace = declared.namespace.as_deref().unwrap_or_default();
         let is_better = |observation: &Observation| {
             let (live, best) = self.compare(observation);
-            declared.compare(&live, self.has_unread_root).distance() < best.distance()
+            let mut others = self.find_declarations(&observation.namespace, name);
+            others.next().is_none()
+                || declared.compare(&live, self.has_unread_root).distance() < best.distance()
         };
 
-        let mut observations = self.observations.iter().filter(|observation| {
-            observation.cluster == name && declared.may_be_in(&observation.namespace)
-        });
-        self.find_declarations(namespace, name).next().is_none() || observations.any(is_better)
+        let by_namespace = self.observations.get(name).into_iter().flatten();
+        by_namespace
+            .filter(|(namespace, _)| declared.may_be_in(namespace))
+            .flat_map(|(_, observations)| observations)
+            .any(is_better)
     }
 
     /// Adds the targets of `leeward.yaml`, whose settings are public.
@@ -95,7 +116,7 @@ impl SecretFilter {
             };
             if entry.bucket.is_some() && !self.targets.contains(&target) {
                 self.targets.push(target);
-                self.spellings = None;
+                self.builder = None;
             }
         }
     }
@@ -104,7 +125,7 @@ impl SecretFilter {
     #[doc(hidden)]
     pub fn declare_context(&mut self, name: &str) {
         if self.contexts.insert(name.to_owned()) {
-            self.spellings = None;
+            self.builder = None;
         }
     }
 
@@ -114,7 +135,7 @@ impl SecretFilter {
         if !self.has_unread_root {
             self.has_unread_root = true;
             self.may_have_secrets = true;
-            self.spellings = None;
+            self.builder = None;
         }
     }
 
@@ -136,15 +157,42 @@ impl SecretFilter {
         };
 
         let to_text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
-        let is_new = self.observations.insert(Observation {
+        let observation = Observation {
             namespace: to_text(&object["metadata"]["namespace"]),
             cluster: to_text(cluster),
             is_backup: kind == BACKUP_KIND,
             settings: settings.to_string(),
-        });
-        if is_new {
-            self.spellings = None;
+        };
+        let by_namespace = self
+            .observations
+            .entry(observation.cluster.clone())
+            .or_default();
+        let of_cluster = by_namespace
+            .entry(observation.namespace.clone())
+            .or_default();
+        if !of_cluster.insert(observation.clone()) {
+            return;
         }
+
+        if !observation.is_backup && self.confirms_added_backup(&observation) {
+            self.builder = None;
+        }
+        self.pending.insert(observation);
+    }
+
+    /// Returns whether `cluster` has a value that the builder knows only from one of its Backups, and
+    /// so has taken for an earlier one.
+    fn confirms_added_backup(&self, cluster: &Observation) -> bool {
+        let Some(builder) = &self.builder else {
+            return false;
+        };
+        let mut new_values = cluster.values();
+        new_values.retain(|value| !builder.is_current_value(value));
+
+        self.observations[&cluster.cluster][&cluster.namespace]
+            .iter()
+            .filter(|other| other.is_backup && !self.pending.contains(other))
+            .any(|backup| !backup.values().is_disjoint(&new_values))
     }
 
     /// Redacts the text of another program, such as a log or a status message.
@@ -172,47 +220,44 @@ impl SecretFilter {
 
     /// Returns the settings of `observation`, and their origins.
     fn compare(&self, observation: &Observation) -> (Value, Comparison) {
-        let live: Value = serde_json::from_str(&observation.settings).unwrap_or_default();
+        let live = observation.parse_settings();
         let declarations = self.find_declarations(&observation.namespace, &observation.cluster);
         let comparison = origin::compare(&live, declarations, self.has_unread_root);
         (live, comparison)
     }
 
-    fn spellings(&mut self) -> Option<&Spellings> {
-        if self.may_have_secrets && self.spellings.is_none() {
-            self.spellings = Some(self.build_spellings());
+    /// Returns the spellings of all that is known, or `None` if no value can be from a Secret.
+    fn spellings(&mut self) -> Option<&mut Spellings> {
+        if !self.may_have_secrets {
+            return None;
         }
-        self.spellings.as_ref()
+
+        let mut builder = self.builder.take().unwrap_or_else(|| self.start_builder());
+        let (backups, clusters): (Vec<_>, Vec<_>) = std::mem::take(&mut self.pending)
+            .into_iter()
+            .partition(|observation| observation.is_backup);
+        let [clusters, backups] = [clusters, backups].map(|observations| {
+            let comparisons = observations
+                .iter()
+                .map(|observation| self.compare(observation));
+            comparisons.collect()
+        });
+        builder.add_comparisons(clusters, backups);
+        Some(self.builder.insert(builder).spellings())
     }
 
-    fn build_spellings(&self) -> Spellings {
+    /// Returns a builder that knows Git, and makes all observations pending.
+    fn start_builder(&mut self) -> SpellingsBuilder {
+        let by_namespace = self.observations.values().flat_map(BTreeMap::values);
+        self.pending = by_namespace.flatten().cloned().collect();
+
         let mut builder = SpellingsBuilder::new(&self.targets, &self.contexts);
         for (name, namesakes) in &self.declarations {
             for declared in namesakes {
                 builder.add_declared(name, declared);
             }
         }
-
-        let (backups, clusters): (Vec<_>, Vec<_>) = self
-            .observations
-            .iter()
-            .partition(|observation| observation.is_backup);
-        let mut comparisons: Vec<_> = clusters
-            .into_iter()
-            .map(|cluster| self.compare(cluster))
-            .collect();
-        let settings = comparisons
-            .iter()
-            .flat_map(|(_, comparison)| &comparison.settings);
-        let current_values: BTreeSet<String> =
-            settings.map(|setting| setting.value.clone()).collect();
-
-        for backup in backups {
-            let (live, mut comparison) = self.compare(backup);
-            comparison.mark_earlier_values(&current_values);
-            comparisons.push((live, comparison));
-        }
-        builder.build(&comparisons)
+        builder
     }
 }
 

@@ -71,6 +71,39 @@ fn learns_the_values_in_either_order() {
 }
 
 #[test]
+fn a_lookup_between_two_reads_changes_no_later_result() {
+    let backup = json!({"s3": at("https://s3", "dumps/prod-eu")});
+    let steps: [&dyn Fn(&mut SecretFilter); 3] = [
+        &|filter| declare(filter, &at("https://s3", "dumps/${SITE}"), "Secret"),
+        &|filter| filter.observe(PXC_KIND, &manifest(&at("https://s3", "dumps/prod-eu"))),
+        &|filter| observe_backup(filter, "main", &backup),
+    ];
+
+    for order in [
+        [0, 1, 2],
+        [0, 2, 1],
+        [1, 0, 2],
+        [1, 2, 0],
+        [2, 0, 1],
+        [2, 1, 0],
+    ] {
+        let mut filter = SecretFilter::default();
+        filter.declare_unread_root();
+        for index in order {
+            steps[index](&mut filter);
+            filter.redact("dumps/prod-eu");
+        }
+
+        assert_eq!(
+            filter.redact("no dumps/prod-eu"),
+            "no dumps/${SITE}",
+            "{order:?}"
+        );
+        assert_shown(&mut filter, &[("dumps/prod-eu", "dumps/${SITE}")]);
+    }
+}
+
+#[test]
 fn every_form_of_an_address_has_the_spelling_of_git() {
     let mut filter = filter_for(
         &at("https://s3.${DOMAIN}", "dumps-${ACCOUNT}/db"),

@@ -18,9 +18,11 @@ use crate::redact::template;
 const MAX_FOLDER_DEPTH: usize = 32;
 
 #[derive(Default)]
-pub(in crate::redact) struct SpellingsBuilder<'a> {
+pub(in crate::redact) struct SpellingsBuilder {
     spellings: Spellings,
-    targets: &'a [Storage],
+    targets: Vec<Storage>,
+    /// The settings of the live clusters.
+    current_values: BTreeSet<String>,
     /// The text that Git has for each value of a setting.
     texts_in_git: BTreeMap<String, String>,
     /// The hosts and folder names that have a value from a Secret, with their template if Git has one.
@@ -31,10 +33,10 @@ pub(in crate::redact) struct SpellingsBuilder<'a> {
     own_variables: BTreeMap<String, String>,
 }
 
-impl<'a> SpellingsBuilder<'a> {
-    pub(in crate::redact) fn new(targets: &'a [Storage], contexts: &BTreeSet<String>) -> Self {
+impl SpellingsBuilder {
+    pub(in crate::redact) fn new(targets: &[Storage], contexts: &BTreeSet<String>) -> Self {
         let mut builder = Self {
-            targets,
+            targets: targets.to_vec(),
             ..Self::default()
         };
         for context in contexts {
@@ -56,15 +58,36 @@ impl<'a> SpellingsBuilder<'a> {
         }
     }
 
-    /// `comparisons` has the settings of each live object, and their origins.
-    pub(in crate::redact) fn build(mut self, comparisons: &[(Value, Comparison)]) -> Spellings {
-        for (_, comparison) in comparisons {
+    /// Adds the settings of live clusters and of Backups, each with their origins.
+    pub(in crate::redact) fn add_comparisons(
+        &mut self,
+        clusters: Vec<(Value, Comparison)>,
+        mut backups: Vec<(Value, Comparison)>,
+    ) {
+        let settings = clusters
+            .iter()
+            .flat_map(|(_, comparison)| &comparison.settings);
+        self.current_values
+            .extend(settings.map(|setting| setting.value.clone()));
+        for (_, comparison) in &mut backups {
+            comparison.mark_earlier_values(&self.current_values);
+        }
+
+        let comparisons = || clusters.iter().chain(&backups);
+        for (_, comparison) in comparisons() {
             self.add_references(comparison);
         }
-        for (live, comparison) in comparisons {
+        for (live, comparison) in comparisons() {
             self.add_live(live, &comparison.settings);
         }
-        self.spellings
+    }
+
+    pub(in crate::redact) fn is_current_value(&self, value: &str) -> bool {
+        self.current_values.contains(value)
+    }
+
+    pub(in crate::redact) fn spellings(&mut self) -> &mut Spellings {
+        &mut self.spellings
     }
 
     fn add_public(&mut self, settings: &Value) {
@@ -156,7 +179,7 @@ impl<'a> SpellingsBuilder<'a> {
         if let Some(target) = storage.and_then(|storage| self.find_target(storage))
             && (is_folder || setting.origin == Origin::Unknown)
         {
-            return self.spell_target_folder(target, owner, value);
+            return self.spell_target_folder(&target.clone(), owner, value);
         }
 
         self.spellings.add_secret_words(value);
@@ -207,7 +230,7 @@ impl<'a> SpellingsBuilder<'a> {
     }
 
     /// Returns the target in whose folder `storage` is.
-    fn find_target(&self, storage: &Storage) -> Option<&'a Storage> {
+    fn find_target(&self, storage: &Storage) -> Option<&Storage> {
         let location = format!("{}/", storage.location()?);
         self.targets.iter().find(|target| {
             let folder = target.location();

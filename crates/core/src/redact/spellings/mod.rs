@@ -9,7 +9,6 @@ mod forms;
 mod quoted;
 
 use std::collections::BTreeMap;
-use std::sync::OnceLock;
 
 use super::REDACTED;
 use crate::model::location::canonical_endpoint;
@@ -21,7 +20,7 @@ use quoted::Finder;
 pub(super) struct Spellings {
     /// By the text of the form.
     forms: BTreeMap<String, Vec<Spelling>>,
-    finder: OnceLock<Finder>,
+    finder: Finder,
 }
 
 #[derive(PartialEq)]
@@ -78,6 +77,9 @@ impl Spellings {
     fn insert(&mut self, form: &str, spelling: Spelling) {
         let spellings = self.forms.entry(form.to_owned()).or_default();
         if !form.is_empty() && !spellings.contains(&spelling) {
+            if spellings.is_empty() {
+                self.finder.add(form);
+            }
             spellings.push(spelling);
         }
     }
