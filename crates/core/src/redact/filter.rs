@@ -240,9 +240,9 @@ impl SecretFilter {
             let comparisons = observations
                 .iter()
                 .map(|observation| self.compare(observation));
-            comparisons.collect()
+            comparisons.collect::<Vec<_>>()
         });
-        builder.add_comparisons(clusters, backups);
+        builder.add_comparisons(&clusters, backups);
         Some(self.builder.insert(builder).spellings())
     }
 

@@ -61,7 +61,7 @@ impl SpellingsBuilder {
     /// Adds the settings of live clusters and of Backups, each with their origins.
     pub(in crate::redact) fn add_comparisons(
         &mut self,
-        clusters: Vec<(Value, Comparison)>,
+        clusters: &[(Value, Comparison)],
         mut backups: Vec<(Value, Comparison)>,
     ) {
         let settings = clusters
