@@ -4,12 +4,14 @@
 //! expression breaks the operator. Two backups that start in the same second can destroy each other
 //! (docs/internals/operator.md 12.2).
 
+mod error;
 mod field;
 
 use jiff::civil::{Date, DateTime, date};
 use jiff::tz::{AmbiguousOffset, TimeZone};
 use jiff::{Timestamp, ToSpan as _};
 
+pub(crate) use error::CronError;
 use field::CronField;
 
 /// The "Predefined schedules" of robfig/cron v3.
@@ -63,28 +65,35 @@ impl Cron {
     /// Parses an expression, or returns `None` if it is invalid or has an unknown time zone. The
     /// default zone is UTC, as in the operator's container.
     pub fn parse(expression: &str) -> Option<Self> {
-        let (zone, fields) = split_zone_prefix(expression)?;
-        let time_zone = zone.map_or(Some(TimeZone::UTC), find_time_zone)?;
+        Self::try_parse(expression).ok()
+    }
+
+    /// Like [`Self::parse`], but names the part that is invalid.
+    pub(crate) fn try_parse(expression: &str) -> Result<Self, CronError> {
+        let (zone, fields) = split_zone_prefix(expression).ok_or(CronError::FieldCount)?;
+        let time_zone = zone
+            .map_or(Some(TimeZone::UTC), find_time_zone)
+            .ok_or(CronError::TimeZone)?;
         let fields = if fields.starts_with('@') {
             PREDEFINED
                 .iter()
                 .find(|(name, _)| *name == fields)
-                .map(|(_, expression)| *expression)?
+                .map(|(_, expression)| *expression)
+                .ok_or(CronError::Descriptor)?
         } else {
             fields
         };
 
-        let [minute, hour, day, month, weekday] = fields
-            .split_whitespace()
-            .collect::<Vec<_>>()
-            .try_into()
-            .ok()?;
-        Some(Self {
-            minute: CronField::parse(minute, 0..=59, NO_NAMES)?,
-            hour: CronField::parse(hour, 0..=23, NO_NAMES)?,
-            day: CronField::parse(day, 1..=31, NO_NAMES)?,
-            month: CronField::parse(month, 1..=12, MONTHS)?,
-            weekday: CronField::parse(weekday, 0..=6, WEEKDAYS)?,
+        let fields: Vec<&str> = fields.split_whitespace().collect();
+        let [minute, hour, day, month, weekday] = fields[..] else {
+            return Err(CronError::FieldCount);
+        };
+        Ok(Self {
+            minute: CronField::parse(minute, 0..=59, NO_NAMES).ok_or(CronError::Minute)?,
+            hour: CronField::parse(hour, 0..=23, NO_NAMES).ok_or(CronError::Hour)?,
+            day: CronField::parse(day, 1..=31, NO_NAMES).ok_or(CronError::Day)?,
+            month: CronField::parse(month, 1..=12, MONTHS).ok_or(CronError::Month)?,
+            weekday: CronField::parse(weekday, 0..=6, WEEKDAYS).ok_or(CronError::Weekday)?,
             zone: zone.map(str::to_owned),
             time_zone,
         })

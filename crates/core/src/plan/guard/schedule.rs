@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use super::GuardContext;
 use crate::model::backup::{BackupSpec, Schedule};
-use crate::model::cron::{CronHazard, find_hazard};
+use crate::model::cron::{Cron, CronError, CronHazard, find_hazard};
 use crate::model::finding::{Finding, Level, ids};
 use crate::model::incident::{Action, Stage};
 use crate::model::version::{Quirk, VersionRules};
@@ -101,16 +101,21 @@ pub(super) fn backup_name_prefix(name: &str) -> String {
 /// Warns about a cron expression that the operator cannot run. leeward never changes these
 /// expressions.
 pub(crate) fn check_cron(schedule: &Schedule, rules: VersionRules) -> Option<Finding> {
-    let reason = match find_hazard(&schedule.cron)? {
+    let (reason, hint) = match find_hazard(&schedule.cron)? {
         CronHazard::Every if !rules.has_quirk(Quirk::PanicsOnEvery) => return None,
-        CronHazard::Every => {
-            "`@every` crashes the operator's reconcile: later schedules do not run and nothing is pruned, although the cluster shows ready"
-        }
+        CronHazard::Every => (
+            "`@every` crashes the operator's reconcile: later schedules do not run and nothing is pruned, although the cluster shows ready".to_owned(),
+            CronError::FieldCount.hint(),
+        ),
         // The operator puts the first characters of the cron's checksum into each backup's name.
-        CronHazard::ShortChecksum => {
-            "its checksum is too short, which crashes the operator at the next run"
+        CronHazard::ShortChecksum => (
+            "its checksum is too short, which crashes the operator at the next run".to_owned(),
+            "change a minute of the cron in the base",
+        ),
+        CronHazard::Unreadable => {
+            let error = Cron::try_parse(&schedule.cron).err()?;
+            (error.to_string(), error.hint())
         }
-        CronHazard::Unreadable => "the operator cannot parse it as five fields",
     };
 
     let message = format!(
@@ -118,7 +123,7 @@ pub(crate) fn check_cron(schedule: &Schedule, rules: VersionRules) -> Option<Fin
         Resolved::new(&schedule.cron),
         schedule.name
     );
-    Some(Finding::warn(ids::CRON_HAZARD, message).hint("change a minute of the cron in the base"))
+    Some(Finding::warn(ids::CRON_HAZARD, message).hint(hint))
 }
 
 /// States that retention no longer applies to the existing backups of renamed schedules.

@@ -168,7 +168,7 @@ fn warns_about_crons_that_break_the_operator() {
             "warn: cron `@every 1h` of schedule `daily-inc1`: `@every` crashes the operator's \
              reconcile: later schedules do not run and nothing is pruned, although the cluster \
              shows ready\n  \
-             hint: change a minute of the cron in the base",
+             hint: write minute, hour, day, month and weekday, such as `0 3 * * *`",
         ),
         (
             "54 9 * * 5",
@@ -178,9 +178,14 @@ fn warns_about_crons_that_break_the_operator() {
         ),
         (
             "0 0 0 * * *",
-            "warn: cron `0 0 0 * * *` of schedule `daily-inc1`: the operator cannot parse it \
-             as five fields\n  \
-             hint: change a minute of the cron in the base",
+            "warn: cron `0 0 0 * * *` of schedule `daily-inc1`: it does not have five fields\n  \
+             hint: write minute, hour, day, month and weekday, such as `0 3 * * *`",
+        ),
+        (
+            "0 3 * * 7",
+            "warn: cron `0 3 * * 7` of schedule `daily-inc1`: the operator does not accept its \
+             weekday\n  \
+             hint: use 0 to 6, or `sun` to `sat`, in the last field: Sunday is `0`",
         ),
     ] {
         PlanCase::failover()
