@@ -4,6 +4,7 @@
 //! A condition that only the API server could confirm is reported as not checked.
 
 mod cluster;
+mod dropped_fields;
 mod encryption;
 pub(super) mod installations;
 pub(super) mod integrity;
@@ -90,6 +91,7 @@ pub(super) fn check_conflicts(
 pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
     let guards = [
         storage::check,
+        dropped_fields::check,
         encryption::check,
         volume::check,
         schedule::check,

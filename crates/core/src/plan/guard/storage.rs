@@ -152,7 +152,11 @@ fn check_storage(context: &GuardContext, storage: &Storage) -> Vec<Finding> {
         let message = format!(
             "storage name `{name}` is not a DNS label, which the names and labels of backups need"
         );
-        add(ids::STORAGE_NAME, message, "rename the entry".to_owned());
+        add(
+            ids::STORAGE_NAME,
+            message,
+            "rename the entry, and each `storageName` that refers to it".to_owned(),
+        );
     }
 
     if storage.kind() == "s3"

@@ -472,3 +472,33 @@ fn refuses_point_in_time_recovery_without_a_storage() {
     assert_eq!(plan.findings[0].id, "storage-dangling");
     assert!(plan.is_refused());
 }
+
+#[test]
+fn names_each_field_that_the_new_storage_does_not_get() {
+    PlanCase::failover().assert_findings("field-dropped", "");
+    PlanCase::failover()
+        .patch_manifest(
+            "storages: {minio-a: {resources: {limits: {cpu: 1}}, s3: {checksumAlgorithm: MD5}}}",
+        )
+        .assert_findings(
+            "field-dropped",
+            "note: storage `minio-b` does not get `checksumAlgorithm` of `minio-a`",
+        );
+}
+
+#[test]
+fn warns_if_a_dropped_field_is_unknown() {
+    let patch = "storages: {minio-a: {encryptionKeySecret: {name: key}, s3: {sse: kms}}}";
+    for case in [PlanCase::failover(), PlanCase::listed(), PlanCase::buffer()] {
+        let findings = case.patch_manifest(patch).findings("field-dropped");
+
+        assert!(
+            findings.starts_with("warn: ")
+                && findings.contains("`encryptionKeySecret`, `sse` of `minio-a`"),
+            "{findings}"
+        );
+    }
+    PlanCase::rotate(Some("new-keys"))
+        .patch_manifest(patch)
+        .assert_findings("field-dropped", "");
+}

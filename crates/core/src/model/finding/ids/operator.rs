@@ -14,8 +14,9 @@ findings! {
     }
 
     FIELD_DROPPED = "field-dropped" {
-        meaning: "The operator ignores a field of the storage or of `pitr`.",
-        action: "Leave the field out, or upgrade.",
+        meaning: "The operator ignores a field of the storage or of `pitr`, or a new storage does not \
+            get a field of the old one.",
+        action: "Leave an ignored field out, or upgrade. To keep a field, define the new storage yourself.",
     }
 
     IMAGE_MISMATCH = "image-mismatch" {
