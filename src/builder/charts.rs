@@ -1,4 +1,4 @@
-//! Prepares the copy of a root for `kustomize build --enable-helm`.
+//! Prepares the copy of a root for `kustomize build --enable-helm`, or for a build without its charts.
 //!
 //! kustomize passes the fields of `helmCharts` to Helm unchecked, and they may come from a pull
 //! request. So this module refuses those that could run a program or leave the repository. It also
@@ -20,7 +20,7 @@ use crate::discovery::kustomization::{KUSTOMIZATION_FILE_NAMES, find_in_folder};
 use crate::discovery::{FOLDER_FIELDS, read_build_input, resolve};
 use crate::failure::{Failure, external, refused};
 use crate::kustomize::encoding;
-use crate::kustomize::files::{Entry, Files};
+use crate::kustomize::files::{Entry, Files, Patched};
 use crate::model::path::RepoPath;
 use crate::model::yaml;
 use crate::process::ExitReason;
@@ -170,6 +170,27 @@ pub(crate) fn list_chart_entries<'a>(
         .filter_map(read_entries)
         .flatten()
         .collect()
+}
+
+/// Returns the files with no `helmCharts` in the kustomizations that `root` loads. Returns `None` if
+/// there are none, or if a kustomization cannot be read, which its build reports.
+pub(super) fn without_charts<'a>(files: &'a dyn Files, root: &RepoPath) -> Option<Patched<'a>> {
+    let mut changes = BTreeMap::new();
+    for (file, mut fields) in read_kustomizations(files, root).ok()? {
+        if fields.remove("helmCharts").is_some() {
+            fields.remove("helmGlobals");
+            // kustomize rejects a file without fields.
+            fields
+                .entry("resources")
+                .or_insert(Value::Array(Vec::new()));
+            let bytes = Value::Object(fields).to_string().into_bytes();
+            changes.insert(file.as_str().to_owned(), Some(bytes));
+        }
+    }
+    (!changes.is_empty()).then_some(Patched {
+        base: files,
+        changes,
+    })
 }
 
 /// Returns the fields of each kustomization that a build of `root` loads, by file.

@@ -45,6 +45,8 @@ pub use folder::LocalFiles;
 
 const DEFAULT_TIMEOUT: Duration = Duration::from_mins(1);
 const INSTALL_HINT: &str = "install `kustomize` or `kubectl`";
+const OWN_FOLDER_HINT: &str =
+    "if the kustomization changes objects of a chart, give the cluster a folder of its own";
 
 /// Selects the kustomize implementation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, clap::ValueEnum, serde::Serialize)]
@@ -74,6 +76,8 @@ pub struct Builder {
     program: Arc<OnceLock<Option<KustomizeProgram>>>,
     /// Empty unless the command renders `helmCharts`.
     charts: Arc<OnceLock<ChartRenderer>>,
+    /// Whether a root with a cluster may be built without the `helmCharts` that are not rendered.
+    may_omit_charts: bool,
     /// `None` if remote bases and remote files are not fetched.
     /// A source only caches finished fetches, so a panic cannot leave it inconsistent.
     remotes: AssertUnwindSafe<Option<Arc<dyn RemoteSource>>>,
@@ -92,6 +96,8 @@ struct Usage {
     implementations: BTreeSet<String>,
     /// The features in the built roots that kustomize versions treat differently.
     version_dependent_features: BTreeSet<&'static str>,
+    /// The roots that were built without their `helmCharts`.
+    roots_without_charts: BTreeSet<RepoPath>,
 }
 
 impl Builder {
@@ -104,6 +110,7 @@ impl Builder {
             local_folder: None,
             program: Arc::default(),
             charts: Arc::default(),
+            may_omit_charts: false,
             remotes: AssertUnwindSafe(None),
             cache: Arc::default(),
             usage: Mutex::default(),
@@ -145,7 +152,28 @@ impl Builder {
         });
     }
 
-    /// Only plans build a part of a root, and they never change one that has charts.
+    /// Sets whether a root may be built without its `helmCharts`, if its other resources have a cluster.
+    #[must_use]
+    pub(crate) fn with_optional_charts(mut self, may_omit_charts: bool) -> Self {
+        self.may_omit_charts = may_omit_charts;
+        self
+    }
+
+    /// Returns a fork that renders `helmCharts`, without affecting this builder.
+    pub(crate) fn fork_with_charts(&self, repositories: BTreeSet<String>) -> Self {
+        let fork = Self {
+            charts: Arc::default(),
+            ..self.fork_for_same_commit()
+        };
+        fork.enable_helm_charts(repositories);
+        fork
+    }
+
+    pub(crate) fn has_omitted_charts(&self, root: &RepoPath) -> bool {
+        self.usage().roots_without_charts.contains(root)
+    }
+
+    /// Only plans build a part of a root, and they leave out its charts.
     fn chart_renderer(&self, task: &BuildTask) -> Option<&ChartRenderer> {
         self.charts.get().filter(|_| task.extent == Extent::Whole)
     }
@@ -159,6 +187,7 @@ impl Builder {
             remotes: AssertUnwindSafe(self.remotes.clone()),
             cache: Arc::clone(&self.cache),
             charts: Arc::clone(&self.charts),
+            may_omit_charts: self.may_omit_charts,
             program: Arc::clone(&self.program),
             ..Self::new(self.choice, self.search_path.as_deref())
         }
@@ -180,6 +209,9 @@ impl Builder {
         usage
             .version_dependent_features
             .extend(added.version_dependent_features);
+        usage
+            .roots_without_charts
+            .extend(added.roots_without_charts);
         if let Some(version) = other.version.get() {
             self.version.get_or_init(|| *version);
         }
@@ -289,6 +321,33 @@ impl Builder {
 
     /// Builds without network access, so it fails at the first remote.
     fn build_local(&self, task: &BuildTask) -> anyhow::Result<BuildOutput> {
+        let result = self.build_as_chosen(task);
+        if result.is_ok() || !self.may_omit_charts || self.charts.get().is_some() {
+            return result;
+        }
+        let Some(files) = charts::without_charts(task.files, task.root) else {
+            return result;
+        };
+
+        match self.build_as_chosen(&BuildTask {
+            files: &files,
+            ..*task
+        }) {
+            Ok(built) if built.objects.iter().any(|built| built.object.is_cluster()) => {
+                self.usage().roots_without_charts.insert(task.root.clone());
+                Ok(built)
+            }
+            // Any cluster comes from a chart.
+            Ok(_) => result,
+            Err(error) => {
+                let mut failure = to_failure(&error);
+                failure.message = format!("without its `helmCharts`, {}", failure.message);
+                Err(failure.hint(OWN_FOLDER_HINT).into())
+            }
+        }
+    }
+
+    fn build_as_chosen(&self, task: &BuildTask) -> anyhow::Result<BuildOutput> {
         match self.choice {
             BuilderChoice::Auto => self.build_with_fallback(task),
             BuilderChoice::Builtin => self

@@ -30,7 +30,7 @@ pub(crate) enum UnreadReason {
     Repository(Failure),
     /// The clusters of a site could not be listed.
     Site(Failure),
-    /// The root does not build and uses `helmCharts`, which leeward does not render.
+    /// The root uses `helmCharts`. Without them, it has no cluster or does not build.
     HelmCharts(Failure),
     /// Nothing suggests that the root has a cluster, but one of its remotes could not be fetched.
     Remote(Failure),

@@ -74,7 +74,10 @@ impl Workspace {
         let remotes = BaseRemotes::new(Arc::clone(&fetcher), repository.base.clone());
         let workspace = Self {
             repository: shared,
-            builder: build.create_builder().with_remotes(Arc::new(remotes)),
+            builder: build
+                .create_builder()
+                .with_remotes(Arc::new(remotes))
+                .with_optional_charts(true),
             fetcher: Some(fetcher),
             sites: Sites::default(),
             probes: Arc::default(),
@@ -157,17 +160,9 @@ impl Workspace {
     }
 
     /// Lets all builds render `helmCharts`. Call it before the first one.
-    ///
-    /// Charts are downloaded only from the repositories that the base names, so that a pull request
-    /// cannot choose a server.
     pub(crate) fn enable_helm_charts(&self) -> anyhow::Result<()> {
-        let charts = self.base()?.helm_charts()?;
-        let repositories = charts
-            .iter()
-            .filter_map(|chart| chart["repo"].as_str())
-            .filter(|repository| !repository.is_empty())
-            .map(str::to_owned);
-        self.builder.enable_helm_charts(repositories.collect());
+        self.builder
+            .enable_helm_charts(self.base()?.chart_repositories()?);
         Ok(())
     }
 

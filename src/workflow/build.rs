@@ -51,7 +51,7 @@ fn build_revision(
     let root =
         RepoPath::parse(to_utf8(request.folder)?).with_context(|| error_context(request.folder))?;
 
-    let builder = workspace.builder();
+    let builder = workspace.builder().with_optional_charts(false);
     let built = (builder.build(&tree, &root, request.restrictor, Extent::Whole))
         .map_err(|error| suggest_restrictor(error, &tree, &root, request, &builder))?;
     Ok(BuildReport {

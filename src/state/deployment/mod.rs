@@ -13,6 +13,7 @@ mod roots;
 mod unread;
 
 use std::borrow::Cow;
+use std::collections::BTreeSet;
 use std::sync::{Arc, OnceLock};
 
 use super::config::read_committed_config;
@@ -114,6 +115,17 @@ impl Deployment {
     pub(crate) fn helm_charts(&self) -> anyhow::Result<Vec<serde_json::Value>> {
         let paths = self.paths()?.iter().map(|(path, _)| path.as_str());
         Ok(list_chart_entries(&self.tree()?, paths))
+    }
+
+    /// Returns the addresses in `helmCharts`. Charts are downloaded only from those of the base, so that a
+    /// pull request cannot choose a server.
+    pub(crate) fn chart_repositories(&self) -> anyhow::Result<BTreeSet<String>> {
+        let charts = self.helm_charts()?;
+        let repositories = charts.iter().filter_map(|chart| chart["repo"].as_str());
+        Ok(repositories
+            .filter(|repository| !repository.is_empty())
+            .map(str::to_owned)
+            .collect())
     }
 
     /// Returns `leeward.yaml`, or the defaults if the commit has none.

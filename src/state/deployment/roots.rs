@@ -95,7 +95,7 @@ pub(super) fn build_deployed_root(
     build_manifests(files, root, &manifest_files, builder)
 }
 
-/// Returns whether a root uses kustomize's `helmCharts`, which only `preview` and `rbac` render.
+/// Returns whether a root uses kustomize's `helmCharts`.
 pub(crate) fn uses_helm_charts(
     files: &dyn Files,
     paths: &[(String, Entry)],

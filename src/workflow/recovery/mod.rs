@@ -53,6 +53,7 @@ use base::without_incident::BaseWithoutIncident;
 use base::{BuiltRoot, PlanContext};
 use checks::assumptions::{note_unread_roots, warn_assumed_storage, warn_unset_variables};
 use checks::branch::{BranchHead, list_branch_heads};
+use checks::charts::prove_with_charts;
 use checks::installations::add_installation_findings;
 use checks::left_behind::find_left_behind;
 use checks::neighbours::Neighbours;
@@ -277,6 +278,7 @@ fn plan_stage(
     let mut proven = None;
     if !plan.is_refused() {
         let mut proof = prove_plan(&state, &tree, &without_incident, &mut plan)?;
+        findings.extend(prove_with_charts(&state, &plan, &proof.changes.changes)?);
         new_key::add_files(&state, deployment, &incident, key, &mut proof.changes)?;
         findings.extend(proof.findings);
         neighbours = proof.neighbours;

@@ -393,7 +393,7 @@ impl SetupState<'_> {
         if self.pipeline.is_some() {
             sentences.push("For `helmCharts`, the preview job and `leeward rbac` need `helm`, and `kustomize` or `kubectl`. If the runner lacks them, list them in the job's LEEWARD_PROGRAMS.");
         }
-        sentences.push("Keep clusters out of folders with `helmCharts`: there, `advance` and `check` only watch them, and open no pull request.");
+        sentences.push("If a cluster comes from `helmCharts`, or its kustomization does not build without them, `advance` and `check` only watch it, and open no pull request.");
         self.has_helm_charts.then(|| step(sentences.join(" "), []))
     }
 

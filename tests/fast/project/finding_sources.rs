@@ -28,6 +28,7 @@ const ABOUT_READING: &[&str] = &[
     "workflow/recovery/base/root.rs",
     "workflow/recovery/base/stale_overlay.rs",
     "workflow/recovery/checks/assumptions.rs",
+    "workflow/recovery/checks/charts.rs",
     "workflow/recovery/checks/neighbours.rs",
     "workflow/recovery/evidence/leftover_binlogs.rs",
     "workflow/recovery/manual/survey.rs",

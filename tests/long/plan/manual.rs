@@ -103,10 +103,11 @@ fn a_pasted_failover_can_be_resumed_and_failed_back() {
 
 #[test]
 fn every_repository_leads_to_a_block() {
+    // The kustomization does not build without its chart.
     let charts = [
         (
             "kustomization.yaml",
-            "resources: [db.yaml]\nhelmCharts: [{name: cache}]\n",
+            "resources: [db.yaml]\nhelmCharts: [{name: cache}]\nreplicas: [{name: cache, count: 2}]\n",
         ),
         ("db.yaml", crate::support::two_sites::CLUSTER),
     ];

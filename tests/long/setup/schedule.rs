@@ -298,7 +298,7 @@ fn a_failed_job_of_the_cronjob_expires_after_the_next_run() {
 fn names_what_charts_and_new_keys_need() {
     for (flags, needs) in [
         ("--ci github", ["LEEWARD_MINIO_ADMINS", "need `helm`"]),
-        ("--cronjob leeward:1", ["minio-admins", "only watch them"]),
+        ("--cronjob leeward:1", ["minio-admins", "only watch it"]),
     ] {
         let repo = repo_on("github.com");
         let before = init(&repo, flags);

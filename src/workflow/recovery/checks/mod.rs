@@ -3,6 +3,7 @@
 
 pub(super) mod assumptions;
 pub(super) mod branch;
+pub(super) mod charts;
 pub(super) mod installations;
 pub(super) mod left_behind;
 pub(super) mod neighbours;

@@ -29,7 +29,7 @@ const QUOTED: [&str; 3] = [
 const MAX_QUOTED: usize = 3;
 
 /// The ids of findings about skipped checks, each with its phrase.
-const SKIPPED: [(&str, &str); 10] = [
+const SKIPPED: [(&str, &str); 11] = [
     (ids::SECRET_DECLARED, "whether the Secret exists"),
     (ids::NOT_CHECKED, "running backups and restores"),
     (
@@ -50,6 +50,10 @@ const SKIPPED: [(&str, &str); 10] = [
         "that the feature gate `XtrabackupSidecar` is off",
     ),
     (ids::BUCKET_LIFECYCLE, "lifecycle rules of the bucket"),
+    (
+        ids::CHARTS_NOT_BUILT,
+        "the build with the folder's `helmCharts`",
+    ),
     (ids::CLUSTERS_UNREAD, "clusters of other folders"),
     (ids::VERSION_ASSUMED, "the operator's version"),
 ];

@@ -13,6 +13,11 @@ findings! {
         action: "Install kustomize 5.8.1.",
     }
 
+    CHARTS_NOT_BUILT = "charts-not-built" {
+        meaning: "The change was proven only without the folder's `helmCharts`.",
+        action: "Install `helm`, and `kustomize` or `kubectl`, or read the preview of the pull request.",
+    }
+
     CLUSTER_LEFT_BEHIND = "cluster-left-behind" {
         meaning: "A cluster outside the plan still backs up to the old endpoint, or may do so.",
         action: "Select it with `--cluster ROOT:NAMESPACE/NAME`, [name its values \
