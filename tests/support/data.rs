@@ -19,6 +19,10 @@
 //! - `kustomize-newer`: kustomize 5.5.0, 5.6.0, 5.7.1, 5.8.1 and 5.8.2 on 13 small kustomizations.
 //! - `reports`, `more-reports`: 52 logs rebuilt or inferred from public bug reports, and three
 //!   constructed ones.
+//! - `recent-reports`: five more such logs.
+//! - `recordings`: logs and uploads of the operator's backup script, and of XtraBackup 2.4.20, against
+//!   MinIO. Its README says which programs were real.
+//! - `more-layouts`: constructed repositories.
 //! - `masks`: constructed repositories and live objects, whose secrets are made up.
 //! - `pasted`, `secrets-and-text/pasted-table`: constructed output of `kubectl`.
 //!
@@ -36,6 +40,7 @@
 //!   `expected-VERSION.refused`.
 //! - `reports`: the files that `tests/fixtures/reports/shared.tsv` lists.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 /// Returns the data folder, which may not exist.
@@ -76,6 +81,15 @@ pub(crate) fn kustomize_corpus(name: &str) -> PathBuf {
         folder.display()
     );
     folder
+}
+
+/// Reads a table of tab-separated values, and returns the cells of each row by the name of their column.
+pub(crate) fn read_table(path: &Path) -> Vec<BTreeMap<String, String>> {
+    let text = std::fs::read_to_string(path).expect("the table is readable");
+    let mut rows = text.lines().map(|row| row.split('\t').map(str::to_owned));
+    let columns: Vec<String> = rows.next().expect("the table has a header").collect();
+    rows.map(|row| columns.iter().cloned().zip(row).collect())
+        .collect()
 }
 
 #[expect(

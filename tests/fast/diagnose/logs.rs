@@ -23,7 +23,7 @@ fn the_report_shows_the_cause_the_log_line_and_the_next_command() {
 
     assert_eq!((run.code, run.stderr.as_str()), (0, ""));
     insta::assert_snapshot!(run.stdout, @r#"
-    AccessKeyUnknown: the access key is unknown to the storage, or disabled (certain)
+    AccessKeyUnknown: the access key is unknown to the storage, or disabled (likely)
       job       not shown by the text
       where     ListObjectsV2
       evidence  pod.log:2
@@ -40,7 +40,7 @@ fn the_report_shows_the_cause_the_log_line_and_the_next_command() {
     ## AccessKeyUnknown
 
     ```text
-    AccessKeyUnknown: the access key is unknown to the storage, or disabled (certain)
+    AccessKeyUnknown: the access key is unknown to the storage, or disabled (likely)
       job       not shown by the text
       where     ListObjectsV2
       evidence  pod.log:2
@@ -55,7 +55,7 @@ fn the_report_shows_the_cause_the_log_line_and_the_next_command() {
     <details><summary>Details</summary>
 
     ```text
-    AccessKeyUnknown: the access key is unknown to the storage, or disabled (certain)
+    AccessKeyUnknown: the access key is unknown to the storage, or disabled (likely)
       job       not shown by the text
       where     ListObjectsV2
       evidence  pod.log:2
@@ -81,7 +81,7 @@ fn the_json_report_has_all_fields_that_its_schema_requires() {
     assert_eq!(field("version"), 1);
     assert_eq!(field("kind"), "Diagnosis");
     assert_eq!(field("cause"), "AccessKeyUnknown");
-    assert_eq!(field("confidence"), "certain");
+    assert_eq!(field("confidence"), "likely");
     assert_eq!(field("calls_for"), "rotate");
     assert_eq!(field("side"), "storage");
     assert_eq!(report["evidence"][0]["source"], "pod.log");

@@ -101,6 +101,6 @@ fn an_unknown_host_is_blamed_only_once_it_is_known_as_a_storage() {
     let known = diagnose_with_endpoints(line.as_bytes(), &["nas.example:443"]).leading_suspect;
     assert_eq!(
         (known.cause, known.confidence),
-        (Cause::EndpointUnreachable, Confidence::Certain)
+        (Cause::EndpointUnreachable, Confidence::Likely)
     );
 }

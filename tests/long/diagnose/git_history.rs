@@ -242,7 +242,9 @@ fn only_an_upload_of_the_failing_run_shows_that_the_new_port_works() {
     for (log, answer) in [
         (format!("{upload}{error}"), "yes"),
         (
-            format!("{upload}[INFO] Backup was finished successfully\n{error}"),
+            format!(
+                "{upload}xbcloud: Upload completed.\n[INFO] Backup was finished successfully\n{error}"
+            ),
             "changed",
         ),
         (

@@ -10,6 +10,7 @@ mod plan_input;
 mod plan_subject;
 mod probe_limits;
 mod public_reports;
+mod recordings;
 mod repository;
 mod s3_errors;
 mod saved_evidence;

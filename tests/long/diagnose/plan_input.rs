@@ -44,7 +44,7 @@ fn the_cause_and_its_log_line_are_committed_and_survive_a_rerun() {
         "{incident}"
     );
 
-    let reason = "diagnosed EndpointUnreachable (certain), ../pod.log:1: Connect timeout on endpoint URL: \"https://***@minio.a.example:9000/pxc-a\"";
+    let reason = "diagnosed EndpointUnreachable (likely), ../pod.log:1: Connect timeout on endpoint URL: \"https://***@minio.a.example:9000/pxc-a\"";
     let message = repo.git(&["log", "-1", "--format=%B", branch]);
     assert_eq!(message.lines().nth(2), Some(reason));
 
@@ -70,7 +70,7 @@ fn the_cause_and_its_log_line_are_committed_and_survive_a_rerun() {
     assert!(
         markdown
             .stdout
-            .contains("  reason    called at 3; diagnosed EndpointUnreachable (certain), "),
+            .contains("  reason    called at 3; diagnosed EndpointUnreachable (likely), "),
         "{markdown:?}"
     );
 }
@@ -96,7 +96,7 @@ fn secrets_in_an_edited_diagnosis_are_not_committed() {
     let commit = repo.git(&["show", "--format=%B", branch]);
     assert!(
         commit.contains(
-            "after MYSQL_PWD=*** leaked; diagnosed EndpointUnreachable (certain), token: ***"
+            "after MYSQL_PWD=*** leaked; diagnosed EndpointUnreachable (likely), token: ***"
         ),
         "{commit}"
     );

@@ -3,16 +3,12 @@
 //! `cargo test --test long diagnose::public_reports -- --include-ignored --nocapture` prints the scores and each
 //! miss. `tests/fixtures/reports/README.md` describes the labels.
 
-use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use serde_json::Value;
 
 use crate::support::data;
-use crate::support::repo::TestRepo;
-
-/// One row of a table of labels, by column name.
-type Labels = BTreeMap<String, String>;
+use crate::support::repo::{TestRepo, files_below};
 
 #[derive(Debug, Default)]
 struct Score {
@@ -27,19 +23,11 @@ fn fixtures() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/reports")
 }
 
-fn read_labels(table: &Path) -> Vec<Labels> {
-    let text = std::fs::read_to_string(table).unwrap();
-    let mut rows = text.lines().map(|row| row.split('\t').map(str::to_owned));
-    let columns: Vec<String> = rows.next().unwrap().collect();
-    rows.map(|row| columns.iter().cloned().zip(row).collect())
-        .collect()
-}
-
 /// Diagnoses each log in `folder` that `table` lists.
 fn score(folder: &Path, table: &Path) -> Score {
     let repo = TestRepo::empty();
     let mut score = Score::default();
-    for labels in read_labels(table) {
+    for labels in data::read_table(table) {
         let log = folder.join(&labels["file"]);
         let run = repo.leeward(&[
             "diagnose",
@@ -140,4 +128,48 @@ fn the_score_on_other_reports_does_not_fall() {
     assert_eq!(score.total, 30);
     assert!(score.wrongly_certain.is_empty(), "{score:?}");
     assert!(score.right >= 23 && score.harmful == 0, "{score:?}");
+}
+
+/// Each row of `expect.tsv` has a number, the starts of the right values of `calls_for`, and the harmful values.
+#[test_with::path(../shared/data/recent-reports)]
+#[test]
+fn recent_reports_get_no_harmful_advice_and_no_wrong_certainty() {
+    let folder = data::folder("recent-reports");
+    let repo = TestRepo::empty();
+    let logs = files_below(&folder);
+    let table = std::fs::read_to_string(folder.join("expect.tsv")).unwrap();
+
+    let mut misses = Vec::new();
+    for row in table.lines() {
+        let [number, right, harmful] = row.split('\t').collect::<Vec<_>>()[..] else {
+            panic!("{row}");
+        };
+        let is_log = |path: &&PathBuf| {
+            path.file_name()
+                .unwrap()
+                .to_str()
+                .unwrap()
+                .starts_with(number)
+        };
+        let log = folder.join(logs.keys().find(is_log).unwrap());
+
+        let report = repo
+            .leeward(&["diagnose", log.to_str().unwrap(), "--format=json"])
+            .json();
+
+        let remedy = report["calls_for"].as_str().unwrap();
+        assert!(
+            !harmful.split(' ').any(|value| value == remedy),
+            "{report:#}"
+        );
+        if report["job"].is_null() {
+            assert_ne!(report["confidence"], "certain", "{report:#}");
+        }
+        if !right.split(' ').any(|start| remedy.starts_with(start)) {
+            assert_eq!(report["confidence"], "possible", "{report:#}");
+            assert_ne!(report["evidence"], Value::Array(Vec::new()), "{report:#}");
+            misses.push(number);
+        }
+    }
+    assert_eq!(misses, ["115", "117"]);
 }

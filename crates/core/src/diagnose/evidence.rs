@@ -6,7 +6,7 @@
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use super::classify::signature::{LineMeaning, Signature, Specificity};
+use super::classify::signature::{LineMeaning, Signature};
 use super::kubectl::StatusDetail;
 use super::objects::observed::Observed;
 use super::parse::{ErrorFields, Peer};
@@ -159,6 +159,8 @@ pub struct Log {
     pub(super) last_chunk_line: Option<LinePosition>,
     /// The line at `last_binlog_upload`.
     pub(super) last_binlog_line: Option<LinePosition>,
+    /// The last few lines that have words, with secrets redacted.
+    pub(super) last_lines: Vec<MatchedLine>,
     /// A probe's summary of its steps. Empty for other logs.
     pub probe_summary: String,
     /// The proxy that a probe went through.
@@ -230,23 +232,6 @@ impl Log {
         self.sightings
             .iter()
             .any(|matched| matched.signature.meaning == wanted)
-    }
-
-    /// Drops the closing lines that claim a success, for each pod that also gave up an upload.
-    pub(super) fn drop_false_successes(&mut self) {
-        let failed_pods: Vec<Option<String>> = (self.sightings.iter())
-            .filter(|matched| matched.signature.meaning == LineMeaning::UploadAbandoned)
-            .map(|matched| matched.writer_pod.clone())
-            .collect();
-        self.sightings.retain(|matched| {
-            let Signature {
-                meaning,
-                specificity,
-                ..
-            } = *matched.signature;
-            (meaning, specificity) != (LineMeaning::Succeeded, Specificity::Closing)
-                || !failed_pods.contains(&matched.writer_pod)
-        });
     }
 
     /// Records that line `number` is `found`, and returns the index of its group.

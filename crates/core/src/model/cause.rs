@@ -86,7 +86,7 @@ causes! {
          last resort, `verifyTLS: false` (1.11 and newer) turns the check off";
     /// The certificate has expired.
     TlsExpired: Storage, FixWiring, "the storage's certificate has expired",
-        "renew the storage's certificate; new keys or another bucket do not help";
+        "renew the storage's certificate";
     /// The certificate is for another name.
     TlsNameMismatch: Storage, FixWiring, "the storage's certificate is for another host name",
         "use a host name from the certificate in `endpointUrl`, or issue a certificate that lists this name or IP address";
@@ -99,17 +99,17 @@ causes! {
          until its Secret has one that works, old backups can be neither restored nor deleted";
     /// The secret key does not match the access key.
     SecretKeyWrong: Storage, Rotate, "the secret key does not match the access key",
-        "use the secret key that belongs to the access key; you need no other storage";
+        "use the secret key that belongs to the access key";
     /// The server denies a request, usually because of a policy.
     AccessDenied: Storage, FixPolicy, "{storage} denies a request that backups need",
         "allow list, get, put, delete and multipart uploads on the bucket and prefix in the key's policy, and check the \
-         bucket's policy and firewall for conditions; a new key alone does not help";
+         bucket's policy and firewall for conditions. If the key's owner was renamed or removed, make a new key";
     /// The session token has expired.
     TokenExpired: Storage, Rotate, "the session token is expired or invalid",
         "use a new session token, or a key that needs none";
     /// The clocks of client and server are too far apart.
     ClockSkew: Storage, FixWiring, "the clocks of the client and {storage} differ too much",
-        "set the clocks by NTP, on the storage and on the machine that sent the request; a new key does not help";
+        "set the clocks by NTP, on the storage and on the machine that sent the request";
     /// There is no such bucket.
     BucketMissing: Storage, FixWiring, "the bucket does not exist",
         "recreate the bucket, or correct its name; if the storage lost its data, move the backups";
@@ -118,10 +118,10 @@ causes! {
         "set the storage's `s3.region` to the region of the server";
     /// The server has no space left.
     StorageFull: Storage, Failover, "{storage} is full",
-        "move the backups to a storage with free space, or free some on this one; new keys do not help";
+        "move the backups to a storage with free space, or free some on this one";
     /// The bucket or the user has used up its quota.
     QuotaExceeded: Storage, FreeSpace, "{storage} has used up its quota",
-        "raise the quota or delete what you no longer need; new keys do not help";
+        "raise the quota or delete what you no longer need";
     /// Too few drives of the server are online.
     QuorumLost: Storage, Failover, "{storage} has lost too many drives to read or write",
         "move the backups until its drives or nodes are back";
@@ -133,7 +133,7 @@ causes! {
         "try again later with fewer backups at once; move the backups if it stays unavailable";
     /// The volume that a backup is written to is full.
     BufferFull: Cluster, FreeSpace, "the volume that the pod writes to is full",
-        "enlarge the volume or keep fewer backups on it; the S3 storage is not the cause";
+        "enlarge the volume or keep fewer backups on it";
     /// A pod or its volume cannot be scheduled.
     VolumeUnschedulable: Cluster, FixWiring, "the pod or its volume cannot be scheduled",
         "give the pod `resources`, a node selector and tolerations that a node can satisfy, and its volume a \
@@ -151,7 +151,7 @@ causes! {
     /// The server rejects a request, for a reason that has no cause of its own.
     RequestRefused: Storage, FixWiring, "{storage} is up, but refuses a request",
         "look up the quoted error in the storage's manual, and find the request in the server's log. A probe that \
-         writes shows whether plain requests work; another storage or a new key is unlikely to help";
+         writes shows whether plain requests work";
     /// The server fails with an error that has no cause of its own.
     ServerError: Storage, LookFurther, "{storage} is reachable, but fails with an internal error",
         "on your own server, read its log and check whether its disks are full or failing. At a provider, this is often \
@@ -170,10 +170,10 @@ causes! {
     /// The database could not produce a backup. The storage is not at fault.
     DatabaseSide: Database, LookAtDatabase, "the database causes the failure; nothing points to the storage",
         "read the log of the database pod at the time of the error (`kubectl logs POD -c pxc`), and the donor's \
-         `/var/lib/mysql/innobackup.backup.log` for a backup; another storage does not help";
+         `/var/lib/mysql/innobackup.backup.log` for a backup";
     /// Backups succeed, but the newest one is damaged or the binlogs after it have a gap.
     NotRestorable: Storage, TakeBackup, "backups succeed, but the newest one cannot be restored up to the present",
-        "only a new full backup makes the current data restorable; you need no other storage";
+        "only a new full backup makes the current data restorable";
     /// Backups succeed.
     Healthy: None, Nothing, "the evidence shows no reason why the next backup should fail",
         "the checks found no problem";

@@ -4,7 +4,9 @@
 //! `diagnose` is certain of a cause that a retry cannot fix.
 
 use super::FailingPod;
-use crate::diagnose::{Cause, Confidence, Evidence, Remedy, Scanner, diagnose};
+use crate::diagnose::{
+    Cause, Confidence, Evidence, LogContext, LogOrigin, Remedy, Scanner, diagnose,
+};
 use crate::model::live::RequestError;
 use crate::model::observed::{ContainerState, PodState};
 use crate::redact::redact_quoted;
@@ -104,7 +106,11 @@ pub fn explain_crash(
         }
     };
 
-    let mut scanner = Scanner::new(format!("pod {name}"));
+    let context = LogContext {
+        source: LogOrigin::Container,
+        ..LogContext::default()
+    };
+    let mut scanner = Scanner::with_context(format!("pod {name}"), context);
     scanner.feed(&log);
     let likeliest = diagnose(&Evidence {
         logs: vec![scanner.finish()],

@@ -6,7 +6,7 @@ use crate::diagnose::classify::signature::source::{
 use crate::diagnose::classify::signature::{Signature, cause};
 use crate::diagnose::parse::Step;
 use crate::model::cause::Cause::{
-    BufferFull, ClusterWiring, DatabaseSide, SecretMissing, VolumeUnschedulable,
+    BufferFull, ClusterWiring, DatabaseSide, SecretKeyWrong, SecretMissing, VolumeUnschedulable,
 };
 use crate::model::cause::Confidence::{Certain, Likely};
 use crate::model::cause::Remedy::{FixWiring, LookAtDatabase};
@@ -162,7 +162,7 @@ pub(super) static SIGNATURES: &[Signature] = &[
         .phrases("oomkilled|out of memory|low on resource: memory|cannot allocate memory")
         .advise(FixWiring, ADVICE_MEMORY),
     // This is how bash reports a child that got SIGKILL.
-    cause("memory", ClusterWiring, Likely, LIBRARIES).phrases(" killed ").with(": line ").advise(FixWiring, ADVICE_MEMORY),
+    cause("memory", ClusterWiring, Likely, LIBRARIES).phrases(" killed ").with(": line |xbcloud put|xbcloud get|xbstream -").advise(FixWiring, ADVICE_KILLED),
     cause("read-only-root", ClusterWiring, Likely, BUG_REPORTS).phrases("read-only file system").with("/tmp/").advise(
         FixWiring,
         "the container has to write to `/tmp`. Remove `readOnlyRootFilesystem` from the `containerSecurityContext` of the \
@@ -193,9 +193,14 @@ pub(super) static SIGNATURES: &[Signature] = &[
 
 const ADVICE_MEMORY: &str = "a container ran out of memory. Raise its limit: the storage's `resources` for a backup, the \
      Restore's `resources` for a restore, `pitr.resources` for the binlog collector, `pxc.resources` for a database node";
+pub(super) const ADVICE_KILLED: &str = "a program in the pod was killed, usually for lack of memory. Check the pod's \
+     events, and raise its limit: the storage's `resources` for a backup, the Restore's `resources` for a restore";
 const ADVICE_MISSING_PROGRAM: &str = "a script, program or option is missing in the pod's image. Use the images and the \
      `crVersion` that belong to the operator's version, and check `containerOptions`";
-const ADVICE_DATABASE_DISK: &str = "a disk of the database is full. Enlarge its volume or purge old binlogs; the backup storage is not the cause";
+const ADVICE_DATABASE_DISK: &str =
+    "a disk of the database is full. Enlarge its volume or purge old binlogs";
+
+pub(in crate::diagnose) const SECRET_NEWLINE_SIGNATURE: &str = "secret-newline";
 
 /// The errors with which a storage client rejects its own settings or credentials.
 pub(super) static CLIENT_SETTINGS: &[Signature] = &[
@@ -220,6 +225,13 @@ pub(super) static CLIENT_SETTINGS: &[Signature] = &[
             FixWiring,
             "the key in the Secret is malformed, so no request left the pod. It usually ends in a newline: encode the \
              same key again with `echo -n`",
+        ),
+    cause(SECRET_NEWLINE_SIGNATURE, SecretKeyWrong, Likely, LIBRARIES)
+        .phrases("carriage returns are not allowed")
+        .with("secret_access_key")
+        .advise(
+            FixWiring,
+            "the secret key in the Secret has a newline, so no request left the pod. Encode the same key again with `echo -n`",
         ),
     cause("endpoint-form", ClusterWiring, Certain, OPERATOR_CODE)
         .phrases(

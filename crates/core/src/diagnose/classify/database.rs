@@ -1,5 +1,4 @@
-//! Errors of the database, of Galera and of `xtrabackup`. Another storage would not help with any of
-//! them.
+//! Errors of the database, of Galera and of `xtrabackup`.
 
 use crate::diagnose::classify::signature::Specificity::General;
 use crate::diagnose::classify::signature::source::{BUG_REPORTS, LIBRARIES, OPERATOR_DOCS};

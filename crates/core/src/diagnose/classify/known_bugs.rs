@@ -11,7 +11,7 @@ use crate::model::cause::Confidence::{Certain, Likely};
 use crate::model::cause::Remedy::FixWiring;
 use crate::model::setting::Setting;
 
-const ADVICE_OBJECT_NAME: &str = "the name of an object is not valid; a new key does not help. Remove any doubled, \
+const ADVICE_OBJECT_NAME: &str = "the name of an object is not valid. Remove any doubled, \
      leading or final slash from the bucket or container";
 
 pub(super) static SIGNATURES: &[Signature] = &[
@@ -70,6 +70,6 @@ pub(super) static SIGNATURES: &[Signature] = &[
         .advise(
             FixWiring,
             "a bucket with Object Lock needs a `Content-MD5` checksum, which xbcloud sends from 8.0.35-33 (PXB-3199). \
-             Use a newer `backup.image`, or a bucket without default retention; a new key does not help",
+             Use a newer `backup.image`, or a bucket without default retention",
         ),
 ];

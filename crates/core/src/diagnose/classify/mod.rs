@@ -20,6 +20,7 @@ mod unknown;
 
 use self::signature::Signature;
 use super::parse::{ParsedLine, Peer};
+pub(super) use cluster::SECRET_NEWLINE_SIGNATURE;
 pub(super) use operator::{LOCK_SIGNATURE, SCHEDULE_SIGNATURE, WAITING_STATES};
 
 static ALL_TABLES: [&[Signature]; 12] = [

@@ -40,11 +40,11 @@ const HTML_TAGS: &str = "<html|<title|<center|<!doctype|<h1";
 const ADVICE_STALLED_UPLOAD: &str = "the upload stalled or was cut short. Let the next backup run; if it fails too, check the \
      network, any proxy and the pod's CPU limit, or upload with less parallelism";
 const ADVICE_STORAGE_CLASS: &str = "the server does not support this storage class. Remove the `x-amz-storage-class` option from \
-     the client, or set it to `STANDARD`; a new key does not help";
+     the client, or set it to `STANDARD`";
 const ADVICE_HEADER: &str = "the server does not accept a header that the client sends, such as an ACL or tagging. Remove that \
-     option, or use a client version that does not send it; a new key does not help";
-const ADVICE_CHECKSUM: &str = "the server does not accept the checksum or chunked encoding of this client; a new key does \
-     not help. For the AWS CLI and SDKs, set `AWS_REQUEST_CHECKSUM_CALCULATION=when_required`. For the binlog collector, use \
+     option, or use a client version that does not send it";
+const ADVICE_CHECKSUM: &str = "the server does not accept the checksum or chunked encoding of this client. For the AWS \
+     CLI and SDKs, set `AWS_REQUEST_CHECKSUM_CALCULATION=when_required`. For the binlog collector, use \
      operator 1.20 and its `s3.checksumAlgorithm`";
 
 pub(super) static SIGNATURES: &[Signature] = &[
@@ -146,13 +146,13 @@ pub(super) static SIGNATURES: &[Signature] = &[
         .phrases("bucket not found"),
     cause("bucket-gone", BucketMissing, Certain, OPERATOR_DOCS).phrases("bucket name does not exist|bucket name doesn't exist"),
     // The server should return an empty list. The script then assumes that the backup exists.
-    cause("list-without-key", S3Dialect, Certain, BUG_REPORTS)
+    cause("list-without-key", S3Dialect, Likely, BUG_REPORTS)
         .codes("NoSuchKey")
         .step(Step::List)
         .advise(
             FixWiring,
-            "the server answers the listing of an empty prefix with `NoSuchKey`, and the backup script cannot handle that; \
-             a new key does not help. Check that `endpointUrl` does not contain the bucket. If it does not, this server needs \
+            "the server answers the listing of an empty prefix with `NoSuchKey`, and the backup script cannot handle that. \
+             Check that `endpointUrl` does not contain the bucket. If it does not, this server needs \
              a backup image whose `is_object_exist` accepts that answer",
         ),
     cause("head-bucket", BucketMissing, Certain, LIBRARIES)
@@ -213,7 +213,7 @@ pub(super) static SIGNATURES: &[Signature] = &[
         .advise(
             FixWiring,
             "Object Lock or a retention rule protects the object. Keep backups at least as long as the lock, or leave \
-             their deletion to a lifecycle rule; a new key does not help",
+             their deletion to a lifecycle rule",
         ),
     cause("denied", AccessDenied, Certain, S3_ERRORS)
         .codes("AccessDenied|AllAccessDisabled|AccessForbidden|AuthorizationPermissionMismatch|AuthorizationFailure")
@@ -222,7 +222,7 @@ pub(super) static SIGNATURES: &[Signature] = &[
     cause("account", RequestRefused, Likely, S3_ERRORS)
         .codes("AccountProblem|AccountIsDisabled|NotSignedUp|InvalidPayer")
         .keywords("billing|payment|suspended")
-        .advise(FixWiring, "the provider has blocked the account. Check its billing and status; a new key does not help"),
+        .advise(FixWiring, "the provider has blocked the account. Check its billing and status"),
     // Features that the server lacks or that are set wrongly.
     cause("storage-class", RequestRefused, Certain, S3_ERRORS).codes("InvalidStorageClass").advise(FixWiring, ADVICE_STORAGE_CLASS),
     cause("dialect", S3Dialect, Certain, BUG_REPORTS).keywords("storage-class").advise(FixWiring, ADVICE_STORAGE_CLASS),
@@ -247,7 +247,7 @@ pub(super) static SIGNATURES: &[Signature] = &[
         .advise_repair(
             Setting::ChecksumAlgorithm,
             Some("MD5"),
-            "the server does not accept the checksum of the binlog collector; a new key does not help. Upgrade to operator \
+            "the server does not accept the checksum of the binlog collector. Upgrade to operator \
              1.20, which sends none by default, and set `s3.checksumAlgorithm` if the server requires one (K8SPXC-1679)",
         ),
     cause("dialect", S3Dialect, Certain, BUG_REPORTS)
@@ -255,7 +255,7 @@ pub(super) static SIGNATURES: &[Signature] = &[
         .advise(
             FixWiring,
             "a bucket with Object Lock needs a `Content-MD5` or checksum header. Make the client send one, or use a bucket \
-             without default retention; a new key does not help",
+             without default retention",
         ),
     cause("dialect", S3Dialect, Certain, BUG_REPORTS)
         .codes("BadDigest|InvalidDigest|XAmzContentSHA256Mismatch|XAmzContentChecksumMismatch|MissingContentLength")
@@ -281,8 +281,7 @@ pub(super) static SIGNATURES: &[Signature] = &[
         .keywords("part number|number of parts|same length|maxuploadparts")
         .advise(
             FixWiring,
-            "the upload breaks the server's limit on the size or number of parts. Change the client's part size or chunk \
-             size; a new key does not help",
+            "the upload breaks the server's limit on the size or number of parts. Change the client's part size or chunk size",
         ),
     // VersityGW does not support multipart uploads without extended file attributes.
     cause("parts", S3Dialect, Likely, S3_ERRORS).codes("InvalidPart|InvalidPartOrder").advise(
@@ -347,6 +346,12 @@ pub(super) static SIGNATURES: &[Signature] = &[
         FixWiring,
         "the server does not allow this request. Check that `endpointUrl` names the S3 API, the addressing style of the \
          bucket, and the methods that a proxy lets through",
+    ),
+    // The AWS CLI prints the status in place of the code if the response is not from an S3 server.
+    cause("busy", Throttled, Possible, S3_ERRORS).phrases("an error occurred (503)").advise_check(
+        Check::WriteProbe,
+        "a 503 without an error code comes from a busy storage, or from a proxy whose storage is down. A probe shows \
+         whether it lasts; if so, move the backups",
     ),
     cause("busy", Throttled, Likely, S3_ERRORS)
         .codes("ServiceUnavailable|TooManyRequests|RequestLimitExceeded|ServerBusy|Throttling|OperationAborted")

@@ -88,6 +88,24 @@ pub(super) static CLOSING_LINES: &[Signature] = &[
         .phrases("maybe the donor interrupted the connection|sst file not found")
         .specificity(Closing)
         .advise(LookAtDatabase, ADVICE_BROKEN_TRANSFER),
+    // A shell reports the signal that has ended a program as 128 plus its number. This is SIGKILL.
+    cause("generic-failure", ClusterWiring, Possible, OPERATOR_CODE)
+        .phrases("garbd exited with 137")
+        .specificity(Closing)
+        .advise(FixWiring, super::cluster::ADVICE_KILLED),
+    cause("port-in-use", ClusterWiring, Likely, LIBRARIES).phrases("address already in use").with("socat[").advise(
+        FixWiring,
+        "socat cannot open its port in the pod. Check for a sidecar or an earlier process that listens on it",
+    ),
+    // socat writes the stream to the next program in the same pod.
+    signature("closed-pipe", Failed, OPERATOR_CODE)
+        .phrases("broken pipe")
+        .with(" write(1,")
+        .specificity(Summary)
+        .advise_check(
+            Check::Cluster,
+            "the program that reads the stream inside the pod has exited. The pod's state and events show whether it was killed",
+        ),
     // The stream from the donor breaks when either end of it exits.
     cause("broken-stream", DatabaseSide, Possible, BUG_REPORTS)
         .phrases("broken pipe|connection reset by peer|xb_stream_")

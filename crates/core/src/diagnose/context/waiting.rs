@@ -99,7 +99,7 @@ pub(crate) fn advice_for_waiting(observed: &Observed, cause: Cause) -> Option<(R
         ),
         Blocker::NotReady(_) => (
             Remedy::LookAtDatabase,
-            "get the cluster ready, and the backup continues; another storage does not help".into(),
+            "get the cluster ready, and the backup continues".into(),
         ),
         Blocker::Lock(_) => (
             Remedy::Wait,

@@ -9,7 +9,7 @@ use crate::model::job::Job;
 
 /// The phrases that make a line worth recording only for the job that it shows. A log has few such
 /// lines.
-pub(in crate::diagnose) const JOB_MARKERS: &str = "xbcloud put|garbd --address|garbd was started|socat was started|\
+pub(in crate::diagnose) const JOB_MARKERS: &str = "xbcloud put|+ garbd_opts=|garbd --address|garbd was started|socat was started|\
      xbcloud get|/datadir/pxc_sst|rm -rf /datadir|--prepare|--move-back|--copy-back|run recover|starting point-in-time-recovery|\
      current gtid set is|run binlog collector|running binlog collector|backup restore request|perconaxtradbclusterrestore|\
      pkg/controller/pxcrestore|pkg/controller/pxc/|logs(|--apply-log|--backup=1|\

@@ -6,7 +6,7 @@ use super::advice::{Advice, Check};
 use super::endpoint_mistakes::advice_for_address;
 use crate::diagnose::classify::LOCK_SIGNATURE;
 use crate::diagnose::classify::signature::LineMeaning;
-use crate::diagnose::evidence::MatchedLines;
+use crate::diagnose::evidence::{Log, MatchedLines};
 use crate::diagnose::probe::results::is_probe;
 use crate::diagnose::scan::line_subject::Relevance;
 use crate::diagnose::weigh::ranking::ClassifiedMatch;
@@ -64,6 +64,14 @@ fn specific_advice(classified: &ClassifiedMatch<'_>) -> Option<Advice> {
         (Cause::ConnectionLost, _) if matched.signature.id == GATEWAY_SIGNATURE => {
             Some(gateway_advice(matched.latest_line.fields.status))
         }
+        (Cause::ConnectionLost, _) if has_exhausted_retries(classified.log) => Some(Advice {
+            check: Some(Check::WriteProbe),
+            ..Advice::new(
+                Remedy::LookFurther,
+                "the storage accepted earlier parts, but then every retry failed. Probe whether it is down now; if it \
+                 works, check the network and the timeouts of any proxy",
+            )
+        }),
         // The earlier uploads already show what a check would.
         (Cause::ConnectionLost, _) => from_signature.filter(|advice| advice.check.is_none()),
         _ if is_signatures_cause && from_signature.is_some() => from_signature,
@@ -76,6 +84,15 @@ fn specific_advice(classified: &ClassifiedMatch<'_>) -> Option<Advice> {
         }),
         _ => None,
     }
+}
+
+/// Returns whether xbcloud has given up a request after its last retry.
+fn has_exhausted_retries(log: &Log) -> bool {
+    let mut lines = log
+        .sightings
+        .iter()
+        .flat_map(|matched| &matched.sample_lines);
+    lines.any(|line| line.text.contains("No more retries"))
 }
 
 fn lasts_too_long(waiting: &MatchedLines) -> bool {

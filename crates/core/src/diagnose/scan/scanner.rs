@@ -8,8 +8,9 @@ use std::collections::BTreeMap;
 
 use memchr::{memchr, memchr_iter, memrchr, memrchr_iter};
 
+use super::last_lines::redact_last_lines;
 use super::line_match::{CacheKey, LineMatch, MatchCache};
-use super::triggers::{Triggers, find_trigger, find_upload, has_known_phrase};
+use super::triggers::{Triggers, UPLOAD_END, find_trigger, find_upload, has_known_phrase};
 use super::uploads::Uploads;
 use crate::diagnose::classify::find_by_id;
 use crate::diagnose::evidence::{Log, LogContext, LogOrigin};
@@ -43,7 +44,7 @@ pub struct Scanner {
     uploads: Uploads<LinePosition>,
     /// The number of candidates without a known phrase so far.
     unknown_count: usize,
-    /// The latest lines, which are held back once `MAX_UNKNOWN_CANDIDATES` is reached.
+    /// The last `TAIL_LINES` so far, which have not been scanned yet.
     tail: Vec<u8>,
     /// The whole input so far, while it may still be the output of `kubectl get` or `describe`.
     short_input: Option<Vec<u8>>,
@@ -108,6 +109,7 @@ impl Scanner {
 
     /// Records the next line as the status of an object.
     pub(in crate::diagnose) fn feed_status(&mut self, status: ObjectStatus) {
+        self.scan_tail();
         self.log.line_count += 1;
         self.record_status(status, self.log.line_count);
     }
@@ -144,6 +146,7 @@ impl Scanner {
     /// Records a line under the given signatures, without matching its text.
     pub(crate) fn feed_known_line(&mut self, signature_ids: &[&str], line: &str) {
         self.start_streaming();
+        self.scan_tail();
         self.log.byte_count += line.len() as u64 + 1;
         self.log.line_count += 1;
         let text = redact_line(line);
@@ -162,9 +165,9 @@ impl Scanner {
             Some(input) => self.scan_short_input(&[&input[..], &rest].concat()),
             None => self.scan_lines(&rest),
         }
-        self.unknown_count = 0;
-        let tail = std::mem::take(&mut self.tail);
-        self.scan_block(&tail, Triggers::All);
+        self.log.last_lines =
+            redact_last_lines(&self.tail, self.log.line_count, self.redactor.clone());
+        self.scan_tail();
         // Count a last line that has no line break.
         self.log.line_count += u64::from(!rest.is_empty() && !rest.ends_with(b"\n"));
         for (index, line) in &self.deferred_lines {
@@ -175,24 +178,32 @@ impl Scanner {
                 matched.latest_line.text = found.excerpt;
             }
         }
-        self.log.drop_false_successes();
         self.log.order_by_time(self.uploads);
+        self.log.drop_false_successes();
         self.log.assign_jobs();
         self.log
     }
 
-    /// Scans whole lines, or holds them back if they may be the last of the log.
+    /// Scans whole lines, except those that may be the last of the log.
     fn scan_lines(&mut self, block: &[u8]) {
-        let scanned_length = self.scan_block(block, Triggers::All);
-        let mut tail = std::mem::take(&mut self.tail);
-        tail.extend_from_slice(&block[scanned_length..]);
+        let mut lines = std::mem::take(&mut self.tail);
+        lines.extend_from_slice(block);
 
-        if let Some(line_end) = memrchr_iter(b'\n', &tail).nth(TAIL_LINES) {
-            self.scan_block(&tail[..=line_end], Triggers::KnownPhrases);
-            self.log.partly_read_until = Some(self.log.line_count);
-            tail.drain(..=line_end);
+        if let Some(line_end) = memrchr_iter(b'\n', &lines).nth(TAIL_LINES) {
+            let scanned_length = self.scan_block(&lines[..=line_end], Triggers::All);
+            if scanned_length <= line_end {
+                self.scan_block(&lines[scanned_length..=line_end], Triggers::KnownPhrases);
+                self.log.partly_read_until = Some(self.log.line_count);
+            }
+            lines.drain(..=line_end);
         }
-        self.tail = tail;
+        self.tail = lines;
+    }
+
+    fn scan_tail(&mut self) {
+        self.unknown_count = 0;
+        let tail = std::mem::take(&mut self.tail);
+        self.scan_block(&tail, Triggers::All);
     }
 
     /// Scans a block of whole lines, jumping from one candidate line to the next. The lines between
@@ -253,6 +264,7 @@ impl Scanner {
                 number: first_line_number + count_lines(&block[..offset]),
                 at: LogTime::from_line(&line),
                 writer_pod: pod_prefix(&line).map(str::to_owned),
+                ends_upload: line.to_ascii_lowercase().contains(UPLOAD_END),
             }
         });
         self.uploads.append(uploads);

@@ -12,13 +12,15 @@ use super::uploads::UploadKind;
 use crate::diagnose::classify::signatures;
 use crate::diagnose::parse::{ERROR_MARKERS, JOB_MARKERS, response_phrases};
 
+/// xbcloud prints this once it has uploaded every chunk.
+pub(super) const UPLOAD_END: &str = "upload completed";
 const UPLOAD_PHRASES: [(&str, UploadKind); 5] = [
     // The collector has read the storage, and found nothing missing.
     ("no binlogs to upload", UploadKind::Binlog),
     ("successfully wrote binlog file", UploadKind::Binlog),
     ("successfully written binlog file", UploadKind::Binlog),
     ("successfully uploaded chunk", UploadKind::Chunk),
-    ("upload completed", UploadKind::Chunk),
+    (UPLOAD_END, UploadKind::Chunk),
 ];
 
 /// A DFA searches fastest, but building it takes longer than searching a smaller block with an NFA.

@@ -53,7 +53,7 @@ fn only_a_recent_upload_of_the_same_pod_speaks_against_a_setting() {
         let report = report(&log);
         assert_eq!(report.leading_suspect.confidence, confidence, "{log}");
         assert_eq!(
-            report.advice.contains("accepted an upload"),
+            report.advice.contains("accepted an earlier upload"),
             confidence == Likely
         );
     }
@@ -99,7 +99,7 @@ fn a_key_is_certainly_unknown_only_on_the_intended_host() {
         ),
     ] {
         let log = format!(
-            "+ mc -C /tmp/mc config host add dest https://{host} A B\nmc: <ERROR> InvalidAccessKeyId"
+            "+ xbcloud put\n+ mc -C /tmp/mc config host add dest https://{host} A B\nmc: <ERROR> InvalidAccessKeyId"
         );
         assert_eq!(
             verdict(&report_with(&[&log], storage, None)),
@@ -198,8 +198,91 @@ fn a_log_that_stops_within_a_step_may_be_a_hang() {
             format!("xbcloud: Upload failed: backup is incomplete.\n{UPLOAD}"),
             true,
         ),
-        (format!("{UPLOAD}Backup was finished successfully"), false),
+        (
+            format!("{UPLOAD}xbcloud: Upload completed.\nBackup was finished successfully"),
+            false,
+        ),
     ] {
         assert_eq!(report(&log).advice.contains(" hang"), may_hang, "{log}");
     }
+}
+
+#[test]
+fn text_that_shows_no_job_is_at_most_likely() {
+    let error = "An error occurred (NoSuchBucket) when calling the ListObjectsV2 operation: The specified bucket does not exist\n";
+
+    assert_eq!(verdict(&report(error)).0, Likely);
+    assert_eq!(
+        verdict(&report(&format!("+ xbcloud put --storage=s3\n{error}"))).0,
+        Certain
+    );
+}
+
+#[test]
+fn a_success_line_counts_only_after_a_finished_upload() {
+    let finished = "261122 03:00:01 xbcloud: Upload completed.\n";
+    let failed = "261122 03:00:01 xbcloud: Upload failed.\n";
+    for (lines, is_healthy) in [
+        (&[UPLOAD, finished][..], true),
+        (&[UPLOAD], false),
+        (&[UPLOAD, failed], false),
+        (&[finished, failed], false),
+        (
+            &[
+                UPLOAD,
+                failed,
+                "2026-11-22 03:00:01 [ERROR] Backup was finished unsuccessful\n",
+            ],
+            false,
+        ),
+    ] {
+        let log = format!(
+            "{}2026-11-22 03:00:02 [INFO] Backup was finished successfully\n",
+            lines.concat()
+        );
+
+        assert_eq!(
+            report(&log).leading_suspect.cause == Cause::Healthy,
+            is_healthy,
+            "{log}"
+        );
+    }
+}
+
+#[test]
+fn without_a_cause_the_last_lines_are_quoted_and_masked() {
+    let report =
+        report("step one\nstep two\nexport AWS_SECRET_ACCESS_KEY=sesame\nsesame\nstep four\n\n");
+
+    let cited = report.leading_suspect.evidence.iter();
+    let lines: Vec<_> = cited.map(|citation| citation.line).collect();
+    assert_eq!(report.leading_suspect.cause, Cause::CannotTell);
+    assert_eq!(lines, [2, 3, 5].map(Some));
+    assert!(!format!("{report:?}").contains("sesame"));
+}
+
+#[test]
+fn a_success_is_certain_only_with_its_upload_and_does_not_cover_a_later_run() {
+    let success = "Backup was finished successfully\n";
+    let run = format!("{UPLOAD}xbcloud: Upload completed.\n{success}");
+    for (log, expected) in [
+        (run.clone(), (Cause::Healthy, Certain)),
+        (success.to_owned(), (Cause::Healthy, Likely)),
+        (format!("{run}{UPLOAD}"), (Cause::CannotTell, Possible)),
+        (
+            format!("{run}+ GARBD_OPTS=\n"),
+            (Cause::CannotTell, Possible),
+        ),
+        (format!("{SKEW}{success}"), (Cause::ClockSkew, Likely)),
+        (
+            format!("{run}xbcloud: Successfully connected.\n"),
+            (Cause::CannotTell, Possible),
+        ),
+    ] {
+        let suspect = report(&log).leading_suspect;
+        assert_eq!((suspect.cause, suspect.confidence), expected, "{log}");
+    }
+
+    let with_unfinished_run = report_with(&[&run, UPLOAD], None, None);
+    assert_eq!(with_unfinished_run.leading_suspect.cause, Cause::CannotTell);
 }

@@ -144,7 +144,7 @@ proptest! {
         normal in normal_lines(),
         error in unexplained_error(),
     ) {
-        let successful_run = || normal.iter().copied().chain([SUCCESS]);
+        let successful_run = || normal.iter().copied().chain(["xbcloud: Upload completed.", SUCCESS]);
         prop_assert_eq!(diagnose_lines(successful_run()).leading_suspect.cause, Cause::Healthy);
 
         // Timestamps outrank the order of lines.

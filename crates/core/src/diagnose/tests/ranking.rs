@@ -29,7 +29,7 @@ fn leading_verdict(logs: &[&str]) -> (Cause, Confidence) {
 
 #[test]
 fn s3_error_code_determines_the_cause() {
-    let log = "x\nAn error occurred (InvalidAccessKeyId) when calling the ListObjectsV2 operation: no\nxbcloud: Probe failed. Please check your credentials and endpoint settings.\n";
+    let log = "+ xbcloud put\nAn error occurred (InvalidAccessKeyId) when calling the ListObjectsV2 operation: no\nxbcloud: Probe failed. Please check your credentials and endpoint settings.\n";
     let diagnosis = diagnose_logs(&[log]);
     assert_eq!(
         verdict(&diagnosis.leading_suspect),
@@ -51,7 +51,7 @@ fn s3_error_code_determines_the_cause() {
 
 #[test]
 fn error_followed_by_success_is_resolved() {
-    let log = "xbcloud: S3 error message: SlowDown\nsuccessfully uploaded chunk: a\n2026-11-22 03:00:00 [INFO] Backup was finished successfully\n";
+    let log = "xbcloud: S3 error message: SlowDown\nsuccessfully uploaded chunk: a\nxbcloud: Upload completed.\n2026-11-22 03:00:00 [INFO] Backup was finished successfully\n";
     let diagnosis = diagnose_logs(&[log]);
     assert_eq!(
         verdict(&diagnosis.leading_suspect),
@@ -167,7 +167,8 @@ fn internal_error_on_write_suggests_checking_the_quota() {
 
 #[test]
 fn lost_quorum_outranks_missing_bucket() {
-    let log = "An error occurred (NoSuchBucket) when calling the ListObjectsV2 operation: no\n\
+    let log = "+ xbcloud put\n\
+               An error occurred (NoSuchBucket) when calling the ListObjectsV2 operation: no\n\
                An error occurred (SlowDownRead) when calling the HeadBucket operation: is unreadable\n";
     let diagnosis = diagnose_logs(&[log]);
     assert_eq!(
@@ -418,7 +419,7 @@ fn the_message_of_an_error_outranks_the_code_beside_it() {
             .repeat(3),
     ] {
         assert_eq!(
-            leading_verdict(&[&log]),
+            leading_verdict(&[&format!("+ xbcloud put\n{log}")]),
             (Cause::QuotaExceeded, Confidence::Certain),
             "{log}"
         );
@@ -487,7 +488,7 @@ fn connection_and_key_errors_of_manual_commands_are_only_possible() {
         let leading = diagnose_logs(&[&log]).leading_suspect;
         assert_eq!(
             verdict(&leading),
-            (Cause::EndpointUnreachable, Confidence::Certain),
+            (Cause::EndpointUnreachable, Confidence::Likely),
             "{log}"
         );
     }
@@ -507,7 +508,7 @@ fn connection_and_key_errors_of_manual_commands_are_only_possible() {
     assert_eq!(
         leading_suspect(&["mc: <ERROR> Unable to list folder. Bucket `pxc` does not exist.\n"])
             .confidence,
-        Confidence::Certain
+        Confidence::Likely
     );
 }
 
@@ -553,8 +554,10 @@ fn success_of_another_pod_resolves_an_error_only_if_clearly_later() {
         Cause::EndpointUnreachable
     );
     // Within one pod, the order of the lines is enough.
+    let retry =
+        format!("[pod/xb-b/xtrabackup] 261122 03:10:41 xbcloud: Upload completed.\n{success}");
     assert_eq!(
-        leading_suspect(&[&(refused("") + &success.replace("xb-b", "xb-a"))]).cause,
+        leading_suspect(&[&(refused("") + &retry.replace("xb-b", "xb-a"))]).cause,
         Cause::Healthy
     );
 }

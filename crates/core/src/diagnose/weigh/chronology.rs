@@ -29,6 +29,8 @@ pub(crate) struct LinePosition {
     pub(crate) at: Option<LogTime>,
     /// The pod that wrote the line, if the log combines several pods.
     pub(crate) writer_pod: Option<String>,
+    /// Whether the line reports the end of a whole upload.
+    pub(crate) ends_upload: bool,
 }
 
 impl Log {
@@ -209,7 +211,7 @@ fn ends_before(log: &Log, time: LogTime) -> bool {
             .is_some_and(|last| time.is_after(last, SignedDuration::ZERO))
 }
 
-fn is_user_supplied(log: &Log) -> bool {
+pub(super) fn is_user_supplied(log: &Log) -> bool {
     log.context.source == LogOrigin::Supplied && !is_probe(&log.name)
 }
 

@@ -3,6 +3,7 @@
 use jiff::SignedDuration;
 
 use super::meaning::has_earlier_upload;
+use crate::diagnose::classify::SECRET_NEWLINE_SIGNATURE;
 use crate::diagnose::classify::signature::LineMeaning;
 use crate::diagnose::evidence::{Log, MatchedLines};
 use crate::diagnose::parse::{Client, ParsedLine, Step};
@@ -39,12 +40,13 @@ pub(super) fn find_doubt(
     doubt_from_host(log, matched, cause, hosts)
         .or_else(|| doubt_from_message(matched))
         .or_else(|| doubt_from_upload(log, matched, cause))
-        .or_else(|| doubt_from_signature(log, cause))
+        .or_else(|| doubt_from_signature(log, matched, cause))
 }
 
 /// Only a second client with the same key tells a wrong key from a changed request.
-fn doubt_from_signature(log: &Log, cause: Cause) -> Option<Doubt> {
-    (cause == Cause::SecretKeyWrong && !is_probe(&log.name)).then(|| Doubt {
+fn doubt_from_signature(log: &Log, matched: &MatchedLines, cause: Cause) -> Option<Doubt> {
+    let was_sent = matched.signature.id != SECRET_NEWLINE_SIGNATURE;
+    (cause == Cause::SecretKeyWrong && was_sent && !is_probe(&log.name)).then(|| Doubt {
         fact: "a proxy that changes requests causes the same error".to_owned(),
         advice: None,
     })
@@ -163,7 +165,7 @@ fn doubt_from_upload(log: &Log, matched: &MatchedLines, cause: Cause) -> Option<
     }
 
     Some(Doubt {
-        fact: "the storage accepted an upload of the same run, so the fault is new or affects only some requests".to_owned(),
+        fact: "the storage accepted an earlier upload, so the fault is new or affects only some requests".to_owned(),
         advice: (cause == Cause::ClockSkew).then(|| {
             Advice::new(
                 Remedy::FixWiring,

@@ -6,7 +6,7 @@
 //! Lines that match one known message (signature) are interpreted as a group. All groups that
 //! show the same cause make a suspect.
 
-use super::chronology::mark_outdated;
+use super::chronology::{is_user_supplied, mark_outdated};
 use super::doubt::find_doubt;
 use super::meaning::{Meaning, Resolution, interpret, is_explained_closing_line, resolution};
 use super::outcome::{
@@ -133,6 +133,11 @@ pub(crate) fn judge_logs(logs: &[DatedLog<'_>], hosts: &StorageHosts) -> Judgeme
     if has_relevant_cause {
         notes.extend(unexplained_error_note(&current_logs));
     }
+    for suspect in suspects.iter_mut().chain([&mut leading]) {
+        if rests_on_unattributed_text(suspect, &current_logs) {
+            suspect.confidence = suspect.confidence.min(Confidence::Likely);
+        }
+    }
 
     Judgement {
         leading_suspect: leading,
@@ -140,6 +145,20 @@ pub(crate) fn judge_logs(logs: &[DatedLog<'_>], hosts: &StorageHosts) -> Judgeme
         resolved_suspects: resolved,
         notes,
     }
+}
+
+/// Returns whether a suspect cites only pasted text that shows no job. Any program may have written that.
+fn rests_on_unattributed_text(suspect: &Suspect, logs: &[&Log]) -> bool {
+    let is_cited = |log: &&&Log| {
+        suspect
+            .citations
+            .iter()
+            .any(|citation| citation.source == log.name)
+    };
+    let is_unattributed = |log: &&Log| {
+        is_user_supplied(log) && log.sightings.iter().all(|matched| matched.job.is_none())
+    };
+    logs.iter().filter(is_cited).all(is_unattributed) && suspect.job.is_none()
 }
 
 /// Returns every group of matched lines with its log.

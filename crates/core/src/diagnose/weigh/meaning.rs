@@ -257,12 +257,6 @@ fn accepted_earlier_parts(log: &Log, matched: &MatchedLines) -> bool {
         return false;
     }
 
-    let last_upload = if matched.is_from_collector {
-        log.last_binlog_upload
-    } else {
-        log.last_chunk_upload
-    };
-
     // S3 numbers parts from 1 (first group), and xbcloud from 0 (second group).
     let is_later_part = |found: regex::Captures<'_>| match (found.get(1), found.get(2)) {
         (Some(number), _) => number.as_str() != "1",
@@ -276,7 +270,7 @@ fn accepted_earlier_parts(log: &Log, matched: &MatchedLines) -> bool {
         .flat_map(|matched| &matched.sample_lines);
 
     // Either an upload is logged before the error, or a line names a later part.
-    is_upload_before(last_upload, matched)
+    has_earlier_upload(log, matched)
         || lines.any(|line| UPLOAD_PART.captures(&line.text).is_some_and(is_later_part))
 }
 

@@ -6,10 +6,12 @@
 
 use std::cmp::Reverse;
 
+use super::chronology::is_user_supplied;
 use super::meaning::{Resolution, collector_fails, has_earlier_upload, resolution};
 use super::suspect::{Citation, MAX_CITATIONS, Suspect};
 use crate::diagnose::classify::signature::{LineMeaning, Specificity};
 use crate::diagnose::evidence::{Log, LogOrigin, MatchedLines};
+use crate::diagnose::parse::detect_job;
 use crate::diagnose::probe::results::{includes_write, is_probe, is_unused_storage_probe};
 use crate::diagnose::remedy::advice::{Advice, Check};
 use crate::model::cause::{Cause, Confidence};
@@ -38,14 +40,16 @@ pub(super) fn healthy_or_unknown(
         .any(|log| is_probe(&log.name) && !is_unused_storage_probe(log) && !ends_in_success(log));
     let is_healthy = !has_unordered_error
         && !successful_logs.is_empty()
-        && !logs.iter().any(|log| ends_in_failure(log))
+        && !logs
+            .iter()
+            .any(|log| ends_in_failure(log) || (is_user_supplied(log) && stops_during_backup(log)))
         && (has_real_backup || !has_inconclusive_probe);
 
     // Reads alone prove little, because they also succeed on a full storage.
     let has_written = has_real_backup || successful_logs.iter().all(|log| includes_write(log));
     let confidence = if !is_healthy || !has_written {
         Confidence::Possible
-    } else if resolved.is_empty() {
+    } else if resolved.is_empty() && !successful_logs.iter().all(|log| lacks_upload(log)) {
         Confidence::Certain
     } else {
         Confidence::Likely
@@ -87,7 +91,44 @@ pub(super) fn healthy_or_unknown(
             .find_map(|(_, matched)| matched.status.clone())
             .unwrap_or_default();
     }
+    if !is_healthy && !suspect.has_unknown_error {
+        quote_last_lines(&mut suspect, logs);
+    }
     suspect
+}
+
+/// Returns whether pasted text has only the script's word for its success.
+fn lacks_upload(log: &Log) -> bool {
+    is_user_supplied(log) && log.last_chunk_upload.is_none()
+}
+
+/// Adds the end of the newest log of a failed job, or of the user's text, to the evidence.
+fn quote_last_lines(suspect: &mut Suspect, logs: &[&Log]) {
+    let is_worth_quoting = |log: &&&Log| {
+        let is_text = match log.context.source {
+            LogOrigin::Supplied => is_user_supplied(log),
+            LogOrigin::Container => log.context.backup.is_some(),
+            LogOrigin::ObjectStatus => false,
+        };
+        // A table of objects has no order.
+        let is_table = log.sightings.iter().any(|matched| matched.status.is_some());
+        is_text && !is_table && !ends_in_success(log)
+    };
+    let Some(log) = logs.iter().rfind(is_worth_quoting) else {
+        return;
+    };
+
+    for line in &log.last_lines {
+        let citation = Citation::from_last_line(log, line);
+        if suspect
+            .citations
+            .iter()
+            .all(|cited| cited.position() != citation.position())
+        {
+            suspect.citations.push(citation);
+            suspect.line_count += 1;
+        }
+    }
 }
 
 /// Returns `CannotTell` for a failed call to a server that may or may not be the storage.
@@ -146,7 +187,7 @@ fn default_advice(
 }
 
 fn stops_during_backup(log: &Log) -> bool {
-    (log.last_chunk_upload.is_some() || has_start_of_backup(log))
+    (last_backup_step(log).is_some() || has_start_of_backup(log))
         && !ends_in_success(log)
         && !log.sightings.iter().any(MatchedLines::is_relevant_error)
 }
@@ -255,7 +296,20 @@ pub(super) fn ends_in_success(log: &Log) -> bool {
         .sightings
         .iter()
         .filter(|matched| matched.signature.meaning == LineMeaning::Succeeded);
-    successes.map(|matched| matched.last_position).max() > last_failure(log)
+    successes.map(|matched| matched.last_position).max()
+        > last_failure(log).max(last_backup_step(log))
+}
+
+/// Returns the position of the last line that shows a backup at work. After a success, that is a new run.
+fn last_backup_step(log: &Log) -> Option<u64> {
+    let is_step = |matched: &&MatchedLines| match matched.signature.meaning {
+        LineMeaning::Connected => true,
+        LineMeaning::JobMarker => detect_job(&matched.latest_line.text) == Some(Job::Backup),
+        _ => false,
+    };
+    let steps = log.sightings.iter().filter(is_step);
+    let last_step = steps.map(|matched| matched.last_position).max();
+    last_step.max(log.last_chunk_upload)
 }
 
 /// Returns the position of the last failure without a cause. A line that was not parsed may be one.

@@ -15,6 +15,7 @@ use crate::redact::redact_quoted;
 
 /// How many lines are cited for a cause.
 pub(super) const MAX_CITATIONS: usize = 3;
+const LAST_LINE_SIGNATURE: &str = "last-line";
 
 /// A cause that the evidence points to.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -119,6 +120,22 @@ impl Citation {
             || self.source.clone(),
             |line| format!("{}:{line}", self.source),
         )
+    }
+
+    /// Quotes a line only because it is among the last of its log.
+    pub(super) fn from_last_line(log: &Log, line: &MatchedLine) -> Self {
+        Self {
+            source: log.name.clone(),
+            line: Some(line.number),
+            text: quote_error(&redact_quoted(&line.text)),
+            signature: LAST_LINE_SIGNATURE.to_owned(),
+            documented_in: String::new(),
+            error: ErrorFields::default(),
+        }
+    }
+
+    pub(crate) fn is_last_line(&self) -> bool {
+        self.signature == LAST_LINE_SIGNATURE
     }
 
     pub(crate) fn new(log: &Log, matched: &MatchedLines, line: &MatchedLine) -> Self {

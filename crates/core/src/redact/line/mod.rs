@@ -63,7 +63,7 @@ static COMPILED_RULES: LazyLock<Vec<OnceLock<bytes::Regex>>> =
 /// Error messages that follow the name of an unset variable.
 static UNSET_MESSAGE: LazyLock<Regex> = LazyLock::new(|| {
     compile(
-        r"^(?:unbound variable|parameter (?:null or )?not set|(?:is )?not set\b|should not be |must (?:not )?be |readonly variable|(?:command )?not found|is (?:required|empty|missing)\b|no such |required environment |<set to the key )",
+        r"^(?:unbound variable|parameter (?:null or )?not set|(?:is )?not set\b|should not be |must (?:not )?be |readonly variable|(?:command )?not found|is (?:required|empty|missing)\b|no such |newline characters and |required environment |<set to the key )",
     )
 });
 /// ANSI escape sequences, such as colours and window titles.

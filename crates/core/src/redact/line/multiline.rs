@@ -65,7 +65,7 @@ enum OpenConstruct {
 }
 
 /// Redacts consecutive lines of a text, taking the previous lines into account.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub struct MultilineRedactor {
     state: OpenConstruct,
 }

@@ -349,10 +349,15 @@ fn describe_location(report: &DiagnosisReport) -> Option<String> {
     ))
 }
 
-/// Returns up to `limit` log lines, each preceded by its position in the log.
+/// Returns up to `limit` matched lines and any last lines of the log, each preceded by its position.
 fn evidence_lines(suspect: &SuspectReport, limit: usize) -> Vec<String> {
-    let cited = suspect.evidence.iter().take(limit);
+    let (last_lines, matched): (Vec<_>, Vec<_>) = suspect
+        .evidence
+        .iter()
+        .partition(|citation| citation.is_last_line());
+    let cited: Vec<_> = matched.into_iter().take(limit).chain(last_lines).collect();
     let mut lines: Vec<String> = cited
+        .iter()
         .flat_map(|citation| {
             [
                 citation.position(),
@@ -361,9 +366,7 @@ fn evidence_lines(suspect: &SuspectReport, limit: usize) -> Vec<String> {
         })
         .collect();
 
-    let omitted_count = suspect
-        .line_count
-        .saturating_sub(suspect.evidence.len().min(limit) as u64);
+    let omitted_count = suspect.line_count.saturating_sub(cited.len() as u64);
     lines.extend(
         (omitted_count > 0)
             .then(|| format!("and {} more", pluralize(omitted_count, "line", "lines"))),
