@@ -166,7 +166,7 @@ impl Scanner {
             None => self.scan_lines(&rest),
         }
         self.log.last_lines =
-            redact_last_lines(&self.tail, self.log.line_count, self.redactor.clone());
+            redact_last_lines(&self.tail, self.log.line_count, self.redactor.fork());
         self.scan_tail();
         // Count a last line that has no line break.
         self.log.line_count += u64::from(!rest.is_empty() && !rest.ends_with(b"\n"));

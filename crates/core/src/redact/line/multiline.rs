@@ -65,12 +65,17 @@ enum OpenConstruct {
 }
 
 /// Redacts consecutive lines of a text, taking the previous lines into account.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Default)]
 pub struct MultilineRedactor {
     state: OpenConstruct,
 }
 
 impl MultilineRedactor {
+    /// Returns a redactor that continues from the same line, without affecting this one.
+    pub(crate) fn fork(&self) -> Self {
+        Self { state: self.state }
+    }
+
     /// Redacts the next line.
     pub fn redact_next(&mut self, line: &str) -> String {
         let previous_state = self.state;
