@@ -9,5 +9,5 @@ targets:
     region: us-east-1
     credentialsSecret: minio-b
 clusters:
-  "eu:shop/db": {context: demo-eu}
-  "us:shop/db": {context: demo-us}
+  "eu:shop/db": {context: demo-eu, operatorVersion: 1.19.0}
+  "us:shop/db": {context: demo-us, operatorVersion: 1.19.0}

@@ -1,5 +1,6 @@
 //! Read-only access to one bucket, for any number of requests.
 
+use std::sync::OnceLock;
 use std::sync::atomic::AtomicU64;
 use std::time::{Duration, Instant};
 
@@ -12,6 +13,7 @@ use super::route::Route;
 use super::send::send;
 use super::{S3Credentials, S3Location, StalledServers, TlsTrust, new_runtime};
 use crate::failure::Failure;
+use crate::integrity::ExpirationRule;
 use crate::model::live::{ErrorReason, RequestError};
 use crate::redact::Resolved;
 use crate::suggestion::{Flag, Hint, placeholder};
@@ -28,6 +30,7 @@ pub struct Bucket {
     pub(super) stalled: StalledServers,
     /// How many requests have succeeded. A success makes a failure worth more retries.
     pub(super) successes: AtomicU64,
+    pub(super) expiration_rules: OnceLock<Result<Vec<ExpirationRule>, RequestError>>,
     pub(super) connection: Connection,
 }
 
@@ -85,6 +88,7 @@ impl Bucket {
             deadline: None,
             stalled: StalledServers::default(),
             successes: AtomicU64::new(0),
+            expiration_rules: OnceLock::new(),
             connection: Connection::new(location, timeout)?,
         })
     }

@@ -18,6 +18,7 @@ mod download;
 mod exchange;
 mod fetch;
 mod http_probe;
+mod lifecycle;
 mod list;
 mod list_page;
 mod location;

@@ -16,12 +16,14 @@ pub(super) const KEY_ERROR_CODES: [&str; 5] = [
 pub(super) enum ReadKind {
     List,
     Get,
+    Lifecycle,
 }
 
 pub(super) fn refusal_error(kind: ReadKind, status: u16, code: Option<&str>) -> RequestError {
     let (action, permission) = match kind {
         ReadKind::List => ("refuses to list the objects", "s3:ListBucket"),
         ReadKind::Get => ("does not return an object", "s3:GetObject"),
+        ReadKind::Lifecycle => ("does not return the rules", "s3:GetLifecycleConfiguration"),
     };
     let code = code.unwrap_or("without an S3 error code");
     let error =

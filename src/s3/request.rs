@@ -196,6 +196,16 @@ impl RequestSigner {
         ))
     }
 
+    pub(super) fn get_lifecycle(&self) -> S3Request {
+        let mut url = self.bucket_url(self.dialect());
+        url.set_query(Some(&canonical_query(&[("lifecycle", "")])));
+        self.sign(S3Request::unsigned(
+            RequestKind::Lifecycle,
+            Method::GET,
+            url,
+        ))
+    }
+
     /// Requests a page of a listing. `cursor` comes from the previous page.
     pub(super) fn list(&self, query: ListQuery<'_>, cursor: Option<&Cursor>) -> S3Request {
         let mut dialect = self.dialect();

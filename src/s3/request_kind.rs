@@ -20,6 +20,7 @@ pub(super) enum RequestKind {
     CompleteUpload,
     AbortUpload,
     CreateBucket,
+    Lifecycle,
     /// A call to MinIO's admin API.
     Admin,
 }
@@ -63,6 +64,7 @@ impl RequestKind {
                 Some("removal"),
             ),
             Self::CreateBucket => ("bucket, made", "CreateBucket", Some("bucket")),
+            Self::Lifecycle => ("lifecycle rules", "GetBucketLifecycleConfiguration", None),
             Self::Admin => ("admin API", "", Some("admin API")),
         };
 

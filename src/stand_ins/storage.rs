@@ -35,6 +35,8 @@ impl Handler for Storage {
             error(StatusCode::FORBIDDEN, "AccessDenied")
         } else if !request.method().is_safe() {
             error(StatusCode::NOT_IMPLEMENTED, "NotImplemented")
+        } else if request.uri().query() == Some("lifecycle=") {
+            error(StatusCode::NOT_FOUND, "NoSuchLifecycleConfiguration")
         } else if path.contains('/') {
             self.download(&path, request)
         } else {

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::support::stored_sites::StoredSites;
+use crate::support::stored_sites::{StoredSites, operator_pod};
 use crate::support::two_sites::SITES;
 
 pub(crate) fn healthy_sites() -> StoredSites {
@@ -11,6 +11,7 @@ pub(crate) fn healthy_sites() -> StoredSites {
         .sites
         .edit("leeward.yaml", "targets:", "readSecrets: true\ntargets:");
     for name in SITES {
+        stored.site(name).api.put(operator_pod("1.20.0"));
         stored.site(name).add_backup("daily", "03:00", 100);
         stored.site(name).add_binlog("09:00", "91-150");
     }

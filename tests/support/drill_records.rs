@@ -3,7 +3,7 @@
 use leeward::model::drill::NAME;
 use serde_json::{Value, json};
 
-use crate::support::stored_sites::StoredSites;
+use crate::support::stored_sites::{StoredSites, operator_pod};
 use crate::support::two_sites::SITES;
 
 /// Returns healthy sites whose drills passed yesterday. `settings` are further fields of `drill`.
@@ -12,6 +12,7 @@ pub(crate) fn drilled_sites(settings: &str) -> StoredSites {
     let config = format!("readSecrets: true\ndrill: {{namespace: drills, {settings}}}\ntargets:");
     stored.sites.edit("leeward.yaml", "targets:", &config);
     for site in SITES.map(|name| stored.site(name)) {
+        site.api.put(operator_pod("1.20.0"));
         site.add_backup("daily", "03:00", 100);
         site.add_binlog("09:00", "91-150");
         site.api.put(config_map(Some(passed("21"))));

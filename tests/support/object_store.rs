@@ -36,6 +36,8 @@ struct StoreState {
     responses: BTreeMap<String, Response>,
     /// Replaces [`MODIFIED_AT`].
     modified_at: Option<String>,
+    /// The response to a request for the lifecycle rules of any bucket.
+    lifecycle: Option<Response>,
     is_encrypted: bool,
     list_version: ListVersion,
 }
@@ -116,6 +118,19 @@ impl ObjectStore {
             .insert(key.to_owned(), response);
     }
 
+    /// Gives every bucket a rule that deletes the objects under `prefix` after `days`.
+    pub(crate) fn expire_after(&self, prefix: &str, days: u32) {
+        let rules = format!(
+            "<LifecycleConfiguration><Rule><Status>Enabled</Status><Filter><Prefix>{prefix}</Prefix></Filter>\
+             <Expiration><Days>{days}</Days></Expiration></Rule></LifecycleConfiguration>"
+        );
+        self.state.lock().unwrap().lifecycle = Some(Response::new(200, rules));
+    }
+
+    pub(crate) fn deny_lifecycle_rules(&self) {
+        self.state.lock().unwrap().lifecycle = Some(s3_error(403, "AccessDenied"));
+    }
+
     pub(crate) fn set_list_version(&self, version: ListVersion) {
         self.state.lock().unwrap().list_version = version;
     }
@@ -143,6 +158,10 @@ impl StoreState {
         let Some(objects) = self.buckets.get(bucket) else {
             return Some(s3_error(404, "NoSuchBucket"));
         };
+        if request.parameter("lifecycle").is_some() {
+            let no_rules = || s3_error(404, "NoSuchLifecycleConfiguration");
+            return Some(self.lifecycle.clone().unwrap_or_else(no_rules));
+        }
         if key.is_empty() {
             return Some(Response::new(200, self.list(objects, request)));
         }

@@ -17,7 +17,7 @@ use crate::model::server_id::SiteId;
 use crate::preview::restore::RestoreEvidence;
 use crate::readiness::{
     CheckKind, CheckResult, RestoreRehearsal, check_paused_binlogs, check_site_token,
-    judge_spelling,
+    judge_spelling_with_crds,
 };
 use crate::report::{ClusterIdentity, ClusterReadiness, FindingReport, IncidentSummary};
 use crate::state::deployment::resolve_operator_rules;
@@ -165,7 +165,11 @@ impl<'a> Checker<'a> {
             let evidence = RestoreEvidence::from_git(operator.version);
             restore.add(RestoreRehearsal::from_git(cluster, None).judge(&evidence));
         }
-        restore.add(judge_spelling(cluster, operator.version));
+        restore.add(judge_spelling_with_crds(
+            cluster,
+            operator.version,
+            &operator.crds,
+        ));
 
         let mut warnings = restore.warnings;
         warnings.extend(warnings::collect(

@@ -11,8 +11,8 @@ use crate::model::finding::{Finding, ids};
 use crate::model::observed::BackupObject;
 use crate::model::version::VersionRules;
 use crate::readiness::{
-    CheckKind, CheckResult, Readiness, RestoreFacts, check_backup_age, check_schedules,
-    warn_damaged_backups,
+    CheckKind, CheckResult, ExpirationFacts, Readiness, RestoreFacts, check_backup_age,
+    check_schedules, warn_damaged_backups,
 };
 use crate::report::{BackupHistory, BackupSummary, VerifiedBackup};
 use crate::suggestion::{Flag, Subcommand, SuggestedCommand};
@@ -99,7 +99,9 @@ pub(super) fn check_live(
         .collect();
     let newest = finished.pop();
 
+    let (expiries, mut warnings) = check_expirations(checker, live, &mut backup_checker);
     let mut results = check_newest(checker, live, newest);
+    results.extend(expiries);
     results.extend(check_scheduled_storages(checker, live));
     let cluster = &live.cluster;
     let now = checker.clock.started_at;
@@ -118,12 +120,13 @@ pub(super) fn check_live(
     let verify_all = checker
         .command(Subcommand::Backups, cluster)
         .switch(Flag::VERIFY);
+    warnings.extend(warn_damaged(&finished, verify_all));
     RestoreOutcome {
         results: results
             .into_iter()
             .map(|result| result.fallback_hint(diagnose.clone()))
             .collect(),
-        warnings: Vec::from_iter(warn_damaged(&finished, verify_all)),
+        warnings,
         best_backup: verification.best().and_then(|best| {
             let backup = cluster
                 .backups
@@ -142,6 +145,27 @@ pub(super) fn check_live(
 pub(super) fn create_backup_checker(checker: &Checker<'_>) -> BackupChecker {
     let options = CheckOptions::quick(checker.clock.now());
     BackupChecker::new(checker.keys.clone(), options).until(Instant::now() + VERIFICATION_LIMIT)
+}
+
+fn check_expirations(
+    checker: &Checker<'_>,
+    live: &mut ReadCluster,
+    backup_checker: &mut BackupChecker,
+) -> (Vec<CheckResult>, Vec<Finding>) {
+    live.client.restart_time_limit();
+    let cluster = &live.cluster;
+    let expirations = backup_checker.read_expirations(
+        cluster.storages(&live.client),
+        &cluster.backups,
+        cluster.spec.active_pitr_storage(),
+    );
+    let facts = ExpirationFacts {
+        spec: &cluster.spec,
+        backups: &cluster.backups,
+        expirations: &expirations,
+        now: checker.clock.started_at,
+    };
+    facts.judge()
 }
 
 fn check_newest(

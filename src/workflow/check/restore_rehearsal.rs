@@ -47,7 +47,7 @@ pub(super) fn rehearse_live(
         let storages = rehearsal.restore.storages_to_probe(&rehearsal.live);
         evidence.bucket = Ok(BucketEvidence {
             restorability: restorability.clone(),
-            series: create_backup_checker(checker).read_series(live.storages(), backup),
+            format: create_backup_checker(checker).read_format(live.storages(), backup),
             tls_probes: checker.prober.probe_tls(live.storages(), storages),
         });
     }

@@ -204,7 +204,7 @@ fn check_watched(
         restore::check_live(checker, &mut live, None)
     };
 
-    let mut operator = Operator::default();
+    let mut operator = Operator::from_config(&checker.rehearsal.config, &watched.id);
     outcome.add(operator.check_live(checker, &mut live));
     rehearse_live(checker, &mut live, operator.version, &mut outcome);
 

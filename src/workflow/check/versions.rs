@@ -6,12 +6,13 @@ use crate::errors::to_failure;
 use crate::integrity::{RestoreVersions, operator_image_version};
 use crate::memo::Memo;
 use crate::model::cluster::{Cluster, ClusterId};
+use crate::model::config::Config;
 use crate::model::finding::Finding;
 use crate::model::live::RequestError;
 use crate::model::object::PXC_GROUP;
 use crate::model::server::ServerSettings;
 use crate::model::version::Version;
-use crate::readiness::{CheckResult, judge_versions};
+use crate::readiness::{CheckResult, judge_versions, require_known_operator};
 use crate::workflow::shared::integrity::list_operator_pods;
 
 /// The reads that the clusters of a site share.
@@ -27,7 +28,7 @@ pub(super) struct SiteVersions {
 #[derive(Default)]
 pub(super) struct Operator {
     pub(super) version: Option<Version>,
-    crds: Crds,
+    pub(super) crds: Crds,
     /// Whether it may also run a cluster of the same name.
     has_namesake: bool,
     read_errors: Vec<String>,
@@ -67,6 +68,17 @@ impl Operator {
                     && context(other) == context(id)
             }),
             read_errors,
+        }
+    }
+
+    /// For a cluster that no root declares.
+    pub(super) fn from_config(config: &Config, id: &ClusterId) -> Self {
+        let configured = config
+            .cluster(id)
+            .and_then(|entry| entry.operator_version.as_deref());
+        Self {
+            version: RestoreVersions::parse(configured, "").operator,
+            ..Self::default()
         }
     }
 
@@ -111,7 +123,9 @@ impl Operator {
             crds: &self.crds,
             has_namesake: self.has_namesake,
         };
-        judge_versions(&setup, &self.read_errors)
+        let (mut results, warnings) = judge_versions(&setup, &self.read_errors);
+        results.extend(require_known_operator(setup.versions));
+        (results, warnings)
     }
 
     fn read_site(&mut self, site: &SiteVersions, live: &ReadCluster) {

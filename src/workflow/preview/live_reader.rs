@@ -12,12 +12,13 @@ use serde_json::Value;
 use super::restores::RestoreReader;
 use super::source::{LiveSource, SchemaDocuments};
 use super::{LiveOptions, SecretAccess};
+use crate::compatibility::Crds;
 use crate::integrity::RestoreVersions;
 use crate::kubernetes::{DryRunRequest, ReadDetail};
 use crate::model::cluster::ClusterId;
 use crate::model::finding::{Finding, ids};
 use crate::model::live::{ErrorReason, LiveData, ReadResult, RequestError, ResourceScope};
-use crate::model::object::{Object, ObjectId};
+use crate::model::object::{Object, ObjectId, PXC_GROUP};
 use crate::parallel;
 use crate::preview::changed_roots::{ChangedRoot, remove_roots_of_other_clusters};
 use crate::preview::restore::PendingRestore;
@@ -136,16 +137,18 @@ impl LiveReader {
         let mut roots = parallel::map_on_cores(&roots_with_controllers, |(built, controller)| {
             preview_among(built, controller, &live, &options, &shared)
         });
+        let document = live.openapi_documents.get(&format!("{PXC_GROUP}/v1"));
+        let crds = document.map(Crds::from_openapi).unwrap_or_default();
         for (root, change) in roots.iter_mut().zip(&changed) {
             preview::add_release_previews(root, &change.releases, &live, &shared);
             root.findings
-                .extend(self.check_spelling(change, restore_reader.head));
+                .extend(self.check_spelling(change, restore_reader.head, &crds));
         }
 
         self.live = live;
         for mut restore in PendingRestore::find_all(&mut roots, &changed, &controllers) {
             let root = &changed[restore.root_index].root;
-            if let Err(error) = restore_reader.find_declared_cluster(&mut restore, root) {
+            if let Err(error) = restore_reader.add_clusters(&mut restore, root) {
                 let message = format!(
                     "the cluster of `{}` was not read from Git: {error:#}",
                     restore.id
@@ -174,22 +177,23 @@ impl LiveReader {
         Ok((roots, findings))
     }
 
-    fn check_spelling(&self, change: &ChangedRoot, head: &Deployment) -> Vec<Finding> {
+    fn check_spelling(&self, change: &ChangedRoot, head: &Deployment, crds: &Crds) -> Vec<Finding> {
         let requested =
             RestoreVersions::parse(self.options.operator_version.as_deref(), "").operator;
-        let findings = spelling::check_changed_root(change, |_| requested);
+        let findings = spelling::check_changed_root(change, |_| requested, crds);
         if findings.is_empty() || requested.is_some() {
             return findings;
         }
 
         // The search for the operator takes more builds, so it waits for a finding.
-        spelling::check_changed_root(change, |id| {
+        let operator = |id: &ObjectId| {
             head.operator_version(&ClusterId {
                 root: change.root.path.clone(),
                 namespace: id.namespace.clone(),
                 name: id.name.clone(),
             })
-        })
+        };
+        spelling::check_changed_root(change, operator, crds)
     }
 
     /// Resolves the namespaces of the roots' objects, and reads them with their controllers and

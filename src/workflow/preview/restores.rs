@@ -19,7 +19,7 @@ use crate::model::object::{Object, ObjectId, PXC_GROUP, RESTORE_KIND};
 use crate::model::path::RepoPath;
 use crate::model::version::Version;
 use crate::preview::restore::{
-    BackupLocation, BucketEvidence, DeclaredCluster, PendingRestore, RestoreEvidence,
+    BackupLocation, BucketEvidence, DeclaredCluster, KnownCluster, PendingRestore, RestoreEvidence,
 };
 use crate::state::Deployment;
 use crate::state::sites::ClusterStorages;
@@ -41,8 +41,34 @@ pub(super) struct RestoreReader<'a> {
 }
 
 impl RestoreReader<'_> {
+    /// Adds the clusters in Git that the checks of a Restore need.
+    pub(super) fn add_clusters(
+        self,
+        restore: &mut PendingRestore,
+        root: &Root,
+    ) -> anyhow::Result<()> {
+        self.find_declared_cluster(restore, root)?;
+        if !restore.has_pitr() {
+            return Ok(());
+        }
+
+        let inventory = self.head.inventory_including(std::slice::from_ref(root))?;
+        let clusters = self.head.clusters()?;
+        for cluster in &clusters.clusters {
+            let id = &cluster.id;
+            restore.known_clusters.push(KnownCluster {
+                name: id.name.clone(),
+                display_name: clusters.display_name(id),
+                is_neighbour: inventory.share_site(&root.path, &id.root)
+                    && may_share_namespace(cluster, &restore.id),
+                backup: cluster.backup.clone(),
+            });
+        }
+        Ok(())
+    }
+
     /// Looks for the cluster in the Helm releases and the other roots of the Restore's site.
-    pub(super) fn find_declared_cluster(
+    fn find_declared_cluster(
         self,
         restore: &mut PendingRestore,
         root: &Root,
@@ -167,10 +193,14 @@ impl RestoreReader<'_> {
     }
 }
 
-/// An object without a namespace in Git gets one when it is applied.
 fn may_be(cluster: &Cluster, id: &ObjectId) -> bool {
+    cluster.id.name == id.name && may_share_namespace(cluster, id)
+}
+
+/// An object without a namespace in Git gets one when it is applied.
+fn may_share_namespace(cluster: &Cluster, id: &ObjectId) -> bool {
     let namespaces = cluster.id.namespace.as_ref().zip(id.namespace.as_ref());
-    cluster.id.name == id.name && namespaces.is_none_or(|(declared, wanted)| declared == wanted)
+    namespaces.is_none_or(|(declared, wanted)| declared == wanted)
 }
 
 fn declared_version(
@@ -226,7 +256,7 @@ fn read_bucket(
     Ok(BucketEvidence {
         tls_probes: prober.probe_tls(cluster, storages_to_probe),
         restorability: checker.check_with_former_binlogs(cluster, &backup, &binlog_storages),
-        series: checker.read_series(cluster, &backup),
+        format: checker.read_format(cluster, &backup),
     })
 }
 

@@ -264,8 +264,12 @@ impl StatusSources<'_> {
         };
 
         let versions = live_cluster.map(|live| self.live.restore_versions(&cluster.id, live));
+        let mut clock = clock::compute_for_versions(&facts, versions.unwrap_or_default());
+        if let Some(expirations) = self.live.expirations(&cluster.id) {
+            clock.apply_expirations(expirations);
+        }
         Some(ClockReport::new(
-            &clock::compute_for_versions(&facts, versions.unwrap_or_default()),
+            &clock,
             &self.roots.cluster_display_name(incident),
         ))
     }

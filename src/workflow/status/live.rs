@@ -10,11 +10,11 @@ use jiff::Timestamp;
 
 use super::StatusRequest;
 use super::incident_clusters::IncidentClusters;
-use super::stored_backups::{ClusterToCheck, KeyOptions, check_clusters};
+use super::stored_backups::{BucketResults, ClusterToCheck, KeyOptions, check_clusters};
 use crate::diagnose::clock::LiveBackupState;
 use crate::failure::Failure;
 use crate::fleet::Fleet;
-use crate::integrity::{CheckedBackups, RestoreVersions};
+use crate::integrity::{CheckedBackups, Expirations, RestoreVersions};
 use crate::kubernetes::KubeOptions;
 use crate::lifecycle::first_in_chain;
 use crate::model::backup::BackupSpec;
@@ -45,7 +45,7 @@ pub(super) struct LiveClusters {
     fleet: Fleet,
     operators: BTreeMap<ClusterId, Version>,
     clusters: BTreeMap<ClusterId, Observation>,
-    checked_backups: BTreeMap<ClusterId, CheckedBackups>,
+    buckets: BTreeMap<ClusterId, BucketResults>,
 }
 
 impl LiveClusters {
@@ -84,7 +84,7 @@ impl LiveClusters {
                 .filter_map(|id| Some((id.clone(), base.operator_version(id)?)))
                 .collect(),
             clusters,
-            checked_backups: BTreeMap::new(),
+            buckets: BTreeMap::new(),
         })
     }
 
@@ -119,7 +119,7 @@ impl LiveClusters {
             })
             .collect();
 
-        self.checked_backups = check_clusters(sites, &clusters, keys, now)?;
+        self.buckets = check_clusters(sites, &clusters, keys, now)?;
         Ok(())
     }
 
@@ -136,7 +136,14 @@ impl LiveClusters {
     }
 
     pub(super) fn checked_backups(&self, id: &ClusterId) -> CheckedBackups {
-        self.checked_backups.get(id).cloned().unwrap_or_default()
+        self.buckets
+            .get(id)
+            .map(|results| results.backups.clone())
+            .unwrap_or_default()
+    }
+
+    pub(super) fn expirations(&self, id: &ClusterId) -> Option<&Expirations> {
+        Some(&self.buckets.get(id)?.expirations)
     }
 
     /// Returns the first read error that should fail the command.

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use jiff::Timestamp;
 
 use crate::failure::{Failure, refused};
-use crate::integrity::CheckedBackups;
+use crate::integrity::{CheckedBackups, Expirations};
 use crate::model::backup::Storage;
 use crate::model::cluster::ClusterId;
 use crate::model::incident::Incident;
@@ -65,6 +65,13 @@ pub(super) struct ClusterToCheck<'a> {
     pub(super) incidents: Vec<&'a Incident>,
 }
 
+/// The results from the buckets of one cluster.
+#[derive(Default)]
+pub(super) struct BucketResults {
+    pub(super) backups: CheckedBackups,
+    pub(super) expirations: Expirations,
+}
+
 /// Checks the clusters in parallel, each within the time limit of its API server.
 ///
 /// # Errors
@@ -74,7 +81,7 @@ pub(super) fn check_clusters(
     clusters: &[ClusterToCheck<'_>],
     options: &KeyOptions,
     now: Timestamp,
-) -> anyhow::Result<BTreeMap<ClusterId, CheckedBackups>> {
+) -> anyhow::Result<BTreeMap<ClusterId, BucketResults>> {
     let secret_keys = StorageKeys::new(options.reads_secrets, RESPONSE_TIMEOUT)
         .with_files(None, options.ca_file.as_deref())?;
     if options
@@ -136,7 +143,7 @@ impl ClusterToCheck<'_> {
         sites: &Sites,
         keys: StorageKeys,
         now: Timestamp,
-    ) -> anyhow::Result<CheckedBackups> {
+    ) -> anyhow::Result<BucketResults> {
         let deadline = Instant::now() + self.live.access.time_limit;
         let client = sites.connect(&self.live.access)?;
         let binlog_storages: Vec<&str> = (self.incidents.iter())
@@ -148,13 +155,19 @@ impl ClusterToCheck<'_> {
             })
             .collect();
 
-        Ok(BackupChecker::new(keys, CheckOptions::quick(now))
-            .until(deadline)
-            .check_newest(
-                self.live.storages(&client),
-                &self.live.backups,
-                &binlog_storages,
-            ))
+        let storages = self.live.storages(&client);
+        let mut checker = BackupChecker::new(keys, CheckOptions::quick(now)).until(deadline);
+        let backups = checker.check_newest(storages, &self.live.backups, &binlog_storages);
+
+        let replays = backups
+            .iter()
+            .filter_map(|(_, result)| result.longest_replay());
+        let replayed_storages = replays.map(|(binlogs, _)| binlogs.storage.as_str());
+        let expirations = checker.read_expirations(storages, &self.live.backups, replayed_storages);
+        Ok(BucketResults {
+            backups,
+            expirations,
+        })
     }
 
     /// Gives each storage the keys of the file that names it. Otherwise it gets those of a storage

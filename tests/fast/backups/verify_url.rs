@@ -202,6 +202,8 @@ fn only_a_deep_check_finds_a_silently_changed_byte() {
 #[test]
 fn checksums_behind_encrypted_etags_are_left_to_the_suggested_deep_check() {
     let fixture = Fixture::healthy();
+    let many_chunks = BackupFiles::new(200).with_chunks("shop/large.ibd", vec![vec![7]; 50]);
+    fixture.put(many_chunks.objects(NEW));
     fixture.store.encrypt();
 
     let quick = fixture.verify("pxc", &[]).success();

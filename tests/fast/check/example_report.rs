@@ -10,6 +10,7 @@ use crate::support::kube_api::FakeKubeApi;
 use crate::support::object_store::ObjectStore;
 use crate::support::repo::{TestRepo, env_var};
 use crate::support::stored_backup::{BackupFiles, Objects, binlog, chunk_key};
+use crate::support::stored_sites::operator_pod;
 
 struct ExampleFleet {
     repo: TestRepo,
@@ -51,6 +52,10 @@ impl ExampleFleet {
         let mut cluster: Value = serde_yaml::from_str(&built.stdout).unwrap();
         cluster["status"] = json!({"state": "ready"});
         self.api.put(cluster.clone());
+
+        let mut operator = operator_pod("1.19.0");
+        operator["metadata"]["namespace"] = cluster["metadata"]["namespace"].clone();
+        self.api.put(operator);
 
         for storage in ["minio-a", "minio-b", "archive"] {
             self.api.put(json!({

@@ -107,6 +107,7 @@ fn may_import(importer: &str, imported: &str) -> bool {
         "s3" => &[
             "backoff",
             "http_client",
+            "integrity",
             "kubernetes",
             "parallel",
             "small_request",

@@ -26,10 +26,7 @@ fn a_complete_backup_passes_without_a_download_of_its_data() {
 
     incident
         .check("objects", &[])
-        .assert_outcome(
-            "passed",
-            &format!("complete: {SIZE}, checksums match the ETags"),
-        )
+        .assert_outcome("passed", &format!("complete: {SIZE}, all checksums match"))
         .assert_exit_code(0);
 
     assert_eq!(incident.new.s3.count_requests(url_contains("/ibdata1.")), 0);
@@ -91,7 +88,7 @@ const DAMAGE: [(Change, &str); 11] = [
             objects.retain(|key, _| !key.contains("xtrabackup_tablespaces"));
             write_manifest(objects, path);
         },
-        "`xtrabackup_tablespaces` is missing",
+        "tables may be missing, because the upload lacks its last file, `xtrabackup_tablespaces`",
     ),
     (
         |objects, path| {
@@ -205,14 +202,17 @@ fn the_quick_check_downloads_a_chunk_that_was_uploaded_in_parts() {
 
 #[test]
 fn server_side_encryption_is_no_damage_and_leaves_checksums_unchecked() {
-    let (incident, _) = with_backup();
+    let (incident, path) = with_backup();
+    let files = BackupFiles::new(100).with_chunks("shop/large.ibd", vec![vec![7]; 47]);
+    incident.new.put(NEW_BUCKET, files.objects(&path));
     incident.new.encrypt();
 
-    let quick = format!("complete: {SIZE}, 4 checksums not checked: the ETags are not MD5 sums");
+    let size = "68 chunks, 5.3 KiB";
+    let quick = format!("complete: {size}, 4 checksums not checked: the ETags are not MD5 sums");
     incident
         .check("objects", &[])
         .assert_outcome("passed", &quick);
-    let deep = format!("complete: {SIZE}, all downloaded and verified");
+    let deep = format!("complete: {size}, all downloaded and verified");
     incident
         .check("objects", &["--deep"])
         .assert_outcome("passed", &deep);

@@ -7,7 +7,7 @@ use crate::support::http::{Request, Response, Server};
 use crate::support::readiness::{checks_in_state, problems, site_entry};
 use crate::support::repo::{Run, TestRepo};
 use crate::support::s3::{FakeS3, is_signed, s3_error};
-use crate::support::stored_sites::StoredSites;
+use crate::support::stored_sites::{StoredSites, operator_pod};
 use crate::support::text::one_line;
 use crate::support::two_sites::SITES;
 use crate::support::url_backups::Fixture;
@@ -270,6 +270,7 @@ fn an_endpoint_gets_them_only_after_it_is_deployed() {
 #[test]
 fn their_rejection_is_no_fault_of_the_storage() {
     let (stored, _aws) = sites_with_a_role();
+    stored.site("us").api.put(operator_pod("1.20.0"));
     let rejection = s3_error(403, "InvalidAccessKeyId");
     let server = &stored.site("eu").old.s3.server;
     server.intercept(move |request| has_web_identity(request).then(|| rejection.clone()));

@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use crate::support::binlog_history::BinlogHistory;
 use crate::support::s3::{KEY_VARIABLES, url_contains};
-use crate::support::stored_sites::StoredSites;
+use crate::support::stored_sites::{StoredSites, operator_pod};
 
 /// Returns sites on which `eu` has `count` binlogs, of which 58 follow its backup.
 fn sites_with_history(count: i64) -> (StoredSites, BinlogHistory) {
@@ -19,6 +19,7 @@ fn sites_with_history(count: i64) -> (StoredSites, BinlogHistory) {
 
     let history = BinlogHistory::new(count, "2026-11-22T09:58:00Z");
     history.serve(stored.site("eu").old);
+    stored.site("eu").api.put(operator_pod("1.20.0"));
     (stored, history)
 }
 

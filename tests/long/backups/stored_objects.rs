@@ -105,7 +105,7 @@ fn no_failed_download_goes_unnoticed() {
         .filter(|request| request.path.starts_with("/pxc/us/"))
         .map(|request| request.path.replace("/pxc/", "").replace("%3A", ":"))
         .collect();
-    assert_eq!(keys.len(), 11, "{keys:#?}");
+    assert_eq!(keys.len(), 12, "{keys:#?}");
 
     for key in keys {
         let clusters = TwoClusters::healthy();

@@ -7,9 +7,14 @@ use super::transcript::Transcript;
 use crate::reads::estate::Estate;
 use crate::reads::layouts::Layout;
 use crate::support::s3::KEY_FILE;
+use crate::support::stored_sites::operator_pod;
+use crate::support::two_sites::SITES;
 
 fn start() -> (Estate, Transcript) {
     let estate = Estate::healthy([Layout::Manifest, Layout::Application], ForgeKind::GitHub);
+    for site in SITES {
+        estate.stored.site(site).api.put(operator_pod("1.20.0"));
+    }
     let mut transcript = Transcript::new(&estate.hosted.local);
     transcript.repo.set_env("KUBECONFIG", "../kubeconfig");
     for (name, server) in estate.servers() {

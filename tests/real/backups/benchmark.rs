@@ -92,7 +92,7 @@ impl Benchmark<'_> {
         self.compare(
             &format!("a backup of {} objects", objects.len()),
             self.rclone(&["lsf", "-R"], "quick"),
-            self.leeward("quick", &[], "checksums match the ETags"),
+            self.leeward("quick", &[], "all checksums match"),
         );
     }
 

@@ -94,7 +94,10 @@ impl<'a> CheckEnv<'a> {
                 "nas": {"type": "filesystem", "size": "1Gi", "storageClass": "nfs"},
                 "disk": {"type": "filesystem", "size": "1Gi"},
             },
-            "clusters": {"eu:shop/db": {"context": "eu"}, "us:shop/db": {"context": "us"}},
+            "clusters": {
+                "eu:shop/db": {"context": "eu", "operatorVersion": "1.20.0"},
+                "us:shop/db": {"context": "us", "operatorVersion": "1.20.0"},
+            },
         });
         repo.write("leeward.yaml", &config.to_string());
         repo.commit("Use the real servers");

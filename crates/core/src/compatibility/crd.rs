@@ -1,7 +1,8 @@
-//! Finds out from their fields whether the CRDs are older than the operator. `helm upgrade` does not
-//! update CRDs, and only those from 1.18 on have a label with their version.
+//! Holds the operator's CRDs, and finds out from their fields whether they are older than the operator.
+//! `helm upgrade` does not update CRDs, and only those from 1.18 on have a label with their version.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use serde_json::Value;
 
@@ -23,9 +24,9 @@ const MARKERS: [(&str, &str, u32); 9] = [
     (PXC_KIND, "spec.storageScaling", 20),
 ];
 
-/// Records for each marker field whether its CRD has it. The fields of an unread CRD are absent.
+/// The schemas of the CRDs that were read, by kind.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Crds(BTreeMap<&'static str, bool>);
+pub struct Crds(BTreeMap<String, Arc<Value>>);
 
 impl Crds {
     /// Reads the OpenAPI document that an API server has for the operator's group.
@@ -58,15 +59,17 @@ impl Crds {
         self.0.is_empty()
     }
 
+    /// Returns the schema of a kind, unless it leaves the fields of `spec` open.
+    pub(crate) fn structural_schema(&self, kind: &str) -> Option<&Value> {
+        let schema = self.0.get(kind)?;
+        schema["properties"]["spec"]["properties"]
+            .is_object()
+            .then_some(schema)
+    }
+
     fn add_schema(&mut self, kind: &str, schema: &Value) {
-        if !schema["properties"].is_object() {
-            return;
-        }
-        for (_, field, _) in MARKERS
-            .iter()
-            .filter(|(marker_kind, ..)| *marker_kind == kind)
-        {
-            self.0.insert(field, keeps_field(schema, field));
+        if [PXC_KIND, RESTORE_KIND].contains(&kind) && schema["properties"].is_object() {
+            self.0.insert(kind.to_owned(), Arc::new(schema.clone()));
         }
     }
 
@@ -79,8 +82,12 @@ impl Crds {
                 "the CRDs were not compared with the operator, because their schemas or its version are unknown",
             ));
         };
-        let (kind, field, minor) = MARKERS.into_iter().find(|(_, field, minor)| {
-            *minor <= version.minor && self.0.get(field) == Some(&false)
+        let (kind, field, minor) = MARKERS.into_iter().find(|(kind, field, minor)| {
+            *minor <= version.minor
+                && self
+                    .0
+                    .get(*kind)
+                    .is_some_and(|schema| !keeps_field(schema, field))
         })?;
 
         let (level, effect) = if kind == RESTORE_KIND {

@@ -38,6 +38,7 @@ impl Setup<'_> {
     /// Compares the versions of the parts with each other.
     pub fn check_versions(&self) -> Vec<Finding> {
         let mut findings = images::check(self);
+        findings.extend(operator::check_known(self.versions));
         findings.extend(operator::check_cr_version(self.versions));
         findings.extend(self.crds.check(self.versions));
         findings

@@ -11,7 +11,7 @@ use crate::model::argo::argo_sources;
 use crate::model::finding::{Finding, ids};
 use crate::model::helm::version::installed_operator;
 use crate::model::json_fields::{items, non_empty};
-use crate::model::version::Version;
+use crate::model::version::{NEWEST_KNOWN, Version};
 
 const CHART: &str = "pxc-operator";
 /// A release supports the resources of this many earlier minor versions.
@@ -75,6 +75,17 @@ pub fn may_declare_operator(file: &[u8]) -> bool {
     (has(CHART) && has("chart"))
         || (has("percona-xtradb-cluster-operator") && has("Deployment"))
         || (has("pxc.percona.com") && has("CustomResourceDefinition"))
+}
+
+/// Notes an operator whose behaviour leeward does not know.
+pub(super) fn check_known(versions: RestoreVersions) -> Option<Finding> {
+    let version = versions.operator.or(versions.cr_version)?;
+    versions.is_newer_than_known().then(|| {
+        let message = format!(
+            "version {version} is newer than {NEWEST_KNOWN}, the newest operator that leeward knows"
+        );
+        Finding::note(ids::VERSION_NEWER, message).hint("upgrade leeward, or test a restore")
+    })
 }
 
 pub(super) fn check_cr_version(versions: RestoreVersions) -> Option<Finding> {

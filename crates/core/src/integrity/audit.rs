@@ -3,35 +3,38 @@
 //! An `ETag` that differs from the manifest is only a suspicion, because server-side encryption
 //! and multipart uploads change `ETag`s. Only a download shows that a chunk is corrupt.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::backup_kind::BackupKind;
 use super::chunk::{ChunkVerifier, PREFIX_BYTES, VerifiedChunk, is_well_formed};
-use super::layout::{Chunk, StoredBackup, Upload, split_chunk_name};
+use super::layout::{
+    Chunk, DATA_DICTIONARY, StoredBackup, TABLESPACE_MAP, Upload, split_chunk_name,
+};
 use super::manifest::{MAX_MANIFEST_BYTES, Manifest};
 use super::metadata::BackupCommand;
 use super::{
-    BackupContents, Completeness, Damage, DamageKind, MAX_METADATA_BYTES, Recoverer, Unchecked,
+    BackupContents, Completeness, Damage, DamageKind, MAX_METADATA_BYTES, Recoverer,
+    RestoreVersions, Unchecked,
 };
 use crate::model::live::{ErrorReason, RequestError};
 use crate::model::stored_object::{Md5Digest, StoredObject};
 
-/// Backups of `MySQL` 8 have this data dictionary, and those of 5.7 do not.
-const DATA_DICTIONARY: &str = "mysql.ibd";
-/// The last file that xtrabackup 8 writes. xbcloud looks for it after an upload.
-const TABLESPACE_MAP: &str = "xtrabackup_tablespaces";
 /// The file that xbcloud 2.4, for `MySQL` 5.7, looks for instead.
 const INFO_FILE: &str = "xtrabackup_info";
-/// xtrabackup writes these together with [`INFO_FILE`], and `--prepare` fails without them.
+/// `xtrabackup --prepare` fails without these.
 const PREPARE_FILES: [&str; 2] = ["xtrabackup_checkpoints", "xtrabackup_logfile"];
 /// With a transition key, xtrabackup writes the keys of the tables after [`TABLESPACE_MAP`].
 const KEYS_FILE: &str = "xtrabackup_keys";
 /// A quick check downloads at most this many of the chunks that no `ETag` confirms.
-const MAX_SUSPECT_DOWNLOADS: usize = 16;
+const MAX_SAMPLE_CHUNKS: usize = 64;
+/// The limit for the size of that sample, unless its first chunk is larger.
+const MAX_SAMPLE_BYTES: u64 = 16 << 20;
 
 /// How much of a backup is downloaded.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Depth {
-    /// The manifests, the metadata, and a few chunks that no `ETag` confirms.
+    /// The manifests, the metadata, and a sample of the chunks that no `ETag` confirms.
     #[default]
     Quick,
     /// Every chunk.
@@ -82,15 +85,15 @@ impl<'a> Audit<'a> {
         depth: Depth,
         read: impl Fn(&StoredObject, usize) -> Result<Vec<u8>, RequestError>,
     ) -> Result<Self, RequestError> {
-        Self::for_recoverer(backup, depth, Recoverer::Unknown, read)
+        Self::for_versions(backup, depth, RestoreVersions::default(), read)
     }
 
-    /// Like [`Self::new`], for a restore with the scripts that come with `recoverer`.
+    /// Like [`Self::new`], for a restore by a cluster with these `versions`.
     #[doc(hidden)]
-    pub fn for_recoverer(
+    pub fn for_versions(
         backup: &StoredBackup<'a>,
         depth: Depth,
-        recoverer: Recoverer,
+        versions: RestoreVersions,
         read: impl Fn(&StoredObject, usize) -> Result<Vec<u8>, RequestError>,
     ) -> Result<Self, RequestError> {
         let mut audit = Self {
@@ -129,7 +132,7 @@ impl<'a> Audit<'a> {
         // A read that fails must not hide damage that is already known.
         if audit.damage.is_empty()
             && let Err(error) =
-                audit.check_metadata(backup, recoverer, |object| read(object, MAX_METADATA_BYTES))
+                audit.check_metadata(backup, versions, |object| read(object, MAX_METADATA_BYTES))
         {
             audit.doubt = Some(error.into());
         }
@@ -147,13 +150,29 @@ impl<'a> Audit<'a> {
             return Vec::new();
         }
 
-        let mut chunks = self.chunks.clone();
-        if self.depth == Depth::Quick {
-            chunks.retain(|chunk| !chunk.has_matching_etag());
-            chunks.sort_by_key(|chunk| chunk.object.size);
-            chunks.truncate(MAX_SUSPECT_DOWNLOADS);
+        match self.depth {
+            Depth::Quick => self.sample(),
+            Depth::Deep => self.chunks.clone(),
         }
-        chunks
+    }
+
+    /// Chooses among the chunks that no `ETag` confirms. The largest come first, because the small
+    /// ones are mostly end-of-file markers.
+    fn sample(&self) -> Vec<ChunkDownload<'a>> {
+        let mut suspects = self.chunks.clone();
+        suspects.retain(|chunk| !chunk.has_matching_etag());
+        suspects.sort_by_key(|chunk| Reverse(chunk.object.size));
+
+        let mut sample = Vec::new();
+        let mut bytes_left = MAX_SAMPLE_BYTES;
+        for chunk in suspects {
+            let fits = sample.len() < MAX_SAMPLE_CHUNKS && chunk.object.size <= bytes_left;
+            if fits || sample.is_empty() {
+                bytes_left = bytes_left.saturating_sub(chunk.object.size);
+                sample.push(chunk);
+            }
+        }
+        sample
     }
 
     /// `results` belong to the [`downloads`](Self::downloads), in the same order.
@@ -213,10 +232,15 @@ impl<'a> Audit<'a> {
     fn check_metadata(
         &mut self,
         backup: &StoredBackup<'a>,
-        recoverer: Recoverer,
+        versions: RestoreVersions,
         read: impl Fn(&StoredObject) -> Result<Vec<u8>, RequestError>,
     ) -> Result<(), RequestError> {
-        let files = [backup.info_file(), backup.gtid_file(), backup.node_file()];
+        let files = [
+            backup.info_file(),
+            backup.gtid_file(),
+            backup.node_file(),
+            backup.checkpoints_file(),
+        ];
         let is_metadata = |chunk: &&Chunk<'_>| {
             files
                 .iter()
@@ -247,9 +271,36 @@ impl<'a> Audit<'a> {
             self.record_missing_file(KEYS_FILE);
         }
         if backup.timeline_file().is_none() {
-            self.judge_missing_sst_info(backup, command.as_ref(), recoverer);
+            self.judge_missing_sst_info(backup, command.as_ref(), versions.recoverer());
         }
+
+        let recorded_type = match backup.checkpoints_file() {
+            Some(file) => file.parse_backup_type(&read(file.object)?),
+            None => None,
+        };
+        let kind = BackupKind::identify(&backup.data, recorded_type.as_deref(), command.as_ref());
+        self.judge_kind(kind, versions);
         Ok(())
+    }
+
+    /// Only a full backup can be complete.
+    fn judge_kind(&mut self, kind: BackupKind, versions: RestoreVersions) {
+        let doubt = match kind {
+            BackupKind::Full => return,
+            BackupKind::Incremental if !versions.is_newer_than_known() => {
+                return self.record(DamageKind::MissingFile, || {
+                    "it is incremental, so it lacks the data of its base backup".to_owned()
+                });
+            }
+            BackupKind::Incremental => {
+                "the backup is incremental, and its base was not looked for".to_owned()
+            }
+            BackupKind::Partial => {
+                "the backup was made with `--tables` or `--databases` options, so it may lack tables".to_owned()
+            }
+            BackupKind::Lacking(part) => format!("the backup may not be a full one, because it lacks {part}"),
+        };
+        self.doubt = Some(Unchecked::new(ErrorReason::Undecided, doubt));
     }
 
     fn check_content(&mut self, chunk: &Chunk<'_>, content: &[u8]) {
@@ -305,16 +356,20 @@ impl<'a> Audit<'a> {
     fn check_required_files(&mut self, data: &Upload<'_>) {
         let has_file = |name| data.metadata_file(name).is_some();
         let is_mysql_8 = has_file(DATA_DICTIONARY) || has_file(TABLESPACE_MAP);
-        let mut required = vec![if is_mysql_8 {
+        let last_file = if is_mysql_8 {
             TABLESPACE_MAP
         } else {
             INFO_FILE
-        }];
-        if has_file(INFO_FILE) {
-            required.extend(PREPARE_FILES);
+        };
+        if !has_file(last_file) {
+            return self.record(DamageKind::MissingFile, || {
+                format!(
+                    "tables may be missing, because the upload lacks its last file, `{last_file}`"
+                )
+            });
         }
 
-        for name in required {
+        for name in PREPARE_FILES {
             if !has_file(name) {
                 self.record_missing_file(name);
             }

@@ -106,7 +106,7 @@ impl fmt::Display for BackupContents {
         write!(f, "{} chunks, {}, ", self.chunks, format_size(self.bytes))?;
         match self.chunks.saturating_sub(self.checksums_verified) {
             0 if self.deep => f.write_str("all downloaded and verified"),
-            0 => f.write_str("checksums match the ETags"),
+            0 => f.write_str("all checksums match"),
             1 => f.write_str("1 checksum not checked: the ETag is not an MD5 sum"),
             count => write!(
                 f,

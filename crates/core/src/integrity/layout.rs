@@ -17,6 +17,10 @@ use jiff::{SignedDuration, Timestamp};
 use super::metadata::{Encoding, MetadataFile};
 use crate::model::stored_object::StoredObject;
 
+/// Backups of `MySQL` 8 have this data dictionary, and those of 5.7 do not.
+pub(super) const DATA_DICTIONARY: &str = "mysql.ibd";
+/// The last file that xtrabackup 8 writes. xbcloud looks for it after an upload.
+pub(super) const TABLESPACE_MAP: &str = "xtrabackup_tablespaces";
 const CHUNK_INDEX_DIGITS: usize = 20;
 /// An unfinished upload counts as abandoned once no object has arrived for this long.
 const MAX_UPLOAD_PAUSE: SignedDuration = SignedDuration::from_hours(1);
@@ -130,6 +134,18 @@ impl<'a> StoredBackup<'a> {
     #[doc(hidden)]
     pub fn node_file(&self) -> Option<MetadataFile<'a>> {
         self.data.metadata_file("backup-my.cnf")
+    }
+
+    /// Returns `xtrabackup_checkpoints`, which has the type of the backup.
+    pub(super) fn checkpoints_file(&self) -> Option<MetadataFile<'a>> {
+        self.data.metadata_file("xtrabackup_checkpoints")
+    }
+
+    /// Returns whether `xtrabackup --encrypt` has encrypted the files.
+    #[doc(hidden)]
+    pub fn is_encrypted(&self) -> bool {
+        self.info_file()
+            .is_some_and(|file| file.encoding == Encoding::Encrypted)
     }
 
     /// Returns whether the backup has the keys of encrypted tablespaces.

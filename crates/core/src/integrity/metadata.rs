@@ -14,6 +14,14 @@ use crate::model::stored_object::StoredObject;
 pub const MAX_METADATA_BYTES: usize = 1 << 20;
 /// The sidecar always passes this to xtrabackup. A backup Job gets a temporary folder instead.
 const SIDECAR_ARGUMENT: &str = "--target-dir=/backup/";
+const TABLE_FILTERS: [&str; 6] = [
+    "--tables",
+    "--tables-exclude",
+    "--tables-file",
+    "--databases",
+    "--databases-exclude",
+    "--databases-file",
+];
 
 /// The point in the history of a cluster that a backup restores.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -38,6 +46,15 @@ pub(super) struct BackupCommand(String);
 impl BackupCommand {
     pub(super) fn is_from_sidecar(&self) -> bool {
         self.0.contains(SIDECAR_ARGUMENT)
+    }
+
+    /// Returns whether the command selects or excludes tables.
+    pub(super) fn filters_tables(&self) -> bool {
+        self.0.replace('_', "-").split_whitespace().any(|argument| {
+            let (name, value) = argument.split_once('=').unwrap_or((argument, ""));
+            // A volume has this folder, which is no database.
+            TABLE_FILTERS.contains(&name) && value != "lost+found"
+        })
     }
 
     /// Returns whether the keys of encrypted tables were exported with a transition key.
@@ -132,6 +149,13 @@ impl MetadataFile<'_> {
     #[doc(hidden)]
     pub fn parse_node_uuid(&self, object: &[u8]) -> Result<Option<String>, FormatError> {
         Ok(setting(&self.decode(object)?, "server_uuid").and_then(parse_uuid))
+    }
+
+    /// Parses `backup_type` of `xtrabackup_checkpoints`, if leeward can read that file. A missing
+    /// type is empty.
+    pub(super) fn parse_backup_type(&self, object: &[u8]) -> Option<String> {
+        let text = self.decode(object).ok()?;
+        Some(setting(&text, "backup_type").unwrap_or_default().to_owned())
     }
 
     /// Parses `tool_command` of `xtrabackup_info`. Returns `None` for an encoding that leeward does

@@ -15,6 +15,7 @@
 
 mod assessment;
 mod audit;
+mod backup_kind;
 mod binlog;
 mod chain;
 mod checked_backups;
@@ -22,6 +23,7 @@ mod chunk;
 mod completeness;
 mod compression;
 mod continuity;
+mod expiration;
 mod folder;
 mod gtid;
 mod layout;
@@ -48,6 +50,8 @@ pub use checked_backups::{CheckedBackup, CheckedBackups, LocatedGap};
 pub use chunk::{ChunkVerifier, VerifiedChunk};
 pub use completeness::{BackupContents, Completeness, Damage, DamageKind};
 pub use continuity::{Continuity, Gap, Replay};
+pub(crate) use expiration::expiry_after_days;
+pub use expiration::{Expiration, ExpirationRule, Expirations, ObjectLifetime};
 pub use folder::{FolderContents, cluster_in_name, enclosing_backup};
 pub use gtid::GtidSet;
 pub use layout::{StoredBackup, backup_start_time};

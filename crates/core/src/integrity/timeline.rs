@@ -9,6 +9,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{Completeness, Gap, Restorability};
+use crate::model::live::ErrorReason;
 
 /// The times that can be restored from the backups of one cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -118,8 +119,9 @@ impl Restorability {
 
 /// Returns the backup whose restore loses the least data, among those that may be restorable.
 ///
-/// A backup whose storage could not be read gives way to any that is known to be complete. One that
-/// leeward did not try to read, such as a backup on a volume, counts by its time.
+/// A backup whose storage could not be read, or that is not known to be full, gives way to any that is
+/// known to be complete. One that leeward did not try to read, such as a backup on a volume, counts by
+/// its time.
 pub fn best_backup<T>(
     backups: impl IntoIterator<Item = T>,
     restorability: impl Fn(&T) -> &Restorability,
@@ -130,7 +132,11 @@ pub fn best_backup<T>(
         .any(|backup| restorability(backup).is_complete());
     candidates.retain(|backup| match &restorability(backup).data {
         Completeness::Complete(_) => true,
-        Completeness::NotChecked(unchecked) => !(has_complete && unchecked.reason.is_failure()),
+        Completeness::NotChecked(unchecked) => {
+            let was_tried =
+                unchecked.reason.is_failure() || unchecked.reason == ErrorReason::Undecided;
+            !(has_complete && was_tried)
+        }
         Completeness::Damaged { .. } | Completeness::Uploading => false,
     });
 

@@ -4,7 +4,7 @@ use super::{Continuity, Recoverer, ReplayObstacle, Unchecked};
 use crate::model::live::ErrorReason;
 use crate::model::observed::PodState;
 use crate::model::server::split_image;
-use crate::model::version::{Version, VersionRules, VersionSource};
+use crate::model::version::{NEWEST_KNOWN, Version, VersionRules, VersionSource};
 
 /// Matches the operator's pods, whether they come from its manifests or from its Helm chart.
 #[doc(hidden)]
@@ -45,6 +45,14 @@ impl RestoreVersions {
             operator: operator_image_version(pods).or(self.operator),
             ..self
         }
+    }
+
+    /// Returns whether the operator is newer than the newest one that leeward knows. It is at least as
+    /// new as `crVersion`.
+    pub fn is_newer_than_known(self) -> bool {
+        self.operator.or(self.cr_version).is_some_and(|version| {
+            (version.major, version.minor) > (NEWEST_KNOWN.major, NEWEST_KNOWN.minor)
+        })
     }
 
     pub fn recoverer(self) -> Recoverer {

@@ -38,6 +38,7 @@ pub mod job;
 pub(crate) mod json_fields;
 pub mod json_merge;
 pub mod json_pointer;
+pub(crate) mod keyring;
 pub mod live;
 pub mod location;
 #[doc(hidden)]

@@ -3,6 +3,7 @@
 use serde_json::Value;
 
 use super::binlog::{is_off, parse_server_options};
+use super::keyring::Keyring;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ServerSettings {
@@ -16,6 +17,7 @@ pub struct ServerSettings {
     pub uses_proxy_protocol: bool,
     /// `emptyDir` or `hostPath`, if the data is not on volume claims.
     pub(crate) local_volume: Option<&'static str>,
+    pub(crate) keyring: Keyring,
     /// The result of [`stray_backup_fields`].
     pub(crate) stray_backup_fields: Vec<String>,
 }
@@ -26,6 +28,7 @@ impl ServerSettings {
         let options = parse_server_options(pxc["configuration"].as_str().unwrap_or_default());
         let has_volume = |kind: &str| pxc["volumeSpec"][kind].is_object();
         Self {
+            keyring: Keyring::from_cluster(cluster),
             stray_backup_fields: stray_backup_fields(&cluster["spec"]),
             local_volume: ["emptyDir", "hostPath"]
                 .into_iter()

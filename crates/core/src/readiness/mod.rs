@@ -7,6 +7,7 @@
 
 mod access;
 mod drill;
+mod expiration;
 mod expiring_keys;
 mod expiry;
 mod failover;
@@ -27,6 +28,7 @@ mod warnings;
 
 pub use access::{check_access, check_write};
 pub use drill::{DrillAssessment, DrillStanding, SiteDrills};
+pub use expiration::ExpirationFacts;
 pub use expiring_keys::warn_expiring_keys;
 pub use expiry::{KeyExpiry, check_certificate, check_key_expiry, describe_key_expiry};
 pub use expiry::{check_forge_token, check_site_token};
@@ -38,7 +40,7 @@ pub use health::Health;
 pub use new_key::{KeyRehearsal, has_key_settings};
 pub use restore::check_uploads;
 pub use restore::{RestoreFacts, check_paused_binlogs};
-pub use restore_rehearsal::{RestoreRehearsal, judge_spelling};
+pub use restore_rehearsal::{RestoreRehearsal, judge_spelling, judge_spelling_with_crds};
 pub use result::{CheckKind, CheckResult, Question, Readiness};
 pub use schedule::{check_backup_age, check_schedules, missing_schedule};
 pub(crate) use shared_folders::FolderUser;
@@ -54,7 +56,7 @@ pub use target::{
 pub use target_choice::{
     TargetCandidate, TargetChoice, TargetObstacle, choose_target, keep_better_targets,
 };
-pub use versions::judge_versions;
+pub use versions::{judge_versions, require_known_operator};
 pub use warnings::{
     warn_ambiguous_target, warn_damaged_backups, warn_drift, warn_excluded_from_flux,
     warn_failing_backups,

@@ -31,6 +31,9 @@ impl RestoreFacts<'_> {
         };
 
         match &backup.data {
+            Completeness::Complete(contents) if backup.has_unverified_checksums() => {
+                check.ready(format!("`{name}` is complete: {contents}"))
+            }
             Completeness::Complete(_) => check.ready(format!("`{name}` is complete")),
             Completeness::Damaged { .. } => {
                 let damage = backup.damage().unwrap_or_default();

@@ -2,6 +2,7 @@
 
 use super::{CheckKind, CheckResult};
 use crate::compatibility::Setup;
+use crate::integrity::RestoreVersions;
 use crate::model::finding::{Finding, Level};
 
 const CHECK: CheckKind = CheckKind::Versions;
@@ -37,15 +38,46 @@ pub fn judge_versions(
     (results, warnings)
 }
 
+/// Keeps a cluster from being ready if leeward does not know which rules its restore follows.
+#[doc(hidden)]
+pub fn require_known_operator(versions: RestoreVersions) -> Option<CheckResult> {
+    let (reason, hint) = match versions.operator {
+        None => (
+            "the operator's version is not known".to_owned(),
+            "set the cluster's `operatorVersion` in leeward.yaml",
+        ),
+        Some(version) if versions.is_newer_than_known() => (
+            format!("the behaviour of operator {version} is not known"),
+            "upgrade leeward, or test a restore",
+        ),
+        Some(_) => return None,
+    };
+    let message = format!("whether a Restore would work: {reason}");
+    Some(CheckKind::Backup.not_checked(message).hint(hint))
+}
+
 #[cfg(test)]
 mod tests {
     use serde_json::json;
 
     use super::*;
     use crate::compatibility::Crds;
-    use crate::integrity::RestoreVersions;
     use crate::model::backup::BackupSpec;
     use crate::model::server::ServerSettings;
+
+    #[test]
+    fn only_a_known_operator_can_be_ready() {
+        for (operator, is_known) in [
+            (None, false),
+            (Some("1.18.0"), true),
+            (Some("1.20.7"), true),
+            (Some("1.21.0"), false),
+            (Some("2.0.0"), false),
+        ] {
+            let result = require_known_operator(RestoreVersions::parse(operator, "1.18.0"));
+            assert_eq!(result.is_none(), is_known, "{operator:?}");
+        }
+    }
 
     #[test]
     fn versions_from_git_do_not_hide_a_failed_read() {

@@ -201,10 +201,10 @@ fn explain_deadline(reason: FirstLoss, is_past: bool) -> &'static str {
             "nodes may have purged binlogs that no storage has: take a full backup, no point in between can be restored"
         }
         (FirstLoss::NewestExpires, false) => {
-            "after that, the bucket's lifecycle rule deletes the newest good backup"
+            "after that, the bucket's lifecycle rule deletes the newest good backup or its binlogs"
         }
         (FirstLoss::NewestExpires, true) => {
-            "the bucket's lifecycle rule may have deleted the newest good backup"
+            "the bucket's lifecycle rule may have deleted the newest good backup or its binlogs"
         }
     }
 }
@@ -347,13 +347,20 @@ fn describe_missed_runs(schedule: &ScheduleClock) -> Option<String> {
 
 fn describe_bucket_lifecycle(clock: &RiskClock) -> Option<String> {
     let rule = clock.lifecycle.as_ref()?;
-    let newest = rule
-        .newest
-        .map(|time| format!(": the newest good backup not before {}", format_time(time)));
+    let (backup, time) = match rule.newest {
+        Some(_) => ("newest", rule.newest),
+        None => ("oldest", rule.oldest),
+    };
+    let expiry = time.map(|time| {
+        format!(
+            ": the {backup} good backup not before {}",
+            format_time(time)
+        )
+    });
     Some(format!(
         "after {} days{}",
         rule.days,
-        newest.unwrap_or_default()
+        expiry.unwrap_or_default()
     ))
 }
 

@@ -12,7 +12,7 @@ use super::{VerificationOutcome, VerificationRequest};
 use crate::failure::{Failure, external, refused};
 use crate::files;
 use crate::integrity::{
-    Binlog, FoundBackup, FoundCluster, Recoverer, Unchecked, UploadTimes, backup_start_time,
+    Binlog, FoundBackup, FoundCluster, RestoreVersions, Unchecked, UploadTimes, backup_start_time,
     cluster_in_name, pair_with_binlogs,
 };
 use crate::model::live::{ErrorReason, RequestError};
@@ -309,7 +309,9 @@ fn read_backups(url: &OpenUrl, paths: &[String], options: CheckOptions) -> Vec<R
     for path in paths {
         let inspected = match &outage {
             Some(reason) => InspectedBackup::unchecked(reason.clone(), path, None),
-            None => InspectedBackup::read(&url.bucket, path, None, Recoverer::Unknown, options),
+            None => {
+                InspectedBackup::read(&url.bucket, path, None, RestoreVersions::default(), options)
+            }
         };
         outage = inspected.outage().cloned();
 

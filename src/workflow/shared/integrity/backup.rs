@@ -10,7 +10,8 @@ use super::{BinlogFolder, CheckOptions};
 use crate::integrity::{
     Audit, BackupPosition, BinlogCheck, ChunkDownload, ChunkVerifier, Completeness, Continuity,
     Depth, DownloadResult, FormatError, MAX_METADATA_BYTES, MetadataFile, Recoverer,
-    ReplayObstacle, Restorability, StoredBackup, Unchecked, VerifiedChunk, backup_start_time,
+    ReplayObstacle, Restorability, RestoreVersions, StoredBackup, Unchecked, VerifiedChunk,
+    backup_start_time,
 };
 use crate::model::live::{ErrorReason, RequestError};
 use crate::model::observed::BackupObject;
@@ -41,7 +42,7 @@ impl InspectedBackup {
         bucket: &Bucket,
         path: &str,
         succeeded: Option<&BackupObject>,
-        recoverer: Recoverer,
+        versions: RestoreVersions,
         options: CheckOptions,
     ) -> Self {
         let listing = match bucket.list_with_classes(path) {
@@ -66,7 +67,7 @@ impl InspectedBackup {
                 &stored,
                 &listing.archived_keys,
                 name,
-                recoverer,
+                versions,
                 options,
             )
             .unwrap_or_else(|error| Completeness::NotChecked(error.into()))
@@ -85,6 +86,7 @@ impl InspectedBackup {
             }
         }
 
+        let recoverer = versions.recoverer();
         let position = match &data {
             Completeness::Complete(_)
                 if recoverer == Recoverer::ByGtid && stored.timeline_file().is_none() =>
@@ -230,10 +232,10 @@ fn audit(
     stored: &StoredBackup<'_>,
     archived_keys: &BTreeSet<String>,
     name: &str,
-    recoverer: Recoverer,
+    versions: RestoreVersions,
     options: CheckOptions,
 ) -> Result<Completeness, RequestError> {
-    let audit = Audit::for_recoverer(stored, options.depth, recoverer, |object, limit| {
+    let audit = Audit::for_versions(stored, options.depth, versions, |object, limit| {
         reader.read(object, limit)
     })?;
     let results = verify_chunks(reader.bucket, &audit.downloads(), name, options);

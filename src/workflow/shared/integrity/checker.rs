@@ -6,14 +6,14 @@ use std::time::Instant;
 
 use jiff::Timestamp;
 
-use super::versions::{read_cr_version, read_replay_restriction, read_series};
+use super::versions::{read_cr_version, read_format, read_replay_restriction};
 use super::{BinlogFolder, CheckOptions, InspectedBackup, StorageKeys};
-use crate::compatibility::Series;
 use crate::drill::BackupEvidence;
 use crate::integrity::{Completeness, Continuity, Restorability, RestoreVersions};
 use crate::model::backup::Storage;
 use crate::model::live::{ErrorReason, RequestError};
 use crate::model::observed::BackupObject;
+use crate::preview::restore::BackupFormat;
 use crate::s3::{Bucket, TimeLimits};
 use crate::state::sites::ClusterStorages;
 use crate::verify::BackupDestination;
@@ -169,14 +169,14 @@ impl BackupChecker {
         Ok(!bucket.has_objects(&format!("{}/", destination.path))?)
     }
 
-    /// Reads which series of MySQL wrote a backup.
-    pub(crate) fn read_series(
+    pub(crate) fn read_format(
         &mut self,
         cluster: ClusterStorages<'_>,
         backup: &BackupObject,
-    ) -> Result<Series, RequestError> {
-        let (bucket, destination) = self.open_backup(cluster, backup)?;
-        read_series(&bucket, &destination.path)
+    ) -> BackupFormat {
+        self.open_backup(cluster, backup)
+            .and_then(|(bucket, destination)| read_format(&bucket, &destination.path))
+            .unwrap_or_else(BackupFormat::from)
     }
 
     /// Forgets everything that may have changed, for a caller that polls, and replaces the keys.
@@ -243,7 +243,7 @@ impl BackupChecker {
             &bucket,
             &destination.path,
             Some(backup),
-            self.versions.recoverer(),
+            self.versions,
             self.options,
         );
         if let Some(outage) = inspected.outage() {
@@ -257,7 +257,7 @@ impl BackupChecker {
         inspected
     }
 
-    fn open_backup(
+    pub(super) fn open_backup(
         &mut self,
         cluster: ClusterStorages<'_>,
         backup: &BackupObject,

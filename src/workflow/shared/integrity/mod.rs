@@ -8,6 +8,7 @@ mod binlog_listing;
 mod binlogs;
 mod checker;
 mod cloud_access;
+mod expirations;
 mod gtid_sets;
 mod keys;
 mod newest;

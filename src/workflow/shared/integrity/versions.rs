@@ -9,6 +9,7 @@ use crate::kubernetes::{KubeClient, ListRequest};
 use crate::model::live::{ErrorReason, ReadResult, RequestError};
 use crate::model::observed::{ClusterState, PodState};
 use crate::model::version::Version;
+use crate::preview::restore::BackupFormat;
 use crate::s3::Bucket;
 use crate::state::sites::{ClusterStorages, cluster_request};
 
@@ -72,16 +73,24 @@ pub(crate) fn list_operator_pods(
     Ok(pods.iter().map(PodState::from_value).collect())
 }
 
-/// Reads the series of MySQL from the `xtrabackup_info` of the backup at `path`.
-pub(super) fn read_series(bucket: &Bucket, path: &str) -> Result<Series, RequestError> {
+/// Reads the format of the backup at `path` from the files that describe it.
+pub(super) fn read_format(bucket: &Bucket, path: &str) -> Result<BackupFormat, RequestError> {
+    let listing = bucket.list_with_classes(&format!("{path}/xtrabackup_"))?;
+    let stored = StoredBackup::from_listing(path, &listing.objects);
+    Ok(BackupFormat {
+        series: read_series(bucket, &stored),
+        needs_keyring: stored.needs_keyring(),
+        is_encrypted: stored.is_encrypted(),
+    })
+}
+
+fn read_series(bucket: &Bucket, stored: &StoredBackup<'_>) -> Result<Series, RequestError> {
     let unknown = |reason: &str| {
         RequestError::new(
             ErrorReason::Undecided,
             format!("`xtrabackup_info` {reason}"),
         )
     };
-    let listing = bucket.list_with_classes(&format!("{path}/xtrabackup_info"))?;
-    let stored = StoredBackup::from_listing(path, &listing.objects);
     let info = stored.info_file().ok_or_else(|| unknown("is missing"))?;
 
     let object = ObjectReader::new(bucket).read(info.object, MAX_METADATA_BYTES)?;

@@ -7,6 +7,9 @@ use crate::model::binlog::ExpiryFrom;
 use crate::model::cron::{Cron, CronHazard, find_hazard};
 use crate::redact::Resolved;
 
+pub(super) const LIFECYCLE_QUESTION: &str =
+    "whether lifecycle rules of a bucket delete old backups";
+
 /// Lists the questions that the available data cannot answer.
 pub fn unknowns(facts: &ClockFacts<'_>) -> Vec<String> {
     let mut unknown = Vec::new();
@@ -50,7 +53,7 @@ pub fn unknowns(facts: &ClockFacts<'_>) -> Vec<String> {
         .values()
         .any(|storage| storage.kind() != "filesystem");
     if uses_bucket && facts.bucket_rules.lifecycle_days.is_none() {
-        unknown.push("whether lifecycle rules of a bucket delete old backups".to_owned());
+        unknown.push(LIFECYCLE_QUESTION.to_owned());
     }
 
     unknown

@@ -3,14 +3,13 @@
 //! Each deadline is a lower bound: expiry often runs late, and does not run at all while a storage
 //! is down.
 
-use jiff::tz::TimeZone;
-use jiff::{SignedDuration, Timestamp, ToSpan as _};
+use jiff::{SignedDuration, Timestamp};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::facts::ClockFacts;
 use super::restore_points::{RestorePoint, SuccessfulBackup};
-use crate::integrity::Restorability;
+use crate::integrity::{Restorability, expiry_after_days};
 use crate::model::binlog::BinlogExpiry;
 
 /// When the bucket's lifecycle rule deletes backups.
@@ -54,7 +53,7 @@ pub enum FirstLoss {
     /// Nodes purge binlogs that were not collected: changes between the newest restorable point and
     /// the next full backup.
     BinlogsPurged,
-    /// A lifecycle rule deletes the newest good backup.
+    /// A lifecycle rule deletes the newest good backup, or the binlogs that follow it.
     NewestExpires,
 }
 
@@ -72,16 +71,9 @@ pub(super) fn backup_expiries(
     })
 }
 
-/// Returns the earliest expiry of an object. Lifecycle rules count whole UTC days, excluding the
-/// day on which the object was written (docs/internals/conventions.md 5.4). Object lock can delay
-/// the expiry.
+/// Returns the earliest expiry of an object. Object lock can delay it.
 fn earliest_expiry(facts: &ClockFacts<'_>, days: u32, written: Timestamp) -> Option<Timestamp> {
-    let day = written
-        .to_zoned(TimeZone::UTC)
-        .date()
-        .checked_add((i64::from(days) + 1).days())
-        .ok()?;
-    let by_rule = day.to_zoned(TimeZone::UTC).ok()?.timestamp();
+    let by_rule = expiry_after_days(days, written)?;
     let lock_duration = facts
         .bucket_rules
         .lock_days
@@ -120,18 +112,16 @@ pub(super) fn binlog_clock(
     Some(BinlogClock { expiry, safe_until })
 }
 
-/// Returns the earlier of the binlog purge and the expiry of the newest backup.
+/// Returns the earlier of the binlog purge and `expires_at`, the expiry of the newest restore point.
 pub(super) fn earliest_deadline(
     now: Timestamp,
-    expiries: Option<Expiries>,
+    expires_at: Option<Timestamp>,
     binlogs: Option<BinlogClock>,
 ) -> Option<ActBefore> {
     let purged = binlogs
         .and_then(|binlogs| binlogs.safe_until)
         .map(|time| (time, FirstLoss::BinlogsPurged));
-    let expired = expiries
-        .and_then(|expiries| expiries.newest)
-        .map(|time| (time, FirstLoss::NewestExpires));
+    let expired = expires_at.map(|time| (time, FirstLoss::NewestExpires));
     let (time, reason) = [purged, expired].into_iter().flatten().min()?;
 
     Some(ActBefore {

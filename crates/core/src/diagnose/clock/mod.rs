@@ -6,6 +6,7 @@
 mod caveats;
 mod deadlines;
 mod facts;
+mod lifecycle;
 mod missed;
 mod restore_points;
 mod versions;
@@ -184,7 +185,11 @@ pub fn compute(facts: &ClockFacts<'_>) -> RiskClock {
         being_deleted: facts.terminating_backups(),
         lifecycle,
         binlogs,
-        act_before: deadlines::earliest_deadline(facts.now, lifecycle, binlogs),
+        act_before: deadlines::earliest_deadline(
+            facts.now,
+            lifecycle.and_then(|expiries| expiries.newest),
+            binlogs,
+        ),
         warnings: warnings(facts),
         open_questions: unknowns(facts),
         assumptions: assumptions(facts),

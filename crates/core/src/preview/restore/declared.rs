@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 use crate::discovery::Root;
 use crate::model::cluster::Cluster;
 use crate::model::helm::{Release, UnreadValues};
+use crate::model::keyring::Keyring;
 use crate::model::object::{Object, ObjectId, PXC_KIND};
 use crate::model::path::RepoPath;
 use crate::preview::changed_roots::ChangedRoot;
@@ -15,6 +16,7 @@ use crate::preview::{PredictedCluster, RootController};
 pub struct DeclaredCluster {
     pub root: RepoPath,
     pub(super) manifest: Value,
+    pub(super) keyring: Keyring,
     /// Whether `manifest` has only the fields of leeward's model of the chart.
     pub(super) is_from_chart: bool,
     /// Whether its Helm release may set storages through values that Git does not show.
@@ -46,6 +48,7 @@ impl DeclaredCluster {
         Some(Self {
             root: change.built.path.clone(),
             manifest: as_applied(cluster),
+            keyring: Keyring::from_cluster(&cluster.value),
             is_from_chart: false,
             has_unread_values: false,
             earlier: change
@@ -95,6 +98,7 @@ impl DeclaredCluster {
         Self {
             root: cluster.id.root.clone(),
             manifest: predict_manifest(cluster),
+            keyring: cluster.server.keyring,
             is_from_chart: release.is_some(),
             has_unread_values: release.zip(cluster.backup_source.document()).is_some_and(
                 |(release, document)| {

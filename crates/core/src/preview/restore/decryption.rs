@@ -13,6 +13,8 @@ use crate::model::container_options::{
 };
 
 const CONDITION: &str = "whether the Restore decrypts the backup";
+const INDIRECT_OPTIONS: &str =
+    "the options for xbstream come from a Secret, a ConfigMap or a variable";
 
 impl Review<'_> {
     /// Without `containerOptions` of its own, a Backup or a Restore gets those of the storage that
@@ -38,6 +40,17 @@ impl Review<'_> {
         let backup_object = restore
             .backup_id()
             .and_then(|id| read_result(self.live, &id).found());
+        let read_with = effective_options(Some(restore.spec()), named_storage);
+        let written_with = effective_options(backup_object.map(|object| &object["spec"]), origin);
+        let encryption = Encryption::from_options(written_with);
+        let has_encrypted_files = self
+            .evidence
+            .bucket
+            .as_ref()
+            .is_ok_and(|bucket| bucket.format.is_encrypted);
+        if has_encrypted_files && !matches!(encryption, Encryption::Algorithm(_)) {
+            return self.check_any_decryption(read_with);
+        }
         if backup_object.is_none() && origin.is_none() {
             self.skip(
                 CONDITION,
@@ -46,10 +59,7 @@ impl Review<'_> {
             return;
         }
 
-        let written_with = effective_options(backup_object.map(|object| &object["spec"]), origin);
-        let read_with = effective_options(Some(restore.spec()), named_storage);
-
-        match Encryption::from_options(written_with) {
+        match encryption {
             Encryption::Off => {}
             Encryption::Algorithm(algorithm) => {
                 let key = XTRABACKUP
@@ -64,6 +74,19 @@ impl Review<'_> {
         }
     }
 
+    /// Checks the Restore of an encrypted backup whose options do not show the algorithm.
+    fn check_any_decryption(&mut self, options: &Value) {
+        let arguments = XBSTREAM.effective_arguments(options);
+        if arguments.is_incomplete {
+            self.leave_open(CONDITION, INDIRECT_OPTIONS);
+        } else if arguments.value("--decrypt").is_none() {
+            self.fail(
+                "the backup's files are encrypted, but xbstream does not get `--decrypt`, so the Restore fails after the data is erased",
+                format!("pass `--decrypt` and the key in `{}`, in `containerOptions.env` of the Restore or the storage", XBSTREAM.variable),
+            );
+        }
+    }
+
     fn check_xbstream_options(
         &mut self,
         options: &Value,
@@ -73,11 +96,7 @@ impl Review<'_> {
         let arguments = XBSTREAM.effective_arguments(options);
         let decrypts_with = arguments.value("--decrypt").unwrap_or_default();
         if arguments.is_incomplete || decrypts_with.contains('$') {
-            self.skip(
-                CONDITION,
-                "the options for xbstream come from a Secret, a ConfigMap or a variable",
-            );
-            return;
+            return self.leave_open(CONDITION, INDIRECT_OPTIONS);
         }
 
         let key = arguments

@@ -18,12 +18,7 @@ impl Review<'_> {
         if let Some(spec) = backup_spec(cluster) {
             self.check_decryption(&spec);
         }
-        if cluster["spec"]["vaultSecretName"].is_string() {
-            self.skip(
-                "Vault",
-                "an encrypted backup needs the server and the mount that have its transition key",
-            );
-        }
+        self.check_keyring(cluster);
     }
 
     fn check_memory(&mut self) {

@@ -6,11 +6,13 @@
 //! rules to the Restore that leeward would print.
 
 mod access;
+mod binlog_owner;
 mod cluster;
 mod declared;
 mod decryption;
 mod interference;
 mod job;
+mod keyring;
 mod pending;
 mod replay;
 mod source;
@@ -19,6 +21,7 @@ use jiff::Timestamp;
 use serde_json::Value;
 
 pub use access::TlsProbe;
+pub use binlog_owner::KnownCluster;
 pub use declared::DeclaredCluster;
 pub use pending::PendingRestore;
 pub use source::BackupLocation;
@@ -66,10 +69,29 @@ impl RestoreEvidence {
 pub struct BucketEvidence {
     /// Has at most the binlogs that the Restore names.
     pub restorability: Restorability,
-    /// The series of MySQL that wrote the backup.
-    pub series: Result<Series, RequestError>,
+    pub format: BackupFormat,
     /// The results for [`PendingRestore::storages_to_probe`].
     pub tls_probes: Vec<TlsProbe>,
+}
+
+/// The properties of a stored backup that a Restore has to match.
+pub struct BackupFormat {
+    /// The series of MySQL that wrote the backup. This has the error if the backup was not read.
+    pub series: Result<Series, RequestError>,
+    /// Whether it has the keys of encrypted tables.
+    pub needs_keyring: bool,
+    /// Whether xbstream has to decrypt its files.
+    pub is_encrypted: bool,
+}
+
+impl From<RequestError> for BackupFormat {
+    fn from(error: RequestError) -> Self {
+        Self {
+            series: Err(error),
+            needs_keyring: false,
+            is_encrypted: false,
+        }
+    }
 }
 
 /// The input of the checks of one Restore, and their findings so far.
@@ -79,7 +101,7 @@ struct Review<'a> {
     evidence: &'a RestoreEvidence,
     versions: RestoreVersions,
     findings: Vec<Finding>,
-    failed_reads: Vec<RequestError>,
+    open_conditions: Vec<RequestError>,
 }
 
 impl PendingRestore {
@@ -114,8 +136,8 @@ impl PendingRestore {
             .extend(findings);
     }
 
-    /// Checks whether the operator can carry out the Restore. Returns the findings, and the errors of
-    /// the reads that have failed. Each error starts with the condition that was left unchecked.
+    /// Checks whether the operator can carry out the Restore. Returns the findings, and the reasons
+    /// why conditions that it depends on are open. Each reason starts with its condition.
     pub(crate) fn review_execution(
         &self,
         live: &LiveData,
@@ -123,7 +145,7 @@ impl PendingRestore {
     ) -> (Vec<Finding>, Vec<RequestError>) {
         let mut review = Review::new(self, live, evidence);
         review.check_execution();
-        (review.findings, review.failed_reads)
+        (review.findings, review.open_conditions)
     }
 
     fn describe_erasure(&self, live: &LiveData) -> Finding {
@@ -158,12 +180,14 @@ impl<'a> Review<'a> {
             evidence,
             versions: restore.versions(live, evidence.operator_version),
             findings: Vec::new(),
-            failed_reads: Vec::new(),
+            open_conditions: Vec::new(),
         }
     }
 
     fn check_field_names(&mut self) {
-        for mut finding in spelling::check_restore(self.restore.spec(), self.versions) {
+        for mut finding in
+            spelling::check_restore(self.restore.spec(), self.versions, &self.evidence.crds)
+        {
             if finding.level != Level::Note {
                 finding.id = ids::RESTORE_FAILS;
             }
@@ -205,12 +229,20 @@ impl<'a> Review<'a> {
         ));
     }
 
+    /// Like [`Self::skip`], for a condition without which the cluster is not ready.
+    fn leave_open(&mut self, condition: &str, reason: &str) {
+        self.skip(condition, reason);
+        let message = format!("{condition}: {reason}");
+        self.open_conditions
+            .push(RequestError::new(ErrorReason::NotModelled, message));
+    }
+
     fn skip_unread(&mut self, condition: &str, error: &RequestError) {
         let message = format!("{condition}: {}", error.message);
         let note = Finding::note(ids::NOT_CHECKED, message.clone());
         self.findings.push(note.optional_hint(error.hint.as_ref()));
         if error.reason.is_failure() {
-            self.failed_reads.push(RequestError {
+            self.open_conditions.push(RequestError {
                 message,
                 ..error.clone()
             });

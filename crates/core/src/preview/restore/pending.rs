@@ -6,6 +6,7 @@ use std::sync::{Arc, LazyLock};
 use serde_json::Value;
 
 use super::DeclaredCluster;
+use super::binlog_owner::KnownCluster;
 use crate::integrity::RestoreVersions;
 use crate::model::backup::BackupSpec;
 use crate::model::deployer::Deployer;
@@ -34,6 +35,10 @@ pub struct PendingRestore {
     pub other_clusters: Vec<String>,
     /// The namespaces and names of the Secrets that the changed roots provide.
     pub(super) declared_secrets: Arc<BTreeSet<(Option<String>, String)>>,
+    /// The clusters of all sites in Git. Only a Restore that replays binlogs needs them.
+    pub known_clusters: Vec<KnownCluster>,
+    /// The name of the cluster of each Backup in its root.
+    pub(super) declared_backups: Arc<BTreeMap<String, String>>,
     /// The name of another Restore of the same cluster that the merge starts.
     pub(super) competitor: Option<String>,
     /// Says when the controller creates the Restore again.
@@ -54,6 +59,8 @@ impl PendingRestore {
             declared_cluster,
             other_clusters: Vec::new(),
             declared_secrets: Arc::default(),
+            known_clusters: Vec::new(),
+            declared_backups: Arc::default(),
             competitor: None,
             repetition: remind_of_removal(),
         }
@@ -72,6 +79,7 @@ impl PendingRestore {
             if !root.objects.iter().any(|object| is_restore(&object.id)) {
                 continue;
             }
+            let declared_backups = Arc::new(list_backups(&changed[root_index]));
             // A preview starts with the objects of these pairs, in the same order.
             let pairs = pair_manifests(&changed[root_index].built);
             for (object_index, (preview, pair)) in root.objects.iter_mut().zip(pairs).enumerate() {
@@ -96,6 +104,8 @@ impl PendingRestore {
                     declared_cluster: None,
                     other_clusters: Vec::new(),
                     declared_secrets: Arc::clone(&declared_secrets),
+                    known_clusters: Vec::new(),
+                    declared_backups: Arc::clone(&declared_backups),
                     competitor: None,
                     repetition: repetition.unwrap_or_else(remind_of_removal),
                 };
@@ -192,7 +202,7 @@ impl PendingRestore {
             .filter(|text| !text.is_empty())
     }
 
-    pub(super) fn has_pitr(&self) -> bool {
+    pub fn has_pitr(&self) -> bool {
         self.spec()["pitr"].is_object()
     }
 
@@ -250,6 +260,17 @@ pub(super) fn read_result<'a>(live: &'a LiveData, id: &ObjectId) -> &'a ReadResu
 
 fn is_restore(id: &ObjectId) -> bool {
     id.group == PXC_GROUP && id.kind == RESTORE_KIND
+}
+
+fn list_backups(change: &ChangedRoot) -> BTreeMap<String, String> {
+    let objects = change.built.after.iter();
+    objects
+        .filter(|object| object.id.kind == BACKUP_KIND)
+        .filter_map(|backup| {
+            let cluster = backup.value["spec"]["pxcCluster"].as_str()?;
+            Some((backup.id.name.clone(), cluster.to_owned()))
+        })
+        .collect()
 }
 
 fn list_secrets(changed: &[ChangedRoot]) -> BTreeSet<(Option<String>, String)> {

@@ -134,6 +134,11 @@ impl Review<'_> {
             return;
         }
 
+        // A bucket that shows the backup's own transactions overrules the manifests.
+        if !self.has_continuing_binlogs() && self.check_binlog_owner() {
+            return;
+        }
+
         match (self.versions.replay_restriction(), &self.evidence.bucket) {
             (Some(continuity), _) => self.report_restriction(&continuity),
             (None, Err(error)) => {
@@ -258,12 +263,20 @@ impl Review<'_> {
     }
 
     fn has_compared_binlogs(&self) -> bool {
-        let mut checks = self
+        self.replays().next().is_some()
+    }
+
+    fn has_continuing_binlogs(&self) -> bool {
+        self.replays().any(|replay| replay.transactions > 0)
+    }
+
+    fn replays(&self) -> impl Iterator<Item = &Replay> {
+        let checks = self
             .evidence
             .bucket
             .iter()
             .flat_map(|bucket| &bucket.restorability.binlogs);
-        checks.any(|check| check.continuity.replay().is_some())
+        checks.filter_map(|check| check.continuity.replay())
     }
 
     /// Reports binlogs that were not compared, or that the cluster's versions cannot replay.

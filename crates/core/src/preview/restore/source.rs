@@ -313,7 +313,7 @@ impl Review<'_> {
             .evidence
             .bucket
             .as_ref()
-            .and_then(|bucket| bucket.series.as_ref());
+            .and_then(|bucket| bucket.format.series.as_ref());
         let backup = match (from_bucket, from_image) {
             (Ok(&series), _) | (Err(_), Some(series)) => series,
             (Err(error), None) => return self.skip_unread(CONDITION, error),

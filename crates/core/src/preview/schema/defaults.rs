@@ -75,14 +75,20 @@ pub(super) struct UndeclaredField<'a> {
     pub(super) object: &'a Value,
     /// The schema of that object.
     pub(super) node: &'a SchemaNode,
-    /// The schema one level further up.
-    pub(super) parent: Option<&'a SchemaNode>,
+    /// The object one level further up, and its schema.
+    pub(super) parent: Option<(&'a Value, &'a SchemaNode)>,
+}
+
+impl UndeclaredField<'_> {
+    pub(super) fn value(&self) -> &Value {
+        &self.object[self.name]
+    }
 }
 
 pub(super) fn collect_undeclared<'a>(
     object: &'a Value,
     node: &'a SchemaNode,
-    parent: Option<&'a SchemaNode>,
+    parent: Option<(&'a Value, &'a SchemaNode)>,
     path: &str,
     undeclared: &mut Vec<UndeclaredField<'a>>,
 ) {
@@ -98,7 +104,9 @@ pub(super) fn collect_undeclared<'a>(
                     format!("{path}.{name}")
                 };
                 match node.child(name) {
-                    Some(field) => collect_undeclared(value, field, Some(node), &path, undeclared),
+                    Some(field) => {
+                        collect_undeclared(value, field, Some((object, node)), &path, undeclared);
+                    }
                     None if node.shape.preserves_unknown_fields => {}
                     None => undeclared.push(UndeclaredField {
                         path,

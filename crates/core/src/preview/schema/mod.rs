@@ -4,6 +4,7 @@
 //! leeward. Nothing is guessed from field names. Without a schema, lists are atomic, maps merge by
 //! key, and there are no defaults.
 
+mod correction;
 mod defaults;
 mod embedded;
 mod equality;

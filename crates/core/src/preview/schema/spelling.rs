@@ -8,37 +8,24 @@ use std::sync::LazyLock;
 
 use serde_json::{Value, json};
 
+use super::correction::find_correction;
 use super::defaults::UndeclaredField;
-use super::{KindSchema, SchemaNode};
+use super::{KindSchema, SchemaSource, openapi};
+use crate::compatibility::Crds;
 use crate::integrity::RestoreVersions;
 use crate::model::cluster::Cluster;
 use crate::model::finding::{Finding, Level, ids};
-use crate::model::name::closest_name;
 use crate::model::object::{ObjectId, PXC_GROUP, PXC_KIND, RESTORE_KIND};
 use crate::model::server::stray_backup_fields;
 use crate::model::version::{NEWEST_KNOWN, Version};
 use crate::preview::PredictedCluster;
 use crate::preview::changed_roots::ChangedRoot;
 
-/// A newer operator is unlikely to add a field that is so close to an existing one.
-const MAX_TYPO_DISTANCE: usize = 2;
-
-/// These fields describe the block that holds them, so the same name in another block means something
-/// else. For example, `backup.enabled` of the Helm chart is not `backup.pitr.enabled`.
-const GENERIC_NAMES: [&str; 3] = ["enabled", "key", "name"];
-
 static NEWEST_CLUSTER: LazyLock<KindSchema> = LazyLock::new(|| newest_schema(PXC_KIND));
 static NEWEST_RESTORE: LazyLock<KindSchema> = LazyLock::new(|| newest_schema(RESTORE_KIND));
 
-/// The suggested fix for an unknown field: rename, merge, move or remove it.
-struct Correction {
-    hint: String,
-    /// Whether the field that the user probably meant is unset.
-    is_missing: bool,
-}
-
 /// Checks the backup settings of a cluster in Git.
-pub fn check_cluster(cluster: &Cluster, operator: Option<Version>) -> Vec<Finding> {
+pub fn check_cluster(cluster: &Cluster, operator: Option<Version>, crds: &Crds) -> Vec<Finding> {
     let mut spec = match PredictedCluster::new(cluster) {
         Some(predicted) => predicted.written_spec(),
         None => json!({"crVersion": cluster.cr_version, "backup": cluster.backup.value}),
@@ -46,13 +33,14 @@ pub fn check_cluster(cluster: &Cluster, operator: Option<Version>) -> Vec<Findin
     for name in &cluster.server.stray_backup_fields {
         spec[name] = json!({});
     }
-    check_cluster_spec(&spec, operator)
+    check_cluster_spec(&spec, operator, crds)
 }
 
 /// Warns about the backup settings that the clusters of a root have after a change.
 pub fn check_changed_root(
     change: &ChangedRoot,
     operator: impl Fn(&ObjectId) -> Option<Version>,
+    crds: &Crds,
 ) -> Vec<Finding> {
     let manifests = change
         .built
@@ -67,7 +55,7 @@ pub fn check_changed_root(
 
     let mut warnings = Vec::new();
     for (id, spec) in from_manifests.chain(from_releases) {
-        for mut finding in check_cluster_spec(&spec, operator(id)) {
+        for mut finding in check_cluster_spec(&spec, operator(id), crds) {
             finding.message = format!("in `{id}`, {}", finding.message);
             warnings.push(finding.without_refusal());
         }
@@ -75,16 +63,22 @@ pub fn check_changed_root(
     warnings
 }
 
-pub(in crate::preview) fn check_restore(spec: &Value, versions: RestoreVersions) -> Vec<Finding> {
+pub(in crate::preview) fn check_restore(
+    spec: &Value,
+    versions: RestoreVersions,
+    crds: &Crds,
+) -> Vec<Finding> {
     check_object(
         RESTORE_KIND,
         &NEWEST_RESTORE,
         &json!({"spec": spec}),
         versions,
+        crds,
     )
 }
 
-fn check_cluster_spec(spec: &Value, operator: Option<Version>) -> Vec<Finding> {
+/// Checks the backup settings in the `spec` of a cluster.
+pub fn check_cluster_spec(spec: &Value, operator: Option<Version>, crds: &Crds) -> Vec<Finding> {
     let versions = RestoreVersions {
         operator,
         ..RestoreVersions::parse(None, spec["crVersion"].as_str().unwrap_or_default())
@@ -93,21 +87,21 @@ fn check_cluster_spec(spec: &Value, operator: Option<Version>) -> Vec<Finding> {
     for name in stray_backup_fields(spec) {
         object["spec"][name] = json!({});
     }
-    check_object(PXC_KIND, &NEWEST_CLUSTER, &object, versions)
+    check_object(PXC_KIND, &NEWEST_CLUSTER, &object, versions, crds)
 }
 
+/// The CRD decides which fields exist. Without one, the embedded schema of the operator's version does.
 fn check_object(
     kind: &str,
     newest: &KindSchema,
     object: &Value,
     versions: RestoreVersions,
+    crds: &Crds,
 ) -> Vec<Finding> {
     let version = versions
         .operator
         .max(versions.cr_version)
         .unwrap_or(NEWEST_KNOWN);
-    let is_newer = (version.major, version.minor) > (NEWEST_KNOWN.major, NEWEST_KNOWN.minor);
-
     let mut fields = newest.find_undeclared(object);
     if fields.is_empty()
         && versions
@@ -117,10 +111,16 @@ fn check_object(
         return Vec::new();
     }
 
+    let crd = crds.structural_schema(kind).map(|schema| KindSchema {
+        root: openapi::parse_crd(schema),
+        source: SchemaSource::ClusterOpenApi,
+    });
+    let has_crd = crd.is_some();
+
     let mut findings = Vec::new();
-    if let Some(own) = embedded_schema(kind, version) {
+    if let Some(own) = crd.or_else(|| embedded_schema(kind, version)) {
         let mut undeclared = BTreeSet::from_iter(own.undeclared_fields(object));
-        // An older operator can have a field that was removed since.
+        // A newer operator can have a new field, and an older one a field that was removed since.
         fields.retain(|field| undeclared.remove(&field.path));
 
         // `crVersion` alone does not show that the operator is too old for the remaining fields.
@@ -135,17 +135,25 @@ fn check_object(
             }));
         }
     }
-    findings.extend(fields.iter().map(|field| report(field, is_newer)));
+
+    let may_be_new = !has_crd && versions.is_newer_than_known();
+    findings.extend(
+        fields
+            .iter()
+            .map(|field| report(field, may_be_new, has_crd)),
+    );
     findings
 }
 
-fn report(field: &UndeclaredField<'_>, is_operator_newer: bool) -> Finding {
+/// `may_be_new` says whether an operator that leeward does not know may have added the field.
+fn report(field: &UndeclaredField<'_>, may_be_new: bool, has_crd: bool) -> Finding {
     let path = field.path.escape_debug();
-    let correction = find_correction(field, is_operator_newer);
+    let correction = find_correction(field, may_be_new);
     let (level, hint) = match correction {
         Some(correction) if correction.is_missing => (Level::Refuse, correction.hint),
         Some(correction) => (Level::Warn, correction.hint),
-        None if is_operator_newer => {
+        None if has_crd => (Level::Warn, "remove it".to_owned()),
+        None if may_be_new => {
             let message = format!(
                 "`{path}` is not a field of operator {NEWEST_KNOWN}, the newest that leeward knows"
             );
@@ -160,122 +168,6 @@ fn report(field: &UndeclaredField<'_>, is_operator_newer: bool) -> Finding {
         "the operator has no field `{path}`, so the object is rejected or applied without that field"
     );
     Finding::new(ids::FIELD_UNDECLARED, level, message).hint(hint)
-}
-
-fn find_correction(field: &UndeclaredField<'_>, is_operator_newer: bool) -> Option<Correction> {
-    let name = field.name;
-    let siblings = || field.node.fields().map(|(known, _)| known);
-    let rename = |known: &str| {
-        let is_missing = field.object[known].is_null();
-        let hint = if is_missing {
-            format!("rename it to `{known}`")
-        } else {
-            format!("merge it into `{known}`")
-        };
-        Correction { hint, is_missing }
-    };
-
-    let distance = |known: &&str| strsim::osa_distance(&name.to_lowercase(), &known.to_lowercase());
-    let is_typo = |known: &&str| distance(known) <= MAX_TYPO_DISTANCE.min(known.len() / 3);
-    if let Some(known) = siblings().min_by_key(distance).filter(is_typo) {
-        return Some(rename(known));
-    }
-    if GENERIC_NAMES.contains(&name) {
-        return correct_generic_field(field, is_operator_newer);
-    }
-    if let Some(mut correction) = find_other_level(field) {
-        correction.is_missing &= !is_operator_newer;
-        return Some(correction);
-    }
-    closest_name(name, siblings())
-        .filter(|_| !is_operator_newer)
-        .map(rename)
-}
-
-/// Moves a field with a generic name only into a block that it completes. Any other move would
-/// override a setting, or turn on a feature that is not set up.
-fn correct_generic_field(
-    field: &UndeclaredField<'_>,
-    is_operator_newer: bool,
-) -> Option<Correction> {
-    let completes = |block: &str, node: &SchemaNode| {
-        let Some(settings) = field.object.get(block) else {
-            return false;
-        };
-        let is_unset = |value: &Value| value.is_null() || value == "";
-        let lacks = |name: &str| node.declares(name) && is_unset(&settings[name]);
-        // The operator rejects a cluster with an enabled block that names no storage.
-        let lacks_storage = lacks("storageName") && is_unset(&field.object["storageName"]);
-        lacks(field.name) && !lacks_storage
-    };
-
-    match field
-        .node
-        .fields()
-        .find(|(block, node)| completes(block, node))
-    {
-        Some((block, _)) => Some(Correction {
-            hint: move_hint(field, &[block]),
-            is_missing: !is_operator_newer,
-        }),
-        None if is_operator_newer => None,
-        None => Some(Correction {
-            hint: "remove it".to_owned(),
-            is_missing: false,
-        }),
-    }
-}
-
-/// Looks for the same name one level further down, and then further up.
-fn find_other_level(field: &UndeclaredField<'_>) -> Option<Correction> {
-    let name = field.name;
-    let mut blocks: Vec<&str> = field
-        .node
-        .fields()
-        .filter(|(_, node)| node.item().or(node.values()).unwrap_or(node).declares(name))
-        .map(|(block, _)| block)
-        .collect();
-    // The `type` of a storage names its block, even if that block is still missing.
-    let is_used = |block: &&str| !field.object[block].is_null() || field.object["type"] == *block;
-    if blocks.iter().any(is_used) {
-        blocks.retain(is_used);
-    }
-
-    if blocks.is_empty() {
-        return field.parent?.declares(name).then(|| Correction {
-            hint: "move it one level up".to_owned(),
-            is_missing: true,
-        });
-    }
-    let lacks_field = |block: &str| {
-        field.node.child_or_any(block).declares(name) && field.object[block][name].is_null()
-    };
-    Some(Correction {
-        hint: move_hint(field, &blocks),
-        is_missing: blocks.into_iter().all(lacks_field),
-    })
-}
-
-/// Advises moving a field into one of the blocks beside it.
-///
-/// The hint has the whole path, because a name alone is ambiguous: a storage can be called `s3`,
-/// and a field directly below `storages` would become a storage.
-fn move_hint(field: &UndeclaredField<'_>, blocks: &[&str]) -> String {
-    let prefix = field.path.strip_suffix(field.name).unwrap_or_default();
-    let destination = |block: &&str| {
-        let node = field.node.child_or_any(block);
-        let element = if node.item().is_some() {
-            "[]"
-        } else if node.values().is_some() {
-            ".NAME"
-        } else {
-            ""
-        };
-        format!("`{}{block}{element}`", prefix.escape_debug())
-    };
-
-    let destinations: Vec<String> = blocks.iter().map(destination).collect();
-    format!("move it into {}", destinations.join(" or "))
 }
 
 fn embedded_schema(kind: &str, version: Version) -> Option<KindSchema> {
@@ -297,7 +189,7 @@ mod tests {
 
     fn check_backup(version: &str, backup: &Value) -> Vec<(Level, String)> {
         let spec = json!({"crVersion": version, "backup": backup});
-        check_cluster_spec(&spec, None)
+        check_cluster_spec(&spec, None, &Crds::default())
             .into_iter()
             .map(|finding| {
                 (
@@ -340,6 +232,16 @@ mod tests {
                 "move it one level up",
             ),
             (
+                json!({"s3": {"verifyTls": false}}),
+                Level::Refuse,
+                "move it one level up as `verifyTLS`",
+            ),
+            (
+                json!({"containerOptions": {"xbcloud": "--parallel=4"}}),
+                Level::Refuse,
+                "move it into `spec.backup.storages.any.name.containerOptions.args`, and write its value as a list",
+            ),
+            (
                 json!({"s3": {"Bucket": "x", "bucket": "x"}}),
                 Level::Warn,
                 "merge it into `bucket`",
@@ -370,15 +272,15 @@ mod tests {
                 "rename it to `backup`",
             ),
             (
-                json!({"backup": {"keep": 3}}),
+                json!({"backup": {"keep": 3, "schedule": [{}]}}),
                 "move it into `spec.backup.schedule[]`",
             ),
             (
-                json!({"backup": {"containerSecurityContext": {}}}),
+                json!({"backup": {"containerSecurityContext": {}, "storages": {"a": {}}}}),
                 "move it into `spec.backup.storages.NAME`",
             ),
         ] {
-            let hints: Vec<_> = check_cluster_spec(&spec, None)
+            let hints: Vec<_> = check_cluster_spec(&spec, None, &Crds::default())
                 .into_iter()
                 .map(|finding| finding.hint)
                 .collect();
@@ -441,7 +343,9 @@ mod tests {
     fn only_a_known_operator_is_too_old_for_a_field() {
         let spec =
             json!({"crVersion": "1.18.0", "backup": {"storages": {"a": {"s3": {"caBundle": {}}}}}});
-        let count = |operator| check_cluster_spec(&spec, Version::parse(operator).ok()).len();
+        let count = |operator| {
+            check_cluster_spec(&spec, Version::parse(operator).ok(), &Crds::default()).len()
+        };
 
         assert_eq!(["1.18.0", "1.19.0", ""].map(count), [1, 0, 0]);
     }

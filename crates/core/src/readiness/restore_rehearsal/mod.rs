@@ -9,6 +9,7 @@ mod tests;
 use serde_json::{Value, json};
 
 use super::{CheckKind, CheckResult};
+use crate::compatibility::Crds;
 use crate::integrity::Restorability;
 use crate::model::backup::BackupSpec;
 use crate::model::cluster::Cluster;
@@ -78,7 +79,7 @@ impl RestoreRehearsal {
 
     /// Returns the results that keep the cluster from being ready, and the warnings.
     pub fn judge(&self, evidence: &RestoreEvidence) -> (Vec<CheckResult>, Vec<Finding>) {
-        let (mut findings, failed_reads) = self.restore.review_execution(&self.live, evidence);
+        let (mut findings, open_conditions) = self.restore.review_execution(&self.live, evidence);
         findings.retain(|finding| {
             finding.level != Level::Note && !BINLOG_FINDINGS.contains(&finding.id)
         });
@@ -90,14 +91,14 @@ impl RestoreRehearsal {
         {
             results.push(CHECK.not_checked("a Restore may fail; see the warning"));
         }
-        for error in failed_reads {
+        for error in open_conditions {
             let message = format!(
                 "the rehearsal of the Restore did not show {}",
                 error.message
             );
             // The generated roles cover neither other teams' namespaces nor encryption keys.
             let result = match error.reason {
-                ErrorReason::Forbidden => CHECK.not_checked(message),
+                ErrorReason::Forbidden | ErrorReason::NotModelled => CHECK.not_checked(message),
                 _ => CHECK.cannot_tell(message),
             };
             results.push(result.optional_hint(error.hint));
@@ -111,9 +112,19 @@ pub fn judge_spelling(
     cluster: &Cluster,
     operator: Option<Version>,
 ) -> (Vec<CheckResult>, Vec<Finding>) {
+    judge_spelling_with_crds(cluster, operator, &Crds::default())
+}
+
+/// Like [`judge_spelling`], but lets the `crds` decide which fields exist.
+#[doc(hidden)]
+pub fn judge_spelling_with_crds(
+    cluster: &Cluster,
+    operator: Option<Version>,
+    crds: &Crds,
+) -> (Vec<CheckResult>, Vec<Finding>) {
     split_refusals(
         CheckKind::Storage,
-        spelling::check_cluster(cluster, operator),
+        spelling::check_cluster(cluster, operator, crds),
     )
 }
 

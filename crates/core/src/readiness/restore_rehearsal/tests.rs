@@ -3,7 +3,7 @@
 use super::*;
 use crate::model::live::{Absence, RequestError};
 use crate::model::path::RepoPath;
-use crate::preview::restore::{BucketEvidence, TlsProbe};
+use crate::preview::restore::{BackupFormat, BucketEvidence, TlsProbe};
 use crate::readiness::Readiness::{self, CannotTell, NotChecked, NotReady, Ready};
 
 /// Returns a ready cluster with the storages `full` and `logs`. Each edit sets a path in its `spec`,
@@ -153,7 +153,7 @@ fn a_probe_decides_whether_the_job_trusts_a_storage() {
         let mut evidence = RestoreEvidence::from_git(None);
         evidence.bucket = Ok(BucketEvidence {
             restorability: Restorability::uploading(),
-            series: Err(RequestError::new(ErrorReason::Undecided, "")),
+            format: RequestError::new(ErrorReason::Undecided, "").into(),
             tls_probes: vec![TlsProbe {
                 storage: storage.clone(),
                 is_trusted,
@@ -217,4 +217,70 @@ fn a_ca_needs_an_operator_that_mounts_it() {
     };
 
     assert_eq!(["1.18.0", "1.19.0"].map(state), [NotReady, Ready]);
+}
+
+#[test]
+fn a_cluster_that_needs_a_keyring_is_not_ready() {
+    let configuration =
+        |option: &str| ("pxc.configuration", json!(format!("[mysqld]\n{option}\n")));
+    let keyring_volume = json!([{"name": "keys", "mountPath": "/var/lib/mysql-keyring"}]);
+    for (edit, expected) in [
+        (configuration("default_table_encryption=OFF"), Ready),
+        (configuration("default-table-encryption=ON"), NotChecked),
+        (
+            configuration("early-plugin-load=keyring_file.so"),
+            NotChecked,
+        ),
+        (("pxc.extraPVCs", keyring_volume), NotChecked),
+        // The operator's sample names this Secret, which need not exist.
+        (("vaultSecretName", json!("vault")), Ready),
+    ] {
+        let manifest = cluster(std::slice::from_ref(&edit));
+        let root = RepoPath::parse("eu").unwrap();
+        let declared =
+            Cluster::from_partial_object(&root, &Object::new(manifest.clone()), None).unwrap();
+
+        for rehearsal in [
+            RestoreRehearsal::from_git(&declared, None),
+            rehearse(&manifest, &manifest),
+        ] {
+            let state = worst_state(&rehearsal, &RestoreEvidence::from_git(None));
+            assert_eq!(state, expected, "{edit:?}");
+        }
+    }
+}
+
+#[test]
+fn the_stored_files_show_encryption_that_the_manifest_does_not() {
+    let decrypt =
+        json!([{"name": "XBSTREAM_EXTRA_ARGS", "value": "--decrypt=AES256 --encrypt-key=k"}]);
+    for (needs_keyring, is_encrypted, edits, expected) in [
+        (false, false, vec![], Ready),
+        (true, false, vec![], NotChecked),
+        (false, true, vec![], NotReady),
+        (
+            false,
+            true,
+            vec![("full.containerOptions.env", decrypt)],
+            Ready,
+        ),
+    ] {
+        let manifest = cluster(&edits);
+        let mut evidence = RestoreEvidence::from_git(None);
+        evidence.bucket = Ok(BucketEvidence {
+            restorability: Restorability::uploading(),
+            format: BackupFormat {
+                series: Err(RequestError::new(ErrorReason::Undecided, "")),
+                needs_keyring,
+                is_encrypted,
+            },
+            tls_probes: Vec::new(),
+        });
+
+        assert_eq!(
+            worst_state(&rehearse(&manifest, &manifest), &evidence),
+            expected,
+            "{edits:?}"
+        );
+    }
 }

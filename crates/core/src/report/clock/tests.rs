@@ -133,10 +133,9 @@ fn describes_passed_deadlines_gaps_and_disabled_expiry() {
     );
 
     clock.clock.act_before.as_mut().unwrap().reason = FirstLoss::NewestExpires;
-    assert!(
-        detail_lines(&clock)[0]
-            .ends_with("the bucket's lifecycle rule may have deleted the newest good backup")
-    );
+    assert!(detail_lines(&clock)[0].ends_with(
+        "the bucket's lifecycle rule may have deleted the newest good backup or its binlogs"
+    ));
 
     let state = PitrState::Gap;
     let backup = Some("cron-a".to_owned());

@@ -9,8 +9,9 @@ findings! {
     }
 
     BUCKET_LIFECYCLE = "bucket-lifecycle" {
-        meaning: "Lifecycle rules may delete old backups while no new ones arrive.",
-        action: "Check the rules of the old bucket.",
+        meaning: "A [lifecycle rule](restorability.md#lifecycle-rules) deletes backups or binlogs too \
+            early, or the rules were not read.",
+        action: "Lengthen the rule. To see the rules, run `check` with a key that may read them.",
     }
 
     BUFFER_CAPACITY = "buffer-capacity" {

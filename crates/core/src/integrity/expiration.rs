@@ -1,0 +1,171 @@
+//! Applies the lifecycle rules of buckets to the backups and binlogs in them.
+//!
+//! In a bucket with versioning, an expired object remains as an older version. A restore does not see
+//! that, so the object counts as deleted.
+
+use std::collections::BTreeMap;
+
+use jiff::civil::Date;
+use jiff::tz::TimeZone;
+use jiff::{Span, Timestamp};
+
+use crate::model::live::{ErrorReason, RequestError};
+
+/// An enabled rule that deletes the current versions of objects.
+#[doc(hidden)]
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ExpirationRule {
+    pub prefix: String,
+    /// Whether it applies only to objects with certain tags.
+    pub has_tags: bool,
+    pub expiration: Expiration,
+}
+
+#[doc(hidden)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Expiration {
+    AfterDays(u32),
+    /// From this day on, every object expires at once.
+    On(Date),
+}
+
+/// The rules that apply to one backup, or to one folder of binlogs.
+#[doc(hidden)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct ObjectLifetime(Vec<Expiration>);
+
+/// The lifetimes of a cluster's data, or the reasons why they are unknown.
+#[doc(hidden)]
+#[derive(Debug, Clone, Default)]
+pub struct Expirations {
+    /// By the name of the Backup.
+    pub backups: BTreeMap<String, Result<ObjectLifetime, RequestError>>,
+    /// By the name of the storage.
+    pub binlogs: BTreeMap<String, Result<ObjectLifetime, RequestError>>,
+}
+
+impl ObjectLifetime {
+    /// Selects the rules that can delete any object whose key starts with `key_prefix`.
+    ///
+    /// # Errors
+    /// Fails if the only such rules depend on tags.
+    pub fn new(rules: &[ExpirationRule], key_prefix: &str) -> Result<Self, RequestError> {
+        let (by_tags, certain): (Vec<&ExpirationRule>, Vec<&ExpirationRule>) = rules
+            .iter()
+            .filter(|rule| {
+                key_prefix.starts_with(&rule.prefix) || rule.prefix.starts_with(key_prefix)
+            })
+            .partition(|rule| rule.has_tags);
+        if certain.is_empty() && !by_tags.is_empty() {
+            let message = "a rule selects objects by their tags, which leeward does not read";
+            return Err(RequestError::new(ErrorReason::NotModelled, message));
+        }
+        Ok(Self(certain.iter().map(|rule| rule.expiration).collect()))
+    }
+
+    /// Returns the whole days that an object lasts, or `None` if no rule deletes it.
+    pub fn days(&self, written: Timestamp) -> Option<u32> {
+        let days = self.0.iter().map(|expiration| match *expiration {
+            Expiration::AfterDays(days) => days,
+            Expiration::On(date) => {
+                let days_between = (date - utc_date(written)).get_days() - 1;
+                u32::try_from(days_between).unwrap_or(0)
+            }
+        });
+        days.min()
+    }
+
+    /// Returns the earliest time at which an object is deleted.
+    pub fn expiry(&self, written: Timestamp) -> Option<Timestamp> {
+        expiry_after_days(self.days(written)?, written)
+    }
+}
+
+impl Expirations {
+    pub(crate) fn of_backup(&self, name: &str) -> Option<&ObjectLifetime> {
+        self.backups.get(name)?.as_ref().ok()
+    }
+
+    pub(crate) fn of_binlogs(&self, storage: &str) -> Option<&ObjectLifetime> {
+        self.binlogs.get(storage)?.as_ref().ok()
+    }
+
+    /// Returns the reason for each lifetime that is unknown.
+    pub(crate) fn errors(&self) -> impl Iterator<Item = &RequestError> {
+        let results = self.backups.values().chain(self.binlogs.values());
+        results.filter_map(|result| result.as_ref().err())
+    }
+}
+
+/// Lifecycle rules count whole UTC days, excluding the day on which the object was written
+/// (docs/internals/conventions.md 5.4).
+pub(crate) fn expiry_after_days(days: u32, written: Timestamp) -> Option<Timestamp> {
+    let lifetime = Span::new().try_days(i64::from(days) + 1).ok()?;
+    let day = utc_date(written).checked_add(lifetime).ok()?;
+    Some(day.to_zoned(TimeZone::UTC).ok()?.timestamp())
+}
+
+fn utc_date(time: Timestamp) -> Date {
+    time.to_zoned(TimeZone::UTC).date()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn rule(prefix: &str, expiration: Expiration) -> ExpirationRule {
+        ExpirationRule {
+            prefix: prefix.to_owned(),
+            has_tags: false,
+            expiration,
+        }
+    }
+
+    fn expiry(rules: &[ExpirationRule]) -> Option<String> {
+        let lifetime = ObjectLifetime::new(rules, "eu/full/db-1").unwrap();
+        let written = "2026-11-22T03:00:00Z".parse().unwrap();
+        Some(lifetime.expiry(written)?.to_string())
+    }
+
+    #[test]
+    fn a_rule_applies_if_it_can_delete_any_object() {
+        for (prefix, applies) in [
+            ("", true),
+            ("eu/fu", true),
+            ("eu/full/db-1/ibdata1", true),
+            ("eu/binlogs", false),
+            ("/eu/full", false),
+            ("us/", false),
+        ] {
+            let rules = [rule(prefix, Expiration::AfterDays(3))];
+            assert_eq!(expiry(&rules).is_some(), applies, "{prefix}");
+        }
+    }
+
+    #[test]
+    fn the_earliest_rule_decides() {
+        let on_day = |day| Expiration::On(jiff::civil::date(2026, 11, day));
+        for (other, expected) in [
+            (Expiration::AfterDays(30), "2026-11-26T00:00:00Z"),
+            (Expiration::AfterDays(1), "2026-11-24T00:00:00Z"),
+            (on_day(25), "2026-11-25T00:00:00Z"),
+        ] {
+            let rules = [rule("", Expiration::AfterDays(3)), rule("eu/", other)];
+            assert_eq!(expiry(&rules).as_deref(), Some(expected));
+        }
+    }
+
+    #[test]
+    fn a_rule_with_tags_leaves_the_lifetime_unknown() {
+        let by_tags = ExpirationRule {
+            has_tags: true,
+            ..rule("eu/", Expiration::AfterDays(1))
+        };
+
+        assert!(ObjectLifetime::new(std::slice::from_ref(&by_tags), "eu/full").is_err());
+        assert_eq!(
+            ObjectLifetime::new(&[by_tags], "us/full"),
+            Ok(ObjectLifetime::default())
+        );
+    }
+}
