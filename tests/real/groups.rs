@@ -182,6 +182,14 @@ const CI_TESTS: &[RealTest] = &[
         helm_charts::a_local_chart_is_rendered_as_by_kustomize,
         [HELM_CHARTS]
     ),
+    test!(
+        helm_charts::an_overlay_beside_a_chart_changes_only_the_cluster,
+        [HELM_CHARTS]
+    ),
+    test!(
+        check::hints::a_followed_hint_leaves_a_valid_cluster,
+        [KUBERNETES, OPERATOR_CRDS]
+    ),
     test!(helm_charts::unsafe_fields_do_not_reach_helm, [HELM_CHARTS]),
     test!(
         argocd_recovery::completes_a_failover_with_argo_cd,

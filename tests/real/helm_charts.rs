@@ -1,7 +1,8 @@
-//! Previews folders with `helmCharts`, with the real `kubectl` and Helm.
+//! Previews and changes folders with `helmCharts`, with the real `kubectl` and Helm.
 
 use std::path::PathBuf;
 
+use leeward::model::yaml::parse_documents;
 use serde_json::json;
 
 use crate::support::exit_code::{EXTERNAL, FOUND, REFUSED};
@@ -101,6 +102,42 @@ pub(crate) fn a_local_chart_is_rendered_as_by_kustomize(_testbed: &Testbed) {
         run.code == REFUSED && run.stderr.contains("5.8.1 or newer"),
         "{run:?}"
     );
+}
+
+pub(crate) fn an_overlay_beside_a_chart_changes_only_the_cluster(_testbed: &Testbed) {
+    let repo = repo_with_chart();
+    let render = || {
+        let built = Run::from_command(
+            repo.command_in_repo("sh")
+                .args(["-c", "kubectl kustomize --enable-helm eu"]),
+        );
+        let objects = parse_documents(&built.success().stdout).unwrap();
+        objects
+            .into_iter()
+            .partition::<Vec<_>, _>(|object| object["kind"] == "PerconaXtraDBCluster")
+    };
+    let (_, chart_before) = render();
+
+    let run = repo
+        .leeward(&[
+            "propose",
+            "--cluster",
+            "eu:db",
+            "--to",
+            "new",
+            "--format=json",
+        ])
+        .success();
+    assert!(!run.stdout.contains("charts-not-built"), "{run:?}");
+    repo.merge(&repo.git(&["branch", "--list", "--format=%(refname:short)", "leeward/*"]));
+
+    let (clusters, chart_after) = render();
+    assert_eq!(
+        clusters[0]["spec"]["backup"]["schedule"][0]["storageName"],
+        "new"
+    );
+    assert_eq!(chart_after.len(), 1);
+    assert_eq!(chart_after, chart_before);
 }
 
 pub(crate) fn charts_come_only_from_repositories_of_the_base(_testbed: &Testbed) {

@@ -1,5 +1,7 @@
 //! Further tests of `leeward check`.
 
 mod drills;
+mod layouts;
+mod lifecycle;
 mod tokens;
 mod versions;

@@ -2,6 +2,8 @@
 //! to one site, the same-named cluster on the other site has to stay ready.
 
 mod environment;
+pub(crate) mod hints;
+mod lifecycle;
 pub(crate) mod metrics;
 pub(crate) mod rescue;
 
@@ -25,6 +27,7 @@ pub(crate) fn finds_each_problem_and_raises_no_false_alarm(testbed: &Testbed) {
     let mut env = CheckEnv::start(testbed, ["check-old", "check-new"]);
     missing_and_late_backups(&env);
     healthy_setup(&env);
+    lifecycle::rules_count_for_their_own_folders(&env);
     cluster_of_another_tool(&env);
     broken_backups(&env);
     live_edits(&env);
