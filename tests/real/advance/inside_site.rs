@@ -171,7 +171,13 @@ impl<'a> Site<'a> {
                 "credentialsSecret": "minio-keys",
             })
         );
-        std::fs::write(&config, std::fs::read_to_string(&config).unwrap() + &edit).unwrap();
+        let text = std::fs::read_to_string(&config).unwrap() + &edit;
+        let mut settings: Value = serde_yaml::from_str(&text).unwrap();
+        // The operator is neither in Git nor in the namespace of a cluster.
+        for cluster in settings["clusters"].as_object_mut().unwrap().values_mut() {
+            cluster["operatorVersion"] = "1.20.0".into();
+        }
+        std::fs::write(&config, serde_yaml::to_string(&settings).unwrap()).unwrap();
 
         let packages = self.create_image_archive();
         self.run_script(&commands[1].replace("PACKAGES", &packages));
