@@ -32,7 +32,11 @@ pub enum Expiration {
 /// The rules that apply to one backup, or to one folder of binlogs.
 #[doc(hidden)]
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct ObjectLifetime(Vec<Expiration>);
+pub struct ObjectLifetime {
+    expirations: Vec<Expiration>,
+    /// Whether a rule for objects with certain tags may delete them earlier.
+    depends_on_tags: bool,
+}
 
 /// The lifetimes of a cluster's data, or the reasons why they are unknown.
 #[doc(hidden)]
@@ -46,26 +50,29 @@ pub struct Expirations {
 
 impl ObjectLifetime {
     /// Selects the rules that can delete any object whose key starts with `key_prefix`.
-    ///
-    /// # Errors
-    /// Fails if the only such rules depend on tags.
-    pub fn new(rules: &[ExpirationRule], key_prefix: &str) -> Result<Self, RequestError> {
+    pub fn new(rules: &[ExpirationRule], key_prefix: &str) -> Self {
         let (by_tags, certain): (Vec<&ExpirationRule>, Vec<&ExpirationRule>) = rules
             .iter()
             .filter(|rule| {
                 key_prefix.starts_with(&rule.prefix) || rule.prefix.starts_with(key_prefix)
             })
             .partition(|rule| rule.has_tags);
-        if certain.is_empty() && !by_tags.is_empty() {
-            let message = "a rule selects objects by their tags, which leeward does not read";
-            return Err(RequestError::new(ErrorReason::NotModelled, message));
+        Self {
+            expirations: certain.iter().map(|rule| rule.expiration).collect(),
+            depends_on_tags: !by_tags.is_empty(),
         }
-        Ok(Self(certain.iter().map(|rule| rule.expiration).collect()))
+    }
+
+    /// Returns the reason why an object may be deleted before its [`Self::expiry`].
+    fn uncertainty(&self) -> Option<RequestError> {
+        let message = "a rule selects objects by their tags, which leeward does not read";
+        self.depends_on_tags
+            .then(|| RequestError::new(ErrorReason::NotModelled, message))
     }
 
     /// Returns the whole days that an object lasts, or `None` if no rule deletes it.
     pub fn days(&self, written: Timestamp) -> Option<u32> {
-        let days = self.0.iter().map(|expiration| match *expiration {
+        let days = self.expirations.iter().map(|expiration| match *expiration {
             Expiration::AfterDays(days) => days,
             Expiration::On(date) => {
                 let days_between = (date - utc_date(written)).get_days() - 1;
@@ -90,10 +97,13 @@ impl Expirations {
         self.binlogs.get(storage)?.as_ref().ok()
     }
 
-    /// Returns the reason for each lifetime that is unknown.
-    pub(crate) fn errors(&self) -> impl Iterator<Item = &RequestError> {
+    /// Returns the reason for each lifetime that is not fully known.
+    pub(crate) fn errors(&self) -> impl Iterator<Item = RequestError> {
         let results = self.backups.values().chain(self.binlogs.values());
-        results.filter_map(|result| result.as_ref().err())
+        results.filter_map(|result| match result {
+            Ok(lifetime) => lifetime.uncertainty(),
+            Err(error) => Some(error.clone()),
+        })
     }
 }
 
@@ -122,7 +132,7 @@ mod tests {
     }
 
     fn expiry(rules: &[ExpirationRule]) -> Option<String> {
-        let lifetime = ObjectLifetime::new(rules, "eu/full/db-1").unwrap();
+        let lifetime = ObjectLifetime::new(rules, "eu/full/db-1");
         let written = "2026-11-22T03:00:00Z".parse().unwrap();
         Some(lifetime.expiry(written)?.to_string())
     }
@@ -156,16 +166,30 @@ mod tests {
     }
 
     #[test]
-    fn a_rule_with_tags_leaves_the_lifetime_unknown() {
-        let by_tags = ExpirationRule {
+    fn a_rule_with_tags_is_reported_and_hides_no_other_rule() {
+        let by_tags = |prefix| ExpirationRule {
             has_tags: true,
-            ..rule("eu/", Expiration::AfterDays(1))
+            ..rule(prefix, Expiration::AfterDays(1))
         };
+        let for_all = rule("", Expiration::AfterDays(3));
 
-        assert!(ObjectLifetime::new(std::slice::from_ref(&by_tags), "eu/full").is_err());
-        assert_eq!(
-            ObjectLifetime::new(&[by_tags], "us/full"),
-            Ok(ObjectLifetime::default())
-        );
+        for (rules, expected_expiry, error_count) in [
+            (vec![by_tags("us/")], None, 0),
+            (vec![by_tags("eu/")], None, 1),
+            (
+                vec![by_tags("eu/"), for_all],
+                Some("2026-11-26T00:00:00Z"),
+                1,
+            ),
+        ] {
+            let lifetime = ObjectLifetime::new(&rules, "eu/full/db-1");
+            let expirations = Expirations {
+                backups: [("first".to_owned(), Ok(lifetime))].into(),
+                binlogs: BTreeMap::new(),
+            };
+
+            assert_eq!(expiry(&rules).as_deref(), expected_expiry, "{rules:?}");
+            assert_eq!(expirations.errors().count(), error_count, "{rules:?}");
+        }
     }
 }

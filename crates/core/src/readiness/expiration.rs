@@ -184,7 +184,7 @@ mod tests {
             has_tags: false,
             expiration: Expiration::AfterDays(days),
         });
-        ObjectLifetime::new(rule.as_slice(), "db")
+        Ok(ObjectLifetime::new(rule.as_slice(), "db"))
     }
 
     /// Judges a schedule that keeps seven backups, and made its only one on Sunday, seven hours ago.

@@ -20,7 +20,8 @@ impl BackupChecker {
                 let lifetime =
                     self.open_backup(cluster, backup)
                         .and_then(|(bucket, destination)| {
-                            ObjectLifetime::new(bucket.expiration_rules()?, &destination.path)
+                            let rules = bucket.expiration_rules()?;
+                            Ok(ObjectLifetime::new(rules, &destination.path))
                         });
                 expirations
                     .backups
@@ -36,7 +37,8 @@ impl BackupChecker {
             let lifetime = self
                 .open(cluster, storage, &bucket_name)
                 .and_then(|bucket| {
-                    ObjectLifetime::new(bucket.expiration_rules()?, &binlog_key_prefix(&folder))
+                    let rules = bucket.expiration_rules()?;
+                    Ok(ObjectLifetime::new(rules, &binlog_key_prefix(&folder)))
                 });
             expirations.binlogs.insert(storage.name.clone(), lifetime);
         }
