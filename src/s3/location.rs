@@ -447,7 +447,7 @@ mod tests {
         let url_error = |url: &str| setting_error(json!({"bucket": "b", "endpointUrl": url}));
         assert_eq!(
             url_error("minio:9000"),
-            "`endpointUrl` `minio:9000` has no scheme: the operator would use plain http"
+            "`endpointUrl` `minio:9000` has no scheme, such as `https://`"
         );
         assert_eq!(
             url_error("https://minio/b"),

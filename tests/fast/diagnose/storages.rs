@@ -139,7 +139,8 @@ fn an_endpoint_without_a_scheme_is_a_configuration_error() {
     assert_eq!(report["cause"], "ClusterWiring");
     assert_eq!(report["confidence"], "certain");
 
-    let line = "probe: setting `endpointUrl` `minio.a.example:9000` has no scheme: the operator would use plain http";
+    let line =
+        "probe: setting `endpointUrl` `minio.a.example:9000` has no scheme, such as `https://`";
     assert_eq!(report["evidence"][0]["text"], line);
     assert_eq!(
         report["places"][0]["summary"],

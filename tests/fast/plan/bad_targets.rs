@@ -63,7 +63,7 @@ const INVALID_TARGETS: [(&str, &str, &str, &str); 10] = [
         "minio.c:9000",
         "dr",
         "",
-        "error: target `secondary`: endpoint `minio.c:9000` has no scheme: the operator would use plain http\nhint: --endpoint https://minio.c:9000\n",
+        "error: target `secondary`: endpoint `minio.c:9000` has no scheme, such as `https://`\nhint: --endpoint https://minio.c:9000\n",
     ),
     (
         "https://minio.c/dr",
@@ -81,7 +81,7 @@ const INVALID_TARGETS: [(&str, &str, &str, &str); 10] = [
         "key:sesame@minio.c",
         "dr",
         "",
-        "error: target `secondary`: endpoint `***@minio.c` has no scheme: the operator would use plain http\nhint: --endpoint https://minio.b.example:9000\n",
+        "error: target `secondary`: endpoint `***@minio.c` has no scheme, such as `https://`\nhint: --endpoint https://minio.b.example:9000\n",
     ),
     (
         "https://key:open/sesame@minio.c",

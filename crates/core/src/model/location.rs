@@ -27,7 +27,7 @@ pub struct Endpoint {
 /// The reason why a URL is not a safe `endpointUrl` (docs/internals/operator.md 4, 12.24).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum EndpointError {
-    #[error("has no scheme: the operator would use plain http")]
+    #[error("has no scheme, such as `https://`")]
     NoScheme,
     #[error("has a scheme that is neither https nor http")]
     Scheme,

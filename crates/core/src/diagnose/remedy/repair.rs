@@ -113,7 +113,7 @@ fn expected_region(storage: &FailingStorage<'_>, settings: &SettingsEvidence) ->
 /// because the setting has then changed since.
 fn url_with_other_scheme(suspect: &Suspect, storage: &FailingStorage<'_>) -> Option<String> {
     let url = storage.settings.as_ref()?.get(Setting::Endpoint)?;
-    // Without a scheme, the operator uses http (docs/internals/operator.md 12.24).
+    // Without a scheme, the operator and the collector use http (docs/internals/operator.md 12.24).
     let (scheme, rest) = url.split_once("://").unwrap_or(("http", url));
     let swapped = if scheme.eq_ignore_ascii_case("https") {
         format!("http://{rest}")

@@ -38,8 +38,7 @@ fn an_invalid_endpoint_is_refused_only_on_the_target() {
         .patch_manifest("storages: {archive: {s3: {endpointUrl: 'c:9000'}}}")
         .assert_findings(
             "endpoint-unusable",
-            "refuse: endpoint `c:9000` of storage `archive` has no scheme: the operator would \
-             use plain http\n  \
+            "refuse: endpoint `c:9000` of storage `archive` has no scheme, such as `https://`\n  \
              hint: storages.archive.s3.endpointUrl",
         );
     PlanCase::failover()
