@@ -57,8 +57,10 @@ fn describe(arg: &Arg) -> String {
     if arg.is_required_set() {
         paragraphs.push("Required".to_owned());
     }
-    for value in arg.get_default_values() {
-        paragraphs.push(format!("Default: `{}`", value.display()));
+    if !arg.is_hide_default_value_set() {
+        for value in arg.get_default_values() {
+            paragraphs.push(format!("Default: `{}`", value.display()));
+        }
     }
 
     let mut lines = vec![to_sentences(&paragraphs.join("\n\n"))];
