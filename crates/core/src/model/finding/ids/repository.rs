@@ -55,7 +55,7 @@ findings! {
 
     CONTROLLER_SUSPENDED = "controller-suspended" {
         meaning: "Flux or Argo CD will not apply the merged change by itself.",
-        action: "Resume it, sync by hand, or remove the dependency that it waits for.",
+        action: "Run `flux resume kustomization NAME`, `flux resume helmrelease NAME` or `argocd app sync NAME`, or remove the dependency that Flux waits for.",
     }
 
     CONTROLLER_TRANSFORM = "controller-transform" {
