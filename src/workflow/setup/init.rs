@@ -154,6 +154,7 @@ pub(crate) fn run(request: &InitRequest, prompt: Option<Prompt<'_>>) -> anyhow::
         forge: initializer.forge,
         account_namespace: &initializer.account_namespace,
         config: &config,
+        is_draft,
         buffer_gib: initializer.buffer_gib,
         clusters: &clusters,
         files: &files,

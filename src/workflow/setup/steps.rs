@@ -79,6 +79,8 @@ pub(super) struct SetupState<'a> {
     pub(super) forge: Option<ForgeKind>,
     pub(super) account_namespace: &'a str,
     pub(super) config: &'a Config,
+    /// Whether this run has drafted `leeward.yaml`.
+    pub(super) is_draft: bool,
     /// The most space that the buffers take together, if this run has drafted any.
     pub(super) buffer_gib: u128,
     pub(super) clusters: &'a [ContextChoice],
@@ -158,6 +160,7 @@ impl SetupState<'_> {
 
     pub(super) fn steps(&self) -> Vec<SetupStep> {
         let mut steps = Vec::from_iter(self.config_step());
+        steps.extend(self.read_secrets_step());
         steps.extend(self.contradiction_step());
         steps.extend(self.source_step());
         // The later steps depend on which files are left.
@@ -281,6 +284,12 @@ impl SetupState<'_> {
             ));
         }
         (!edits.is_empty()).then(|| step(sentences.join(" "), []))
+    }
+
+    /// Returns the step that names the risk of the draft's `readSecrets`, before any account has that right.
+    fn read_secrets_step(&self) -> Option<SetupStep> {
+        let text = "Decide whether to keep `readSecrets: true`. It lets leeward and its jobs read the keys of your storages, and these keys can download and delete every backup. With `false`, leeward verifies no backup in its bucket, notices a refused key only when a backup or the binlogs fail, and prints no command to clean up the target.";
+        self.is_draft.then(|| step(text, []))
     }
 
     fn source_step(&self) -> Option<SetupStep> {

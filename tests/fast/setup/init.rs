@@ -44,6 +44,21 @@ fn live_objects_decide_the_contexts_even_against_the_names() {
 }
 
 #[test]
+fn a_draft_that_reads_secrets_comes_with_a_step_that_names_the_risk() {
+    let repo = unconfigured_repo();
+    let names_risk = |report: serde_json::Value| {
+        let steps = report["steps"].to_string();
+        steps.contains("`readSecrets: true`") && steps.contains("delete every backup")
+    };
+
+    assert!(names_risk(init(&repo, &["--offline"])));
+    assert_eq!(read_yaml(&repo, "leeward.yaml")["readSecrets"], true);
+
+    // The second run keeps the user's file.
+    assert!(!names_risk(init(&repo, &["--offline"])));
+}
+
+#[test]
 fn identical_clusters_get_a_marked_guess_and_an_unreachable_site_is_named() {
     let mut repo = unconfigured_repo();
     let [_eu, us] = start_sites(&mut repo, [CLUSTER; 2]);

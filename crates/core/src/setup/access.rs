@@ -32,7 +32,7 @@ impl Account {
                 "reads what Git deploys, and objects of the same kinds in the repository's namespaces, but no Secrets"
             }
             Self::Advance => {
-                "reads the clusters, their backup pods and the Secrets of their storages, and creates test backups"
+                "reads the clusters and their backup pods, and creates test backups. With `readSecrets`, it also reads the keys of their storages"
             }
         }
     }
