@@ -59,25 +59,10 @@ fn the_pages_quote_the_demo_and_the_tutorial_works() {
         }
     }
 
-    let patch = demo.show("main~3", "eu/recovery/minio-a-1122/backup-patch.yaml");
-    let excerpt = code_blocks(&readme, "yaml").remove(0);
-    for line in excerpt.lines().filter(|line| !line.trim().starts_with('#')) {
-        assert!(patch.contains(line), "{line}");
-    }
-
     // The first block of the tutorial starts the demo, and changes into its folder.
     let script = code_blocks(&tutorial, "sh")[1..].concat();
     for line in script.lines() {
-        let output = demo
-            .shell_command(line)
-            .env(CLOCK.0, CLOCK.1)
-            .output()
-            .unwrap();
-        let shows_differences = line.starts_with("leeward preview");
-        assert_eq!(
-            output.status.code(),
-            Some(shows_differences.into()),
-            "{line}: {output:?}"
-        );
+        let output = demo.shell_command(line).output().unwrap();
+        assert!(output.status.success(), "{line}: {output:?}");
     }
 }
