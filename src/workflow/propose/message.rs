@@ -64,9 +64,10 @@ fn describe_reason(plan: &Plan) -> String {
             format!("Incident {} paused point-in-time recovery.", plan.incident)
         }
         _ if !recorded_reason.is_empty() => recorded_reason.to_owned(),
-        (_, Action::Move) => format!("Backups leave {endpoint}."),
         (_, Action::Repair) => format!("Backups stay on {endpoint}, with other settings."),
         (_, Action::Rotate) => format!("Backups stay on {endpoint}, with other keys."),
-        _ => format!("Backups to {endpoint} fail."),
+        (_, Action::Buffer | Action::Failover | Action::Move) => {
+            format!("Backups leave {endpoint}.")
+        }
     }
 }
