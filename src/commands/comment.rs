@@ -8,6 +8,7 @@ use anyhow::Context as _;
 use super::CommandOutput;
 use super::outputs::StepOutputs;
 use crate::cli::CommentArgs;
+use crate::forge::CommentCounts;
 use crate::git::Repository;
 use crate::report::Report;
 use crate::workflow::shared::comments::{CommentRequest, PullSearch, ScopedReport, post_comments};
@@ -44,8 +45,13 @@ impl CommentStep<'_> {
                     step_outputs
                         .values
                         .push(("pull-request-number", posted.pull_request.to_string()));
+                    let outcome = if posted.counts == CommentCounts::default() {
+                        "unchanged"
+                    } else {
+                        operation
+                    };
                     output.notes.push(format!(
-                        "comments of pull request {}: {operation}",
+                        "comments of pull request {}: {outcome}",
                         posted.pull_request
                     ));
                 }

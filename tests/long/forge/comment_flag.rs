@@ -49,7 +49,7 @@ fn preview_keeps_one_comment_up_to_date() {
         let rerun = repo.leeward(&args);
         assert_eq!(
             rerun.stderr,
-            format!("note: comments of pull request {number}: none\n")
+            format!("note: comments of pull request {number}: unchanged\n")
         );
         repo.forge.assert_no_writes();
 

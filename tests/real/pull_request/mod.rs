@@ -389,7 +389,7 @@ pub(crate) fn repeated_previews_keep_one_comment(testbed: &Testbed) {
 
     let path = format!("{}/issues/1/comments", repository.api_path());
     let before = testbed.gitea().api("GET", &path, None).unwrap();
-    assert!(post_preview().contains("note: comments of pull request 1: none\n"));
+    assert!(post_preview().contains("note: comments of pull request 1: unchanged\n"));
     assert_eq!(testbed.gitea().api("GET", &path, None).unwrap(), before);
     assert_eq!(before.as_array().unwrap().len(), 1);
 
