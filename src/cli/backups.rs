@@ -124,7 +124,8 @@ pub struct BackupVerificationArgs {
 
     /// Download every chunk and verify its checksum
     ///
-    /// Without it, only the listings and the metadata are read.
+    /// Without it, leeward reads the listings, the metadata, and a sample of the chunks whose
+    /// ETag is not a checksum.
     #[arg(long, env = "LEEWARD_DEEP", value_parser = BoolishValueParser::new())]
     #[arg(help_heading = "Verify")]
     pub deep: bool,

@@ -152,7 +152,8 @@ pub struct BackupArgs {
 
     /// Download every chunk of the backup and verify its checksum
     ///
-    /// Without it, only the listing and the metadata are read.
+    /// Without it, leeward reads the listing, the metadata, and a sample of the chunks whose
+    /// ETag is not a checksum.
     #[arg(long, env = "LEEWARD_DEEP", value_parser = BoolishValueParser::new())]
     pub deep: bool,
 

@@ -288,7 +288,7 @@ impl SetupState<'_> {
 
     /// Returns the step that names the risk of the draft's `readSecrets`, before any account has that right.
     fn read_secrets_step(&self) -> Option<SetupStep> {
-        let text = "Decide whether to keep `readSecrets: true`. It lets leeward and its jobs read the keys of your storages, and these keys can download and delete every backup. With `false`, leeward verifies no backup in its bucket, notices a refused key only when a backup or the binlogs fail, and prints no command to clean up the target.";
+        let text = "Decide whether to keep `readSecrets: true`. It lets leeward and its jobs read the keys of your storages, and these keys can download and delete every backup. With `false`, failovers still work, but leeward checks no backup, key or bucket, and so misses a lost backup. The set-up guide lists what else is lost.";
         self.is_draft.then(|| step(text, []))
     }
 

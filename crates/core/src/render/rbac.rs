@@ -155,7 +155,7 @@ pub fn render_script_with(
         "token_variable": if is_gitlab { "GITLAB_TOKEN" } else { "GITEA_TOKEN" },
         "requires_token": requires_token,
         "missing_token_message": format!(
-            "the pipeline needs a token to open pull requests: export LEEWARD_TOKEN with one that has {permissions}"
+            "the pipeline needs a token of the forge: export LEEWARD_TOKEN with one that has {permissions}"
         ),
         "home": account_namespace,
         "accounts": accounts.collect::<Vec<_>>(),
