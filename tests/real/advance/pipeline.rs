@@ -70,6 +70,7 @@ pub(crate) fn five_commands_set_up_a_pipeline_without_a_web_server(testbed: &Tes
 
     // `init` itself is the first command, and the repository has the edited leeward.yaml.
     env.run_script(r#"sed -i 's/^{/{"deployedRoots": ["eu", "us"], /' leeward.yaml"#);
+    pipeline.set_operator_version();
     let commands = init();
     let [upload, script, push, check] = &commands[..] else {
         panic!("{commands:#?}");
@@ -135,6 +136,7 @@ impl Pipeline<'_> {
         assert_eq!(draft["clusters"], expected);
         assert!(!env.read_file("leeward.yaml").contains("chosen by its name"));
         env.run_script("rm leeward.yaml && git switch -q -c setup main");
+        self.set_operator_version();
 
         env.run_script(&format!(
             "leeward init --ci gitea --release-url {}",
@@ -152,6 +154,17 @@ impl Pipeline<'_> {
         env.merge_and_apply(number);
         let job = self.wait_for_job("advance", "push");
         assert!(job.log.contains("Nothing to do"), "{job:?}");
+    }
+
+    /// The set-up guide asks for this, because the operator is neither in Git nor in the namespace of a cluster.
+    fn set_operator_version(&self) {
+        let mut config: Value = serde_json::from_str(&self.env.read_file("leeward.yaml")).unwrap();
+        for cluster in config["clusters"].as_object_mut().unwrap().values_mut() {
+            cluster["operatorVersion"] = "1.20.0".into();
+        }
+
+        let path = self.env.repository.folder().join("leeward.yaml");
+        std::fs::write(path, config.to_string()).unwrap();
     }
 
     fn run_daily_check(&self) {
