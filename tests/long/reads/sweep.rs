@@ -28,7 +28,7 @@ const REPOSITORIES: [([Layout; 2], ForgeKind); 3] = [
 /// The message of a server that fails.
 const SERVER_MESSAGE: &str = "the disk is on fire";
 /// A part of a request, and a text by which a message can refer to that request.
-const SUBJECTS: [(&str, &str); 16] = [
+const SUBJECTS: [(&str, &str); 17] = [
     (".git/", "`origin`"),
     ("/secrets/", "Secret"),
     ("/perconaxtradbclusters", "the cluster"),
@@ -44,6 +44,7 @@ const SUBJECTS: [(&str, &str); 16] = [
     (".md5", ".md5"),
     ("_info.0", "_info.0"),
     ("backup-my.cnf", "backup-my.cnf"),
+    ("xtrabackup_checkpoints", "xtrabackup_checkpoints"),
     ("/binlog_", "binlog_"),
 ];
 const GARBAGE: &str = "\t]: <html \"\n";
