@@ -124,8 +124,8 @@ pub struct BackupVerificationArgs {
 
     /// Download every chunk and verify its checksum
     ///
-    /// Without it, leeward reads the listings, the metadata, and a sample of the chunks whose
-    /// ETag is not a checksum.
+    /// Without it, leeward reads the listings, the metadata, and a sample of the chunks for
+    /// which the storage reports no checksum.
     #[arg(long, env = "LEEWARD_DEEP", value_parser = BoolishValueParser::new())]
     #[arg(help_heading = "Verify")]
     pub deep: bool,

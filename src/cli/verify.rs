@@ -152,8 +152,8 @@ pub struct BackupArgs {
 
     /// Download every chunk of the backup and verify its checksum
     ///
-    /// Without it, leeward reads the listing, the metadata, and a sample of the chunks whose
-    /// ETag is not a checksum.
+    /// Without it, leeward reads the listing, the metadata, and a sample of the chunks for
+    /// which the storage reports no checksum.
     #[arg(long, env = "LEEWARD_DEEP", value_parser = BoolishValueParser::new())]
     pub deep: bool,
 

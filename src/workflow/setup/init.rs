@@ -19,7 +19,7 @@ use super::questions::Prompt;
 use super::rbac::group_by_site;
 use super::schedule_steps::{ScheduleState, WrittenSchedule, cronjob_command};
 use super::settlement::Settlement;
-use super::steps::{SetupState, WrittenCronJob, WrittenPipeline};
+use super::steps::{SetupState, WrittenCronJob, WrittenDraft, WrittenPipeline};
 use super::subject::SetupSubject;
 use super::work_tree::write_files;
 use crate::download;
@@ -154,8 +154,9 @@ pub(crate) fn run(request: &InitRequest, prompt: Option<Prompt<'_>>) -> anyhow::
         forge: initializer.forge,
         account_namespace: &initializer.account_namespace,
         config: &config,
-        is_draft,
-        buffer_gib: initializer.buffer_gib,
+        draft: is_draft.then_some(WrittenDraft {
+            buffer_gib: initializer.buffer_gib,
+        }),
         clusters: &clusters,
         files: &files,
         settlement: &settlement,

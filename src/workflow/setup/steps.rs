@@ -21,6 +21,12 @@ use crate::setup::{
 use crate::state::RepositoryOptions;
 use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, quoted};
 
+/// The `leeward.yaml` that this run has drafted.
+pub(super) struct WrittenDraft {
+    /// The most space that its buffers take together.
+    pub(super) buffer_gib: u128,
+}
+
 pub(super) struct WrittenPipeline {
     pub(super) system: CiSystem,
     pub(super) scheduler: Scheduler,
@@ -79,10 +85,7 @@ pub(super) struct SetupState<'a> {
     pub(super) forge: Option<ForgeKind>,
     pub(super) account_namespace: &'a str,
     pub(super) config: &'a Config,
-    /// Whether this run has drafted `leeward.yaml`.
-    pub(super) is_draft: bool,
-    /// The most space that the buffers take together, if this run has drafted any.
-    pub(super) buffer_gib: u128,
+    pub(super) draft: Option<WrittenDraft>,
     pub(super) clusters: &'a [ContextChoice],
     pub(super) settlement: &'a Settlement,
     pub(super) files: &'a [InitFile],
@@ -277,10 +280,12 @@ impl SetupState<'_> {
         if needs_target {
             sentences.push("The target's bucket and Secret have to exist; on MinIO, `leeward key --to TARGET --endpoint URL --bucket NAME --credentials FILE --admin-credentials FILE` creates the bucket and a key.".to_owned());
         }
-        if self.buffer_gib > 0 {
+        if let Some(draft) = &self.draft
+            && draft.buffer_gib > 0
+        {
             sentences.push(format!(
                 "Keep the buffers if you can spare up to {} GiB during an outage.",
-                self.buffer_gib
+                draft.buffer_gib
             ));
         }
         (!edits.is_empty()).then(|| step(sentences.join(" "), []))
@@ -289,7 +294,7 @@ impl SetupState<'_> {
     /// Returns the step that names the risk of the draft's `readSecrets`, before any account has that right.
     fn read_secrets_step(&self) -> Option<SetupStep> {
         let text = "Decide whether to keep `readSecrets: true`. It lets leeward and its jobs read the keys of your storages, and these keys can download and delete every backup. With `false`, failovers still work, but leeward checks no backup, key or bucket, and so misses a lost backup. The set-up guide lists what else is lost.";
-        self.is_draft.then(|| step(text, []))
+        self.draft.is_some().then(|| step(text, []))
     }
 
     fn source_step(&self) -> Option<SetupStep> {

@@ -178,13 +178,13 @@ mod tests {
     const DAILY: &str = "0 3 * * *";
     const WEEKLY: &str = "0 3 * * 0";
 
-    fn after(days: Option<u32>) -> Result<ObjectLifetime, RequestError> {
+    fn after(days: Option<u32>) -> ObjectLifetime {
         let rule = days.map(|days| ExpirationRule {
             prefix: String::new(),
             has_tags: false,
             expiration: Expiration::AfterDays(days),
         });
-        Ok(ObjectLifetime::new(rule.as_slice(), "db"))
+        ObjectLifetime::new(rule.as_slice(), "db")
     }
 
     /// Judges a schedule that keeps seven backups, and made its only one on Sunday, seven hours ago.
@@ -229,10 +229,10 @@ mod tests {
     #[test]
     fn data_has_to_last_until_the_next_backup() {
         for (cron, days, state) in [(DAILY, 1, Ready), (WEEKLY, 6, NotReady), (WEEKLY, 7, Ready)] {
-            let (results, _) = judge(cron, after(Some(days)), after(None));
+            let (results, _) = judge(cron, Ok(after(Some(days))), Ok(after(None)));
             assert_eq!(results, [(CheckKind::Backup, state)], "{cron}, {days}");
 
-            let (results, _) = judge(cron, after(None), after(Some(days)));
+            let (results, _) = judge(cron, Ok(after(None)), Ok(after(Some(days))));
             assert_eq!(results, [(CheckKind::Binlogs, state)], "{cron}, {days}");
         }
     }
@@ -247,7 +247,7 @@ mod tests {
             // Retention deletes the backup first.
             (None, Some(7), vec![]),
         ] {
-            let (_, levels) = judge(DAILY, after(backup_days), after(binlog_days));
+            let (_, levels) = judge(DAILY, Ok(after(backup_days)), Ok(after(binlog_days)));
             assert_eq!(levels, expected, "{backup_days:?}, {binlog_days:?}");
         }
     }
