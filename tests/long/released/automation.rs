@@ -5,9 +5,9 @@ use leeward::forge::ForgeKind;
 use regex::Regex;
 use serde_json::{Value, json};
 
-use super::json::find_lost_value;
-use super::recording::{read_or_record, run};
-use super::{V0_1_THIRD, V0_2, V0_3};
+use super::json::{assert_nothing_lost, find_lost_value};
+use super::recording::{read_or_record, read_or_record_json, run};
+use super::{V0_1_THIRD, V0_2, V0_3, V0_4};
 use crate::advance::pipelines::{Job, Pipeline, resumes_point_in_time_recovery};
 use crate::support::advance::world::World;
 use crate::support::exit_code::FOUND;
@@ -42,6 +42,7 @@ fn the_settings_lead_advance_to_each_site() {
     assert_settings_reach_each_site(V0_1_THIRD);
     assert_settings_reach_each_site(V0_2);
     assert_settings_reach_each_site(V0_3);
+    assert_settings_reach_each_site(V0_4);
 }
 
 /// Returns the pipeline of a release, after an upgrade that changed only the archive.
@@ -109,12 +110,9 @@ fn each_job_of_0_2_runs() {
     }
 }
 
-#[test_with::executable(kustomize || kubectl)]
-#[test_with::executable(curl)]
-#[test]
-fn each_job_of_0_3_runs() {
+fn assert_each_job_runs(release: &str) {
     for kind in [ForgeKind::GitHub, ForgeKind::GitLab] {
-        let pipeline = released_pipeline(V0_3, kind);
+        let pipeline = released_pipeline(release, kind);
 
         let check = pipeline.run(Job::Check);
         assert_eq!(check.code, FOUND, "{check:?}");
@@ -124,6 +122,20 @@ fn each_job_of_0_3_runs() {
         let preview = pipeline.run(Job::Preview).success();
         assert!(preview.stdout.contains("new-binlogs"), "{preview:?}");
     }
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test_with::executable(curl)]
+#[test]
+fn each_job_of_0_3_runs() {
+    assert_each_job_runs(V0_3);
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test_with::executable(curl)]
+#[test]
+fn each_job_of_0_4_runs() {
+    assert_each_job_runs(V0_4);
 }
 
 /// Returns the names, labels and annotations with which `advance` remembers its tests and probes.
@@ -205,6 +217,7 @@ fn advance_and_check_keep_their_json() {
         (V0_1_THIRD, 8),
         (V0_2, reports.len()),
         (V0_3, reports.len()),
+        (V0_4, reports.len()),
     ] {
         let recording = read_or_record(release, "outage.jsonl", |program| {
             let reports = play_outage(program).into_iter();
@@ -218,4 +231,34 @@ fn advance_and_check_keep_their_json() {
             assert_eq!(lost, None, "{release}: {current}");
         }
     }
+}
+
+/// Returns the exit code and the verdicts of `advance` while all is well, and in three other states.
+fn read_verdicts(program: &str) -> Value {
+    let read_after = |change: fn(&mut World)| {
+        let mut world = World::healthy_with(separate_sites);
+        change(&mut world);
+        let report = read_report(&world, program, "advance");
+        json!({"exit_code": report["exit_code"], "protection": report["output"]["protection"]})
+    };
+    let pause_first_cluster = |world: &mut World| {
+        let mut cluster = world.sites[0].cluster();
+        cluster["spec"]["pause"] = true.into();
+        world.sites[0].api.put(cluster);
+    };
+
+    json!({
+        "healthy": read_after(|_| {}),
+        "outage": read_after(World::start_outage),
+        "paused": read_after(pause_first_cluster),
+        "no_recent_backup": read_after(|world| world.pass_minutes(3 * 24 * 60)),
+    })
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn advance_keeps_its_verdicts() {
+    let released = read_or_record_json(V0_4, "verdicts.json", read_verdicts);
+
+    assert_nothing_lost(&released, &read_verdicts(LEEWARD));
 }

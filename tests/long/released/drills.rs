@@ -4,9 +4,9 @@ use regex::Regex;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::V0_3;
 use super::json::assert_nothing_lost;
 use super::recording::{read_or_record_json, run_in};
+use super::{V0_3, V0_4};
 use crate::support::drill::{create_namespace, play_controllers};
 use crate::support::exit_code::FOUND;
 use crate::support::kube_api::{object_path, pxc_path};
@@ -129,8 +129,12 @@ fn check_drills(stored: &StoredSites, program: &str) -> [Value; 2] {
     })
 }
 
-fn read_recording() -> Drills {
-    read_or_record_json(V0_3, "drills.json", |program| {
+fn read_recordings() -> [Drills; 2] {
+    [V0_3, V0_4].map(read_recording)
+}
+
+fn read_recording(release: &str) -> Drills {
+    read_or_record_json(release, "drills.json", |program| {
         let stored = start();
         let started = read_report(&stored, program, NOW, &["drill"]);
         let copies = read_objects(&stored, CLUSTERS);
@@ -154,37 +158,39 @@ fn parse_result(config_map: &Value) -> Value {
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn a_running_drill_ends_with_the_same_results() {
-    let released = read_recording();
-    let stored = start();
+    for released in read_recordings() {
+        let stored = start();
 
-    let started = read_report(&stored, LEEWARD, NOW, &["drill"]);
-    assert_nothing_lost(&released.started, &started);
-    for (released, current) in released.copies.iter().zip(read_objects(&stored, CLUSTERS)) {
-        assert_nothing_lost(released, &current);
-    }
+        let started = read_report(&stored, LEEWARD, NOW, &["drill"]);
+        assert_nothing_lost(&released.started, &started);
+        for (released, current) in released.copies.iter().zip(read_objects(&stored, CLUSTERS)) {
+            assert_nothing_lost(released, &current);
+        }
 
-    put_objects(&stored, &released.copies);
-    assert_nothing_lost(&released.finished, &finish_drills(&stored, LEEWARD));
-    let config_maps = read_objects(&stored, "configmaps");
-    for (released, current) in released.config_maps.iter().zip(config_maps) {
-        assert_nothing_lost(&parse_result(released), &parse_result(&current));
+        put_objects(&stored, &released.copies);
+        assert_nothing_lost(&released.finished, &finish_drills(&stored, LEEWARD));
+        let config_maps = read_objects(&stored, "configmaps");
+        for (released, current) in released.config_maps.iter().zip(config_maps) {
+            assert_nothing_lost(&parse_result(released), &parse_result(&current));
+        }
     }
 }
 
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn check_and_drill_read_the_stored_results() {
-    let released = read_recording();
-    let stored = start();
-    put_objects(&stored, &released.config_maps);
+    for released in read_recordings() {
+        let stored = start();
+        put_objects(&stored, &released.config_maps);
 
-    for (released, current) in released.checked.iter().zip(check_drills(&stored, LEEWARD)) {
-        assert_nothing_lost(released, &current);
-    }
+        for (released, current) in released.checked.iter().zip(check_drills(&stored, LEEWARD)) {
+            assert_nothing_lost(released, &current);
+        }
 
-    // The failure is reported again, but no drill is due.
-    assert_eq!(stored.leeward(&["drill"]).code, FOUND);
-    for site in SITES {
-        assert_eq!(stored.site(site).api.writes(), [""; 0]);
+        // The failure is reported again, but no drill is due.
+        assert_eq!(stored.leeward(&["drill"]).code, FOUND);
+        for site in SITES {
+            assert_eq!(stored.site(site).api.writes(), [""; 0]);
+        }
     }
 }

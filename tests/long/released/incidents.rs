@@ -9,7 +9,7 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use super::json::find_lost_value;
-use super::{V0_1_SECOND, V0_1_THIRD, V0_2, V0_3, fixture};
+use super::{V0_1_SECOND, V0_1_THIRD, V0_2, V0_3, V0_4, fixture};
 use crate::support::repo::{TestRepo, copy_dir, kustomize_build};
 
 /// One run of the released program.
@@ -182,11 +182,68 @@ fn settled_sources_of_0_3() {
 }
 
 #[test]
-fn failover_and_failback_on_a_remote_base() {
-    // As in `record.sh`, the repository's own first commit plays the remote.
-    let repo = TestRepo::empty();
-    let setting = format!("url.{}.insteadOf", repo.path().display());
-    repo.git(&["config", &setting, "https://git.example/dba/bases.git"]);
+fn failover_and_failback_of_0_4() {
+    replay(V0_4, "failover");
+}
 
-    replay_in(&repo, V0_3, "remote_base");
+#[test]
+fn buffer_and_failback_of_0_4() {
+    replay(V0_4, "buffer");
+}
+
+#[test]
+fn planned_move_and_cleanup_of_0_4() {
+    replay(V0_4, "move");
+}
+
+#[test]
+fn key_rotation_and_failback_of_0_4() {
+    replay(V0_4, "rotate");
+}
+
+#[test]
+fn repair_and_cleanup_of_0_4() {
+    replay(V0_4, "repair");
+}
+
+#[test]
+fn helm_release_of_0_4() {
+    replay(V0_4, "helm_release");
+}
+
+#[test]
+fn values_file_of_0_4() {
+    replay(V0_4, "helm_values");
+}
+
+#[test]
+fn ordered_targets_of_0_4() {
+    replay(V0_4, "ordered_targets");
+}
+
+#[test]
+fn settled_sources_of_0_4() {
+    replay(V0_4, "sources");
+}
+
+#[test]
+fn failover_and_failback_with_a_variable_in_the_endpoint() {
+    replay(V0_4, "variable_endpoint");
+}
+
+#[test]
+fn resume_and_failback_with_a_placeholder_as_the_endpoint() {
+    replay(V0_4, "placeholder_endpoint");
+}
+
+#[test]
+fn failover_and_failback_on_a_remote_base() {
+    for release in [V0_3, V0_4] {
+        // As in `record.sh`, the repository's own first commit plays the remote.
+        let repo = TestRepo::empty();
+        let setting = format!("url.{}.insteadOf", repo.path().display());
+        repo.git(&["config", &setting, "https://git.example/dba/bases.git"]);
+
+        replay_in(&repo, release, "remote_base");
+    }
 }

@@ -1,13 +1,13 @@
-//! A file with a random key that `key --credentials` of 0.3.0 created.
+//! A file with a random key that `key --credentials` of a release created.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::V0_3;
 use super::json::assert_nothing_lost;
 use super::recording::{read_or_record_json, run_in};
+use super::{V0_3, V0_4};
 use crate::support::exit_code::REFUSED;
 use crate::support::http::Response;
 use crate::support::key_rotation::Rotation;
@@ -102,8 +102,12 @@ fn start_with_new_key(content: &str) -> Rotation {
     rotation
 }
 
-fn read_recording() -> KeyFile {
-    read_or_record_json(V0_3, "key_file.json", |program| {
+fn read_recordings() -> [KeyFile; 2] {
+    [V0_3, V0_4].map(read_recording)
+}
+
+fn read_recording(release: &str) -> KeyFile {
+    read_or_record_json(release, "key_file.json", |program| {
         let rotation = start_with_old_key();
         let created = create_key(&rotation, program);
         let content = rotation.repo.read(PATH);
@@ -119,51 +123,54 @@ fn read_recording() -> KeyFile {
 
 #[test]
 fn a_new_key_has_the_same_report_and_variables() {
-    let released = read_recording();
-    let rotation = start_with_old_key();
+    for released in read_recordings() {
+        let rotation = start_with_old_key();
 
-    assert_nothing_lost(&released.created, &create_key(&rotation, LEEWARD));
+        assert_nothing_lost(&released.created, &create_key(&rotation, LEEWARD));
 
-    let mut expected = parse_variables(&released.content);
-    let current = parse_variables(&rotation.repo.read(PATH));
-    for name in KEY_VARIABLES {
-        assert!(current[name].is_string(), "{current}");
-        assert_ne!(current[name], expected[name]);
-        expected[name] = current[name].clone();
+        let mut expected = parse_variables(&released.content);
+        let current = parse_variables(&rotation.repo.read(PATH));
+        for name in KEY_VARIABLES {
+            assert!(current[name].is_string(), "{current}");
+            assert_ne!(current[name], expected[name]);
+            expected[name] = current[name].clone();
+        }
+        assert_nothing_lost(&expected, &current);
     }
-    assert_nothing_lost(&expected, &current);
 }
 
 #[test]
 fn the_released_key_is_tested_but_never_created_again() {
-    let released = read_recording();
-    let rotation = start_with_old_key();
-    rotation.repo.write(PATH, &released.content);
+    for released in read_recordings() {
+        let rotation = start_with_old_key();
+        rotation.repo.write(PATH, &released.content);
 
-    assert_nothing_lost(&released.tested, &run_key(&rotation, LEEWARD, ""));
+        assert_nothing_lost(&released.tested, &run_key(&rotation, LEEWARD, ""));
 
-    // Somebody deletes the key.
-    rotation.storage.server.intercept(|request| {
-        let uses_key = is_signed(request) && !request.path.starts_with("/minio/");
-        uses_key.then(|| s3_error(403, "InvalidAccessKeyId"))
-    });
-    assert_eq!(run_key(&rotation, LEEWARD, "")["exit_code"], REFUSED);
+        // Somebody deletes the key.
+        rotation.storage.server.intercept(|request| {
+            let uses_key = is_signed(request) && !request.path.starts_with("/minio/");
+            uses_key.then(|| s3_error(403, "InvalidAccessKeyId"))
+        });
+        assert_eq!(run_key(&rotation, LEEWARD, "")["exit_code"], REFUSED);
 
-    let creations = rotation
-        .storage
-        .count_requests(url_contains("/add-service-account"));
-    assert_eq!(creations, 0);
-    assert_eq!(rotation.repo.read(PATH), released.content);
+        let creations = rotation
+            .storage
+            .count_requests(url_contains("/add-service-account"));
+        assert_eq!(creations, 0);
+        assert_eq!(rotation.repo.read(PATH), released.content);
+    }
 }
 
 #[test]
 fn the_released_file_names_the_key_to_revoke() {
-    let released = read_recording();
-    let rotation = start_with_new_key(&released.content);
+    for released in read_recordings() {
+        let rotation = start_with_new_key(&released.content);
 
-    assert_nothing_lost(&released.revoked, &run_key(&rotation, LEEWARD, "--revoke"));
+        assert_nothing_lost(&released.revoked, &run_key(&rotation, LEEWARD, "--revoke"));
 
-    let disable =
-        format!("PUT /minio/admin/v3/set-user-status?accessKey={OLD_KEY}&status=disabled");
-    assert!(rotation.storage.request_lines().contains(&disable));
+        let disable =
+            format!("PUT /minio/admin/v3/set-user-status?accessKey={OLD_KEY}&status=disabled");
+        assert!(rotation.storage.request_lines().contains(&disable));
+    }
 }
