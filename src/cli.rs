@@ -23,6 +23,7 @@ mod recovery;
 mod renamed_flags;
 mod repair_rules;
 mod repeat;
+mod rotation_rules;
 mod settings;
 mod shared_variables;
 mod status;

@@ -9,7 +9,7 @@ use clap::ArgMatches;
 use clap::error::ErrorKind;
 use clap::parser::ValueSource;
 
-use super::{renamed_flags, repair_rules, shared_variables};
+use super::{renamed_flags, repair_rules, rotation_rules, shared_variables};
 
 /// Returns the pairs of flags that cannot be used together.
 fn conflicts(command: &str) -> &'static [(&'static str, &'static str)] {
@@ -197,6 +197,9 @@ pub(super) fn find_variable_to_ignore(
         return Ok(Some(flag));
     }
     if let Some(flag) = repair_rules::find_variable_to_ignore(command, matches)? {
+        return Ok(Some(flag));
+    }
+    if let Some(flag) = rotation_rules::find_variable_to_ignore(command, matches) {
         return Ok(Some(flag));
     }
 

@@ -6,6 +6,7 @@ mod continued;
 mod damaged_backup;
 mod everyday_edits;
 mod failback_rehearsal;
+mod other_action;
 mod overlay_drift;
 mod repair;
 mod sites;

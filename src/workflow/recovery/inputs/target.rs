@@ -5,14 +5,15 @@
 use anyhow::Context as _;
 use serde_json::Value;
 
-use crate::failure::usage;
+use crate::failure::{Failure, refused, usage};
 use crate::model::cluster::Cluster;
 use crate::model::incident::{Action, FoundIncident, Incident, Stage};
 use crate::model::target::Target;
 use crate::model::target_entry::{TargetEntry, TargetSyntax, TargetType};
+use crate::plan::selection::ChosenAction;
 use crate::plan::target_from_patch;
 use crate::render::json_patch;
-use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
+use crate::suggestion::{Flag, Hint, placeholder};
 use crate::workflow::recovery::base::PlanContext;
 use crate::workflow::recovery::selection::incident::ResolvedIncident;
 
@@ -27,9 +28,35 @@ pub(super) fn resolve_target(
     cluster: &Cluster,
     has_name_clash: bool,
 ) -> anyhow::Result<Option<Target>> {
-    // Only the first stage chooses a destination, and a rotation or a repair keeps the current one.
-    if this_incident.action.is_in_place() || this_incident.stage != Stage::Protect {
+    // Only the first stage chooses a destination.
+    if this_incident.stage != Stage::Protect {
         return Ok(None);
+    }
+    let Some(target) = find_target(state, this_incident, cluster, has_name_clash)? else {
+        return Ok(None);
+    };
+
+    let chosen = ChosenAction {
+        action: this_incident.action,
+        is_implied: state.request.incident.action.is_none(),
+    };
+    if !chosen.can_use(&target, &cluster.backup) {
+        return Err(unsuitable_target_error(state, this_incident, &target).into());
+    }
+    Ok(Some(target).filter(|_| !this_incident.action.is_in_place()))
+}
+
+/// Returns the target that the request names or implies.
+fn find_target(
+    state: &PlanContext,
+    this_incident: &ResolvedIncident,
+    cluster: &Cluster,
+    has_name_clash: bool,
+) -> anyhow::Result<Option<Target>> {
+    // A rotation or a repair keeps the current destination, so it needs no definition of a name.
+    if this_incident.action.is_in_place() {
+        let named = state.request.target.name.clone().map(Target::Listed);
+        return Ok(state.request.target.inline.clone().or(named));
     }
 
     let find_configured = |name: &str| state.config.target(&cluster.id, name);
@@ -70,57 +97,73 @@ pub(super) fn resolve_target(
     let definition = find_configured(name)
         .cloned()
         .or_else(|| read_target_from_overlay(state, this_incident, cluster, has_name_clash, name));
-    let target = match definition {
+    Ok(Some(match definition {
         Some(definition) => definition.to_target(name, TargetSyntax::Fields)?,
         // The name should then be one of the cluster's existing storages.
         None => Target::Listed(name.to_owned()),
-    };
+    }))
+}
 
-    match (&target, this_incident.action) {
-        (Target::Filesystem(_), Action::Move) => Err(usage(format!(
+/// Suggests a new incident if the action comes from the open one, and otherwise dropping `--action`.
+fn unsuitable_target_error(
+    state: &PlanContext,
+    this_incident: &ResolvedIncident,
+    target: &Target,
+) -> Failure {
+    let name = target.name();
+    let is_configured =
+        state.request.target.inline.is_none() && !matches!(target, Target::Listed(_));
+    if is_configured && this_incident.action == Action::Move {
+        return usage(format!(
             "target `{name}` is for volumes, but a move needs S3"
         ))
-        .hint(Hint::flag(Flag::TO, placeholder("S3TARGET")))
-        .into()),
-        (Target::S3(_), Action::Buffer) | (Target::Filesystem(_), Action::Failover) => {
-            Err(usage(format!(
-                "target `{name}` cannot be used for a {}",
-                this_incident.action.as_str()
-            ))
-            .hint(action_mismatch_hint(state, this_incident, name))
-            .into())
+        .hint(Hint::flag(Flag::TO, placeholder("S3TARGET")));
+    }
+
+    // Scripts may rely on the exit code of a usage error for a target from `leeward.yaml`.
+    let to_failure = |message: String| {
+        if is_configured {
+            usage(message)
+        } else {
+            refused(message)
         }
-        _ => Ok(Some(target)),
+    };
+    let action = match this_incident.action {
+        Action::Rotate => "key rotation",
+        action => action.as_str(),
+    };
+
+    match find_current_storage(state, this_incident) {
+        Some(storage) if state.request.incident.action.is_none() => {
+            let id = &this_incident.id;
+            let command = (state.request.plan_command(&state.request.repository))
+                .without(&[Flag::INCIDENT, Flag::STORAGE])
+                .flag(Flag::STORAGE, storage);
+            to_failure(format!(
+                "incident `{id}` is a {action}, which cannot use target `{name}`"
+            ))
+            .hint(command)
+        }
+        _ => to_failure(format!("target `{name}` cannot be used for a {action}"))
+            .hint("leave out --action"),
     }
 }
 
-/// Suggests a new incident if the unsuitable action comes from the open one, and otherwise dropping
-/// `--action`.
-fn action_mismatch_hint(
-    state: &PlanContext,
-    this_incident: &ResolvedIncident,
-    target: &str,
-) -> Hint {
-    let is_action_inherited = state.request.incident.action.is_none();
-    let is_action_source =
-        |incident: &&Incident| is_action_inherited && incident.id == this_incident.id.as_str();
+/// Returns the storage from which a new incident would start: the target of the open incident if
+/// backups already go there, and otherwise its original storage.
+fn find_current_storage<'a>(
+    state: &'a PlanContext,
+    this_incident: &'a ResolvedIncident,
+) -> Option<&'a String> {
+    let is_open_incident = |incident: &&Incident| incident.id == this_incident.id.as_str();
 
-    // The new incident starts from where backups go now: the open incident's target if that
-    // incident is merged, and otherwise its original storage.
-    let storages = if let Some(merged) = state.incidents_in_base().find(is_action_source) {
-        Some(&merged.destination.storages)
-    } else {
-        let proposed = this_incident.open_incidents.iter().find(is_action_source);
-        proposed.map(|incident| &incident.affected.storages)
-    };
-
-    match storages.and_then(|storages| storages.first()) {
-        Some(storage) => SuggestedCommand::leeward(Subcommand::Plan)
-            .flag(Flag::STORAGE, storage)
-            .flag(Flag::TO, target)
-            .into(),
-        None => "leave out --action".into(),
+    let merged = state.incidents_in_base().find(is_open_incident);
+    if let Some(merged) = merged.filter(|incident| incident.writes_to_target()) {
+        return merged.destination.storages.first();
     }
+    let open = this_incident.open_incidents.iter().find(is_open_incident)?;
+    let requested = state.request.selection.storage.as_ref();
+    requested.or(open.affected.storages.first())
 }
 
 /// Gives an unnamed volume target the name that it has in the open incident.

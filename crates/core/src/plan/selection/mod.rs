@@ -1,6 +1,7 @@
 //! Chooses what a plan is about: the failed storage and the target. Also checks that choice against
 //! the diagnosis, the open incidents and the clusters that were not selected.
 
+mod action;
 mod diagnosed_subject;
 mod endpoint_usage;
 mod left_behind;
@@ -9,6 +10,8 @@ mod outage;
 mod recommendation;
 mod targets;
 
+#[doc(hidden)]
+pub use action::ChosenAction;
 pub use diagnosed_subject::{ComparedCluster, DiagnosedSubject, Support, is_host_of};
 pub use endpoint_usage::{
     EndpointUsage, candidate_endpoints, storages_in_use, warn_assumed_storage,
