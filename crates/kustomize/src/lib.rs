@@ -111,6 +111,8 @@ pub use error::BuildError;
 pub use files::{Entry, Files, Memory, Patched, ReadError};
 pub use id::{Gvk, Id};
 pub use manifest::read_manifest;
+#[doc(hidden)]
+pub use manifest::write_manifest;
 pub use node::{List, Map, Node, Scalar, Style, Tag};
 pub use object::Object;
 pub use options::{Extent, FILE_BYTES, Limits, Options};

@@ -1,4 +1,4 @@
-//! Reads a manifest file without a kustomization, as kubectl and Argo CD do.
+//! Reads a manifest file without a kustomization, as kubectl and Argo CD do, and writes one.
 
 use serde_json::Value;
 
@@ -6,7 +6,7 @@ use super::budget::NodeBudget;
 use super::error::BuildError;
 use super::options::Limits;
 use super::parse::DuplicateKeys;
-use super::{documents, json};
+use super::{documents, emit, json};
 
 /// Returns the non-empty documents of the file at `path`, with lists replaced by their items.
 ///
@@ -17,6 +17,16 @@ use super::{documents, json};
 /// Fails if the file is not valid YAML or JSON, or exceeds a limit.
 pub fn read_manifest(path: &str, bytes: &[u8]) -> Result<Vec<Value>, BuildError> {
     read_documents(bytes).map_err(|error| error.in_file(path))
+}
+
+/// Returns the YAML of an object, as a build prints it.
+///
+/// # Errors
+///
+/// Fails if the object has a key or a character that the builder does not support.
+#[doc(hidden)]
+pub fn write_manifest(object: &Value) -> Result<String, BuildError> {
+    emit::emit_document(&json::to_node(object))
 }
 
 fn read_documents(bytes: &[u8]) -> Result<Vec<Value>, BuildError> {

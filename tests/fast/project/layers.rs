@@ -11,6 +11,10 @@ const FOUNDATION: [&str; 5] = ["suggestion", "failure", "model", "redact", "life
 /// Returns whether the top-level module `importer` may import `imported`.
 #[expect(clippy::too_many_lines, reason = "it is one table")]
 fn may_import(importer: &str, imported: &str) -> bool {
+    // Flux substitutes variables in the YAML that kustomize writes. That crate imports no other part.
+    if importer == "model" && imported == "kustomize" {
+        return true;
+    }
     if let Some(position) = FOUNDATION.iter().position(|module| *module == importer) {
         return FOUNDATION[..position].contains(&imported);
     }

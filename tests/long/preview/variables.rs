@@ -77,7 +77,7 @@ fn a_build_that_may_fail_is_reported_in_every_format() {
             "variable-unset",
         ),
         (&inline, json!({"tag": "v${N"}), "variable-unknown"),
-        (&inline, json!({"tag": "v${UNSET/a/b}"}), "variable-unknown"),
+        (&inline, json!({"tag": "v${UNSET/a/b}"}), "variable-unset"),
         (&external, json!({"tag": "v${UNSET}"}), "variable-unknown"),
         (&misnamed, json!({"tag": "v${N}"}), "variable-invalid"),
     ] {

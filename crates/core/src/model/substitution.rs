@@ -1,17 +1,27 @@
 //! Simulates Flux's post-build substitution of `${name}` (`kustomize_varsub.go` and `envsubst` in
 //! fluxcd/pkg).
 //!
+//! Flux substitutes in the YAML text of an object and parses it again. So `${port}` can become a
+//! number, and `${name:-'db'}` loses its quotes.
+//!
 //! A string stays unchanged if one of its variables is unknown, for example because it comes from a
 //! Secret.
+
+mod expression;
+mod operator;
+mod position;
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
 use regex::Regex;
-use serde_json::Value;
+use serde_json::{Map, Value};
 
 use super::object::child_pointer;
 use crate::model::json_fields::items;
+use expression::{Expression, Part, expression_length};
+use operator::Operator;
+use position::Position;
 
 /// The label or annotation that turns off substitution with the value `disabled`, escaped for a
 /// JSON pointer.
@@ -120,128 +130,145 @@ impl Substitution {
         };
         let mut unresolved = Vec::new();
         if !is_disabled_in("annotations") && !is_disabled_in("labels") {
-            self.substitute_recursively(object, "", &mut unresolved);
+            self.substitute_recursively(object, Position::Value, "", &mut unresolved);
         }
         unresolved
     }
 
     /// Substitutes the variables in a string, or returns it unchanged if one of them is unknown.
     pub fn apply_to_str(&self, text: &str) -> String {
-        self.expand(text).unwrap_or_else(|_| text.to_owned())
+        match self.substitute_string(text, Position::Value) {
+            Ok(Value::String(result)) => result,
+            // The caller needs text, even if it reads as a number or is only a part of a field.
+            _ => self.expand(text).unwrap_or_else(|_| text.to_owned()),
+        }
     }
 
     fn substitute_recursively(
         &self,
         value: &mut Value,
+        position: Position,
         pointer: &str,
         unresolved: &mut Vec<UnresolvedField>,
     ) {
         match value {
             Value::Object(fields) => {
-                // Keys can have variables too. Report the unresolved ones, then rebuild the map.
-                if fields.keys().any(|key| key.contains("${")) {
-                    for key in fields.keys() {
-                        if let Err(error) = self.expand(key) {
-                            unresolved.push(error.into_field(child_pointer(pointer, key)));
-                        }
-                    }
-
-                    let entries = std::mem::take(fields).into_iter();
-                    *fields = entries
-                        .map(|(key, child)| (self.expand(&key).unwrap_or(key), child))
-                        .collect();
-                }
-
+                self.substitute_keys(fields, pointer, unresolved);
                 for (key, value) in fields {
-                    self.substitute_recursively(value, &child_pointer(pointer, key), unresolved);
+                    let pointer = child_pointer(pointer, key);
+                    self.substitute_recursively(value, Position::Value, &pointer, unresolved);
                 }
             }
             Value::Array(items) => {
                 for (index, item) in items.iter_mut().enumerate() {
-                    self.substitute_recursively(item, &format!("{pointer}/{index}"), unresolved);
+                    let pointer = format!("{pointer}/{index}");
+                    self.substitute_recursively(item, Position::ListItem, &pointer, unresolved);
                 }
             }
-            Value::String(text) if text.contains('$') => match self.expand(text) {
-                Ok(new) if new != *text => *value = reparse_scalar(text, new),
-                Ok(_) => {}
-                Err(error) => unresolved.push(error.into_field(pointer.to_owned())),
-            },
+            Value::String(text) if is_changed_by_flux(text) => {
+                match self.substitute_string(text, position) {
+                    Ok(result) => *value = result,
+                    Err(error) => unresolved.push(error.into_field(pointer.to_owned())),
+                }
+            }
             _ => {}
         }
     }
 
-    fn expand(&self, text: &str) -> Result<String, ExpansionError> {
-        let mut expanded = String::new();
-        let mut rest = text;
-        while let Some(dollar) = rest.find('$') {
-            expanded.push_str(&rest[..dollar]);
-            rest = &rest[dollar..];
-            if rest.starts_with("$$") {
-                // An escaped dollar sign.
-                expanded.push('$');
-                rest = &rest[2..];
-            } else if let Some(expression) = rest.strip_prefix("${") {
-                let end = expression
-                    .find('}')
-                    .ok_or_else(|| ExpansionError::Unknown("`${` without an end".to_owned()))?;
-                expanded.push_str(&self.evaluate(&expression[..end])?);
-                rest = &expression[end + 1..];
-            } else {
-                // Flux leaves `$name` without braces alone.
-                expanded.push('$');
-                rest = &rest[1..];
-            }
+    fn substitute_keys(
+        &self,
+        fields: &mut Map<String, Value>,
+        pointer: &str,
+        unresolved: &mut Vec<UnresolvedField>,
+    ) {
+        if !fields.keys().any(|key| is_changed_by_flux(key)) {
+            return;
         }
 
-        expanded.push_str(rest);
-        Ok(expanded)
+        for (mut key, value) in std::mem::take(fields) {
+            match self.substitute_string(&key, Position::Key) {
+                Ok(result) => result.as_str().unwrap_or_default().clone_into(&mut key),
+                Err(error) => unresolved.push(error.into_field(child_pointer(pointer, &key))),
+            }
+            fields.insert(key, value);
+        }
     }
 
-    /// Evaluates the text between `${` and `}`, such as `name`, `name:=default` or `name:-default`.
-    fn evaluate(&self, expression: &str) -> Result<String, ExpansionError> {
-        let end = expression
-            .find(|c: char| !c.is_ascii_alphanumeric() && c != '_')
-            .unwrap_or(expression.len());
-        let (name, rest) = expression.split_at(end);
-
-        // Unlike in a shell, all four operators introduce a default, with or without the colon.
-        let default = rest
-            .strip_prefix(':')
-            .unwrap_or(rest)
-            .strip_prefix(['-', '=', '+', '?']);
-        let is_supported = match default {
-            // Nested variables are not evaluated.
-            Some(default) => !default.contains(['$', '{']),
-            // Neither are other operators, such as the replacement `${name/old/new}`.
-            None => rest.is_empty(),
-        };
-
-        if name.is_empty() || !is_supported {
-            let reason = format!(
-                "Flux replaces `${{{expression}}}` after the build, in a way that leeward does not evaluate"
-            );
-            return Err(ExpansionError::Unknown(reason));
+    /// Substitutes in the YAML of a string, and parses the result.
+    fn substitute_string(&self, text: &str, position: Position) -> Result<Value, ExpansionError> {
+        if !is_changed_by_flux(text) {
+            return Ok(text.into());
         }
 
-        match (self.variables.get(name), default) {
-            (Some(value), _) if may_have_reference(value) => Err(ExpansionError::Unknown(format!(
+        let document = position.write(text).ok_or_else(|| {
+            let reason =
+                "Flux replaces a variable after the build, in text that leeward cannot write";
+            ExpansionError::Unknown(reason.to_owned())
+        })?;
+        position.read(&self.expand(&document)?).ok_or_else(|| {
+            let reason = "the YAML is not valid after Flux has replaced the variables";
+            ExpansionError::Unknown(reason.to_owned())
+        })
+    }
+
+    /// Substitutes in plain text.
+    fn expand(&self, text: &str) -> Result<String, ExpansionError> {
+        let parts = expression::parse(text).ok_or_else(|| {
+            ExpansionError::Unknown("`${` starts no expression that Flux can parse".to_owned())
+        })?;
+        Ok(self.evaluate_parts(&parts)?.concat())
+    }
+
+    fn evaluate_parts(&self, parts: &[Part<'_>]) -> Result<Vec<String>, ExpansionError> {
+        let evaluate = |part: &Part<'_>| match part {
+            Part::Text(text) => Ok(text.clone()),
+            Part::Expression(expression) => self.evaluate(expression),
+        };
+        parts.iter().map(evaluate).collect()
+    }
+
+    fn evaluate(&self, expression: &Expression<'_>) -> Result<String, ExpansionError> {
+        let name = expression.name;
+        let has_default = expression.operator == Operator::Default;
+        let value = self.look_up(name, has_default)?;
+
+        let operands = match self.evaluate_parts(&expression.operands) {
+            // An unused default does not matter, unless it fails the build.
+            Err(ExpansionError::Unknown(_)) if has_default && !value.is_empty() => Vec::new(),
+            operands => operands?,
+        };
+        expression.operator.apply(value, &operands).ok_or_else(|| {
+            ExpansionError::Unknown(format!(
+                "Flux replaces `${{{name}}}` after the build, in a way that leeward does not evaluate"
+            ))
+        })
+    }
+
+    /// Returns the value of a variable. It is empty if there is none, but a default.
+    fn look_up(&self, name: &str, has_default: bool) -> Result<&str, ExpansionError> {
+        match self.variables.get(name) {
+            Some(value) if may_have_reference(value) => Err(ExpansionError::Unknown(format!(
                 "Flux replaces `${{{name}}}` after the build, with a value that Git does not show"
             ))),
-            (Some(value), _) if !value.is_empty() => Ok(value.clone()),
+            Some(value) => Ok(value),
             // A Secret or ConfigMap may define the variable, so even its default is uncertain.
-            (None, _) if !self.sources.is_empty() => {
+            None if !self.sources.is_empty() => {
                 let sources = self.sources.join(", ");
                 Err(ExpansionError::Unknown(format!(
                     "Flux replaces `${{{name}}}` after the build, from {sources}"
                 )))
             }
-            (_, Some(default)) => Ok(default.to_owned()),
-            (Some(_), None) => Ok(String::new()),
-            (None, None) => Err(ExpansionError::Unset(format!(
+            None if has_default => Ok(""),
+            None => Err(ExpansionError::Unset(format!(
                 "`${{{name}}}` has neither a value nor a default: Flux 2.9 and newer refuse the build"
             ))),
         }
     }
+}
+
+/// Returns whether a text has a variable or an escaped dollar sign. Flux leaves `$name` alone.
+fn is_changed_by_flux(text: &str) -> bool {
+    text.contains("${") || text.contains("$$")
 }
 
 /// Returns whether SOPS has encrypted a part of a value.
@@ -260,8 +287,7 @@ pub(crate) fn may_have_reference(text: &str) -> bool {
 /// variables. Substitutes the known variables. Without `variables`, `${NAME}` is ordinary text.
 pub(crate) fn split_at_references(text: &str, variables: Option<&Substitution>) -> Vec<String> {
     static REFERENCE: LazyLock<Regex> = LazyLock::new(|| {
-        Regex::new(r"\$\$|\$\{(?:\$\{[^}]*\}|[^}])*\}|ENC\[AES256_GCM,[^\]]*\]")
-            .expect("the pattern is valid")
+        Regex::new(r"\$\$|\$\{[^}]*\}|ENC\[AES256_GCM,[^\]]*\]").expect("the pattern is valid")
     });
     if !may_have_reference(text) {
         return vec![text.to_owned()];
@@ -270,11 +296,14 @@ pub(crate) fn split_at_references(text: &str, variables: Option<&Substitution>) 
     let mut parts = Vec::new();
     let mut part = String::new();
     let mut copied_to = 0;
-    for found in REFERENCE.find_iter(text) {
+    while let Some(found) = REFERENCE.find_at(text, copied_to) {
         part.push_str(&text[copied_to..found.start()]);
-        copied_to = found.end();
 
-        let reference = found.as_str();
+        // The pattern ends at the first closing brace, but expressions can be nested.
+        let rest = &text[found.start()..];
+        let reference = &rest[..expression_length(rest).unwrap_or(found.len())];
+        copied_to = found.start() + reference.len();
+
         let value = match variables {
             _ if reference.starts_with(CIPHERTEXT_PREFIX) => None,
             Some(known) => known.expand(reference).ok(),
@@ -304,79 +333,5 @@ pub fn remove_newlines(value: &str) -> String {
     value.replace('\n', "")
 }
 
-/// Flux parses the YAML again after substitution, so a string that was one variable can become a
-/// number, boolean or null.
-fn reparse_scalar(old: &str, new: String) -> Value {
-    let was_single_variable = old.starts_with("${") && old.find('}') == Some(old.len() - 1);
-    match serde_json::from_str::<Value>(&new) {
-        Ok(value)
-            if was_single_variable
-                && (value.is_number() || value.is_boolean() || value.is_null()) =>
-        {
-            value
-        }
-        _ => Value::String(new),
-    }
-}
-
 #[cfg(test)]
-mod tests {
-    use super::*;
-    use serde_json::json;
-
-    #[test]
-    fn substitutes_simple_expressions_and_reports_the_rest() {
-        let post_build = json!({"substitute": {"n": "3", "host": "min\nio", "empty": ""}});
-        let mut substitution = Substitution::from_post_build(&post_build).unwrap();
-        let object = json!({
-            "a": "${n}",
-            "b": "http://${host}:9000/$${x}",
-            "c": "${other}",
-            "d": "${m:=5}",
-            "e": "$1",
-            "${host}": "${empty-x}${empty}",
-            "f": ["${n/3/4}"],
-        });
-        let expected = json!({
-            "a": 3,
-            "b": "http://minio:9000/${x}",
-            "c": "${other}", // Unset.
-            "d": 5,
-            "e": "$1",
-            "minio": "x",
-            "f": ["${n/3/4}"], // Not supported.
-        });
-
-        let mut value = object.clone();
-        let unresolved = substitution.apply(&mut value);
-
-        assert_eq!(value, expected);
-        let fields: Vec<_> = unresolved
-            .iter()
-            .map(|field| (field.pointer.as_str(), field.is_unset))
-            .collect();
-        assert_eq!(fields, [("/c", true), ("/f/0", false)]);
-
-        // The Secret could define any variable, including one that has a default.
-        substitution.sources = vec!["Secret/keys".to_owned()];
-        let unresolved = substitution.apply(&mut object.clone());
-        assert!(
-            unresolved.iter().any(|field| field.pointer == "/d")
-                && unresolved.iter().all(|field| !field.is_unset)
-        );
-    }
-
-    #[test]
-    fn skips_substitution_when_flux_does() {
-        assert_eq!(
-            Substitution::from_post_build(&json!({"substitute": {}})),
-            None
-        );
-        let always =
-            Substitution::from_post_build(&json!({"substituteStrategy": "Always"})).unwrap();
-        let labels = json!({"kustomize.toolkit.fluxcd.io/substitute": "disabled"});
-        let mut object = json!({"metadata": {"labels": labels}, "a": "${b:-1}"});
-        let before = object.clone();
-        assert_eq!((always.apply(&mut object), &object), (Vec::new(), &before));
-    }
-}
+mod tests;
