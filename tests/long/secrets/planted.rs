@@ -251,13 +251,30 @@ fn write_kustomizations(repo: &TestRepo) {
     }
 }
 
-/// Lets the Kustomization of each site report the newest commit as applied.
+/// Lets the Kustomization or the Application of each site report the newest commit as applied.
 fn reconcile(world: &World) {
+    if world.person.path().join("argocd").exists() {
+        sync_applications(world);
+        return;
+    }
+
     let revision = format!("main@sha1:{}", world.person.rev_parse("main"));
     for site in &world.sites {
         let ready = json!({"type": "Ready", "status": "True", "reason": "ReconciliationSucceeded"});
         let mut object = kustomization(site.name);
         object["status"] = json!({"lastAppliedRevision": revision, "conditions": [ready]});
+        site.api.put(object);
+    }
+}
+
+fn sync_applications(world: &World) {
+    let revision = world.person.rev_parse("main");
+    for site in &world.sites {
+        let mut object = application(site.name);
+        object["status"] = json!({
+            "sync": {"status": "Synced", "revision": revision},
+            "health": {"status": "Healthy"},
+        });
         site.api.put(object);
     }
 }
@@ -378,6 +395,82 @@ fn a_variable_in_the_name_of_a_secret_is_not_taken_literally() {
     for wrong in ["create secret", "old key is not known", "walrus"] {
         assert!(!output.contains(wrong), "{output}");
     }
+}
+
+/// Returns an Application that deploys a site. Argo CD finds its plugin without a setting.
+fn application(site: &str) -> Value {
+    json!({
+        "apiVersion": "argoproj.io/v1alpha1",
+        "kind": "Application",
+        "metadata": {"name": site, "namespace": "argocd"},
+        "spec": {
+            "destination": {"name": "in-cluster", "namespace": "shop"},
+            "source": {"path": site, "targetRevision": "main"},
+            "syncPolicy": {"automated": {}},
+        },
+    })
+}
+
+/// Takes an outage to its failback while a plugin fills in the address of the storage. `edit` writes
+/// the placeholders, and adds their values to a JSON object.
+fn assert_placeholders_are_variables(edit: impl FnOnce(&TestRepo, &mut Value)) {
+    let mut planter = Planter::new(4);
+    planter
+        .values
+        .extend([SECRET_HOST, "quince"].map(str::to_owned));
+    let mut world = World::healthy_with(|repo| {
+        for site in SITES {
+            repo.write(
+                &format!("argocd/{site}.yaml"),
+                &application(site).to_string(),
+            );
+        }
+        let mut values = json!({});
+        edit(repo, &mut values);
+        repo.write(&format!("../{FILLED_IN}"), &values.to_string());
+    });
+
+    reconcile(&world);
+    world.advance().assert_reasons(["no-failure"; 2]);
+    let record = planter.record_outage(&mut world);
+
+    planter.assert_absent(&record);
+    for (source, text) in &record.0 {
+        for wrong in ["manual change", "differs from Git"] {
+            assert!(!text.contains(wrong), "`{source}` shows: {text}");
+        }
+    }
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_placeholder_may_be_the_whole_endpoint() {
+    const PLACEHOLDER: &str = "<path:kv/data/s3#url>";
+
+    assert_placeholders_are_variables(|repo, values| {
+        edit_manifest(repo, |cluster| {
+            for name in ["old", "old-binlogs"] {
+                let url = &mut cluster["spec"]["backup"]["storages"][name]["s3"]["endpointUrl"];
+                values[PLACEHOLDER] = url
+                    .as_str()
+                    .unwrap()
+                    .replace("127.0.0.1", SECRET_HOST)
+                    .into();
+                *url = PLACEHOLDER.into();
+            }
+        });
+    });
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_placeholder_may_be_a_host_or_a_folder() {
+    assert_placeholders_are_variables(|repo, values| {
+        repo.replace(MANIFEST, "127.0.0.1", "<path:kv/data/s3#host>");
+        repo.replace(MANIFEST, "pxc/", "pxc/<path:kv/data/s3#folder>/");
+        values["<path:kv/data/s3#host>"] = SECRET_HOST.into();
+        values["<path:kv/data/s3#folder>"] = "quince".into();
+    });
 }
 
 /// Moves settings of the storage `old` from the Helm values in Git into a Secret.

@@ -10,6 +10,7 @@ use super::rclone::ClusterSite;
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::observed::{BackupObject, ClusterState};
 use crate::model::placement::LOCATION_FIELDS;
+use crate::model::substitution::has_variable_or_placeholder;
 use crate::suggestion::{ArgumentValue, Arguments, SuggestedCommand};
 
 const CLUSTER_RESOURCE: &str = "perconaxtradbclusters.pxc.percona.com";
@@ -52,7 +53,7 @@ pub(super) fn backup_fields(
 fn location_fields(storage: &Storage, object: &str, parent_path: &str) -> Vec<LiveField> {
     let to_field = |name: &str| {
         let text = storage.value["s3"][name].as_str()?;
-        let value = if text.contains("${") {
+        let value = if has_variable_or_placeholder(text) {
             ArgumentValue::from_template(text)
         } else {
             storage.resolved(text).to_argument()

@@ -12,7 +12,8 @@ use serde_json::Value;
 
 use super::incident::EXPIRY_ANNOTATION;
 use super::location::{canonical_endpoint, canonical_endpoint_in_region};
-use super::substitution::has_ciphertext;
+use super::placeholder::{find_delimiter, has_placeholder, split_first_folder};
+use super::substitution::{has_ciphertext, has_variable_or_placeholder};
 use crate::failure::{Failure, refused};
 use crate::model::json_fields::non_empty;
 
@@ -238,8 +239,7 @@ impl Storage {
         };
 
         let host_start = url.find("://").map_or(0, |index| index + "://".len());
-        let path_start = url[host_start..]
-            .find('/')
+        let path_start = find_delimiter(&url[host_start..], &['/'])
             .map_or(url.len(), |index| host_start + index);
         let path = url[path_start..].trim_matches('/');
         (
@@ -251,7 +251,8 @@ impl Storage {
     /// Returns the bucket or container without a prefix.
     pub fn bucket(&self) -> Option<&str> {
         let (_, bucket_path) = self.url_and_bucket();
-        bucket_path?.trim_matches('/').split('/').next()
+        let (bucket, _) = split_first_folder(bucket_path?.trim_matches('/'));
+        Some(bucket)
     }
 
     /// Returns the bucket or container, and the prefix. The prefix can be in `bucket`, in `prefix`
@@ -273,7 +274,7 @@ impl Storage {
     pub fn binlog_folder(&self) -> (String, String) {
         let (_, bucket_path) = self.url_and_bucket();
         let bucket_path = bucket_path.unwrap_or_default().trim_matches('/');
-        let (bucket, folder) = bucket_path.split_once('/').unwrap_or((bucket_path, ""));
+        let (bucket, folder) = split_first_folder(bucket_path);
         (bucket.to_owned(), folder.trim_matches('/').to_owned())
     }
 
@@ -323,22 +324,23 @@ impl Storage {
         }
     }
 
-    /// Returns [`Self::location`], unless it has ciphertext, or a Flux variable whose value is not in
-    /// Git.
+    /// Returns [`Self::location`], unless it has ciphertext, a placeholder, or a Flux variable whose
+    /// value is not in Git.
     pub fn resolved_location(&self) -> Option<String> {
         let settings = &self.value[self.kind()];
         let mut fields = ["endpointUrl", "bucket", "container", "prefix"].into_iter();
         let is_encrypted = fields.any(|field| has_ciphertext(&settings[field]));
         self.location()
-            .filter(|location| !is_encrypted && !location.contains("${"))
+            .filter(|location| !is_encrypted && !has_variable_or_placeholder(location))
     }
 
-    /// Returns whether `endpointUrl` has a variable, a template expression or ciphertext, so that it
-    /// could be any endpoint.
+    /// Returns whether `endpointUrl` has a variable, a placeholder, a template expression or
+    /// ciphertext, so that it could be any endpoint.
     pub fn has_unresolved_endpoint(&self) -> bool {
         // Search the JSON text, because YAML reads an unquoted `{name}` as a mapping.
         let url = &self.value[self.kind()]["endpointUrl"];
-        url.to_string().contains(['$', '{']) || has_ciphertext(url)
+        let text = url.to_string();
+        text.contains(['$', '{']) || has_placeholder(&text) || has_ciphertext(url)
     }
 
     /// Returns the date that `propose --key-expires` has recorded.

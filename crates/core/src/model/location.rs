@@ -6,6 +6,7 @@
 use serde::Serialize;
 
 use super::location_template::lowercase_literals;
+use super::placeholder::{find_delimiter, has_placeholder};
 use super::port_forward::{ServicePort, SiteAccess};
 use super::service;
 
@@ -164,7 +165,7 @@ pub fn canonical_endpoint(url: &str) -> String {
 /// endpoints.
 pub fn canonical_endpoint_in_region(url: &str, region: Option<&str>) -> String {
     let (scheme, rest) = url.split_once("://").unwrap_or(("http", url));
-    let without_path = rest.split(['/', '?', '#']).next().unwrap_or_default();
+    let without_path = find_delimiter(rest, &['/', '?', '#']).map_or(rest, |end| &rest[..end]);
     let host_and_port = without_path.rsplit('@').next().unwrap_or_default();
     let authority = normalize_authority(&scheme.to_ascii_lowercase(), host_and_port)
         .unwrap_or_else(|| lowercase_literals(host_and_port));
@@ -172,10 +173,13 @@ pub fn canonical_endpoint_in_region(url: &str, region: Option<&str>) -> String {
 }
 
 /// Returns whether an incident has `recorded` this canonical `endpoint`. Up to version 0.3, the names of
-/// variables were recorded in lower case.
+/// variables were recorded in lower case. Up to version 0.4, a placeholder was cut like a URL.
 #[doc(hidden)]
 pub fn is_recorded_endpoint(recorded: &str, endpoint: &str) -> bool {
-    recorded.eq_ignore_ascii_case(endpoint)
+    let is_cut_placeholder = has_placeholder(endpoint)
+        && (endpoint.split(['/', '#']).next())
+            .is_some_and(|cut| recorded.eq_ignore_ascii_case(cut));
+    is_cut_placeholder || recorded.eq_ignore_ascii_case(endpoint)
 }
 
 /// Maps an alias of an Amazon S3 endpoint to `s3.REGION.amazonaws.com:443`. Global endpoints use

@@ -7,13 +7,17 @@ use regex::Regex;
 
 use super::backup::{BackupSpec, Storage};
 use super::incident::Incident;
+use super::placeholder::has_placeholder;
 use super::substitution::{Substitution, has_ciphertext};
+use crate::suggestion::variables::PLACEHOLDER_PATTERN;
 
 /// `${NAME}` of Flux, `$NAME` of `envsubst`, and `{{ name }}` of a template.
 const VARIABLE_PATTERN: &str = r"\$\{(?:\$\{[^}]*\}|[^}])*\}|\$\w+|\{\{.*?\}\}";
 
-static VARIABLE: LazyLock<Regex> =
-    LazyLock::new(|| Regex::new(VARIABLE_PATTERN).expect("the pattern is valid"));
+/// Matches a variable, or the placeholder of a plugin.
+static VARIABLE: LazyLock<Regex> = LazyLock::new(|| {
+    Regex::new(&format!("{VARIABLE_PATTERN}|{PLACEHOLDER_PATTERN}")).expect("the pattern is valid")
+});
 
 /// The storages of a cluster as Git has them, before variables are substituted.
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -42,7 +46,7 @@ impl WrittenStorages {
 }
 
 pub fn has_variable(text: &str) -> bool {
-    text.contains(['$', '{']) && VARIABLE.is_match(text)
+    has_placeholder(text) || (text.contains(['$', '{']) && VARIABLE.is_match(text))
 }
 
 pub(crate) fn variables(text: &str) -> impl Iterator<Item = &str> {
@@ -67,7 +71,7 @@ pub(crate) fn lowercase_literals(text: &str) -> String {
 /// Splits a path or a URL at each `/`, `:` and `@` that is not part of a variable.
 pub(crate) fn segments(text: &str) -> impl Iterator<Item = &str> {
     static SEGMENT: LazyLock<Regex> = LazyLock::new(|| {
-        Regex::new(&format!("(?:{VARIABLE_PATTERN}|[^/:@])+")).expect("the pattern is valid")
+        Regex::new(&format!("(?:{}|[^/:@])+", VARIABLE.as_str())).expect("the pattern is valid")
     });
     SEGMENT.find_iter(text).map(|found| found.as_str())
 }

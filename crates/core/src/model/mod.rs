@@ -51,6 +51,7 @@ pub mod observed;
 pub mod path;
 pub mod percent;
 pub mod permission;
+pub(crate) mod placeholder;
 #[doc(hidden)]
 pub mod placement;
 #[doc(hidden)]

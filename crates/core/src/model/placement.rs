@@ -121,8 +121,19 @@ impl Cluster {
     /// Identifies the server that the cluster's pods reach at a canonical `endpoint`.
     #[doc(hidden)]
     pub fn server_at(&self, endpoint: &str) -> ServerId {
+        let completed = self.complete_placeholder(endpoint);
+        let endpoint = completed.as_deref().unwrap_or(endpoint);
         self.placement()
             .server_at(endpoint, self.id.namespace.as_deref())
+    }
+
+    /// Returns the endpoint of a storage, if an incident has `recorded` only the start of its placeholder.
+    fn complete_placeholder(&self, recorded: &str) -> Option<String> {
+        if !recorded.contains('<') || recorded.contains('>') {
+            return None;
+        }
+        let mut endpoints = self.backup.storages.values().map(Storage::endpoint);
+        endpoints.find(|endpoint| is_recorded_endpoint(recorded, endpoint))
     }
 
     #[doc(hidden)]

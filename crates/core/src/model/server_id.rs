@@ -118,7 +118,10 @@ impl ServerId {
 
 /// Returns the address in the spelling that is compared, and its kind.
 fn classify(endpoint: &str, namespace: Option<&str>) -> (String, AddressKind) {
-    if let Some(literal_length) = endpoint.find(['$', '{']).or_else(|| endpoint.find("enc[")) {
+    if let Some(literal_length) = endpoint
+        .find(['$', '{', '<'])
+        .or_else(|| endpoint.find("enc["))
+    {
         // Up to version 0.3, an incident has recorded the names of variables in lower case.
         return (
             endpoint.to_ascii_lowercase(),

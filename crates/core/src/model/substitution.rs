@@ -18,7 +18,9 @@ use regex::Regex;
 use serde_json::{Map, Value};
 
 use super::object::child_pointer;
+use super::placeholder::{find_placeholder, has_placeholder};
 use crate::model::json_fields::items;
+use crate::suggestion::variables::PLACEHOLDER_PATTERN;
 use expression::{Expression, Part, expression_length};
 use operator::Operator;
 use position::Position;
@@ -278,16 +280,23 @@ pub(crate) fn has_ciphertext(value: &Value) -> bool {
         .contains(&format!("\"{CIPHERTEXT_PREFIX}"))
 }
 
-/// Returns whether a text has a variable or ciphertext.
-pub(crate) fn may_have_reference(text: &str) -> bool {
-    text.contains("${") || text.contains(CIPHERTEXT_PREFIX)
+/// Returns whether a text has a Flux variable or the placeholder of a plugin.
+pub(crate) fn has_variable_or_placeholder(text: &str) -> bool {
+    text.contains("${") || has_placeholder(text)
 }
 
-/// Splits a text where the controller fills in a value that Git lacks: at ciphertext, and at unknown
-/// variables. Substitutes the known variables. Without `variables`, `${NAME}` is ordinary text.
+/// Returns whether a text has a variable, a placeholder or ciphertext.
+pub(crate) fn may_have_reference(text: &str) -> bool {
+    has_variable_or_placeholder(text) || text.contains(CIPHERTEXT_PREFIX)
+}
+
+/// Splits a text where the controller fills in a value that Git lacks: at ciphertext, placeholders
+/// and unknown variables. Substitutes the known variables. Without `variables`, `${NAME}` is ordinary
+/// text.
 pub(crate) fn split_at_references(text: &str, variables: Option<&Substitution>) -> Vec<String> {
     static REFERENCE: LazyLock<Regex> = LazyLock::new(|| {
-        Regex::new(r"\$\$|\$\{[^}]*\}|ENC\[AES256_GCM,[^\]]*\]").expect("the pattern is valid")
+        let pattern = r"\$\$|\$\{[^}]*\}|ENC\[AES256_GCM,[^\]]*\]";
+        Regex::new(&format!("{pattern}|{PLACEHOLDER_PATTERN}")).expect("the pattern is valid")
     });
     if !may_have_reference(text) {
         return vec![text.to_owned()];
@@ -305,7 +314,7 @@ pub(crate) fn split_at_references(text: &str, variables: Option<&Substitution>) 
         copied_to = found.start() + reference.len();
 
         let value = match variables {
-            _ if reference.starts_with(CIPHERTEXT_PREFIX) => None,
+            _ if !reference.starts_with('$') => None,
             Some(known) => known.expand(reference).ok(),
             None => Some(reference.to_owned()),
         };
@@ -318,10 +327,13 @@ pub(crate) fn split_at_references(text: &str, variables: Option<&Substitution>) 
     parts
 }
 
-/// Returns the first `${...}` in the keys and strings of a value, cut to 40 characters.
+/// Returns the first `${...}` in the keys and strings of a value, cut to 40 characters, or else the
+/// first placeholder of a plugin.
 pub fn find_variable(value: &Value) -> Option<String> {
     let text = value.to_string();
-    let from = text.find("${")?;
+    let Some(from) = text.find("${") else {
+        return find_placeholder(&text).map(str::to_owned);
+    };
     let end = text[from..]
         .find('}')
         .map_or(text.len(), |end| from + end + 1);

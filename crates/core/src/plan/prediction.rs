@@ -9,6 +9,7 @@ use crate::model::backup::{BackupSpec, Schedule, Storage};
 use crate::model::cluster::Cluster;
 use crate::model::finding::{Finding, ids};
 use crate::model::observed::ClusterState;
+use crate::model::substitution::has_variable_or_placeholder;
 use crate::model::version::Version;
 use crate::suggestion::{Flag, Subcommand, SuggestedCommand, placeholder};
 
@@ -133,7 +134,7 @@ fn is_same_schedule(predicted: &Schedule, live: &Schedule) -> bool {
         .all(|(predicted, live)| matches(Some(predicted), Some(live)))
 }
 
-/// A Flux variable whose value is not in Git matches any value.
+/// A placeholder, or a Flux variable whose value is not in Git, matches any value.
 fn matches(predicted: Option<&str>, live: Option<&str>) -> bool {
-    predicted == live || predicted.is_some_and(|text| text.contains("${"))
+    predicted == live || predicted.is_some_and(has_variable_or_placeholder)
 }

@@ -23,6 +23,7 @@ use super::{ApplyMethod, RootController};
 use crate::model::cluster::Cluster;
 use crate::model::helm::UnreadValues;
 use crate::model::object::ObjectId;
+use crate::model::placeholder::has_placeholder;
 use crate::model::substitution::{Substitution, split_at_references};
 use crate::redact::known_fields::{is_known_text, scalar_text, visit_scalars};
 use crate::redact::{Declaration, REDACTED, Redactor, is_secret};
@@ -72,7 +73,8 @@ impl Origins {
         let sent_lines = lines(sent).into_iter().filter(|line| !has_live_text(line));
         self.git_lines.extend(sent_lines);
 
-        self.has_secret_source |= manifest.get("sops").is_some();
+        self.has_secret_source |=
+            manifest.get("sops").is_some() || has_placeholder(&manifest.to_string());
         let substitution = controller.flux.substitution.clone();
         self.add(manifest, substitution, UnreadValues::default());
     }

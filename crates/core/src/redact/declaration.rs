@@ -1,7 +1,8 @@
 //! Finds the values of a live object that its controller has filled in, by comparing it with Git.
 //!
-//! In the place of such a value, Git has a *reference*: a Flux variable that it does not define, or
-//! the ciphertext of SOPS. If Helm reads the value from a Secret, Git has nothing.
+//! In the place of such a value, Git has a *reference*: a Flux variable that it does not define, the
+//! placeholder of a plugin, or the ciphertext of SOPS. If Helm reads the value from a Secret, Git has
+//! nothing.
 
 use serde_json::{Map, Value};
 
@@ -174,6 +175,16 @@ mod tests {
 
         values.sort();
         assert_eq!(values, ["7391", "ann", "dba", "open", "sesame"]);
+        assert_eq!(live, manifest);
+    }
+
+    #[test]
+    fn restores_a_placeholder_without_flux() {
+        let manifest = json!({"url": "https://<path:kv/data/s3#host>:9000"});
+        let declaration = Declaration::new(manifest.clone(), None, UnreadValues::default());
+        let mut live = json!({"url": "https://minio:9000"});
+
+        assert_eq!(declaration.restore_references(&mut live), ["minio"]);
         assert_eq!(live, manifest);
     }
 

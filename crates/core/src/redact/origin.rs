@@ -2,7 +2,7 @@
 //!
 //! | The live value | Origin |
 //! |---|---|
-//! | fills in a variable or ciphertext | [`Origin::Reference`] |
+//! | fills in a variable, a placeholder or ciphertext | [`Origin::Reference`] |
 //! | is in Git, or no Secret can have supplied it | [`Origin::Public`] |
 //! | differs from Git, and a Secret may have supplied it | [`Origin::Unknown`] |
 
@@ -17,6 +17,7 @@ use crate::model::cluster::Cluster;
 use crate::model::helm::UnreadValues;
 use crate::model::object::child_pointer;
 use crate::model::path::RepoPath;
+use crate::model::placeholder::has_placeholder;
 use crate::model::substitution::Substitution;
 
 const SCHEDULES_POINTER: &str = "/spec/backup/schedule";
@@ -46,8 +47,8 @@ pub(super) struct DeclaredCluster {
     pub(super) namespace: Option<String>,
     pub(super) settings: Value,
     declaration: Declaration,
-    /// Whether Flux substitutes from a Secret. A value that Git lacks may then come from a patch of
-    /// the Kustomization, or from a variable of an earlier commit.
+    /// Whether Flux or a plugin substitutes from a Secret. A value that Git lacks may then come from a
+    /// patch of the Kustomization, or from a variable of an earlier commit.
     has_secret_source: bool,
 }
 
@@ -61,13 +62,15 @@ impl DeclaredCluster {
             None => Some(Substitution::default()),
         };
         let unread_values = UnreadValues::from_source(&cluster.backup_source);
+        let has_secret_source = substitution.is_some_and(Substitution::may_have_secrets)
+            || has_placeholder(&settings.to_string());
 
         Self {
             root: cluster.id.root.clone(),
             namespace: cluster.id.namespace.clone(),
             declaration: Declaration::new(settings.clone(), secret_variables, unread_values),
             settings,
-            has_secret_source: substitution.is_some_and(Substitution::may_have_secrets),
+            has_secret_source,
         }
     }
 

@@ -22,7 +22,9 @@ pub(super) fn own_variable(name: &str) -> String {
 /// Returns the template as a report shows it.
 pub(super) fn display(template: &str) -> String {
     let shown = VARIABLE.replace_all(template, |found: &regex::Captures<'_>| {
-        let is_own = found[1].starts_with(OWN_PREFIX);
+        let is_own = found
+            .get(1)
+            .is_some_and(|name| name.as_str().starts_with(OWN_PREFIX));
         if is_own { REDACTED } else { &found[0] }.to_owned()
     });
     shown.into_owned()
@@ -34,7 +36,7 @@ mod tests {
 
     #[test]
     fn only_plain_variables_are_valid() {
-        assert!(is_valid("a-${B}/${C:-d}"));
+        assert!(is_valid("a-${B}/${C:-d}/<path:kv/s3#e>"));
         for text in ["${A/b/c}", "${A:=${B}}", "ENC[AES256_GCM,data:AA==]"] {
             assert!(!is_valid(text), "{text}");
         }

@@ -1,6 +1,7 @@
 //! Lets a command take a value from shell variables, so that its text does not have the value.
 //!
 //! A *template* is literal text with variables in the syntax of Flux, such as `https://s3.${DOMAIN}`.
+//! The placeholder of a plugin counts as a variable too.
 
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
@@ -17,16 +18,23 @@ const RESERVED_NAMES: [&str; 12] = [
     "HOME", "HOST", "HOSTNAME", "IFS", "LANG", "PATH", "PWD", "SHELL", "TERM", "TO", "UID", "USER",
 ];
 
-/// Matches `${NAME}`, also with a default. The group is the name.
+/// Matches `<path:PATH#KEY>` of argocd-vault-plugin, but not a route such as `/files/<path:name>`.
+pub(crate) const PLACEHOLDER_PATTERN: &str = r#"<path:[^#<>"\n]+#[^<>"\n]+>"#;
+
+/// Matches `${NAME}`, also with a default, or a placeholder. The group is the name of a variable.
 pub(crate) static VARIABLE: LazyLock<Regex> = LazyLock::new(|| {
-    Regex::new(r"\$\{([A-Za-z_][A-Za-z0-9_]*)(?::?[-=+?][^${}]*)?\}").expect("the pattern is valid")
+    let variable = r"\$\{([A-Za-z_][A-Za-z0-9_]*)(?::?[-=+?][^${}]*)?\}";
+    Regex::new(&format!("{variable}|{PLACEHOLDER_PATTERN}")).expect("the pattern is valid")
 });
 
 /// Returns the shell variables that [`to_shell_word`] reads.
 pub(super) fn shell_variables(template: &str) -> impl Iterator<Item = String> {
     VARIABLE
         .captures_iter(template)
-        .map(|found| shell_name(&found[1]))
+        .map(|found| match found.get(1) {
+            Some(name) => shell_name(name.as_str()),
+            None => placeholder_name(&found[0]),
+        })
 }
 
 /// Quotes a template as one word, in which the shell expands only the variables. A command with
@@ -65,6 +73,15 @@ fn shell_name(name: &str) -> String {
     }
 }
 
+/// Returns `HIDDEN_KV_S3_URL` for `<path:kv/s3#url>`.
+fn placeholder_name(placeholder: &str) -> String {
+    let words = placeholder
+        .split(|c: char| !c.is_ascii_alphanumeric())
+        .filter(|word| !word.is_empty());
+    let words: Vec<&str> = words.skip(1).collect();
+    format!("{OWN_PREFIX}{}", words.join("_").to_ascii_uppercase())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -74,6 +91,7 @@ mod tests {
     fn a_shell_expands_only_the_variables() {
         for (template, expected) in [
             ("https://s3.${DOMAIN}", r#"https://s3."${DOMAIN:?}""#),
+            ("<path:kv/s3#url>/db", r#""${HIDDEN_KV_S3_URL:?}"/db"#),
             ("${A:=x}/it's $(id)", r#""${A:?}"'/it'\''s $(id)'"#),
             (
                 "${HOST}:${port}",

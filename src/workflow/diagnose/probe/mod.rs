@@ -82,7 +82,7 @@ pub(super) fn probe_declared_cluster(
     // A probe of such an address would blame the text in Git.
     let is_unknown = |storage: &&Storage| {
         let (bucket, _) = storage.bucket_and_prefix();
-        storage.has_unresolved_endpoint() || bucket.contains(['$', '['])
+        storage.has_unresolved_endpoint() || bucket.contains(['$', '[', '<'])
     };
     let mut storages = cluster.backup.storages.values();
     if let Some(storage) =

@@ -11,6 +11,7 @@ use jiff::civil::{Date, DateTime, date};
 use jiff::tz::{AmbiguousOffset, TimeZone};
 use jiff::{Timestamp, ToSpan as _};
 
+use super::substitution::has_variable_or_placeholder;
 pub(crate) use error::CronError;
 use field::CronField;
 
@@ -212,7 +213,7 @@ pub fn can_coincide(first: &str, second: &str) -> bool {
 /// Returns why the operator cannot run an expression. An expression with an unresolved Flux
 /// variable is not checked.
 pub fn find_hazard(expression: &str) -> Option<CronHazard> {
-    if expression.contains("${") {
+    if has_variable_or_placeholder(expression) {
         return None;
     }
     if expression.contains("@every") {

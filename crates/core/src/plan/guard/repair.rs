@@ -85,7 +85,7 @@ fn check_region_of_endpoint(context: &GuardContext) -> Option<Finding> {
         let url = storage.url_and_bucket().0?;
         let url_region = region_from_url(url)?;
         let region = storage.string_field("region")?;
-        if region == url_region || region.contains('$') || url_region.contains('$') {
+        if region == url_region || region.contains(['$', '<']) || url_region.contains(['$', '<']) {
             return None;
         }
 

@@ -14,6 +14,7 @@ use crate::model::finding::{Finding, Level, ids};
 use crate::model::incident::Action;
 use crate::model::placement::Placement;
 use crate::model::server_id::{ServerId, ServerMatch};
+use crate::model::substitution::has_variable_or_placeholder;
 use crate::model::{cron, service};
 use crate::plan::{BackupChange, ClusterPlan};
 use crate::redact::Resolved;
@@ -283,7 +284,7 @@ fn describe_clash(clash: &Clash, location: &str, level: Level) -> Finding {
         ClashKind::Mix => "backups and binlogs",
         ClashKind::Overwrite => "whose crons can meet",
     };
-    let condition = if location.contains("${") {
+    let condition = if has_variable_or_placeholder(location) {
         ", unless their variables have different values"
     } else {
         ""

@@ -3,6 +3,7 @@
 
 use super::GuardContext;
 use crate::model::finding::{Finding, Level, ids};
+use crate::model::placeholder::has_placeholder;
 use crate::plan::site_folder::{find_location_variable, old_storages};
 
 pub(super) fn check(context: &GuardContext) -> Option<Finding> {
@@ -21,6 +22,13 @@ pub(super) fn check(context: &GuardContext) -> Option<Finding> {
     let new = &shared.name;
     let (level, hint) = if context.subject.incident_in_base.is_some() {
         (Level::Warn, "if several sites deploy this cluster, fail back, or move to a storage with the variable".to_owned())
+    } else if has_placeholder(variable) {
+        // It names one entry of a secret store, so it differs only if each site has its own store.
+        (
+            Level::Warn,
+            "if several sites deploy this cluster, give each a folder of its own before you merge"
+                .to_owned(),
+        )
     } else if context.is_new(new) {
         (
             Level::Refuse,

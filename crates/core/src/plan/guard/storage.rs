@@ -13,6 +13,7 @@ use crate::model::location::is_recorded_endpoint;
 use crate::model::location::{Endpoint, mask_user_info, region_from_url};
 use crate::model::name::is_dns_label;
 use crate::model::server_id::ServerMatch;
+use crate::model::substitution::has_variable_or_placeholder;
 use crate::model::target::{DEFAULT_REGION, Target};
 use crate::model::version::Quirk;
 use crate::plan::request::StorageRecovery;
@@ -121,9 +122,9 @@ fn check_storage(context: &GuardContext, storage: &Storage) -> Vec<Finding> {
         );
     }
 
-    // A URL with a Flux variable cannot be validated.
+    // A URL with a variable cannot be validated.
     if let Some(url) = url
-        && !url.contains("${")
+        && !has_variable_or_placeholder(url)
         && let Err(error) = Endpoint::parse(url)
     {
         let url = mask_user_info(&storage.resolved(url).to_string());

@@ -246,7 +246,10 @@ impl<'a> OldStorage<'a> {
 
         let has_name = self.names.contains(storage.name.as_str());
         // An endpoint with a variable or a template expression cannot be compared.
-        let is_old_unresolved = self.endpoints.iter().any(|old| old.contains(['$', '{']));
+        let is_old_unresolved = self
+            .endpoints
+            .iter()
+            .any(|old| old.contains(['$', '{', '<']));
         if storage.has_unresolved_endpoint() || (has_name && is_old_unresolved) {
             return Some(Usage::Possible);
         }

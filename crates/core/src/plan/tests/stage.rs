@@ -376,6 +376,36 @@ fn warns_about_a_schedule_added_on_the_failed_storage() {
     );
 }
 
+fn failover_from_placeholder() -> PlanCase {
+    PlanCase::failover()
+        .patch_manifest("storages: {minio-a: {s3: {endpointUrl: '<path:kv/s3#url>'}}}")
+}
+
+#[test]
+fn a_placeholder_that_cannot_name_a_folder_does_not_prevent_a_failover() {
+    let plan = failover_from_placeholder().plan();
+
+    assert!(!plan.is_refused(), "{:?}", plan.findings);
+    assert!(
+        plan.findings
+            .iter()
+            .any(|finding| finding.id == "sites-share-location")
+    );
+}
+
+#[test]
+fn an_incident_with_a_cut_placeholder_continues() {
+    let mut case = failover_from_placeholder().merged();
+    let merged = case.subject.incident_in_base.as_mut().unwrap();
+    assert_eq!(merged.affected.endpoint, "<path:kv/s3#url>");
+    merged.affected.endpoint = "<path:kv".to_owned();
+
+    for plan in [case.plan(), case.confirm_resume().plan()] {
+        assert!(!plan.is_refused(), "{:?}", plan.findings);
+        assert_eq!(plan.incident.unwrap().affected.endpoint, "<path:kv");
+    }
+}
+
 #[test]
 fn an_incident_with_a_variable_in_lower_case_continues() {
     let mut case = PlanCase::failover()

@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 use super::defaults::UndeclaredField;
 use super::{SchemaNode, ValueType};
 use crate::model::name::closest_name;
+use crate::model::substitution::has_variable_or_placeholder;
 
 /// A newer operator is unlikely to add a field that is so close to an existing one.
 const MAX_TYPO_DISTANCE: usize = 2;
@@ -212,7 +213,7 @@ fn can_hold(node: &SchemaNode, value: &Value) -> bool {
 /// Returns the end of a hint if `value` does not have the type of `node`.
 fn describe_retyping(value: &Value, node: &SchemaNode) -> String {
     // An empty object stands for a value that was not read, and a variable has no type yet.
-    let is_unknown = *value == json!({}) || value.as_str().is_some_and(|text| text.contains("${"));
+    let is_unknown = *value == json!({}) || value.as_str().is_some_and(has_variable_or_placeholder);
     let expected = match node.shape.value_type {
         _ if is_unknown || value.is_null() => return String::new(),
         ValueType::String if !value.is_string() => "a string",

@@ -2,6 +2,7 @@
 
 use super::{Spellings, authority_of, host_of};
 use crate::model::backup::Storage;
+use crate::model::placeholder::split_folders;
 use crate::model::port_forward::ServicePort;
 use crate::redact::REDACTED;
 
@@ -80,7 +81,7 @@ impl Spellings {
     /// Adds `BUCKET/FOLDER` and each of its parents, with and without the bucket.
     fn add_path(&mut self, endpoint: &str, path: &str, shown_path: &str) {
         let parts: Vec<&str> = path.split('/').collect();
-        let shown_parts: Vec<&str> = shown_path.split('/').collect();
+        let shown_parts = split_folders(shown_path);
         let common_count = (parts.iter().zip(&shown_parts))
             .take_while(|(part, shown_part)| part == shown_part)
             .count();

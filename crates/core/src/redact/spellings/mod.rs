@@ -13,6 +13,7 @@ use std::collections::BTreeMap;
 use super::REDACTED;
 use crate::model::location::canonical_endpoint;
 use crate::model::location_template::segments;
+use crate::model::placeholder::split_first_folder;
 pub(super) use builder::SpellingsBuilder;
 use quoted::Finder;
 
@@ -182,7 +183,8 @@ fn split_server(address: &str) -> (&str, &str) {
 /// Returns `HOST[:PORT]` of a URL, an endpoint or a template.
 fn authority_of(url: &str) -> &str {
     let rest = url.split_once("://").map_or(url, |(_, rest)| rest);
-    rest.split('/').next().unwrap_or_default()
+    let (authority, _) = split_first_folder(rest);
+    authority
 }
 
 fn host_of(url: &str) -> &str {
