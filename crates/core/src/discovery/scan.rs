@@ -4,13 +4,14 @@
 //! Files are selected by substring search. Unrelated files are never parsed, so their syntax errors
 //! do not matter.
 
+use std::cell::OnceCell;
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
 use memchr::memmem;
 
 use super::classify::{self, EVEREST_GROUP, EmbeddedCluster, Tool, helm_markers};
-use super::documents;
+use super::documents::{self, ParsedDocuments};
 use super::kustomization::KUSTOMIZATION_FILE_NAMES as KUSTOMIZATION_NAMES;
 use super::read_error::{decode, is_template};
 use super::resolve::{PathKind, resolve};
@@ -108,6 +109,8 @@ pub(super) struct TreeScan<'a> {
     pub(super) controller_candidates: Vec<TextFile>,
     /// Files that may have a `ConfigMap` or a Secret.
     pub(super) config_candidates: Vec<RepoPath>,
+    /// The documents that may register a Kubernetes cluster with Argo CD. Parsed on first use.
+    pub(super) cluster_secrets: OnceCell<ParsedDocuments>,
     /// Files that may have a Helm release or backup values.
     pub(super) helm_candidates: Vec<RepoPath>,
     /// Whether a file suggests that Helm creates a cluster.
@@ -133,6 +136,7 @@ impl<'a> TreeScan<'a> {
             invalid_links: Vec::new(),
             controller_candidates: Vec::new(),
             config_candidates: Vec::new(),
+            cluster_secrets: OnceCell::new(),
             helm_candidates: Vec::new(),
             mentions_helm_cluster: false,
             has_links: paths

@@ -207,7 +207,7 @@ fn counts_the_destinations_of_an_application_set() {
         ),
         (
             json!({"matrix": {"generators": [directories, {"clusters": {}}]}}),
-            "{{ .path.path }}",
+            "{{ path }}",
             true,
         ),
     ] {

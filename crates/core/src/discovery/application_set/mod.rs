@@ -1,0 +1,95 @@
+//! Predicts the Applications that an Argo CD `ApplicationSet` generates.
+//!
+//! Each generator yields outputs, which are sets of parameters, and the template makes an
+//! Application from each output. The rules are those of Argo CD's controller with its default
+//! flags. An expression that Git does not settle stays as `{{...}}`, and its Application says why.
+
+mod application;
+mod cluster_secret;
+mod clusters;
+mod generator;
+mod git;
+mod go_template;
+mod list;
+mod merge;
+mod output;
+mod parameters;
+mod patterns;
+mod selector;
+mod template;
+#[cfg(test)]
+mod tests;
+
+use serde_json::Value;
+
+pub(super) use self::application::GeneratedApplication;
+use self::generator::Evaluator;
+pub(super) use self::git::find_broken_files;
+use self::output::{MAX_APPLICATIONS, truncate_outputs};
+use self::parameters::Syntax;
+use super::scan::TreeScan;
+use crate::model::json_fields::items;
+use crate::model::object::Object;
+
+/// Returns the Applications that `set` generates. `is_this_repository` says whether the `repoURL`
+/// of a Git generator is the repository of `scan`.
+pub(super) fn expand(
+    set: &Object,
+    scan: &TreeScan<'_>,
+    is_this_repository: &dyn Fn(&str) -> bool,
+) -> anyhow::Result<Vec<GeneratedApplication>> {
+    let syntax = Syntax::of(&set.value["spec"]);
+    let mut evaluator = Evaluator::new(set, scan, is_this_repository);
+
+    let mut applications = Vec::new();
+    for generator in items(&set.value["spec"]["generators"]) {
+        let mut outputs = evaluator.evaluate(generator)?;
+        let room = MAX_APPLICATIONS.saturating_sub(applications.len());
+        truncate_outputs(&mut outputs, room);
+
+        let template = application::template_for(set, generator);
+        for output in &outputs {
+            applications.push(application::generate(set, &template, output, syntax));
+        }
+    }
+
+    application::doubt_duplicate_names(&mut applications);
+    Ok(applications)
+}
+
+/// Returns the Applications that `set` generates, for a caller that does not know the addresses of
+/// the repository and counts the sites of a folder.
+pub(super) fn generate_applications(
+    set: &Object,
+    scan: &TreeScan<'_>,
+) -> anyhow::Result<Vec<Object>> {
+    let mut applications = expand(set, scan, &|_| true)?;
+    if applications.is_empty() {
+        // Git generators that match nothing here may read another repository.
+        applications = expand(set, scan, &|_| false)?;
+    }
+
+    let mut objects = Vec::new();
+    for mut application in applications {
+        // An open-ended Application keeps its `{{...}}`, which stands for any number of sites.
+        if !application.is_open_ended {
+            number_destination(&mut application.object.value, objects.len() + 1);
+        }
+        objects.push(application.object);
+    }
+    Ok(objects)
+}
+
+/// Replaces the unevaluated parts of a destination, so that it counts as one site that differs from
+/// all others.
+fn number_destination(application: &mut Value, number: usize) {
+    let Some(Value::Object(destination)) = application.pointer_mut("/spec/destination") else {
+        return;
+    };
+    for value in destination
+        .values_mut()
+        .filter(|value| parameters::has_expression(value))
+    {
+        *value = format!("<destination {number}>").into();
+    }
+}
