@@ -22,7 +22,7 @@
 //! | Fields | `field_path`, `field_match`, `field_spec`, `field_write` |
 //! | Generators | `generator`, `generator_behavior`, `generator_data` |
 //! | Transformers | `transform`, `plugin`, `affix`, `image`, `label`, `namespace`, `replacement`, `replica` |
-//! | Patches | `patch`, `json_patch`, `strategic_merge`, `merge_directive`, `merge_list`, `schema` |
+//! | Patches | `patch`, `json_patch`, `strategic_merge`, `merge_directive`, `merge_list`, `schema`, `schema_comment` |
 //! | Writing | `key_order`, `number`, `scalar_form` |
 //!
 //! ```
@@ -97,6 +97,7 @@ mod resource_file;
 pub mod restrict;
 mod scalar_form;
 mod schema;
+mod schema_comment;
 mod selector;
 mod strategic_merge;
 mod transform;

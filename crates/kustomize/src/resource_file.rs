@@ -18,6 +18,7 @@ use super::json::{self, RoundTrip};
 use super::node::Node;
 use super::parse::{self, DuplicateKeys};
 use super::resolve::Dialect;
+use super::schema_comment::has_schema_comment;
 
 #[derive(Debug, Clone)]
 pub(super) struct ParsedResources {
@@ -61,15 +62,6 @@ pub(super) fn parse_resource_text(text: &str, budget: &NodeBudget<'_>) -> Result
     Ok(ParsedResources {
         nodes: flatten_lists(nodes, budget)?,
         has_schema_comment: has_schema_comment(text),
-    })
-}
-
-/// Whether a comment consists of a JSON object, which is the form of an inline schema.
-fn has_schema_comment(text: &str) -> bool {
-    text.match_indices('#').any(|(index, _)| {
-        let comment = text[index..].split('\n').next().unwrap_or_default();
-        let comment = comment.trim_start_matches('#').trim();
-        comment.starts_with('{') && serde_json::from_str::<Value>(comment).is_ok()
     })
 }
 
