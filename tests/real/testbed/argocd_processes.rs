@@ -15,15 +15,14 @@ use crate::testbed::program;
 use crate::testbed::sandbox::{Sandbox, free_port};
 use crate::testbed::wait::wait_until;
 
-const START_TIMEOUT: Duration = Duration::from_secs(90);
+pub(super) const START_TIMEOUT: Duration = Duration::from_secs(90);
 const SCHEMA_TIMEOUT: Duration = Duration::from_mins(5);
 pub(super) const NAMESPACE: &str = "argocd";
 
 pub(crate) struct ArgoCd {
     server: ServerProcess,
     controller: ServerProcess,
-    repo_server: ServerProcess,
-    cache: ServerProcess,
+    repo_server: RepoServer,
     /// The port of `argocd-server`.
     pub(super) port: u16,
     /// The cluster that Argo CD runs on and deploys to.
@@ -37,46 +36,20 @@ impl ArgoCd {
         sandbox: &Arc<Sandbox>,
         kubernetes: &Arc<ControlPlane>,
     ) -> Result<Self, String> {
-        configure(kubernetes)?;
+        configure(kubernetes, NAMESPACE)?;
         // The API server builds this document on the first request. Under load, that takes longer
         // than Argo CD waits for it.
         wait_until(SCHEMA_TIMEOUT, || {
             kubernetes.kubectl(&["get", "--raw", "/openapi/v2"])
         })?;
 
-        let cache_port = free_port();
-        let repo_server_port = free_port();
         let controller_metrics_port = free_port();
         let port = free_port();
-        let repo_server_metrics_port = free_port();
 
-        let mut cache = program_command(sandbox, "redis")?;
-        cache.arg(format!("127.0.0.1:{cache_port}"));
-        let cache = ServerProcess::start(sandbox, "redis", cache)?;
-        let redis = format!("--redis=127.0.0.1:{cache_port}");
-
-        let mut repo_server = component_command(sandbox, kubernetes, "argocd-repo-server")?;
-        repo_server.args([
-            "--address=127.0.0.1",
-            "--metrics-address=127.0.0.1",
-            "--disable-tls",
-            // The default path works only with TLS.
-            "--client-ca-path=",
-            "--loglevel=warn",
-            &redis,
-        ]);
-        repo_server.args([
-            format!("--port={repo_server_port}"),
-            format!("--metrics-port={repo_server_metrics_port}"),
-        ]);
-        let mut repo_server = ServerProcess::start(sandbox, "argocd-repo-server", repo_server)?;
-        // The repo-server and the controller serve their health checks on the metrics port.
-        repo_server.wait_until_ready(START_TIMEOUT, || {
-            check_health(repo_server_metrics_port, "/healthz?full=true")
-        })?;
+        let repo_server = RepoServer::start(sandbox, kubernetes)?;
         let client_args = [
-            redis,
-            format!("--repo-server=127.0.0.1:{repo_server_port}"),
+            format!("--redis=127.0.0.1:{}", repo_server.cache_port),
+            format!("--repo-server=127.0.0.1:{}", repo_server.port),
             "--repo-server-plaintext".to_owned(),
         ];
         let cluster_args = [
@@ -116,7 +89,6 @@ impl ArgoCd {
             server,
             controller,
             repo_server,
-            cache,
             port,
             kubernetes: Arc::clone(kubernetes),
             sandbox: Arc::clone(sandbox),
@@ -124,24 +96,73 @@ impl ArgoCd {
     }
 
     /// Returns the name and the memory in MiB of each process.
-    pub(crate) fn memory_usage(&self) -> [(&'static str, u64); 4] {
-        [
-            self.server.memory_usage(),
-            self.controller.memory_usage(),
-            self.repo_server.memory_usage(),
-            self.cache.memory_usage(),
-        ]
+    pub(crate) fn memory_usage(&self) -> Vec<(&'static str, u64)> {
+        let mut usage = vec![self.server.memory_usage(), self.controller.memory_usage()];
+        usage.extend(self.repo_server.memory_usage());
+        usage
+    }
+}
+
+/// The repo-server and the Redis substitute that it needs.
+pub(super) struct RepoServer {
+    server: ServerProcess,
+    cache: ServerProcess,
+    pub(super) port: u16,
+    cache_port: u16,
+}
+
+impl RepoServer {
+    /// Starts both processes. A sandbox can have only one such pair.
+    pub(super) fn start(sandbox: &Arc<Sandbox>, kubernetes: &ControlPlane) -> Result<Self, String> {
+        let cache_port = free_port();
+        let port = free_port();
+        let metrics_port = free_port();
+
+        let mut cache = program_command(sandbox, "redis")?;
+        cache.arg(format!("127.0.0.1:{cache_port}"));
+        let cache = ServerProcess::start(sandbox, "redis", cache)?;
+
+        let mut server = component_command(sandbox, kubernetes, "argocd-repo-server")?;
+        server.args([
+            "--address=127.0.0.1",
+            "--metrics-address=127.0.0.1",
+            "--disable-tls",
+            // The default path works only with TLS.
+            "--client-ca-path=",
+            "--loglevel=warn",
+        ]);
+        server.args([
+            format!("--redis=127.0.0.1:{cache_port}"),
+            format!("--port={port}"),
+            format!("--metrics-port={metrics_port}"),
+        ]);
+        let mut server = ServerProcess::start(sandbox, "argocd-repo-server", server)?;
+        // The repo-server and the controller serve their health checks on the metrics port.
+        server.wait_until_ready(START_TIMEOUT, || {
+            check_health(metrics_port, "/healthz?full=true")
+        })?;
+
+        Ok(Self {
+            server,
+            cache,
+            port,
+            cache_port,
+        })
+    }
+
+    pub(super) fn memory_usage(&self) -> [(&'static str, u64); 2] {
+        [self.server.memory_usage(), self.cache.memory_usage()]
     }
 }
 
 /// Creates Argo CD's CRDs, its settings, and a project `default` that allows everything.
-fn configure(kubernetes: &ControlPlane) -> Result<(), String> {
+pub(super) fn configure(kubernetes: &ControlPlane, namespace: &str) -> Result<(), String> {
     let manifests = program::assets("argocd")
         .ok_or("no manifests of `argocd`: `tests/real/run` puts them beside it")?;
     let crds = ["application", "appproject", "applicationset"];
     let crds = crds.map(|name| manifests.join(format!("manifests/crds/{name}-crd.yaml")));
     kubernetes.install_crds(&[&crds[0], &crds[1], &crds[2]])?;
-    kubernetes.create_namespace(NAMESPACE)?;
+    kubernetes.create_namespace(namespace)?;
 
     let names = [
         "cm",
@@ -159,7 +180,7 @@ fn configure(kubernetes: &ControlPlane) -> Result<(), String> {
         )
     };
     let files: Vec<String> = names.into_iter().map(file).collect();
-    let mut args = vec!["apply", "--server-side", "-n", NAMESPACE];
+    let mut args = vec!["apply", "--server-side", "-n", namespace];
     args.extend(files.iter().map(String::as_str));
     kubernetes.kubectl(&args)?;
     let secret = json!({
@@ -167,7 +188,7 @@ fn configure(kubernetes: &ControlPlane) -> Result<(), String> {
         "kind": "Secret",
         "metadata": {
             "name": "argocd-secret",
-            "namespace": NAMESPACE,
+            "namespace": namespace,
             "labels": {"app.kubernetes.io/part-of": "argocd"},
         },
         "stringData": {"server.secretkey": "only-on-loopback"},
@@ -175,7 +196,7 @@ fn configure(kubernetes: &ControlPlane) -> Result<(), String> {
     let project = json!({
         "apiVersion": "argoproj.io/v1alpha1",
         "kind": "AppProject",
-        "metadata": {"name": "default", "namespace": NAMESPACE},
+        "metadata": {"name": "default", "namespace": namespace},
         "spec": {
             "sourceRepos": ["*"],
             "destinations": [{"namespace": "*", "server": "*"}],
@@ -190,7 +211,7 @@ fn configure(kubernetes: &ControlPlane) -> Result<(), String> {
 
 /// Returns the command for one component. All components are one binary, which selects by
 /// `argv[0]`.
-fn component_command(
+pub(super) fn component_command(
     sandbox: &Arc<Sandbox>,
     kubernetes: &ControlPlane,
     name: &str,
