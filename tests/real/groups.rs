@@ -22,6 +22,8 @@ const FLUX: Requirement =
 const HELM_CONTROLLER: Requirement = Requirement::Programs(&["helm-controller"]);
 const ARGO_CD: Requirement =
     Requirement::IsolatedPrograms(&["gitea", "argocd", "redis", "kustomize"]);
+const REPLAY: Requirement =
+    Requirement::IsolatedPrograms(&["argocd", "flux", "kustomize", "redis"]);
 const ACT: Requirement = Requirement::IsolatedPrograms(&["act"]);
 const GITLAB_CI: Requirement = Requirement::IsolatedPrograms(&["gitlab-ci-local"]);
 const HELM_CHARTS: Requirement = Requirement::Programs(&["helm", "helm-3", "kubectl"]);
@@ -81,6 +83,7 @@ const NODE_OPERATOR: Requirement = Requirement::Programs(&[
     "rclone",
 ]);
 const FULL_RUN: Requirement = Requirement::FullRun;
+const CLONES: Requirement = Requirement::Clones;
 
 /// Declares a test with its requirements. The function's path becomes the test's name.
 macro_rules! test {
@@ -235,6 +238,14 @@ const CI_TESTS: &[RealTest] = &[
     test!(
         fidelity::argo_cd_server_side_matches_the_preview,
         [KUBERNETES, ARGO_CD, OPERATOR_CRDS]
+    ),
+    test!(
+        replay::generated::the_judge_detects_wrong_previews,
+        [KUBERNETES, REPLAY]
+    ),
+    test!(
+        replay::generated::every_preview_is_right,
+        [KUBERNETES, REPLAY]
     ),
 ];
 
@@ -573,6 +584,10 @@ const OPERATOR_TESTS: &[RealTest] = &[
 
 /// `preview` against API servers and controllers.
 const PREVIEWS_TESTS: &[RealTest] = &[
+    test!(
+        replay::clones::previews_miss_and_invent_nothing,
+        [CLONES, KUBERNETES, REPLAY]
+    ),
     test!(
         helm_charts::charts_come_only_from_repositories_of_the_base,
         [HELM_CHARTS]

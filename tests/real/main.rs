@@ -43,6 +43,7 @@ mod parallel;
 mod preview;
 mod pull_request;
 mod remote_bases;
+mod replay;
 mod requirement;
 mod restore;
 mod s3_clients;

@@ -4,6 +4,7 @@ use std::process::Command;
 
 use crate::fidelity::is_full_run;
 use crate::node::environment::check_machine;
+use crate::replay::clones;
 use crate::support::data;
 use crate::testbed::program;
 
@@ -26,6 +27,8 @@ pub(crate) enum Requirement {
     Kubelet,
     /// `LEEWARD_FIDELITY=all`.
     FullRun,
+    /// Clones in `LEEWARD_REPLAY_CLONES`.
+    Clones,
 }
 
 impl Requirement {
@@ -40,7 +43,7 @@ impl Requirement {
     /// Returns whether even CI may lack this, because only the user can provide it.
     pub(crate) fn is_optional(self) -> bool {
         match self {
-            Self::UserProgram(_) | Self::Kubelet => true,
+            Self::UserProgram(_) | Self::Kubelet | Self::Clones => true,
             Self::Data(_) => !data::root().exists(),
             _ => false,
         }
@@ -84,6 +87,7 @@ impl Requirement {
                 check_machine().map_err(|missing| format!("cannot start a node: needs {missing}"))
             }
             Self::FullRun => require(is_full_run(), "LEEWARD_FIDELITY=all"),
+            Self::Clones => require(!clones::paths().is_empty(), "LEEWARD_REPLAY_CLONES"),
         }
     }
 }

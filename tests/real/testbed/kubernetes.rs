@@ -156,6 +156,21 @@ impl ControlPlane {
         serde_json::from_str(&response.body).map_err(|error| format!("{path}: {error}"))
     }
 
+    /// Sends a request that changes objects, without starting a process.
+    pub(crate) fn send(
+        &self,
+        method: &str,
+        path: &str,
+        body: Option<&Value>,
+    ) -> Result<(), String> {
+        let _no_restart = self.lock_server();
+        let response = request(self.proxy_port, method, path, None, body)?;
+        if (200..300).contains(&response.status) {
+            return Ok(());
+        }
+        Err(format!("{path}: {} {}", response.status, response.body))
+    }
+
     /// Lists the objects with a label. `collection` has the form
     /// `GROUP/VERSION/namespaces/NAMESPACE/PLURAL`.
     pub(crate) fn list_by_label(

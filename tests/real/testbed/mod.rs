@@ -5,6 +5,7 @@
 //! operator.
 
 pub(crate) mod alerts;
+pub(crate) mod application_sets;
 pub(crate) mod argocd;
 pub(crate) mod argocd_processes;
 pub(crate) mod certificate;
@@ -33,6 +34,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::Instant;
 
 use crate::preview::environment::PreviewEnv;
+use crate::testbed::application_sets::ApplicationSetController;
 use crate::testbed::argocd_processes::ArgoCd;
 use crate::testbed::flux::FluxControllers;
 use crate::testbed::gitea::{GiteaServer, LOOPBACK};
@@ -44,6 +46,7 @@ use crate::testbed::sandbox::Sandbox;
 
 /// The components that all tests share. Each test uses its own namespaces and repositories.
 pub(crate) struct Testbed {
+    application_sets: OnceLock<Result<ApplicationSetController, String>>,
     argo: OnceLock<Result<ArgoCd, String>>,
     domain_gitea: OnceLock<Result<GiteaServer, String>>,
     flux: OnceLock<Result<FluxControllers, String>>,
@@ -61,6 +64,7 @@ impl Testbed {
     /// Returns a testbed in which nothing runs yet.
     pub(crate) fn new() -> Self {
         Self {
+            application_sets: OnceLock::new(),
             argo: OnceLock::new(),
             domain_gitea: OnceLock::new(),
             flux: OnceLock::new(),
@@ -138,6 +142,16 @@ impl Testbed {
         get_or_start("Argo CD", &self.argo, || {
             ArgoCd::start(&self.sandbox, kubernetes)
         })
+    }
+
+    /// Returns the ApplicationSet controller on the general API server.
+    pub(crate) fn application_sets(&self) -> &ApplicationSetController {
+        let kubernetes = self.kubernetes();
+        get_or_start(
+            "the ApplicationSet controller",
+            &self.application_sets,
+            || ApplicationSetController::start(kubernetes),
+        )
     }
 
     /// Returns a `leeward` command that runs in `folder` as administrator of the general API
@@ -220,6 +234,11 @@ impl Testbed {
             if_running(&self.argo)
                 .into_iter()
                 .flat_map(ArgoCd::memory_usage),
+        );
+        usage.extend(
+            if_running(&self.application_sets)
+                .into_iter()
+                .flat_map(ApplicationSetController::memory_usage),
         );
 
         usage

@@ -41,6 +41,7 @@ case $name in
     coredns) package=coredns=1.8.4 ;;
     helm) package=kubernetes-helm=4.2.0 ;;
     helm-3) package=kubernetes-helm=3.19.0 name=helm ;;
+    flux) package=flux=2.8.8 ;;
     gitea) package=gitea=1.25.5 ;;
     mc) package=minio-client=2025.08.13.08.35.41 ;;
     rclone) package=rclone=1.73.3 ;;
@@ -61,7 +62,7 @@ esac
 
 case $name in
     # These have no pinned build.
-    aws | shellcheck | act | actionlint | check-jsonschema | helm | weed | mysqld | mysql | kubelet | kube-proxy | coredns) ;;
+    aws | shellcheck | act | actionlint | check-jsonschema | flux | helm | weed | mysqld | mysql | kubelet | kube-proxy | coredns) ;;
     *) [ "${LEEWARD_TESTBED_PINNED-}" != 1 ] || package='' ;;
 esac
 
