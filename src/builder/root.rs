@@ -3,16 +3,20 @@
 use anyhow::Context as _;
 
 use super::{BuildOutput, Builder, BuiltObject, Extent};
-use crate::discovery::{Root, read_build_input};
+use crate::discovery::{BuildSettings, PreparedBuild, Root, read_build_input};
+use crate::errors::to_failure;
+use crate::failure::{FailureKind, kind_of};
 use crate::kustomize::encoding;
 use crate::kustomize::files::Files;
+use crate::kustomize::restrict::Restrictor;
 use crate::model::helm::FileDocument;
 use crate::model::object::Object;
+use crate::model::path::RepoPath;
 use crate::model::yaml;
 
 impl Builder {
-    /// Builds the kustomization of a root. For a file of Helm values, the output has the file's
-    /// documents.
+    /// Builds the kustomization of a root, with the settings of its first owner. For a file of Helm
+    /// values, the output has the file's documents.
     ///
     /// # Errors
     /// As [`Self::build`].
@@ -27,7 +31,8 @@ impl Builder {
             .iter()
             .find_map(|release| release.location.file.as_ref());
         let Some(FileDocument { path, .. }) = file else {
-            return self.build(files, &root.path, root.restrictor, extent);
+            let settings = BuildSettings::of_root(files, root)?;
+            return self.build_with_settings(files, root, &settings, extent);
         };
 
         let text = encoding::likely_text(&read_build_input(files, path)?).into_owned();
@@ -47,4 +52,118 @@ impl Builder {
             text,
         })
     }
+
+    /// Builds the kustomization of a root with `settings`. A partial build gets only those that take
+    /// effect before it ends.
+    pub(crate) fn build_with_settings(
+        &self,
+        files: &dyn Files,
+        root: &Root,
+        settings: &BuildSettings,
+        extent: Extent,
+    ) -> anyhow::Result<BuildOutput> {
+        let build_alone = || self.build(files, &root.path, root.restrictor, extent);
+        let settings = match extent {
+            Extent::Whole => settings.clone(),
+            Extent::Patched => settings.before_patches(&root.path),
+            Extent::Accumulated => BuildSettings::default(),
+        };
+        if settings.is_empty() {
+            return build_alone();
+        }
+
+        let built = settings
+            .prepare_kustomization(files, &root.path)
+            .and_then(|prepared| {
+                self.build_prepared(&prepared, &root.path, root.restrictor, extent)
+            });
+        match built {
+            Ok(built) if settings.is_nested(&root.path) => {
+                Ok(self.without_added_objects(files, &settings, built))
+            }
+            Ok(built) => Ok(built),
+            Err(error) => Err(explain_failure(error, root, build_alone)),
+        }
+    }
+
+    /// Builds `manifests` of the plain folder `root` with `settings`.
+    pub(crate) fn build_resources(
+        &self,
+        files: &dyn Files,
+        root: &Root,
+        settings: &BuildSettings,
+        manifests: &[RepoPath],
+    ) -> anyhow::Result<BuildOutput> {
+        let prepared = settings.prepare_resources(files, manifests)?;
+        self.build_prepared(&prepared, &root.path, Restrictor::None, Extent::Whole)
+    }
+
+    fn build_prepared(
+        &self,
+        prepared: &PreparedBuild<'_>,
+        root: &RepoPath,
+        restrictor: Restrictor,
+        extent: Extent,
+    ) -> anyhow::Result<BuildOutput> {
+        let PreparedBuild { files, folder } = prepared;
+        if folder == root {
+            return self.build(files, folder, restrictor, extent);
+        }
+
+        let fork = self.fork_for_same_commit();
+        let built = fork.build(files, folder, restrictor, extent);
+        if fork.usage().roots_without_charts.remove(folder) {
+            fork.usage().roots_without_charts.insert(root.clone());
+        }
+        self.add_usage(&fork);
+        built
+    }
+
+    /// Removes the objects that the owner's components add. They belong to the owner's own folder,
+    /// and not to each kustomization in it.
+    fn without_added_objects(
+        &self,
+        files: &dyn Files,
+        settings: &BuildSettings,
+        mut built: BuildOutput,
+    ) -> BuildOutput {
+        if !settings.has_components() {
+            return built;
+        }
+
+        // If the components do not build alone, the owner's own folder reports that.
+        let added = settings.prepare_resources(files, &[]).and_then(|prepared| {
+            self.build_prepared(&prepared, &prepared.folder, Restrictor::None, Extent::Whole)
+        });
+        for added in added.map(|added| added.objects).unwrap_or_default() {
+            (built.objects).retain(|own| own.object.id != added.object.id);
+        }
+        let documents: Vec<&str> = built.objects.iter().map(|own| own.text.as_str()).collect();
+        built.text = documents.join("---\n");
+        built
+    }
+}
+
+/// Returns the error of the kustomization alone if it has one, because that names the lines of the
+/// user's file. Otherwise, the owner's settings have caused `error`.
+fn explain_failure(
+    error: anyhow::Error,
+    root: &Root,
+    build_alone: impl FnOnce() -> anyhow::Result<BuildOutput>,
+) -> anyhow::Error {
+    let Some(owner) = (root.owner.as_ref()).filter(|_| kind_of(&error) == FailureKind::Refused)
+    else {
+        return error;
+    };
+
+    build_alone().err().unwrap_or_else(|| {
+        let mut failure = to_failure(&error);
+        failure.message = format!(
+            "with the settings of `{}` in `{}`: {}",
+            owner.display_name,
+            owner.file,
+            error.root_cause()
+        );
+        anyhow::Error::from(failure).context(format!("failed to build `{}`", root.path))
+    })
 }

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use super::roots::{build_cluster_manifests, build_deployed_root};
 use super::{Deployment, read_clusters};
 use crate::builder::{BuildOutput, Builder};
-use crate::discovery::{Controller, Root};
+use crate::discovery::{BuildSettings, Controller, Root};
 use crate::errors::{borrow_result, with_hint};
 use crate::failure::{FailureKind, kind_of};
 use crate::kustomize::restrict::Restrictor;
@@ -17,9 +17,10 @@ use crate::model::cluster::Cluster;
 use crate::model::path::RepoPath;
 use crate::redact::secret_filter;
 
-pub(super) type BuildCache = Memo<BuildKey, CachedBuild>;
+/// The builds by their source and by the key of their owner's settings.
+pub(super) type BuildCache = Memo<(BuildKey, String), CachedBuild>;
 
-/// Everything besides the commit that the output of a build depends on.
+/// Everything besides the commit and the owner that the output of a build depends on.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum BuildKey {
     Kustomization {
@@ -67,7 +68,7 @@ impl Deployment {
         builder: &Builder,
     ) -> anyhow::Result<Arc<BuildOutput>> {
         let key = BuildKey::new(root, &root.cluster_manifests);
-        self.build_once(key, builder, |builder| {
+        self.build_once(root, key, builder, |builder| {
             build_cluster_manifests(&self.tree()?, root, builder)
         })
     }
@@ -79,7 +80,7 @@ impl Deployment {
         builder: &Builder,
     ) -> anyhow::Result<Arc<BuildOutput>> {
         let key = BuildKey::new(root, &root.manifests);
-        self.build_once(key, builder, |builder| {
+        self.build_once(root, key, builder, |builder| {
             build_deployed_root(&self.tree()?, root, builder)
         })
     }
@@ -137,11 +138,13 @@ impl Deployment {
 
     fn build_once(
         &self,
+        root: &Root,
         key: BuildKey,
         report_builder: &Builder,
         build: impl FnOnce(&Builder) -> anyhow::Result<BuildOutput>,
     ) -> anyhow::Result<Arc<BuildOutput>> {
-        let cached = self.builds.get_or_init(key, || {
+        let settings = BuildSettings::of_root(&self.tree()?, root)?;
+        let cached = self.builds.get_or_init((key, settings.cache_key()), || {
             let builder = self.builder.fork_for_same_commit();
             CachedBuild {
                 output: build(&builder).map(Arc::new),

@@ -19,7 +19,7 @@ use std::sync::{Arc, OnceLock};
 use super::config::read_committed_config;
 use super::shared_repository::SharedRepository;
 use crate::builder::{Builder, list_chart_entries};
-use crate::discovery::{self, IncidentFile, IndexedTree, Inventory, Root};
+use crate::discovery::{self, Deployers, IncidentFile, IndexedTree, Inventory, Root};
 use crate::errors::borrow_result;
 use crate::git::{Base, Repository, Tree};
 use crate::kustomize::files::Entry;
@@ -62,7 +62,7 @@ pub(crate) struct Deployment {
     incident_files: Cached<Vec<IncidentFile>>,
     parsed_incidents: Cached<Vec<FoundIncident>>,
     inventory: Cached<Inventory>,
-    deployed_roots: Cached<Vec<Root>>,
+    deployers: Cached<Deployers>,
     readers: Cached<ReaderIndex>,
     builds: BuildCache,
     clusters: Cached<ClusterSet>,
@@ -81,7 +81,7 @@ impl Deployment {
             incident_files: Cached::new(),
             parsed_incidents: Cached::new(),
             inventory: Cached::new(),
-            deployed_roots: Cached::new(),
+            deployers: Cached::new(),
             readers: Cached::new(),
             builds: BuildCache::default(),
             clusters: Cached::new(),
@@ -168,7 +168,7 @@ impl Deployment {
             let take_inventory = || {
                 self.with_index(|index| {
                     // Most of the work is the index, so take this result from it too.
-                    self.deployed_roots.get_or_init(|| index.deployed_roots());
+                    self.deployers.get_or_init(|| index.deployers());
                     index.inventory(&[])
                 })
             };
@@ -203,19 +203,23 @@ impl Deployment {
     }
 
     /// Returns every root that a controller deploys or that has a cluster, sorted by path.
+    pub(crate) fn deployed_roots(&self) -> anyhow::Result<&[Root]> {
+        Ok(&self.deployers()?.roots)
+    }
+
+    /// Returns [`Self::deployed_roots`] with their owners on each site.
     #[expect(
         clippy::redundant_closure_for_method_calls,
         reason = "the method is not generic over the lifetime of the index"
     )]
-    pub(crate) fn deployed_roots(&self) -> anyhow::Result<&[Root]> {
-        cached(&self.deployed_roots, || {
-            self.with_index(|index| index.deployed_roots())
+    pub(crate) fn deployers(&self) -> anyhow::Result<&Deployers> {
+        cached(&self.deployers, || {
+            self.with_index(|index| index.deployers())
         })
-        .map(Vec::as_slice)
     }
 
     /// Returns which kustomizations read each file.
-    fn readers(&self) -> anyhow::Result<&ReaderIndex> {
+    pub(crate) fn readers(&self) -> anyhow::Result<&ReaderIndex> {
         cached(&self.readers, || {
             ReaderIndex::index(&self.tree()?, self.paths()?)
         })

@@ -8,7 +8,7 @@ use memchr::memmem;
 use super::read_clusters;
 use crate::builder::{BuildOutput, Builder, Extent};
 use crate::discovery::kustomization::KUSTOMIZATION_FILE_NAMES;
-use crate::discovery::{self, Root};
+use crate::discovery::{self, BuildSettings, Root};
 use crate::errors::clone_error;
 use crate::failure::{Failure, hint_of, kind_of};
 use crate::kustomize::files::{Entry, Files};
@@ -141,8 +141,8 @@ fn contains_word(text: &[u8], word: &str) -> bool {
     })
 }
 
-/// Builds some manifests of a plain root through a temporary kustomization. That may change
-/// the objects, so use the result only for reading.
+/// Builds some manifests of a plain root through a temporary kustomization, with the settings of its
+/// first owner. That may change the objects, so use the result only for reading.
 ///
 /// # Errors
 /// As [`Builder::build`].
@@ -152,8 +152,12 @@ pub fn build_manifests(
     manifests: &[RepoPath],
     builder: &Builder,
 ) -> anyhow::Result<BuildOutput> {
-    if manifests.is_empty() {
+    let settings = BuildSettings::of_root(files, root)?;
+    if manifests.is_empty() && !settings.has_components() {
         return Ok(BuildOutput::default());
+    }
+    if !settings.is_empty() {
+        return builder.build_resources(files, root, &settings, manifests);
     }
 
     let changes = render_kustomization(root, manifests)?;

@@ -7,16 +7,17 @@
 
 use std::collections::BTreeSet;
 
+use super::built::BuiltChanges;
 use super::live_reader::Prefetch;
 use super::revisions::Revisions;
 use super::side::{RootBuild, Side};
+use super::units::{Certainty, RootOwners, Unit, list_units};
 use crate::builder::Builder;
 use crate::discovery::Root;
 use crate::errors::{error_messages, to_failure};
-use crate::failure::{Failure, FailureKind, hint_of, kind_of};
+use crate::failure::{Failure, FailureKind, kind_of, refused};
 use crate::git::{Base, Repository, Tree};
 use crate::kustomize::restrict::Restrictor;
-use crate::model::cluster::Cluster;
 use crate::model::config::LoadRestrictor;
 use crate::model::finding::{Finding, ids};
 use crate::model::live::LiveData;
@@ -24,7 +25,8 @@ use crate::model::object::PXC_GROUP;
 use crate::model::path::RepoPath;
 use crate::parallel;
 use crate::preview::changed_roots::{
-    ChangedRoot, compare_owners, is_touched, parse_paths, undeployed_files_note,
+    ChangedRoot, SiteMarks, check_owner_pairs, find_new_root, is_touched,
+    parse_paths, undeployed_files_note,
 };
 use crate::preview::{self, PredictedCluster, ReleaseChange, RootChange};
 use crate::redact::redact_url_credentials;
@@ -38,21 +40,12 @@ pub(super) struct DiscoveredChanges<'a> {
     revisions: &'a Revisions,
     base: Side,
     head: Side,
-    changed_roots: Vec<RepoPath>,
+    units: Vec<Unit>,
+    /// The differences in files of Helm values, which need no build.
+    values: Vec<ChangedRoot>,
+    /// The roots whose owners name a folder that the head lacks, each with its error.
+    missing_folders: Vec<(RepoPath, anyhow::Error)>,
     findings: Vec<Finding>,
-}
-
-/// The roots that change, with their objects in both revisions.
-#[derive(Default)]
-pub(super) struct BuiltChanges {
-    pub(super) changed: Vec<ChangedRoot>,
-    /// The clusters that Helm releases create in the head revision.
-    pub(super) helm_clusters: Vec<Cluster>,
-    pub(super) findings: Vec<Finding>,
-    /// The error of the first root that could not be built.
-    pub(super) failure: Option<Failure>,
-    /// The number of roots that do not build in the head revision.
-    pub(super) broken_root_count: usize,
 }
 
 impl<'a> DiscoveredChanges<'a> {
@@ -72,46 +65,106 @@ impl<'a> DiscoveredChanges<'a> {
         );
         let mut base = base?;
         let mut head = head?;
+        base.align_dormant_roots(&head);
+        head.align_dormant_roots(&base);
         base.align_plain_roots(&head)?;
         head.align_plain_roots(&base)?;
 
         let changed_files =
             repository.changed_paths(&revisions.base.commit, &revisions.head.commit)?;
         let (changed_files, path_warning) = parse_paths(&changed_files);
-        let mut findings: Vec<Finding> = config_warning.into_iter().chain(path_warning).collect();
 
-        let mut changed_roots = Vec::new();
-        let mut all_inputs = BTreeSet::new();
-        let roots: BTreeSet<&RepoPath> = base.roots.keys().chain(head.roots.keys()).collect();
-        for path in roots {
-            // If the files that a root reads are unknown, assume that it reads only its own folder.
-            let (inputs, error) = match (base.inputs(path), head.inputs(path)) {
-                (Ok(old), Ok(new)) => (old.union(new).cloned().collect(), None),
-                (Err(error), _) | (_, Err(error)) => (BTreeSet::from([path.clone()]), Some(error)),
-            };
-            // The root is new or gone, or its owners or list of manifests differ.
-            let has_changed_definition = base.roots.get(path) != head.roots.get(path);
-            if is_touched(&inputs, &changed_files) || has_changed_definition {
-                changed_roots.push(path.clone());
-            } else if let Some(error) = error {
-                findings.push(unknown_inputs_warning(path, error));
-            }
-            all_inputs.extend(inputs);
-        }
-
-        findings.extend(undeployed_files_note(&changed_files, &all_inputs));
-        if let Some(tip) = &revisions.newer_base {
-            findings.extend(check_newer_base(repository, revisions, tip, &all_inputs)?);
-        }
-
-        Ok(Self {
+        let mut changes = Self {
             repository,
             revisions,
             base,
             head,
-            changed_roots,
+            units: Vec::new(),
+            values: Vec::new(),
+            missing_folders: Vec::new(),
+            findings: config_warning.into_iter().chain(path_warning).collect(),
+        };
+        let roots = changes.base.roots.keys().chain(changes.head.roots.keys());
+        let mut all_inputs = BTreeSet::new();
+        for path in roots.cloned().collect::<BTreeSet<RepoPath>>() {
+            all_inputs.extend(changes.add_root(&path, &changed_files)?);
+        }
+
+        let Self {
+            base,
+            head,
             findings,
-        })
+            ..
+        } = &mut changes;
+        findings.extend(undeployed_files_note(&changed_files, &all_inputs));
+
+        if let Some(tip) = &revisions.newer_base {
+            let owners = head.roots.values().flat_map(Root::owners);
+            all_inputs.extend(owners.map(|owner| owner.file.clone()));
+            findings.extend(check_newer_base(repository, revisions, tip, &all_inputs)?);
+        }
+
+        Ok(changes)
+    }
+
+    /// Adds a unit for each owner with which the root at `path` changes. Returns the files that the
+    /// root's builds read.
+    fn add_root(
+        &mut self,
+        path: &RepoPath,
+        changed_files: &BTreeSet<RepoPath>,
+    ) -> anyhow::Result<BTreeSet<RepoPath>> {
+        let Self { base, head, .. } = &*self;
+        // If the files that a root reads are unknown, assume that it reads only its own folder.
+        let (mut inputs, error) = match (base.inputs(path), head.inputs(path)) {
+            (Ok(old), Ok(new)) => (old.union(new).cloned().collect(), None),
+            (Err(error), _) | (_, Err(error)) => (BTreeSet::from([path.clone()]), Some(error)),
+        };
+        let is_root_touched = is_touched(&inputs, changed_files);
+        let RootOwners { pairs, stranded } = RootOwners::pair(path, base, head);
+
+        let mut units = Vec::new();
+        for unit in list_units(path, &pairs, base, head) {
+            let added_inputs = unit.list_added_inputs(base, head)?;
+            // The root is new or gone, or its owner or list of manifests differs.
+            let has_changed_definition = unit.before != unit.after;
+            if is_root_touched || has_changed_definition || is_touched(&added_inputs, changed_files)
+            {
+                units.push(unit);
+            }
+            inputs.extend(added_inputs);
+        }
+
+        let mut findings = Vec::from_iter(check_artifact(path, base, head));
+        if !units.is_empty() {
+            findings.extend(check_owner_pairs(path, &pairs, |owner| {
+                find_new_root(owner, &base.roots, &head.roots)
+            }));
+        } else if let Some(error) = error {
+            findings.push(unknown_inputs_warning(path, error));
+        }
+
+        let mut missing_folders = Vec::new();
+        for (owner, unlocated) in stranded {
+            let name = &owner.display_name;
+            if let Some(doubt) = &unlocated.doubt {
+                let message =
+                    format!("what `{name}` deploys instead of `{path}` is not known: {doubt}");
+                findings.push(Finding::warn(ids::ROOT_UNSURE, message));
+            } else {
+                let message = format!(
+                    "`{name}` applies `{}`, which does not exist",
+                    unlocated.path
+                );
+                let hint = format!("correct the path in {}, or remove that object", owner.file);
+                missing_folders.push((path.clone(), refused(message).hint(hint).into()));
+            }
+        }
+
+        self.units.extend(units);
+        self.findings.extend(findings);
+        self.missing_folders.extend(missing_folders);
+        Ok(inputs)
     }
 
     /// Returns the reads that can start before the roots are built: their Flux or Argo CD objects,
@@ -122,11 +175,8 @@ impl<'a> DiscoveredChanges<'a> {
     pub(super) fn prefetch(&self, previews_all_roots: bool) -> Prefetch {
         let mut prefetch = Prefetch::default();
         if previews_all_roots {
-            for owner in self
-                .changed_roots
-                .iter()
-                .filter_map(|path| self.find_root(path)?.owner.as_ref())
-            {
+            let deployed = (self.units.iter()).filter(|unit| unit.certainty == Certainty::Deployed);
+            for owner in deployed.filter_map(|unit| unit.root()?.owner.as_ref()) {
                 // Nothing is built yet, so pass a placeholder. The owner's manifest is enough to
                 // name the objects to read.
                 let empty_root = RootChange {
@@ -145,9 +195,8 @@ impl<'a> DiscoveredChanges<'a> {
             }
         }
 
-        if self.head.mentions_cluster_kind(&self.changed_roots)
-            || self.base.mentions_cluster_kind(&self.changed_roots)
-        {
+        let paths = self.units.iter().map(|unit| &unit.path).collect();
+        if self.head.mentions_cluster_kind(&paths) || self.base.mentions_cluster_kind(&paths) {
             prefetch.api_versions.push(format!("{PXC_GROUP}/v1"));
         }
 
@@ -161,23 +210,22 @@ impl<'a> DiscoveredChanges<'a> {
             revisions,
             base,
             head,
-            changed_roots,
+            units,
             ..
         } = &self;
 
         // The revisions may have different versions of kustomize. The notes name that of the head.
         let base_builder = builder.fork();
         let (base_results, head_results) = parallel::join(
-            || base.build(changed_roots, &base_builder),
-            || head.build(changed_roots, builder),
+            || base.build(units.iter().map(|unit| unit.before.as_ref()), &base_builder),
+            || head.build(units.iter().map(|unit| unit.after.as_ref()), builder),
         );
         builder.add_usage(&base_builder);
 
         let mut changes = BuiltChanges::default();
-        for (path, results) in changed_roots
-            .iter()
-            .zip(base_results?.into_iter().zip(head_results?))
-        {
+        let mut broken_roots = BTreeSet::new();
+        for (unit, results) in (units.iter()).zip(base_results?.into_iter().zip(head_results?)) {
+            let path = &unit.path;
             match results {
                 (Ok(before), Ok(after)) => {
                     let releases = ReleaseChange::pair(predict(&before), predict(&after));
@@ -189,61 +237,39 @@ impl<'a> DiscoveredChanges<'a> {
                         in_base: base.has_folder(path),
                         in_head: head.has_folder(path),
                     };
-                    changes
-                        .findings
-                        .extend(compare_owners(path, &base.roots, &head.roots));
+                    changes.add(unit, built, releases);
 
-                    changes.changed.extend(ChangedRoot::per_owner(
-                        base.roots.get(path),
-                        head.roots.get(path),
-                        &built,
-                        &releases,
-                    ));
+                    let old_owner = unit.before.as_ref().and_then(|root| root.owner.as_ref());
+                    let marks =
+                        old_owner.and_then(|owner| SiteMarks::find(&base.deployers, path, owner));
+                    changes.site_marks.extend(marks);
+                }
+                (_, Err(error)) | (Err(error), _) if unit.certainty == Certainty::Unowned => {
+                    changes.add_unknown_effect(path, &error);
                 }
                 (_, Err(error)) => {
                     // An external failure, such as a timeout, says nothing about the files.
                     let tree = repository.tree(&revisions.head.commit)?;
-                    let is_unsupported = (head.roots.get(path))
+                    let is_unsupported = (unit.after.as_ref())
                         .is_some_and(|root| builder.lacks_feature(&tree, path, root.restrictor));
-                    let is_broken = kind_of(&error) != FailureKind::External && !is_unsupported;
-                    changes.broken_root_count += usize::from(is_broken);
+                    if kind_of(&error) != FailureKind::External && !is_unsupported {
+                        broken_roots.insert(path);
+                    }
                     changes.add_build_error(path, &error);
                 }
                 (Err(error), Ok(_)) => changes.add_build_error(path, &error),
             }
         }
 
+        for (path, error) in &self.missing_folders {
+            broken_roots.insert(path);
+            changes.add_build_error(path, error);
+        }
+
+        changes.broken_root_count = broken_roots.len();
+        changes.git_only.extend(self.values);
         changes.findings.extend(self.findings);
         Ok(changes)
-    }
-
-    fn find_root(&self, path: &RepoPath) -> Option<&Root> {
-        self.head
-            .roots
-            .get(path)
-            .or_else(|| self.base.roots.get(path))
-    }
-}
-
-impl BuiltChanges {
-    fn add_build_error(&mut self, path: &RepoPath, error: &anyhow::Error) {
-        let reason = error_messages(error).join(": ");
-        let hint = hint_of(error).cloned();
-
-        let finding = Finding::warn(
-            ids::ROOT_UNBUILT,
-            format!("`{path}` is not previewed: {reason}"),
-        );
-        self.findings.push(Finding {
-            hint: hint.clone(),
-            ..finding
-        });
-
-        self.failure.get_or_insert(Failure {
-            kind: kind_of(error),
-            message: format!("`{path}` could not be built: {reason}"),
-            hint,
-        });
     }
 }
 
@@ -284,6 +310,19 @@ fn read_head_config(
 
     let allows_outside_files = config.load_restrictor == Some(LoadRestrictor::None);
     Ok((allows_outside_files.then_some(Restrictor::None), warning))
+}
+
+/// Warns if the change makes a root read a file that its `ArtifactGenerator` does not copy.
+fn check_artifact(path: &RepoPath, base: &Side, head: &Side) -> Option<Finding> {
+    let find_uncopied = |side: &Side| {
+        let inputs = side.inputs(path).ok()?;
+        side.deployers.find_uncopied(path, inputs).cloned()
+    };
+    let file = find_uncopied(head).filter(|_| find_uncopied(base).is_none())?;
+
+    let message = format!("Flux may fail to build `{path}`: its artifact does not have `{file}`");
+    let hint = "add that folder to `copy` of the ArtifactGenerator";
+    Some(Finding::warn(ids::ROOT_UNSURE, message).hint(hint))
 }
 
 fn unknown_inputs_warning(path: &RepoPath, error: &anyhow::Error) -> Finding {

@@ -20,7 +20,9 @@ use crate::model::finding::{Finding, ids};
 use crate::model::live::{ErrorReason, LiveData, ReadResult, RequestError, ResourceScope};
 use crate::model::object::{Object, ObjectId, PXC_GROUP};
 use crate::parallel;
-use crate::preview::changed_roots::{ChangedRoot, remove_roots_of_other_clusters};
+use crate::preview::changed_roots::{
+    ChangedRoot, SiteMarks, name_shared_root, remove_roots_of_other_sites,
+};
 use crate::preview::restore::PendingRestore;
 use crate::preview::schema::{KindSchema, spelling};
 use crate::preview::{
@@ -71,6 +73,7 @@ impl LiveReader {
     pub(super) fn preview_roots(
         &mut self,
         mut changed: Vec<ChangedRoot>,
+        site_marks: &[SiteMarks],
         merge_target: MergeTarget,
         restore_reader: RestoreReader<'_>,
     ) -> anyhow::Result<(Vec<RootPreview>, Vec<Finding>)> {
@@ -81,11 +84,16 @@ impl LiveReader {
         let controller_ids = changed
             .iter()
             .flat_map(|change| self.controller_ids(change))
+            .chain(site_marks.iter().flat_map(SiteMarks::objects_to_read))
             .collect();
         self.read_missing_objects(controller_ids);
 
-        let mut findings =
-            remove_roots_of_other_clusters(&mut changed, &self.live, &self.source.describe())?;
+        let mut findings = remove_roots_of_other_sites(
+            &mut changed,
+            site_marks,
+            &self.live,
+            &self.source.describe(),
+        )?;
 
         let options = PreviewOptions {
             secrets: secret_reading(self.options.secrets)?,
@@ -141,6 +149,7 @@ impl LiveReader {
         let crds = document.map(Crds::from_openapi).unwrap_or_default();
         for (root, change) in roots.iter_mut().zip(&changed) {
             preview::add_release_previews(root, &change.releases, &live, &shared);
+            root.findings.extend(name_shared_root(change, &changed));
             root.findings
                 .extend(self.check_spelling(change, restore_reader.head, &crds));
         }
@@ -406,6 +415,7 @@ fn root_controller(
 
     preview::find_controller(&owners, live, &changed.built, forced)
         .with_git_owners(owner_in_base, owner_in_head)
+        .with_built_owners(changed.owner_before.as_ref(), owner_in_head)
 }
 
 fn may_read(id: &ObjectId, options: &LiveOptions) -> bool {

@@ -4,6 +4,7 @@
 //! builds both versions, and reads the live objects. [`crate::preview`] then computes the
 //! prediction.
 
+mod built;
 mod changes;
 mod live_files;
 mod live_reader;
@@ -14,6 +15,7 @@ mod revisions;
 mod side;
 mod sites;
 mod source;
+mod units;
 
 #[expect(deprecated, reason = "this is the released path")]
 pub use crate::compat::preview as run;
@@ -26,13 +28,15 @@ use crate::failure::Failure;
 use crate::fleet::Fleet;
 use crate::git::{Base, BaseBranch};
 use crate::model::config::Config;
+use crate::model::finding::Finding;
 use crate::preview::MergeTarget;
 use crate::preview::changed_roots::select_clusters;
 use crate::report::{NamedCommit, PreviewReport, PreviewSummary};
 use crate::state::Workspace;
 use crate::state::config::config_or_warning;
 use crate::workflow::shared::root_contexts;
-use changes::{BuiltChanges, DiscoveredChanges};
+use built::BuiltChanges;
+use changes::DiscoveredChanges;
 use live_reader::LiveReader;
 use restores::RestoreReader;
 use revisions::resolve_revisions;
@@ -95,6 +99,8 @@ pub(crate) fn execute(
     });
     let BuiltChanges {
         mut changed,
+        git_only,
+        site_marks,
         helm_clusters,
         mut findings,
         failure: build_failure,
@@ -128,6 +134,7 @@ pub(crate) fn execute(
     let head = workspace.deployment(&revisions.head);
     let previewer = SitePreviewer::new(
         &fleet,
+        &site_marks,
         MergeTarget {
             branch,
             is_default,
@@ -140,7 +147,8 @@ pub(crate) fn execute(
         },
     );
 
-    let previews = if let Some(thread) = reader_thread {
+    let unplaced = previewer.preview_in_git(&request.live, git_only)?;
+    let mut previews = if let Some(thread) = reader_thread {
         let reader = thread
             .join()
             .unwrap_or_else(|panic| std::panic::resume_unwind(panic))?;
@@ -150,14 +158,11 @@ pub(crate) fn execute(
         previewer.preview_configured_sites(&request.live, groups)?
     };
 
+    previews.roots.extend(unplaced);
+
     let failure = previews.failure.or(build_failure);
     findings.extend(previews.findings);
-    for finding in &mut findings {
-        finding.hint = finding
-            .hint
-            .take()
-            .map(|hint| request.repository.apply_to_hint(hint));
-    }
+    complete_hints(&mut findings, request);
 
     let report = PreviewReport {
         base: named_commit(&revisions.base),
@@ -177,6 +182,14 @@ pub(crate) fn execute(
         failure,
         notes: builder.notes(),
     })
+}
+
+/// Makes the suggested commands use the repository of the request.
+fn complete_hints(findings: &mut [Finding], request: &PreviewRequest) {
+    for finding in findings {
+        let hint = finding.hint.take();
+        finding.hint = hint.map(|hint| request.repository.apply_to_hint(hint));
+    }
 }
 
 fn named_commit(revision: &Base) -> NamedCommit {

@@ -11,9 +11,9 @@ use memchr::memmem;
 
 use crate::builder::{BuildOutput, Builder};
 use crate::discovery::kustomization::find_in_folder;
-use crate::discovery::{self, Root};
+use crate::discovery::{self, BuildSettings, Deployers, Root, SiteOwner, UnownedFile};
 use crate::git::Tree;
-use crate::kustomize::files::Files as _;
+use crate::kustomize::files::{Entry, Files as _};
 use crate::kustomize::restrict::Restrictor;
 use crate::model::cluster::Cluster;
 use crate::model::object::{Object, PXC_KIND};
@@ -55,7 +55,10 @@ impl RootBuild {
 /// The base or the head of a preview.
 pub(super) struct Side {
     deployment: Arc<Deployment>,
+    pub(super) deployers: Deployers,
     pub(super) roots: BTreeMap<RepoPath, Root>,
+    /// The load restrictor that the user or `leeward.yaml` has chosen.
+    restrictor: Option<Restrictor>,
     inputs: BTreeMap<RepoPath, RootInputs>,
     /// Every file in the revision, sorted bytewise as in Git.
     files: Vec<String>,
@@ -71,7 +74,11 @@ impl Side {
         let tree = deployment.tree()?;
         let mut roots = BTreeMap::new();
         let mut inputs = BTreeMap::new();
-        for mut root in deployment.deployed_roots()?.iter().cloned() {
+        let mut deployers = deployment.deployers()?.clone();
+        for mut root in std::mem::take(&mut deployers.roots) {
+            if deployers.is_dormant(&root.path) {
+                continue;
+            }
             root.restrictor = restrictor.unwrap_or(root.restrictor);
             inputs.insert(root.path.clone(), find_inputs(&tree, &root));
             roots.insert(root.path.clone(), root);
@@ -84,11 +91,20 @@ impl Side {
             .collect();
         Ok(Self {
             deployment,
+            deployers,
             roots,
+            restrictor,
             inputs,
             files,
             converted_folders: BTreeSet::new(),
         })
+    }
+
+    /// Removes the roots whose owners the other revision shows to be left out of their site.
+    pub(super) fn align_dormant_roots(&mut self, other: &Self) {
+        let is_kept = |path: &RepoPath| !self.deployers.is_dormant_in(path, &other.deployers);
+        self.roots.retain(|path, _| is_kept(path));
+        self.inputs.retain(|path, _| is_kept(path));
     }
 
     /// Makes the plain folders of this revision comparable with the roots of the other one.
@@ -199,8 +215,83 @@ impl Side {
         self.inputs.get(path).map_or(Ok(&NO_INPUTS), Result::as_ref)
     }
 
+    /// Returns the files that the settings of the root's owner add to its build.
+    pub(super) fn list_added_inputs(&self, root: &Root) -> anyhow::Result<BTreeSet<RepoPath>> {
+        let tree = self.deployment.tree()?;
+        // The build reports a file of overrides that is invalid, so the whole folder counts.
+        Ok(BuildSettings::of_root(&tree, root).map_or_else(
+            |_| BTreeSet::from([root.path.clone()]),
+            |settings| settings.list_inputs(&tree),
+        ))
+    }
+
+    /// Returns the owners of the root at `path` on each site.
+    pub(super) fn owners(&self, path: &RepoPath) -> Vec<&SiteOwner> {
+        let Some(root) = self.roots.get(path) else {
+            return Vec::new();
+        };
+        // `absorb_nested_roots` may have removed an owner.
+        let is_kept = |entry: &&SiteOwner| {
+            entry.doubt.is_some() || root.owners().any(|owner| *owner == entry.owner)
+        };
+        self.deployers.owners(path).iter().filter(is_kept).collect()
+    }
+
+    /// Returns the content of a file, or `None` if this revision lacks it.
+    pub(super) fn read_file(&self, file: &RepoPath) -> anyhow::Result<Option<Vec<u8>>> {
+        if !self.has_file(file) {
+            return Ok(None);
+        }
+        let bytes = discovery::read_build_input(&self.deployment.tree()?, file)?;
+        Ok(Some(bytes.to_vec()))
+    }
+
+    fn has_file(&self, file: &RepoPath) -> bool {
+        let found = self
+            .files
+            .binary_search_by(|path| path.as_str().cmp(file.as_str()));
+        found.is_ok()
+    }
+
+    /// Returns how a file that no root reads may be deployed in this revision.
+    pub(super) fn classify_unowned(&self, file: &RepoPath) -> anyhow::Result<Option<UnownedFile>> {
+        if !self.has_file(file) {
+            return Ok(None);
+        }
+        let readers = self.deployment.readers()?.find_readers([file]);
+        (self.deployers).classify_unowned(&self.deployment.tree()?, file, &readers)
+    }
+
+    /// Returns a root without an owner for a kustomization or a single manifest, if this revision
+    /// has `source`.
+    pub(super) fn unowned_root(&self, source: &RepoPath) -> anyhow::Result<Option<Root>> {
+        let tree = self.deployment.tree()?;
+        // Whoever applies the folder may let it read outside files.
+        let unowned = Root {
+            restrictor: self.restrictor.unwrap_or(Restrictor::None),
+            ..Root::default()
+        };
+
+        Ok(match tree.entry(source.as_str())? {
+            None => None,
+            Some(Entry::Folder) => find_in_folder(&tree, source)
+                .ok()
+                .flatten()
+                .map(|file| Root {
+                    path: source.clone(),
+                    kustomization: Some(file),
+                    ..unowned
+                }),
+            Some(_) => Some(Root {
+                path: source.parent(),
+                manifests: vec![source.clone()],
+                ..unowned
+            }),
+        })
+    }
+
     /// Returns whether an input of the roots at `paths` contains the word `PerconaXtraDBCluster`.
-    pub(super) fn mentions_cluster_kind(&self, paths: &[RepoPath]) -> bool {
+    pub(super) fn mentions_cluster_kind(&self, paths: &BTreeSet<&RepoPath>) -> bool {
         let Ok(tree) = self.deployment.tree() else {
             return false;
         };
@@ -216,20 +307,18 @@ impl Side {
             .any(mentions_kind)
     }
 
-    /// Returns one build result for each path. A root that is missing from this revision has no
-    /// objects.
+    /// Returns one build result for each root. One that is missing from this revision has no objects.
     ///
     /// # Errors
     /// Fails when the revision cannot be read any more.
-    pub(super) fn build(
+    pub(super) fn build<'a>(
         &self,
-
-        paths: &[RepoPath],
+        roots: impl Iterator<Item = Option<&'a Root>>,
         builder: &Builder,
     ) -> anyhow::Result<Vec<anyhow::Result<RootBuild>>> {
         let tree = self.deployment.tree()?;
-        let build_root = |path: &RepoPath| match self.roots.get(path) {
-            Some(root) if self.converted_folders.contains(path) => {
+        let build_root = |root: Option<&Root>| match root {
+            Some(root) if self.converted_folders.contains(&root.path) => {
                 let root = &root.without_restores(&tree);
                 let manifests = [&root.manifests[..], &root.possible_manifests[..]].concat();
                 RootBuild::new(
@@ -241,14 +330,12 @@ impl Side {
             None => Ok(RootBuild::default()),
         };
 
-        Ok(paths.iter().map(build_root).collect())
+        Ok(roots.map(build_root).collect())
     }
 }
 
-/// Returns the files that the root's build reads, and those that declare its Flux or Argo CD
-/// objects.
+/// Returns the files that the root's build reads without the settings of an owner.
 fn find_inputs(tree: &Tree<'_>, root: &Root) -> RootInputs {
-    let owners = root.owners().map(|owner| owner.file.clone());
     let files = match &root.kustomization {
         Some(_) => discovery::list_local_inputs(tree, &root.path)?,
         None => root.manifests.iter().cloned().collect(),
@@ -257,9 +344,5 @@ fn find_inputs(tree: &Tree<'_>, root: &Root) -> RootInputs {
         let edited = release.location.file.iter().map(|file| &file.path);
         edited.chain(&release.other_layers.files).cloned()
     });
-    Ok(files
-        .into_iter()
-        .chain(owners)
-        .chain(values_files)
-        .collect())
+    Ok(files.into_iter().chain(values_files).collect())
 }

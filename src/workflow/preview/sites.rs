@@ -13,7 +13,7 @@ use crate::fleet::{Fleet, IdentityMismatch};
 use crate::model::cluster::ClusterId;
 use crate::model::finding::{Finding, ids};
 use crate::model::path::RepoPath;
-use crate::preview::changed_roots::ChangedRoot;
+use crate::preview::changed_roots::{ChangedRoot, SiteMarks};
 use crate::preview::{MergeTarget, RootPreview};
 use crate::state::sites;
 use crate::suggestion::{Flag, Hint, placeholder};
@@ -36,6 +36,7 @@ pub(super) struct SitePreviewer<'a> {
     /// All database clusters in Git, with their configured contexts.
     fleet: &'a Fleet,
     clusters_by_root: BTreeMap<&'a RepoPath, Vec<&'a ClusterId>>,
+    site_marks: &'a [SiteMarks],
     merge_target: MergeTarget,
     restore_reader: RestoreReader<'a>,
     previews: SitePreviews,
@@ -44,6 +45,7 @@ pub(super) struct SitePreviewer<'a> {
 impl<'a> SitePreviewer<'a> {
     pub(super) fn new(
         fleet: &'a Fleet,
+        site_marks: &'a [SiteMarks],
         merge_target: MergeTarget,
         restore_reader: RestoreReader<'a>,
     ) -> Self {
@@ -55,10 +57,31 @@ impl<'a> SitePreviewer<'a> {
         Self {
             fleet,
             clusters_by_root,
+            site_marks,
             merge_target,
             restore_reader,
             previews: SitePreviews::default(),
         }
+    }
+
+    /// Returns the differences in Git of the roots whose site is not known.
+    pub(super) fn preview_in_git(
+        &self,
+        options: &LiveOptions,
+        changed: Vec<ChangedRoot>,
+    ) -> anyhow::Result<Vec<RootPreview>> {
+        if changed.is_empty() {
+            return Ok(Vec::new());
+        }
+
+        let mut options = options.clone();
+        options.is_git_only = true;
+        let mut reader = LiveReader::open(options, Prefetch::default())?;
+        let merge_target = self.merge_target.clone();
+        let (mut roots, _) =
+            reader.preview_roots(changed, &[], merge_target, self.restore_reader)?;
+        roots.iter_mut().for_each(RootPreview::keep_git_changes);
+        Ok(roots)
     }
 
     /// Previews the roots that belong to one source of live objects, and warns about the others.
@@ -127,8 +150,12 @@ impl<'a> SitePreviewer<'a> {
     ) -> anyhow::Result<()> {
         reader.source.restart_timeout();
         let changed = self.keep_roots_of_site(&reader.source, changed)?;
-        let (mut roots, findings) =
-            reader.preview_roots(changed, self.merge_target.clone(), self.restore_reader)?;
+        let (mut roots, findings) = reader.preview_roots(
+            changed,
+            self.site_marks,
+            self.merge_target.clone(),
+            self.restore_reader,
+        )?;
         for root in &mut roots {
             match &reader.source {
                 LiveSource::Cluster(client) => root.context = client.context().map(str::to_owned),

@@ -155,7 +155,7 @@ fn scope_in_files(files: &LiveFiles, id: &ObjectId) -> ResourceScope {
 }
 
 /// A kind is namespaced unless it is known to be cluster-scoped.
-fn assumed_scope(id: &ObjectId) -> ResourceScope {
+pub(super) fn assumed_scope(id: &ObjectId) -> ResourceScope {
     if Gvk::new(&id.api_version(), &id.kind).is_cluster_scoped() {
         ResourceScope::Cluster
     } else {

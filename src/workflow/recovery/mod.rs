@@ -67,6 +67,7 @@ use evidence::site::check_sites;
 use inputs::{collect_subjects, planner_request};
 use overlay::editor::RebuiltCluster;
 use overlay::ineffective::IneffectiveOverlays;
+use overlay::owner_override::OwnerOverride;
 use overlay::prove_overlays;
 use plain_folder::cleanup::remove_created_kustomizations;
 use plain_folder::describe_conversions;
@@ -276,8 +277,9 @@ fn plan_stage(
     findings.extend(state.findings.iter().cloned());
     let mut neighbours = Neighbours::default();
     let mut proven = None;
-    if !plan.is_refused() {
-        let mut proof = prove_plan(&state, &tree, &without_incident, &mut plan)?;
+    if !plan.is_refused()
+        && let Some(mut proof) = prove_or_refuse(&state, &tree, &without_incident, &mut plan)?
+    {
         findings.extend(prove_with_charts(&state, &plan, &proof.changes.changes)?);
         new_key::add_files(&state, deployment, &incident, key, &mut proof.changes)?;
         findings.extend(proof.findings);
@@ -356,6 +358,23 @@ struct PlanProof {
     changes: ProvenChanges,
     neighbours: Neighbours,
     findings: Vec<Finding>,
+}
+
+/// Like [`prove_plan`], but refuses the clusters whose owner would undo the overlay, and then
+/// returns `None`.
+fn prove_or_refuse(
+    state: &PlanContext,
+    tree: &Tree<'_>,
+    without_incident: &BaseWithoutIncident,
+    plan: &mut Plan,
+) -> anyhow::Result<Option<PlanProof>> {
+    match prove_plan(state, tree, without_incident, plan) {
+        Ok(proof) => Ok(Some(proof)),
+        Err(error) => {
+            error.downcast::<OwnerOverride>()?.refuse(plan);
+            Ok(None)
+        }
+    }
 }
 
 /// Proves that the plan changes its clusters as intended, and no others.

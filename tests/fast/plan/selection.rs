@@ -96,7 +96,7 @@ fn a_refusal_of_one_cluster_suggests_a_command_for_the_others() {
         "  prune: true\n  \
         patches:\n  \
         - patch: |\n      \
-        - {op: replace, path: /spec/backup/allowParallel, value: true}\n    \
+        - {op: replace, path: /spec/backup/pitr/enabled, value: true}\n    \
         target: {kind: PerconaXtraDBCluster}\n",
     );
 

@@ -343,6 +343,8 @@ fn moving_a_root_and_updating_its_flux_path_deletes_nothing() {
     let expected = vec![
         ("clusters/prod-a/db", "change"),
         ("clusters/prod-a/pxc", "unchanged"),
+        // Nothing in Git applies the Kustomization itself.
+        ("flux", "cannot-tell"),
     ];
     assert_eq!((run.code, actions), (FOUND, expected), "{}", run.stdout);
     assert_eq!(report["findings"][0]["id"], "owner-moves", "{}", run.stdout);

@@ -136,7 +136,7 @@ fn a_buffer_can_be_retargeted_only_after_its_merge() {
     let retarget = ["propose", "--incident", "minio-a-1122", "--to", "minio-b"];
     assert_error_ends_with(
         &repo.leeward(&retarget),
-        "\nhint: leeward plan --storage minio-a --to minio-b\n",
+        "\nhint: leeward plan --to minio-b --storage minio-a\n",
     );
 
     repo.fast_forward("leeward/minio-a-1122/protect");

@@ -1,5 +1,6 @@
 //! Further tests of `leeward preview`.
 
+mod owners;
 mod restore_controllers;
 mod restores;
 mod variables;

@@ -76,8 +76,9 @@ fn a_target_keeps_a_domain_that_a_secret_has_too() {
 fn an_address_from_a_patch_of_flux_is_hidden() {
     let case = Case::start("flux-patch", "prod");
 
-    case.run("check --context prod --details", "***", &["hidden-corp"]);
-    case.run(DIAGNOSE, "***", &["hidden-corp"]);
+    let in_git = "s3.${SECRET_DOMAIN}";
+    case.run("check --context prod --details", in_git, &["hidden-corp"]);
+    case.run(DIAGNOSE, in_git, &["hidden-corp"]);
 }
 
 #[test_with::path(../shared/data/masks)]

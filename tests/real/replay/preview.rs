@@ -2,7 +2,8 @@
 
 use std::path::Path;
 
-use serde::Deserialize;
+use serde::de::Error as _;
+use serde::{Deserialize, Deserializer};
 use serde_json::Value;
 
 use super::commits::Commit;
@@ -33,6 +34,7 @@ pub(super) struct Root {
 
 #[derive(Deserialize)]
 pub(super) struct ShownObject {
+    #[serde(deserialize_with = "read_id")]
     pub(super) id: ObjectId,
     pub(super) action: String,
     pub(super) basis: String,
@@ -53,6 +55,15 @@ pub(super) struct Finding {
     pub(super) id: String,
     pub(super) level: String,
     pub(super) fact: String,
+}
+
+/// leeward writes a missing namespace as null.
+fn read_id<'de, D: Deserializer<'de>>(deserializer: D) -> Result<ObjectId, D::Error> {
+    let mut id = Value::deserialize(deserializer)?;
+    if id["namespace"].is_null() {
+        id["namespace"] = "".into();
+    }
+    serde_json::from_value(id).map_err(D::Error::custom)
 }
 
 impl Root {

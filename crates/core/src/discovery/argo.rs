@@ -1,28 +1,18 @@
-//! Reads Argo CD `Application` objects: which folders they deploy, and how they change the built
-//! objects.
+//! Reads Argo CD `Application` objects: which folders they deploy, and which fields they
+//! ignore.
 
 use serde_json::Value;
 
 use super::deploy_source::DeploySource;
-use super::documents::{component_entries, is_non_empty};
+use super::documents::is_non_empty;
+use super::file_filter::FileFilter;
 use super::folder_sync::{ManifestScope, SyncSpec};
-use super::{Controller, Owner, Site, Transform, TransformEffect, transform_effect};
+use super::{Controller, Owner, Site, Transform, TransformEffect, ignored_fields};
 use crate::model::argo::{ARGO_GROUP, Application, argo_sources};
 use crate::model::json_fields::{indexed_entries, items, text_field};
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
 use crate::model::revision::Revision;
-
-/// Fields of `source.kustomize` that configure the build but do not change objects themselves.
-const BUILD_OPTIONS: [&str; 7] = [
-    "version",
-    "kubeVersion",
-    "apiVersions",
-    "ignoreMissingComponents",
-    "forceCommonAnnotations",
-    "forceCommonLabels",
-    "commonAnnotationsEnvsubst",
-];
 
 pub(super) fn is_application_set(value: &Value) -> bool {
     let object = Object::new(value.clone());
@@ -43,7 +33,6 @@ pub(super) fn read_sync_specs(value: &Value, file: &RepoPath) -> Vec<SyncSpec> {
         let file_selection_field = ["include", "exclude", "jsonnet"]
             .iter()
             .find(|name| directory.get(**name).is_some_and(is_non_empty));
-        let kustomize = source.get("kustomize").unwrap_or(&Value::Null);
         let is_recursive = directory.get("recurse") == Some(&Value::Bool(true));
         // With any of these `directory` settings, Argo CD ignores a kustomization in the folder.
         let forces_plain = is_recursive || file_selection_field.is_some();
@@ -59,14 +48,18 @@ pub(super) fn read_sync_specs(value: &Value, file: &RepoPath) -> Vec<SyncSpec> {
             forced_plain_by: forces_plain.then(|| format!("{field}.directory")),
             file_selection_field: file_selection_field
                 .map(|name| format!("{field}.directory.{name}")),
-            components: component_entries(kustomize, &format!("{field}.kustomize")),
-            argo_kustomize: source.get("kustomize").cloned(),
+            file_filter: FileFilter::new(directory),
             // `hierarchy` sets the site, which depends on what applies this Application.
             site: Site::default(),
             revision: Some(Revision::from_argo_target(
                 source["targetRevision"].as_str(),
             )),
             is_generated: false,
+            doubt: None,
+            obstacle: None,
+            copied_folders: Vec::new(),
+            is_dormant: false,
+            secret_files: Vec::new(),
             owner: Owner {
                 controller: Controller::ArgoCd,
                 display_name: object.id.to_string(),
@@ -135,37 +128,10 @@ pub(super) fn suspension_reason(application: Application<'_>) -> Option<String> 
     }
 }
 
-/// Returns the settings that change the built objects or keep fields from being synced. Components
-/// are read separately. `source_field` is the field path of `source`, such as `spec.sources[0]`.
+/// Returns the settings whose effect no build shows: a plugin, and the rules that keep fields from
+/// being synced. `source_field` is the field path of `source`, such as `spec.sources[0]`.
 fn read_transforms(spec: &Value, source_field: &str, source: &Value) -> Vec<Transform> {
-    let kustomize = source.get("kustomize").unwrap_or(&Value::Null);
-    let prefix = format!("{source_field}.kustomize");
-    let mut transforms: Vec<Transform> = indexed_entries(kustomize, &prefix, "patches")
-        .into_iter()
-        .filter(|(_, entry)| !transform_effect::is_unrelated_patch(entry))
-        .map(|(field, entry)| Transform {
-            field,
-            effect: transform_effect::patch_entry_effect(entry),
-        })
-        .collect();
-
-    for (name, value) in kustomize.as_object().into_iter().flatten() {
-        let effect = match name.as_str() {
-            "namePrefix" | "nameSuffix" => TransformEffect::Names,
-            // Patches are handled above. `images` and `replicas` change only workloads.
-            "patches" | "components" | "images" | "replicas" => continue,
-            name if BUILD_OPTIONS.contains(&name) => continue,
-            _ => TransformEffect::Other,
-        };
-
-        if is_non_empty(value) {
-            transforms.push(Transform {
-                field: format!("{prefix}.{name}"),
-                effect,
-            });
-        }
-    }
-
+    let mut transforms = Vec::new();
     if source.get("plugin").is_some() {
         transforms.push(Transform {
             field: format!("{source_field}.plugin"),
@@ -174,13 +140,13 @@ fn read_transforms(spec: &Value, source_field: &str, source: &Value) -> Vec<Tran
     }
 
     for (field, entry) in indexed_entries(spec, "spec", "ignoreDifferences") {
-        if !transform_effect::may_select_cluster(entry) {
+        if !ignored_fields::may_select_cluster(entry) {
             continue;
         }
         // In Argo CD, the entry is also its own selector: it has `group` and `kind`.
         transforms.push(Transform {
             field,
-            effect: transform_effect::ignored_fields_effect(entry, Some(entry)),
+            effect: ignored_fields::ignored_fields_effect(entry, Some(entry)),
         });
     }
 

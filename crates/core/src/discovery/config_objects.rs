@@ -5,10 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
 use regex::Regex;
+use serde_json::json;
 
 use super::documents;
+use super::kustomization::Kustomization;
 use super::rendering::read_text;
 use super::scan::{TreeScan, mentions_config_kind};
+use crate::model::json_fields::items;
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
 
@@ -28,6 +31,16 @@ pub(super) struct ConfigReference<'a> {
     /// The top-level file or kustomization through which `file` is applied. Breaks ties between
     /// equally near objects.
     pub(super) entry_point: &'a RepoPath,
+}
+
+impl ConfigReference<'_> {
+    /// A missing namespace on either side matches any namespace.
+    pub(super) fn matches(&self, object: &Object) -> bool {
+        let namespaces = object.id.namespace.as_deref().zip(self.namespace);
+        object.id.kind == self.kind
+            && object.id.name == self.name
+            && namespaces.is_none_or(|(actual, wanted)| actual == wanted)
+    }
 }
 
 /// The objects with the same name, each with its file.
@@ -66,11 +79,7 @@ impl<'a> ConfigObjects<'a> {
             .get(reference.name)
             .into_iter()
             .flatten()
-            .filter(|(_, object)| {
-                let namespaces = object.id.namespace.as_deref().zip(reference.namespace);
-                object.id.kind == reference.kind
-                    && namespaces.is_none_or(|(actual, wanted)| actual == wanted)
-            });
+            .filter(|(_, object)| reference.matches(object));
 
         // Compare by the folders shared with the referring file, then with the entry point.
         let nearness = |file: &RepoPath| {
@@ -85,6 +94,28 @@ impl<'a> ConfigObjects<'a> {
         let is_tie = nearest.next().is_some();
 
         Ok(if is_tie { None } else { first })
+    }
+
+    /// Returns each `ConfigMap` with this name, with its file. One that a kustomization generates
+    /// has only its name, because its data takes a build.
+    pub(super) fn list_config_maps(&mut self, name: &str) -> anyhow::Result<Matches> {
+        self.load(name)?;
+        let mut found = self.by_name.get(name).cloned().unwrap_or_default();
+        found.retain(|(_, object)| object.id.kind == "ConfigMap");
+
+        let kustomizations = self.scan.kustomizations.iter();
+        for file in kustomizations.filter(|file| file.text.contains(name)) {
+            let Ok(kustomization) = Kustomization::read(&file.text) else {
+                continue;
+            };
+            let generators = kustomization.field("configMapGenerator").map(items);
+            if (generators.into_iter().flatten()).any(|generator| generator["name"] == name) {
+                let stub =
+                    json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name}});
+                found.push((file.path.clone(), Object::new(stub)));
+            }
+        }
+        Ok(found)
     }
 
     /// Parses the files that mention a name.

@@ -73,6 +73,14 @@ impl DeploySource {
         object.id.group == SOURCE_GROUP && object.id.kind == "GitRepository"
     }
 
+    /// Returns whether the source is a Flux object other than a `GitRepository`.
+    pub(super) fn is_artifact(&self) -> bool {
+        matches!(
+            &self.reference,
+            SourceReference::Flux { kind: Some(kind), .. } if kind != "GitRepository"
+        )
+    }
+
     /// Records the URL of `object` if this source refers to it.
     pub(super) fn add_url_from(&mut self, object: &Object) {
         if self.refers_to(object) {
@@ -194,6 +202,13 @@ impl ThisRepository {
         // `flux bootstrap` points its source at the repository that holds the Flux objects.
         let is_bootstrap_without_url = source.is_bootstrap() && source.repositories.is_empty();
         is_unspecified || is_bootstrap_without_url || source.is_one_of(&self.addresses)
+    }
+
+    /// Returns whether an Argo CD `repoURL` may be this repository.
+    pub(super) fn may_have_url(&self, url: &str) -> bool {
+        let source = DeploySource::from_argo(&serde_json::json!({"repoURL": url}));
+        // Any path other than the top folder gives the benefit of the doubt to a fork.
+        self.source_match(&source, "folder").is_some()
     }
 
     /// Matches a source, from which `path` is deployed, against this repository. Returns `None` if

@@ -9,12 +9,20 @@ use regex::Regex;
 use serde_json::Value;
 
 use crate::failure::Failure;
-use crate::model::json_fields::indexed_entries;
 pub(super) use crate::model::json_merge::merge_values;
+use crate::model::object::Object;
+use crate::model::path::RepoPath;
 use crate::model::yaml;
 
 static DOCUMENT_SEPARATOR: LazyLock<Regex> =
     LazyLock::new(|| Regex::new(r"(?m)^---(?:\s|$)").expect("the pattern is constant"));
+
+/// An object with the file that defines it.
+#[derive(Clone, PartialEq)]
+pub(super) struct FileObject {
+    pub(super) file: RepoPath,
+    pub(super) object: Object,
+}
 
 /// The result of parsing a YAML stream in which some documents may be invalid.
 pub(super) struct ParsedDocuments {
@@ -75,26 +83,6 @@ fn flatten(value: Value, objects: &mut Vec<Value>) {
         }
         value => objects.push(value),
     }
-}
-
-/// An entry of `components` in a Flux Kustomization or an Argo CD Application.
-#[derive(Clone)]
-pub(super) struct ComponentEntry {
-    /// Where the entry is, such as `spec.components[0]`.
-    pub(super) field: String,
-    /// The component's folder, relative to the deployed folder.
-    pub(super) path: String,
-}
-
-/// Returns the entries of `parent.components`. `prefix` is the field path of `parent`.
-pub(super) fn component_entries(parent: &Value, prefix: &str) -> Vec<ComponentEntry> {
-    indexed_entries(parent, prefix, "components")
-        .into_iter()
-        .filter_map(|(field, entry)| {
-            let path = entry.as_str()?.to_owned();
-            Some(ComponentEntry { field, path })
-        })
-        .collect()
 }
 
 /// Returns whether a value is neither null nor empty.

@@ -1,13 +1,12 @@
-//! Reads Flux `Kustomization` objects: which folder they deploy, and how they change the built
-//! objects.
+//! Reads Flux `Kustomization` objects: which folder they deploy, and which fields they ignore.
 
 use serde_json::Value;
 
 use super::deploy_source::DeploySource;
-use super::documents::{component_entries, is_non_empty};
+use super::file_filter::FileFilter;
 use super::folder_sync::{ManifestScope, SyncSpec};
-use super::{Controller, Owner, Site, Transform, TransformEffect, transform_effect};
-use crate::model::flux::{FLUX_GROUP, FluxObject, PATCH_FIELDS};
+use super::{Controller, Owner, Site, Transform, ignored_fields};
+use crate::model::flux::{FLUX_GROUP, FluxObject};
 use crate::model::json_fields::{indexed_entries, text_field};
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
@@ -41,58 +40,28 @@ pub(super) fn read_sync_spec(value: &Value, file: &RepoPath) -> Option<SyncSpec>
         scope: ManifestScope::FluxGenerated,
         forced_plain_by: None,
         file_selection_field: None,
-        components: component_entries(spec, "spec"),
-        argo_kustomize: None,
+        file_filter: FileFilter::default(),
         owner,
         // `hierarchy` sets the site and the revision, which depend on other objects.
         site: Site::default(),
         revision: None,
         is_generated: false,
+        doubt: None,
+        obstacle: None,
+        copied_folders: Vec::new(),
+        is_dormant: false,
+        secret_files: Vec::new(),
     })
 }
 
-/// Returns the settings that change the built objects or keep fields from being applied. Components
-/// are read separately.
+/// Returns the rules that keep fields of a cluster from being applied.
 fn read_transforms(spec: &Value) -> Vec<Transform> {
-    let mut transforms = Vec::new();
-    for name in PATCH_FIELDS {
-        for (field, entry) in indexed_entries(spec, "spec", name) {
-            if transform_effect::is_unrelated_patch(entry) {
-                continue;
-            }
-            // An entry of `patchesStrategicMerge` is the patch itself, and has no target.
-            let effect = if name == "patchesStrategicMerge" {
-                transform_effect::patch_effect(entry, None)
-            } else {
-                transform_effect::patch_entry_effect(entry)
-            };
-            transforms.push(Transform { field, effect });
-        }
-    }
-
-    for (field, entry) in indexed_entries(spec, "spec", "ignore") {
-        if !transform_effect::may_select_cluster(&entry["target"]) {
-            continue;
-        }
-        transforms.push(Transform {
+    indexed_entries(spec, "spec", "ignore")
+        .into_iter()
+        .filter(|(_, entry)| ignored_fields::may_select_cluster(&entry["target"]))
+        .map(|(field, entry)| Transform {
             field,
-            effect: transform_effect::ignored_fields_effect(entry, entry.get("target")),
-        });
-    }
-
-    let global_settings = [
-        ("namePrefix", TransformEffect::Names),
-        ("nameSuffix", TransformEffect::Names),
-        ("commonMetadata", TransformEffect::Other),
-    ];
-    for (name, effect) in global_settings {
-        if spec.get(name).is_some_and(is_non_empty) {
-            transforms.push(Transform {
-                field: format!("spec.{name}"),
-                effect,
-            });
-        }
-    }
-
-    transforms
+            effect: ignored_fields::ignored_fields_effect(entry, entry.get("target")),
+        })
+        .collect()
 }

@@ -6,11 +6,10 @@
 use std::collections::BTreeSet;
 
 use super::deploy_source::{DeploySource, SourceMatch, ThisRepository};
-use super::documents::ComponentEntry;
+use super::file_filter::FileFilter;
 use super::graph::IncludeGraph;
 use super::resolve::{PathKind, resolve};
-use super::transform_effect::component_effect;
-use super::{Owner, Site, Transform};
+use super::{BuildSettings, Owner, Site};
 use crate::failure::Failure;
 use crate::kustomize::files::Files;
 use crate::model::path::RepoPath;
@@ -39,10 +38,7 @@ pub(super) struct SyncSpec {
     pub(super) forced_plain_by: Option<String>,
     /// The field that changes which files Argo CD reads, such as `directory.include`.
     pub(super) file_selection_field: Option<String>,
-    /// The Kustomize components that the controller adds to the build.
-    pub(super) components: Vec<ComponentEntry>,
-    /// The `kustomize` options of the Argo CD source.
-    pub(super) argo_kustomize: Option<serde_json::Value>,
+    pub(super) file_filter: FileFilter,
     pub(super) owner: Owner,
     /// The Kubernetes cluster that the folder is deployed to.
     pub(super) site: Site,
@@ -50,12 +46,37 @@ pub(super) struct SyncSpec {
     pub(super) revision: Option<Revision>,
     /// Whether an `ApplicationSet` generates the owner.
     pub(super) is_generated: bool,
+    /// Why Git does not settle the name, the source or the destination of a generated owner.
+    pub(super) doubt: Option<String>,
+    /// Why the path cannot be followed into this repository.
+    pub(super) obstacle: Option<String>,
+    /// The folders that an `ArtifactGenerator` copies for the owner. Empty for other sources.
+    pub(super) copied_folders: Vec<RepoPath>,
+    /// Whether the owner's file is in a deployed folder whose kustomizations leave it out.
+    pub(super) is_dormant: bool,
+    /// The files with variables of the owner whose values leeward does not read.
+    pub(super) secret_files: Vec<RepoPath>,
 }
 
 impl SyncSpec {
     /// Returns whether the path contains an unresolved template expression or variable.
     pub(super) fn has_template_path(&self) -> bool {
         self.path.contains("{{") || self.path.contains("${")
+    }
+
+    /// Returns why the owner may deploy a folder of this tree even if its path leads to none.
+    pub(super) fn explain_missing_folder(&self) -> Option<String> {
+        if self.obstacle.is_some() {
+            return self.obstacle.clone();
+        }
+
+        let path = &self.path;
+        if self.has_template_path() {
+            let unknown = || format!("its path `{path}` has an unknown value");
+            return Some(self.doubt.clone().unwrap_or_else(unknown));
+        }
+        (self.source.is_artifact())
+            .then(|| format!("its path `{path}` is in an artifact, and not in this repository"))
     }
 }
 
@@ -65,6 +86,7 @@ pub(super) struct FolderSync {
     pub(super) folder: RepoPath,
     pub(super) spec: SyncSpec,
     pub(super) source_match: SourceMatch,
+    pub(super) settings: BuildSettings,
 }
 
 impl FolderSync {
@@ -74,7 +96,7 @@ impl FolderSync {
         spec: SyncSpec,
         repository: &ThisRepository,
     ) -> anyhow::Result<Option<Self>> {
-        if spec.has_template_path() {
+        if spec.has_template_path() || spec.obstacle.is_some() {
             return Ok(None);
         }
         let Some(source_match) = repository.source_match(&spec.source, &spec.path) else {
@@ -84,38 +106,30 @@ impl FolderSync {
             return Ok(None);
         };
 
-        match resolve(files, &path) {
-            Ok(Some(resolved)) if resolved.kind == PathKind::Folder => Ok(Some(Self {
-                folder: resolved.real,
-                spec,
-                source_match,
-            })),
-            Ok(_) => Ok(None),
+        let folder = match resolve(files, &path) {
+            Ok(Some(resolved)) if resolved.kind == PathKind::Folder => resolved.real,
+            Ok(_) => return Ok(None),
             // The path is unusable, for example a link that leaves the repository.
-            Err(error) if error.is::<Failure>() => Ok(None),
-            Err(read_error) => Err(read_error),
-        }
+            Err(error) if error.is::<Failure>() => return Ok(None),
+            Err(read_error) => return Err(read_error),
+        };
+        let settings = match BuildSettings::read(files, &spec.owner, &folder) {
+            // The build of the folder reports an invalid file of overrides.
+            Err(error) if error.is::<Failure>() => BuildSettings::default(),
+            result => result?,
+        };
+
+        Ok(Some(Self {
+            folder,
+            spec,
+            source_match,
+            settings,
+        }))
     }
 
-    /// Returns the field and the folder of each component that the controller adds.
-    pub(super) fn components(&self) -> impl Iterator<Item = (&str, RepoPath)> {
-        self.spec
-            .components
-            .iter()
-            .filter_map(|entry| Some((entry.field.as_str(), self.folder.join(&entry.path).ok()?)))
-    }
-
-    /// Returns the owner, with a transform added for each of its components.
-    pub(super) fn owner(&self, files: &dyn Files) -> anyhow::Result<Owner> {
-        let mut owner = self.spec.owner.clone();
-        for ComponentEntry { field, path } in &self.spec.components {
-            let effect = component_effect(files, &self.folder, path)?;
-            owner.transforms.push(Transform {
-                field: field.clone(),
-                effect,
-            });
-        }
-        Ok(owner)
+    /// Returns the owner, unless it is generated and Git does not settle it.
+    pub(super) fn owner(&self) -> Option<Owner> {
+        self.spec.doubt.is_none().then(|| self.spec.owner.clone())
     }
 
     /// Returns a note for the user if the source is only assumed to be this repository.

@@ -7,17 +7,20 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::application_set::generate_applications;
+use super::application_set::{self, GeneratedApplication};
+use super::chart_inputs::{ChartInput, read_chart_inputs};
 use super::config_objects::{ConfigObjects, common_depth};
 use super::deploy_source::{DeploySource, ThisRepository};
+use super::documents::FileObject;
 use super::folder_sync::{FolderSync, SyncSpec};
 use super::graph::IncludeGraph;
-use super::owners::{ControllerObjects, FileObject, Owners, is_followed, read_sync_specs};
+use super::owners::{Owners, is_followed, read_sync_specs};
 use super::rendering::{BuildInput, ResourceIndex, SourceFiles};
 use super::scan::TreeScan;
 use super::site::{Destination, Site};
 use super::{Controller, argo, variables};
 use crate::kustomize::Cache;
+use crate::model::argo::ARGO_GROUP;
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
 use crate::model::revision::Revision;
@@ -27,22 +30,36 @@ const MAX_DEPTH: usize = 32;
 /// Limits how often one entry point applies one folder. Owners that patch each other have endless
 /// variants.
 const MAX_VARIANTS: usize = 1000;
+/// Limits the walks from one entry point. Each can reveal a `ConfigMap` with variables that change
+/// what the next one finds.
+const MAX_ROUNDS: usize = 4;
 
 /// The Flux and Argo CD objects as written in the files, before patches and variables are applied.
-struct WrittenOwners<'a> {
-    objects: &'a BTreeMap<RepoPath, Vec<Object>>,
-    /// The `GitRepository` and `AppProject` objects.
-    sources_and_projects: &'a [FileObject],
-    owners: &'a Owners,
-    repository: &'a ThisRepository,
+pub(super) struct WrittenOwners<'a> {
+    pub(super) objects: &'a BTreeMap<RepoPath, Vec<Object>>,
+    /// The `GitRepository`, `ArtifactGenerator` and `AppProject` objects.
+    pub(super) sources_and_projects: &'a [FileObject],
+    pub(super) owners: &'a Owners,
+    pub(super) repository: &'a ThisRepository,
 }
+
+type ConfigMapsBySite = BTreeMap<Site, Vec<FileObject>>;
 
 /// The state of the walk from one entry point.
 #[derive(Default)]
-struct Traversal {
-    entry_point: RepoPath,
-    sync_specs: Vec<SyncSpec>,
+pub(super) struct Traversal {
+    pub(super) entry_point: RepoPath,
+    pub(super) sync_specs: Vec<SyncSpec>,
     git_repositories: Vec<FileObject>,
+    /// Whether there is an Application or an `ApplicationSet`, even one without a folder.
+    pub(super) has_application: bool,
+    pub(super) chart_inputs: Vec<ChartInput>,
+    /// The `ApplicationSet` files whose Applications may deploy any folder, each with the reason.
+    pub(super) unfollowed: Vec<(RepoPath, String)>,
+    /// The `ConfigMap` objects with variables that each site applies.
+    config_maps: ConfigMapsBySite,
+    /// The `config_maps` of the previous round, from which variables are read.
+    known_config_maps: ConfigMapsBySite,
     /// The resources and files that an owner applies.
     applied: BTreeSet<RepoPath>,
     /// The combinations of site and settings that each folder was visited with.
@@ -51,66 +68,39 @@ struct Traversal {
     ancestors: Vec<RepoPath>,
 }
 
-struct Walker<'a> {
+struct Walker<'a, 'w, 's> {
     scan: &'a TreeScan<'a>,
     graph: &'a IncludeGraph,
     written: &'a WrittenOwners<'a>,
     index: ResourceIndex<'a>,
-    config: ConfigObjects<'a>,
+    shared: &'w mut SharedState<'s>,
+}
+
+/// The results that all walks of a tree reuse.
+pub(super) struct SharedState<'a> {
+    pub(super) config: ConfigObjects<'a>,
     cache: Cache,
+    /// The Flux and Argo CD objects and the `ConfigMap` objects of each exact build.
+    builds: BTreeMap<String, Vec<Object>>,
 }
 
-/// Finds the owners in a tree. `remotes` are the Git URLs of this repository.
-pub(super) fn find_owners(
-    scan: &TreeScan<'_>,
-    remotes: &[String],
-    graph: &IncludeGraph,
-) -> anyhow::Result<Owners> {
-    let mut owners = Owners::default();
-    let ControllerObjects {
-        objects,
-        sources_and_projects,
-    } = owners.read_objects(scan);
-
-    // First pass: use the unpatched objects to decide which sources are this repository.
-    let mut sync_specs = Vec::new();
-    for (file, objects) in &objects {
-        sync_specs.extend(
-            objects
-                .iter()
-                .flat_map(|object| read_sync_specs(object, file, &sources_and_projects)),
-        );
+impl<'a> SharedState<'a> {
+    pub(super) fn new(scan: &'a TreeScan<'a>) -> Self {
+        Self {
+            config: ConfigObjects::new(scan),
+            cache: Cache::default(),
+            builds: BTreeMap::new(),
+        }
     }
-
-    let sources: Vec<_> = sync_specs.iter().map(|spec| &spec.source).collect();
-    let repository = ThisRepository::new(remotes, &sources);
-    let mut as_written = Owners::default();
-    as_written.add_sync_specs(scan.files, sync_specs, &repository)?;
-    as_written.rebuild_index();
-
-    // Second pass: read the objects as each site applies them, with its patches and variables.
-    let written = WrittenOwners {
-        objects: &objects,
-        sources_and_projects: &sources_and_projects,
-        owners: &as_written,
-        repository: &repository,
-    };
-    owners.add_sync_specs(
-        scan.files,
-        applied_sync_specs(scan, graph, &written)?,
-        &repository,
-    )?;
-    owners.drop_uncertain_duplicates(graph, &repository);
-
-    Ok(owners)
 }
 
-/// Returns the sync specs as the sites apply them, sorted by file.
-fn applied_sync_specs(
+/// Returns the walk from each entry point.
+pub(super) fn walk_entry_points(
     scan: &TreeScan<'_>,
     graph: &IncludeGraph,
     written: &WrittenOwners<'_>,
-) -> anyhow::Result<Vec<SyncSpec>> {
+    shared: &mut SharedState<'_>,
+) -> anyhow::Result<Vec<Traversal>> {
     let index = ResourceIndex::new(graph, written.objects.keys());
     let top_level: Vec<RepoPath> = index.top_level_resources().cloned().collect();
     let mut walker = Walker {
@@ -118,13 +108,14 @@ fn applied_sync_specs(
         graph,
         written,
         index,
-        config: ConfigObjects::new(scan),
-        cache: Cache::default(),
+        shared,
     };
 
     // Each top-level resource is a candidate for an entry point. So is each file that is still
     // unvisited after them, because it is inside an include cycle.
-    let all_files = written.objects.keys().filter(|file| !graph.is_patch(file));
+    let all_files = (written.objects.iter())
+        .filter(|(file, objects)| !graph.is_patch(file) && objects.iter().any(is_followed))
+        .map(|(file, _)| file);
     let mut traversals = Vec::new();
     let mut visited = BTreeSet::new();
     for candidate in top_level.iter().chain(all_files) {
@@ -136,31 +127,45 @@ fn applied_sync_specs(
     }
 
     // Drop the candidates that a later candidate applies: they are not entry points.
-    let mut sync_specs = Vec::new();
+    let mut kept = Vec::new();
     let mut applied = BTreeSet::new();
-    for traversal in traversals.into_iter().rev() {
+    for mut traversal in traversals.into_iter().rev() {
         if !applied.contains(&traversal.entry_point) {
-            applied.extend(traversal.applied);
-            sync_specs.extend(traversal.sync_specs);
+            applied.append(&mut traversal.applied);
+            kept.push(traversal);
         }
     }
-
-    sync_specs.sort_by(|left, right| {
-        (&left.owner.file, &left.site.entry_point)
-            .cmp(&(&right.owner.file, &right.site.entry_point))
-    });
-    Ok(sync_specs)
+    Ok(kept)
 }
 
-impl Walker<'_> {
+impl Walker<'_, '_, '_> {
     /// Collects the sync specs of all owners that are reachable from `entry_point`.
+    ///
+    /// An owner can come before the `ConfigMap` with its variables, so the walk is repeated until
+    /// those no longer change.
     fn traverse(&mut self, entry_point: &RepoPath) -> anyhow::Result<Traversal> {
+        let mut traversal = self.traverse_once(entry_point, ConfigMapsBySite::new())?;
+        for _ in 1..MAX_ROUNDS {
+            if traversal.config_maps == traversal.known_config_maps {
+                break;
+            }
+            traversal = self.traverse_once(entry_point, traversal.config_maps)?;
+        }
+        Ok(traversal)
+    }
+
+    fn traverse_once(
+        &mut self,
+        entry_point: &RepoPath,
+        known_config_maps: ConfigMapsBySite,
+    ) -> anyhow::Result<Traversal> {
         let site = Site {
             entry_point: entry_point.clone(),
             destination: Destination::Local,
         };
         let mut traversal = Traversal {
             entry_point: entry_point.clone(),
+            known_config_maps,
             ..Traversal::default()
         };
         let input = self.index.resource_input(entry_point);
@@ -180,6 +185,11 @@ impl Walker<'_> {
                     other_specs.push(sync_spec);
                 }
             }
+        }
+
+        // What a bootstrap object applies replaces what was read from the files as they are.
+        if !bootstrap_specs.is_empty() {
+            traversal.config_maps.clear();
         }
 
         // A bootstrap object, such as `flux-system`, applies the folder that it is in. Follow it
@@ -233,8 +243,7 @@ impl Walker<'_> {
         let inputs = (
             &parent.site,
             parent.scope,
-            &input.settings,
-            &input.components,
+            input.settings.cache_key(),
             substitution,
         );
         let variant = format!("{inputs:?}");
@@ -278,8 +287,8 @@ impl Walker<'_> {
         FolderSync::locate(self.scan.files, sync_spec.clone(), self.written.repository)
     }
 
-    /// Returns the Flux and Argo CD objects in `input`. Runs a build only if it could change them.
-    fn render(&self, input: &BuildInput) -> anyhow::Result<Vec<FileObject>> {
+    /// Returns the selected objects in `input`. Runs a build only if it could change them.
+    fn render(&mut self, input: &BuildInput) -> anyhow::Result<Vec<FileObject>> {
         let written = self.written.objects;
         if !self.index.needs_build(input) {
             let objects = input
@@ -294,14 +303,23 @@ impl Walker<'_> {
                 .collect());
         }
 
+        let key = input.cache_key();
+        let objects = if let Some(objects) = self.shared.builds.get(&key) {
+            objects.clone()
+        } else {
+            let mut rendered = (self.index).render(self.scan.files, input, &self.shared.cache)?;
+            (rendered.objects).retain(|object| is_followed(object) || is_config_map(object));
+            // An inexact result has only the files that this pass selects.
+            if rendered.is_exact && input.is_own_kustomization {
+                self.shared.builds.insert(key, rendered.objects.clone());
+            }
+            rendered.objects
+        };
+
         let sources = SourceFiles::new(written, input);
-        let objects = self
-            .index
-            .render(self.scan.files, input, &self.cache)?
-            .objects
-            .into_iter();
         Ok(objects
-            .filter(is_followed)
+            .into_iter()
+            .filter(|object| !is_config_map(object) || sources.has_config_map(&object.id.name))
             .filter_map(|object| {
                 let file = sources.find(&object)?.clone();
                 Some(FileObject { file, object })
@@ -309,7 +327,7 @@ impl Walker<'_> {
             .collect())
     }
 
-    /// Returns the sync specs of an object on a site, or records it if it is a `GitRepository`.
+    /// Returns the sync specs of an object on a site, or records it if owners only refer to it.
     fn read_object(
         &mut self,
         file_object: FileObject,
@@ -321,32 +339,90 @@ impl Walker<'_> {
             traversal.git_repositories.push(file_object);
             return Ok(Vec::new());
         }
-
-        let mut sync_specs = read_sync_specs(object, file, self.written.sources_and_projects);
-        if argo::is_application_set(&object.value) {
-            for application in generate_applications(object, self.scan)? {
-                sync_specs.extend(read_sync_specs(
-                    &application,
-                    file,
-                    self.written.sources_and_projects,
-                ));
-            }
-            for sync_spec in &mut sync_specs {
-                sync_spec.is_generated = true;
-                sync_spec.owner.display_name = object.id.to_string();
-            }
+        if is_config_map(object) {
+            let on_site = traversal.config_maps.entry(site.clone()).or_default();
+            on_site.push(file_object);
+            return Ok(Vec::new());
         }
 
+        traversal.has_application |= object.id.group == ARGO_GROUP;
+        let mut sync_specs = if argo::is_application_set(&object.value) {
+            self.read_application_set(object, file, traversal)?
+        } else {
+            self.read_owner(object, file, traversal)?
+        };
+
+        let config_maps = traversal.known_config_maps.get(site);
         for sync_spec in &mut sync_specs {
             sync_spec.site = site.destination_of(&sync_spec.owner);
             variables::resolve_variables(
-                &mut sync_spec.owner,
-                &site.entry_point,
-                &mut self.config,
+                sync_spec,
+                site,
+                config_maps.map_or(&[], Vec::as_slice),
+                &mut self.shared.config,
             )?;
         }
         Ok(sync_specs)
     }
+
+    fn read_owner(
+        &self,
+        owner: &Object,
+        file: &RepoPath,
+        traversal: &mut Traversal,
+    ) -> anyhow::Result<Vec<SyncSpec>> {
+        let chart_inputs = read_chart_inputs(owner, self.scan, self.written.repository);
+        traversal.chart_inputs.extend(chart_inputs);
+        let sources = self.written.sources_and_projects;
+        read_sync_specs(owner, file, sources, self.scan.files)
+    }
+
+    /// Returns the sync specs of the Applications that `set` generates.
+    fn read_application_set(
+        &self,
+        set: &Object,
+        file: &RepoPath,
+        traversal: &mut Traversal,
+    ) -> anyhow::Result<Vec<SyncSpec>> {
+        let is_this_repository = |url: &str| self.written.repository.may_have_url(url);
+        let has_patch = set.value["spec"].get("templatePatch").is_some();
+
+        let mut sync_specs = Vec::new();
+        for generated in application_set::expand(set, self.scan, &is_this_repository)? {
+            let GeneratedApplication {
+                mut object,
+                doubt,
+                is_open_ended,
+            } = generated;
+            // An unknown label or annotation does not change what the Application deploys.
+            let is_unsettled = is_open_ended
+                || has_patch
+                || object.id.name.contains("{{")
+                || object.value["spec"].to_string().contains("{{");
+            let doubt = doubt.filter(|_| is_unsettled);
+            if has_patch && let Some(reason) = &doubt {
+                traversal.unfollowed.push((file.clone(), reason.clone()));
+            }
+
+            if doubt.is_some() && !is_open_ended {
+                application_set::number_destination(&mut object.value, sync_specs.len() + 1);
+            }
+
+            for mut sync_spec in self.read_owner(&object, file, traversal)? {
+                sync_spec.is_generated = true;
+                if doubt.is_some() {
+                    sync_spec.owner.display_name = set.id.to_string();
+                    sync_spec.doubt.clone_from(&doubt);
+                }
+                sync_specs.push(sync_spec);
+            }
+        }
+        Ok(sync_specs)
+    }
+}
+
+fn is_config_map(object: &Object) -> bool {
+    object.id.group.is_empty() && object.id.kind == "ConfigMap"
 }
 
 /// Returns the revision of the `GitRepository` that a sync spec names. The one nearest to its site

@@ -101,11 +101,8 @@ impl IndexedTree<'_> {
 
         let mut installations: BTreeMap<_, Vec<_>> = BTreeMap::new();
         let mut address_assumptions = BTreeMap::new();
-        for sync in self.owners.all_syncs() {
-            let mut deployed = BTreeSet::from_iter(self.kustomizations_built_by(sync, &paths));
-            // The deployed folder can also be a root without a kustomization.
-            deployed.extend(paths.get(&sync.folder).cloned());
-
+        for sync in &self.owners.syncs {
+            let deployed = self.roots_deployed_by(sync, &paths);
             let sync_spec = &sync.spec;
             let is_template = sync_spec.is_generated && has_template_destination(sync_spec);
             for root in deployed {
@@ -147,10 +144,10 @@ impl IndexedTree<'_> {
     }
 
     /// Returns the kustomizations with a cluster that `discovery` omits, if nothing includes them
-    /// or an `ApplicationSet` deploys them.
+    /// or an owner deploys them.
     pub fn unowned_roots(&self, discovery: &RepoDiscovery) -> anyhow::Result<Vec<Root>> {
         let deployed: BTreeSet<&RepoPath> =
-            self.owners.all_syncs().map(|sync| &sync.folder).collect();
+            self.owners.syncs.iter().map(|sync| &sync.folder).collect();
         let mut folders: BTreeSet<RepoPath> = self
             .scan
             .clusters

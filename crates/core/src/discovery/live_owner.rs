@@ -1,11 +1,14 @@
 //! Reads what a live Flux Kustomization or Argo CD Application applies.
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::folder_sync::{ManifestScope, SyncSpec};
-use super::{Controller, TransformEffect, argo, flux, kustomization, resolve};
+use super::{
+    BuildSettings, Controller, PreparedBuild, TransformEffect, argo, flux, kustomization, resolve,
+};
 use crate::failure::Failure;
 use crate::kustomize::files::Files;
+use crate::kustomize::{self, Cache, Options, Restrictor};
 use crate::model::path::RepoPath;
 use crate::model::revision::Revision;
 
@@ -41,12 +44,26 @@ impl LiveSync {
         self.0.forced_plain_by.as_deref()
     }
 
-    /// Returns a field that may change backup settings after the build.
-    pub(crate) fn overriding_field(&self) -> Option<&str> {
+    /// Returns a field that sets the backup settings of `cluster`, or keeps them from being applied.
+    pub(crate) fn overriding_field(
+        &self,
+        files: &dyn Files,
+        root: &RepoPath,
+        cluster: &Value,
+    ) -> anyhow::Result<Option<String>> {
         let mut transforms = self.0.owner.transforms.iter();
-        let transform =
-            transforms.find(|transform| transform.effect == TransformEffect::BackupBlock)?;
-        Some(&transform.field)
+        if let Some(rule) = transforms.find(|rule| rule.effect == TransformEffect::BackupBlock) {
+            return Ok(Some(rule.field.clone()));
+        }
+
+        // The live cluster already has the effect of a patch. A patch that adds or replaces backup
+        // settings changes these placeholders, or fails on them.
+        let mut probe = cluster.clone();
+        probe["spec"]["backup"] = json!({"leeward": "placeholder"});
+        let settings = BuildSettings::read(files, &self.0.owner, root)?;
+        let mut fields = settings.fields();
+        let field = fields.find(|field| !keeps_backup(&settings.only(field), files, &probe));
+        Ok(field.map(str::to_owned))
     }
 
     /// Returns whether the sync applies `root`, provided that `files` are those of its repository.
@@ -84,4 +101,21 @@ impl LiveSync {
             }
         }
     }
+}
+
+/// Returns whether `cluster` builds with `settings`, and keeps its `spec.backup`.
+fn keeps_backup(settings: &BuildSettings, files: &dyn Files, cluster: &Value) -> bool {
+    let Ok(PreparedBuild { files, folder }) = settings.prepare_text(files, cluster.to_string())
+    else {
+        return false;
+    };
+    let options = Options {
+        restrictor: Restrictor::None,
+        ..Options::default()
+    };
+
+    kustomize::build(&files, folder.as_str(), &options, &Cache::default()).is_ok_and(|built| {
+        let mut objects = built.objects.iter();
+        objects.any(|object| object.to_json()["spec"]["backup"] == cluster["spec"]["backup"])
+    })
 }

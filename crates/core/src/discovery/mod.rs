@@ -7,9 +7,10 @@
 //! - A *site* is the Kubernetes cluster that a root is deployed to.
 //!
 //! `scan` finds the cluster manifests, `graph` the kustomizations that include them, and `owners`
-//! the folders that are deployed. `root_selection` combines the three. A path that a controller
-//! generates at run time is never guessed. `unmanaged_search` and `helm` find the clusters outside
-//! all roots, and `gaps` the broken files that may hide one.
+//! the folders that are deployed. `root_selection` combines the three, and `build_settings` reads
+//! how an owner builds its folder. A path that depends on live data is never guessed.
+//! `unmanaged_search` and `helm` find the clusters outside all roots, and `gaps` the broken files
+//! that may hide one.
 //! `remote` brings in remote bases.
 //! `classify` decides what a file is, `script` what scripts deploy, and `usage` what is in use.
 
@@ -20,24 +21,31 @@ use crate::kustomize::files::{Entry, Files};
 mod advice;
 mod application_set;
 pub(crate) mod argo;
+mod artifact;
 mod build_inputs;
+pub(crate) mod build_settings;
+mod chart_inputs;
 mod classify;
 mod compat;
 mod config_objects;
 mod created;
 mod deploy_source;
+mod deployers;
 mod documents;
+mod file_filter;
 mod flux;
 mod folder_sync;
 mod gaps;
 mod graph;
 mod helm;
 mod hierarchy;
+mod ignored_fields;
 mod incident;
 mod inventory;
 pub mod kustomization;
 pub(crate) mod live_owner;
 mod manifest_file;
+mod owner_search;
 mod owners;
 mod plain;
 mod read_error;
@@ -54,10 +62,10 @@ mod script;
 mod secret;
 mod site;
 mod source_ignore;
-mod transform_effect;
 mod tree;
 mod unmanaged;
 mod unmanaged_search;
+mod unowned_file;
 mod usage;
 mod variables;
 
@@ -67,9 +75,13 @@ mod tests;
 pub use crate::model::argo::argo_sources;
 pub use build_inputs::list_build_inputs;
 pub use build_inputs::{FOLDER_FIELDS, list_local_inputs};
+#[doc(hidden)]
+pub use build_settings::{BuildSettings, PreparedBuild};
 pub use classify::Tool;
 pub use compat::{find_deployed_roots, find_root_at};
 pub use created::CreatedKustomization;
+#[doc(hidden)]
+pub use deployers::{Deployers, SiteOwner, UnlocatedOwner};
 pub use gaps::Gaps;
 pub use incident::follow_moved_root;
 pub use incident::{IncidentFile, find_incident_files};
@@ -86,6 +98,8 @@ pub use secret::{
 pub use site::{Site, deploys_remotely};
 pub use tree::IndexedTree;
 pub use unmanaged::{ClusterOrigin, UnmanagedCluster};
+#[doc(hidden)]
+pub use unowned_file::UnownedFile;
 
 /// Returns whether any YAML or JSON file contains `text`.
 ///

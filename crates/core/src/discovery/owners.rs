@@ -1,19 +1,23 @@
 //! Reads the Flux Kustomizations and Argo CD Applications ("owners") in a tree, and indexes the
 //! folders that they deploy.
 //!
-//! Paths that are generated at run time, by an `ApplicationSet` or a template, are reported but
-//! give a folder no owner.
+//! A path that depends on live data or on a template is reported, but gives no folder an owner.
 //!
 //! An owner declares a [`SyncSpec`]: "apply this path of that Git source". If the path is a folder
 //! of this tree, the two make a [`FolderSync`], or "sync" for short.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::LazyLock;
 
+use regex::Regex;
+
+use super::chart_inputs::ChartInput;
 use super::deploy_source::{DeploySource, SourceMatch, ThisRepository};
+use super::documents::FileObject;
 use super::folder_sync::{FolderSync, ManifestScope, SyncSpec};
 use super::graph::IncludeGraph;
 use super::scan::{TreeScan, mentions_controller};
-use super::{argo, documents, flux};
+use super::{Controller, argo, artifact, documents, flux};
 use crate::kustomize::files::Files;
 use crate::model::finding::{Finding, ids};
 use crate::model::name::and_more;
@@ -29,15 +33,18 @@ pub(super) struct Owners {
     pub(super) syncs: Vec<FolderSync>,
     /// The indices into `syncs` for each folder.
     by_folder: BTreeMap<RepoPath, Vec<usize>>,
-    /// The predicted syncs of each `ApplicationSet`. They show which Kubernetes clusters
-    /// (sites) a folder goes to, but do not make the set an owner of that folder.
-    predicted_syncs: Vec<FolderSync>,
     /// The components that controllers add to their builds.
     pub(super) components: BTreeSet<RepoPath>,
-    /// Files with an owner whose path is generated at run time.
-    dynamic_path_files: Vec<RepoPath>,
+    /// The files and kustomizations with owners that nothing in the repository applies.
+    pub(super) entry_points: BTreeSet<RepoPath>,
+    /// The files and folders that Applications pass to Helm.
+    pub(super) chart_inputs: Vec<ChartInput>,
+    /// The files with an owner whose folder is not known, each with the reason.
+    pub(super) unfollowed: BTreeMap<RepoPath, String>,
+    /// The owners of this repository whose path leads to no folder.
+    pub(super) unlocated: Vec<SyncSpec>,
     /// Files that may contain an owner but cannot be parsed.
-    unreadable_files: Vec<RepoPath>,
+    pub(super) unreadable_files: Vec<RepoPath>,
     /// Whether Argo CD lets builds read files outside of their folders.
     pub(super) allows_outside_files: bool,
     /// Whether assumptions about sources are worth reporting: there are several sources, or remotes
@@ -45,17 +52,11 @@ pub(super) struct Owners {
     pub(super) reports_assumptions: bool,
 }
 
-/// An object with the file that defines it.
-pub(super) struct FileObject {
-    pub(super) file: RepoPath,
-    pub(super) object: Object,
-}
-
 /// The Flux and Argo CD objects as they are written in the files.
 pub(super) struct ControllerObjects {
     /// The owners, `ApplicationSet` objects and `GitRepository` objects, by file.
     pub(super) objects: BTreeMap<RepoPath, Vec<Object>>,
-    /// The `GitRepository` and `AppProject` objects.
+    /// The `GitRepository`, `ArtifactGenerator` and `AppProject` objects.
     pub(super) sources_and_projects: Vec<FileObject>,
 }
 
@@ -112,23 +113,34 @@ pub(super) fn is_followed(object: &Object) -> bool {
         && mentions_controller(object.id.api_version().as_bytes())
 }
 
-/// Returns the sync specs of an object, completed from the `GitRepository` or `AppProject` that it
+/// Returns the sync specs of an object, completed from the source or the `AppProject` that it
 /// refers to.
 pub(super) fn read_sync_specs(
     object: &Object,
     file: &RepoPath,
     sources_and_projects: &[FileObject],
-) -> Vec<SyncSpec> {
+    files: &dyn Files,
+) -> anyhow::Result<Vec<SyncSpec>> {
     let mut sync_specs = argo::read_sync_specs(&object.value, file);
     sync_specs.extend(flux::read_sync_spec(&object.value, file));
 
     for sync_spec in &mut sync_specs {
+        artifact::follow(sync_spec, sources_and_projects, files)?;
         for candidate in sources_and_projects {
             sync_spec.source.add_url_from(&candidate.object);
             argo::record_signature_requirement(&mut sync_spec.owner, &candidate.object);
         }
     }
-    sync_specs
+    Ok(sync_specs)
+}
+
+/// Returns whether a text may define an owner, and does not only have an annotation for one.
+pub(super) fn mentions_owner_kind(text: &str) -> bool {
+    static KIND: LazyLock<Regex> = LazyLock::new(|| {
+        Regex::new(r#"kind["']? *: *["']?(?:Application|Kustomization)"#)
+            .expect("the pattern is constant")
+    });
+    KIND.is_match(text)
 }
 
 impl Owners {
@@ -141,12 +153,14 @@ impl Owners {
             let parsed = documents::parse_matching(&file.text, |document| {
                 mentions_controller(document.as_bytes())
             });
-            let has_application_set = parsed.values.iter().any(argo::is_application_set);
             let is_unreadable = parsed.error.is_some() || file.encoding_error.is_some();
-            let is_template = is_unreadable && file.text.contains("{{");
-            if has_application_set || is_template {
-                self.dynamic_path_files.push(file.path.clone());
-            } else if is_unreadable {
+            // A `ResourceSet` of Flux Operator holds templates of objects.
+            let is_template = (is_unreadable && file.text.contains("{{"))
+                || (parsed.values.iter()).any(|value| value["kind"] == "ResourceSet");
+            if is_template && mentions_owner_kind(&file.text) {
+                let reason = "it is a template".to_owned();
+                self.unfollowed.insert(file.path.clone(), reason);
+            } else if is_unreadable && !is_template {
                 self.unreadable_files.push(file.path.clone());
             }
 
@@ -160,7 +174,10 @@ impl Owners {
                     .unwrap_or_default();
                 self.allows_outside_files |=
                     object.id.name == "argocd-cm" && options.contains("LoadRestrictionsNone");
-                if DeploySource::is_git_repository(&object) || object.id.kind == "AppProject" {
+                if DeploySource::is_git_repository(&object)
+                    || artifact::is_generator(&object)
+                    || object.id.kind == "AppProject"
+                {
                     sources_and_projects.push(FileObject {
                         file: file.path.clone(),
                         object: object.clone(),
@@ -189,35 +206,24 @@ impl Owners {
         repository: &ThisRepository,
     ) -> anyhow::Result<()> {
         for sync_spec in sync_specs {
-            // `read_objects` has already recorded the files of `ApplicationSet`s (`is_generated`).
-            if sync_spec.has_template_path()
-                && !sync_spec.is_generated
-                && repository
-                    .source_match(&sync_spec.source, &sync_spec.path)
-                    .is_some()
-            {
-                self.dynamic_path_files.push(sync_spec.owner.file.clone());
-            }
-            let Some(sync) = FolderSync::locate(files, sync_spec, repository)? else {
+            if (repository.source_match(&sync_spec.source, &sync_spec.path)).is_none() {
                 continue;
-            };
-
-            self.components
-                .extend(sync.components().map(|(_, folder)| folder));
-            if sync.spec.is_generated {
-                self.predicted_syncs.push(sync);
-            } else {
-                self.syncs.push(sync);
             }
+
+            if let Some(sync) = FolderSync::locate(files, sync_spec.clone(), repository)? {
+                let components = sync.settings.components();
+                self.components.extend(components.map(|(_, folder)| folder));
+                self.syncs.push(sync);
+                continue;
+            }
+
+            if let Some(reason) = sync_spec.explain_missing_folder() {
+                let file = sync_spec.owner.file.clone();
+                self.unfollowed.entry(file).or_insert(reason);
+            }
+            self.unlocated.push(sync_spec);
         }
-
-        self.dynamic_path_files.dedup();
         Ok(())
-    }
-
-    /// Returns the syncs, including the predicted ones.
-    pub(super) fn all_syncs(&self) -> impl Iterator<Item = &FolderSync> {
-        self.syncs.iter().chain(&self.predicted_syncs)
     }
 
     /// Drops the syncs that may come from another repository and overlap with a more certain
@@ -273,6 +279,37 @@ impl Owners {
             let contains_other = is_recursive && other.folder.is_in(&sync.folder);
             is_likelier && (contains_other || other.covers(&sync.folder, &includers, graph))
         })
+    }
+
+    /// Marks the owners whose entry point is inside a folder that another entry point deploys. The
+    /// kustomizations there leave it out, which is the usual way to turn an application off.
+    pub(super) fn mark_dormant(&mut self, graph: &IncludeGraph) {
+        let is_dormant = |entry_point: &&RepoPath| {
+            let folders = entry_point.ancestors();
+            folders
+                .filter(|folder| !folder.as_str().is_empty())
+                .filter_map(|folder| self.by_folder.get(&folder))
+                .flatten()
+                .map(|index| &self.syncs[*index])
+                .filter(|outer| outer.spec.site.entry_point != **entry_point)
+                .any(|outer| {
+                    // A subfolder of Argo CD's folder often holds Applications that are applied by hand.
+                    outer.spec.owner.controller == Controller::Flux
+                        || (outer.folder == entry_point.parent()
+                            && !graph.kustomizations.contains_key(entry_point))
+                })
+        };
+        let dormant: BTreeSet<RepoPath> = self
+            .entry_points
+            .iter()
+            .filter(is_dormant)
+            .cloned()
+            .collect();
+
+        for sync in &mut self.syncs {
+            sync.spec.is_dormant = dormant.contains(&sync.spec.site.entry_point);
+        }
+        self.entry_points.retain(|path| !dormant.contains(path));
     }
 
     pub(super) fn rebuild_index(&mut self) {
@@ -334,9 +371,10 @@ impl Owners {
         };
 
         let mut findings = Vec::new();
-        if let Some(files) = list(&self.dynamic_path_files) {
+        let unfollowed: Vec<RepoPath> = self.unfollowed.keys().cloned().collect();
+        if let Some(files) = list(&unfollowed) {
             let message = format!(
-                "leeward does not follow paths that are generated at run time (ApplicationSet, templates): {files}"
+                "Git does not show which folders the owners in these files deploy: {files}"
             );
             findings.push(
                 Finding::note(ids::OWNER_GENERATED, message).hint(Hint::flag(

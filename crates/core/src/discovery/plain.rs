@@ -13,6 +13,7 @@
 
 use std::collections::BTreeSet;
 
+use super::chart_inputs::is_chart;
 use super::folder_sync::{FolderSync, ManifestScope};
 use super::graph::IncludeGraph;
 use super::kustomization::{DEFAULT_FILE_NAME, KUSTOMIZATION_FILE_NAMES};
@@ -27,12 +28,9 @@ use crate::model::path::RepoPath;
 
 /// Returns whether the controller reads the folder as plain manifests.
 pub(super) fn is_plain(sync: &FolderSync, scan: &TreeScan<'_>, graph: &IncludeGraph) -> bool {
-    let is_chart = sync.spec.owner.controller == Controller::ArgoCd
-        && sync
-            .folder
-            .join("Chart.yaml")
-            .is_ok_and(|file| scan.entries.contains_key(file.as_str()));
-    !sync.builds_own_kustomization(graph) && !is_chart
+    let is_rendered =
+        sync.spec.owner.controller == Controller::ArgoCd && is_chart(scan, &sync.folder);
+    !sync.builds_own_kustomization(graph) && !is_rendered
 }
 
 /// Returns whether the controller applies `file` without a kustomization.
@@ -58,7 +56,9 @@ pub(super) fn applies_file(sync: &FolderSync, file: &RepoPath, graph: &IncludeGr
                     .is_none()
         }
     };
-    is_reached && has_manifest_name(file, FolderReader::Known(sync.spec.scope))
+    is_reached
+        && has_manifest_name(file, FolderReader::Known(sync.spec.scope))
+        && (file.relative_to(folder)).is_some_and(|path| sync.spec.file_filter.selects(path))
 }
 
 /// Returns whether a controller reads a file with this name as a manifest. leeward's own
@@ -230,7 +230,9 @@ impl FolderLister<'_> {
                 break;
             };
             let is_nested = relative.contains('/') || **entry == Entry::Submodule;
+            let is_selected = sync.is_none_or(|sync| sync.spec.file_filter.selects(relative));
             if **entry == Entry::Folder
+                || !is_selected
                 || (is_nested && rules.reader == FolderReader::Known(ManifestScope::FolderOnly))
             {
                 continue;

@@ -7,19 +7,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde_json::{Map, Value, json};
-
-use super::documents::is_non_empty;
-use super::folder_sync::{FolderSync, ManifestScope, SyncSpec};
+use super::folder_sync::{FolderSync, ManifestScope};
 use super::graph::IncludeGraph;
-use super::{Controller, documents, plain};
-use crate::kustomize::files::{Files, Patched};
+use super::kustomization::KUSTOMIZATION_FILE_NAMES;
+use super::{BuildSettings, PreparedBuild, documents, plain};
+use crate::kustomize::files::Files;
 use crate::kustomize::{self, Cache, Options, Restrictor, encoding};
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
 
-/// The folder of the in-memory kustomization that applies a controller's settings.
-const WRAPPER_FOLDER: &str = ".leeward-render";
 /// Tells the user what is missing from a result whose build failed.
 pub(super) const UNAPPLIED_PATCHES: &str =
     "the patches of a kustomization that leeward cannot build";
@@ -39,8 +35,9 @@ pub(super) struct BuildInput {
     pub(super) resources: Vec<RepoPath>,
     /// The components that the controller adds.
     pub(super) components: Vec<RepoPath>,
-    /// The kustomization fields that the controller adds.
-    pub(super) settings: Map<String, Value>,
+    pub(super) settings: BuildSettings,
+    /// Whether the only resource is the kustomization into which the controller writes `settings`.
+    pub(super) is_own_kustomization: bool,
     /// The selected files among the resources and components.
     pub(super) files: BTreeSet<RepoPath>,
 }
@@ -63,15 +60,22 @@ impl<'a> ResourceIndex<'a> {
             transformed_files: BTreeSet::new(),
         };
         for file in files {
-            let includers = graph.includers(file);
-            if includers
-                .iter()
-                .any(|folder| graph.kustomizations[folder].has_transformers)
-            {
+            // A kustomization file stands for the objects that it generates.
+            let is_generator = KUSTOMIZATION_FILE_NAMES.contains(&file.name())
+                && graph.kustomizations.contains_key(&file.parent());
+            let own_resource = if is_generator {
+                file.parent()
+            } else {
+                file.clone()
+            };
+
+            let includers = graph.includers(&own_resource);
+            let mut folders = includers.iter();
+            if is_generator || folders.any(|folder| graph.kustomizations[folder].has_transformers) {
                 index.transformed_files.insert(file.clone());
             }
 
-            for resource in includers.into_iter().chain([file.clone()]) {
+            for resource in includers.into_iter().chain([own_resource]) {
                 index
                     .files_by_resource
                     .entry(resource)
@@ -103,7 +107,8 @@ impl<'a> ResourceIndex<'a> {
     /// Returns the input for a folder that a controller deploys.
     pub(super) fn sync_input(&self, sync: &FolderSync) -> BuildInput {
         let folder = &sync.folder;
-        let resources: Vec<RepoPath> = if sync.builds_own_kustomization(self.graph) {
+        let is_own_kustomization = sync.builds_own_kustomization(self.graph);
+        let resources: Vec<RepoPath> = if is_own_kustomization {
             vec![folder.clone()]
         } else {
             // The keys are sorted, so those that start with the folder's path are adjacent.
@@ -116,7 +121,9 @@ impl<'a> ResourceIndex<'a> {
                 .collect()
         };
 
-        let components: Vec<RepoPath> = sync.components().map(|(_, component)| component).collect();
+        let components: Vec<RepoPath> = (sync.settings.components())
+            .map(|(_, component)| component)
+            .collect();
         let files = resources
             .iter()
             .chain(&components)
@@ -127,22 +134,23 @@ impl<'a> ResourceIndex<'a> {
         BuildInput {
             resources,
             components,
-            settings: controller_settings(&sync.spec),
+            settings: sync.settings.clone(),
+            is_own_kustomization,
             files,
         }
     }
 
     /// Returns whether the applied objects can differ from the files.
     pub(super) fn needs_build(&self, input: &BuildInput) -> bool {
-        input.has_controller_changes()
+        !input.settings.is_empty()
             || input
                 .files
                 .iter()
                 .any(|file| self.transformed_files.contains(file))
     }
 
-    /// Builds each resource, then applies the controller's settings to the result. If a build
-    /// fails, the selected files are used as written.
+    /// Builds the resources with the controller's settings. If the build of a resource fails, its
+    /// selected files are used as written.
     pub(super) fn render(
         &self,
         files: &dyn Files,
@@ -153,9 +161,24 @@ impl<'a> ResourceIndex<'a> {
             restrictor: Restrictor::None,
             ..Options::default()
         };
-        let mut is_exact = true;
-        let mut texts = Vec::new();
+        let build = |prepared: anyhow::Result<PreparedBuild<'_>>| {
+            let PreparedBuild { files, folder } = prepared.ok()?;
+            kustomize::build(&files, folder.as_str(), &options, cache).ok()
+        };
 
+        let mut is_exact = true;
+        if let [folder] = input.resources.as_slice()
+            && input.is_own_kustomization
+            && !input.settings.is_empty()
+        {
+            if let Some(built) = build(input.settings.prepare_kustomization(files, folder)) {
+                let objects = parse_objects(&built.text);
+                return Ok(Rendered { objects, is_exact });
+            }
+            is_exact = false;
+        }
+
+        let mut texts = Vec::new();
         for resource in &input.resources {
             if self.graph.kustomizations.contains_key(resource) {
                 if let Ok(built) = kustomize::build(files, resource.as_str(), &options, cache) {
@@ -169,10 +192,8 @@ impl<'a> ResourceIndex<'a> {
             }
         }
 
-        if input.has_controller_changes() {
-            if let Ok(built) =
-                kustomize::build(&input.wrap(files, &texts), WRAPPER_FOLDER, &options, cache)
-            {
+        if !input.settings.is_empty() {
+            if let Some(built) = build(input.settings.prepare_text(files, texts.join("\n---\n"))) {
                 texts = vec![built.text];
             } else {
                 is_exact = false;
@@ -216,53 +237,10 @@ impl<'a> ResourceIndex<'a> {
 }
 
 impl BuildInput {
-    fn has_controller_changes(&self) -> bool {
-        !self.settings.is_empty() || !self.components.is_empty()
+    /// Returns a text that is equal for two inputs only if they render the same objects.
+    pub(super) fn cache_key(&self) -> String {
+        format!("{:?} {}", self.resources, self.settings.cache_key())
     }
-
-    /// Returns the tree with a kustomization that applies the controller's settings to `manifests`.
-    fn wrap<'f>(&self, base: &'f dyn Files, manifests: &[String]) -> Patched<'f> {
-        let mut kustomization = Value::Object(self.settings.clone());
-        kustomization["resources"] = json!(["objects.yaml"]);
-        kustomization["components"] = self
-            .components
-            .iter()
-            .map(|folder| format!("../{folder}"))
-            .collect();
-
-        let changes = BTreeMap::from([
-            (
-                format!("{WRAPPER_FOLDER}/kustomization.yaml"),
-                Some(kustomization.to_string().into_bytes()),
-            ),
-            (
-                format!("{WRAPPER_FOLDER}/objects.yaml"),
-                Some(manifests.join("\n---\n").into_bytes()),
-            ),
-        ]);
-
-        Patched { base, changes }
-    }
-}
-
-/// Returns the kustomization fields that a controller adds to its build.
-fn controller_settings(sync_spec: &SyncSpec) -> Map<String, Value> {
-    let owner = &sync_spec.owner;
-    let (spec, namespace_field) = match owner.controller {
-        Controller::Flux => (&owner.manifest["spec"], "targetNamespace"),
-        Controller::ArgoCd => match &sync_spec.argo_kustomize {
-            Some(options) => (options, "namespace"),
-            None => return Map::new(),
-        },
-    };
-
-    ["patches", "namePrefix", "nameSuffix"]
-        .into_iter()
-        .map(|field| (field, &spec[field]))
-        .chain([("namespace", &spec[namespace_field])])
-        .filter(|(_, value)| is_non_empty(value))
-        .map(|(field, value)| (field.to_owned(), value.clone()))
-        .collect()
 }
 
 /// Reads a file as text, replacing invalid characters.
@@ -312,6 +290,12 @@ impl<'a> SourceFiles<'a> {
         Self { by_name }
     }
 
+    /// Returns whether the files have a `ConfigMap` with this name, or generate one.
+    pub(super) fn has_config_map(&self, name: &str) -> bool {
+        let mut objects = self.by_name.get(name).into_iter().flatten();
+        objects.any(|(_, object)| object.id.kind == "ConfigMap")
+    }
+
     /// Returns the file with the most similar object of the same kind. A build may have renamed the
     /// object.
     pub(super) fn find(&self, rendered: &Object) -> Option<&'a RepoPath> {
@@ -344,25 +328,5 @@ impl<'a> SourceFiles<'a> {
             .max_by_key(similarity)
             .or_else(|| any_name.filter(has_kind).max_by_key(similarity))?;
         Some(*file)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn each_source_of_an_application_has_its_own_settings() {
-        let application = json!({
-            "apiVersion": "argoproj.io/v1alpha1",
-            "kind": "Application",
-            "metadata": {"name": "apps"},
-            "spec": {"sources": [{"path": "a"}, {"path": "b", "kustomize": {"namePrefix": "b-"}}]},
-        });
-        let file = RepoPath::parse("apps.yaml").unwrap();
-        let sync_specs = crate::discovery::argo::read_sync_specs(&application, &file);
-
-        assert!(controller_settings(&sync_specs[0]).is_empty());
-        assert_eq!(controller_settings(&sync_specs[1])["namePrefix"], "b-");
     }
 }

@@ -46,7 +46,7 @@ pub struct Owner {
     pub namespace: Option<String>,
     /// The variables of Flux's `spec.postBuild`, if set.
     pub substitution: Option<Substitution>,
-    /// The changes that the controller makes to the built objects.
+    /// The settings whose effect no build shows, such as ignore rules and plugins.
     pub transforms: Vec<Transform>,
     /// Why the controller will not apply a merged change automatically, such as
     /// `spec.suspend: true`.
@@ -136,6 +136,26 @@ impl Root {
             self.owner = Some(owner);
         } else if !self.owners().any(|known| *known == owner) {
             self.other_owners.push(owner);
+        }
+    }
+
+    /// Returns the root as one of its owners deploys it.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_only_owner(&self, owner: Option<&Owner>) -> Self {
+        Self {
+            path: self.path.clone(),
+            kustomization: self.kustomization.clone(),
+            owner: owner.cloned(),
+            other_owners: Vec::new(),
+            restrictor: self.restrictor,
+            manifests: self.manifests.clone(),
+            cluster_manifests: self.cluster_manifests.clone(),
+            possible_manifests: self.possible_manifests.clone(),
+            forced_plain_by: self.forced_plain_by.clone(),
+            manifests_ambiguity: self.manifests_ambiguity.clone(),
+            releases: self.releases.clone(),
+            applying_script: self.applying_script.clone(),
         }
     }
 

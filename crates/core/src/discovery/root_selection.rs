@@ -61,21 +61,28 @@ impl IndexedTree<'_> {
     /// # Errors
     /// Fails when a file cannot be read.
     pub fn deployed_roots(&self) -> anyhow::Result<Vec<Root>> {
+        Ok(self.deployers()?.roots)
+    }
+
+    /// Returns the result of [`Self::deployed_roots`], and the paths of the roots that contain a
+    /// cluster.
+    pub(super) fn select_deployed_roots(&self) -> anyhow::Result<(Vec<Root>, BTreeSet<RepoPath>)> {
         let mut selection = RootSelection::for_clusters(self, UnreadableRoots::Keep)?;
+        let with_cluster = selection.roots.keys().cloned().collect();
         for folder in self.unread_remotes.keys() {
             selection.get_or_add_root(folder);
         }
         let kustomizations = self.graph.kustomizations.keys().cloned().collect();
         for sync in &self.owners.syncs {
             for folder in self.kustomizations_built_by(sync, &kustomizations) {
-                selection.add_kustomization(&folder, sync)?;
+                selection.add_kustomization(&folder, sync);
             }
             if plain::is_plain(sync, &self.scan, &self.graph) {
                 selection.add_plain(sync)?;
             }
         }
 
-        Ok(selection.finish()?.roots)
+        Ok((selection.finish()?.roots, with_cluster))
     }
 }
 
@@ -253,7 +260,7 @@ impl<'a> RootSelection<'a> {
         let mut is_deployed = false;
         for sync in tree.owners.syncs_reaching(file, includers) {
             for folder in tree.kustomizations_built_by(sync, includers) {
-                self.add_kustomization(&folder, sync)?;
+                self.add_kustomization(&folder, sync);
                 is_deployed = true;
             }
             if plain::applies_plain_file(sync, file, &tree.scan, &tree.graph) {
@@ -266,12 +273,10 @@ impl<'a> RootSelection<'a> {
     }
 
     /// Adds a kustomization that a controller deploys.
-    fn add_kustomization(&mut self, folder: &RepoPath, sync: &FolderSync) -> anyhow::Result<()> {
-        let owner = sync.owner(self.tree.scan.files)?;
-        if let Some(root) = self.get_or_add_root(folder) {
+    fn add_kustomization(&mut self, folder: &RepoPath, sync: &FolderSync) {
+        if let (Some(root), Some(owner)) = (self.get_or_add_root(folder), sync.owner()) {
             root.add_owner(owner);
         }
-        Ok(())
     }
 
     /// Adds a folder of plain manifests that a controller deploys.

@@ -23,9 +23,10 @@ use crate::model::object::{Object, PXC_KIND};
 use crate::model::path::RepoPath;
 
 /// Strings that occur in files with Flux or Argo CD objects or settings.
-const CONTROLLER_MARKERS: [&[u8]; 4] = [
+const CONTROLLER_MARKERS: [&[u8]; 5] = [
     b"kustomize.toolkit.fluxcd.io/",
     b"source.toolkit.fluxcd.io/",
+    b"source.extensions.fluxcd.io/",
     b"argoproj.io/",
     b"kustomize.buildOptions",
 ];

@@ -3,6 +3,7 @@
 //! A root is a folder that is deployed as a unit, and its owner is the object that deploys it.
 
 mod build_inputs;
+mod deployers;
 mod owners;
 mod plain_folders;
 mod roots;

@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::folder_sync::FolderSync;
 use super::graph::IncludeGraph;
 use super::helm::{self, AssumedNames, HelmErrors, HelmInputs, ManagedRelease};
-use super::hierarchy::find_owners;
+use super::owner_search::find_owners;
 use super::owners::Owners;
 use super::plain::FolderLister;
 use super::resolve::{PathKind, ResolvedPath, resolve};
@@ -251,8 +251,8 @@ impl<'a> IndexedTree<'a> {
                 .find_map(|file| self.usage().applying_script(file))
                 .cloned();
         }
-        for sync in syncs {
-            root.add_owner(sync.owner(self.scan.files)?);
+        for owner in syncs.into_iter().filter_map(FolderSync::owner) {
+            root.add_owner(owner);
         }
 
         self.complete_root(&mut root);
@@ -307,8 +307,10 @@ impl<'a> IndexedTree<'a> {
             if sync.folder == root.path && plain::is_plain(sync, &self.scan, &self.graph) {
                 return self.list_plain_root(&root.path);
             }
-            if self.builds_kustomization(sync, &root.path) {
-                root.add_owner(sync.owner(self.scan.files)?);
+            if self.builds_kustomization(sync, &root.path)
+                && let Some(owner) = sync.owner()
+            {
+                root.add_owner(owner);
             }
         }
 

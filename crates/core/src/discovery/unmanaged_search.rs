@@ -233,9 +233,10 @@ impl IndexedTree<'_> {
             self.scan.clusters.iter().map(|file| &file.path),
         );
         let cache = Cache::default();
-        for sync in self.owners.all_syncs() {
+        for sync in &self.owners.syncs {
             let owner = &sync.spec.owner;
             let mut components = sync
+                .settings
                 .components()
                 .map(|(field, folder)| (field, index.resource_input(&folder).files));
             let Some((field, files)) = components.find(|(_, files)| !files.is_empty()) else {

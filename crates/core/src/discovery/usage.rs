@@ -87,7 +87,7 @@ impl<'a> Usage<'a> {
             || !folders.is_disjoint(self.incident_roots)
             || !folders.is_disjoint(&self.sources.deployed_roots)
             || !folders.is_disjoint(&self.owners.components)
-            || self.owners.all_syncs().any(|sync| {
+            || self.owners.syncs.iter().any(|sync| {
                 sync.folder == *path
                     || plain::applies_plain_file(sync, path, self.scan, self.graph)
                     || folders

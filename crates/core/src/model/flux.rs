@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::json_fields::{non_empty, text_field};
+use super::json_fields::{non_empty, string_list, text_field};
 use super::object::ObjectId;
 use super::path::RepoPath;
 use super::substitution::Substitution;
@@ -17,6 +17,10 @@ pub(crate) const FLUX_RECONCILE: &str = "kustomize.toolkit.fluxcd.io/reconcile";
 pub(crate) const FLUX_FIELD_MANAGER: &str = "--field-manager=flux-client-side-apply";
 /// The fields of a Kustomization whose entries patch objects.
 pub(crate) const PATCH_FIELDS: [&str; 3] = ["patches", "patchesJson6902", "patchesStrategicMerge"];
+
+/// The key in `spec.postBuild` under which leeward lists the entries of `substituteFrom` that it has
+/// replaced with their variables.
+pub(crate) const INLINED_SOURCES: &str = "inlinedFrom";
 
 #[derive(Clone, Copy)]
 pub(crate) struct FluxObject<'a>(pub(crate) &'a Value);
@@ -51,6 +55,11 @@ impl<'a> FluxObject<'a> {
 
     pub(crate) fn substitution(self) -> Option<Substitution> {
         Substitution::from_post_build(self.0["spec"].get("postBuild")?)
+    }
+
+    /// Returns the entries of [`INLINED_SOURCES`], such as `ConfigMap/settings`.
+    pub(crate) fn inlined_sources(self) -> Vec<String> {
+        string_list(&self.0["spec"]["postBuild"][INLINED_SOURCES])
     }
 
     /// Returns `spec.kubeConfig`. Without it, Flux applies to the cluster that it runs in.

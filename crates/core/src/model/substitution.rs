@@ -115,6 +115,12 @@ impl Substitution {
         self.sources.push(format!("{source}{suffix}"));
     }
 
+    /// Returns whether the variables of an object, such as `ConfigMap/settings`, are unknown.
+    pub(crate) fn has_source(&self, source: &str) -> bool {
+        let mut sources = self.sources.iter();
+        sources.any(|known| known.trim_end_matches(ENCRYPTED_SUFFIX) == source)
+    }
+
     /// Returns whether a variable may come from a Secret or from an encrypted file.
     pub(crate) fn may_have_secrets(&self) -> bool {
         let is_secret =
@@ -144,6 +150,15 @@ impl Substitution {
             // The caller needs text, even if it reads as a number or is only a part of a field.
             _ => self.expand(text).unwrap_or_else(|_| text.to_owned()),
         }
+    }
+
+    /// Substitutes the known variables in a string, and leaves the others as they are.
+    pub(crate) fn apply_known(&self, text: &str) -> String {
+        static REFERENCE: LazyLock<Regex> = LazyLock::new(|| {
+            Regex::new(r"\$\$|\$\{(?:\$\{[^}]*\}|[^}])*\}").expect("the pattern is valid")
+        });
+        let substitute = |found: &regex::Captures<'_>| self.apply_to_str(&found[0]);
+        REFERENCE.replace_all(text, substitute).into_owned()
     }
 
     fn substitute_recursively(

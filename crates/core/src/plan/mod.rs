@@ -57,6 +57,8 @@ pub use drift::{
 pub(crate) use failover::POD_FIELDS;
 pub use failover::target_from_patch;
 pub use guard::installations::{check_revisions, warn_shared_root};
+#[doc(hidden)]
+pub use guard::repository::refuse_owner_override;
 pub(crate) use guard::schedule::check_cron;
 pub use guard::shared_root::{ClusterInstance, check_instances, describe_instances};
 pub(crate) use guard::storage::check_storage_references;

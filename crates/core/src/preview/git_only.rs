@@ -28,7 +28,12 @@ impl RootPreview {
 
 /// Returns whether the merge has an effect through the object that its difference does not show.
 fn has_other_effect(object: &ObjectPreview) -> bool {
-    let ids = [ids::VALUES_UNMODELLED, ids::RESTORE_ERASES];
+    let ids = [
+        ids::VALUES_UNMODELLED,
+        ids::RESTORE_ERASES,
+        ids::MOVES_ROOT,
+        ids::DELETES_DATA,
+    ];
     object
         .findings
         .iter()

@@ -72,6 +72,8 @@ impl Origins {
         };
         let sent_lines = lines(sent).into_iter().filter(|line| !has_live_text(line));
         self.git_lines.extend(sent_lines);
+        self.git_lines
+            .extend(lines(controller.in_git.apply(manifest)));
 
         self.has_secret_source |=
             manifest.get("sops").is_some() || has_placeholder(&manifest.to_string());

@@ -260,9 +260,10 @@ fn paused_finding(root_change: &RootChange, controller: &RootController) -> Opti
             Some(Finding::warn(ids::SUSPENDED, message).optional_hint(hint))
         }
         ApplyMethod::ArgoCd | ApplyMethod::ArgoCdSsa => {
+            let is_empty_folder = root_change.after.is_empty() && !controller.target.is_leaving();
             let why = match &controller.argo.pause_reason {
                 Some(reason) => &format!("automated sync is off ({reason})"),
-                None if root_change.after.is_empty() && controller.argo.forbids_empty => {
+                None if is_empty_folder && controller.argo.forbids_empty => {
                     "nothing is left in Git, and `spec.syncPolicy.automated.allowEmpty` is off"
                 }
                 None => return None,

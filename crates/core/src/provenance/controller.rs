@@ -64,7 +64,10 @@ pub(super) fn examine(
                 url,
                 revision,
             };
-            applied.compare(source, sync_of_root.is_some(), live)
+            let files = source.repository.files;
+            let overriding_field =
+                sync.overriding_field(files, &source.root.path, &live.state.value)?;
+            applied.compare(source, sync_of_root.is_some(), overriding_field, live)
         }
         Err(evidence) => *evidence,
     })
@@ -98,6 +101,7 @@ impl AppliedPath<'_> {
         &self,
         source: &Source<'_>,
         applies_root: bool,
+        overriding_field: Option<String>,
         live: LiveCluster<'_>,
     ) -> LiveEvidence {
         let Self {
@@ -130,7 +134,7 @@ impl AppliedPath<'_> {
             return LiveEvidence::ignores_overlay(source.refusal(&reason));
         }
 
-        if let Some(field) = sync.overriding_field() {
+        if let Some(field) = overriding_field {
             LiveEvidence::Doubtful(format!(
                 "`{field}` of the live `{owner}` may override backup settings"
             ))

@@ -96,12 +96,14 @@ impl DesiredCluster {
             ..live.clone()
         };
         let forced_apply_method = None;
+        let built_owner = self.root.owner.as_ref().map(|owner| &owner.manifest);
         let controller = preview::find_controller(
             &self.owner_manifests(&live),
             &live,
             &self.empty_change,
             forced_apply_method,
-        );
+        )
+        .with_built_owners(built_owner, built_owner);
         let operator_version = self.cluster.cr_version.clone();
         let options = PreviewOptions {
             secrets: SecretReading::NotRead,

@@ -38,12 +38,7 @@ impl PlanContext<'_> {
 
         let built = self
             .builder
-            .build(
-                &with_changes(self.files, removal),
-                &root.path,
-                root.restrictor,
-                Extent::Whole,
-            )
+            .build_root(&with_changes(self.files, removal), root, Extent::Whole)
             .ok()?;
 
         let unpatched_clusters = read_clusters(root, &built.with_flux_changes(root)).ok()?;

@@ -70,14 +70,12 @@ impl Neighbours {
                 continue;
             }
 
-            let root = known_root.cloned().unwrap_or_else(|| Root {
+            let root = Root {
                 path: folder.clone(),
-                ..Root::default()
-            });
-            match state
-                .builder
-                .build(state.files, &folder, Restrictor::None, Extent::Whole)
-            {
+                restrictor: Restrictor::None,
+                ..known_root.cloned().unwrap_or_default()
+            };
+            match state.builder.build_root(state.files, &root, Extent::Whole) {
                 Ok(before) => neighbours.built.push(Neighbour {
                     before: before.with_flux_changes(&root),
                     root,
@@ -192,7 +190,7 @@ impl Neighbour {
 
         let path = &self.root.path;
         let before = self.backup_specs(&self.before)?;
-        let after = match builder.build(files, path, Restrictor::None, Extent::Whole) {
+        let after = match builder.build_root(files, &self.root, Extent::Whole) {
             Ok(after) if other_objects(&after) == other_objects(&self.before) => return Ok(None),
             Ok(after) => self.backup_specs(&after.with_flux_changes(&self.root))?,
             Err(error) => {

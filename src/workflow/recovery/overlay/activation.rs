@@ -11,6 +11,7 @@ use anyhow::Context as _;
 
 use super::editor::{PlannedOverlay, RebuiltCluster, RootEditor};
 use super::overriding_field::explain_mismatch;
+use super::owner_override::OwnerOverride;
 use super::removal::{remove_overlay, remove_overlays};
 use crate::builder::Extent;
 use crate::failure::{FailureKind, kind_of, refused};
@@ -66,11 +67,28 @@ impl AttemptOutcome {
 impl RootEditor<'_> {
     /// Activates the overlays in order, and returns their clusters and the changed files.
     pub(crate) fn activate(&self) -> anyhow::Result<(Vec<RebuiltCluster>, FileChanges)> {
-        let overlays = &self.root.overlays;
-
         if self.root.in_base.root.is_values_file() {
             return self.edit_in_place();
         }
+
+        let activated = self.activate_in_kustomization();
+        // The settings of an owner can make an overlay fail in any step.
+        let (rebuilt, changes) = match activated {
+            Err(error)
+                if kind_of(&error) == FailureKind::Refused && !error.is::<OwnerOverride>() =>
+            {
+                return Err(self
+                    .find_owner_override(&FileChanges::new())?
+                    .map_or(error, Into::into));
+            }
+            result => result?,
+        };
+        self.prove_for_other_owners(&changes)?;
+        Ok((rebuilt, changes))
+    }
+
+    fn activate_in_kustomization(&self) -> anyhow::Result<(Vec<RebuiltCluster>, FileChanges)> {
+        let overlays = &self.root.overlays;
 
         // Try a shortcut with fewer builds first. If it fails, the loop below finds the overlay
         // that needs another method, or reports the error.
@@ -168,6 +186,9 @@ impl RootEditor<'_> {
 
         match last_rejection {
             Some(Rejection::Mismatch(mismatch, changes)) => {
+                if let Some(cause) = self.find_owner_override(&changes)? {
+                    return Err(cause.into());
+                }
                 Err(explain_mismatch(self, overlays, &changes, &mismatch)?.into())
             }
             Some(Rejection::Unrenderable(message)) => Err(refused(message)

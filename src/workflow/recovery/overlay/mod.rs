@@ -8,6 +8,7 @@ pub(super) mod editor;
 mod in_place;
 pub(super) mod ineffective;
 mod overriding_field;
+pub(super) mod owner_override;
 mod patch_input;
 pub(super) mod proof;
 pub(super) mod removal;

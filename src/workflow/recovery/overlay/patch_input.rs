@@ -11,7 +11,7 @@ use serde_json::Value;
 use super::editor::RootEditor;
 use super::removal::OverlayHost;
 use crate::builder::Extent;
-use crate::discovery::Controller;
+use crate::discovery::BuildSettings;
 use crate::discovery::kustomization::Kustomization;
 use crate::failure::{Failure, refused};
 use crate::model::cluster::Cluster;
@@ -114,12 +114,19 @@ impl RootEditor<'_> {
             let value = kustomization.as_ref().and_then(|parsed| parsed.field(name));
             value.and_then(Value::as_str).unwrap_or_default()
         };
-        let prefix = read_field("namePrefix");
-        let suffix = read_field("nameSuffix");
-        let has_target_namespace = root
-            .owners()
-            .any(|owner| owner.controller == Controller::Flux && owner.namespace.is_some());
-        let keeps_namespace = read_field("namespace").is_empty() && !has_target_namespace;
+        let settings = BuildSettings::of_root(self.files, root)?;
+        // An owner replaces the fields of its own kustomization, and adds to those of a nested one.
+        let affixes = |name: &str| match settings.text(name) {
+            Some(added) if settings.is_nested(&root.path) => (added, read_field(name)),
+            Some(added) => (added, ""),
+            None => ("", read_field(name)),
+        };
+        let (owner_prefix, own_prefix) = affixes("namePrefix");
+        let (owner_suffix, own_suffix) = affixes("nameSuffix");
+        let prefix = format!("{owner_prefix}{own_prefix}");
+        let suffix = format!("{own_suffix}{owner_suffix}");
+        let keeps_namespace =
+            read_field("namespace").is_empty() && settings.text("namespace").is_none();
 
         let substitution = root.owners().find_map(|owner| owner.substitution.as_ref());
         let substitute = |value: &str| {

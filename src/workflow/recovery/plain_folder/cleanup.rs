@@ -182,7 +182,13 @@ fn check_removable(
         .builder
         .build(files, &folder, restrictor, Extent::Whole)?;
     if !settings.is_empty()
-        && built != build_manifests(files, &root, &root.manifests, state.builder)?
+        && built
+            != build_manifests(
+                files,
+                &root.with_only_owner(None),
+                &root.manifests,
+                state.builder,
+            )?
     {
         return Err(settings_refusal().into());
     }

@@ -9,7 +9,7 @@ mod objects;
 use super::base::PlanContext;
 use crate::builder::{BuildOutput, Builder, Extent};
 use crate::discovery::kustomization::find_in_folder;
-use crate::discovery::{IndexedTree, Root, find_incident_files, resolve};
+use crate::discovery::{BuildSettings, IndexedTree, Root, find_incident_files, resolve};
 use crate::failure::{FailureKind, kind_of, refused};
 use crate::kustomize::files::{Entry, Files};
 use crate::kustomize::restrict::Restrictor;
@@ -122,10 +122,18 @@ pub(crate) fn convert_root(
             .into());
     }
 
-    match before.compare(&built) {
-        Some(difference) => Err(difference.to_refusal(&root.path).into()),
-        None => Ok(Conversion { changes, built }),
+    if let Some(difference) = before.compare(&built) {
+        return Err(difference.to_refusal(&root.path).into());
     }
+
+    // The manifests were compared without the owner's settings, which apply in either case.
+    let converted = with_changes(files, &changes);
+    let built = if BuildSettings::of_root(files, root)?.is_empty() {
+        built
+    } else {
+        builder.build_root(&converted, root, Extent::Whole)?
+    };
+    Ok(Conversion { changes, built })
 }
 
 /// Refuses a plain root with an open incident in a subfolder. Once a kustomization includes that

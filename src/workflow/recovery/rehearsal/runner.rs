@@ -23,7 +23,7 @@ use crate::workflow::recovery::evidence::failed_storages::find_failed_storages;
 use crate::workflow::recovery::evidence::live_backups::LiveBackups;
 use crate::workflow::recovery::evidence::site::check_sites;
 use crate::workflow::recovery::inputs::{attach_evidence, build_subject, planner_request};
-use crate::workflow::recovery::prove_plan;
+use crate::workflow::recovery::prove_or_refuse;
 use crate::workflow::recovery::selection::clusters::SelectedCluster;
 use crate::workflow::recovery::selection::incident::resolve_incident;
 
@@ -121,8 +121,13 @@ impl OutageRunner<'_> {
         plan: &mut Plan,
         outcomes: &mut Outcomes,
     ) -> Result<(), Failure> {
-        let proof = prove_plan(self.state, self.tree, without_incident, plan)
-            .map_err(|error| to_failure(&error))?;
+        let proof = loop {
+            match prove_or_refuse(self.state, self.tree, without_incident, plan) {
+                Ok(Some(proof)) => break proof,
+                Ok(None) => remove_refused(plan, outcomes),
+                Err(error) => return Err(to_failure(&error)),
+            }
+        };
 
         for mut planned in plan.clusters.drain(..) {
             planned

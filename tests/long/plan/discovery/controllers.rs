@@ -149,8 +149,8 @@ fn reads_variables_from_the_patches_that_select_the_owner() {
     assert_succeeds_without(&plan_failover(&repo), "variable-unset");
 }
 
-/// Flux `patches` and Argo CD `ignoreDifferences` act after the build that leeward checks. They are
-/// reported if their `kind` pattern matches `PerconaXtraDBCluster`.
+/// No build shows the effect of Argo CD's `ignoreDifferences`, so a rule is reported if its `kind`
+/// pattern matches `PerconaXtraDBCluster`. Flux's `patches` are part of the build.
 #[test]
 fn reports_only_settings_that_can_select_a_cluster() {
     let repo = repo_with_cluster_in_bucket("orders");
@@ -170,7 +170,7 @@ fn reports_only_settings_that_can_select_a_cluster() {
         application["spec"]["ignoreDifferences"] =
             json!([{"group": "*", "kind": kind_pattern, "jsonPointers": ["/spec/replicas"]}]);
 
-        for owner in [kustomization, application] {
+        for (owner, is_reported) in [(kustomization, false), (application, is_reported)] {
             write_yaml(&repo, "sync.yaml", &owner);
             let run = commit_and_run(&repo, &format!("plan {FAILOVER} --details"));
             let has_finding = output(&run).contains("controller-transform");

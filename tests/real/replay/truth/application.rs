@@ -6,7 +6,7 @@ use super::deployment::{Deployment, Recipe};
 use super::inputs::InputFinder;
 use super::snapshot::Snapshot;
 use super::tree::{glob, has_extension, join, relative};
-use crate::replay::object::{ObjectId, items, text};
+use crate::replay::object::{ObjectId, entries, items, text};
 
 pub(super) const OWN_CLUSTER_URL: &str = "https://kubernetes.default.svc";
 
@@ -26,7 +26,8 @@ pub(super) fn deployments(snapshot: &Snapshot<'_>, application: &Value) -> Vec<D
 
         let mut found = values_files(snapshot, &owner, source, sources);
         if source["path"].is_string() {
-            found.push(folder(snapshot, &owner, source));
+            let name = text(application, "/metadata/name");
+            found.push(folder(snapshot, &owner, name, source));
         }
         for deployment in &mut found {
             let revision = text(source, "/targetRevision");
@@ -70,7 +71,7 @@ fn values_files(
 }
 
 /// Chooses the tool as Argo CD does. A plugin is assumed to run the same tool.
-fn folder(snapshot: &Snapshot<'_>, owner: &str, source: &Value) -> Deployment {
+fn folder(snapshot: &Snapshot<'_>, owner: &str, name: &str, source: &Value) -> Deployment {
     let tree = &snapshot.tree;
     let folder = join("", text(source, "/path"));
     let mut finder = InputFinder::new(snapshot.repository, tree);
@@ -78,8 +79,17 @@ fn folder(snapshot: &Snapshot<'_>, owner: &str, source: &Value) -> Deployment {
 
     if tree.kustomization(&folder).is_some() {
         finder.add_kustomization(&folder);
-        finder.add_references(&folder, &source["kustomize"]);
-        recipe = Recipe::Kustomize(source["kustomize"].clone());
+        let mut settings = source["kustomize"].clone();
+        for file in [
+            ".argocd-source.yaml",
+            &format!(".argocd-source-{name}.yaml"),
+        ] {
+            let path = join(&folder, file);
+            finder.add_file(&path);
+            override_settings(snapshot, &path, &mut settings);
+        }
+        finder.add_references(&folder, &settings);
+        recipe = Recipe::Kustomize(settings);
     } else if tree.files.contains_key(&join(&folder, "Chart.yaml")) {
         finder.needs("a chart");
         finder.add_all_below(&folder);
@@ -102,6 +112,18 @@ fn folder(snapshot: &Snapshot<'_>, owner: &str, source: &Value) -> Deployment {
     }
 
     Deployment::new(owner.to_owned(), &folder, finder.finish(), recipe)
+}
+
+/// Replaces the options of `source.kustomize` that the file at `path` has, if it exists.
+fn override_settings(snapshot: &Snapshot<'_>, path: &str, settings: &mut Value) {
+    let Some(file) = snapshot.tree.files.get(path) else {
+        return;
+    };
+    for document in snapshot.repository.documents(file).iter() {
+        for (option, value) in entries(document, "/kustomize") {
+            settings[option] = value.clone();
+        }
+    }
 }
 
 /// Returns a function that says whether `source.directory` selects a file.

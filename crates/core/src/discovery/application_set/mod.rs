@@ -82,7 +82,7 @@ pub(super) fn generate_applications(
 
 /// Replaces the unevaluated parts of a destination, so that it counts as one site that differs from
 /// all others.
-fn number_destination(application: &mut Value, number: usize) {
+pub(super) fn number_destination(application: &mut Value, number: usize) {
     let Some(Value::Object(destination)) = application.pointer_mut("/spec/destination") else {
         return;
     };

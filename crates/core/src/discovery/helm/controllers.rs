@@ -158,16 +158,18 @@ fn apply_owner(release: &mut Release, sync_spec: &SyncSpec, input: &BuildInput) 
 
     if ["namePrefix", "nameSuffix"]
         .iter()
-        .any(|field| input.settings.contains_key(*field))
+        .any(|field| input.settings.text(field).is_some())
     {
         installation.is_read_only = true;
     }
 
-    let patches = input.settings.get("patches").map(items).unwrap_or_default();
+    // An overlay is proven in the owner's build, but an edit of a file of values is not.
+    if installation.root.is_some() {
+        return;
+    }
     let kind = (installation.object.as_ref()).map_or("", |object| object.id.kind.as_str());
-    let for_object = patches
-        .iter()
-        .filter(|entry| match entry["target"]["kind"].as_str() {
+    let for_object =
+        (input.settings.patches()).filter(|entry| match entry["target"]["kind"].as_str() {
             Some(target) => target.contains(kind),
             None => entry["target"].is_object() || entry["patch"].to_string().contains(kind),
         });
@@ -226,7 +228,7 @@ struct PlannedBuild<'a> {
 fn find_builds<'a>(tree: &'a HelmInputs<'_>, index: &ResourceIndex<'_>) -> Vec<PlannedBuild<'a>> {
     let mut builds = Vec::new();
     let mut deployed = BTreeSet::new();
-    for sync in tree.owners.all_syncs() {
+    for sync in &tree.owners.syncs {
         let input = index.sync_input(sync);
         if !input.files.is_empty() {
             deployed.extend(input.resources.iter().chain(&input.components).cloned());
@@ -262,7 +264,7 @@ fn describe_build<'a>(
 
     // Patches can be in a patch file, in a kustomization, or in the deploying object itself.
     let patching_owner = match sync_spec {
-        Some(sync_spec) if input.settings.contains_key("patches") => Some(&sync_spec.owner.file),
+        Some(sync_spec) if input.settings.patches().next().is_some() => Some(&sync_spec.owner.file),
         _ => None,
     };
     let patches = files

@@ -54,14 +54,10 @@ fn overlay_deployed_by_flux_is_the_only_root_and_has_the_settings_of_its_owner()
         ("Kustomization flux-system/pxc", Some("pxc"))
     );
 
-    let transforms: Vec<_> = owner
-        .transforms
-        .iter()
-        .map(|transform| (transform.field.as_str(), transform.effect))
-        .collect();
+    let settings = BuildSettings::read(&Memory::default(), &owner, &root.path).unwrap();
     assert_eq!(
-        transforms,
-        [("spec.patches[0]", TransformEffect::BackupBlock)]
+        settings.fields().collect::<Vec<_>>(),
+        ["spec.targetNamespace", "spec.patches[0]"]
     );
 
     let substitution = owner.substitution.unwrap();
@@ -90,54 +86,11 @@ fn argo_applications_in_lists_with_several_sources_deploy_their_paths() {
         owner.suspension_reason.as_deref(),
         Some("spec.syncPolicy.automated is not set")
     );
+
+    let settings = BuildSettings::of_root(&Memory::default(), &discovery.roots[1]).unwrap();
     assert_eq!(
-        owner.transforms[0].field,
-        "spec.sources[2].kustomize.namePrefix"
-    );
-    assert_eq!(owner.transforms[0].effect, TransformEffect::Names);
-}
-
-#[test]
-fn effect_of_a_flux_component_depends_on_its_files() {
-    let discovery = TestRepo::new(&[
-        (
-            "flux.yaml",
-            &flux_with_spec(
-                "pxc",
-                "pxc",
-                "  components: [../labels, ../backup, ../missing]\n",
-            ),
-        ),
-        ("pxc/cr.yaml", CLUSTER),
-        ("pxc/kustomization.yaml", "resources: [cr.yaml]"),
-        (
-            "labels/kustomization.yaml",
-            "kind: Component\nlabels: [{pairs: {a: b}}]",
-        ),
-        (
-            "backup/kustomization.yaml",
-            "kind: Component\npatches: [{path: p.yaml}]",
-        ),
-        ("backup/p.yaml", "- {op: remove, path: /spec/backup/pitr}"),
-    ])
-    .discover();
-
-    let effects: Vec<_> = discovery.roots[0]
-        .owner
-        .as_ref()
-        .unwrap()
-        .transforms
-        .iter()
-        .map(|transform| transform.effect)
-        .collect();
-
-    assert_eq!(
-        effects,
-        [
-            TransformEffect::Other,       // labels
-            TransformEffect::BackupBlock, // backup
-            TransformEffect::BackupBlock  // missing: assume the worst
-        ]
+        settings.fields().collect::<Vec<_>>(),
+        ["spec.sources[2].kustomize.namePrefix"]
     );
 }
 

@@ -47,8 +47,8 @@ fn top_level_kustomization_is_the_root_if_there_is_no_owner() {
 
 #[test]
 fn generated_paths_are_reported_only_if_a_root_has_no_owner() {
-    let set = "apiVersion: argoproj.io/v1alpha1\nkind: ApplicationSet\nspec: {template: {spec: {source: {path: \
-               '{{path}}'}}}}\n";
+    let set = "apiVersion: argoproj.io/v1alpha1\nkind: ApplicationSet\nspec: {generators: [{scmProvider: {}}], \
+               template: {spec: {source: {path: '{{path}}'}}}}\n";
     let template =
         "apiVersion: argoproj.io/v1alpha1\nkind: Application\n{{- if x }}\nspec:\n{{ end }}\n";
     let rest = [
@@ -65,7 +65,7 @@ fn generated_paths_are_reported_only_if_a_root_has_no_owner() {
             .message
             .contains("`chart/app.yaml`, `set.yaml`"),
         "{}",
-        discovery.findings[1].message
+        discovery.findings[0].message
     );
 
     let owner = argo("pxc", "{path: pxc}");

@@ -16,7 +16,7 @@ pub(super) mod release;
 mod repair;
 mod repair_address;
 mod repair_backups;
-mod repository;
+pub(super) mod repository;
 pub(super) mod schedule;
 mod shared_backup_name;
 mod shared_location;

@@ -9,6 +9,7 @@ use serde_json::Value;
 use super::GuardContext;
 use crate::discovery::{Owner, Transform, TransformEffect};
 use crate::model::finding::{Finding, ids};
+use crate::model::path::RepoPath;
 use crate::model::substitution::find_variable;
 use crate::model::target::Target;
 use crate::plan::POD_FIELDS;
@@ -134,8 +135,19 @@ fn referenced_secrets(change: &BackupChange) -> Vec<String> {
     }
 }
 
-/// Reports changes that the controller makes after the build, because they can undo or break the
-/// recovery.
+/// Refuses a recovery in `root` because `setting` of its owner has undone the overlay in a build.
+#[doc(hidden)]
+pub fn refuse_owner_override(owner: &Owner, setting: &str, root: &RepoPath) -> Finding {
+    let message = format!(
+        "{setting} of {} `{}` in `{}` would override the backup settings of the overlay",
+        owner.controller, owner.display_name, owner.file
+    );
+    Finding::refuse(ids::CONTROLLER_TRANSFORM, message).hint(format!(
+        "move that setting into the kustomization in `{root}`"
+    ))
+}
+
+/// Reports the settings whose effect no build shows, because they can undo or break the recovery.
 fn check_transforms(context: &GuardContext) -> Vec<Finding> {
     let mut findings = Vec::new();
     for owner in &context.subject.owners {

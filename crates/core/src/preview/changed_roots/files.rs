@@ -53,11 +53,12 @@ fn is_input(path: &RepoPath, inputs: &BTreeSet<RepoPath>) -> bool {
     folders.any(|folder| inputs.contains(&folder))
 }
 
-/// Returns a note about the changed files that no root reads.
-pub fn undeployed_files_note(
-    paths: &BTreeSet<RepoPath>,
+/// Returns the changed files that no root reads, apart from leeward's own.
+#[doc(hidden)]
+pub fn list_unread_files<'a>(
+    paths: &'a BTreeSet<RepoPath>,
     inputs: &BTreeSet<RepoPath>,
-) -> Option<Finding> {
+) -> Vec<&'a RepoPath> {
     // The overlay of a file that is edited in place is only a record.
     let is_in_place_patch = |path: &RepoPath| {
         let record = path
@@ -71,10 +72,18 @@ pub fn undeployed_files_note(
             || is_in_place_patch(path)
             || config::CONFIG_FILE_NAMES.contains(&path.as_str())
     };
-    let undeployed: Vec<&RepoPath> = paths
+    paths
         .iter()
         .filter(|path| !is_input(path, inputs) && !is_leeward_file(path))
-        .collect();
+        .collect()
+}
+
+/// Returns a note about the changed files that no root reads.
+pub fn undeployed_files_note(
+    paths: &BTreeSet<RepoPath>,
+    inputs: &BTreeSet<RepoPath>,
+) -> Option<Finding> {
+    let undeployed = list_unread_files(paths, inputs);
     let first = undeployed.first()?;
     let more = and_more(undeployed.len() - 1);
     let message = format!(

@@ -2,19 +2,32 @@
 //!
 //! The *owner* of a root is the Flux Kustomization or Argo CD Application that applies it.
 
+mod compat;
 mod files;
+mod namesakes;
 mod other_clusters;
 mod owners;
+mod pairing;
 mod select;
 
+pub use compat::compare_owners;
+#[doc(hidden)]
+pub use files::list_unread_files;
 pub use files::{is_touched, parse_paths, undeployed_files_note};
+#[doc(hidden)]
+pub use namesakes::{SiteMarks, name_shared_root};
 pub use other_clusters::remove_roots_of_other_clusters;
-pub use owners::compare_owners;
+#[doc(hidden)]
+pub use other_clusters::remove_roots_of_other_sites;
+#[doc(hidden)]
+pub use owners::{check_owner_pairs, find_new_root};
+#[doc(hidden)]
+pub use pairing::{OwnerPair, pair_owners};
 pub use select::select_clusters;
 
 use serde_json::Value;
 
-use crate::discovery::Root;
+use crate::discovery::{Owner, Root};
 use crate::preview::{ReleaseChange, RootChange};
 
 /// A root that differs between the base revision (before the change) and the head revision (after
@@ -35,50 +48,37 @@ pub struct ChangedRoot {
 }
 
 impl ChangedRoot {
-    /// Returns one entry per owner, because owners can apply a root to different clusters or with
-    /// different settings.
-    pub fn per_owner(
-        in_base: Option<&Root>,
-        in_head: Option<&Root>,
-        built: &RootChange,
-        releases: &[ReleaseChange],
-    ) -> Vec<Self> {
-        let Some(root) = in_head.or(in_base) else {
-            return Vec::new();
+    /// Describes a root that has at most one owner in each revision. Returns `None` if it is in
+    /// neither.
+    ///
+    /// The manifests of the owners get the variables that Git has for them.
+    #[doc(hidden)]
+    pub fn new(
+        before: Option<Root>,
+        after: Option<Root>,
+        built: RootChange,
+        releases: Vec<ReleaseChange>,
+    ) -> Option<Self> {
+        let is_deployed = after.is_some();
+        let old_owner = before.as_ref().and_then(|root| root.owner.clone());
+        let was_in_base = before.is_some();
+        let mut root = after.or(before)?;
+
+        let was_deployed = match &root.owner {
+            Some(owner) => old_owner.as_ref().is_some_and(|old| old.is_same(owner)),
+            None => was_in_base,
         };
-        let first_base_owner = in_base.and_then(|root| root.owner.as_ref());
-
-        let mut changed = Vec::new();
-        for owner in root.owners() {
-            let same_owner_in_base =
-                in_base.and_then(|root| root.owners().find(|other| other.is_same(owner)));
-            changed.push(Self {
-                root: Root {
-                    owner: Some(owner.clone()),
-                    other_owners: Vec::new(),
-                    ..root.clone()
-                },
-                built: built.clone(),
-                releases: releases.to_vec(),
-                was_deployed: same_owner_in_base.is_some(),
-                owner_before: same_owner_in_base
-                    .or(first_base_owner)
-                    .map(|owner| owner.manifest.clone()),
-                is_deployed: in_head.is_some(),
-            });
+        if let Some(owner) = &mut root.owner {
+            owner.manifest = owner.manifest_with_variables();
         }
 
-        // A root without any owner still gets one entry.
-        if changed.is_empty() {
-            changed.push(Self {
-                root: root.clone(),
-                built: built.clone(),
-                releases: releases.to_vec(),
-                was_deployed: in_base.is_some(),
-                owner_before: first_base_owner.map(|owner| owner.manifest.clone()),
-                is_deployed: in_head.is_some(),
-            });
-        }
-        changed
+        Some(Self {
+            root,
+            built,
+            releases,
+            was_deployed,
+            owner_before: old_owner.as_ref().map(Owner::manifest_with_variables),
+            is_deployed,
+        })
     }
 }

@@ -8,7 +8,7 @@
 
 use serde_json::Value;
 
-use super::ChangedRoot;
+use super::{ChangedRoot, SiteMarks};
 use crate::discovery::{Controller, Owner};
 use crate::failure::{Failure, external};
 use crate::model::argo::Application;
@@ -29,11 +29,33 @@ pub fn remove_roots_of_other_clusters(
     live: &LiveData,
     source_name: &str,
 ) -> Result<Vec<Finding>, Failure> {
+    remove_roots_of_other_sites(changed, &[], live, source_name)
+}
+
+/// Like [`remove_roots_of_other_clusters`], but also tells apart the owners with one name and one
+/// folder.
+///
+/// # Errors
+/// Fails if every root is removed.
+#[doc(hidden)]
+pub fn remove_roots_of_other_sites(
+    changed: &mut Vec<ChangedRoot>,
+    marks: &[SiteMarks],
+    live: &LiveData,
+    source_name: &str,
+) -> Result<Vec<Finding>, Failure> {
     let hint = Hint::flag(Flag::CONTEXT, placeholder("NAME"));
 
     let mut findings = Vec::new();
     for change in std::mem::take(changed) {
         match &change.root.owner {
+            Some(owner) if marks.iter().any(|mark| mark.rule_out(&change, live)) => {
+                let message = format!(
+                    "`{}` is not previewed for `{}` in `{}`: this cluster has the one of another site",
+                    change.built.path, owner.display_name, owner.file
+                );
+                findings.push(Finding::note(ids::ROOT_ELSEWHERE, message).hint(&hint));
+            }
             // A new owner is in no cluster yet, so its absence from this one proves nothing.
             Some(owner)
                 if change.was_deployed && is_applied_to_other_cluster(&change, owner, live) =>
@@ -88,13 +110,19 @@ fn has_remote_destination(changed: &ChangedRoot, owner: &Owner, live: &LiveData)
 /// Returns whether each object of the base revision is known to be absent or to belong to another
 /// Application.
 fn has_no_live_objects(changed: &ChangedRoot, owner: &Owner, live: &LiveData) -> bool {
-    let before = &changed.built.before;
+    // Secrets are read only on request, so one that was not read proves nothing either way.
+    let is_unread_secret = |object: &&Object| {
+        let result = live.objects.get(&object.id);
+        object.id.is_secret() && matches!(result, Some(ReadResult::Unread(_)) | None)
+    };
+    let objects = changed.built.before.iter();
+    let before: Vec<&Object> = objects.filter(|object| !is_unread_secret(object)).collect();
     let is_absent_or_foreign = |object: &Object| match live.objects.get(&object.id) {
         Some(ReadResult::Absent(_)) => true,
         Some(ReadResult::Found(live_object)) => is_tracked_by_other_application(live_object, owner),
         Some(ReadResult::Unread(_)) | None => false,
     };
-    !before.is_empty() && before.iter().all(is_absent_or_foreign)
+    !before.is_empty() && before.into_iter().all(is_absent_or_foreign)
 }
 
 fn is_tracked_by_other_application(live_object: &Value, owner: &Owner) -> bool {

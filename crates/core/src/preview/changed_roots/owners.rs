@@ -1,14 +1,16 @@
 //! Warns about changes to the Flux Kustomization or Argo CD Application that owns a root, a
 //! deployed folder.
 //!
-//! Deleting an owner can delete everything it applied, and editing it changes how the root is
-//! applied. Neither effect shows in the root's own objects.
+//! Deleting an owner can delete everything it applied. An edit can change how the root is applied
+//! in a way that the root's own objects do not show.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde_json::Value;
+use serde_json::{Map, Value};
 
-use crate::discovery::{Controller, Owner, Root};
+use super::OwnerPair;
+use crate::discovery::build_settings::{FLUX_BUILD_FIELDS, is_evaluated_argo_option};
+use crate::discovery::{Controller, Owner, Root, SiteOwner};
 use crate::model::finding::{Finding, ids};
 use crate::model::flux::FluxObject;
 use crate::model::json_fields::strings;
@@ -16,43 +18,68 @@ use crate::model::path::RepoPath;
 
 type RootsByPath = BTreeMap<RepoPath, Root>;
 
-/// Compares the owners of the root at `path` in the base and head revisions.
-pub fn compare_owners(path: &RepoPath, base: &RootsByPath, head: &RootsByPath) -> Vec<Finding> {
-    let base_owners: Vec<&Owner> = base.get(path).into_iter().flat_map(Root::owners).collect();
-    let head_owners: Vec<&Owner> = head.get(path).into_iter().flat_map(Root::owners).collect();
-    // An owner has moved to another root only if that root gains it. If that root already had an
-    // owner of the same name in the base, the two are different objects on different clusters.
-    let gains_owner = |root: &Root, owner: &Owner| {
-        let had_owner = base
-            .get(&root.path)
-            .is_some_and(|in_base| is_owned_by(in_base, owner));
-        is_owned_by(root, owner) && !had_owner
+/// Reports the owners of the root at `path` that move, leave, or change in a way that no build
+/// shows. `new_root` returns the root that an owner deploys instead.
+#[doc(hidden)]
+pub fn check_owner_pairs(
+    path: &RepoPath,
+    pairs: &[OwnerPair<'_>],
+    new_root: impl Fn(&Owner) -> Option<RepoPath>,
+) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    for pair in pairs {
+        let Some(SiteOwner { owner: old, .. }) = pair.before else {
+            continue;
+        };
+        let finding = match pair.after.filter(|new| new.owner.is_same(old)) {
+            Some(new) => changed_spec_warning(path, old, &new.owner),
+            None => Some(match new_root(old) {
+                Some(new_path) => moved_owner_warning(path, old, &new_path),
+                None => removed_owner_warning(path, old),
+            }),
+        };
+        findings.extend(finding.filter(|finding| !findings.contains(finding)));
+    }
+
+    findings.extend(shared_root_note(path, pairs));
+    findings
+}
+
+/// Returns the root that `owner` deploys in the head but not in the base.
+///
+/// If a root already had an owner of the same name in the base, the two are different objects on
+/// different sites.
+#[doc(hidden)]
+pub fn find_new_root(owner: &Owner, base: &RootsByPath, head: &RootsByPath) -> Option<RepoPath> {
+    let gains_owner = |root: &&Root| {
+        let in_base = base.get(&root.path);
+        is_owned_by(root, owner) && !in_base.is_some_and(|old| is_owned_by(old, owner))
+    };
+    head.values()
+        .find(gains_owner)
+        .map(|root| root.path.clone())
+}
+
+fn shared_root_note(path: &RepoPath, pairs: &[OwnerPair<'_>]) -> Option<Finding> {
+    let owners: Vec<&SiteOwner> = pairs.iter().filter_map(|pair| pair.after).collect();
+    let describe = |entry: &&SiteOwner| {
+        let name = &entry.owner.display_name;
+        let namesakes = owners
+            .iter()
+            .filter(|other| other.owner.is_same(&entry.owner));
+        if namesakes.count() > 1 {
+            format!("`{name}` {}", entry.site)
+        } else {
+            format!("`{name}`")
+        }
     };
 
-    let mut findings = Vec::new();
-    for owner in &base_owners {
-        if let Some(new_version) = head_owners.iter().find(|other| other.is_same(owner)) {
-            findings.extend(changed_spec_warning(path, owner, new_version));
-        } else if let Some(new_root) = head.values().find(|root| gains_owner(root, owner)) {
-            findings.push(moved_owner_warning(path, owner, &new_root.path));
-        } else {
-            findings.push(removed_owner_warning(path, owner));
-        }
-    }
-
-    if head_owners.len() > 1 {
-        let names: Vec<String> = head_owners
-            .iter()
-            .map(|owner| format!("`{}`", owner.display_name))
-            .collect();
-        let message = format!(
-            "several objects apply `{path}`, and it is previewed for each: {}",
-            names.join(", ")
-        );
-        findings.push(Finding::note(ids::ROOT_SHARED, message));
-    }
-
-    findings
+    let names: Vec<String> = owners.iter().map(describe).collect();
+    let message = format!(
+        "several objects apply `{path}`, and it is previewed for each: {}",
+        names.join(", ")
+    );
+    (names.len() > 1).then(|| Finding::note(ids::ROOT_SHARED, message))
 }
 
 fn is_owned_by(root: &Root, owner: &Owner) -> bool {
@@ -84,24 +111,15 @@ fn removed_owner_warning(path: &RepoPath, owner: &Owner) -> Finding {
     };
 
     let message = format!(
-        "`{}` no longer applies `{path}`: {consequence}; the objects below do not show that",
+        "`{}` no longer applies `{path}`: {consequence}",
         owner.display_name
     );
     Finding::warn(ids::OWNER_LEAVES, message)
 }
 
 fn changed_spec_warning(path: &RepoPath, before: &Owner, after: &Owner) -> Option<Finding> {
-    let fields = |owner: &Owner| {
-        owner
-            .manifest
-            .get("spec")
-            .and_then(Value::as_object)
-            .cloned()
-            .unwrap_or_default()
-    };
-
-    let old = fields(before);
-    let new = fields(after);
+    let old = unbuilt_fields(before);
+    let new = unbuilt_fields(after);
     let changed_fields: BTreeSet<&String> = old
         .keys()
         .chain(new.keys())
@@ -120,10 +138,40 @@ fn changed_spec_warning(path: &RepoPath, before: &Owner, after: &Owner) -> Optio
     (!names.is_empty()).then(|| Finding::warn(ids::OWNER_CHANGES, message))
 }
 
+/// Returns the fields of `spec` whose effect the objects of a preview do not show.
+fn unbuilt_fields(owner: &Owner) -> Map<String, Value> {
+    let mut spec = owner.manifest["spec"]
+        .as_object()
+        .cloned()
+        .unwrap_or_default();
+    for name in FLUX_BUILD_FIELDS
+        .into_iter()
+        .chain(["postBuild", "commonMetadata"])
+    {
+        spec.remove(name);
+    }
+
+    for (name, value) in &mut spec {
+        let sources = match (name.as_str(), value) {
+            ("sources", Value::Array(sources)) => sources.as_mut_slice(),
+            ("source", source) => std::slice::from_mut(source),
+            _ => continue,
+        };
+        for source in sources.iter_mut().filter_map(Value::as_object_mut) {
+            let options = source.remove("kustomize").unwrap_or_default();
+            let unevaluated = (options.as_object().into_iter().flatten())
+                .filter(|(option, value)| !is_evaluated_argo_option(option, value));
+            source.extend(unevaluated.map(|(option, value)| (option.clone(), value.clone())));
+        }
+    }
+    spec
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::kustomize::restrict::Restrictor;
+    use crate::preview::changed_roots::compare_owners;
     use serde_json::json;
     use std::slice::from_ref;
 
@@ -165,14 +213,14 @@ mod tests {
         let pruning = ("K ns/a", json!({"spec": {"prune": true}}));
         let edited = (
             "K ns/a",
-            json!({"spec": {"prune": true, "targetNamespace": "other"}}),
+            json!({"spec": {"prune": true, "targetNamespace": "other", "force": true}}),
         );
         assert_eq!(
             compare(&root(from_ref(&pruning)), &root(from_ref(&pruning))),
             []
         );
 
-        let gone = "`K ns/a` no longer applies `a`: once it is deleted, Flux deletes everything it applied (`spec.prune: true`); the objects below do not show that";
+        let gone = "`K ns/a` no longer applies `a`: once it is deleted, Flux deletes everything it applied (`spec.prune: true`)";
         assert_eq!(
             compare(&root(from_ref(&pruning)), &root(&[])),
             [("owner-leaves", gone.to_owned())]
@@ -187,7 +235,7 @@ mod tests {
             [("owner-moves", moved_owner_warning.to_owned())]
         );
 
-        let edits = "the change also edits `spec.targetNamespace` of `K ns/a`, which applies `a`: the preview uses the current settings";
+        let edits = "the change also edits `spec.force` of `K ns/a`, which applies `a`: the preview uses the current settings";
         assert_eq!(
             compare(&root(from_ref(&pruning)), &root(&[edited])),
             [("owner-changes", edits.to_owned())]

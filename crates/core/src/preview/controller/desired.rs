@@ -202,7 +202,7 @@ fn prepare_for_argo(
 }
 
 /// Sets a key in `section`, which is `labels` or `annotations`.
-fn set_metadata(value: &mut Value, section: &str, key: &str, text: &str) {
+pub(super) fn set_metadata(value: &mut Value, section: &str, key: &str, text: &str) {
     if value["metadata"][section].is_object() || value["metadata"][section].is_null() {
         value["metadata"][section][key] = text.into();
     }

@@ -5,6 +5,7 @@
 //! Settings come from the live owner if possible. If they come from Git instead, a finding says so.
 
 pub(super) mod apply_order;
+pub(super) mod built_owner;
 pub(super) mod desired;
 pub(super) mod ignore_rules;
 pub(super) mod namespaces;
@@ -21,6 +22,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
+use self::built_owner::PostBuild;
 use self::owner::{ResolvedOwner, find_live_object, is_same_owner};
 use self::settings::Pruning;
 use self::target::DeployTarget;
@@ -55,6 +57,14 @@ pub struct RootController {
     /// Empty unless the owner is an Application.
     pub(crate) argo: ArgoSettings,
     pub(crate) target: DeployTarget,
+    /// The owner from which the settings were read.
+    manifest: Value,
+    /// Whether `manifest` is the live object.
+    is_live: bool,
+    /// What Git alone says that Flux does after the build.
+    pub(crate) in_git: PostBuild,
+    /// The controller with the settings of the base, if they may differ.
+    previous: Option<Box<Self>>,
 }
 
 impl RootController {
@@ -214,6 +224,7 @@ fn controller_from_owner(
     let has_spec = resolved.manifest.get("spec").is_some();
     let mut flux = FluxSettings::default();
     let mut argo = ArgoSettings::default();
+    let is_live = resolved.finding.is_none();
     let mut findings: Vec<Finding> = resolved.finding.into_iter().collect();
 
     // An unread live owner may differ from Git, so whether it prunes stays unknown.
@@ -273,6 +284,9 @@ fn controller_from_owner(
         flux,
         argo,
         target,
+        manifest: resolved.manifest,
+        is_live,
+        ..RootController::default()
     }
 }
 

@@ -156,6 +156,20 @@ fn kept_by_argo(live: &Value, controller: &RootController) -> Option<String> {
 
 /// Returns a warning if deleting this kind of object can lose data.
 pub(crate) fn data_loss_warning(id: &ObjectId) -> Option<Finding> {
+    let message = format!("`{id}` is deleted: {}", describe_data_loss(id)?);
+    Some(Finding::warn(ids::DELETES_DATA, message))
+}
+
+/// Like [`data_loss_warning`], for an object that was not read from the cluster. `cause` says when it
+/// would be deleted.
+pub(crate) fn possible_data_loss_warning(id: &ObjectId, cause: &str) -> Option<Finding> {
+    // Secrets are read only on request, and each new value of a generated one replaces it.
+    let consequence = describe_data_loss(id).filter(|_| !id.is_secret())?;
+    let message = format!("`{id}` {cause}, {consequence}");
+    Some(Finding::warn(ids::DELETES_DATA, message))
+}
+
+fn describe_data_loss(id: &ObjectId) -> Option<&'static str> {
     let consequence = match (id.group.as_str(), id.kind.as_str()) {
         (PXC_GROUP, PXC_KIND) => {
             "the database cluster is deleted; its finalizers decide whether its volumes and \
@@ -169,8 +183,5 @@ pub(crate) fn data_loss_warning(id: &ObjectId) -> Option<Finding> {
         _ => return None,
     };
 
-    Some(Finding::warn(
-        ids::DELETES_DATA,
-        format!("`{id}` is deleted: {consequence}"),
-    ))
+    Some(consequence)
 }

@@ -40,6 +40,11 @@ impl DeployTarget {
         self.head_folders = after.map(source_folders).unwrap_or_default();
     }
 
+    /// Returns whether the owner deploys the root before the change, but not after it.
+    pub(crate) fn is_leaving(&self) -> bool {
+        !self.base_folders.is_empty() && self.head_folders.is_empty()
+    }
+
     /// Returns whether two owners certainly deploy to different clusters. An owner's name is unique
     /// within a cluster, so the same name with different folders also implies two clusters.
     pub(crate) fn is_other_cluster(&self, other: &Self, same_owner_name: bool) -> bool {

@@ -1,5 +1,5 @@
-//! Reports controller settings that leeward does not evaluate, such as patches in a Flux
-//! Kustomization.
+//! Reports controller settings that the builds do not reflect, such as a plugin, or a patch that only
+//! the live Flux Kustomization has.
 //!
 //! The outcome is unknown for every object that such a setting may change. In doubt, an object
 //! counts as affected.

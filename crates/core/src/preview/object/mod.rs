@@ -23,7 +23,9 @@ use crate::model::object::ObjectId;
 use crate::preview::api_server::{builtin, undeclared};
 use crate::preview::context::RootContext;
 use crate::preview::controller::desired::desired_object;
-use crate::preview::controller::prune::{PruneOutcome, data_loss_warning, predict_pruning};
+use crate::preview::controller::prune::{
+    PruneOutcome, data_loss_warning, possible_data_loss_warning, predict_pruning,
+};
 use crate::preview::controller::{RootController, unmodelled};
 use crate::preview::diff::drift::detect_drift;
 use crate::preview::diff::field_path::is_within;
@@ -65,8 +67,8 @@ pub(crate) fn preview_object(pair: ManifestPair<'_>, context: &RootContext<'_>) 
     let mut preview = previewer.unknown_preview();
     preview.intended_changes = previewer.intended_changes();
     match previewer.read_result() {
-        Err(error) => preview.error = Some(error),
-        Ok(ReadResult::Unread(error)) => preview.error = Some(error.clone()),
+        Err(error) => previewer.preview_unread(error, &mut preview),
+        Ok(ReadResult::Unread(error)) => previewer.preview_unread(error.clone(), &mut preview),
         Ok(ReadResult::Absent(absence)) => {
             create::preview_creation(pair, *absence, &previewer.schema, context, &mut preview);
         }
@@ -137,14 +139,33 @@ impl ObjectPreviewer<'_> {
     /// Returns the differences between the base and head commits.
     fn intended_changes(&self) -> Vec<FieldChange> {
         let node = &self.schema.root;
-        let before = self.pair.before.map(normalized);
-        let after = self.pair.after.map(normalized);
-        match (before, after) {
-            (Some(before), Some(after)) => stored_differences(self.pair.id, &before, &after, node),
-            (None, Some(after)) => differences(&identity_only(&after), &after, node),
-            (Some(before), None) => differences(&before, &identity_only(&before), node),
-            (None, None) => Vec::new(),
+        let declared = |manifest: Option<&Value>, controller: &RootController| {
+            Some(normalized(&controller.in_git.apply(manifest?)))
+        };
+        let before = declared(self.pair.before, self.old_controller());
+        let after = declared(self.pair.after, self.context.controller);
+
+        let changes = match (&before, &after) {
+            (Some(before), Some(after)) => {
+                return stored_differences(self.pair.id, before, after, node);
+            }
+            (None, Some(after)) => differences(&identity_only(after), after, node),
+            (Some(before), None) => differences(before, &identity_only(before), node),
+            (None, None) => return Vec::new(),
+        };
+        if !changes.is_empty() {
+            return changes;
         }
+
+        // An object such as a Namespace can consist of its name alone.
+        let name = |manifest: Option<Value>| Some(manifest?["metadata"]["name"].clone());
+        vec![FieldChange {
+            pointer: "/metadata/name".to_owned(),
+            path: "metadata.name".to_owned(),
+            before: name(before),
+            after: name(after),
+            changed_by: None,
+        }]
     }
 
     /// Explains which controller settings make the outcome for this object unpredictable, if any
@@ -172,6 +193,7 @@ impl ObjectPreviewer<'_> {
     fn old_controller(&self) -> &RootController {
         self.old_root
             .map_or(self.context.controller, |old_root| old_root.controller)
+            .before_merge()
     }
 
     fn origins(&self, live: Option<&Value>) -> Origins {
@@ -186,6 +208,31 @@ impl ObjectPreviewer<'_> {
             }
         }
         origins
+    }
+
+    /// Adds what Git alone shows about an object that leaves this root.
+    fn preview_unread(&self, error: RequestError, preview: &mut ObjectPreview) {
+        preview.error = Some(error);
+        if self.pair.before.is_none() || self.pair.after.is_some() {
+            return;
+        }
+
+        let id = self.pair.id;
+        let Some(new_root) = moved::find_new_root(id, self.context) else {
+            let cause = "leaves Git: if the controller deletes it";
+            preview
+                .findings
+                .extend(possible_data_loss_warning(id, cause));
+            return;
+        };
+
+        // The new root shows how the manifest changes.
+        preview.intended_changes.clear();
+        preview.findings.extend(moved::describe_unread_move(
+            id,
+            self.current_root(),
+            new_root,
+        ));
     }
 
     fn preview_existing(&self, live: &Value, origins: &mut Origins, preview: &mut ObjectPreview) {

@@ -14,7 +14,9 @@ use crate::model::shell::kubectl_command_for;
 use crate::preview::argocd::settings::SYNC_OPTIONS;
 use crate::preview::context::RootContext;
 use crate::preview::controller::desired::DesiredObject;
-use crate::preview::controller::prune::{PruneOutcome, predict_pruning};
+use crate::preview::controller::prune::{
+    PruneOutcome, possible_data_loss_warning, predict_pruning,
+};
 use crate::preview::diff::normalize::normalized;
 use crate::preview::diff::{differences, identity_only};
 use crate::preview::identity::ManifestPair;
@@ -195,6 +197,24 @@ pub(crate) fn preview_recreation(
     preview.unsure_fields = after.unsure_fields;
     preview.effective_changes =
         differences(&identity_only(&value), &normalized(&value), &schema.root);
+}
+
+/// Reports the move of an object that was not read, unless it keeps its owner.
+pub(crate) fn describe_unread_move(
+    id: &ObjectId,
+    old: ControlledRoot<'_>,
+    new: ControlledRoot<'_>,
+) -> Option<Finding> {
+    if old.controller.owner.is_some() && old.controller.owner == new.controller.owner {
+        return None;
+    }
+
+    let path = &new.root.path;
+    let old_owner = (old.controller.owner.as_ref())
+        .map_or_else(|| "its controller".to_owned(), |owner| format!("`{owner}`"));
+    let cause = format!("moves to the root `{path}`: if {old_owner} deletes it first");
+    let message = format!("moves to the root `{path}`: {old_owner} may delete it first");
+    possible_data_loss_warning(id, &cause).or_else(|| Some(Finding::warn(ids::MOVES_ROOT, message)))
 }
 
 /// The direction of a move, seen from the root that is being previewed.

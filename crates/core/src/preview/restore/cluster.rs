@@ -11,6 +11,7 @@ use crate::model::name::{MAX_RESTORE_AND_CLUSTER_CHARS, abbreviate_list, parse_o
 use crate::model::object::ObjectId;
 use crate::model::observed::ClusterState;
 use crate::model::server::ServerSettings;
+use crate::model::substitution::has_variable_or_placeholder;
 
 const DEPLOY_FIRST: &str = "merge the cluster first, and the Restore when the cluster is `ready`";
 
@@ -51,7 +52,7 @@ impl Review<'_> {
 
     fn check_name(&mut self, cluster: &str) {
         if let Some(name) = self.restore.manifest["metadata"]["name"].as_str()
-            && !name.contains("${")
+            && !has_variable_or_placeholder(name)
             && parse_object_name("Restore", name).is_err()
         {
             return self.fail(

@@ -13,6 +13,7 @@ use crate::model::deployer::Deployer;
 use crate::model::finding::{Finding, Level, ids};
 use crate::model::live::{ErrorReason, LiveData, ReadResult, RequestError};
 use crate::model::object::{BACKUP_KIND, Object, ObjectId, PXC_GROUP, PXC_KIND, RESTORE_KIND};
+use crate::model::substitution::has_variable_or_placeholder;
 use crate::model::version::Version;
 use crate::preview::argocd::hook_type;
 use crate::preview::changed_roots::ChangedRoot;
@@ -211,7 +212,7 @@ impl PendingRestore {
     pub(super) fn has_variables(&self) -> bool {
         ["pxcCluster", "backupName", "backupSource", "pitr"]
             .into_iter()
-            .any(|field| self.spec()[field].to_string().contains("${"))
+            .any(|field| has_variable_or_placeholder(&self.spec()[field].to_string()))
     }
 
     pub(super) fn describe_cluster(&self) -> String {

@@ -26,7 +26,7 @@ use super::comment::Comment;
 use super::phrases::{abbreviate_list, pluralize};
 use super::revision::NamedCommit;
 use super::{Report, StyledText, json, next_step};
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, ids};
 use crate::model::object::PXC_KIND;
 use crate::preview::{ObjectAction, ObjectPreview, RootPreview};
 use crate::redact::Redactor;
@@ -201,17 +201,22 @@ impl PreviewReport {
             .filter(|(_, object)| object.id.kind == PXC_KIND)
     }
 
-    /// Returns `[ROOT:][NAMESPACE/]NAME`, with the root if there are several.
+    /// Returns `[ROOT:][NAMESPACE/]NAME`, with the root if there are several, and with the owner if
+    /// several deploy that root.
     fn object_name(&self, root: &RootPreview, object: &ObjectPreview) -> String {
         let id = &object.id;
         let name = match &id.namespace {
             Some(namespace) => format!("{namespace}/{}", id.name),
             None => id.name.clone(),
         };
-        if self.roots.len() > 1 {
-            format!("{}:{name}", root.path)
-        } else {
-            name
+        if self.roots.len() == 1 {
+            return name;
+        }
+
+        let mut findings = root.findings.iter();
+        match findings.find(|finding| finding.id == ids::ROOT_SHARED) {
+            Some(owner) => format!("{}:{name} ({})", root.path, owner.message),
+            None => format!("{}:{name}", root.path),
         }
     }
 }

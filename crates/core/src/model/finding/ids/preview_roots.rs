@@ -91,7 +91,7 @@ findings! {
     }
 
     ROOT_UNSURE = "root-unsure" {
-        meaning: "The folder may change too, but leeward cannot read all of it.",
+        meaning: "The change may have an effect that leeward cannot show, or may not be deployed.",
         action: "Compare the output of `kustomize build` for both revisions.",
     }
 

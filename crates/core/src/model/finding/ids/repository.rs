@@ -59,8 +59,8 @@ findings! {
     }
 
     CONTROLLER_TRANSFORM = "controller-transform" {
-        meaning: "Flux or Argo CD changes objects after the build.",
-        action: "If they affect backup settings or names, move them into the kustomization.",
+        meaning: "A setting of Flux or Argo CD undoes the overlay, or may do so.",
+        action: "If it affects backup settings, move it into the kustomization.",
     }
 
     KUSTOMIZATION_CREATED = "kustomization-created" {
@@ -97,7 +97,7 @@ findings! {
     }
 
     OWNER_GENERATED = "owner-generated" {
-        meaning: "leeward cannot follow paths that an ApplicationSet or a template generates.",
+        meaning: "Git does not settle what an ApplicationSet, a template or an artifact deploys.",
         action: "Name the root: `--cluster ROOT:NAMESPACE/NAME`.",
     }
 

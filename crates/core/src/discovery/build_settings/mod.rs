@@ -1,0 +1,264 @@
+//! The settings with which an owner builds its folder.
+//!
+//! Flux and Argo CD do not change objects after the build. They write their settings into the
+//! folder's kustomization, and then run kustomize. leeward does the same in memory, so the builder
+//! decides what a patch or a component does.
+
+mod argo;
+mod edit;
+mod flux;
+#[cfg(test)]
+mod tests;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::{Map, Value, json};
+
+use super::kustomization::{self, DEFAULT_FILE_NAME, Kustomization};
+use super::{Controller, Owner, Root, list_local_inputs, read_build_input};
+use crate::kustomize::files::{Files, Patched};
+use crate::model::path::RepoPath;
+use edit::Edit;
+
+pub(crate) use argo::is_evaluated as is_evaluated_argo_option;
+pub(crate) use flux::BUILD_FIELDS as FLUX_BUILD_FIELDS;
+
+/// What one Flux Kustomization, or one source of an Argo CD Application, adds to a build.
+#[doc(hidden)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct BuildSettings {
+    /// The folder that the owner deploys. Components are relative to it.
+    folder: RepoPath,
+    settings: Vec<Setting>,
+    /// The files that can override the owner's own fields, whether or not they exist.
+    override_files: Vec<RepoPath>,
+}
+
+/// One field of an owner, and its effect on the kustomization.
+#[derive(Debug, Clone, PartialEq, Eq)]
+struct Setting {
+    /// The path of the field, such as `spec.patches[0]`.
+    field: String,
+    edit: Edit,
+}
+
+/// A tree in which a kustomization has the settings of an owner.
+#[doc(hidden)]
+pub struct PreparedBuild<'a> {
+    pub files: Patched<'a>,
+    /// The folder to build.
+    pub folder: RepoPath,
+}
+
+impl BuildSettings {
+    /// Returns the settings of the root's first owner. A file of Helm values has none.
+    ///
+    /// # Errors
+    /// Fails if a file that overrides the settings cannot be read.
+    pub fn of_root(files: &dyn Files, root: &Root) -> anyhow::Result<Self> {
+        match &root.owner {
+            Some(owner) if !root.is_values_file() => Self::read(files, owner, &root.path),
+            _ => Ok(Self {
+                folder: root.path.clone(),
+                ..Self::default()
+            }),
+        }
+    }
+
+    /// Returns the settings with which `owner` builds the folder `root`.
+    ///
+    /// # Errors
+    /// Fails if a file that overrides the settings cannot be read.
+    pub fn read(files: &dyn Files, owner: &Owner, root: &RepoPath) -> anyhow::Result<Self> {
+        let mut settings = match owner.controller {
+            Controller::Flux => flux::read(&owner.manifest, root),
+            Controller::ArgoCd => argo::read(files, &owner.manifest, root)?,
+        };
+
+        let mut present = Vec::new();
+        for setting in std::mem::take(&mut settings.settings) {
+            if !setting.edit.is_skipped(files, &settings.folder)? {
+                present.push(setting);
+            }
+        }
+        settings.settings = present;
+        Ok(settings)
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.settings.is_empty()
+    }
+
+    pub fn has_components(&self) -> bool {
+        self.components().next().is_some()
+    }
+
+    /// Returns a text that is equal for two settings only if they build a root in the same way.
+    pub fn cache_key(&self) -> String {
+        if self.is_empty() {
+            return String::new();
+        }
+        let edits: Vec<&Edit> = self.settings.iter().map(|setting| &setting.edit).collect();
+        format!("{}: {edits:?}", self.folder)
+    }
+
+    /// Returns the owner's fields that have a setting, such as `spec.patches[0]`.
+    pub fn fields(&self) -> impl Iterator<Item = &str> {
+        self.settings.iter().map(|setting| setting.field.as_str())
+    }
+
+    /// Returns the settings without those of one of [`Self::fields`].
+    #[must_use]
+    pub fn without(&self, field: &str) -> Self {
+        self.filtered(|setting| setting.field != field)
+    }
+
+    /// Returns the settings of one of [`Self::fields`].
+    #[must_use]
+    pub fn only(&self, field: &str) -> Self {
+        self.filtered(|setting| setting.field == field)
+    }
+
+    /// Returns the settings that kustomize applies before the `patches` of the kustomization in
+    /// `root`.
+    #[must_use]
+    pub fn before_patches(&self, root: &RepoPath) -> Self {
+        self.filtered(|setting| setting.edit.component().is_some() && self.folder == *root)
+    }
+
+    fn filtered(&self, is_kept: impl Fn(&Setting) -> bool) -> Self {
+        let mut filtered = self.clone();
+        filtered.settings.retain(is_kept);
+        filtered
+    }
+
+    /// Returns whether `root` is only a part of the owner's build. In a folder without a
+    /// kustomization, Flux includes each subfolder that has one.
+    pub fn is_nested(&self, root: &RepoPath) -> bool {
+        !self.is_empty() && self.folder != *root
+    }
+
+    /// Returns the text that the settings give to a field of the kustomization, such as
+    /// `namePrefix`.
+    pub fn text(&self, name: &str) -> Option<&str> {
+        self.settings
+            .iter()
+            .find_map(|setting| match &setting.edit {
+                Edit::Set { field, text } if *field == name => Some(text.as_str()),
+                _ => None,
+            })
+    }
+
+    /// Returns the entries that the settings add to `patches`.
+    pub(super) fn patches(&self) -> impl Iterator<Item = &Value> {
+        self.settings
+            .iter()
+            .filter_map(|setting| match &setting.edit {
+                Edit::Append {
+                    field: "patches",
+                    entry,
+                } => Some(entry),
+                _ => None,
+            })
+    }
+
+    /// Returns the owner's field and the folder of each component.
+    pub(super) fn components(&self) -> impl Iterator<Item = (&str, RepoPath)> {
+        self.settings.iter().filter_map(|setting| {
+            let folder = self.folder.join(setting.edit.component()?).ok()?;
+            Some((setting.field.as_str(), folder))
+        })
+    }
+
+    /// Returns the files that a build reads because of these settings.
+    pub fn list_inputs(&self, files: &dyn Files) -> BTreeSet<RepoPath> {
+        let mut inputs: BTreeSet<RepoPath> = self.override_files.iter().cloned().collect();
+        for (_, component) in self.components() {
+            // The build reports a component that cannot be read. Any file in it may repair that.
+            let listed = list_local_inputs(files, &component);
+            inputs.extend(listed.unwrap_or_else(|_| BTreeSet::from([component])));
+        }
+
+        let patch_files = self.patches().filter_map(|entry| entry["path"].as_str());
+        inputs.extend(patch_files.filter_map(|path| self.folder.join(path).ok()));
+        inputs
+    }
+
+    /// Prepares the build of the kustomization in `root`.
+    ///
+    /// # Errors
+    /// Fails if the kustomization cannot be read.
+    pub fn prepare_kustomization<'a>(
+        &self,
+        files: &'a dyn Files,
+        root: &RepoPath,
+    ) -> anyhow::Result<PreparedBuild<'a>> {
+        let own_file = kustomization::find_in_folder(files, root)?;
+        let Some(file) = own_file.filter(|_| !self.is_nested(root)) else {
+            return self.prepare_resources(files, std::slice::from_ref(root));
+        };
+
+        let mut fields = Kustomization::parse(&file, &read_build_input(files, &file)?)?.fields;
+        for setting in &self.settings {
+            setting.edit.apply(&mut fields);
+        }
+        Ok(self.with_kustomization(files, &file, fields))
+    }
+
+    /// Prepares the build of some files and subfolders of a folder without a kustomization.
+    ///
+    /// # Errors
+    /// Fails if the path of the generated kustomization is invalid.
+    pub fn prepare_resources<'a>(
+        &self,
+        files: &'a dyn Files,
+        resources: &[RepoPath],
+    ) -> anyhow::Result<PreparedBuild<'a>> {
+        let entries = Root::new(self.folder.clone(), None).to_resource_entries(resources);
+        let mut fields = Map::from_iter([("resources".to_owned(), json!(entries))]);
+        for setting in &self.settings {
+            // The object of a patch may be in a resource that this build leaves out.
+            for edit in setting.edit.with_explicit_targets() {
+                edit.apply(&mut fields);
+            }
+        }
+
+        let own_file = kustomization::find_in_folder(files, &self.folder)?;
+        let file = own_file.map_or_else(|| self.folder.join(DEFAULT_FILE_NAME), Ok)?;
+        Ok(self.with_kustomization(files, &file, fields))
+    }
+
+    /// Like [`Self::prepare_resources`], for a YAML stream that is not in the tree.
+    pub(super) fn prepare_text<'a>(
+        &self,
+        files: &'a dyn Files,
+        manifests: String,
+    ) -> anyhow::Result<PreparedBuild<'a>> {
+        let file = self.folder.join(".leeward-objects.yaml")?;
+        let mut prepared = self.prepare_resources(files, std::slice::from_ref(&file))?;
+        let changes = &mut prepared.files.changes;
+        changes.insert(file.as_str().to_owned(), Some(manifests.into_bytes()));
+        Ok(prepared)
+    }
+
+    fn with_kustomization<'a>(
+        &self,
+        base: &'a dyn Files,
+        file: &RepoPath,
+        fields: Map<String, Value>,
+    ) -> PreparedBuild<'a> {
+        let content = Value::Object(fields).to_string().into_bytes();
+        let changes = BTreeMap::from([(file.as_str().to_owned(), Some(content))]);
+        PreparedBuild {
+            files: Patched { base, changes },
+            folder: self.folder.clone(),
+        }
+    }
+}
+
+/// Returns whether the last components of `folder` are `path`. An artifact can hold a subfolder of
+/// the repository, so the path of an owner need not start at the top.
+fn ends_with(folder: &RepoPath, path: &RepoPath) -> bool {
+    let prefix = folder.as_str().strip_suffix(path.as_str());
+    prefix.is_some_and(|prefix| prefix.is_empty() || prefix.ends_with('/'))
+}

@@ -1,0 +1,199 @@
+//! Lists everything that a tree deploys, whether or not it has a cluster: each root with its owners
+//! on their sites, and the owners that could not be followed.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::Value;
+
+use super::chart_inputs::ChartInput;
+use super::folder_sync::FolderSync;
+use super::owners::mentions_owner_kind;
+use super::{IndexedTree, Owner, Root, Site};
+use crate::model::path::RepoPath;
+
+/// An owner on one site. Owners with one name on two sites are two owners.
+#[doc(hidden)]
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct SiteOwner {
+    pub site: Site,
+    pub owner: Owner,
+    /// Why Git does not settle the name, the source or the destination of a generated owner.
+    pub doubt: Option<String>,
+}
+
+/// An owner whose path leads to no folder of the tree.
+#[doc(hidden)]
+#[derive(Debug, Clone)]
+pub struct UnlocatedOwner {
+    site: Site,
+    name: String,
+    /// The path as the owner has it.
+    pub path: String,
+    /// Why it may deploy a folder nevertheless. `None` if the folder does not exist.
+    pub doubt: Option<String>,
+}
+
+/// The roots of a tree, and who deploys them.
+#[doc(hidden)]
+#[derive(Debug, Clone, Default)]
+pub struct Deployers {
+    /// Every root that a controller deploys or that contains a cluster, sorted by path.
+    pub roots: Vec<Root>,
+    by_root: BTreeMap<RepoPath, Vec<SiteOwner>>,
+    unlocated: Vec<UnlocatedOwner>,
+    /// The folders in the artifact of each root that an `ArtifactGenerator` copies.
+    copied_folders: BTreeMap<RepoPath, Vec<Vec<RepoPath>>>,
+    /// The roots without a cluster whose owners nothing applies, with the sites of those owners.
+    dormant_roots: BTreeMap<RepoPath, BTreeSet<Site>>,
+    /// The manifest of the owner that applies its own site's entry point.
+    bootstrap_owners: BTreeMap<RepoPath, Value>,
+    /// The owners that read variables from each Secret or encrypted file.
+    secret_readers: BTreeMap<RepoPath, BTreeSet<String>>,
+    pub(super) entry_points: BTreeSet<RepoPath>,
+    pub(super) chart_inputs: Vec<ChartInput>,
+    /// The files with an owner whose folder is not known, each with the reason.
+    pub(super) unfollowed: BTreeMap<RepoPath, String>,
+}
+
+impl Deployers {
+    /// Returns the owners of a root, including the generated ones that Git does not settle.
+    pub fn owners(&self, root: &RepoPath) -> &[SiteOwner] {
+        self.by_root.get(root).map_or(&[], Vec::as_slice)
+    }
+
+    /// Returns whether a root has owners, but the kustomizations of their sites leave them all out.
+    pub fn is_dormant(&self, root: &RepoPath) -> bool {
+        self.dormant_roots.contains_key(root)
+    }
+
+    /// Returns whether `other`, another revision, leaves out the same entry points that own the root
+    /// here. No owner has applied them in either revision, so none deletes or creates them.
+    pub fn is_dormant_in(&self, root: &RepoPath, other: &Self) -> bool {
+        let mut owners = self.owners(root).iter();
+        (other.dormant_roots.get(root))
+            .is_some_and(|sites| owners.len() > 0 && owners.all(|own| sites.contains(&own.site)))
+    }
+
+    /// Returns the owner with the name and the site of `entry`, if its path leads to no folder.
+    pub fn find_unlocated(&self, entry: &SiteOwner) -> Option<&UnlocatedOwner> {
+        let mut owners = self.unlocated.iter();
+        owners.find(|owner| owner.site == entry.site && owner.name == entry.owner.display_name)
+    }
+
+    /// Returns the first of a root's `inputs` that the artifact of one of its owners lacks.
+    pub fn find_uncopied<'a>(
+        &self,
+        root: &RepoPath,
+        inputs: &'a BTreeSet<RepoPath>,
+    ) -> Option<&'a RepoPath> {
+        self.copied_folders.get(root)?.iter().find_map(|folders| {
+            let mut inputs = inputs.iter();
+            inputs.find(|input| !folders.iter().any(|folder| input.is_in(folder)))
+        })
+    }
+
+    /// Returns the owner that identifies a site: the one that applies its own entry point.
+    pub fn bootstrap_owner(&self, site: &Site) -> Option<&Value> {
+        self.bootstrap_owners.get(&site.entry_point)
+    }
+
+    /// Returns the owners that read variables from `file`, if leeward does not read their values.
+    pub fn secret_readers(&self, file: &RepoPath) -> Option<&BTreeSet<String>> {
+        self.secret_readers.get(file)
+    }
+
+    fn add_sync(&mut self, sync: &FolderSync, root: RepoPath) {
+        let spec = &sync.spec;
+        let on_site = SiteOwner {
+            site: spec.site.clone(),
+            owner: spec.owner.clone(),
+            doubt: spec.doubt.clone(),
+        };
+        if !spec.copied_folders.is_empty() {
+            let artifacts = self.copied_folders.entry(root.clone()).or_default();
+            artifacts.push(spec.copied_folders.clone());
+        }
+        let owners = self.by_root.entry(root).or_default();
+        if !owners.contains(&on_site) {
+            owners.push(on_site);
+        }
+
+        if spec.site.entry_point.is_in(&sync.folder) {
+            let entry = self.bootstrap_owners.entry(spec.site.entry_point.clone());
+            entry.or_insert_with(|| spec.owner.manifest.clone());
+        }
+        for file in &spec.secret_files {
+            let readers = self.secret_readers.entry(file.clone()).or_default();
+            readers.insert(spec.owner.display_name.clone());
+        }
+    }
+}
+
+impl IndexedTree<'_> {
+    /// Lists what the tree deploys. Unreadable roots are included, so that they do not look deleted.
+    ///
+    /// # Errors
+    /// Fails when a file cannot be read.
+    #[doc(hidden)]
+    pub fn deployers(&self) -> anyhow::Result<Deployers> {
+        let (roots, with_cluster) = self.select_deployed_roots()?;
+        let paths: BTreeSet<RepoPath> = roots.iter().map(|root| root.path.clone()).collect();
+        let mut deployers = Deployers {
+            roots,
+            entry_points: self.owners.entry_points.clone(),
+            chart_inputs: self.owners.chart_inputs.clone(),
+            unfollowed: self.owners.unfollowed.clone(),
+            ..Deployers::default()
+        };
+        for file in &self.scan.controller_candidates {
+            if self.owners.unreadable_files.contains(&file.path) && mentions_owner_kind(&file.text)
+            {
+                let reason = "it cannot be parsed".to_owned();
+                deployers.unfollowed.insert(file.path.clone(), reason);
+            }
+        }
+        for spec in &self.owners.unlocated {
+            deployers.unlocated.push(UnlocatedOwner {
+                site: spec.site.clone(),
+                name: spec.owner.display_name.clone(),
+                path: spec.path.clone(),
+                doubt: spec.explain_missing_folder(),
+            });
+        }
+
+        for sync in &self.owners.syncs {
+            for root in self.roots_deployed_by(sync, &paths) {
+                // Somebody may apply such an owner by hand, and a cluster must not be overlooked.
+                if sync.spec.is_dormant && !with_cluster.contains(&root) {
+                    let reason = "no kustomization of its site includes it".to_owned();
+                    let file = sync.spec.site.entry_point.clone();
+                    deployers.unfollowed.insert(file, reason);
+                    let sites = deployers.dormant_roots.entry(root).or_default();
+                    sites.insert(sync.spec.site.clone());
+                } else {
+                    deployers.add_sync(sync, root);
+                }
+            }
+        }
+
+        let by_root = &deployers.by_root;
+        (deployers.dormant_roots).retain(|root, _| !by_root.contains_key(root));
+        let usage = self.usage();
+        let is_used = |path: &RepoPath| !self.sources.is_excluded(path) || usage.is_deployed(path);
+        deployers.unfollowed.retain(|file, _| is_used(file));
+        deployers.entry_points.retain(is_used);
+        Ok(deployers)
+    }
+
+    /// Returns those of `roots` that the sync builds or applies directly.
+    pub(super) fn roots_deployed_by(
+        &self,
+        sync: &FolderSync,
+        roots: &BTreeSet<RepoPath>,
+    ) -> BTreeSet<RepoPath> {
+        let mut deployed = BTreeSet::from_iter(self.kustomizations_built_by(sync, roots));
+        // The deployed folder can also be a root without a kustomization.
+        deployed.extend(roots.get(&sync.folder).cloned());
+        deployed
+    }
+}

@@ -1,0 +1,126 @@
+//! Collects the built roots (deployed folders) of a preview, and separates those that can be compared
+//! with a site from those whose site is not known.
+
+use serde_json::Value;
+
+use super::source::assumed_scope;
+use super::units::{Certainty, Unit};
+use crate::discovery::Root;
+use crate::errors::error_messages;
+use crate::failure::{Failure, hint_of, kind_of};
+use crate::model::cluster::Cluster;
+use crate::model::finding::{Finding, ids};
+use crate::model::name::parse_object_name;
+use crate::model::object::{Object, ObjectId};
+use crate::model::path::RepoPath;
+use crate::preview::changed_roots::{ChangedRoot, SiteMarks};
+use crate::preview::{self, ReleaseChange, RootChange};
+
+/// The roots that change, with their objects in both revisions.
+#[derive(Default)]
+pub(super) struct BuiltChanges {
+    pub(super) changed: Vec<ChangedRoot>,
+    /// The changes of which it is not known where they are applied.
+    pub(super) git_only: Vec<ChangedRoot>,
+    pub(super) site_marks: Vec<SiteMarks>,
+    /// The clusters that Helm releases create in the head revision.
+    pub(super) helm_clusters: Vec<Cluster>,
+    pub(super) findings: Vec<Finding>,
+    /// The error of the first root that could not be built.
+    pub(super) failure: Option<Failure>,
+    /// The number of roots that do not build in the head revision.
+    pub(super) broken_root_count: usize,
+}
+
+impl BuiltChanges {
+    /// Adds a unit that builds in both revisions.
+    pub(super) fn add(&mut self, unit: &Unit, built: RootChange, releases: Vec<ReleaseChange>) {
+        let Unit { before, after, .. } = unit.clone();
+        let Some(mut change) = ChangedRoot::new(before, after, built, releases) else {
+            return;
+        };
+
+        let changes = match &unit.certainty {
+            Certainty::Deployed => return self.changed.push(change),
+            Certainty::Unowned => &mut self.git_only,
+            Certainty::Generated(reason) => {
+                self.add_finding(unsettled_owner_note(&change.root, reason));
+                drop_unsettled_owner(&mut change);
+                // The site of a database cluster is known from `leeward.yaml` or from the flags.
+                let mut objects = change.built.before.iter().chain(&change.built.after);
+                if objects.any(Object::is_cluster) || !change.releases.is_empty() {
+                    &mut self.changed
+                } else {
+                    &mut self.git_only
+                }
+            }
+        };
+        if changes.iter().all(|other| other.built != change.built) {
+            changes.push(change);
+        }
+    }
+
+    /// Adds a finding, unless another owner of the same root has caused the same one.
+    fn add_finding(&mut self, finding: Finding) {
+        if !self.findings.contains(&finding) {
+            self.findings.push(finding);
+        }
+    }
+
+    /// Records that a folder without a known owner does not build. Its real owner may build it with
+    /// other settings, or nothing may deploy it, so this is no failure.
+    pub(super) fn add_unknown_effect(&mut self, path: &RepoPath, error: &anyhow::Error) {
+        let message = format!(
+            "the effect of the change in `{path}` is not known: {}",
+            error_messages(error).join(": ")
+        );
+        self.add_finding(Finding::warn(ids::ROOT_UNSURE, message));
+    }
+
+    pub(super) fn add_build_error(&mut self, path: &RepoPath, error: &anyhow::Error) {
+        let reason = error_messages(error).join(": ");
+        let hint = hint_of(error).cloned();
+
+        let finding = Finding::warn(
+            ids::ROOT_UNBUILT,
+            format!("`{path}` is not previewed: {reason}"),
+        );
+        self.add_finding(Finding {
+            hint: hint.clone(),
+            ..finding
+        });
+
+        self.failure.get_or_insert(Failure {
+            kind: kind_of(error),
+            message: format!("`{path}` could not be built: {reason}"),
+            hint,
+        });
+    }
+}
+
+/// Gives the objects the namespace of an owner that Git does not settle, and then removes that
+/// owner, because no live object can be found by its name.
+fn drop_unsettled_owner(change: &mut ChangedRoot) {
+    let before = change.owner_before.take();
+    let after = change.root.owner.take().map(|owner| owner.manifest);
+
+    let built = &mut change.built;
+    for (objects, owner) in [(&mut built.before, before), (&mut built.after, after)] {
+        let has_known_namespace = |manifest: &Value| {
+            let namespace = manifest["spec"]["destination"]["namespace"].as_str();
+            namespace.is_some_and(|namespace| parse_object_name("namespace", namespace).is_ok())
+        };
+        let owner = owner.filter(has_known_namespace);
+        let scope = |id: &ObjectId| Some(assumed_scope(id));
+        *objects = preview::resolve_namespaces(std::mem::take(objects), owner.as_ref(), &scope);
+    }
+}
+
+fn unsettled_owner_note(root: &Root, reason: &str) -> Finding {
+    let set = root.owner.as_ref().map_or("", |owner| &owner.display_name);
+    let message = format!(
+        "Git does not show where `{set}` deploys `{}`: {reason}",
+        root.path
+    );
+    Finding::note(ids::OWNER_GENERATED, message)
+}

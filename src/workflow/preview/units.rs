@@ -1,0 +1,107 @@
+//! The unit of a preview: one root (deployed folder) as one owner applies it, before and after the
+//! change.
+
+use std::collections::BTreeSet;
+
+use super::side::Side;
+use crate::discovery::{Owner, Root, SiteOwner, UnlocatedOwner};
+use crate::model::path::RepoPath;
+use crate::preview::changed_roots::{OwnerPair, pair_owners};
+
+/// How well it is known that a root is deployed.
+#[derive(Clone, PartialEq)]
+pub(super) enum Certainty {
+    /// Git has its owner, or it has a database cluster.
+    Deployed,
+    /// An `ApplicationSet` generates its owner, which Git does not settle for this reason.
+    Generated(String),
+    /// No known owner builds it.
+    Unowned,
+}
+
+/// A root with at most one owner. A side is `None` if the root is not deployed there.
+#[derive(Clone, PartialEq)]
+pub(super) struct Unit {
+    pub(super) path: RepoPath,
+    pub(super) before: Option<Root>,
+    pub(super) after: Option<Root>,
+    pub(super) certainty: Certainty,
+}
+
+impl Unit {
+    /// Returns the root in the head, or in the base if the change removes it.
+    pub(super) fn root(&self) -> Option<&Root> {
+        self.after.as_ref().or(self.before.as_ref())
+    }
+
+    /// Returns the files that the owner's settings add to the builds of both sides.
+    pub(super) fn list_added_inputs(
+        &self,
+        base: &Side,
+        head: &Side,
+    ) -> anyhow::Result<BTreeSet<RepoPath>> {
+        let mut inputs = BTreeSet::new();
+        for (side, root) in [(base, &self.before), (head, &self.after)] {
+            if let Some(root) = root {
+                inputs.extend(side.list_added_inputs(root)?);
+            }
+        }
+        Ok(inputs)
+    }
+}
+
+/// The owners of one root in both revisions.
+pub(super) struct RootOwners<'a> {
+    pub(super) pairs: Vec<OwnerPair<'a>>,
+    /// The owners that stay in the head, but whose path no longer leads to a folder. They delete
+    /// nothing, so they have no pair.
+    pub(super) stranded: Vec<(&'a Owner, &'a UnlocatedOwner)>,
+}
+
+impl<'a> RootOwners<'a> {
+    pub(super) fn pair(path: &RepoPath, base: &'a Side, head: &'a Side) -> Self {
+        let mut pairs = pair_owners(&base.owners(path), &head.owners(path));
+        let mut stranded = Vec::new();
+        pairs.retain(|pair| {
+            let leaving = pair.before.filter(|_| pair.after.is_none());
+            let found =
+                leaving.and_then(|old| Some((&old.owner, head.deployers.find_unlocated(old)?)));
+            stranded.extend(found);
+            found.is_none()
+        });
+        Self { pairs, stranded }
+    }
+}
+
+/// Returns one unit for each owner of the root at `path`. Owners that differ only in their site have
+/// the same effect, and share a unit.
+pub(super) fn list_units(
+    path: &RepoPath,
+    pairs: &[OwnerPair<'_>],
+    base: &Side,
+    head: &Side,
+) -> Vec<Unit> {
+    let deploy = |side: &Side, entry: Option<&SiteOwner>| {
+        let root = side.roots.get(path)?;
+        match entry {
+            Some(entry) => Some(root.with_only_owner(Some(&entry.owner))),
+            // Something that Git does not show deploys a root without any owner.
+            None => side.owners(path).is_empty().then(|| root.clone()),
+        }
+    };
+
+    let mut units = Vec::new();
+    for &OwnerPair { before, after } in pairs {
+        let doubt = after.or(before).and_then(|entry| entry.doubt.clone());
+        let unit = Unit {
+            path: path.clone(),
+            before: deploy(base, before),
+            after: deploy(head, after),
+            certainty: doubt.map_or(Certainty::Deployed, Certainty::Generated),
+        };
+        if !units.contains(&unit) {
+            units.push(unit);
+        }
+    }
+    units
+}

@@ -1,0 +1,278 @@
+//! Tests that previews and recoveries build each folder with the settings of its owners.
+
+use std::path::PathBuf;
+
+use serde_json::Value;
+
+use crate::support::data;
+use crate::support::exit_code::{FOUND, REFUSED};
+use crate::support::repo::{Run, TestRepo, copy_dir};
+
+const BUFFER: [&str; 9] = [
+    "propose",
+    "--storage",
+    "minio-a",
+    "--action",
+    "buffer",
+    "--size",
+    "100Gi",
+    "--incident",
+    "trial",
+];
+
+fn case_folder(name: &str) -> PathBuf {
+    data::folder("everyday").join(name)
+}
+
+/// Commits the repository of a case on `main`.
+fn commit_case(name: &str) -> TestRepo {
+    let repo = TestRepo::empty();
+    copy_dir(&case_folder(name).join("repo"), &repo.path());
+    repo.commit("Add the manifests");
+    repo
+}
+
+/// Like [`commit_case`], and commits the edit of the case on the branch `edit`.
+fn commit_edit(name: &str) -> TestRepo {
+    let repo = commit_case(name);
+    repo.git(&["switch", "-q", "-c", "edit"]);
+    let patch = case_folder(name).join("edit.patch");
+    repo.git(&["apply", &patch.to_string_lossy()]);
+    repo.commit("Edit");
+    repo
+}
+
+fn preview(repo: &TestRepo, source: &[&str]) -> Run {
+    repo.leeward(&[&["preview", "--base", "main", "--format", "json"], source].concat())
+}
+
+/// Returns `KIND NAMESPACE/NAME` of each object that has entries in `list`, sorted.
+fn objects_with(report: &Value, list: &str) -> Vec<String> {
+    let roots = report["roots"].as_array().unwrap().iter();
+    let mut names: Vec<String> = roots
+        .flat_map(|root| root["objects"].as_array().unwrap())
+        .filter(|object| object[list].as_array().is_some_and(|list| !list.is_empty()))
+        .map(|object| {
+            let text = |field: &str| object["id"][field].as_str().unwrap_or("-");
+            format!("{} {}/{}", text("kind"), text("namespace"), text("name"))
+        })
+        .collect();
+    names.sort();
+    names
+}
+
+#[test_with::path(../shared/data/everyday)]
+#[test]
+fn an_edit_shows_the_objects_that_the_controller_would_change() {
+    let deployment = "Deployment shop/shop";
+    let claim = "PersistentVolumeClaim shop/data";
+    let cases: [(&str, &[&str]); 11] = [
+        (
+            "applicationset-deletes-volume",
+            &["Deployment wiki/wiki", "PersistentVolumeClaim wiki/data"],
+        ),
+        ("artifact-of-a-subfolder", &[deployment]),
+        ("bootstrap-folder", &["Application argocd/cache"]),
+        (
+            "flux-component-edit",
+            &[claim, "PersistentVolumeClaim shop/storage"],
+        ),
+        ("namespace-deleted", &["Namespace -/shop"]),
+        ("deletion-in-git-only", &[claim]),
+        (
+            "owner-settings-change",
+            &[deployment, "Kustomization flux-system/shop", claim],
+        ),
+        ("patch-overrides-the-edit", &[]),
+        (
+            "two-sites-compared-with-each-other",
+            &[deployment, deployment],
+        ),
+        ("values-file-of-a-chart", &["File -/values/cache.yaml"]),
+        (
+            "variables-in-a-configmap",
+            &["ConfigMap flux-system/settings", claim],
+        ),
+    ];
+
+    for (name, expected) in cases {
+        let run = preview(&commit_edit(name), &["--git-only"]);
+        assert_eq!(objects_with(&run.json(), "intended"), expected, "{name}");
+        assert_eq!(run.code, i32::from(!expected.is_empty()), "{name}");
+    }
+}
+
+#[test_with::path(../shared/data/everyday)]
+#[test]
+fn the_folders_of_every_generator_are_previewed() {
+    let run = preview(&commit_edit("applicationset-folders"), &["--git-only"]);
+
+    let objects = objects_with(&run.json(), "intended");
+    assert_eq!(objects.len(), 5, "{objects:?}");
+    assert!(objects.contains(&"Deployment m-shop/shop".to_owned()));
+    assert!(
+        objects.iter().all(|name| !name.contains("-/")),
+        "{objects:?}"
+    );
+}
+
+#[test_with::path(../shared/data/everyday)]
+#[test]
+fn a_password_in_a_file_of_values_is_not_shown() {
+    let repo = commit_edit("values-file-of-a-chart");
+    repo.append("values/cache.yaml", "auth: {password: sesame-1234}\n");
+    repo.commit("Set a password");
+
+    let run = preview(&repo, &["--git-only"]);
+
+    assert!(run.stdout.contains("password"), "{run:?}");
+    assert!(!run.stdout.contains("sesame"), "{run:?}");
+}
+
+#[test_with::path(../shared/data/everyday)]
+#[test]
+fn a_changed_manifest_is_unsure_while_an_owner_cannot_be_followed() {
+    let repo = commit_case("applicationset");
+    let set = "{apiVersion: argoproj.io/v1alpha1, kind: ApplicationSet, metadata: {name: apps}, spec: {\
+        generators: [{scmProvider: {}}], template: {spec: {source: {path: 'apps/{{branch}}'}}}}}\n";
+    repo.write("argocd/apps.yaml", set);
+    repo.commit("Generate the paths from live data");
+    repo.git(&["switch", "-q", "-c", "edit"]);
+    repo.append(
+        "apps/web/kustomization.yaml",
+        "commonAnnotations: {team: web}\n",
+    );
+    repo.commit("Name the team");
+
+    let run = preview(&repo, &["--git-only"]);
+
+    let report = run.json();
+    assert_eq!(run.code, FOUND, "{run:?}");
+    assert_eq!(report["roots"][0]["path"], "apps/web");
+    assert_eq!(objects_with(&report, "intended").len(), 1);
+    assert_eq!(report["findings"][0]["id"], "root-unsure");
+}
+
+#[test_with::path(../shared/data/everyday)]
+#[test]
+fn a_folder_that_moves_with_its_owner_changes_no_object() {
+    let repo = commit_case("deletion-in-git-only");
+    repo.git(&["switch", "-q", "-c", "edit"]);
+    repo.git(&["mv", "apps/shop", "apps/store"]);
+    repo.commit("Move the folder");
+
+    // The Kustomization still names the old folder, so Flux fails and deletes nothing.
+    let run = preview(&repo, &["--git-only"]);
+    assert_eq!(run.code, REFUSED, "{run:?}");
+    assert_eq!(run.json()["findings"][0]["id"], "root-unbuilt");
+    assert_eq!(objects_with(&run.json(), "intended"), [""; 0]);
+
+    repo.replace("cluster/shop.yaml", "apps/shop", "apps/store");
+    repo.commit("Follow the folder");
+    let report = preview(&repo, &["--git-only"]).json();
+    assert_eq!(
+        objects_with(&report, "intended"),
+        ["Kustomization flux-system/shop"]
+    );
+
+    // Another owner may take over the volume too late.
+    repo.replace("cluster/shop.yaml", "name: shop", "name: store");
+    repo.commit("Rename the owner");
+    let run = preview(&repo, &["--git-only"]);
+    assert!(run.stdout.contains("deletes-data"), "{run:?}");
+}
+
+#[test_with::path(../shared/data/everyday)]
+#[test]
+fn a_build_that_reads_outside_its_artifact_is_a_warning() {
+    let repo = commit_case("artifact-generator");
+    repo.git(&["switch", "-q", "-c", "edit"]);
+    let copy = "        - {from: \"@repo/apps/base/**\", to: \"@artifact/base/\"}\n";
+    repo.replace("clusters/prod/flux.yaml", copy, "");
+    repo.commit("Copy less");
+
+    let run = preview(&repo, &["--git-only"]);
+
+    assert_eq!(run.code, FOUND, "{run:?}");
+    assert_eq!(run.json()["findings"][0]["id"], "root-unsure");
+    assert!(run.stdout.contains("apps/base/db"), "{run:?}");
+}
+
+#[test_with::path(../shared/data/everyday)]
+#[test]
+fn the_live_effect_of_a_recovery_keeps_the_fields_that_flux_patches() {
+    let repo = commit_case("flux-patches");
+    repo.leeward(&BUFFER).success();
+    let live = case_folder("flux-patches").join("live.yaml");
+
+    let run = preview(
+        &repo,
+        &[
+            "--head",
+            "leeward/trial/protect",
+            "--live",
+            &live.to_string_lossy(),
+        ],
+    );
+
+    let cluster = &run.json()["roots"][0]["objects"][0];
+    assert_eq!(cluster["action"], "change");
+    assert_eq!(cluster["effective"], cluster["intended"]);
+    assert_eq!(cluster["findings"], serde_json::json!([]));
+}
+
+#[test_with::path(../shared/data/everyday)]
+#[test]
+fn quotes_around_a_default_are_no_drift() {
+    let live = case_folder("quoted-default").join("live.yaml");
+
+    let run = preview(
+        &commit_edit("quoted-default"),
+        &["--live", &live.to_string_lossy()],
+    );
+
+    assert_eq!(objects_with(&run.json(), "drift"), [""; 0]);
+    assert_eq!(objects_with(&run.json(), "effective").len(), 1);
+}
+
+#[test_with::path(../shared/data/everyday)]
+#[test]
+fn a_recovery_is_refused_only_if_a_patch_of_the_owner_undoes_it() {
+    let with_patch = |operation: &str| {
+        let repo = commit_case("flux-patches");
+        let owner = format!(
+            "{{apiVersion: kustomize.toolkit.fluxcd.io/v1, kind: Kustomization, metadata: {{name: db}}, spec: {{\
+             path: db, sourceRef: {{kind: GitRepository, name: flux-system}}, \
+             patches: [{{target: {{kind: PerconaXtraDBCluster}}, patch: '- {operation}'}}]}}}}\n"
+        );
+        repo.write("flux/db.yaml", &owner);
+        repo.commit("Patch the cluster");
+        repo.leeward(&BUFFER)
+    };
+
+    with_patch("{op: add, path: /spec/backup/backoffLimit, value: 3}").success();
+
+    // The base has this value already, so only the build with the overlay shows the conflict.
+    let run = with_patch("{op: add, path: /spec/backup/pitr/enabled, value: true}");
+    assert_eq!(run.code, REFUSED, "{run:?}");
+    assert!(
+        run.stderr
+            .contains("controller-transform: `spec.patches[0]`"),
+        "{run:?}"
+    );
+}
+
+#[test_with::path(../shared/data/everyday)]
+#[test]
+fn the_patches_of_an_owner_behind_an_artifact_generator_count() {
+    let repo = commit_case("artifact-generator");
+
+    let run = repo.leeward(&["propose", "--storage", "minio-a", "--incident", "trial"]);
+
+    assert_eq!(run.code, REFUSED, "{run:?}");
+    assert!(
+        run.stderr
+            .contains("`shop/db` is refused: controller-transform"),
+        "{run:?}"
+    );
+}
