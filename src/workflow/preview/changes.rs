@@ -12,6 +12,7 @@ use super::live_reader::Prefetch;
 use super::revisions::Revisions;
 use super::side::{RootBuild, Side};
 use super::units::{Certainty, RootOwners, Unit, list_units};
+use super::unowned::{UnownedChanges, warn_about_secret_variables};
 use crate::builder::Builder;
 use crate::discovery::Root;
 use crate::errors::{error_messages, to_failure};
@@ -25,7 +26,7 @@ use crate::model::object::PXC_GROUP;
 use crate::model::path::RepoPath;
 use crate::parallel;
 use crate::preview::changed_roots::{
-    ChangedRoot, SiteMarks, check_owner_pairs, find_new_root, is_touched,
+    ChangedRoot, SiteMarks, check_owner_pairs, find_new_root, is_touched, list_unread_files,
     parse_paths, undeployed_files_note,
 };
 use crate::preview::{self, PredictedCluster, ReleaseChange, RootChange};
@@ -96,6 +97,11 @@ impl<'a> DiscoveredChanges<'a> {
             findings,
             ..
         } = &mut changes;
+        let unread_files = list_unread_files(&changed_files, &all_inputs);
+        let unowned = UnownedChanges::find(&unread_files, base, head)?;
+        all_inputs.extend(unowned.explained);
+        findings.extend(unowned.findings);
+        findings.extend(warn_about_secret_variables(&changed_files, head));
         findings.extend(undeployed_files_note(&changed_files, &all_inputs));
 
         if let Some(tip) = &revisions.newer_base {
@@ -104,6 +110,8 @@ impl<'a> DiscoveredChanges<'a> {
             findings.extend(check_newer_base(repository, revisions, tip, &all_inputs)?);
         }
 
+        changes.units.extend(unowned.units);
+        changes.values = unowned.values;
         Ok(changes)
     }
 

@@ -16,6 +16,7 @@ mod side;
 mod sites;
 mod source;
 mod units;
+mod unowned;
 
 #[expect(deprecated, reason = "this is the released path")]
 pub use crate::compat::preview as run;

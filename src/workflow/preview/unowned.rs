@@ -1,0 +1,182 @@
+//! Previews the changed files that no known owner builds, but that may reach a cluster.
+//!
+//! Only their difference in Git is shown, because it is not known where they are applied.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Display;
+
+use serde_json::json;
+
+use super::side::Side;
+use super::units::{Certainty, Unit};
+use crate::discovery::{Root, UnownedFile};
+use crate::kustomize::encoding::likely_text;
+use crate::model::finding::{Finding, ids};
+use crate::model::helm::FileDocument;
+use crate::model::name::abbreviate_list;
+use crate::model::object::Object;
+use crate::model::path::RepoPath;
+use crate::model::yaml;
+use crate::preview::RootChange;
+use crate::preview::changed_roots::ChangedRoot;
+
+/// The effect of the changed files that are outside the builds of all known owners.
+#[derive(Default)]
+pub(super) struct UnownedChanges {
+    /// The kustomizations and manifests to build.
+    pub(super) units: Vec<Unit>,
+    /// The differences in files of Helm values.
+    pub(super) values: Vec<ChangedRoot>,
+    pub(super) findings: Vec<Finding>,
+    /// The files that the fields above account for.
+    pub(super) explained: BTreeSet<RepoPath>,
+}
+
+impl UnownedChanges {
+    /// `files` are the changed files that no root reads.
+    pub(super) fn find(files: &[&RepoPath], base: &Side, head: &Side) -> anyhow::Result<Self> {
+        let mut groups: BTreeMap<UnownedFile, Vec<&RepoPath>> = BTreeMap::new();
+        for &file in files {
+            let class = match head.classify_unowned(file)? {
+                Some(class) => Some(class),
+                None => base.classify_unowned(file)?,
+            };
+            if let Some(class) = class {
+                groups.entry(class).or_default().push(file);
+            }
+        }
+
+        let mut changes = Self::default();
+        let mut sources = BTreeSet::new();
+        for (class, files) in groups {
+            changes.explained.extend(files.iter().copied().cloned());
+            let names = quote_list(&files);
+            match class {
+                UnownedFile::Bootstrap { source } => {
+                    let message = format!(
+                        "nothing in this repository applies `{source}`, where a site starts: only its difference in Git is shown"
+                    );
+                    let note = Finding::note(ids::ROOT_UNOWNED, message);
+                    changes.findings.push(note);
+                    sources.insert(source);
+                }
+                UnownedFile::Unsure { source, reason } => {
+                    let shown = source.as_ref().map_or_else(String::new, |source| {
+                        format!("; only the difference in `{source}` is shown")
+                    });
+                    let message = format!("{names} may be deployed: {reason}{shown}");
+                    let warning = Finding::warn(ids::ROOT_UNSURE, message);
+                    changes.findings.push(warning);
+                    sources.extend(source);
+                }
+                UnownedFile::Chart { owners } => {
+                    let message = format!(
+                        "the effect of {names} is not known: leeward does not render the chart of {}",
+                        quote_list(&owners)
+                    );
+                    let warning = Finding::warn(ids::ROOT_UNSURE, message);
+                    changes.findings.push(warning);
+                }
+                UnownedFile::Values { owners } => {
+                    for file in files {
+                        changes.add_values(file, &owners, base, head)?;
+                    }
+                }
+            }
+        }
+
+        for source in sources {
+            changes.units.push(build_unit(&source, base, head)?);
+        }
+        Ok(changes)
+    }
+
+    /// Adds the difference in a file of values that `owners` pass to Helm.
+    fn add_values(
+        &mut self,
+        file: &RepoPath,
+        owners: &BTreeSet<String>,
+        base: &Side,
+        head: &Side,
+    ) -> anyhow::Result<()> {
+        let owners = quote_list(owners);
+        let (Some(before), Some(after)) = (read_values(base, file)?, read_values(head, file)?)
+        else {
+            let message = format!("`{file}` has values for {owners}, but is not valid YAML");
+            self.findings.push(Finding::warn(ids::ROOT_UNSURE, message));
+            return Ok(());
+        };
+        if before == after {
+            return Ok(());
+        }
+
+        let message = format!(
+            "`{file}` has values for {owners}: leeward shows their difference, but does not render the chart"
+        );
+        self.findings
+            .push(Finding::warn(ids::NOT_MODELLED, message));
+
+        let root = Root {
+            path: file.clone(),
+            ..Root::default()
+        };
+        let built = RootChange {
+            path: file.clone(),
+            before,
+            after,
+            in_base: true,
+            in_head: true,
+        };
+        let change = ChangedRoot::new(Some(root.clone()), Some(root), built, Vec::new());
+        self.values.extend(change);
+        Ok(())
+    }
+}
+
+/// Warns about each changed file from which owners read variables that leeward cannot read.
+pub(super) fn warn_about_secret_variables(files: &BTreeSet<RepoPath>, head: &Side) -> Vec<Finding> {
+    let warn = |file: &RepoPath| {
+        let readers = quote_list(head.deployers.secret_readers(file)?);
+        let message = format!(
+            "the objects of {readers} may change too: leeward does not read the variables in `{file}`"
+        );
+        Some(Finding::warn(ids::ROOT_UNSURE, message))
+    };
+    files.iter().filter_map(warn).collect()
+}
+
+fn quote_list(names: impl IntoIterator<Item = impl Display>) -> String {
+    let quoted: Vec<String> = names.into_iter().map(|name| format!("`{name}`")).collect();
+    abbreviate_list(&quoted)
+}
+
+fn build_unit(source: &RepoPath, base: &Side, head: &Side) -> anyhow::Result<Unit> {
+    let before = base.unowned_root(source)?;
+    let after = head.unowned_root(source)?;
+    let root = after.as_ref().or(before.as_ref());
+    Ok(Unit {
+        path: root.map_or(source, |root| &root.path).clone(),
+        before,
+        after,
+        certainty: Certainty::Unowned,
+    })
+}
+
+/// Returns each document of a file of values as an object, or `None` if the file does not parse. A
+/// missing file has no documents.
+fn read_values(side: &Side, file: &RepoPath) -> anyhow::Result<Option<Vec<Object>>> {
+    let bytes = side.read_file(file)?.unwrap_or_default();
+    let Ok(documents) = yaml::parse_helm_values(&likely_text(&bytes)) else {
+        return Ok(None);
+    };
+
+    let objects = documents.into_iter().enumerate().map(|(index, values)| {
+        let path = file.clone();
+        Object {
+            id: FileDocument { path, index }.object_id(),
+            // The key keeps values such as `status` from being taken for fields of an object.
+            value: json!({"values": values}),
+        }
+    });
+    Ok(Some(objects.collect()))
+}
