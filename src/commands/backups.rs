@@ -34,7 +34,7 @@ pub(super) fn run(
     // `--copy-to` must not rely on the current kubeconfig context.
     require_configured_context(args.flag_without_context.as_deref(), &workspace)?;
 
-    let request = BackupsRequest {
+    let mut request = BackupsRequest {
         cluster: args.cluster.clone(),
         storages: args.storage.clone(),
         copy_to: args.copy_to.clone(),
@@ -43,6 +43,7 @@ pub(super) fn run(
         access: args.api_server.to_kube_options(timeout),
         repository: repository_options(args),
     };
+    workspace.update_live_selectors(&mut request.cluster);
 
     let outcome = if request.cluster.is_none() && request.copy_to.is_none() {
         backups::run_all(&workspace, &request, now)?
@@ -102,7 +103,7 @@ fn run_verification(
         ],
     };
 
-    let request = VerificationRequest {
+    let mut request = VerificationRequest {
         source,
         cluster: args.cluster.clone(),
         credentials_file: flags.credentials.clone(),
@@ -119,6 +120,7 @@ fn run_verification(
         timeout,
         rerun_flags: repeat_flags(Subcommand::Backups, args).without(unused_flags),
     };
+    workspace.update_live_selectors(&mut request.cluster);
 
     let VerificationOutcome { report, notes } = verify::run(workspace, &request)?;
     Ok(CommandOutput {

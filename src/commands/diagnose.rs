@@ -24,6 +24,7 @@ pub(super) fn run(
     let mut request = to_request(args);
     let workspace =
         Workspace::for_live_clusters(&request.options.repository, request.options.probe.timeout);
+    workspace.update_live_selectors(&mut request.options.subject.clusters);
     if !request.has_evidence() {
         let has_contexts = workspace.has_configured_contexts();
         // CI jobs and `ssh` attach a pipe even if nothing is written to it.

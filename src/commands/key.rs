@@ -21,8 +21,9 @@ const KEY_DOES_NOT_WORK: u8 = 1;
 
 pub(super) fn run(args: &KeyArgs, format: Format, now: Timestamp) -> anyhow::Result<CommandOutput> {
     check_key_file(args)?;
-    let request = to_request(args);
+    let mut request = to_request(args);
     let workspace = Workspace::with_timeout(&request.settings.repository, request.settings.timeout);
+    workspace.update_live_selectors(&mut request.clusters);
 
     // `--revoke` and `--read-secrets` must not rely on the current kubeconfig context.
     require_configured_context(args.flag_without_context.as_deref(), &workspace)?;

@@ -3,7 +3,7 @@
 use jiff::Timestamp;
 
 use super::CommandOutput;
-use super::recovery::{open_workspace, to_output, to_recovery_request};
+use super::recovery::{open_workspace, to_output, to_recovery_request, update_selection};
 use crate::cli::{Format, PlanArgs};
 use crate::suggestion::{Arguments, Flag};
 use crate::workflow::plan::{self, PlanRequest};
@@ -16,6 +16,7 @@ pub(super) fn run(
     let workspace = open_workspace(&args.recovery)?;
 
     let mut recovery = to_recovery_request(&args.recovery)?;
+    update_selection(&workspace, &mut recovery.selection);
     if args.direct {
         // Suggested `plan` commands repeat these flags. `propose` does not accept them.
         recovery.flags.plan_only = Arguments::new()

@@ -33,9 +33,10 @@ pub(super) fn run(
 }
 
 fn preview_and_comment(args: &PreviewArgs, format: Format, now: Timestamp) -> StepResult {
-    let request = to_request(args);
+    let mut request = to_request(args);
     let workspace = Workspace::open(&request.repository, request.build)?;
     workspace.enable_helm_charts()?;
+    workspace.update_selectors(&mut request.clusters);
     let outcome = preview::execute(&workspace, &request, Some(now))?;
 
     let exit_code = outcome.exit_code();

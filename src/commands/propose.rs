@@ -4,7 +4,7 @@ use jiff::Timestamp;
 
 use super::CommandOutput;
 use super::outputs::{self, StepOutputs};
-use super::recovery::{open_workspace, to_output, to_recovery_request};
+use super::recovery::{open_workspace, to_output, to_recovery_request, update_selection};
 use crate::cli::{Format, ProposeArgs};
 use crate::git::Signing;
 use crate::report::{PlanReport, Report as _};
@@ -39,7 +39,9 @@ fn run_workflow(
     now: Timestamp,
 ) -> anyhow::Result<(CommandOutput, StepOutputs)> {
     let workspace = open_workspace(&args.recovery)?;
-    let outcome = propose::execute(&workspace, to_request(args)?, now)?;
+    let mut request = to_request(args)?;
+    update_selection(&workspace, &mut request.recovery.selection);
+    let outcome = propose::execute(&workspace, request, now)?;
 
     let pipeline_outputs = step_outputs(&outcome.report);
     Ok((to_output(outcome, format), pipeline_outputs))

@@ -277,6 +277,11 @@ pub(super) fn to_output(outcome: RecoveryOutcome, format: Format) -> CommandOutp
     }
 }
 
+/// Replaces the former ids of clusters in `--cluster` and `--exclude`.
+pub(super) fn update_selection(workspace: &Workspace, selection: &mut SelectionOptions) {
+    workspace.update_selectors(selection.clusters.iter_mut().chain(&mut selection.exclude));
+}
+
 pub(super) fn open_workspace(args: &RecoveryArgs) -> anyhow::Result<Workspace> {
     let repository = RepositoryOptions {
         path: args.repository.repo.clone(),

@@ -23,8 +23,9 @@ pub(super) fn run(
     format: Format,
     now: Timestamp,
 ) -> anyhow::Result<CommandOutput> {
-    let request = to_request(args);
+    let mut request = to_request(args);
     let workspace = Workspace::new(&request.repository, args.builder.to_options());
+    workspace.update_selectors(&mut request.clusters);
     let StatusOutcome {
         report,
         failure,

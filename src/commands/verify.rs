@@ -38,12 +38,13 @@ pub(super) fn run(
     now: Timestamp,
     on_progress: &dyn Fn(&str),
 ) -> anyhow::Result<CommandOutput> {
-    let request = to_request(args);
+    let mut request = to_request(args);
     let build = BuildOptions {
         choice: args.proposal.builder,
         timeout: STEP_TIMEOUT,
     };
     let workspace = Workspace::new(&request.proposal.repository, build);
+    workspace.update_selectors(&mut request.proposal.cluster);
     let verification = verify_incident(&workspace, &request, now, on_progress);
     let result = verification.and_then(|verification| match &verification {
         Verification::OneCluster(outcome) => {

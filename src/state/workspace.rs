@@ -30,6 +30,8 @@ pub(crate) struct Workspace {
     /// The value of `--base`.
     base_revision: Option<String>,
     base: OnceLock<anyhow::Result<Arc<Deployment>>>,
+    /// The commit in which flags were looked up. It is kept because it is usually the base.
+    base_of_flags: OnceLock<Option<Arc<Deployment>>>,
 }
 
 impl Workspace {
@@ -84,6 +86,7 @@ impl Workspace {
             deployments: Arc::default(),
             base_revision: repository.base.clone(),
             base: OnceLock::new(),
+            base_of_flags: OnceLock::new(),
         };
         if build.choice == BuilderChoice::Builtin {
             return workspace.without_remotes("--builder builtin");
@@ -126,6 +129,7 @@ impl Workspace {
             deployments: Arc::clone(&self.deployments),
             base_revision,
             base: OnceLock::new(),
+            base_of_flags: OnceLock::new(),
         }
     }
 
@@ -210,6 +214,31 @@ impl Workspace {
             revision.clone(),
             self.builder(),
         )
+    }
+
+    /// Replaces each value of `--cluster` or `--exclude` that is the former id of a cluster.
+    pub(crate) fn update_selectors<'a>(&self, selectors: impl IntoIterator<Item = &'a mut String>) {
+        for selector in selectors {
+            // `Self::base` would fix the commit before the command has fetched it.
+            let deployment = self.base_of_flags.get_or_init(|| {
+                let revision = self.repository().ok()?.base(self.base_revision.as_deref());
+                Some(self.deployment(&revision.ok()?))
+            });
+            if let Some(deployment) = deployment {
+                *selector = deployment.update_selector(selector);
+            }
+        }
+    }
+
+    /// Like [`Self::update_selectors`], for a command in which `[NAMESPACE/]NAME` is a live object.
+    pub(crate) fn update_live_selectors<'a>(
+        &self,
+        selectors: impl IntoIterator<Item = &'a mut String>,
+    ) {
+        self.update_selectors(selectors.into_iter().filter(|text| {
+            let selector = Selector::new(text);
+            selector.root.is_some() || selector.namespace == Some("-")
+        }));
     }
 
     /// Returns the clusters of the base, for a caller that must not miss one that `names` select.

@@ -161,7 +161,7 @@ pub(crate) fn may_be_restricted(restrictor: Restrictor, error: &anyhow::Error) -
     restrictor != Restrictor::None && kind_of(error) == FailureKind::Refused
 }
 
-fn without_restrictor(root: &Root) -> Root {
+pub(super) fn without_restrictor(root: &Root) -> Root {
     Root {
         restrictor: Restrictor::None,
         ..root.clone()

@@ -34,7 +34,7 @@ impl Deployment {
 
     /// Like [`Self::fleet`], with other settings than those of the commit.
     pub(crate) fn fleet_with_config(&self, config: Config) -> anyhow::Result<Fleet> {
-        let (fleet, _broken_roots) = self.build_fleet(config)?;
+        let (fleet, _broken_roots) = self.build_fleet(self.add_former_ids(config))?;
         Ok(fleet)
     }
 

@@ -5,6 +5,7 @@
 mod builds;
 mod clusters;
 mod fleet;
+mod former_ids;
 mod operator_rules;
 mod operators;
 mod read_clusters;
@@ -19,11 +20,13 @@ use std::sync::{Arc, OnceLock};
 use super::config::read_committed_config;
 use super::shared_repository::SharedRepository;
 use crate::builder::{Builder, list_chart_entries};
-use crate::discovery::{self, Deployers, IncidentFile, IndexedTree, Inventory, Root};
+use crate::discovery::{self, Deployers, FormerRoot, IncidentFile, IndexedTree, Inventory, Root};
 use crate::errors::borrow_result;
 use crate::git::{Base, Repository, Tree};
 use crate::kustomize::files::Entry;
+use crate::memo::Memo;
 use crate::model::config::Config;
+use crate::model::former_ids::FormerIds;
 use crate::model::incident::FoundIncident;
 use crate::model::path::RepoPath;
 use crate::parallel;
@@ -58,13 +61,18 @@ pub(crate) struct Deployment {
     /// For the builds that no report lists.
     builder: Builder,
     paths: Cached<Vec<(String, Entry)>>,
+    stored_config: Cached<Config>,
     config: Cached<Config>,
+    stored_incident_files: Cached<Vec<IncidentFile>>,
+    stored_incidents: Cached<Vec<FoundIncident>>,
     incident_files: Cached<Vec<IncidentFile>>,
     parsed_incidents: Cached<Vec<FoundIncident>>,
     inventory: Cached<Inventory>,
     deployers: Cached<Deployers>,
     readers: Cached<ReaderIndex>,
     builds: BuildCache,
+    former_roots: Memo<RepoPath, anyhow::Result<Option<FormerRoot>>>,
+    former_ids: Memo<RepoPath, FormerIds>,
     clusters: Cached<ClusterSet>,
     fleet: Cached<BuiltFleet>,
     operators: Cached<DeclaredOperators>,
@@ -77,13 +85,18 @@ impl Deployment {
             repository,
             builder,
             paths: Cached::new(),
+            stored_config: Cached::new(),
             config: Cached::new(),
+            stored_incident_files: Cached::new(),
+            stored_incidents: Cached::new(),
             incident_files: Cached::new(),
             parsed_incidents: Cached::new(),
             inventory: Cached::new(),
             deployers: Cached::new(),
             readers: Cached::new(),
             builds: BuildCache::default(),
+            former_roots: Memo::default(),
+            former_ids: Memo::default(),
             clusters: Cached::new(),
             fleet: Cached::new(),
             operators: Cached::new(),
@@ -93,7 +106,7 @@ impl Deployment {
     /// Replaces the `leeward.yaml` of the commit. Call this before anything is read.
     pub(crate) fn with_config(self, config: Config) -> Self {
         Self {
-            config: Cached::from(Ok(config)),
+            stored_config: Cached::from(Ok(config)),
             ..self
         }
     }
@@ -131,12 +144,28 @@ impl Deployment {
     /// Returns `leeward.yaml`, or the defaults if the commit has none.
     pub(crate) fn config(&self) -> anyhow::Result<&Config> {
         cached(&self.config, || {
+            Ok(self.add_former_ids(self.stored_config()?.clone()))
+        })
+    }
+
+    /// Like [`Self::config`], without the former ids, which depend on discovery.
+    fn stored_config(&self) -> anyhow::Result<&Config> {
+        cached(&self.stored_config, || {
             Ok(read_committed_config(&self.tree()?)?.unwrap_or_default())
         })
     }
 
+    /// Returns the incident records, with the ids that their clusters have now.
     pub(crate) fn incident_files(&self) -> anyhow::Result<&[IncidentFile]> {
         cached(&self.incident_files, || {
+            let files = self.stored_incident_files()?.iter();
+            files.map(|file| self.update_file(file)).collect()
+        })
+        .map(Vec::as_slice)
+    }
+
+    fn stored_incident_files(&self) -> anyhow::Result<&[IncidentFile]> {
+        cached(&self.stored_incident_files, || {
             discovery::find_incident_files(&self.tree()?, self.paths()?)
         })
         .map(Vec::as_slice)
@@ -251,7 +280,7 @@ impl Deployment {
     ) -> anyhow::Result<T> {
         let tree = self.tree()?;
         let (paths, remotes) = (self.paths()?, tree.remote_addresses()?);
-        let mut index = match self.config() {
+        let mut index = match self.stored_config() {
             Ok(config) => IndexedTree::read_with_config(&tree, paths, &remotes, config)?,
             // Discovery works without the settings, and the workflows report the invalid file.
             Err(_) => IndexedTree::read(&tree, paths, &remotes)?,

@@ -13,6 +13,20 @@ use crate::redact::secret_filter;
 
 /// Reads the clusters of a build, as the controller applies it.
 pub fn read_clusters(root: &Root, built: &BuildOutput) -> anyhow::Result<Vec<Cluster>> {
+    let clusters = parse_clusters(root, built)?;
+    for cluster in &clusters {
+        if root.owner.is_none() {
+            secret_filter().declare(cluster, None);
+        }
+        for owner in root.owners() {
+            secret_filter().declare(cluster, owner.substitution.as_ref());
+        }
+    }
+    Ok(clusters)
+}
+
+/// Like [`read_clusters`], for a build that is not deployed, and so says nothing about secrets.
+pub(super) fn parse_clusters(root: &Root, built: &BuildOutput) -> anyhow::Result<Vec<Cluster>> {
     let namespace = root.owners().find_map(|owner| owner.namespace.as_deref());
 
     let mut clusters = Vec::new();
@@ -31,15 +45,6 @@ pub fn read_clusters(root: &Root, built: &BuildOutput) -> anyhow::Result<Vec<Clu
         let is_new = |new: &Cluster| clusters.iter().all(|known: &Cluster| known.id != new.id);
         let cluster = cluster.filter(is_new);
         clusters.extend(cluster);
-    }
-
-    for cluster in &clusters {
-        if root.owner.is_none() {
-            secret_filter().declare(cluster, None);
-        }
-        for owner in root.owners() {
-            secret_filter().declare(cluster, owner.substitution.as_ref());
-        }
     }
     Ok(clusters)
 }

@@ -16,6 +16,7 @@ use super::is_overlay_folder;
 use super::search::read_removed_ids;
 use crate::git::{Base, ChangeStatus, Commit, Repository, Tree};
 use crate::kustomize::files::{Entry, Files as _};
+use crate::model::cluster::ClusterId;
 use crate::model::finding::{Finding, ids};
 use crate::model::incident::{Incident, Stage};
 use crate::model::name::IncidentId;
@@ -45,6 +46,8 @@ pub(crate) fn parse_branch_name(branch: &str) -> Option<(IncidentId, Stage)> {
 pub(crate) struct IncidentBranches {
     /// The incidents on unmerged branches, as (branch name, incident).
     pub open: Vec<(String, Incident)>,
+    /// The incident id and the cluster of each of `open`, as its file has them.
+    pub stored_ids: BTreeSet<(String, ClusterId)>,
     /// The newest commit of each unmerged branch.
     pub open_tips: BTreeMap<String, Commit>,
     /// The newest commit of each merged or squashed branch.

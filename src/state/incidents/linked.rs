@@ -16,7 +16,7 @@ impl Incidents<'_> {
         let removed = if merged.clone().any(|incident| incident.id == id) {
             Vec::new()
         } else {
-            read_unmerged_records(self.repository, self.base, &self.branches, id)?
+            read_unmerged_records(self.deployment, &self.branches, id)?
         };
 
         let links = BufferLinks::new(merged.chain(proposed).chain(&removed));

@@ -25,7 +25,7 @@ pub(crate) struct IncidentList {
 impl Incidents<'_> {
     /// Lists the merged, proposed and removed incidents.
     pub(crate) fn list(&self, now: Timestamp) -> anyhow::Result<IncidentList> {
-        let search = IncidentSearch::new(self.repository, self.base, &self.branches, now);
+        let search = IncidentSearch::new(self, now);
 
         let (mut records, mut findings) = search.find_merged(self.files)?;
         findings.extend(self.branches.findings.iter().cloned());

@@ -1,4 +1,5 @@
-//! Finds incidents in Git. This module builds no kustomization and contacts no server.
+//! Finds incidents in Git. This module contacts no API server. It builds a root only to learn the
+//! current id of a cluster that a record names by a former one.
 //!
 //! An incident has one overlay per cluster, in `<root>/recovery/<id>/`, whose `incident.yaml`
 //! records its stage. Each stage is proposed on a branch of its own and then merged into the base,
@@ -47,6 +48,7 @@ pub(crate) use stages::IncidentStages;
 
 /// The incidents that one commit has merged, and those that leeward's branches propose for it.
 pub(crate) struct Incidents<'a> {
+    deployment: &'a Deployment,
     repository: &'a Repository,
     base: &'a Base,
     /// The `incident.yaml` files of the base, including those that do not parse.
@@ -67,12 +69,21 @@ impl<'a> Incidents<'a> {
     ) -> anyhow::Result<Self> {
         let repository = deployment.repository()?;
         let base = &deployment.revision;
+
+        let mut branches = branches::read_branches(repository, base, required_id)?;
+        for (_, incident) in &mut branches.open {
+            let stored = (incident.id.clone(), incident.cluster.id());
+            branches.stored_ids.insert(stored);
+            *incident = deployment.update_incident(incident.clone());
+        }
+
         Ok(Self {
+            deployment,
             repository,
             base,
             files: deployment.incident_files()?,
             parsed: deployment.parsed_incidents()?,
-            branches: branches::read_branches(repository, base, required_id)?,
+            branches,
         })
     }
 }

@@ -5,8 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::files::read_overlays;
 use super::{IncidentBranches, branch_name};
-use crate::git::{Base, Commit, Repository};
+use crate::git::Commit;
 use crate::model::incident::{FoundIncident, Incident, IncidentCluster, Stage};
+use crate::state::Deployment;
 
 /// Overlays by the full name of their cluster.
 type OverlaysByCluster = BTreeMap<String, FoundIncident>;
@@ -29,15 +30,17 @@ impl IncidentOverlays {
     /// Reads the overlays of the incident `id`. If it has neither files in the base nor branches,
     /// they come from leeward's last commit for it.
     pub(super) fn read(
-        repository: &Repository,
-        base: &Base,
+        deployment: &Deployment,
         base_overlays: &[FoundIncident],
         branches: &IncidentBranches,
         id: &str,
         reads_merged_branches: bool,
     ) -> anyhow::Result<Self> {
+        let repository = deployment.repository()?;
+        let base = &deployment.revision;
         let read_commit = |commit: &Commit| -> anyhow::Result<OverlaysByCluster> {
-            Ok(index(&read_overlays(&repository.tree(commit)?, id)?, id))
+            let overlays = read_overlays(&repository.tree(commit)?, id)?;
+            Ok(index(&deployment.update_overlays(overlays), id))
         };
 
         let mut proposed = Vec::new();
@@ -148,12 +151,11 @@ impl IncidentOverlays {
 
 /// Returns the last known files of an incident that the base does not have.
 pub(crate) fn read_unmerged_records(
-    repository: &Repository,
-    base: &Base,
+    deployment: &Deployment,
     branches: &IncidentBranches,
     id: &str,
 ) -> anyhow::Result<Vec<Incident>> {
-    let overlays = IncidentOverlays::read(repository, base, &[], branches, id, true)?;
+    let overlays = IncidentOverlays::read(deployment, &[], branches, id, true)?;
     // The latest stage replaces the earlier ones.
     let by_cluster: OverlaysByCluster = (overlays.proposed.into_iter())
         .flat_map(|proposal| proposal.overlays)

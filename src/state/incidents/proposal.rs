@@ -96,6 +96,7 @@ impl Proposals {
             files,
             parsed,
             branches,
+            ..
         } = Incidents::read(deployment, requested_id)?;
         let tree = deployment.tree()?;
         let base_overlays = select_overlays(parsed);
@@ -109,6 +110,7 @@ impl Proposals {
         let links = BufferLinks::new(base_overlays.iter().map(|overlay| &overlay.incident));
         let id = query.select_incident(repository, base, &base_overlays, &links, &branches)?;
         let search = ProposalSearch {
+            deployment,
             repository,
             base,
             tree: &tree,
@@ -196,6 +198,7 @@ impl Proposal {
 
 /// The state of Git that the proposals of all clusters are looked up in.
 struct ProposalSearch<'a, 'repo> {
+    deployment: &'a Deployment,
     repository: &'a Repository,
     base: &'a Base,
     tree: &'a Tree<'repo>,
@@ -213,8 +216,7 @@ impl ProposalSearch<'_, '_> {
         // user names the incident.
         let reads_merged_branches = self.query.incident.is_some();
         IncidentOverlays::read(
-            self.repository,
-            self.base,
+            self.deployment,
             self.base_overlays,
             self.branches,
             id,

@@ -13,7 +13,7 @@ use super::files::{INCIDENT_FILE, read_overlays, read_stage};
 use super::history::{OverlayHistory, StageRevert, describe_commit};
 use super::open_branch::OpenBranch;
 use super::record::{IncidentRecord, ProposedBranch, RecordKey};
-use super::{describe_misplaced, is_overlay_folder};
+use super::{Incidents, describe_misplaced, is_overlay_folder};
 use crate::discovery::{self, IncidentFile};
 use crate::git::{Base, ChangeStatus, DeletedFile, Repository};
 use crate::lifecycle::has_resume_stage;
@@ -21,6 +21,7 @@ use crate::model::finding::Finding;
 use crate::model::incident::{FoundIncident, Incident, Stage};
 use crate::model::path::RepoPath;
 use crate::report::{IncidentGitState, format_duration};
+use crate::state::Deployment;
 
 /// A branch without a new commit for this long counts as abandoned.
 const ABANDONED_AFTER: SignedDuration = SignedDuration::from_hours(7 * 24);
@@ -29,6 +30,7 @@ const ABANDONED_AFTER: SignedDuration = SignedDuration::from_hours(7 * 24);
 pub(crate) const REMOVAL_SEARCH_PERIOD: SignedDuration = SignedDuration::from_hours(30 * 24);
 
 pub(super) struct IncidentSearch<'a> {
+    deployment: &'a Deployment,
     repository: &'a Repository,
     base: &'a Base,
     branches: &'a IncidentBranches,
@@ -39,12 +41,15 @@ pub(super) struct IncidentSearch<'a> {
 }
 
 impl<'a> IncidentSearch<'a> {
-    pub(super) fn new(
-        repository: &'a Repository,
-        base: &'a Base,
-        branches: &'a IncidentBranches,
-        now: Timestamp,
-    ) -> Self {
+    pub(super) fn new(incidents: &'a Incidents<'a>, now: Timestamp) -> Self {
+        let Incidents {
+            deployment,
+            repository,
+            base,
+            branches,
+            ..
+        } = incidents;
+
         let mut latest_proposals: BTreeMap<RecordKey, (&str, &Incident)> = BTreeMap::new();
         for (branch, incident) in &branches.open {
             let key = RecordKey::new(incident);
@@ -62,6 +67,7 @@ impl<'a> IncidentSearch<'a> {
         });
 
         Self {
+            deployment,
             repository,
             base,
             branches,
@@ -283,6 +289,8 @@ impl<'a> IncidentSearch<'a> {
                 continue;
             };
 
+            let incident = self.deployment.update_incident(incident);
+
             // This file was a copy, or the incident has been merged or proposed again.
             if known.contains(&RecordKey::new(&incident)) {
                 continue;
@@ -359,9 +367,8 @@ impl<'a> IncidentSearch<'a> {
             let Some(id) = incident_id_of(branch) else {
                 continue;
             };
-            for FoundIncident { folder, incident } in
-                read_overlays(&self.repository.tree(tip)?, id)?
-            {
+            let overlays = read_overlays(&self.repository.tree(tip)?, id)?;
+            for FoundIncident { folder, incident } in self.deployment.update_overlays(overlays) {
                 let key = RecordKey::new(&incident);
                 if known.contains(&key) || covers_stage(records.get(&key), incident.stage) {
                     continue;

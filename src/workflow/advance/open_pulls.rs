@@ -252,12 +252,16 @@ impl PullRefresh<'_> {
             .map(|cluster| (cluster.id.to_string(), cluster))
             .collect();
 
+        let deployment = self.snapshot.workspace.base()?;
+
         // The name of a folder can contain spaces too.
         let mut found = Vec::new();
         let mut name = String::new();
         for word in names.split_inclusive(' ') {
             name.push_str(word);
-            if let Some(cluster) = by_name.get(name.trim_end()) {
+            let written = name.trim_end();
+            let find_former = || by_name.get(&deployment.update_selector(written));
+            if let Some(cluster) = by_name.get(written).or_else(find_former) {
                 found.push(*cluster);
                 name.clear();
             }

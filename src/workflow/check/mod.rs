@@ -38,6 +38,10 @@ pub(crate) fn run(request: &CheckRequest, now: Timestamp) -> anyhow::Result<Chec
     let clock = RunClock::start(now);
     let workspace = Workspace::new(&request.repository, request.build);
     let repository = workspace.repository()?;
+
+    let mut request = request.clone();
+    workspace.update_selectors(request.clusters.iter_mut().chain(&mut request.exclude));
+    let request = &request;
     let rehearsal = rehearse(&workspace, &request.to_recovery_request(), now)?;
 
     let forge = request

@@ -13,6 +13,7 @@ use crate::workflow::recovery::{
     TargetOptions,
 };
 
+#[derive(Clone)]
 pub(crate) struct CheckRequest {
     pub(crate) repository: RepositoryOptions,
     /// Replaces the `leeward.yaml` of the base.

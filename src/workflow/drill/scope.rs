@@ -75,6 +75,7 @@ impl<'a> Scope<'a> {
         let context = request.access.context.as_deref();
         let mut requested = None;
         if let Some(name) = &request.cluster {
+            let name = &deployment.update_selector(name);
             // `--context` chooses among namesakes.
             let mut on_site = declared.clone();
             on_site.retain(|cluster| config.conflicting_context(&cluster.id, context).is_none());

@@ -108,7 +108,7 @@ pub(crate) fn execute(
         broken_root_count,
     } = discovered.build(&builder)?;
     findings.extend(reverted::find_harmful_reverts(
-        repository,
+        workspace,
         &revisions,
         &changed,
         &helm_clusters,

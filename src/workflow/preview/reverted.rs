@@ -13,6 +13,7 @@ use crate::model::finding::Finding;
 use crate::model::incident::Incident;
 use crate::model::path::RepoPath;
 use crate::preview::changed_roots::ChangedRoot;
+use crate::state::Workspace;
 use crate::verify::{HarmfulRevert, describe_revert_effects, revert_warnings};
 
 struct RevertedIncident {
@@ -23,12 +24,12 @@ struct RevertedIncident {
 }
 
 pub(super) fn find_harmful_reverts(
-    repository: &Repository,
+    workspace: &Workspace,
     revisions: &Revisions,
     changed: &[ChangedRoot],
     helm_clusters: &[Cluster],
 ) -> anyhow::Result<Vec<Finding>> {
-    let reverted = find_reverted_incidents(repository, revisions)?;
+    let reverted = find_reverted_incidents(workspace, revisions)?;
 
     let mut harmful = Vec::new();
     for RevertedIncident {
@@ -61,9 +62,11 @@ pub(super) fn find_harmful_reverts(
 }
 
 fn find_reverted_incidents(
-    repository: &Repository,
+    workspace: &Workspace,
     revisions: &Revisions,
 ) -> anyhow::Result<Vec<RevertedIncident>> {
+    let repository = workspace.repository()?;
+    let base = workspace.deployment(&revisions.base);
     let paths = repository.changed_paths(&revisions.base.commit, &revisions.head.commit)?;
 
     let mut reverted = Vec::new();
@@ -78,7 +81,7 @@ fn find_reverted_incidents(
             .is_none_or(|after| !after.stage.has_reached(before.stage));
         if is_reverted && !repository.is_incident_commit(&revisions.head.commit, &before.id)? {
             reverted.push(RevertedIncident {
-                incident: before,
+                incident: base.update_incident(before),
                 keeps_earlier_stage: after.is_some(),
             });
         }
@@ -101,15 +104,15 @@ fn read_incident(
 }
 
 fn find_cluster_in_head(incident: &Incident, changed: &[ChangedRoot]) -> Option<Cluster> {
-    let built = &changed
+    let ChangedRoot { root, built, .. } = changed
         .iter()
-        .find(|change| change.built.path.as_str() == incident.cluster.root)?
-        .built;
+        .find(|change| change.built.path.as_str() == incident.cluster.root)?;
+    let namespace = root.owners().find_map(|owner| owner.namespace.as_deref());
     built
         .after
         .iter()
         .filter_map(|object| {
-            Cluster::from_object(&built.path, object, None)
+            Cluster::from_object(&built.path, object, namespace)
                 .ok()
                 .flatten()
         })

@@ -55,10 +55,11 @@ impl<'a> BranchFiles<'a> {
         tip: &'a Commit,
         request: &RecoveryRequest,
     ) -> anyhow::Result<Self> {
-        let mut overlays = match &request.incident.id {
+        let stored = match &request.incident.id {
             Some(id) => read_overlays(&workspace.repository()?.tree(tip)?, id)?,
             None => Vec::new(),
         };
+        let mut overlays = workspace.base()?.update_overlays(stored);
         overlays.retain(|FoundIncident { incident, .. }| {
             let mut names = request.selection.clusters.iter();
             names.any(|name| incident.cluster.matches_selector(name))
@@ -192,13 +193,12 @@ impl<'a> BranchFiles<'a> {
         };
 
         let operations = json_patch::backup_operations(&patch).into();
-        let entry = [true, false].into_iter().find_map(|has_name_clash| {
-            target_from_patch(
-                &operations,
-                incident,
-                &incident.cluster.id(),
-                has_name_clash,
-            )
+        let current = incident.cluster.id();
+        let former = self.workspace.base()?.former_id(&current);
+        let entry = std::iter::once(current).chain(former).find_map(|id| {
+            [true, false].into_iter().find_map(|has_name_clash| {
+                target_from_patch(&operations, incident, &id, has_name_clash)
+            })
         });
         let name = &incident.destination.target;
         Ok(entry

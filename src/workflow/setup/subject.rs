@@ -70,6 +70,7 @@ impl<'a> SetupSubject<'a> {
         let base = workspace
             .separate_deployment(&workspace.base()?.revision)
             .with_config(config.clone().unwrap_or_default());
+        let config = config.map(|config| base.add_former_ids(config));
         let builder = workspace.builder();
         let inventory = base.inventory()?;
 

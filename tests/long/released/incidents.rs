@@ -14,15 +14,15 @@ use crate::support::repo::{TestRepo, copy_dir, kustomize_build};
 
 /// One run of the released program.
 #[derive(Deserialize)]
-struct RecordedStep {
+pub(super) struct RecordedStep {
     /// The arguments, separated by spaces.
-    args: String,
+    pub(super) args: String,
     /// The commit of `main` before the run.
-    base: String,
+    pub(super) base: String,
     /// The branch that the run created. Empty if it created none.
-    branch: String,
+    pub(super) branch: String,
     /// The commit of that branch.
-    commit: String,
+    pub(super) commit: String,
     exit_code: i32,
     output: Value,
 }
@@ -56,18 +56,25 @@ fn replay(release: &str, scenario: &str) {
     replay_in(&TestRepo::empty(), release, scenario);
 }
 
-fn replay_in(repo: &TestRepo, release: &str, scenario: &str) {
+/// Fetches the commits of a scenario into `repo`, and returns its steps.
+pub(super) fn read_steps(repo: &TestRepo, release: &str, scenario: &str) -> Vec<RecordedStep> {
     let bundle = fixture(release, "repository.bundle");
     repo.git(&["fetch", "-q", bundle.to_str().unwrap(), scenario]);
-    let live_files = Path::new(env!("CARGO_MANIFEST_DIR")).join("overlays/live");
-    copy_dir(&live_files, &repo.temp_dir().join("live"));
 
     let recording =
         std::fs::read_to_string(fixture(release, &format!("{scenario}.jsonl"))).unwrap();
     assert!(!recording.is_empty());
+    let lines = recording.lines();
+    lines
+        .map(|line| serde_json::from_str(line).unwrap())
+        .collect()
+}
 
-    for line in recording.lines() {
-        let step: RecordedStep = serde_json::from_str(line).unwrap();
+fn replay_in(repo: &TestRepo, release: &str, scenario: &str) {
+    let live_files = Path::new(env!("CARGO_MANIFEST_DIR")).join("overlays/live");
+    copy_dir(&live_files, &repo.temp_dir().join("live"));
+
+    for step in read_steps(repo, release, scenario) {
         repo.git(&["reset", "-q", "--hard", &step.base]);
 
         let args: Vec<&str> = step.args.split(' ').chain(["--format", "json"]).collect();

@@ -10,6 +10,7 @@ mod automation;
 mod drills;
 mod first_release;
 mod flags;
+mod former_ids;
 mod incidents;
 mod json;
 mod key_file;

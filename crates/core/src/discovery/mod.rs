@@ -35,6 +35,7 @@ mod documents;
 mod file_filter;
 mod flux;
 mod folder_sync;
+mod former_root;
 mod gaps;
 mod graph;
 mod helm;
@@ -82,6 +83,8 @@ pub use compat::{find_deployed_roots, find_root_at};
 pub use created::CreatedKustomization;
 #[doc(hidden)]
 pub use deployers::{Deployers, SiteOwner, UnlocatedOwner};
+#[doc(hidden)]
+pub use former_root::FormerRoot;
 pub use gaps::Gaps;
 pub use incident::follow_moved_root;
 pub use incident::{IncidentFile, find_incident_files};

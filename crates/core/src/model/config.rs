@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use super::cluster::ClusterId;
 use super::declared_sources::DeclaredSources;
 use super::drill_settings::DrillSettings;
+use super::former_ids::FormerIds;
 use super::helm::version::ChartVersion;
 use super::name::{closest_name, parse_object_name};
 use super::path::RepoPath;
@@ -109,6 +110,8 @@ pub struct Config {
     selectors: SelectorIndex,
     #[serde(skip)]
     sources: DeclaredSources,
+    #[serde(skip)]
+    former_ids: FormerIds,
 }
 
 /// The type of a service that hosts Git repositories and pull requests.
@@ -273,6 +276,23 @@ impl Config {
         Ok(config)
     }
 
+    /// Returns every `[ROOT:][NAMESPACE/]NAME` in the file.
+    #[doc(hidden)]
+    pub fn selectors(&self) -> impl Iterator<Item = &str> {
+        let in_drill = self.drill.iter().flat_map(DrillSettings::selectors);
+        self.clusters.keys().chain(in_drill).map(String::as_str)
+    }
+
+    /// Lets [`Self::selectors`] match the former ids of clusters too.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_former_ids(mut self, former_ids: FormerIds) -> Self {
+        if let Some(drill) = &mut self.drill {
+            drill.former_ids = former_ids.clone();
+        }
+        Self { former_ids, ..self }
+    }
+
     fn validate_target_order(&self) -> Result<(), Failure> {
         if self.target_order.len() > MAX_ORDERED_TARGETS {
             let message = format!("`targetOrder` has more than {MAX_ORDERED_TARGETS} names");
@@ -405,7 +425,7 @@ impl Config {
         ids: impl IntoIterator<Item = &'a ClusterId>,
     ) -> impl Iterator<Item = &str> {
         let matched: BTreeSet<&str> = (ids.into_iter())
-            .flat_map(|id| self.selectors.matching(id))
+            .flat_map(|id| self.matching_keys(id))
             .map(String::as_str)
             .collect();
         (self.clusters.iter())
@@ -420,9 +440,13 @@ impl Config {
         id: &ClusterId,
         accepts: impl Fn(&ClusterEntry) -> bool,
     ) -> Option<&ClusterEntry> {
-        let keys = self.selectors.matching(id).into_iter();
+        let keys = self.matching_keys(id).into_iter();
         keys.filter_map(|key| self.clusters.get(key))
             .find(|entry| accepts(entry))
+    }
+
+    fn matching_keys(&self, id: &ClusterId) -> Vec<&String> {
+        self.selectors.matching(id, self.former_ids.former_id(id))
     }
 }
 

@@ -11,6 +11,7 @@ use super::backup::Storage;
 use super::cluster::ClusterId;
 use super::drill_copy::CopyOverrides;
 use super::duration::format_duration;
+use super::former_ids::FormerIds;
 use super::location::{Endpoint, canonical_endpoint_in_region, mask_user_info};
 use super::name::{closest_cluster_name, parse_dns_label, parse_object_name};
 use crate::failure::{Failure, refused};
@@ -62,6 +63,8 @@ pub struct DrillSettings {
     /// Up to 100 queries that check the restored data.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     sql: Vec<SqlCheck>,
+    #[serde(skip)]
+    pub(super) former_ids: FormerIds,
 }
 
 /// A query that runs on the restored copy.
@@ -111,13 +114,13 @@ impl DrillSettings {
 
     /// Returns false for a cluster that `exclude` names.
     pub fn includes(&self, cluster: &ClusterId) -> bool {
-        !matches_any(cluster, &self.exclude)
+        !self.matches_any(cluster, &self.exclude)
     }
 
     pub fn checks_for(&self, cluster: &ClusterId) -> Vec<&SqlCheck> {
         self.sql
             .iter()
-            .filter(|check| check.clusters.is_empty() || matches_any(cluster, &check.clusters))
+            .filter(|check| check.clusters.is_empty() || self.matches_any(cluster, &check.clusters))
             .collect()
     }
 
@@ -142,9 +145,12 @@ impl DrillSettings {
     /// Refuses a name that matches none of the repository's `clusters`. A misspelt name would skip a
     /// check, or copy a cluster that should be excluded.
     pub fn check_selectors(&self, clusters: &[&ClusterId]) -> Result<(), Failure> {
-        let in_checks = self.sql.iter().flat_map(|check| &check.clusters);
-        let is_unknown = |name: &&String| !clusters.iter().any(|id| id.matches_selector(name));
-        let Some(name) = in_checks.chain(&self.exclude).find(is_unknown) else {
+        let is_unknown = |name: &&String| {
+            !clusters
+                .iter()
+                .any(|id| self.former_ids.matches_selector(id, name))
+        };
+        let Some(name) = self.selectors().find(is_unknown) else {
             return Ok(());
         };
 
@@ -156,6 +162,16 @@ impl DrillSettings {
         );
         let hint = closest_cluster_name(name, &ids).map(|id| format!("remove it, or write `{id}`"));
         Err(refused(message).optional_hint(hint))
+    }
+
+    pub(super) fn selectors(&self) -> impl Iterator<Item = &String> {
+        let in_checks = self.sql.iter().flat_map(|check| &check.clusters);
+        in_checks.chain(&self.exclude)
+    }
+
+    fn matches_any(&self, cluster: &ClusterId, selectors: &[String]) -> bool {
+        let mut names = selectors.iter();
+        names.any(|name| self.former_ids.matches_selector(cluster, name))
     }
 
     pub(super) fn validate(&self) -> Result<(), Failure> {
@@ -206,10 +222,6 @@ impl DrillSettings {
         }
         Ok(())
     }
-}
-
-fn matches_any(cluster: &ClusterId, selectors: &[String]) -> bool {
-    selectors.iter().any(|name| cluster.matches_selector(name))
 }
 
 fn parse_duration(text: &str) -> Option<SignedDuration> {

@@ -6,6 +6,7 @@ use std::sync::LazyLock;
 use regex::Regex;
 
 use super::backup::{BackupSpec, Storage};
+use super::cluster::ClusterId;
 use super::incident::Incident;
 use super::placeholder::has_placeholder;
 use super::substitution::{Substitution, has_ciphertext};
@@ -30,6 +31,8 @@ pub struct WrittenStorages {
     pub proposed_incident: Option<Incident>,
     /// The records of the storages that the cluster had during incidents that have ended.
     pub closed_incidents: Vec<Incident>,
+    /// The [former id](super::former_ids) of the cluster, if the incident was opened under it.
+    pub former_id: Option<ClusterId>,
 }
 
 impl WrittenStorages {

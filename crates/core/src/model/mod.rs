@@ -30,6 +30,8 @@ pub mod duration;
 pub mod everest;
 pub mod finding;
 pub(crate) mod flux;
+#[doc(hidden)]
+pub mod former_ids;
 pub mod git_address;
 pub mod helm;
 pub mod incident;

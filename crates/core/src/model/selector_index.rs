@@ -35,13 +35,19 @@ impl SelectorIndex {
     }
 
     /// Returns the selectors that match a cluster, the most specific first. A root is more specific
-    /// than a namespace. Among equals, the one that was added last comes first.
-    pub(super) fn matching(&self, id: &ClusterId) -> Vec<&String> {
-        let own_namespace = id.namespace.as_deref().unwrap_or("-");
+    /// than a namespace. Among equals, the one that was added last comes first. A selector of the `former`
+    /// id follows the same form of the current one.
+    pub(super) fn matching(&self, id: &ClusterId, former: Option<&ClusterId>) -> Vec<&String> {
+        let ids = || std::iter::once(id).chain(former);
+        let mut names = Vec::new();
+        names.extend(ids().map(|id| (Some(id.namespace.as_deref().unwrap_or("-")), &id.name)));
+        names.extend(ids().map(|id| (None, &id.name)));
+        names.dedup();
+
         let mut selectors = Vec::new();
         for root in [Some(&id.root), None] {
-            for namespace in [Some(own_namespace), None] {
-                let parts = (root.cloned(), namespace.map(str::to_owned), id.name.clone());
+            for &(namespace, name) in &names {
+                let parts = (root.cloned(), namespace.map(str::to_owned), name.clone());
                 selectors.extend(self.0.get(&parts).into_iter().flatten().rev());
             }
         }
@@ -72,7 +78,7 @@ mod tests {
         };
 
         let index = SelectorIndex::new(&selectors);
-        let matching = index.matching(&id);
+        let matching = index.matching(&id, None);
 
         assert_eq!(matching, ["eu:shop/db", "./eu/:db", "shop/db", "db"]);
         for selector in &selectors {

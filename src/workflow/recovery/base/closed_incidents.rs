@@ -23,8 +23,8 @@ impl PlanContext<'_> {
             .iter()
             .filter_map(|by_root| by_root.get(cluster.root.as_str()))
             .flatten()
+            .map(|incident| self.deployment.update_incident(incident.clone()))
             .filter(|incident| incident.cluster.matches_id(cluster))
-            .cloned()
             .collect()
     }
 

@@ -74,7 +74,7 @@ impl<'a> PlanContext<'a> {
         };
         findings.extend(check_created_kustomizations(deployment, &roots)?);
         let inventory = deployment.inventory_including(&roots)?;
-        let (incidents, incident_warnings) = parse_incidents(&discovery.incidents, &roots)?;
+        let (incidents, incident_warnings) = parse_incidents(deployment.incident_files()?, &roots)?;
 
         let mut state = Self {
             request,
@@ -281,7 +281,7 @@ fn load_config(
         config.context = base.context;
         config.reviewers = base.reviewers;
         config.read_secrets = base.read_secrets;
-        return Ok((config, warning));
+        return Ok((deployment.add_former_ids(config), warning));
     }
     let warning = uncommitted_config(repository, tree)?.map(|path| {
         let is_edited = (config::CONFIG_FILE_NAMES.iter())

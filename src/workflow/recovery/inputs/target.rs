@@ -203,7 +203,12 @@ fn read_target_from_overlay(
         .filter(|overlay| overlay.incident.destination.target == target)?;
     let patch = read_overlay_operations(state, overlay)?.into();
 
-    target_from_patch(&patch, &overlay.incident, &cluster.id, has_name_clash)
+    target_from_patch(
+        &patch,
+        &overlay.incident,
+        cluster.stored_id(),
+        has_name_clash,
+    )
 }
 
 /// Returns what an overlay does to the backup settings, or `None` if its patch is lost or damaged.

@@ -5,7 +5,7 @@ use serde_json::Value;
 
 use super::target::read_overlay_operations;
 use crate::model::backup::Storage;
-use crate::model::cluster::Cluster;
+use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::location_template::WrittenStorages;
 use crate::model::name::IncidentId;
 use crate::model::yaml;
@@ -68,12 +68,36 @@ pub(super) fn read_written_storages(
         })
         .cloned();
 
+    written.former_id = find_former_id(state, incident, &cluster.id)?;
+
     // The history is needed only to choose a new folder for binlogs.
     let has_folder = overlay.is_some_and(|overlay| overlay.incident.redirects_binlogs());
     if cluster.backup.pitr.storage.is_some() && !has_folder {
         written.closed_incidents = state.closed_incidents_of(&cluster.id);
     }
     Ok(written)
+}
+
+/// Returns the former id of a cluster if the incident's merged or proposed record has it.
+fn find_former_id(
+    state: &PlanContext,
+    incident: &IncidentId,
+    cluster: &ClusterId,
+) -> anyhow::Result<Option<ClusterId>> {
+    let stored = state.deployment.stored_incidents()?.iter();
+    let merged = stored.map(|found| (&found.incident.id, found.incident.cluster.id()));
+    let proposed = state.branches.stored_ids.iter();
+    let recorded: Vec<ClusterId> = merged
+        .chain(proposed.map(|(id, cluster)| (id, cluster.clone())))
+        .filter(|(id, _)| *id == incident.as_str())
+        .map(|(_, cluster)| cluster)
+        .collect();
+    if recorded.is_empty() || recorded.contains(cluster) {
+        return Ok(None);
+    }
+
+    let former = state.deployment.former_id(cluster);
+    Ok(former.filter(|former| recorded.contains(former)))
 }
 
 /// Returns the backup settings from the text of the build, which still has the variables.

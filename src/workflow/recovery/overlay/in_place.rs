@@ -58,7 +58,8 @@ impl RootEditor<'_> {
             .as_ref()
             .context("the values are not in a file")?;
 
-        let rendered = render_in_place_overlay(incident, &plan.changes, &cluster)?;
+        let record = plan.cluster.to_stored_record(incident);
+        let rendered = render_in_place_overlay(&record, &plan.changes, &cluster)?;
         let file = ValuesFile {
             bytes: &read_with_changes(self.files, &document.path, changes)?,
             document,

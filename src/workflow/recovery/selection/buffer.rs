@@ -45,7 +45,7 @@ pub(crate) fn resolve_requested_incident(state: &PlanContext) -> anyhow::Result<
         .collect();
     let removed;
     if named.is_empty() && options.stage.has_reached(Stage::Failback) {
-        removed = read_unmerged_records(state.repository, state.base, &state.branches, id)?;
+        removed = read_unmerged_records(state.deployment, &state.branches, id)?;
         named.extend(&removed);
     }
     let selectors = &state.request.selection.clusters;

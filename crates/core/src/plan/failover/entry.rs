@@ -204,7 +204,7 @@ fn cluster_path(target: &S3Target, subject: &PlanSubject, affected: &[String]) -
     join_path(&[
         &target.bucket,
         &target.prefix,
-        &cluster_folder(&cluster.id, subject.has_name_clash),
+        &cluster_folder(cluster.stored_id(), subject.has_name_clash),
         &planned_folder(cluster, affected, substitution),
     ])
 }

@@ -26,12 +26,9 @@ pub fn select_clusters(
         return Ok(Vec::new());
     }
 
-    let clusters: Vec<ClusterId> = changed.iter().flat_map(cluster_ids).collect();
     for name in names {
-        if !clusters
-            .iter()
-            .any(|cluster| cluster.matches_selector(name))
-        {
+        if !changed.iter().any(|change| has_cluster(change, name)) {
+            let clusters: Vec<ClusterId> = changed.iter().flat_map(cluster_ids).collect();
             return Err(unknown_cluster_error(name, &clusters));
         }
     }
@@ -154,11 +151,28 @@ fn unknown_cluster_error(name: &str, clusters: &[ClusterId]) -> Failure {
 }
 
 fn has_any_cluster(changed: &ChangedRoot, names: &[String]) -> bool {
-    cluster_ids(changed).any(|cluster| names.iter().any(|name| cluster.matches_selector(name)))
+    names.iter().any(|name| has_cluster(changed, name))
+}
+
+fn has_cluster(changed: &ChangedRoot, name: &str) -> bool {
+    let mut ids = cluster_ids(changed).chain(built_cluster_ids(changed));
+    ids.any(|cluster| cluster.matches_selector(name))
+}
+
+/// Like [`built_cluster_ids`], with the owner's namespace where the build has none.
+fn cluster_ids(changed: &ChangedRoot) -> impl Iterator<Item = ClusterId> {
+    let namespace = changed
+        .root
+        .owners()
+        .find_map(|owner| owner.namespace.as_ref());
+    built_cluster_ids(changed).map(move |id| ClusterId {
+        namespace: id.namespace.or_else(|| namespace.cloned()),
+        ..id
+    })
 }
 
 /// Returns the clusters that the root has or restores in either revision.
-fn cluster_ids(changed: &ChangedRoot) -> impl Iterator<Item = ClusterId> {
+fn built_cluster_ids(changed: &ChangedRoot) -> impl Iterator<Item = ClusterId> {
     let objects = changed.built.before.iter().chain(&changed.built.after);
     let in_manifests = objects.filter_map(|object| {
         let name = match object.id.kind.as_str() {

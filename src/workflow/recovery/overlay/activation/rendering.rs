@@ -94,10 +94,11 @@ impl RootEditor<'_> {
         let placement = OverlayPlacement {
             root: &plan.cluster.id.root,
             folder,
-            cluster_name: &plan.cluster.id.namespaced_name(),
+            cluster_name: &plan.cluster.stored_id().namespaced_name(),
             target,
         };
-        render_overlay(&placement, incident, &spec_changes, patch_input, method)
+        let record = plan.cluster.to_stored_record(incident);
+        render_overlay(&placement, &record, &spec_changes, patch_input, method)
     }
 
     /// Returns whether the base has the files of an overlay, in any formatting.
