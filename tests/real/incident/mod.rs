@@ -12,6 +12,7 @@ pub(crate) mod helm;
 pub(crate) mod planned_move;
 pub(crate) mod restores;
 pub(crate) mod retention;
+mod stages;
 
 use serde_json::{Value, json};
 

@@ -6,8 +6,9 @@
 
 use serde_json::{Value, json};
 
-use super::{HelmIncident, backup_values, prepare, to_yaml};
+use super::{backup_values, prepare, to_yaml};
 use crate::incident::environment::IncidentEnv;
+use crate::incident::stages::StagedIncident;
 use crate::support::helm_chart;
 use crate::testbed::Testbed;
 use crate::testbed::argocd::{ArgoApplyMode, ArgoSyncPolicy, application};
@@ -31,7 +32,7 @@ pub(crate) fn failover_and_failback_change_only_one_application(testbed: &Testbe
     testbed.operator_argo().deploy(&[parent]).unwrap();
     sync(&env, &first_commit);
 
-    let mut incident = HelmIncident::begin(env, sync);
+    let mut incident = StagedIncident::begin(env, sync);
     let revision = incident.merge_protect();
     // Argo CD has not refreshed yet, so it reports both Applications as Synced.
     incident.unsuccessful_verdict();

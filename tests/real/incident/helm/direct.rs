@@ -4,8 +4,9 @@
 
 use serde_json::json;
 
-use super::{HelmIncident, backup_values, prepare, to_yaml};
+use super::{backup_values, prepare, to_yaml};
 use crate::incident::environment::IncidentEnv;
+use crate::incident::stages::StagedIncident;
 use crate::support::helm_chart;
 use crate::testbed::Testbed;
 use crate::testbed::argocd::{ArgoApplyMode, ArgoSyncPolicy, application};
@@ -41,7 +42,7 @@ pub(crate) fn the_application_stays_suspended_until_the_merge(testbed: &Testbed)
     testbed.operator_argo().deploy(&[parent]).unwrap();
     super::argocd::sync(&env, &first_commit);
 
-    let incident = HelmIncident::begin(env, super::argocd::sync);
+    let incident = StagedIncident::begin(env, super::argocd::sync);
     let env = &incident.env;
     let script = incident.run_direct_script();
     let patched = incident.live_settings();

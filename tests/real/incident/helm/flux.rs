@@ -5,8 +5,9 @@
 
 use serde_json::{Value, json};
 
-use super::{HelmIncident, backup_values, find_check, prepare, to_yaml};
+use super::{backup_values, find_check, prepare, to_yaml};
 use crate::incident::environment::IncidentEnv;
+use crate::incident::stages::StagedIncident;
 use crate::support::helm_chart;
 use crate::support::http::Server;
 use crate::testbed::flux::{HelmController, wait_for_release};
@@ -28,7 +29,7 @@ struct ReleaseServices {
 fn begin<'a>(
     testbed: &'a Testbed,
     storage_names: [&'static str; 2],
-) -> (HelmIncident<'a>, ReleaseServices) {
+) -> (StagedIncident<'a>, ReleaseServices) {
     let env = prepare(testbed, storage_names);
     let namespace = &env.pxc.namespace;
     let folder = testbed.folder(&format!("charts-{namespace}"));
@@ -42,7 +43,7 @@ fn begin<'a>(
         controller,
         _charts: charts,
     };
-    (HelmIncident::begin(env, deploy), services)
+    (StagedIncident::begin(env, deploy), services)
 }
 
 pub(crate) fn helm_takes_over_a_direct_change(testbed: &Testbed) {
