@@ -3,7 +3,7 @@
 use anyhow::Context as _;
 
 use super::{BuildOutput, Builder, BuiltObject, Extent};
-use crate::discovery::{BuildSettings, PreparedBuild, Root, read_build_input};
+use crate::discovery::{BuildSettings, Controller, PreparedBuild, Root, read_build_input};
 use crate::errors::to_failure;
 use crate::failure::{FailureKind, kind_of};
 use crate::kustomize::encoding;
@@ -68,6 +68,12 @@ impl Builder {
             Extent::Patched => settings.before_patches(&root.path),
             Extent::Accumulated => BuildSettings::default(),
         };
+        let own = std::slice::from_ref(&root.path);
+        if extent == Extent::Whole
+            && let Some(built) = self.build_in_whole_folder(files, root, &settings, own)
+        {
+            return Ok(self.without_added_objects(files, root, &settings, built));
+        }
         if settings.is_empty() {
             return build_alone();
         }
@@ -79,7 +85,7 @@ impl Builder {
             });
         match built {
             Ok(built) if settings.is_nested(&root.path) => {
-                Ok(self.without_added_objects(files, &settings, built))
+                Ok(self.without_added_objects(files, root, &settings, built))
             }
             Ok(built) => Ok(built),
             Err(error) => Err(explain_failure(error, root, build_alone)),
@@ -94,8 +100,40 @@ impl Builder {
         settings: &BuildSettings,
         manifests: &[RepoPath],
     ) -> anyhow::Result<BuildOutput> {
+        if let Some(built) = self.build_in_whole_folder(files, root, settings, manifests) {
+            return Ok(built);
+        }
         let prepared = settings.prepare_resources(files, manifests)?;
         self.build_prepared(&prepared, &root.path, Restrictor::None, Extent::Whole)
+    }
+
+    /// Returns the objects that Flux's build of a whole plain folder has for `own`, a part of it.
+    ///
+    /// Returns `None` if the part can be built alone, or if the whole folder does not build. A broken
+    /// part then fails on its own, and does not hide the others.
+    pub(crate) fn build_in_whole_folder(
+        &self,
+        files: &dyn Files,
+        root: &Root,
+        settings: &BuildSettings,
+        own: &[RepoPath],
+    ) -> Option<BuildOutput> {
+        if root.owner.as_ref()?.controller != Controller::Flux {
+            return None;
+        }
+        let built = settings.prepare_whole_folder(files, own).transpose()?;
+        let built = built.and_then(|prepared| {
+            self.build_prepared(&prepared, &root.path, Restrictor::None, Extent::Whole)
+        });
+        match built {
+            Ok(built) => Some(retain_objects(built, |object| {
+                !BuildSettings::is_from_other_part(&object.value)
+            })),
+            Err(error) => {
+                tracing::debug!("building `{}` alone: {error:#}", root.path);
+                None
+            }
+        }
     }
 
     fn build_prepared(
@@ -124,24 +162,30 @@ impl Builder {
     fn without_added_objects(
         &self,
         files: &dyn Files,
+        root: &Root,
         settings: &BuildSettings,
-        mut built: BuildOutput,
+        built: BuildOutput,
     ) -> BuildOutput {
         if !settings.has_components() {
             return built;
         }
 
-        // If the components do not build alone, the owner's own folder reports that.
-        let added = settings.prepare_resources(files, &[]).and_then(|prepared| {
-            self.build_prepared(&prepared, &prepared.folder, Restrictor::None, Extent::Whole)
-        });
-        for added in added.map(|added| added.objects).unwrap_or_default() {
-            (built.objects).retain(|own| own.object.id != added.object.id);
-        }
-        let documents: Vec<&str> = built.objects.iter().map(|own| own.text.as_str()).collect();
-        built.text = documents.join("---\n");
-        built
+        // If the components do not build, the owner's own folder reports that.
+        let added = self
+            .fork_for_same_commit()
+            .build_resources(files, root, settings, &[]);
+        let added = added.map(|added| added.objects).unwrap_or_default();
+        retain_objects(built, |object| {
+            added.iter().all(|added| added.object.id != object.id)
+        })
     }
+}
+
+fn retain_objects(mut built: BuildOutput, is_kept: impl Fn(&Object) -> bool) -> BuildOutput {
+    built.objects.retain(|own| is_kept(&own.object));
+    let documents: Vec<&str> = built.objects.iter().map(|own| own.text.as_str()).collect();
+    built.text = documents.join("---\n");
+    built
 }
 
 /// Returns the error of the kustomization alone if it has one, because that names the lines of the

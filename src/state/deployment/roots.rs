@@ -159,6 +159,9 @@ pub fn build_manifests(
     if !settings.is_empty() {
         return builder.build_resources(files, root, &settings, manifests);
     }
+    if let Some(built) = builder.build_in_whole_folder(files, root, &settings, manifests) {
+        return Ok(built);
+    }
 
     let changes = render_kustomization(root, manifests)?;
     builder.build(

@@ -4,3 +4,4 @@ mod owners;
 mod restore_controllers;
 mod restores;
 mod variables;
+mod whole_folder;

@@ -9,6 +9,7 @@ mod edit;
 mod flux;
 #[cfg(test)]
 mod tests;
+mod whole_folder;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -95,9 +96,6 @@ impl BuildSettings {
 
     /// Returns a text that is equal for two settings only if they build a root in the same way.
     pub fn cache_key(&self) -> String {
-        if self.is_empty() {
-            return String::new();
-        }
         let edits: Vec<&Edit> = self.settings.iter().map(|setting| &setting.edit).collect();
         format!("{}: {edits:?}", self.folder)
     }
