@@ -5,7 +5,7 @@
 //!
 //! | Variable | Effect |
 //! | --- | --- |
-//! | `LEEWARD_LAWS_CASES` | repositories per test in `deployers`, `generated`, `helm`, `plain` and `shared_roots` |
+//! | `LEEWARD_LAWS_CASES` | repositories per test in `deployers`, `generated`, `helm`, `plain` and `shared_roots`; `owners` has eight times as many |
 //! | `LEEWARD_LAWS_KILLS` | killed runs in `kill` |
 //! | `LEEWARD_LAWS_STATES` | recoveries in `states` |
 //! | `LEEWARD_FIRST_SEED` | the number to add to every seed |
@@ -26,6 +26,7 @@ mod expected_build;
 mod generated;
 mod helm;
 mod kill;
+mod owners;
 mod plain;
 mod proposal;
 mod root_patches;
