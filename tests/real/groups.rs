@@ -430,6 +430,10 @@ const INCIDENTS_TESTS: &[RealTest] = &[
         [OPERATOR, FLUX, MINIO]
     ),
     test!(
+        incident::application_set::a_generated_application_goes_from_failover_to_cleanup,
+        [OPERATOR, ARGO_CD, MINIO]
+    ),
+    test!(
         incident::helm::argocd::failover_and_failback_change_only_one_application,
         [OPERATOR, ARGO_CD, MINIO, HELM]
     ),

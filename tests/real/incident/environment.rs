@@ -1,6 +1,8 @@
 //! The environment of an incident: the storages A and B, a cluster that backs up to A, its
 //! repository on Gitea, and Flux.
 
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 use std::time::Duration;
 
@@ -44,6 +46,8 @@ pub(crate) struct IncidentEnv<'a> {
     pub(crate) storage_b: S3Server,
     pub(crate) pxc: PxcCluster<'a>,
     pub(crate) repository: GiteaRepo<'a>,
+    /// The kubeconfig of each command that does not run as the administrator.
+    pub(super) accounts: BTreeMap<&'static str, PathBuf>,
 }
 
 impl<'a> IncidentEnv<'a> {
@@ -116,6 +120,7 @@ impl<'a> IncidentEnv<'a> {
             storage_b,
             pxc,
             repository,
+            accounts: BTreeMap::new(),
         }
     }
 
@@ -170,9 +175,15 @@ impl<'a> IncidentEnv<'a> {
 
         command
             .env("GITEA_TOKEN", self.testbed.gitea().token())
-            .env("KUBECONFIG", self.pxc.operator.kubernetes.kubeconfig());
+            .env("KUBECONFIG", self.kubeconfig(args.first().unwrap_or(&"")));
         command.current_dir(self.repository.folder()).args(args);
         command
+    }
+
+    /// Returns the kubeconfig with which a command of leeward runs.
+    pub(super) fn kubeconfig(&self, command: &str) -> &Path {
+        let administrator = self.pxc.operator.kubernetes.kubeconfig();
+        (self.accounts.get(command)).map_or(administrator, PathBuf::as_path)
     }
 
     /// Runs leeward, asserts its exit code and that it prints no secret, and returns its JSON
@@ -291,7 +302,7 @@ impl<'a> IncidentEnv<'a> {
     }
 
     /// Returns the path of a temporary file outside the repository.
-    pub(super) fn temp_file(&self, name: &str) -> std::path::PathBuf {
+    pub(super) fn temp_file(&self, name: &str) -> PathBuf {
         self.testbed
             .folder(&format!("incident-files-{}", self.pxc.namespace))
             .join(name)

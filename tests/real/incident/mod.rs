@@ -6,6 +6,8 @@
 //! are simulated, so the test uploads the objects of each backup itself. A stopped storage counts
 //! as empty.
 
+mod accounts;
+pub(crate) mod application_set;
 mod backups;
 pub(crate) mod environment;
 pub(crate) mod helm;

@@ -42,7 +42,7 @@ impl<'a> StagedIncident<'a> {
     /// Proposes a stage with access to the cluster, merges it, and returns the new revision.
     pub(super) fn merge_stage(&self, args: &[&str]) -> String {
         let env = &self.env;
-        let kubeconfig = env.pxc.operator.kubernetes.kubeconfig().to_str().unwrap();
+        let kubeconfig = env.kubeconfig("propose").to_str().unwrap();
         let cluster = ["--cluster", &env.cluster_id(), "--kubeconfig", kubeconfig];
 
         env.merge(env.open_pull_request(&[args, &cluster].concat()));
@@ -93,15 +93,15 @@ impl<'a> StagedIncident<'a> {
     }
 
     /// Asserts that stage `protect` is live and that `verify` passes. Returns the name of the test
-    /// backup.
-    pub(super) fn verify_protect(&self) -> String {
+    /// backup. `paused_pitr` is the expected `spec.backup.pitr`.
+    pub(super) fn verify_protect(&self, paused_pitr: &Value) -> String {
         let live = self.live_settings();
         let storage = live["schedule"][0]["storageName"].as_str().unwrap();
         assert_eq!(
             live["storages"][storage]["s3"]["endpointUrl"],
             self.env.storage_b.endpoint()
         );
-        assert_eq!(live["pitr"], json!({"enabled": false}));
+        assert_eq!(&live["pitr"], paused_pitr);
         for (name, storage) in self.original["storages"].as_object().unwrap() {
             assert_eq!(&live["storages"][name], storage, "{name} stays");
         }

@@ -250,7 +250,7 @@ impl ArgoCd {
     }
 
     /// Lists the repository's `Applications`.
-    fn list(&self, repository: &GiteaRepo<'_>) -> Result<Vec<Value>, String> {
+    pub(crate) fn list(&self, repository: &GiteaRepo<'_>) -> Result<Vec<Value>, String> {
         self.kubernetes
             .list_by_label(APPLICATIONS, REPOSITORY_LABEL, &repository.name)
     }

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use serde_json::json;
 
-use crate::testbed::http_client::check_health;
+use crate::testbed::http_client::{check_health, exchange};
 use crate::testbed::kubernetes::ControlPlane;
 use crate::testbed::process::{ServerProcess, program_command, search_path};
 use crate::testbed::program;
@@ -93,6 +93,30 @@ impl ArgoCd {
             kubernetes: Arc::clone(kubernetes),
             sandbox: Arc::clone(sandbox),
         })
+    }
+
+    /// Starts the ApplicationSet controller for one test. This Argo CD deploys its `Applications`.
+    pub(crate) fn start_application_set_controller(&self) -> Result<ServerProcess, String> {
+        let name = "argocd-applicationset-controller";
+        let probe_port = free_port();
+        let mut command = component_command(&self.sandbox, &self.kubernetes, name)?;
+        command.args([
+            format!("--namespace={NAMESPACE}"),
+            format!("--argocd-repo-server=127.0.0.1:{}", self.repo_server.port),
+            "--repo-server-plaintext".to_owned(),
+            format!("--probe-addr=127.0.0.1:{probe_port}"),
+            format!("--metrics-addr=127.0.0.1:{}", free_port()),
+            format!("--webhook-addr=127.0.0.1:{}", free_port()),
+        ]);
+
+        let mut controller = ServerProcess::start(&self.sandbox, name, command)?;
+        // Not every version serves a health check, so any answer will do.
+        controller.wait_until_ready(START_TIMEOUT, || {
+            exchange(probe_port, "GET /healthz HTTP/1.0\r\n\r\n")
+                .map(drop)
+                .map_err(|error| error.to_string())
+        })?;
+        Ok(controller)
     }
 
     /// Returns the name and the memory in MiB of each process.

@@ -6,7 +6,7 @@
 
 use serde_json::{Value, json};
 
-use super::{backup_values, prepare, to_yaml};
+use super::{backup_values, paused_pitr, prepare, to_yaml};
 use crate::incident::environment::IncidentEnv;
 use crate::incident::stages::StagedIncident;
 use crate::support::helm_chart;
@@ -39,7 +39,7 @@ pub(crate) fn failover_and_failback_change_only_one_application(testbed: &Testbe
     assert_eq!(incident.live_settings(), incident.original);
 
     sync(&incident.env, &revision);
-    let test_backup = incident.verify_protect();
+    let test_backup = incident.verify_protect(&paused_pitr());
     incident.resume();
     incident.fail_back();
     incident.clean_up(&test_backup);

@@ -4,7 +4,7 @@
 
 use serde_json::json;
 
-use super::{backup_values, prepare, to_yaml};
+use super::{backup_values, paused_pitr, prepare, to_yaml};
 use crate::incident::environment::IncidentEnv;
 use crate::incident::stages::StagedIncident;
 use crate::support::helm_chart;
@@ -55,7 +55,7 @@ pub(crate) fn the_application_stays_suspended_until_the_merge(testbed: &Testbed)
 
     assert_eq!(skip_annotation(env, &name), None);
     assert_eq!(incident.live_settings(), patched);
-    incident.verify_protect();
+    incident.verify_protect(&paused_pitr());
 }
 
 fn skip_annotation(env: &IncidentEnv<'_>, name: &str) -> Option<String> {

@@ -5,7 +5,7 @@
 
 use serde_json::{Value, json};
 
-use super::{backup_values, find_check, prepare, to_yaml};
+use super::{backup_values, find_check, paused_pitr, prepare, to_yaml};
 use crate::incident::environment::IncidentEnv;
 use crate::incident::stages::StagedIncident;
 use crate::support::helm_chart;
@@ -84,7 +84,7 @@ pub(crate) fn helm_takes_over_a_direct_change(testbed: &Testbed) {
     assert_eq!(incident.live_settings(), patched);
 
     // Helm has to own the patched fields, or it could neither change nor remove them.
-    let test_backup = incident.verify_protect();
+    let test_backup = incident.verify_protect(&paused_pitr());
     incident.resume();
     incident.fail_back();
     incident.clean_up(&test_backup);
@@ -132,7 +132,7 @@ pub(crate) fn verify_tells_an_upgrade_from_a_rollback(testbed: &Testbed) {
     ));
     wait_for(env, "Ready");
 
-    let test_backup = incident.verify_protect();
+    let test_backup = incident.verify_protect(&paused_pitr());
     incident.resume();
     incident.fail_back();
     incident.clean_up(&test_backup);

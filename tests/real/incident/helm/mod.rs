@@ -26,6 +26,11 @@ fn backup_values(env: &IncidentEnv<'_>) -> Value {
     backup
 }
 
+/// Returns `spec.backup.pitr` during stage `protect`. The chart renders no other field then.
+fn paused_pitr() -> Value {
+    json!({"enabled": false})
+}
+
 fn to_yaml(documents: &[Value]) -> String {
     let documents = documents
         .iter()
