@@ -43,7 +43,7 @@ pub(crate) struct ObjectComparison {
     pub(crate) has_changed: bool,
 }
 
-/// Returns a comparison for each object that the scenario has in Git, before or after the change.
+/// Returns a comparison for each object of the scenario, before or after the change.
 ///
 /// `without_dry_run` and `with_dry_run` hold the preview of each folder.
 pub(crate) fn compare_scenario(
@@ -53,15 +53,14 @@ pub(crate) fn compare_scenario(
     before: &LiveObjectMap,
     after: &LiveObjectMap,
 ) -> Vec<ObjectComparison> {
-    let objects = scenario.before.values().chain(scenario.after.values());
-    let kinds_and_names: BTreeSet<(String, String)> = objects
-        .map(|object| {
-            (
-                object["kind"].as_str().unwrap().to_owned(),
-                object["metadata"]["name"].as_str().unwrap().to_owned(),
-            )
-        })
-        .collect();
+    let kinds_and_names = if scenario.is_exact {
+        list_deployed_objects(scenario, without_dry_run, [before, after])
+    } else {
+        let objects = scenario.before.values().chain(scenario.after.values());
+        objects
+            .map(|object| kind_and_name(object, &object["metadata"]))
+            .collect()
+    };
 
     let mut comparisons = Vec::new();
     for (kind, name) in kinds_and_names {
@@ -88,6 +87,36 @@ pub(crate) fn compare_scenario(
     }
 
     comparisons
+}
+
+/// Returns the objects that the controller has applied or the preview names. The settings of an owner
+/// can rename, add and remove those in Git.
+fn list_deployed_objects(
+    scenario: &FidelityScenario,
+    previews: &BTreeMap<String, Value>,
+    states: [&LiveObjectMap; 2],
+) -> BTreeSet<(String, String)> {
+    let is_applied = |metadata: &Value| {
+        metadata["labels"]["kustomize.toolkit.fluxcd.io/name"].is_string()
+            || metadata["annotations"]["argocd.argoproj.io/tracking-id"].is_string()
+    };
+    let applied = (states.into_iter().flat_map(BTreeMap::values))
+        .filter(|object| object["metadata"]["namespace"] == scenario.namespace)
+        .filter(|object| is_applied(&object["metadata"]))
+        .map(|object| kind_and_name(object, &object["metadata"]));
+
+    let root = previews.get(&scenario.folder);
+    let predictions = root.and_then(|root| root["objects"].as_array());
+    let named = (predictions.into_iter().flatten())
+        .map(|object| kind_and_name(&object["id"], &object["id"]));
+    applied.chain(named).collect()
+}
+
+fn kind_and_name(with_kind: &Value, with_name: &Value) -> (String, String) {
+    (
+        with_kind["kind"].as_str().unwrap().to_owned(),
+        with_name["name"].as_str().unwrap().to_owned(),
+    )
 }
 
 /// Returns the preview's entry for an object, or null.

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use serde_json::{Value, json};
 
 use super::ControllerMode;
-use super::scenario::{FidelityScenario, is_full_run};
+use super::scenario::{FidelityScenario, OwnerSettings, is_full_run};
 use crate::support::json::merge_patch;
 use crate::testbed::Testbed;
 use crate::testbed::argocd::{ArgoApplyMode, ArgoSyncPolicy, application};
@@ -15,6 +15,9 @@ use crate::testbed::gitea::{FileTree, GiteaRepo};
 
 /// For each folder, whether `argocd app diff` shows a difference, or why the command failed.
 pub(crate) type ArgocdDiffs = BTreeMap<String, Result<bool, String>>;
+
+/// The manifests of owners and their variables, each with its path.
+type OwnerFiles = Vec<(String, Value)>;
 
 /// A repository with all scenarios, deployed by one controller.
 pub(crate) struct DeployedScenarios<'a> {
@@ -57,27 +60,15 @@ impl<'a> DeployedScenarios<'a> {
             .iter()
             .flat_map(|scenario| scenario_files(scenario, &scenario.before))
             .collect();
-        let owners: Vec<Value> = scenarios
+        let owners: OwnerFiles = scenarios
             .iter()
-            .map(|scenario| deployment.owner(scenario))
+            .flat_map(|scenario| deployment.owner_files(scenario, &scenario.owner_before))
             .collect();
 
         // `preview` finds the controller and its settings in these manifests.
-        for (owner, scenario) in owners.iter().zip(scenarios) {
-            files.insert(
-                format!("owners/{}.json", scenario.folder),
-                owner.to_string(),
-            );
-        }
-
+        files.extend(to_file_tree(&owners));
         let initial_commit = deployment.repository.push(&files, "before").unwrap();
-        match controller {
-            ControllerMode::Flux => testbed
-                .flux()
-                .deploy(&deployment.repository, &owners)
-                .unwrap(),
-            _ => testbed.argo().deploy(&owners).unwrap(),
-        }
+        deployment.apply_owners(owners);
 
         let applied = deployment.reconcile(&initial_commit);
         let failures: Vec<_> = applied
@@ -92,9 +83,47 @@ impl<'a> DeployedScenarios<'a> {
         deployment
     }
 
+    /// Returns the variables, if there are any, and then the owner.
+    fn owner_files(&self, scenario: &FidelityScenario, settings: &OwnerSettings) -> OwnerFiles {
+        let folder = &scenario.folder;
+        let owner = self.owner(scenario, settings);
+        let mut files = OwnerFiles::new();
+
+        if let Some(variables) = &settings.variables {
+            let config_map = json!({
+                "apiVersion": "v1",
+                "kind": "ConfigMap",
+                "metadata": {"name": scenario.namespace, "namespace": owner["metadata"]["namespace"]},
+                "data": variables,
+            });
+            files.push((format!("owners/{folder}-variables.yaml"), config_map));
+        }
+        files.push((format!("owners/{folder}.yaml"), owner));
+        files
+    }
+
+    /// Returns the new files of the owners that the change edits.
+    fn changed_owner_files(&self, scenarios: &[FidelityScenario]) -> OwnerFiles {
+        scenarios
+            .iter()
+            .filter(|scenario| scenario.owner_before != scenario.owner_after)
+            .flat_map(|scenario| self.owner_files(scenario, &scenario.owner_after))
+            .collect()
+    }
+
+    /// Does the work of a parent that deploys the folder `owners`.
+    fn apply_owners(&self, files: OwnerFiles) {
+        let objects: Vec<Value> = files.into_iter().map(|(_, object)| object).collect();
+        match self.controller {
+            ControllerMode::Flux => self.testbed.flux().deploy(&self.repository, &objects),
+            _ => self.testbed.argo().deploy(&objects),
+        }
+        .unwrap();
+    }
+
     /// Returns the owner of a scenario's folder: the `Kustomization` or `Application` that deploys
     /// it.
-    fn owner(&self, scenario: &FidelityScenario) -> Value {
+    fn owner(&self, scenario: &FidelityScenario, settings: &OwnerSettings) -> Value {
         let folder = scenario.folder.as_str();
         let argo = |mode, policy| application(&self.repository, folder, mode, policy);
         let mut owner = match self.controller {
@@ -112,7 +141,7 @@ impl<'a> DeployedScenarios<'a> {
             .pointer("/spec/syncPolicy/syncOptions")
             .cloned()
             .unwrap_or_default();
-        if let Some(patch) = &scenario.owner_spec_patch {
+        for patch in &settings.spec_patches {
             merge_patch(&mut owner["spec"], patch);
         }
 
@@ -175,10 +204,11 @@ impl<'a> DeployedScenarios<'a> {
             }
         }
 
-        let files: FileTree = scenarios
+        let mut files: FileTree = scenarios
             .iter()
             .flat_map(|scenario| scenario_files(scenario, &scenario.after))
             .collect();
+        files.extend(to_file_tree(&self.changed_owner_files(scenarios)));
         self.repository.push(&files, "after").unwrap();
     }
 
@@ -205,7 +235,9 @@ impl<'a> DeployedScenarios<'a> {
     }
 
     /// Merges the branch and waits until the controller has applied it.
-    pub(crate) fn merge(&self) -> ApplyResults {
+    pub(crate) fn merge(&self, scenarios: &[FidelityScenario]) -> ApplyResults {
+        // The owners come first, so that whoever has applied the merge has used their new settings.
+        self.apply_owners(self.changed_owner_files(scenarios));
         self.repository.merge("change", "after").unwrap();
         self.repository.git(&["fetch", "-q", "origin"]).unwrap();
         let merge_commit = self.repository.git(&["rev-parse", "origin/main"]).unwrap();
@@ -221,10 +253,20 @@ fn scenario_files(scenario: &FidelityScenario, objects: &BTreeMap<String, Value>
         .map(|(name, object)| (format!("{folder}/{name}.json"), object.to_string()))
         .collect();
     let resources: Vec<String> = objects.keys().map(|name| format!("{name}.json")).collect();
-    files.insert(
-        format!("{folder}/kustomization.yaml"),
-        json!({"resources": resources}).to_string(),
-    );
+    let mut kustomizations = json!({"kustomization.yaml": {"resources": resources}});
+    if scenario.kustomizations.is_object() {
+        merge_patch(&mut kustomizations, &scenario.kustomizations);
+    }
+    for (path, fields) in kustomizations.as_object().unwrap() {
+        files.insert(format!("{folder}/{path}"), fields.to_string());
+    }
 
     files
+}
+
+fn to_file_tree(files: &OwnerFiles) -> FileTree {
+    files
+        .iter()
+        .map(|(path, object)| (path.clone(), object.to_string()))
+        .collect()
 }

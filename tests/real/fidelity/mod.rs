@@ -8,6 +8,7 @@
 mod compare;
 mod deploy;
 mod edit;
+mod exact;
 mod scenario;
 mod table;
 
@@ -89,7 +90,7 @@ fn run(testbed: &Testbed, controller: ControllerMode) {
     let with_dry_run = preview(testbed, &deployment, &["--dry-run", "server"]);
     let argocd_diffs = deployment.argocd_diffs(&scenarios);
 
-    let apply_results = deployment.merge();
+    let apply_results = deployment.merge(&scenarios);
     let after = read_live_objects(testbed, &scenarios);
     let comparisons: Vec<ObjectComparison> = scenarios
         .iter()
@@ -107,6 +108,9 @@ fn run(testbed: &Testbed, controller: ControllerMode) {
     );
 
     table::assert_accurate(&comparisons);
+    for previews in [&without_dry_run, &with_dry_run] {
+        exact::assert_exact(&scenarios, previews, &comparisons);
+    }
 }
 
 /// Runs `leeward preview` and returns the report of each root (deployed folder), by path.

@@ -13,8 +13,9 @@ use crate::support::json::merge_patch;
 const BASES: &str = include_str!("bases.yaml");
 const SCENARIOS: &str = include_str!("scenarios.yaml");
 /// The classes of scenarios. The default run has exactly one scenario of each.
-const CLASSES: [&str; 14] = [
+const CLASSES: [&str; 16] = [
     "a Secret",
+    "a change of the owner's settings",
     "a key of Git edited by hand",
     "a key that Git lacks",
     "a list of schedules edited",
@@ -26,12 +27,17 @@ const CLASSES: [&str; 14] = [
     "last-applied is missing",
     "the controller's settings",
     "the operator's own writes",
+    "the owner's patches",
     "two managers",
     "what cannot be changed",
 ];
 /// The additional classes for server-side apply. With client-side apply, `preview` does not predict
 /// their outcome.
 const SERVER_SIDE_CLASSES: [&str; 1] = ["an undeclared field"];
+/// The additional classes for Flux.
+const FLUX_CLASSES: [&str; 1] = ["a change of variables"];
+/// The word in a scenario that stands for its namespace.
+const NAMESPACE_PLACEHOLDER: &str = "NAMESPACE";
 
 /// One entry of `scenarios.yaml`, placed in its own namespace.
 #[derive(Debug, Clone)]
@@ -46,8 +52,25 @@ pub(crate) struct FidelityScenario {
     pub(crate) after: BTreeMap<String, Value>,
     /// The edits of the live cluster.
     pub(crate) live_edits: Vec<Value>,
-    /// A patch for the `spec` of the `Kustomization` or `Application` that deploys the folder.
-    pub(crate) owner_spec_patch: Option<Value>,
+    /// The owner before the change. That is the `Kustomization` or `Application` that deploys the
+    /// folder.
+    pub(crate) owner_before: OwnerSettings,
+    pub(crate) owner_after: OwnerSettings,
+    /// Further kustomizations, and further fields of the folder's own, by path in the folder.
+    pub(crate) kustomizations: Value,
+    /// Whether the live effect must equal the change in Git.
+    pub(crate) is_exact: bool,
+    /// The ids of all warnings that an exact scenario has.
+    pub(crate) warnings: Vec<Value>,
+}
+
+/// What a scenario sets for its owner in one commit.
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) struct OwnerSettings {
+    /// The patches for its `spec`, in order.
+    pub(crate) spec_patches: Vec<Value>,
+    /// The data of a ConfigMap beside the owner, which is named after the scenario's namespace.
+    pub(crate) variables: Option<Value>,
 }
 
 /// Returns the scenarios to run with a controller.
@@ -91,6 +114,9 @@ fn required_classes(controller: ControllerMode) -> Vec<&'static str> {
     ) {
         classes.extend(SERVER_SIDE_CLASSES);
     }
+    if controller == ControllerMode::Flux {
+        classes.extend(FLUX_CLASSES);
+    }
 
     classes.sort_unstable();
     classes
@@ -112,8 +138,11 @@ fn parse_scenario(
     bases: &Value,
 ) -> FidelityScenario {
     let namespace = format!("{}-{number:02}", controller.name());
+    let entry = entry.to_string().replace(NAMESPACE_PLACEHOLDER, &namespace);
+    let entry: Value = serde_json::from_str(&entry).unwrap();
+
     let in_namespace = |mut object: Value| {
-        object["metadata"]["namespace"] = json!(namespace);
+        object["metadata"]["namespace"] = json!(entry["namespace"].as_str().unwrap_or(&namespace));
         object
     };
     let names = entry["objects"]
@@ -135,11 +164,6 @@ fn parse_scenario(
         }
     }
 
-    let patch_key = if controller == ControllerMode::Flux {
-        "flux"
-    } else {
-        "argocd"
-    };
     FidelityScenario {
         name: entry["name"].as_str().unwrap().to_owned(),
         folder: format!("s{number:02}"),
@@ -147,6 +171,29 @@ fn parse_scenario(
         before,
         after,
         live_edits: entry["live"].as_array().cloned().unwrap_or_default(),
-        owner_spec_patch: entry.get(patch_key).cloned(),
+        owner_before: parse_owner(controller, &[&entry]),
+        owner_after: parse_owner(controller, &[&entry, &entry["then"]]),
+        kustomizations: entry["kustomizations"].clone(),
+        is_exact: entry["exact"] == true,
+        warnings: entry["warnings"].as_array().cloned().unwrap_or_default(),
+    }
+}
+
+/// Reads the settings of an owner. Each of `layers` overrides those before it.
+fn parse_owner(controller: ControllerMode, layers: &[&Value]) -> OwnerSettings {
+    let patch_key = if controller == ControllerMode::Flux {
+        "flux"
+    } else {
+        "argocd"
+    };
+    let values = |key| {
+        layers
+            .iter()
+            .filter_map(move |layer| layer.get(key).cloned())
+    };
+
+    OwnerSettings {
+        spec_patches: values(patch_key).collect(),
+        variables: values("variables").next_back(),
     }
 }

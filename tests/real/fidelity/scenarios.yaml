@@ -5,6 +5,12 @@
 # git           The change, as a JSON Merge Patch for each object. `null` removes an object, and a new key adds one.
 # only          The controllers that the scenario applies to. The default is all.
 # flux, argocd  A patch for the `spec` of the Kustomization or Application.
+# variables     The data of a ConfigMap in Git, beside the owner. Its name is NAMESPACE.
+# then          A further `flux` or `argocd` patch, or new `variables`, as a part of the change.
+# namespace     The namespace that the manifests name. The default is the scenario's own, which the word NAMESPACE stands for.
+# kustomizations  Further fields of `kustomization.yaml`, and further files, by path.
+# exact         There is no drift, so the live effect must equal the change in Git.
+# warnings      The ids of all warnings that an exact scenario has. The default is none.
 # class         Includes the scenario in the default run, which has one scenario of each class.
 - {name: nothing was edited, objects: [cr], git: {cr: {spec: {backup: {pitr: {enabled: false}}}}}}
 - {name: nothing was edited and a storage comes, objects: [cr], git: {cr: {spec: {backup: {storages: {minio-b: {type: s3, s3: {bucket: dr, credentialsSecret: minio-b, endpointUrl: "https://minio.b.example:9000"}}}}}}}}
@@ -98,3 +104,105 @@
 - {name: Argo CD applies one object on the server, only: [argocd], objects: [config], live: [{do: merge, as: kubectl-edit, on: config, body: {data: {c: "3"}}}], git: {config: {metadata: {annotations: {argocd.argoproj.io/sync-options: ServerSideApply=true}}, data: {b: null}}}}
 - {name: Argo CD replaces an object, only: [argocd], objects: [config], live: [{do: merge, as: kubectl-edit, on: config, body: {data: {c: "3"}}}], git: {config: {metadata: {annotations: {argocd.argoproj.io/sync-options: Replace=true}}, data: {b: "20"}}}}
 - {name: Argo CD ignores a field of a configuration and respects that, class: "the controller's settings", only: [argocd, argocd-ssa], objects: [config], argocd: {ignoreDifferences: [{group: "", kind: ConfigMap, jsonPointers: [/data/a]}], syncPolicy: {syncOptions: [RespectIgnoreDifferences=true]}}, live: [{do: merge, as: kubectl-edit, on: config, body: {data: {a: "9"}}}], git: {config: {data: {a: "7", b: "20"}}}}
+
+# The settings with which an owner builds its folder.
+- name: the owner patches fields beside the change
+  class: "the owner's patches"
+  exact: true
+  objects: [cr, config, workload]
+  flux: &patches
+    patches:
+    - {target: {kind: PerconaXtraDBCluster}, patch: "- {op: replace, path: /spec/pxc/size, value: 5}\n- {op: add, path: /spec/backup/backoffLimit, value: 3}"}
+    - {patch: "{apiVersion: v1, kind: ConfigMap, metadata: {name: settings, namespace: NAMESPACE}, data: {a: patched}}"}
+    - {target: {kind: Deployment}, patch: "{kind: Deployment, metadata: {name: any}, spec: {template: {spec: {containers: [{name: main, env: [{name: C, value: patched}]}]}}}}"}
+  argocd: {source: {kustomize: *patches}}
+  git: {cr: {spec: {backup: {pitr: {enabled: false}}}}, config: {data: {b: "20"}}, workload: {spec: {replicas: 3}}}
+- name: a patch of the owner overrides a part of the change
+  exact: true
+  objects: [cr, config, workload]
+  flux: *patches
+  argocd: {source: {kustomize: *patches}}
+  git: {cr: {spec: {pxc: {size: 7}, haproxy: {size: 2}}}, config: {data: {a: "10"}}}
+- name: only the patches and images of the owner change
+  class: "a change of the owner's settings"
+  exact: true
+  objects: [cr, config, workload]
+  flux: *patches
+  argocd: {source: {kustomize: *patches}}
+  git: {}
+  then:
+    flux:
+      patches: &other-patches
+      - {target: {kind: PerconaXtraDBCluster}, patch: "- {op: replace, path: /spec/pxc/size, value: 7}"}
+      images: [{name: example.test/front, newTag: "2"}]
+    argocd: {source: {kustomize: {patches: *other-patches, images: ["example.test/front:2"]}}}
+- name: the owner sets the namespace and the names
+  exact: true
+  objects: [cr, config]
+  namespace: elsewhere
+  kustomizations: {kustomization.yaml: {namespace: own, namePrefix: own-}}
+  flux: {targetNamespace: NAMESPACE, namePrefix: eu-, nameSuffix: -blue}
+  argocd: {source: {kustomize: {namespace: NAMESPACE, namePrefix: eu-, nameSuffix: -blue}}}
+  git: {cr: {spec: {backup: {pitr: {enabled: false}}}}}
+- name: the owner gets another prefix
+  exact: true
+  warnings: [deletes-objects]
+  objects: [config]
+  flux: {namePrefix: old-}
+  argocd: {source: {kustomize: {namePrefix: old-}}}
+  git: {}
+  then: {flux: {namePrefix: new-}, argocd: {source: {kustomize: {namePrefix: new-}}}}
+- name: the owner gets a component
+  exact: true
+  objects: [cr]
+  kustomizations:
+    large/kustomization.yaml:
+      apiVersion: kustomize.config.k8s.io/v1alpha1
+      kind: Component
+      configMapGenerator: [{name: large, namespace: NAMESPACE, literals: [size=5]}]
+      patches: [{target: {kind: PerconaXtraDBCluster}, patch: "- {op: replace, path: /spec/pxc/size, value: 5}"}]
+  git: {}
+  then: {flux: {components: [large]}, argocd: {source: {kustomize: {components: [large]}}}}
+- name: the owner overrides a part of an image
+  exact: true
+  objects: [workload]
+  kustomizations: {kustomization.yaml: {images: [{name: example.test/front, newName: mirror.test/front, newTag: own}]}}
+  git: {}
+  then: {flux: {images: [{name: example.test/front, newTag: "2"}]}, argocd: {source: {kustomize: {images: ["example.test/front:2"]}}}}
+- name: the common metadata of the owner changes
+  exact: true
+  objects: [cr, config]
+  flux: {commonMetadata: {labels: {fleet: one, old: label}, annotations: {team: platform}}}
+  argocd: {source: {kustomize: {commonLabels: {fleet: one, old: label}, commonAnnotations: {by: argo}}}}
+  git: {}
+  then:
+    flux: {commonMetadata: {labels: {fleet: two, old: null}, annotations: null}}
+    argocd: {source: {kustomize: {commonLabels: {fleet: two, old: null}}}}
+- name: Argo CD sets replicas and labels without selectors
+  only: [argocd, argocd-ssa]
+  exact: true
+  objects: [workload]
+  argocd: {source: {kustomize: {replicas: [{name: front, count: 4}]}}}
+  git: {}
+  then: {argocd: {source: {kustomize: {replicas: [{name: front, count: 1}], commonLabels: {fleet: one}, labelWithoutSelector: true, labelIncludeTemplates: true}}}}
+- name: only a ConfigMap with variables changes
+  class: "a change of variables"
+  only: [flux]
+  exact: true
+  objects: [cr, config]
+  variables: {size: "3", site: eu, zone: a}
+  flux: &variables
+    patches:
+    - {target: {kind: PerconaXtraDBCluster}, patch: '- {op: replace, path: /spec/pxc/size, value: "${size}"}'}
+    - {target: {kind: ConfigMap}, patch: '- {op: add, path: /data/host, value: "${site}-${zone:=none}.example"}'}
+    postBuild: {substitute: {site: inline}, substituteFrom: [{kind: ConfigMap, name: NAMESPACE}]}
+  git: {}
+  then: {variables: {size: "5", site: us}}
+- name: a variable of the owner changes beside those of a ConfigMap
+  only: [flux]
+  exact: true
+  objects: [cr, config]
+  variables: {size: "3", site: eu, zone: a}
+  flux: *variables
+  git: {cr: {spec: {backup: {pitr: {enabled: false}}}}}
+  then: {flux: {postBuild: {substitute: {site: null, size: "7"}}}}
