@@ -60,6 +60,23 @@ impl BuiltChanges {
         }
     }
 
+    /// Leaves out the changes whose site is not known, for a preview of selected clusters.
+    pub(super) fn skip_git_only(&mut self) {
+        let skipped = std::mem::take(&mut self.git_only);
+        let mut paths: Vec<String> = (skipped.iter())
+            .map(|change| format!("`{}`", change.built.path))
+            .collect();
+        paths.dedup();
+
+        if !paths.is_empty() {
+            let message = format!(
+                "these paths change too, but are not previewed: {}",
+                paths.join(", ")
+            );
+            self.add_finding(Finding::note(ids::ROOTS_NOT_CHOSEN, message));
+        }
+    }
+
     /// Adds a finding, unless another owner of the same root has caused the same one.
     fn add_finding(&mut self, finding: Finding) {
         if !self.findings.contains(&finding) {

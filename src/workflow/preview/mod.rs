@@ -98,6 +98,10 @@ pub(crate) fn execute(
         let prefetch = discovered.prefetch(request.clusters.is_empty());
         std::thread::spawn(move || LiveReader::open(options, prefetch))
     });
+    let mut built = discovered.build(&builder)?;
+    if !request.clusters.is_empty() {
+        built.skip_git_only();
+    }
     let BuiltChanges {
         mut changed,
         git_only,
@@ -106,7 +110,7 @@ pub(crate) fn execute(
         mut findings,
         failure: build_failure,
         broken_root_count,
-    } = discovered.build(&builder)?;
+    } = built;
     findings.extend(reverted::find_harmful_reverts(
         workspace,
         &revisions,

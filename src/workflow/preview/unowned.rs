@@ -54,17 +54,14 @@ impl UnownedChanges {
             match class {
                 UnownedFile::Bootstrap { source } => {
                     let message = format!(
-                        "nothing in this repository applies `{source}`, where a site starts: only its difference in Git is shown"
+                        "nothing in this repository applies `{source}`, where a site starts, so it is not compared with a cluster"
                     );
                     let note = Finding::note(ids::ROOT_UNOWNED, message);
                     changes.findings.push(note);
                     sources.insert(source);
                 }
                 UnownedFile::Unsure { source, reason } => {
-                    let shown = source.as_ref().map_or_else(String::new, |source| {
-                        format!("; only the difference in `{source}` is shown")
-                    });
-                    let message = format!("{names} may be deployed: {reason}{shown}");
+                    let message = format!("{names} may be deployed: {reason}");
                     let warning = Finding::warn(ids::ROOT_UNSURE, message);
                     changes.findings.push(warning);
                     sources.extend(source);
@@ -110,9 +107,8 @@ impl UnownedChanges {
             return Ok(());
         }
 
-        let message = format!(
-            "`{file}` has values for {owners}: leeward shows their difference, but does not render the chart"
-        );
+        let message =
+            format!("`{file}` has values for {owners}: leeward does not render the chart");
         self.findings
             .push(Finding::warn(ids::NOT_MODELLED, message));
 
