@@ -153,7 +153,9 @@ fn predicted_actions(
     assert_eq!(output.status.code(), Some(FOUND), "{text}");
 
     let mut by_case: BTreeMap<String, Vec<String>> = BTreeMap::new();
-    for root in report["roots"].as_array().unwrap() {
+    // The folder `owners` has the Kustomizations themselves, two of which change their path.
+    let roots = report["roots"].as_array().unwrap().iter();
+    for root in roots.filter(|root| root["path"] != "owners") {
         let objects = root["objects"].as_array().unwrap().iter();
         let case = root["path"].as_str().unwrap().split('/').next().unwrap();
         let actions = objects
