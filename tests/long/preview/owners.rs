@@ -131,6 +131,34 @@ fn a_password_in_a_file_of_values_is_not_shown() {
 
 #[test_with::path(../shared/data/everyday)]
 #[test]
+fn a_password_in_a_variable_is_not_shown() {
+    let repo = commit_case("deletion-in-git-only");
+    repo.append(
+        "cluster/shop.yaml",
+        "  postBuild: {substitute: {WORD: sesame-1234}}\n",
+    );
+    repo.write(
+        "apps/shop/settings.yaml",
+        "{apiVersion: v1, kind: ConfigMap, metadata: {name: settings}, data: {password: '${WORD}'}}\n",
+    );
+    repo.append("apps/shop/kustomization.yaml", "- settings.yaml\n");
+    repo.commit("Set a password");
+    repo.git(&["switch", "-q", "-c", "edit"]);
+    repo.replace("cluster/shop.yaml", "sesame-1234", "sesame-5678");
+    repo.commit("Change the password");
+
+    let run = preview(&repo, &["--git-only"]);
+
+    let objects = objects_with(&run.json(), "intended");
+    assert!(
+        objects.contains(&"ConfigMap shop/settings".to_owned()),
+        "{run:?}"
+    );
+    assert!(!run.stdout.contains("sesame"), "{run:?}");
+}
+
+#[test_with::path(../shared/data/everyday)]
+#[test]
 fn a_changed_manifest_is_unsure_while_an_owner_cannot_be_followed() {
     let repo = commit_case("applicationset");
     let set = "{apiVersion: argoproj.io/v1alpha1, kind: ApplicationSet, metadata: {name: apps}, spec: {\

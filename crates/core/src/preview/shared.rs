@@ -59,9 +59,14 @@ impl<'a> SharedPreviewData<'a> {
                 .iter()
                 .flat_map(|(root, _)| root.before.iter().chain(&root.after))
         };
+        let substituted: Vec<Value> = roots
+            .iter()
+            .flat_map(|(root, controller)| substitute_variables(root, controller))
+            .collect();
         let values = in_git().map(|object| &object.value);
         let redactor = PreviewRedactor::from_objects(
             values
+                .chain(&substituted)
                 .chain(helm_values.iter().copied())
                 .chain(live_objects)
                 .chain(dry_run_results),
@@ -93,6 +98,21 @@ impl<'a> SharedPreviewData<'a> {
             .cloned()
             .unwrap_or_else(KindSchema::unknown)
     }
+}
+
+/// Returns the objects of both commits with the values of their variables, which can be secrets.
+fn substitute_variables<'a>(
+    root: &'a RootChange,
+    controller: &'a RootController,
+) -> impl Iterator<Item = Value> {
+    let sides = [
+        (&root.before, controller.before_merge()),
+        (&root.after, controller),
+    ];
+    sides.into_iter().flat_map(|(objects, controller)| {
+        let manifests = objects.iter().map(|object| &object.value);
+        manifests.map(|manifest| controller.in_git.apply(manifest))
+    })
 }
 
 fn schema_key(id: &ObjectId) -> SchemaKey {
