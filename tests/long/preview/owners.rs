@@ -212,6 +212,29 @@ fn a_folder_that_moves_with_its_owner_changes_no_object() {
 
 #[test_with::path(../shared/data/everyday)]
 #[test]
+fn a_cluster_is_deleted_if_its_site_leaves_its_owner_out() {
+    let repo = commit_case("flux-patches");
+    let parent = "{apiVersion: kustomize.toolkit.fluxcd.io/v1, kind: Kustomization, metadata: {name: apps}, \
+        spec: {path: flux, prune: true, sourceRef: {kind: GitRepository, name: flux-system}}}\n";
+    repo.write("cluster/apps.yaml", parent);
+    repo.write("flux/kustomization.yaml", "resources: [db.yaml]\n");
+    repo.commit("Let Flux apply the owner");
+    repo.git(&["switch", "-q", "-c", "edit"]);
+    repo.write("flux/kustomization.yaml", "resources: [] # db.yaml\n");
+    repo.commit("Turn the database off");
+
+    let run = preview(&repo, &["--git-only"]);
+
+    let objects = objects_with(&run.json(), "intended");
+    assert!(
+        objects.contains(&"PerconaXtraDBCluster shop/db".to_owned()),
+        "{run:?}"
+    );
+    assert!(run.stdout.contains("deletes-data"), "{run:?}");
+}
+
+#[test_with::path(../shared/data/everyday)]
+#[test]
 fn a_build_that_reads_outside_its_artifact_is_a_warning() {
     let repo = commit_case("artifact-generator");
     repo.git(&["switch", "-q", "-c", "edit"]);

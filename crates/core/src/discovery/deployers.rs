@@ -19,6 +19,9 @@ pub struct SiteOwner {
     pub owner: Owner,
     /// Why Git does not settle the name, the source or the destination of a generated owner.
     pub doubt: Option<String>,
+    /// Whether the kustomizations of the site around it leave it out. Such an owner is listed only
+    /// for a root with a cluster.
+    pub is_dormant: bool,
 }
 
 /// An owner whose path leads to no folder of the tree.
@@ -108,6 +111,7 @@ impl Deployers {
             site: spec.site.clone(),
             owner: spec.owner.clone(),
             doubt: spec.doubt.clone(),
+            is_dormant: spec.is_dormant,
         };
         if !spec.copied_folders.is_empty() {
             let artifacts = self.copied_folders.entry(root.clone()).or_default();

@@ -65,6 +65,7 @@ fn without_sites(root: Option<&Root>) -> Vec<SiteOwner> {
             site: Site::default(),
             owner: owner.clone(),
             doubt: None,
+            is_dormant: false,
         })
         .collect()
 }
