@@ -14,7 +14,7 @@ use super::side::{RootBuild, Side};
 use super::units::{Certainty, RootOwners, Unit, list_units};
 use super::unowned::{UnownedChanges, warn_about_secret_variables};
 use crate::builder::Builder;
-use crate::discovery::Root;
+use crate::discovery::{Root, Stranding};
 use crate::errors::{error_messages, to_failure};
 use crate::failure::{Failure, FailureKind, kind_of, refused};
 use crate::git::{Base, Repository, Tree};
@@ -153,19 +153,21 @@ impl<'a> DiscoveredChanges<'a> {
         }
 
         let mut missing_folders = Vec::new();
-        for (owner, unlocated) in stranded {
+        for (owner, cause) in stranded {
             let name = &owner.display_name;
-            if let Some(doubt) = &unlocated.doubt {
-                let message =
-                    format!("what `{name}` deploys instead of `{path}` is not known: {doubt}");
-                findings.push(Finding::warn(ids::ROOT_UNSURE, message));
-            } else {
-                let message = format!(
-                    "`{name}` applies `{}`, which does not exist",
-                    unlocated.path
-                );
-                let hint = format!("correct the path in {}, or remove that object", owner.file);
-                missing_folders.push((path.clone(), refused(message).hint(hint).into()));
+            match cause {
+                Stranding::Unknown { reason } => {
+                    let message = format!(
+                        "`{path}` is not previewed: leeward cannot tell what `{name}` in `{}` deploys after the change ({reason})",
+                        owner.file
+                    );
+                    findings.push(Finding::warn(ids::ROOT_UNSURE, message));
+                }
+                Stranding::MissingFolder { path: folder } => {
+                    let message = format!("`{name}` applies `{folder}`, which does not exist");
+                    let hint = format!("correct the path in {}, or remove that object", owner.file);
+                    missing_folders.push((path.clone(), refused(message).hint(hint).into()));
+                }
             }
         }
 

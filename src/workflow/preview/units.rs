@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use super::side::Side;
-use crate::discovery::{Owner, Root, SiteOwner, UnlocatedOwner};
+use crate::discovery::{Owner, Root, SiteOwner, Stranding};
 use crate::model::path::RepoPath;
 use crate::preview::changed_roots::{OwnerPair, pair_owners};
 
@@ -53,9 +53,9 @@ impl Unit {
 /// The owners of one root in both revisions.
 pub(super) struct RootOwners<'a> {
     pub(super) pairs: Vec<OwnerPair<'a>>,
-    /// The owners that stay in the head, but whose path no longer leads to a folder. They delete
-    /// nothing, so they have no pair.
-    pub(super) stranded: Vec<(&'a Owner, &'a UnlocatedOwner)>,
+    /// The owners that stay in the head, but no longer lead to a known folder. They have no pair,
+    /// because that would look like a deletion.
+    pub(super) stranded: Vec<(&'a Owner, Stranding)>,
 }
 
 impl<'a> RootOwners<'a> {
@@ -64,10 +64,13 @@ impl<'a> RootOwners<'a> {
         let mut stranded = Vec::new();
         pairs.retain(|pair| {
             let leaving = pair.before.filter(|_| pair.after.is_none());
-            let found =
-                leaving.and_then(|old| Some((&old.owner, head.deployers.find_unlocated(old)?)));
+            let found = leaving.and_then(|old| {
+                let cause = head.deployers.find_stranding(old, &base.deployers)?;
+                Some((&old.owner, cause))
+            });
+            let is_kept = found.is_none();
             stranded.extend(found);
-            found.is_none()
+            is_kept
         });
         Self { pairs, stranded }
     }

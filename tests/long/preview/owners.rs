@@ -235,6 +235,30 @@ fn a_cluster_is_deleted_if_its_site_leaves_its_owner_out() {
 
 #[test_with::path(../shared/data/everyday)]
 #[test]
+fn an_owner_that_can_no_longer_be_followed_deletes_nothing() {
+    let edits = [
+        ("destination: {", "destination: ["),
+        ("- git:", "- scmProvider:"),
+    ];
+    for (old, new) in edits {
+        let repo = commit_case("applicationset");
+        repo.git(&["switch", "-q", "-c", "edit"]);
+        repo.replace("argocd/apps.yaml", old, new);
+        repo.commit("Edit the ApplicationSet");
+
+        let run = preview(&repo, &["--git-only"]);
+
+        assert_eq!(run.code, FOUND, "{run:?}");
+        assert!(run.stdout.contains("root-unsure"), "{run:?}");
+        assert!(!run.stdout.contains("owner-leaves"), "{run:?}");
+        let objects = objects_with(&run.json(), "intended");
+        let is_set = |name: &String| name.starts_with("ApplicationSet ");
+        assert!(objects.iter().all(is_set), "{objects:?}");
+    }
+}
+
+#[test_with::path(../shared/data/everyday)]
+#[test]
 fn a_build_that_reads_outside_its_artifact_is_a_warning() {
     let repo = commit_case("artifact-generator");
     repo.git(&["switch", "-q", "-c", "edit"]);

@@ -24,16 +24,22 @@ pub struct SiteOwner {
     pub is_dormant: bool,
 }
 
-/// An owner whose path leads to no folder of the tree.
+/// Why an owner that is still in the tree has no root.
 #[doc(hidden)]
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Stranding {
+    /// No folder exists at this path of the owner.
+    MissingFolder { path: String },
+    /// The owner may deploy a folder, but leeward cannot tell which.
+    Unknown { reason: String },
+}
+
+/// An owner whose path leads to no folder of the tree.
 #[derive(Debug, Clone)]
-pub struct UnlocatedOwner {
+struct UnlocatedOwner {
     site: Site,
     name: String,
-    /// The path as the owner has it.
-    pub path: String,
-    /// Why it may deploy a folder nevertheless. `None` if the folder does not exist.
-    pub doubt: Option<String>,
+    cause: Stranding,
 }
 
 /// The roots of a tree, and who deploys them.
@@ -56,6 +62,8 @@ pub struct Deployers {
     pub(super) chart_inputs: Vec<ChartInput>,
     /// The files with an owner whose folder is not known, each with the reason.
     pub(super) unfollowed: BTreeMap<RepoPath, String>,
+    /// The entry points of the owners of `dormant_roots`.
+    pub(super) dormant_entry_points: BTreeSet<RepoPath>,
 }
 
 impl Deployers {
@@ -77,10 +85,19 @@ impl Deployers {
             .is_some_and(|sites| owners.len() > 0 && owners.all(|own| sites.contains(&own.site)))
     }
 
-    /// Returns the owner with the name and the site of `entry`, if its path leads to no folder.
-    pub fn find_unlocated(&self, entry: &SiteOwner) -> Option<&UnlocatedOwner> {
-        let mut owners = self.unlocated.iter();
-        owners.find(|owner| owner.site == entry.site && owner.name == entry.owner.display_name)
+    /// Returns why `entry`, an owner in the revision `base`, has no root here although it was not
+    /// removed. A file that could not be followed in `base` either says nothing about `entry`.
+    pub fn find_stranding(&self, entry: &SiteOwner, base: &Self) -> Option<Stranding> {
+        let mut unlocated = self.unlocated.iter();
+        if let Some(owner) = unlocated
+            .find(|owner| owner.site == entry.site && owner.name == entry.owner.display_name)
+        {
+            return Some(owner.cause.clone());
+        }
+
+        let file = &entry.owner.file;
+        let reason = self.unfollowed.get(file)?.clone();
+        (!base.unfollowed.contains_key(file)).then_some(Stranding::Unknown { reason })
     }
 
     /// Returns the first of a root's `inputs` that the artifact of one of its owners lacks.
@@ -157,11 +174,16 @@ impl IndexedTree<'_> {
             }
         }
         for spec in &self.owners.unlocated {
+            let cause = match spec.explain_missing_folder() {
+                Some(reason) => Stranding::Unknown { reason },
+                None => Stranding::MissingFolder {
+                    path: spec.path.clone(),
+                },
+            };
             deployers.unlocated.push(UnlocatedOwner {
                 site: spec.site.clone(),
                 name: spec.owner.display_name.clone(),
-                path: spec.path.clone(),
-                doubt: spec.explain_missing_folder(),
+                cause,
             });
         }
 
@@ -169,9 +191,8 @@ impl IndexedTree<'_> {
             for root in self.roots_deployed_by(sync, &paths) {
                 // Somebody may apply such an owner by hand, and a cluster must not be overlooked.
                 if sync.spec.is_dormant && !with_cluster.contains(&root) {
-                    let reason = "no kustomization of its site includes it".to_owned();
                     let file = sync.spec.site.entry_point.clone();
-                    deployers.unfollowed.insert(file, reason);
+                    deployers.dormant_entry_points.insert(file);
                     let sites = deployers.dormant_roots.entry(root).or_default();
                     sites.insert(sync.spec.site.clone());
                 } else {
@@ -185,6 +206,7 @@ impl IndexedTree<'_> {
         let usage = self.usage();
         let is_used = |path: &RepoPath| !self.sources.is_excluded(path) || usage.is_deployed(path);
         deployers.unfollowed.retain(|file, _| is_used(file));
+        deployers.dormant_entry_points.retain(is_used);
         deployers.entry_points.retain(is_used);
         Ok(deployers)
     }

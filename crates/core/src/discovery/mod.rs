@@ -82,7 +82,7 @@ pub use classify::Tool;
 pub use compat::{find_deployed_roots, find_root_at};
 pub use created::CreatedKustomization;
 #[doc(hidden)]
-pub use deployers::{Deployers, SiteOwner, UnlocatedOwner};
+pub use deployers::{Deployers, SiteOwner, Stranding};
 #[doc(hidden)]
 pub use former_root::FormerRoot;
 pub use gaps::Gaps;

@@ -3,7 +3,7 @@
 //! Such a file is undeployed only if every owner could be followed. Otherwise it may be deployed, and
 //! must not be reported as having no effect.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::Deployers;
 use super::config_objects::common_depth;
@@ -106,9 +106,14 @@ impl Deployers {
 
     /// Names the owner nearest to `file` that could not be followed, and counts the others.
     fn describe_unfollowed(&self, file: &RepoPath) -> Option<String> {
-        let owners = self.unfollowed.iter().rev();
+        let unfollowed = (self.unfollowed.iter()).map(|(path, reason)| (path, reason.as_str()));
+        let dormant = (self.dormant_entry_points.iter())
+            .map(|path| (path, "no kustomization of its site includes it"));
+        let reasons: BTreeMap<&RepoPath, &str> = unfollowed.chain(dormant).collect();
+
+        let owners = reasons.iter().rev();
         let (owner_file, reason) = owners.max_by_key(|(other, _)| common_depth(other, file))?;
-        let others = and_more(self.unfollowed.len() - 1);
+        let others = and_more(reasons.len() - 1);
         Some(format!(
             "leeward cannot tell what `{owner_file}` deploys ({reason}){others}"
         ))
