@@ -5,6 +5,7 @@ use serde_json::Value;
 
 use super::source::assumed_scope;
 use super::units::{Certainty, Unit};
+use super::unowned::unknown_effect_warning;
 use crate::discovery::Root;
 use crate::errors::error_messages;
 use crate::failure::{Failure, hint_of, kind_of};
@@ -87,11 +88,7 @@ impl BuiltChanges {
     /// Records that a folder without a known owner does not build. Its real owner may build it with
     /// other settings, or nothing may deploy it, so this is no failure.
     pub(super) fn add_unknown_effect(&mut self, path: &RepoPath, error: &anyhow::Error) {
-        let message = format!(
-            "the effect of the change in `{path}` is not known: {}",
-            error_messages(error).join(": ")
-        );
-        self.add_finding(Finding::warn(ids::ROOT_UNSURE, message));
+        self.add_finding(unknown_effect_warning(path, error));
     }
 
     pub(super) fn add_build_error(&mut self, path: &RepoPath, error: &anyhow::Error) {

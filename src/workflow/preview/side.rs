@@ -274,14 +274,11 @@ impl Side {
 
         Ok(match tree.entry(source.as_str())? {
             None => None,
-            Some(Entry::Folder) => find_in_folder(&tree, source)
-                .ok()
-                .flatten()
-                .map(|file| Root {
-                    path: source.clone(),
-                    kustomization: Some(file),
-                    ..unowned
-                }),
+            Some(Entry::Folder) => find_in_folder(&tree, source)?.map(|file| Root {
+                path: source.clone(),
+                kustomization: Some(file),
+                ..unowned
+            }),
             Some(_) => Some(Root {
                 path: source.parent(),
                 manifests: vec![source.clone()],

@@ -10,6 +10,7 @@ use serde_json::json;
 use super::side::Side;
 use super::units::{Certainty, Unit};
 use crate::discovery::{Root, UnownedFile};
+use crate::errors::error_messages;
 use crate::kustomize::encoding::likely_text;
 use crate::model::finding::{Finding, ids};
 use crate::model::helm::FileDocument;
@@ -83,7 +84,12 @@ impl UnownedChanges {
         }
 
         for source in sources {
-            changes.units.push(build_unit(&source, base, head)?);
+            match build_unit(&source, base, head) {
+                Ok(unit) => changes.units.push(unit),
+                Err(error) => changes
+                    .findings
+                    .push(unknown_effect_warning(&source, &error)),
+            }
         }
         Ok(changes)
     }
@@ -139,6 +145,15 @@ pub(super) fn warn_about_secret_variables(files: &BTreeSet<RepoPath>, head: &Sid
         Some(Finding::warn(ids::ROOT_UNSURE, message))
     };
     files.iter().filter_map(warn).collect()
+}
+
+/// Warns that the folder or manifest at `path`, which no owner builds, cannot be built.
+pub(super) fn unknown_effect_warning(path: &RepoPath, error: &anyhow::Error) -> Finding {
+    let message = format!(
+        "the effect of the change in `{path}` is not known: {}",
+        error_messages(error).join(": ")
+    );
+    Finding::warn(ids::ROOT_UNSURE, message)
 }
 
 fn quote_list(names: impl IntoIterator<Item = impl Display>) -> String {

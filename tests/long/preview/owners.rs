@@ -259,6 +259,23 @@ fn an_owner_that_can_no_longer_be_followed_deletes_nothing() {
 
 #[test_with::path(../shared/data/everyday)]
 #[test]
+fn a_bootstrap_folder_that_cannot_be_read_is_not_deleted() {
+    let repo = commit_case("bootstrap-folder");
+    repo.write("argocd/kustomization.yaml", "resources: [apps.yaml]\n");
+    repo.commit("Add a kustomization");
+    repo.git(&["switch", "-q", "-c", "edit"]);
+    repo.write("argocd/kustomization.yml", "resources: [apps.yaml]\n");
+    repo.commit("Add a second kustomization");
+
+    let run = preview(&repo, &["--git-only"]);
+
+    assert_eq!(run.code, FOUND, "{run:?}");
+    assert!(run.stdout.contains("root-unsure"), "{run:?}");
+    assert_eq!(objects_with(&run.json(), "intended"), [""; 0]);
+}
+
+#[test_with::path(../shared/data/everyday)]
+#[test]
 fn a_build_that_reads_outside_its_artifact_is_a_warning() {
     let repo = commit_case("artifact-generator");
     repo.git(&["switch", "-q", "-c", "edit"]);
