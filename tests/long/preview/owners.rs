@@ -276,6 +276,23 @@ fn a_bootstrap_folder_that_cannot_be_read_is_not_deleted() {
 
 #[test_with::path(../shared/data/everyday)]
 #[test]
+fn an_invalid_file_of_overrides_is_named() {
+    let repo = commit_case("applicationset");
+    repo.git(&["switch", "-q", "-c", "edit"]);
+    repo.write("apps/web/.argocd-source.yaml", "kustomize: [\n");
+    repo.commit("Override the source");
+
+    let run = preview(&repo, &["--git-only"]);
+
+    assert_eq!(run.code, REFUSED, "{run:?}");
+    assert!(
+        run.stdout.contains("apps/web/.argocd-source.yaml"),
+        "{run:?}"
+    );
+}
+
+#[test_with::path(../shared/data/everyday)]
+#[test]
 fn a_build_that_reads_outside_its_artifact_is_a_warning() {
     let repo = commit_case("artifact-generator");
     repo.git(&["switch", "-q", "-c", "edit"]);

@@ -1,6 +1,7 @@
 //! Reads `source.kustomize` of an Argo CD Application, as its repo server applies it with
 //! `kustomize edit`.
 
+use anyhow::Context as _;
 use serde_json::{Map, Value, json};
 
 use super::edit::Edit;
@@ -65,7 +66,9 @@ pub(super) fn read(
             continue;
         }
         let bytes = read_build_input(files, file)?;
-        for document in yaml::parse_documents(&encoding::likely_text(&bytes))? {
+        let documents = yaml::parse_documents(&encoding::likely_text(&bytes))
+            .with_context(|| format!("cannot read `{file}`"))?;
+        for document in documents {
             if document["kustomize"].is_object() {
                 merge_values(&mut options, &document["kustomize"]);
             }
