@@ -25,7 +25,7 @@ impl IndexedTree<'_> {
             .iter()
             .flat_map(|root| root.manifests.iter().chain(&root.cluster_manifests))
             .collect();
-        let mut clusters = self.component_clusters()?;
+        let mut clusters = self.component_clusters(roots)?;
         let mut possible_templates: Vec<RepoPath> = self.scan.tool_files.keys().cloned().collect();
         let usage = self.usage();
 
@@ -221,8 +221,9 @@ impl IndexedTree<'_> {
         Ok(clusters)
     }
 
-    /// Returns the clusters in components that a controller adds to its build.
-    fn component_clusters(&self) -> anyhow::Result<Vec<UnmanagedCluster>> {
+    /// Returns the clusters in components that an owner adds to a folder, unless one of `roots` is
+    /// that owner's build of the folder.
+    fn component_clusters(&self, roots: &[&Root]) -> anyhow::Result<Vec<UnmanagedCluster>> {
         let mut clusters = Vec::new();
         if self.owners.components.is_empty() {
             return Ok(clusters);
@@ -235,6 +236,12 @@ impl IndexedTree<'_> {
         let cache = Cache::default();
         for sync in &self.owners.syncs {
             let owner = &sync.spec.owner;
+            let is_built =
+                |root: &&Root| root.path == sync.folder && root.owner.as_ref() == Some(owner);
+            if roots.iter().any(is_built) {
+                continue;
+            }
+
             let mut components = sync
                 .settings
                 .components()

@@ -27,7 +27,7 @@ fn names_the_field_that_adds_a_cluster_as_a_component() {
     write_yaml(&repo, "mysql/kustomization.yaml", &component);
     write_root(&repo, "app", &object("v1", "Service", "web", &json!({})));
 
-    // Flux adds the component, so the cluster is not in the build of `app` that leeward can patch.
+    // Flux adds the component. `app` has no cluster of its own, so it is not a root.
     let mut spec = site_variable("eu");
     spec["components"] = json!(["../mysql"]);
     write_yaml(&repo, "sync.yaml", &flux_kustomization("app", "app", spec));
@@ -54,6 +54,27 @@ fn names_the_field_that_adds_a_cluster_as_a_component() {
     );
 
     assert_output(&plan_failover(&repo), 0, &["db/orders-eu"]);
+}
+
+#[test]
+fn a_cluster_that_an_owner_adds_beside_another_is_not_left_behind() {
+    let repo = TestRepo::empty();
+    let in_bucket = |name: &str| cluster(name, &backup_settings(OLD, name));
+    write_root(&repo, "app", &in_bucket("orders"));
+    write_yaml(&repo, "mysql/cluster.yaml", &in_bucket("users"));
+    let component = json!({
+        "apiVersion": "kustomize.config.k8s.io/v1alpha1",
+        "kind": "Component",
+        "resources": ["cluster.yaml"],
+    });
+    write_yaml(&repo, "mysql/kustomization.yaml", &component);
+    let spec = json!({"components": ["../mysql"]});
+    write_yaml(&repo, "sync.yaml", &flux_kustomization("app", "app", spec));
+
+    let run = plan_failover(&repo);
+
+    assert_output(&run, 0, &["db/orders", "db/users"]);
+    assert!(!run.stdout.contains("cluster-left-behind"), "{run:?}");
 }
 
 #[test]
