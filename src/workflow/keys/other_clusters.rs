@@ -26,11 +26,7 @@ pub(super) fn find_other_clusters(
     for root in &inventory.discovery.roots {
         for owner in &root.other_owners {
             // Build the root as this owner deploys it, for example into another namespace.
-            let installed = Root {
-                owner: Some(owner.clone()),
-                other_owners: Vec::new(),
-                ..root.clone()
-            };
+            let installed = root.with_only_owner(Some(owner));
             other_clusters.extend(clusters_in_root(base, &installed, builder, |cluster| {
                 SecretReach::Root(cluster.id.root.clone())
             }));

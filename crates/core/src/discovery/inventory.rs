@@ -143,11 +143,8 @@ impl IndexedTree<'_> {
         })
     }
 
-    /// Returns the kustomizations with a cluster that `discovery` omits, if nothing includes them
-    /// or an owner deploys them.
+    /// Returns the kustomizations with a cluster that `discovery` omits, if nothing includes them.
     pub fn unowned_roots(&self, discovery: &RepoDiscovery) -> anyhow::Result<Vec<Root>> {
-        let deployed: BTreeSet<&RepoPath> =
-            self.owners.syncs.iter().map(|sync| &sync.folder).collect();
         let mut folders: BTreeSet<RepoPath> = self
             .scan
             .clusters
@@ -164,7 +161,7 @@ impl IndexedTree<'_> {
 
         folders
             .iter()
-            .filter(|folder| !self.graph.is_included(folder) || deployed.contains(folder))
+            .filter(|folder| !self.graph.is_included(folder))
             .filter(|folder| {
                 !self.graph.kustomizations[*folder].is_component
                     && self.graph.find_build_error(folder).is_none()

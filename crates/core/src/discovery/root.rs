@@ -143,6 +143,7 @@ impl Root {
     #[doc(hidden)]
     #[must_use]
     pub fn with_only_owner(&self, owner: Option<&Owner>) -> Self {
+        // `..self.clone()` would copy all owners for each of them.
         Self {
             path: self.path.clone(),
             kustomization: self.kustomization.clone(),

@@ -147,8 +147,8 @@ impl Neighbours {
     }
 }
 
-/// Returns whether `notClusters` names a folder that neither is nor includes a root that an
-/// `ApplicationSet` may deploy.
+/// Returns whether `notClusters` names a folder that neither is nor includes a root with a
+/// cluster and no known owner.
 fn is_excluded(state: &PlanContext, folder: &RepoPath) -> bool {
     let is_in_folder = |root: &Root| {
         root.path == *folder || state.readers.find_readers([&root.path]).contains(folder)

@@ -130,12 +130,10 @@ impl Manifests {
         let other_owners = root.other_owners.iter().cloned().map(Some);
         for owner in std::iter::once(root.owner.clone()).chain(other_owners) {
             let root_of_owner = Root {
-                owner: owner.clone(),
-                other_owners: Vec::new(),
                 // A folder without a kustomization has no patches, so its other manifests cannot
                 // affect `files`. A kustomization ignores this field.
                 manifests: files.clone(),
-                ..root.clone()
+                ..root.with_only_owner(owner.as_ref())
             };
             if let Some(objects) = (tree.build)(&root_of_owner) {
                 self.add(DeployUnit {
