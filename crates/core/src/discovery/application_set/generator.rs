@@ -36,7 +36,7 @@ impl<'a> Evaluator<'a> {
             set,
             scan,
             is_this_repository,
-            syntax: Syntax::of(&set.value["spec"]),
+            syntax: Syntax::from_spec(&set.value["spec"]),
             output_count: 0,
         }
     }

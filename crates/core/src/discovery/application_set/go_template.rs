@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::parameters::{Parameters, format_value};
 
-/// What Go prints for a missing or null value.
+/// The text that a Go template prints for a missing or null value.
 const NO_VALUE: &str = "<no value>";
 
 /// The keywords that open a block, which `end` closes.
@@ -42,12 +42,12 @@ pub(super) enum Obstacle {
     Unsupported(String),
 }
 
-/// What the actions of a template can refer to.
+/// The parameters that a template can use.
 pub(super) struct Scope<'a> {
     pub(super) parameters: &'a Parameters,
     /// Whether a parameter that is missing here is also missing in Argo CD.
     pub(super) is_complete: bool,
-    /// Whether such a parameter prints `<no value>`.
+    /// Whether a missing parameter prints `<no value>`.
     pub(super) prints_missing: bool,
 }
 
@@ -99,7 +99,7 @@ pub(super) fn render(text: &str, scope: &Scope<'_>, obstacles: &mut Vec<Obstacle
     rendered + rest
 }
 
-/// Returns what an action prints. `body` is the text between its braces.
+/// Returns the output of one `{{ ... }}` action. `body` is the text between the braces.
 fn evaluate(body: &str, scope: &Scope<'_>) -> Result<String, Obstacle> {
     if body.starts_with("/*") {
         return Ok(String::new());

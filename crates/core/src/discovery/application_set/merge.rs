@@ -13,7 +13,7 @@ use super::parameters::has_expression;
 struct Key<'a>(Vec<Option<&'a Value>>);
 
 impl<'a> Key<'a> {
-    fn of(output: &'a Output, names: &[&str]) -> Self {
+    fn new(output: &'a Output, names: &[&str]) -> Self {
         // Argo CD does not look into nested parameters here, even for a dotted name.
         let value_of = |name: &&str| match output.parameters.get(*name) {
             Some(value) => (!has_expression(value)).then_some(value),
@@ -56,7 +56,7 @@ fn has_duplicate_keys(outputs: &[Output], names: &[&str]) -> bool {
     outputs
         .iter()
         .filter(|output| output.doubt.is_none())
-        .any(|output| !seen.insert(Key::of(output, names)))
+        .any(|output| !seen.insert(Key::new(output, names)))
 }
 
 /// Applies the outputs of one later generator. If Git does not settle whether an override applies,
@@ -65,7 +65,7 @@ fn apply_overrides(bases: &[Output], overrides: &[Output], names: &[&str]) -> Ve
     let mut certain = HashMap::new();
     let mut uncertain = Vec::new();
     for output in overrides {
-        let key = Key::of(output, names);
+        let key = Key::new(output, names);
         if key.is_known() && output.doubt.is_none() {
             certain.insert(key, output);
         } else {
@@ -79,7 +79,7 @@ fn apply_overrides(bases: &[Output], overrides: &[Output], names: &[&str]) -> Ve
             break;
         }
 
-        let key = Key::of(base, names);
+        let key = Key::new(base, names);
         if let Some(winner) = certain.get(&key) {
             merged.push(base.overridden_by(winner));
             continue;
@@ -92,7 +92,7 @@ fn apply_overrides(bases: &[Output], overrides: &[Output], names: &[&str]) -> Ve
         };
         let variants: Vec<Output> = candidates
             .into_iter()
-            .filter(|candidate| key.may_equal(&Key::of(candidate, names)))
+            .filter(|candidate| key.may_equal(&Key::new(candidate, names)))
             .map(|candidate| assume_match(base, candidate, names))
             .collect();
 
@@ -106,7 +106,8 @@ fn apply_overrides(bases: &[Output], overrides: &[Output], names: &[&str]) -> Ve
     merged
 }
 
-/// Returns what `base` becomes if `candidate` has the same key.
+/// Merges `candidate` into `base` on the assumption that their keys are equal, and marks the result
+/// as uncertain.
 fn assume_match(base: &Output, candidate: &Output, names: &[&str]) -> Output {
     let mut variant = base.overridden_by(candidate);
     variant.add_doubt(Some("its `mergeKeys` need an unknown value".to_owned()));
@@ -119,6 +120,6 @@ fn assume_match(base: &Output, candidate: &Output, names: &[&str]) -> Output {
     }
 
     // Keys are unique, so a known key stands for one output at most.
-    variant.is_open_ended = base.is_open_ended && !Key::of(&variant, names).is_known();
+    variant.is_open_ended = base.is_open_ended && !Key::new(&variant, names).is_known();
     variant
 }

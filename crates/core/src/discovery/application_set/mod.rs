@@ -38,7 +38,7 @@ pub(super) fn expand(
     scan: &TreeScan<'_>,
     is_this_repository: &dyn Fn(&str) -> bool,
 ) -> anyhow::Result<Vec<GeneratedApplication>> {
-    let syntax = Syntax::of(&set.value["spec"]);
+    let syntax = Syntax::from_spec(&set.value["spec"]);
     let mut evaluator = Evaluator::new(set, scan, is_this_repository);
 
     let mut applications = Vec::new();

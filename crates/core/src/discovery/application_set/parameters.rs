@@ -22,8 +22,8 @@ pub(super) enum Syntax {
 }
 
 impl Syntax {
-    /// Returns the syntax that the `spec` of a set selects.
-    pub(super) fn of(spec: &Value) -> Self {
+    /// Returns the syntax that the `spec` of an `ApplicationSet` selects.
+    pub(super) fn from_spec(spec: &Value) -> Self {
         if spec["goTemplate"] != true {
             return Self::FastTemplate;
         }

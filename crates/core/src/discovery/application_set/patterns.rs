@@ -36,7 +36,8 @@ pub(super) fn select_files<'a>(patterns: &Value, entries: &Entries<'a>) -> Match
     select(patterns, |pattern| match_files(pattern, entries))
 }
 
-/// Returns what any pattern includes and none excludes. Their order does not matter.
+/// Returns the paths that match a pattern, except those that match one with `exclude: true`. The
+/// order of the patterns does not matter.
 fn select<'a>(patterns: &Value, search: impl Fn(&str) -> Matches<'a>) -> Matches<'a> {
     let mut selected = Matches::default();
     let mut excluded = BTreeSet::new();

@@ -29,11 +29,11 @@ pub(super) fn admit(selector: &Value, output: &mut Output) -> bool {
     }
 }
 
-/// What a selector, or one of its requirements, says about a set of labels.
+/// The result of matching labels against a selector or one of its requirements.
 pub(super) enum Verdict {
     Selected,
     Excluded,
-    /// Git does not settle it, for the given reason.
+    /// The result cannot be determined from Git, for the given reason.
     Unknown(String),
 }
 
