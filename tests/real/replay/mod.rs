@@ -2,7 +2,51 @@
 //! Argo CD would deploy.
 //!
 //! [`clones`] replays real repositories, and [`generated`] a short history of its own.
-//! `docs/internals/testing.md` describes the verdicts and the limits of the [`truth`].
+//!
+//! # Verdicts
+//!
+//! Each commit gets a line with the first of these verdicts that applies, and the CPU seconds of
+//! leeward and of the changed owners' builds on both sides. The lines that start with `==` have the
+//! totals.
+//!
+//! - *silent miss*: A changed object, field or `$values` file is neither shown nor covered by a
+//!   warning, or leeward crashes.
+//! - *false change*: A shown object or field does not change, or has another value or action.
+//! - *not known*: leeward refuses, or covers all that it omits. A warning covers a change if it is
+//!   on the object or its root, or names the folder, the owner or a changed input. The exit code
+//!   must not be 0.
+//! - *not scored*: A changed owner needs a chart, a remote base or Jsonnet, or does not build. The
+//!   totals say how many of these exit with 0.
+//! - *right*: The report has exactly the changed objects and fields. Sites with the same difference
+//!   may share an entry.
+//!
+//! # The judge
+//!
+//! The judge, [`truth`], uses none of leeward's code. It starts at Flux's bootstrap folders, and
+//! then at the owners that no other owner deploys. From there it follows the built objects, with
+//! `flux build kustomization --dry-run`, kustomize and the real `ApplicationSet` controller. It
+//! keeps its results in `~/.cache/leeward-testbed/replay`, by commit and by the inputs of each
+//! build. The times of the builds come from that cache too.
+//!
+//! A report may show or omit these changes:
+//!
+//! - those of files that no owner deploys, if their plain build or their own objects do change
+//! - those of an owner that follows another branch, or that a deployed kustomization around it does
+//!   not list
+//! - generated Applications, objects that move between owners unchanged, and objects that outlive
+//!   their deleted owner
+//!
+//! The judge has these limits:
+//!
+//! - It compares no fields of Secrets or values files. A variable whose value is not in Git matches
+//!   any text.
+//! - It reads the settings of owners itself: sources, `substituteFrom`, the copies of an
+//!   `ArtifactGenerator` and `source.kustomize`. It infers which folder an OCI artifact holds, and
+//!   assumes that an Argo CD plugin runs kustomize.
+//! - If Git declares no cluster that an `ApplicationSet` selects, one cluster with the wanted
+//!   labels stands in.
+//! - It does not follow owners that a chart or a `ResourceSet` generates. It ignores
+//!   `.sourceignore`, and a source's `ignore` and `include`.
 
 pub(crate) mod clones;
 mod commits;
