@@ -434,6 +434,10 @@ const INCIDENTS_TESTS: &[RealTest] = &[
         [OPERATOR, ARGO_CD, MINIO]
     ),
     test!(
+        incident::application_set::a_live_application_shows_what_a_template_function_yields,
+        [OPERATOR, ARGO_CD, MINIO]
+    ),
+    test!(
         incident::helm::argocd::failover_and_failback_change_only_one_application,
         [OPERATOR, ARGO_CD, MINIO, HELM]
     ),

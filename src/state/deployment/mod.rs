@@ -20,7 +20,9 @@ use std::sync::{Arc, OnceLock};
 use super::config::read_committed_config;
 use super::shared_repository::SharedRepository;
 use crate::builder::{Builder, list_chart_entries};
-use crate::discovery::{self, Deployers, FormerRoot, IncidentFile, IndexedTree, Inventory, Root};
+use crate::discovery::{
+    self, Deployers, FormerRoot, IncidentFile, IndexedTree, Inventory, LiveApplications, Root,
+};
 use crate::errors::borrow_result;
 use crate::git::{Base, Repository, Tree};
 use crate::kustomize::files::Entry;
@@ -60,6 +62,8 @@ pub(crate) struct Deployment {
     repository: Arc<SharedRepository>,
     /// For the builds that no report lists.
     builder: Builder,
+    /// Empty except in a preview, so that the id of a cluster depends only on Git.
+    live_applications: LiveApplications,
     paths: Cached<Vec<(String, Entry)>>,
     stored_config: Cached<Config>,
     config: Cached<Config>,
@@ -84,6 +88,7 @@ impl Deployment {
             revision,
             repository,
             builder,
+            live_applications: LiveApplications::default(),
             paths: Cached::new(),
             stored_config: Cached::new(),
             config: Cached::new(),
@@ -107,6 +112,14 @@ impl Deployment {
     pub(crate) fn with_config(self, config: Config) -> Self {
         Self {
             stored_config: Cached::from(Ok(config)),
+            ..self
+        }
+    }
+
+    /// Adds the owners that Git does not settle. Call this before anything is read.
+    pub(crate) fn with_live_applications(self, live_applications: LiveApplications) -> Self {
+        Self {
+            live_applications,
             ..self
         }
     }
@@ -280,11 +293,11 @@ impl Deployment {
     ) -> anyhow::Result<T> {
         let tree = self.tree()?;
         let (paths, remotes) = (self.paths()?, tree.remote_addresses()?);
-        let mut index = match self.stored_config() {
-            Ok(config) => IndexedTree::read_with_config(&tree, paths, &remotes, config)?,
-            // Discovery works without the settings, and the workflows report the invalid file.
-            Err(_) => IndexedTree::read(&tree, paths, &remotes)?,
-        };
+        // Discovery works without the settings, and the workflows report the invalid file.
+        let defaults = Config::default();
+        let config = self.stored_config().unwrap_or(&defaults);
+        let mut index =
+            IndexedTree::read_with(&tree, paths, &remotes, config, &self.live_applications)?;
         if let Some(source) = self.builder.remotes() {
             index.add_remote_clusters(source);
         }

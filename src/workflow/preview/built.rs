@@ -12,7 +12,7 @@ use crate::failure::{Failure, hint_of, kind_of};
 use crate::model::cluster::Cluster;
 use crate::model::finding::{Finding, ids};
 use crate::model::name::parse_object_name;
-use crate::model::object::{Object, ObjectId};
+use crate::model::object::ObjectId;
 use crate::model::path::RepoPath;
 use crate::preview::changed_roots::{ChangedRoot, SiteMarks};
 use crate::preview::{self, ReleaseChange, RootChange};
@@ -48,8 +48,7 @@ impl BuiltChanges {
                 self.add_finding(unsettled_owner_note(&change.root, reason));
                 drop_unsettled_owner(&mut change);
                 // The site of a database cluster is known from `leeward.yaml` or from the flags.
-                let mut objects = change.built.before.iter().chain(&change.built.after);
-                if objects.any(Object::is_cluster) || !change.releases.is_empty() {
+                if change.has_cluster() {
                     &mut self.changed
                 } else {
                     &mut self.git_only

@@ -6,6 +6,7 @@
 //! look as if all of its objects were created or deleted.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use super::built::BuiltChanges;
 use super::live_reader::Prefetch;
@@ -14,7 +15,7 @@ use super::side::{RootBuild, Side};
 use super::units::{Certainty, RootOwners, Unit, list_units};
 use super::unowned::{UnownedChanges, warn_about_secret_variables};
 use crate::builder::Builder;
-use crate::discovery::{Root, Stranding};
+use crate::discovery::{LiveApplications, Root, Stranding, UnsettledSet};
 use crate::errors::{error_messages, to_failure};
 use crate::failure::{Failure, FailureKind, kind_of, refused};
 use crate::git::{Base, Repository, Tree};
@@ -46,23 +47,36 @@ pub(super) struct DiscoveredChanges<'a> {
     values: Vec<ChangedRoot>,
     /// The roots whose owners name a folder that the head lacks, each with its error.
     missing_folders: Vec<(RepoPath, anyhow::Error)>,
+    /// Whether an owner that could not be followed may deploy a changed file.
+    has_unsure_file: bool,
     findings: Vec<Finding>,
 }
 
 impl<'a> DiscoveredChanges<'a> {
+    /// `live_applications` are owners in both revisions, besides those that Git shows.
     pub(super) fn discover(
         workspace: &'a Workspace,
         revisions: &'a Revisions,
         restrictor: Option<Restrictor>,
+        live_applications: &LiveApplications,
     ) -> anyhow::Result<Self> {
         let repository = workspace.repository()?;
         let head_tree = repository.tree(&revisions.head.commit)?;
         let (configured, config_warning) = read_head_config(repository, revisions, &head_tree)?;
         let restrictor = restrictor.or(configured);
 
+        let discover_side = |revision: &Base| {
+            let deployment = if live_applications.is_empty() {
+                workspace.deployment(revision)
+            } else {
+                let separate = workspace.separate_deployment(revision);
+                Arc::new(separate.with_live_applications(live_applications.clone()))
+            };
+            Side::discover(deployment, restrictor)
+        };
         let (base, head) = parallel::join(
-            || Side::discover(workspace.deployment(&revisions.base), restrictor),
-            || Side::discover(workspace.deployment(&revisions.head), restrictor),
+            || discover_side(&revisions.base),
+            || discover_side(&revisions.head),
         );
         let mut base = base?;
         let mut head = head?;
@@ -83,6 +97,7 @@ impl<'a> DiscoveredChanges<'a> {
             units: Vec::new(),
             values: Vec::new(),
             missing_folders: Vec::new(),
+            has_unsure_file: false,
             findings: config_warning.into_iter().chain(path_warning).collect(),
         };
         let roots = changes.base.roots.keys().chain(changes.head.roots.keys());
@@ -112,7 +127,22 @@ impl<'a> DiscoveredChanges<'a> {
 
         changes.units.extend(unowned.units);
         changes.values = unowned.values;
+        changes.has_unsure_file = unowned.has_unsure_file;
         Ok(changes)
+    }
+
+    /// Returns the `ApplicationSet` objects whose live Applications may be the missing owners of the
+    /// change. A set that the change affects is left out, because it may generate others afterwards.
+    pub(super) fn list_unsettled_sets(&self) -> Vec<UnsettledSet> {
+        let mut sets = Vec::new();
+        if self.has_unsure_file || self.units.iter().any(Unit::lacks_owner) {
+            for set in &self.base.deployers.unsettled_sets {
+                if self.head.deployers.unsettled_sets.contains(set) && !sets.contains(set) {
+                    sets.push(set.clone());
+                }
+            }
+        }
+        sets
     }
 
     /// Adds a unit for each owner with which the root at `path` changes. Returns the files that the

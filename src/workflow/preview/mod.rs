@@ -7,6 +7,7 @@
 mod built;
 mod changes;
 mod live_files;
+mod live_owners;
 mod live_reader;
 mod request;
 mod restores;
@@ -25,6 +26,7 @@ pub use request::{LiveOptions, PreviewRequest, SecretAccess};
 
 use jiff::Timestamp;
 
+use crate::discovery::LiveApplications;
 use crate::failure::Failure;
 use crate::fleet::Fleet;
 use crate::git::{Base, BaseBranch};
@@ -38,9 +40,10 @@ use crate::state::config::config_or_warning;
 use crate::workflow::shared::root_contexts;
 use built::BuiltChanges;
 use changes::DiscoveredChanges;
+use live_owners::LiveOwners;
 use live_reader::LiveReader;
 use restores::RestoreReader;
-use revisions::resolve_revisions;
+use revisions::{Revisions, resolve_revisions};
 use sites::SitePreviewer;
 
 pub struct PreviewOutcome {
@@ -76,19 +79,19 @@ pub(crate) fn execute(
     let repository = workspace.repository()?;
     let revisions = resolve_revisions(repository, request)?;
     let builder = workspace.builder();
-    let discovered = DiscoveredChanges::discover(workspace, &revisions, request.restrictor)?;
 
     // `leeward.yaml` can assign a kubeconfig context to each cluster. It is read from the base
     // branch, so that a pull request cannot redirect its own preview. If it is invalid, that is
     // only a warning, which does not block the pull request that repairs it.
     let base_tip = revisions.newer_base.as_ref().unwrap_or(&revisions.base);
     let base_tip = workspace.deployment(base_tip);
-    let reads_api_server = request.live.files.is_empty() && !request.live.is_git_only;
+    let reads_api_server = request.live.reads_api_server();
     let (config, config_warning) = if reads_api_server {
         config_or_warning(&base_tip.tree()?)
     } else {
         (Config::default(), None)
     };
+    let (discovered, live_owners) = discover(workspace, &revisions, request, &config)?;
     let is_single_site = !config.has_own_contexts() || request.live.access.context.is_some();
 
     // If there is only one site (API server), start reading it while the roots are built.
@@ -117,7 +120,6 @@ pub(crate) fn execute(
         &changed,
         &helm_clusters,
     )?);
-    let base_branch = repository.base_branch(&revisions.base)?;
     findings.extend(select_clusters(&mut changed, &request.clusters)?);
     findings.extend(config_warning);
 
@@ -130,21 +132,13 @@ pub(crate) fn execute(
     } else {
         Fleet::default()
     };
-    let BaseBranch {
-        branch,
-        is_default,
-        remote_urls,
-    } = base_branch;
     let base = workspace.deployment(&revisions.base);
     let head = workspace.deployment(&revisions.head);
     let previewer = SitePreviewer::new(
         &fleet,
         &site_marks,
-        MergeTarget {
-            branch,
-            is_default,
-            remote_urls,
-        },
+        &live_owners,
+        merge_target(repository.base_branch(&revisions.base)?),
         RestoreReader {
             base: &base,
             head: &head,
@@ -159,7 +153,9 @@ pub(crate) fn execute(
             .unwrap_or_else(|panic| std::panic::resume_unwind(panic))?;
         previewer.preview_one_site(reader, changed)?
     } else {
-        let groups = root_contexts::group_by_context(&base_tip, &fleet, changed)?;
+        let groups = root_contexts::group_by_context(&base_tip, &fleet, changed, |change| {
+            live_owners.contexts_of(change)
+        })?;
         previewer.preview_configured_sites(&request.live, groups)?
     };
 
@@ -167,13 +163,14 @@ pub(crate) fn execute(
 
     let failure = previews.failure.or(build_failure);
     findings.extend(previews.findings);
+    findings.extend(live_owners.notes());
     complete_hints(&mut findings, request);
 
     let report = PreviewReport {
         base: named_commit(&revisions.base),
         head: named_commit(&revisions.head),
         live_source: previews.sources.join(", "),
-        request_count: previews.request_count,
+        request_count: (previews.request_count).map(|count| count + live_owners.request_count()),
         builder: builder.describe(),
         roots: previews.roots,
         findings,
@@ -187,6 +184,36 @@ pub(crate) fn execute(
         failure,
         notes: builder.notes(),
     })
+}
+
+/// Finds the changed roots. If Git does not show all of their owners, live Applications fill in.
+fn discover<'a>(
+    workspace: &'a Workspace,
+    revisions: &'a Revisions,
+    request: &PreviewRequest,
+    config: &Config,
+) -> anyhow::Result<(DiscoveredChanges<'a>, LiveOwners)> {
+    let discover_with = |applications: &LiveApplications| {
+        DiscoveredChanges::discover(workspace, revisions, request.restrictor, applications)
+    };
+    let in_git = discover_with(&LiveApplications::default())?;
+    let live_owners = LiveOwners::read(&in_git.list_unsettled_sets(), &request.live, config);
+
+    let applications = live_owners.applications();
+    let discovered = if applications.is_empty() {
+        in_git
+    } else {
+        discover_with(&applications)?
+    };
+    Ok((discovered, live_owners))
+}
+
+fn merge_target(base: BaseBranch) -> MergeTarget {
+    MergeTarget {
+        branch: base.branch,
+        is_default: base.is_default,
+        remote_urls: base.remote_urls,
+    }
 }
 
 /// Makes the suggested commands use the repository of the request.

@@ -39,6 +39,12 @@ pub struct LiveOptions {
     pub operator_version: Option<String>,
 }
 
+impl LiveOptions {
+    pub(super) fn reads_api_server(&self) -> bool {
+        self.files.is_empty() && !self.is_git_only
+    }
+}
+
 /// How much of each Secret a preview may read.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum SecretAccess {

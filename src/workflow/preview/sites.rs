@@ -1,9 +1,10 @@
 //! Compares each changed root (deployed folder) with its site, the API server that runs its
 //! database clusters.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::LiveOptions;
+use super::live_owners::LiveOwners;
 use super::live_reader::{LiveReader, Prefetch};
 use super::restores::RestoreReader;
 use super::source::LiveSource;
@@ -37,6 +38,7 @@ pub(super) struct SitePreviewer<'a> {
     fleet: &'a Fleet,
     clusters_by_root: BTreeMap<&'a RepoPath, Vec<&'a ClusterId>>,
     site_marks: &'a [SiteMarks],
+    live_owners: &'a LiveOwners,
     merge_target: MergeTarget,
     restore_reader: RestoreReader<'a>,
     previews: SitePreviews,
@@ -46,6 +48,7 @@ impl<'a> SitePreviewer<'a> {
     pub(super) fn new(
         fleet: &'a Fleet,
         site_marks: &'a [SiteMarks],
+        live_owners: &'a LiveOwners,
         merge_target: MergeTarget,
         restore_reader: RestoreReader<'a>,
     ) -> Self {
@@ -58,6 +61,7 @@ impl<'a> SitePreviewer<'a> {
             fleet,
             clusters_by_root,
             site_marks,
+            live_owners,
             merge_target,
             restore_reader,
             previews: SitePreviews::default(),
@@ -150,6 +154,7 @@ impl<'a> SitePreviewer<'a> {
     ) -> anyhow::Result<()> {
         reader.source.restart_timeout();
         let changed = self.keep_roots_of_site(&reader.source, changed)?;
+        let optional_roots = self.list_optional_roots(&changed);
         let (mut roots, findings) = reader.preview_roots(
             changed,
             self.site_marks,
@@ -158,6 +163,12 @@ impl<'a> SitePreviewer<'a> {
         )?;
         for root in &mut roots {
             match &reader.source {
+                LiveSource::Cluster(_)
+                    if optional_roots.contains(&root.path) && root.is_forbidden() =>
+                {
+                    root.keep_git_changes();
+                    root.findings.push(forbidden_root_note());
+                }
                 LiveSource::Cluster(client) => root.context = client.context().map(str::to_owned),
                 LiveSource::Nothing => root.keep_git_changes(),
                 LiveSource::Files(_) => {}
@@ -172,6 +183,15 @@ impl<'a> SitePreviewer<'a> {
             .request_count()
             .map(|count| count + self.previews.request_count.unwrap_or(0));
         Ok(())
+    }
+
+    /// Returns the roots that need not be readable: `leeward rbac` derives the rights from Git, which
+    /// does not show where they are deployed. A database cluster always has to be read.
+    fn list_optional_roots(&self, changed: &[ChangedRoot]) -> BTreeSet<RepoPath> {
+        (changed.iter())
+            .filter(|change| self.live_owners.owns(change) && !change.has_cluster())
+            .map(|change| change.built.path.clone())
+            .collect()
     }
 
     /// Removes the roots whose clusters certainly run on another site. In doubt, it keeps a root
@@ -249,6 +269,11 @@ impl<'a> SitePreviewer<'a> {
             .flatten()
             .copied()
     }
+}
+
+fn forbidden_root_note() -> Finding {
+    let message = "only the difference in Git is shown, because this account may not read all objects of the live Application";
+    Finding::note(ids::OWNER_GENERATED, message)
 }
 
 fn unknown_site_warning(roots: &[String]) -> Finding {

@@ -34,6 +34,15 @@ impl Unit {
         self.after.as_ref().or(self.before.as_ref())
     }
 
+    /// Returns whether Git does not show which object deploys the root, or where to.
+    pub(super) fn lacks_owner(&self) -> bool {
+        match self.certainty {
+            Certainty::Deployed => self.root().is_some_and(|root| root.owner.is_none()),
+            Certainty::Generated(_) => true,
+            Certainty::Unowned => false,
+        }
+    }
+
     /// Returns the files that the owner's settings add to the builds of both sides.
     pub(super) fn list_added_inputs(
         &self,

@@ -29,6 +29,8 @@ pub(super) struct UnownedChanges {
     /// The differences in files of Helm values.
     pub(super) values: Vec<ChangedRoot>,
     pub(super) findings: Vec<Finding>,
+    /// Whether an owner that could not be followed may deploy one of the files.
+    pub(super) has_unsure_file: bool,
     /// The files that the fields above account for.
     pub(super) explained: BTreeSet<RepoPath>,
 }
@@ -65,6 +67,7 @@ impl UnownedChanges {
                     let message = format!("{names} may be deployed: {reason}");
                     let warning = Finding::warn(ids::ROOT_UNSURE, message);
                     changes.findings.push(warning);
+                    changes.has_unsure_file = true;
                     sources.extend(source);
                 }
                 UnownedFile::Chart { owners } => {

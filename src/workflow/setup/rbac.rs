@@ -491,6 +491,9 @@ fn previewed_objects(
         for cluster in clusters {
             deployed.add_cluster(cluster);
         }
+        for set in &repository.base.deployers()?.unsettled_sets {
+            deployed.add_unsettled_set(set);
+        }
 
         for note in deployed.notes() {
             if !notes.contains(&note) {

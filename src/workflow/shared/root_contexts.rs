@@ -20,18 +20,26 @@ pub(crate) enum RootContext<'a> {
     Unknown,
 }
 
-/// Groups the roots by their context.
+/// Groups the roots by their context. `find_owner` returns the contexts in which a root's owner has
+/// been read. If there are any, the root goes to one of them.
 pub(crate) fn group_by_context<'a>(
     base: &Deployment,
     fleet: &'a Fleet,
     changed: Vec<ChangedRoot>,
+    find_owner: impl Fn(&ChangedRoot) -> Vec<&'a str>,
 ) -> anyhow::Result<BTreeMap<RootContext<'a>, Vec<ChangedRoot>>> {
     let roots = changed.iter().map(|change| &change.root);
     let contexts = find_contexts(base, fleet.config(), fleet.clusters(), roots)?;
 
     let mut groups: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for change in changed {
-        let context = contexts[&change.built.path];
+        let in_git = contexts[&change.built.path];
+        let found = find_owner(&change);
+        let context = match (in_git, found.first()) {
+            (RootContext::Named(name), _) if found.contains(&name) => in_git,
+            (_, Some(name)) => RootContext::Named(name),
+            (_, None) => in_git,
+        };
         groups.entry(context).or_default().push(change);
     }
     Ok(groups)

@@ -21,6 +21,7 @@ const ABOUT_READING: &[&str] = &[
     "workflow/plan/mod.rs",
     "workflow/preview/built.rs",
     "workflow/preview/changes.rs",
+    "workflow/preview/live_owners.rs",
     "workflow/preview/live_reader.rs",
     "workflow/preview/sites.rs",
     "workflow/preview/unowned.rs",

@@ -1,5 +1,6 @@
 //! Further tests of `leeward preview`.
 
+mod live_owners;
 mod owners;
 mod restore_controllers;
 mod restores;

@@ -80,5 +80,11 @@ fn verify_objects(home: &str, cluster_namespace: &str) -> Vec<Value> {
 
     let mut objects = parse_objects(&text);
     objects.retain(|object| object["metadata"]["namespace"] != "flux-system");
+    // Tests that run side by side share the namespace of Argo CD.
+    for object in &mut objects {
+        if object["kind"] == "RoleBinding" {
+            object["metadata"]["name"] = json!(format!("{home}-verify"));
+        }
+    }
     objects
 }

@@ -1,4 +1,4 @@
-//! Runs a whole incident of a cluster whose namespace is only in the template of an ApplicationSet.
+//! Runs incidents of clusters that an ApplicationSet deploys.
 //!
 //! The real ApplicationSet controller generates an `Application` for each folder in `apps`. leeward
 //! has only the rights that the manual gives.
@@ -18,6 +18,7 @@ use crate::testbed::wait::wait_until;
 /// The number of folders in `apps`.
 const APPLICATIONS: usize = 2;
 
+/// The namespace of the cluster is only in the template.
 pub(crate) fn a_generated_application_goes_from_failover_to_cleanup(testbed: &Testbed) {
     let storages = ["generated-a", "generated-b"];
     let mut env = IncidentEnv::prepare(testbed, storages, S3Options::default(), &DAILY, &json!({}));
@@ -45,6 +46,36 @@ pub(crate) fn a_generated_application_goes_from_failover_to_cleanup(testbed: &Te
     incident.resume();
     incident.fail_back();
     incident.clean_up(&test_backup);
+}
+
+/// leeward does not evaluate the template, so only the API server shows the owners.
+pub(crate) fn a_live_application_shows_what_a_template_function_yields(testbed: &Testbed) {
+    let storages = ["function-a", "function-b"];
+    let mut env = IncidentEnv::prepare(testbed, storages, S3Options::default(), &DAILY, &json!({}));
+    let kubernetes = &env.pxc.operator.kubernetes;
+    kubernetes.create_namespace(&web_namespace(&env)).unwrap();
+    let argo = testbed.operator_argo();
+    let _controller = argo.start_application_set_controller().unwrap();
+
+    let set = application_set(&env)
+        .to_string()
+        .replace("{{path}}", "{{.path.path | lower}}")
+        .replace("{{path.basename}}", "{{.path.basename | lower}}");
+    let mut set: Value = serde_json::from_str(&set).unwrap();
+    set["spec"]["goTemplate"] = json!(true);
+    let mut files = repository_files(&env);
+    files.insert("argocd/apps.yaml".to_owned(), set.to_string());
+    let cluster_file = format!("apps/{}/cluster.yaml", env.pxc.namespace);
+    files.insert(cluster_file, env.pxc.manifest.to_string());
+
+    let first_commit = env.push_first_commit(files);
+    argo.deploy(&[set]).unwrap();
+    sync(&env, &first_commit);
+    env.use_documented_rights();
+
+    let incident = StagedIncident::begin(env, preview_and_sync);
+    let revision = incident.merge_protect();
+    preview_and_sync(&incident.env, &revision);
 }
 
 /// Previews a merge commit before Argo CD has seen it, and asserts that the cluster then has the

@@ -13,7 +13,7 @@ use crate::support::json::merge_patch;
 use crate::support::repo::NOW;
 
 /// The API version, resource name and kind of each type that the store serves.
-const KINDS: [(&str, &str, &str); 16] = [
+const KINDS: [(&str, &str, &str); 17] = [
     ("v1", "configmaps", "ConfigMap"),
     ("storage.k8s.io/v1", "storageclasses", "StorageClass"),
     ("helm.toolkit.fluxcd.io/v2", "helmreleases", "HelmRelease"),
@@ -44,6 +44,7 @@ const KINDS: [(&str, &str, &str); 16] = [
         "GitRepository",
     ),
     ("argoproj.io/v1alpha1", "applications", "Application"),
+    ("argoproj.io/v1alpha1", "applicationsets", "ApplicationSet"),
     ("apps/v1", "deployments", "Deployment"),
     ("batch/v1", "jobs", "Job"),
     ("coordination.k8s.io/v1", "leases", "Lease"),

@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::chart_inputs::ChartInput;
 use super::folder_sync::FolderSync;
 use super::owners::mentions_owner_kind;
-use super::{IndexedTree, Owner, Root, Site};
+use super::{IndexedTree, Owner, Root, Site, UnsettledSet};
 use crate::model::path::RepoPath;
 
 /// An owner on one site. Owners with one name on two sites are two owners.
@@ -48,6 +48,8 @@ struct UnlocatedOwner {
 pub struct Deployers {
     /// Every root that a controller deploys or that contains a cluster, sorted by path.
     pub roots: Vec<Root>,
+    /// The `ApplicationSet` objects with Applications that only an API server can show.
+    pub unsettled_sets: Vec<UnsettledSet>,
     by_root: BTreeMap<RepoPath, Vec<SiteOwner>>,
     unlocated: Vec<UnlocatedOwner>,
     /// The folders in the artifact of each root that an `ArtifactGenerator` copies.
@@ -161,6 +163,7 @@ impl IndexedTree<'_> {
         let paths: BTreeSet<RepoPath> = roots.iter().map(|root| root.path.clone()).collect();
         let mut deployers = Deployers {
             roots,
+            unsettled_sets: self.owners.unsettled_sets.clone(),
             entry_points: self.owners.entry_points.clone(),
             chart_inputs: self.owners.chart_inputs.clone(),
             unfollowed: self.owners.unfollowed.clone(),

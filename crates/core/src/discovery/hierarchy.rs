@@ -7,7 +7,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::application_set::{self, GeneratedApplication};
+use super::application_set::{self, GeneratedApplication, LiveApplications, UnsettledSet};
 use super::chart_inputs::{ChartInput, read_chart_inputs};
 use super::config_objects::{ConfigObjects, common_depth};
 use super::deploy_source::{DeploySource, ThisRepository};
@@ -41,6 +41,7 @@ pub(super) struct WrittenOwners<'a> {
     pub(super) sources_and_projects: &'a [FileObject],
     pub(super) owners: &'a Owners,
     pub(super) repository: &'a ThisRepository,
+    pub(super) live_applications: &'a LiveApplications,
 }
 
 type ConfigMapsBySite = BTreeMap<Site, Vec<FileObject>>;
@@ -56,6 +57,8 @@ pub(super) struct Traversal {
     pub(super) chart_inputs: Vec<ChartInput>,
     /// The `ApplicationSet` files whose Applications may deploy any folder, each with the reason.
     pub(super) unfollowed: Vec<(RepoPath, String)>,
+    /// The sets that may deploy from this repository, and that Git does not settle.
+    pub(super) unsettled_sets: Vec<UnsettledSet>,
     /// The `ConfigMap` objects with variables that each site applies.
     config_maps: ConfigMapsBySite,
     /// The `config_maps` of the previous round, from which variables are read.
@@ -385,25 +388,26 @@ impl Walker<'_, '_, '_> {
         traversal: &mut Traversal,
     ) -> anyhow::Result<Vec<SyncSpec>> {
         let is_this_repository = |url: &str| self.written.repository.may_have_url(url);
+        let mut applications = application_set::expand(set, self.scan, &is_this_repository)?;
         let has_patch = set.value["spec"].get("templatePatch").is_some();
+        if has_patch {
+            // The patch can replace any path.
+            let doubts = applications.iter().filter_map(|entry| entry.doubt.clone());
+            (traversal.unfollowed).extend(doubts.map(|reason| (file.clone(), reason)));
+        } else {
+            (applications.iter_mut()).for_each(GeneratedApplication::ignore_unknown_metadata);
+        }
+        let unsettled = UnsettledSet::new(set, &applications);
+        (self.written.live_applications).settle(set, &mut applications);
 
         let mut sync_specs = Vec::new();
-        for generated in application_set::expand(set, self.scan, &is_this_repository)? {
+        for generated in applications {
             let GeneratedApplication {
                 mut object,
                 doubt,
                 is_open_ended,
+                ..
             } = generated;
-            // An unknown label or annotation does not change what the Application deploys.
-            let is_unsettled = is_open_ended
-                || has_patch
-                || object.id.name.contains("{{")
-                || object.value["spec"].to_string().contains("{{");
-            let doubt = doubt.filter(|_| is_unsettled);
-            if has_patch && let Some(reason) = &doubt {
-                traversal.unfollowed.push((file.clone(), reason.clone()));
-            }
-
             if doubt.is_some() && !is_open_ended {
                 application_set::number_destination(&mut object.value, sync_specs.len() + 1);
             }
@@ -416,6 +420,13 @@ impl Walker<'_, '_, '_> {
                 }
                 sync_specs.push(sync_spec);
             }
+        }
+
+        let repository = self.written.repository;
+        let may_be_here =
+            |spec: &SyncSpec| repository.source_match(&spec.source, &spec.path).is_some();
+        if has_patch || sync_specs.iter().any(may_be_here) {
+            traversal.unsettled_sets.extend(unsettled);
         }
         Ok(sync_specs)
     }

@@ -74,6 +74,8 @@ mod variables;
 mod tests;
 
 pub use crate::model::argo::argo_sources;
+#[doc(hidden)]
+pub use application_set::{LiveApplications, UnsettledSet};
 pub use build_inputs::list_build_inputs;
 pub use build_inputs::{FOLDER_FIELDS, list_local_inputs};
 #[doc(hidden)]

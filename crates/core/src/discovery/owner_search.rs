@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::application_set::LiveApplications;
 use super::deploy_source::ThisRepository;
 use super::graph::IncludeGraph;
 use super::hierarchy::{SharedState, Traversal, WrittenOwners, walk_entry_points};
@@ -15,6 +16,7 @@ pub(super) fn find_owners(
     scan: &TreeScan<'_>,
     remotes: &[String],
     graph: &IncludeGraph,
+    live_applications: &LiveApplications,
 ) -> anyhow::Result<Owners> {
     let mut owners = Owners::default();
     let ControllerObjects {
@@ -43,6 +45,7 @@ pub(super) fn find_owners(
         sources_and_projects: &sources_and_projects,
         owners: &as_written,
         repository: &repository,
+        live_applications,
     };
     let mut shared = SharedState::new(scan);
     let mut traversals = walk_entry_points(scan, graph, &written, &mut shared)?;
@@ -72,6 +75,7 @@ pub(super) fn find_owners(
         }
         owners.chart_inputs.extend(traversal.chart_inputs);
         owners.unfollowed.extend(traversal.unfollowed);
+        owners.unsettled_sets.extend(traversal.unsettled_sets);
         sync_specs.extend(traversal.sync_specs);
     }
     sync_specs.sort_by(|left, right| {

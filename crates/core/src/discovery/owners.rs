@@ -11,6 +11,7 @@ use std::sync::LazyLock;
 
 use regex::Regex;
 
+use super::application_set::UnsettledSet;
 use super::chart_inputs::ChartInput;
 use super::deploy_source::{DeploySource, SourceMatch, ThisRepository};
 use super::documents::FileObject;
@@ -41,6 +42,7 @@ pub(super) struct Owners {
     pub(super) chart_inputs: Vec<ChartInput>,
     /// The files with an owner whose folder is not known, each with the reason.
     pub(super) unfollowed: BTreeMap<RepoPath, String>,
+    pub(super) unsettled_sets: Vec<UnsettledSet>,
     /// The owners of this repository whose path leads to no folder.
     pub(super) unlocated: Vec<SyncSpec>,
     /// Files that may contain an owner but cannot be parsed.

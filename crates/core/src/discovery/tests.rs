@@ -4,6 +4,7 @@
 
 mod build_inputs;
 mod deployers;
+mod live_applications;
 mod owners;
 mod plain_folders;
 mod roots;

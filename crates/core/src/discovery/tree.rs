@@ -17,7 +17,9 @@ use super::resolve::{PathKind, ResolvedPath, resolve};
 use super::scan::{ClusterFile, TreeScan};
 use super::source_ignore::SourceIgnore;
 use super::usage::Usage;
-use super::{Controller, IncidentFile, Root, find_incident_files, kustomization, plain};
+use super::{
+    Controller, IncidentFile, LiveApplications, Root, find_incident_files, kustomization, plain,
+};
 use crate::failure::{Failure, refused};
 use crate::kustomize::encoding;
 use crate::kustomize::files::{Entry, Files};
@@ -68,23 +70,25 @@ impl<'a> IndexedTree<'a> {
         remotes: &[String],
     ) -> anyhow::Result<Self> {
         let config = read_config(files)?.unwrap_or_default();
-        Self::read_with_config(files, paths, remotes, &config)
+        Self::read_with(files, paths, remotes, &config, &LiveApplications::default())
     }
 
-    /// Like [`Self::read`], but uses `config` instead of the tree's own `leeward.yaml`.
+    /// Like [`Self::read`], but uses `config` instead of the tree's own `leeward.yaml`, and takes
+    /// the owners that Git does not settle from `live_applications`.
     ///
     /// # Errors
     /// Fails when a file cannot be read.
     #[doc(hidden)]
-    pub fn read_with_config(
+    pub fn read_with(
         files: &'a dyn Files,
         paths: &'a [(String, Entry)],
         remotes: &[String],
         config: &Config,
+        live_applications: &LiveApplications,
     ) -> anyhow::Result<Self> {
         let scan = TreeScan::read(files, paths)?;
         let graph = IncludeGraph::build(&scan)?;
-        let owners = find_owners(&scan, remotes, &graph)?;
+        let owners = find_owners(&scan, remotes, &graph, live_applications)?;
         let ignore = SourceIgnore::read(&scan)?;
         let incidents = find_incident_files(files, paths)?;
 

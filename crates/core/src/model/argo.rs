@@ -7,6 +7,8 @@ use super::path::RepoPath;
 use super::revision::{FollowedSource, Revision};
 
 pub(crate) const ARGO_GROUP: &str = "argoproj.io";
+/// The namespace of an Application or an `ApplicationSet` that names none.
+pub(crate) const DEFAULT_NAMESPACE: &str = "argocd";
 /// The annotation that makes Argo CD ignore an Application.
 pub(crate) const SKIP_RECONCILE: &str = "argocd.argoproj.io/skip-reconcile";
 /// The two ways in which `spec.destination` can refer to the cluster that Argo CD runs in.

@@ -414,6 +414,14 @@ impl Config {
         self.context.is_some() || self.has_own_contexts()
     }
 
+    /// Returns every context that the file names.
+    #[doc(hidden)]
+    pub fn list_contexts(&self) -> BTreeSet<&str> {
+        let own = self.clusters.values().map(|entry| &entry.context);
+        let all = own.chain([&self.context]);
+        all.filter_map(Option::as_deref).collect()
+    }
+
     /// Returns whether any cluster has a context of its own.
     pub fn has_own_contexts(&self) -> bool {
         self.clusters.values().any(|entry| entry.context.is_some())

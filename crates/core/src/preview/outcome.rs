@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::input::ApplyMethod;
 use crate::model::finding::Finding;
-use crate::model::live::RequestError;
+use crate::model::live::{ErrorReason, RequestError};
 use crate::model::object::ObjectId;
 use crate::model::path::RepoPath;
 
@@ -167,12 +167,18 @@ pub struct RootPreview {
 impl RootPreview {
     /// Returns whether a required read failed.
     pub fn has_failure(&self) -> bool {
-        let errors = self
-            .objects
-            .iter()
-            .filter_map(|object| object.error.as_ref());
-        errors
-            .chain(&self.read_error)
-            .any(|error| error.reason.is_failure())
+        self.errors().any(|error| error.reason.is_failure())
+    }
+
+    /// Returns whether the API server refused a read for lack of rights.
+    #[doc(hidden)]
+    pub fn is_forbidden(&self) -> bool {
+        (self.errors()).any(|error| error.reason == ErrorReason::Forbidden)
+    }
+
+    fn errors(&self) -> impl Iterator<Item = &RequestError> {
+        let objects = self.objects.iter();
+        let errors = objects.filter_map(|object| object.error.as_ref());
+        errors.chain(&self.read_error)
     }
 }

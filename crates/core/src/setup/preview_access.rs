@@ -8,7 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::Serialize;
 
 use super::ResourceCatalog;
-use crate::discovery::{Owner, Root};
+use crate::discovery::{Owner, Root, UnsettledSet};
+use crate::model::argo::ARGO_GROUP;
 use crate::model::cluster::Cluster;
 use crate::model::helm::Installer;
 use crate::model::live::{LiveData, ResourceScope};
@@ -54,6 +55,9 @@ pub struct DeployedKinds {
     controller_namespaces: BTreeSet<String>,
     /// The roots whose controller only the live objects can name.
     unowned_roots: BTreeSet<String>,
+    /// The `ApplicationSet` objects whose Applications only the API server can name.
+    #[serde(skip)]
+    unsettled_sets: BTreeSet<String>,
     assumed_kinds: BTreeSet<String>,
 }
 
@@ -78,8 +82,15 @@ impl DeployedKinds {
     pub fn add_root(&mut self, root: &Root, objects: &[Object], catalog: &ResourceCatalog) {
         if root.owner.is_none() && !objects.is_empty() {
             self.add_unknown_controller(root);
+            // An unknown controller probably puts the other objects beside the database.
+            let cluster = objects.iter().find(|object| object.is_cluster());
+            let default_namespace = cluster.and_then(|cluster| cluster.id.namespace.clone());
             for object in objects {
-                self.add_object(&object.id, catalog);
+                let mut id = object.id.clone();
+                if id.namespace.is_none() && !catalog.is_assumed(&id) {
+                    id.namespace.clone_from(&default_namespace);
+                }
+                self.add_object(&id, catalog);
             }
         }
 
@@ -108,6 +119,18 @@ impl DeployedKinds {
         }
     }
 
+    /// Adds a set whose Applications a preview reads from the API server.
+    #[doc(hidden)]
+    pub fn add_unsettled_set(&mut self, set: &UnsettledSet) {
+        let ObjectId { group, name, .. } = set.id();
+        if parse_object_name("name", &name).is_ok() {
+            // A Role would need the namespace of Argo CD, which not every site has.
+            insert(&mut self.cluster_wide, &group, "applicationsets", &name);
+            insert(&mut self.cluster_wide, "", "configmaps", "argocd-cm");
+            self.unsettled_sets.insert(name);
+        }
+    }
+
     /// Describes where the rights are wider than the repository, or may not suffice.
     #[doc(hidden)]
     pub fn notes(&self) -> Vec<String> {
@@ -122,6 +145,11 @@ impl DeployedKinds {
                 "Git does not name the controller of {}, so the preview account may read every Kustomization, GitRepository, Application and AppProject on that site",
                 list(&self.unowned_roots)
             ));
+        } else if !self.unsettled_sets.is_empty() {
+            notes.push(format!(
+                "Git does not name the Applications of {}, so the preview account may read every Application and AppProject",
+                list(&self.unsettled_sets)
+            ));
         }
         if !self.assumed_kinds.is_empty() {
             notes.push(format!(
@@ -134,13 +162,16 @@ impl DeployedKinds {
 
     pub(crate) fn cluster_rules(&self) -> Vec<ReadRule<'_>> {
         let mut rules = to_rules(&self.cluster_wide);
-        if !self.unowned_roots.is_empty() {
-            rules.extend(CONTROLLER_RESOURCES.map(|(group, resource)| ReadRule {
-                group,
-                resource,
-                names: None,
-                may_list: false,
-            }));
+        for (group, resource) in CONTROLLER_RESOURCES {
+            let is_generated = group == ARGO_GROUP && !self.unsettled_sets.is_empty();
+            if is_generated || !self.unowned_roots.is_empty() {
+                rules.push(ReadRule {
+                    group,
+                    resource,
+                    names: None,
+                    may_list: false,
+                });
+            }
         }
         rules
     }

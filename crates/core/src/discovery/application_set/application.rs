@@ -5,14 +5,14 @@ use std::collections::BTreeMap;
 use serde_json::{Map, Value, json};
 
 use super::output::{Output, describe_rejection};
-use super::parameters::{Syntax, has_expression};
+use super::parameters::{Parameters, Syntax, has_expression};
 use super::template::Renderer;
 use crate::discovery::documents::is_non_empty;
 use crate::model::argo::argo_sources;
 use crate::model::object::Object;
 
 /// The fields of the template's `metadata` that reach an Application.
-const METADATA_FIELDS: [&str; 4] = ["name", "labels", "annotations", "finalizers"];
+pub(super) const METADATA_FIELDS: [&str; 4] = ["name", "labels", "annotations", "finalizers"];
 
 /// Makes Argo CD delete the objects of an Application together with it.
 const RESOURCES_FINALIZER: &str = "resources-finalizer.argocd.argoproj.io";
@@ -25,6 +25,19 @@ pub(in crate::discovery) struct GeneratedApplication {
     pub(in crate::discovery) doubt: Option<String>,
     /// Whether it stands for any number of Applications.
     pub(in crate::discovery) is_open_ended: bool,
+    /// The known parameters of the output from which it was made.
+    pub(super) parameters: Parameters,
+}
+
+impl GeneratedApplication {
+    /// Removes the doubt if it is only about labels or annotations, which do not change what the
+    /// Application deploys.
+    pub(in crate::discovery) fn ignore_unknown_metadata(&mut self) {
+        let is_unsettled = self.is_open_ended
+            || self.object.id.name.contains("{{")
+            || has_expression(&self.object.value["spec"]);
+        self.doubt.take_if(|_| !is_unsettled);
+    }
 }
 
 /// Returns the template for the outputs of a top-level generator, which can override the set's.
@@ -98,6 +111,7 @@ pub(super) fn generate(
         object: Object::new(application),
         doubt: (!doubts.is_empty()).then(|| doubts.join(", and ")),
         is_open_ended: output.is_open_ended,
+        parameters: output.parameters.clone(),
     }
 }
 

@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 use super::*;
 use crate::preview::changed_roots::pair_owners;
 
-const WEB: &str = "apiVersion: v1\nkind: Service\nmetadata: {name: web}\n";
+pub(super) const WEB: &str = "apiVersion: v1\nkind: Service\nmetadata: {name: web}\n";
 const READS_SETTINGS: &str = "  postBuild: {substituteFrom: [{kind: ConfigMap, name: settings}]}\n";
 
 impl TestRepo {
-    fn deployers(&self) -> Deployers {
+    pub(super) fn deployers(&self) -> Deployers {
         let paths = self.paths();
         let tree = IndexedTree::read(self, &paths, &self.remotes).unwrap();
         tree.deployers().unwrap()
@@ -25,7 +25,7 @@ impl TestRepo {
     }
 }
 
-fn application_set(generator: &str, folder: &str) -> String {
+pub(super) fn application_set(generator: &str, folder: &str) -> String {
     format!(
         "apiVersion: argoproj.io/v1alpha1\nkind: ApplicationSet\nmetadata: {{name: apps, namespace: argocd}}\n\
          spec:\n  generators: [{generator}]\n  template:\n    metadata: {{name: '{{{{name}}}}'}}\n    spec:\n      \

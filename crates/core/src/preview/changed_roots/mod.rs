@@ -28,6 +28,7 @@ pub use select::select_clusters;
 use serde_json::Value;
 
 use crate::discovery::{Owner, Root};
+use crate::model::object::Object;
 use crate::preview::{ReleaseChange, RootChange};
 
 /// A root that differs between the base revision (before the change) and the head revision (after
@@ -48,6 +49,13 @@ pub struct ChangedRoot {
 }
 
 impl ChangedRoot {
+    /// Returns whether the root has a database cluster in either revision.
+    #[doc(hidden)]
+    pub fn has_cluster(&self) -> bool {
+        let mut objects = self.built.before.iter().chain(&self.built.after);
+        objects.any(Object::is_cluster) || !self.releases.is_empty()
+    }
+
     /// Describes a root that has at most one owner in each revision. Returns `None` if it is in
     /// neither.
     ///

@@ -1,0 +1,133 @@
+//! Reads the Applications of the `ApplicationSet` objects that Git does not settle, from the API
+//! servers of a preview.
+//!
+//! The status of a set names its Applications, so no right to list them is needed.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::LiveOptions;
+use super::source::LiveSource;
+use crate::discovery::{LiveApplications, UnsettledSet};
+use crate::kubernetes::ReadDetail;
+use crate::model::config::Config;
+use crate::model::finding::{Finding, ids};
+use crate::model::live::ReadResult;
+use crate::model::object::ObjectId;
+use crate::parallel;
+use crate::preview::changed_roots::ChangedRoot;
+
+/// The generated Applications of all sites.
+#[derive(Default)]
+pub(super) struct LiveOwners {
+    sites: Vec<SiteApplications>,
+}
+
+#[derive(Default)]
+struct SiteApplications {
+    /// `None` is the current context.
+    context: Option<String>,
+    applications: LiveApplications,
+    /// Why a set or one of its Applications could not be read.
+    notes: Vec<Finding>,
+    request_count: usize,
+}
+
+impl LiveOwners {
+    /// Reads the Applications of `sets` in the context of `options`, or else in those of `config`.
+    pub(super) fn read(sets: &[UnsettledSet], options: &LiveOptions, config: &Config) -> Self {
+        if sets.is_empty() || !options.reads_api_server() {
+            return Self::default();
+        }
+
+        let mut contexts = vec![options.access.context.as_deref()];
+        if options.access.context.is_none() && config.has_contexts() {
+            contexts = config.list_contexts().into_iter().map(Some).collect();
+        }
+        Self {
+            sites: parallel::map(&contexts, |context| read_site(sets, options, *context)),
+        }
+    }
+
+    pub(super) fn applications(&self) -> LiveApplications {
+        let mut all = LiveApplications::default();
+        for site in &self.sites {
+            all.extend(&site.applications);
+        }
+        all
+    }
+
+    pub(super) fn notes(&self) -> impl Iterator<Item = Finding> {
+        self.sites.iter().flat_map(|site| site.notes.clone())
+    }
+
+    pub(super) fn request_count(&self) -> usize {
+        self.sites.iter().map(|site| site.request_count).sum()
+    }
+
+    /// Returns whether only a live Application shows the owner of `change`.
+    pub(super) fn owns(&self, change: &ChangedRoot) -> bool {
+        self.sites_of(change).next().is_some()
+    }
+
+    /// Returns the named contexts that have the live owner of `change`.
+    pub(super) fn contexts_of(&self, change: &ChangedRoot) -> Vec<&str> {
+        let sites = self.sites_of(change);
+        sites.filter_map(|site| site.context.as_deref()).collect()
+    }
+
+    fn sites_of<'a>(&'a self, change: &ChangedRoot) -> impl Iterator<Item = &'a SiteApplications> {
+        let owner = change.root.owner.as_ref();
+        (self.sites.iter()).filter(move |site| {
+            owner.is_some_and(|owner| site.applications.contains(&owner.manifest))
+        })
+    }
+}
+
+fn read_site(
+    sets: &[UnsettledSet],
+    options: &LiveOptions,
+    context: Option<&str>,
+) -> SiteApplications {
+    let mut site = SiteApplications {
+        context: context.map(str::to_owned),
+        ..SiteApplications::default()
+    };
+    let mut options = options.clone();
+    options.access.context.clone_from(&site.context);
+    // If a changed root belongs to this site, its preview reports the error.
+    let Ok(source) = LiveSource::open(&options) else {
+        return site;
+    };
+
+    let read = |ids: BTreeSet<ObjectId>| -> BTreeMap<ObjectId, ReadResult> {
+        source.read(&ids, |_| ReadDetail::Whole, &[]).0
+    };
+    let live_sets = read(sets.iter().map(UnsettledSet::id).collect());
+    let list_applications = |set: &UnsettledSet| {
+        let live_set = live_sets.get(&set.id()).and_then(ReadResult::found);
+        live_set.map_or_else(Vec::new, |live_set| set.list_applications(live_set))
+    };
+    let applications = read(sets.iter().flat_map(list_applications).collect());
+
+    for set in sets {
+        let ids = list_applications(set);
+        let results = ids.iter().filter_map(|id| applications.get(id));
+        (site.applications).add(set, results.clone().filter_map(ReadResult::found));
+
+        let mut all_results = live_sets.get(&set.id()).into_iter().chain(results);
+        if let Some(ReadResult::Unread(error)) =
+            all_results.find(|result| matches!(result, ReadResult::Unread(_)))
+        {
+            let message = format!(
+                "the Applications of `{}` were not read from {}: {}",
+                set.id(),
+                source.describe(),
+                error.message
+            );
+            let note = Finding::note(ids::OWNER_GENERATED, message);
+            site.notes.push(note.optional_hint(error.hint.clone()));
+        }
+    }
+    site.request_count = source.request_count().unwrap_or(0);
+    site
+}
