@@ -17,7 +17,7 @@ use super::unowned::{UnownedChanges, warn_about_secret_variables};
 use crate::builder::Builder;
 use crate::discovery::{LiveApplications, Root, Stranding, UnsettledSet};
 use crate::errors::{error_messages, to_failure};
-use crate::failure::{Failure, FailureKind, kind_of, refused};
+use crate::failure::{Failure, refused};
 use crate::git::{Base, Repository, Tree};
 use crate::kustomize::restrict::Restrictor;
 use crate::model::config::LoadRestrictor;
@@ -37,9 +37,7 @@ use crate::state::config::read_committed_config;
 use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand};
 
 /// The roots that change, before they are built.
-pub(super) struct DiscoveredChanges<'a> {
-    repository: &'a Repository,
-    revisions: &'a Revisions,
+pub(super) struct DiscoveredChanges {
     base: Side,
     head: Side,
     units: Vec<Unit>,
@@ -52,11 +50,11 @@ pub(super) struct DiscoveredChanges<'a> {
     findings: Vec<Finding>,
 }
 
-impl<'a> DiscoveredChanges<'a> {
+impl DiscoveredChanges {
     /// `live_applications` are owners in both revisions, besides those that Git shows.
     pub(super) fn discover(
-        workspace: &'a Workspace,
-        revisions: &'a Revisions,
+        workspace: &Workspace,
+        revisions: &Revisions,
         restrictor: Option<Restrictor>,
         live_applications: &LiveApplications,
     ) -> anyhow::Result<Self> {
@@ -90,8 +88,6 @@ impl<'a> DiscoveredChanges<'a> {
         let (changed_files, path_warning) = parse_paths(&changed_files);
 
         let mut changes = Self {
-            repository,
-            revisions,
             base,
             head,
             units: Vec::new(),
@@ -101,9 +97,10 @@ impl<'a> DiscoveredChanges<'a> {
             findings: config_warning.into_iter().chain(path_warning).collect(),
         };
         let roots = changes.base.roots.keys().chain(changes.head.roots.keys());
+        let builder = workspace.builder();
         let mut all_inputs = BTreeSet::new();
         for path in roots.cloned().collect::<BTreeSet<RepoPath>>() {
-            all_inputs.extend(changes.add_root(&path, &changed_files)?);
+            all_inputs.extend(changes.add_root(&path, &changed_files, &builder)?);
         }
 
         let Self {
@@ -151,6 +148,7 @@ impl<'a> DiscoveredChanges<'a> {
         &mut self,
         path: &RepoPath,
         changed_files: &BTreeSet<RepoPath>,
+        builder: &Builder,
     ) -> anyhow::Result<BTreeSet<RepoPath>> {
         let Self { base, head, .. } = &*self;
         // If the files that a root reads are unknown, assume that it reads only its own folder.
@@ -159,7 +157,7 @@ impl<'a> DiscoveredChanges<'a> {
             (Err(error), _) | (_, Err(error)) => (BTreeSet::from([path.clone()]), Some(error)),
         };
         let is_root_touched = is_touched(&inputs, changed_files);
-        let RootOwners { pairs, stranded } = RootOwners::pair(path, base, head);
+        let RootOwners { pairs, stranded } = RootOwners::pair(path, base, head, builder);
 
         let mut units = Vec::new();
         for unit in list_units(path, &pairs, base, head) {
@@ -246,12 +244,7 @@ impl<'a> DiscoveredChanges<'a> {
     /// Builds the changed roots of both revisions in parallel.
     pub(super) fn build(self, builder: &Builder) -> anyhow::Result<BuiltChanges> {
         let Self {
-            repository,
-            revisions,
-            base,
-            head,
-            units,
-            ..
+            base, head, units, ..
         } = &self;
 
         // The revisions may have different versions of kustomize. The notes name that of the head.
@@ -288,11 +281,7 @@ impl<'a> DiscoveredChanges<'a> {
                     changes.add_unknown_effect(path, &error);
                 }
                 (_, Err(error)) => {
-                    // An external failure, such as a timeout, says nothing about the files.
-                    let tree = repository.tree(&revisions.head.commit)?;
-                    let is_unsupported = (unit.after.as_ref())
-                        .is_some_and(|root| builder.lacks_feature(&tree, path, root.restrictor));
-                    if kind_of(&error) != FailureKind::External && !is_unsupported {
+                    if head.is_mistake(path, &error, builder) {
                         broken_roots.insert(path);
                     }
                     changes.add_build_error(path, &error);

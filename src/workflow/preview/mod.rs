@@ -187,12 +187,12 @@ pub(crate) fn execute(
 }
 
 /// Finds the changed roots. If Git does not show all of their owners, live Applications fill in.
-fn discover<'a>(
-    workspace: &'a Workspace,
-    revisions: &'a Revisions,
+fn discover(
+    workspace: &Workspace,
+    revisions: &Revisions,
     request: &PreviewRequest,
     config: &Config,
-) -> anyhow::Result<(DiscoveredChanges<'a>, LiveOwners)> {
+) -> anyhow::Result<(DiscoveredChanges, LiveOwners)> {
     let discover_with = |applications: &LiveApplications| {
         DiscoveredChanges::discover(workspace, revisions, request.restrictor, applications)
     };

@@ -12,6 +12,7 @@ use memchr::memmem;
 use crate::builder::{BuildOutput, Builder};
 use crate::discovery::kustomization::find_in_folder;
 use crate::discovery::{self, BuildSettings, Deployers, Root, SiteOwner, UnownedFile};
+use crate::failure::{FailureKind, kind_of};
 use crate::git::Tree;
 use crate::kustomize::files::{Entry, Files as _};
 use crate::kustomize::restrict::Restrictor;
@@ -302,6 +303,28 @@ impl Side {
             .filter_map(|path| self.inputs(path).ok())
             .flatten()
             .any(mentions_kind)
+    }
+
+    /// Returns whether `error`, from the build of the root at `path`, shows a mistake in its files. A
+    /// timeout or a feature that the builder lacks does not.
+    pub(super) fn is_mistake(
+        &self,
+        path: &RepoPath,
+        error: &anyhow::Error,
+        builder: &Builder,
+    ) -> bool {
+        let is_unsupported = match (self.roots.get(path), self.deployment.tree()) {
+            (Some(root), Ok(tree)) => builder.lacks_feature(&tree, path, root.restrictor),
+            _ => false,
+        };
+        kind_of(error) != FailureKind::External && !is_unsupported
+    }
+
+    /// Returns whether `path` is a root that its controller cannot build either.
+    pub(super) fn is_broken(&self, path: &RepoPath, builder: &Builder) -> bool {
+        let build = |root| self.deployment.build_all_objects(root, builder);
+        let error = self.roots.get(path).and_then(|root| build(root).err());
+        error.is_some_and(|error| self.is_mistake(path, &error, builder))
     }
 
     /// Returns one build result for each root. One that is missing from this revision has no objects.

@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 
 use super::side::Side;
+use crate::builder::Builder;
 use crate::discovery::{Owner, Root, SiteOwner, Stranding};
 use crate::model::path::RepoPath;
 use crate::preview::changed_roots::{OwnerPair, pair_owners};
@@ -68,21 +69,41 @@ pub(super) struct RootOwners<'a> {
 }
 
 impl<'a> RootOwners<'a> {
-    pub(super) fn pair(path: &RepoPath, base: &'a Side, head: &'a Side) -> Self {
-        let mut pairs = pair_owners(&base.owners(path), &head.owners(path));
+    pub(super) fn pair(path: &RepoPath, base: &'a Side, head: &'a Side, builder: &Builder) -> Self {
+        let list_applied = |side: &'a Side, other: &Side| {
+            let mut owners = side.owners(path);
+            owners.retain(|entry| !side.deployers.is_detached(entry, &other.deployers));
+            owners
+        };
+        let mut pairs = pair_owners(&list_applied(base, head), &list_applied(head, base));
         let mut stranded = Vec::new();
         pairs.retain(|pair| {
             let leaving = pair.before.filter(|_| pair.after.is_none());
-            let found = leaving.and_then(|old| {
-                let cause = head.deployers.find_stranding(old, &base.deployers)?;
-                Some((&old.owner, cause))
-            });
+            let found = leaving
+                .and_then(|old| Some((&old.owner, find_stranding(old, base, head, builder)?)));
             let is_kept = found.is_none();
             stranded.extend(found);
             is_kept
         });
         Self { pairs, stranded }
     }
+}
+
+/// Returns why `old`, an owner of the base that the head lacks, may not be deleted after all.
+fn find_stranding(
+    old: &SiteOwner,
+    base: &Side,
+    head: &Side,
+    builder: &Builder,
+) -> Option<Stranding> {
+    head.deployers
+        .find_stranding(old, &base.deployers)
+        .or_else(|| {
+            let mut parents = base.deployers.list_parent_roots(old).into_iter();
+            let broken = parents.find(|parent| head.is_broken(parent, builder))?;
+            let reason = format!("`{broken}`, which included it, cannot be built");
+            Some(Stranding::Unknown { reason })
+        })
 }
 
 /// Returns one unit for each owner of the root at `path`. Owners that differ only in their site have

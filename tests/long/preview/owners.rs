@@ -231,6 +231,14 @@ fn a_cluster_is_deleted_if_its_site_leaves_its_owner_out() {
         "{run:?}"
     );
     assert!(run.stdout.contains("deletes-data"), "{run:?}");
+
+    // Flux deletes nothing while it cannot build the parent.
+    repo.write("flux/kustomization.yaml", "resources: [bd.yaml]\n");
+    repo.commit("Misspell the file");
+    let run = preview(&repo, &["--git-only"]);
+    assert_eq!(run.code, REFUSED, "{run:?}");
+    assert_eq!(objects_with(&run.json(), "intended"), [""; 0]);
+    assert!(!run.stdout.contains("owner-leaves"), "{run:?}");
 }
 
 #[test_with::path(../shared/data/everyday)]

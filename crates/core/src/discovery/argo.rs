@@ -58,6 +58,7 @@ pub(super) fn read_sync_specs(value: &Value, file: &RepoPath) -> Vec<SyncSpec> {
             doubt: None,
             obstacle: None,
             copied_folders: Vec::new(),
+            parent_folders: Vec::new(),
             is_dormant: false,
             secret_files: Vec::new(),
             owner: Owner {

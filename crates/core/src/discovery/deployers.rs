@@ -8,6 +8,7 @@ use serde_json::Value;
 use super::chart_inputs::ChartInput;
 use super::folder_sync::FolderSync;
 use super::owners::mentions_owner_kind;
+use super::parents::Parents;
 use super::{IndexedTree, Owner, Root, Site, UnsettledSet};
 use crate::model::path::RepoPath;
 
@@ -19,9 +20,6 @@ pub struct SiteOwner {
     pub owner: Owner,
     /// Why Git does not settle the name, the source or the destination of a generated owner.
     pub doubt: Option<String>,
-    /// Whether the kustomizations of the site around it leave it out. Such an owner is listed only
-    /// for a root with a cluster.
-    pub is_dormant: bool,
 }
 
 /// Why an owner that is still in the tree has no root.
@@ -51,6 +49,7 @@ pub struct Deployers {
     /// The `ApplicationSet` objects with Applications that only an API server can show.
     pub unsettled_sets: Vec<UnsettledSet>,
     by_root: BTreeMap<RepoPath, Vec<SiteOwner>>,
+    parents: Parents,
     unlocated: Vec<UnlocatedOwner>,
     /// The folders in the artifact of each root that an `ArtifactGenerator` copies.
     copied_folders: BTreeMap<RepoPath, Vec<Vec<RepoPath>>>,
@@ -85,6 +84,22 @@ impl Deployers {
         let mut owners = self.owners(root).iter();
         (other.dormant_roots.get(root))
             .is_some_and(|sites| owners.len() > 0 && owners.all(|own| sites.contains(&own.site)))
+    }
+
+    /// Returns whether `entry` is only declared here, while a site applies it in the revision `other`.
+    /// The change between the two then deletes or creates it.
+    pub fn is_detached(&self, entry: &SiteOwner, other: &Self) -> bool {
+        (self.parents).is_detached(&entry.site, &self.entry_points, &other.parents)
+    }
+
+    /// Returns the roots whose builds have to succeed before `entry` is applied or deleted.
+    pub fn list_parent_roots(&self, entry: &SiteOwner) -> BTreeSet<RepoPath> {
+        let file = &entry.owner.file;
+        let folders = self.parents.folders(file);
+        // In a folder without a kustomization, Flux has a root in each subfolder that has one.
+        let is_part = |root: &RepoPath| folders.iter().any(|folder| root.is_in(folder));
+        let parts = file.ancestors().filter(is_part);
+        folders.iter().copied().cloned().chain(parts).collect()
     }
 
     /// Returns why `entry`, an owner in the revision `base`, has no root here although it was not
@@ -130,7 +145,6 @@ impl Deployers {
             site: spec.site.clone(),
             owner: spec.owner.clone(),
             doubt: spec.doubt.clone(),
-            is_dormant: spec.is_dormant,
         };
         if !spec.copied_folders.is_empty() {
             let artifacts = self.copied_folders.entry(root.clone()).or_default();
@@ -164,6 +178,7 @@ impl IndexedTree<'_> {
         let mut deployers = Deployers {
             roots,
             unsettled_sets: self.owners.unsettled_sets.clone(),
+            parents: Parents::new(&self.owners.syncs),
             entry_points: self.owners.entry_points.clone(),
             chart_inputs: self.owners.chart_inputs.clone(),
             unfollowed: self.owners.unfollowed.clone(),

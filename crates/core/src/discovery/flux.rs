@@ -49,6 +49,7 @@ pub(super) fn read_sync_spec(value: &Value, file: &RepoPath) -> Option<SyncSpec>
         doubt: None,
         obstacle: None,
         copied_folders: Vec::new(),
+        parent_folders: Vec::new(),
         is_dormant: false,
         secret_files: Vec::new(),
     })

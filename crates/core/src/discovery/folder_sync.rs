@@ -52,6 +52,8 @@ pub(super) struct SyncSpec {
     pub(super) obstacle: Option<String>,
     /// The folders that an `ArtifactGenerator` copies for the owner. Empty for other sources.
     pub(super) copied_folders: Vec<RepoPath>,
+    /// The folders that other owners apply on the way from the entry point to this one.
+    pub(super) parent_folders: Vec<RepoPath>,
     /// Whether the owner's file is in a deployed folder whose kustomizations leave it out.
     pub(super) is_dormant: bool,
     /// The files with variables of the owner whose values leeward does not read.

@@ -358,6 +358,7 @@ impl Walker<'_, '_, '_> {
         let config_maps = traversal.known_config_maps.get(site);
         for sync_spec in &mut sync_specs {
             sync_spec.site = site.destination_of(&sync_spec.owner);
+            sync_spec.parent_folders.clone_from(&traversal.ancestors);
             variables::resolve_variables(
                 sync_spec,
                 site,

@@ -48,6 +48,7 @@ pub(crate) mod live_owner;
 mod manifest_file;
 mod owner_search;
 mod owners;
+mod parents;
 mod plain;
 mod read_error;
 #[doc(hidden)]

@@ -214,3 +214,35 @@ fn an_application_that_is_commented_out_deploys_nothing() {
     repo.files.0.remove("root.yaml");
     assert!(repo.deployers().is_dormant_in(&path("web"), &with_root));
 }
+
+/// Returns a site whose owner `root` applies `resources`. The file `owners/web.yaml` has the owner of
+/// `web`.
+fn site_with_resources(resources: &str) -> TestRepo {
+    TestRepo::new(&[
+        ("root.yaml", &argo("root", "{path: site}")),
+        (
+            "site/kustomization.yaml",
+            &format!("resources: {resources}"),
+        ),
+        ("owners/web.yaml", &argo("web", "{path: web}")),
+        ("web/web.yaml", WEB),
+    ])
+}
+
+#[test]
+fn an_owner_is_detached_only_from_a_site_that_stays() {
+    let is_detached = |repo: &TestRepo, other: &TestRepo| {
+        let deployers = repo.deployers();
+        deployers.is_detached(&deployers.owners(&path("web"))[0], &other.deployers())
+    };
+    let included = site_with_resources("[../owners/web.yaml]");
+    let mut left_out = site_with_resources("[]");
+
+    assert!(is_detached(&left_out, &included));
+    assert!(!is_detached(&included, &left_out));
+    assert!(!is_detached(&left_out, &left_out));
+
+    // A new site takes over an owner that was applied by hand.
+    left_out.files.0.remove("root.yaml");
+    assert!(!is_detached(&left_out, &included));
+}

@@ -65,7 +65,6 @@ fn without_sites(root: Option<&Root>) -> Vec<SiteOwner> {
             site: Site::default(),
             owner: owner.clone(),
             doubt: None,
-            is_dormant: false,
         })
         .collect()
 }

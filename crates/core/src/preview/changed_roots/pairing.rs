@@ -30,20 +30,6 @@ fn has_same_name(old: &SiteOwner, new: &SiteOwner) -> bool {
     old.owner.is_same(&new.owner) && name(old) == name(new)
 }
 
-/// Treats an owner that the change takes out of its site as removed, and one that it puts in as new.
-///
-/// A dormant owner is the entry point of a site of its own. If it is one in both commits, nothing
-/// has applied it in either.
-fn drop_dormant_side(pair: &mut OwnerPair<'_>) {
-    if let (Some(old), Some(new)) = (pair.before, pair.after)
-        && old.is_dormant != new.is_dormant
-        && old.site != new.site
-    {
-        pair.before.take_if(|old| old.is_dormant);
-        pair.after.take_if(|new| new.is_dormant);
-    }
-}
-
 /// Pairs the owners of one root. A root without any owner has one empty pair.
 #[doc(hidden)]
 pub fn pair_owners<'a>(base: &[&'a SiteOwner], head: &[&'a SiteOwner]) -> Vec<OwnerPair<'a>> {
@@ -63,8 +49,6 @@ pub fn pair_owners<'a>(base: &[&'a SiteOwner], head: &[&'a SiteOwner]) -> Vec<Ow
             pair.before = position.map(|index| unpaired.remove(index));
         }
     }
-
-    pairs.iter_mut().for_each(drop_dormant_side);
 
     // If the only owner is replaced, the new one takes over the objects of the old one.
     if let ([pair], [old]) = (pairs.as_mut_slice(), unpaired.as_slice())
