@@ -12,7 +12,7 @@ use memchr::memmem;
 use crate::builder::{BuildOutput, Builder};
 use crate::discovery::kustomization::find_in_folder;
 use crate::discovery::{self, BuildSettings, Deployers, Root, SiteOwner, UnownedFile};
-use crate::failure::{FailureKind, kind_of};
+use crate::failure::{FailureKind, kind_of, refused};
 use crate::git::Tree;
 use crate::kustomize::files::{Entry, Files as _};
 use crate::kustomize::restrict::Restrictor;
@@ -320,11 +320,17 @@ impl Side {
         kind_of(error) != FailureKind::External && !is_unsupported
     }
 
-    /// Returns whether `path` is a root that its controller cannot build either.
-    pub(super) fn is_broken(&self, path: &RepoPath, builder: &Builder) -> bool {
+    /// Returns the first root among `paths` that its controller cannot build either.
+    pub(super) fn find_broken(
+        &self,
+        paths: BTreeSet<RepoPath>,
+        builder: &Builder,
+    ) -> Option<RepoPath> {
         let build = |root| self.deployment.build_all_objects(root, builder);
-        let error = self.roots.get(path).and_then(|root| build(root).err());
-        error.is_some_and(|error| self.is_mistake(path, &error, builder))
+        paths.into_iter().find(|path| {
+            let error = self.roots.get(path).and_then(|root| build(root).err());
+            error.is_some_and(|error| self.is_mistake(path, &error, builder))
+        })
     }
 
     /// Returns one build result for each root. One that is missing from this revision has no objects.
@@ -346,12 +352,33 @@ impl Side {
                     Arc::new(build_manifests(&tree, root, &manifests, builder)?),
                 )
             }
-            Some(root) => RootBuild::new(root, self.deployment.build_all_objects(root, builder)?),
+            Some(root) => {
+                require_kustomization(&tree, root)?;
+                RootBuild::new(root, self.deployment.build_all_objects(root, builder)?)
+            }
             None => Ok(RootBuild::default()),
         };
 
         Ok(roots.map(build_root).collect())
     }
+}
+
+/// Fails for a folder without a kustomization if its owner makes Argo CD run kustomize there.
+fn require_kustomization(tree: &Tree<'_>, root: &Root) -> anyhow::Result<()> {
+    let Some(owner) = root.find_owner_requiring_kustomization() else {
+        return Ok(());
+    };
+    // The settings may be those of another source of the Application.
+    if !root.is_plain() || BuildSettings::of_root(tree, root)?.is_empty() {
+        return Ok(());
+    }
+
+    let message = format!(
+        "`{}` has `kustomize` settings, but the folder has no kustomization",
+        owner.display_name
+    );
+    let hint = "add a kustomization.yaml that lists the manifests";
+    Err(refused(message).hint(hint).into())
 }
 
 /// Returns the files that the root's build reads without the settings of an owner.

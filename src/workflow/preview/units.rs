@@ -76,6 +76,10 @@ impl<'a> RootOwners<'a> {
             owners
         };
         let mut pairs = pair_owners(&list_applied(base, head), &list_applied(head, base));
+        for pair in &mut pairs {
+            ignore_unbuilt_side(pair, base, head, builder);
+        }
+
         let mut stranded = Vec::new();
         pairs.retain(|pair| {
             let leaving = pair.before.filter(|_| pair.after.is_none());
@@ -89,6 +93,27 @@ impl<'a> RootOwners<'a> {
     }
 }
 
+/// If the parent of an owner builds in only one revision, uses the owner of that revision for both. In
+/// the other one, discovery has read it without the parent's patches, and no controller applies that.
+fn ignore_unbuilt_side(pair: &mut OwnerPair<'_>, base: &Side, head: &Side, builder: &Builder) {
+    let (Some(old), Some(new)) = (pair.before, pair.after) else {
+        return;
+    };
+    if old == new {
+        return;
+    }
+
+    let has_broken_parent = |side: &Side, entry: &SiteOwner| {
+        let parents = side.deployers.list_parent_roots(entry);
+        side.find_broken(parents, builder).is_some()
+    };
+    match (has_broken_parent(base, old), has_broken_parent(head, new)) {
+        (false, true) => pair.after = pair.before,
+        (true, false) => pair.before = pair.after,
+        (false, false) | (true, true) => {}
+    }
+}
+
 /// Returns why `old`, an owner of the base that the head lacks, may not be deleted after all.
 fn find_stranding(
     old: &SiteOwner,
@@ -99,8 +124,7 @@ fn find_stranding(
     head.deployers
         .find_stranding(old, &base.deployers)
         .or_else(|| {
-            let mut parents = base.deployers.list_parent_roots(old).into_iter();
-            let broken = parents.find(|parent| head.is_broken(parent, builder))?;
+            let broken = head.find_broken(base.deployers.list_parent_roots(old), builder)?;
             let reason = format!("`{broken}`, which included it, cannot be built");
             Some(Stranding::Unknown { reason })
         })

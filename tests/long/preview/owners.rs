@@ -393,3 +393,48 @@ fn the_patches_of_an_owner_behind_an_artifact_generator_count() {
         "{run:?}"
     );
 }
+
+#[test_with::path(../shared/data/everyday)]
+#[test]
+fn a_parent_that_does_not_build_removes_none_of_its_owners() {
+    let repo = commit_case("deletion-in-git-only");
+    let parent = "{apiVersion: kustomize.toolkit.fluxcd.io/v1, kind: Kustomization, metadata: {name: all}, \
+        spec: {path: cluster, prune: true, sourceRef: {kind: GitRepository, name: flux-system}}}\n";
+    repo.write("all.yaml", parent);
+    let kustomization = "namespace: team\nresources:\n- shop.yaml\n";
+    repo.write("cluster/kustomization.yaml", kustomization);
+    repo.commit("Let Flux apply the owner");
+    repo.git(&["switch", "-q", "-c", "edit"]);
+    repo.append("cluster/kustomization.yaml", "- missing.yaml\n");
+    repo.commit("List a file that does not exist");
+
+    let report = preview(&repo, &["--git-only"]).json();
+
+    let findings = report["findings"].as_array().unwrap().iter();
+    let ids: Vec<&Value> = findings.map(|finding| &finding["id"]).collect();
+    assert_eq!(ids, ["root-unbuilt"]);
+}
+
+#[test_with::path(../shared/data/everyday)]
+#[test]
+fn kustomize_settings_need_a_kustomization() {
+    let repo = commit_case("applicationset");
+    repo.git(&["rm", "-q", "apps/web/kustomization.yaml"]);
+    repo.commit("Make the folder plain");
+    repo.git(&["switch", "-q", "-c", "edit"]);
+    let settings = "kustomize: {namePrefix: x-}, targetRevision";
+    repo.replace("argocd/apps.yaml", "targetRevision", settings);
+    repo.commit("Add a prefix");
+
+    let run = preview(&repo, &["--git-only"]);
+    assert_eq!(run.code, REFUSED, "{run:?}");
+
+    // Follow the hint.
+    repo.write(
+        "apps/web/kustomization.yaml",
+        "resources: [settings.yaml]\n",
+    );
+    repo.commit("Add a kustomization");
+    let objects = objects_with(&preview(&repo, &["--git-only"]).json(), "intended");
+    assert!(objects.contains(&"ConfigMap web/x-settings".to_owned()));
+}
