@@ -60,6 +60,12 @@ impl BuiltChanges {
         }
     }
 
+    /// Leaves out the differences in Git that the preview of a known site shows too.
+    pub(super) fn remove_repeated_git_changes(&mut self) {
+        let is_shown = |built: &RootChange| self.changed.iter().any(|other| other.built == *built);
+        self.git_only.retain(|change| !is_shown(&change.built));
+    }
+
     /// Leaves out the changes whose site is not known, for a preview of selected clusters.
     pub(super) fn skip_git_only(&mut self) {
         let skipped = std::mem::take(&mut self.git_only);

@@ -27,8 +27,8 @@ use crate::model::object::PXC_GROUP;
 use crate::model::path::RepoPath;
 use crate::parallel;
 use crate::preview::changed_roots::{
-    ChangedRoot, SiteMarks, check_owner_pairs, find_new_root, is_touched, list_unread_files,
-    parse_paths, undeployed_files_note,
+    ChangedRoot, SiteMarks, check_handover, check_owner_pairs, check_unsettled_sets, find_new_root,
+    is_touched, list_unread_files, parse_paths, undeployed_files_note,
 };
 use crate::preview::{self, PredictedCluster, ReleaseChange, RootChange};
 use crate::redact::redact_url_credentials;
@@ -113,6 +113,7 @@ impl DiscoveredChanges {
         let unowned = UnownedChanges::find(&unread_files, base, head)?;
         all_inputs.extend(unowned.explained);
         findings.extend(unowned.findings);
+        findings.extend(check_unsettled_sets(&base.deployers, &head.deployers));
         findings.extend(warn_about_secret_variables(&changed_files, head));
         findings.extend(undeployed_files_note(&changed_files, &all_inputs));
 
@@ -172,6 +173,7 @@ impl DiscoveredChanges {
         }
 
         let mut findings = Vec::from_iter(check_artifact(path, base, head));
+        findings.extend((pairs.iter()).filter_map(|pair| check_handover(pair, &head.deployers)));
         if !units.is_empty() {
             findings.extend(check_owner_pairs(path, &pairs, |owner| {
                 find_new_root(owner, &base.roots, &head.roots)
@@ -286,7 +288,9 @@ impl DiscoveredChanges {
                     }
                     changes.add_build_error(path, &error);
                 }
-                (Err(error), Ok(_)) => changes.add_build_error(path, &error),
+                (Err(error), Ok(_)) => {
+                    changes.add_build_error(path, &error.context("only the base does not build"));
+                }
             }
         }
 
@@ -296,6 +300,7 @@ impl DiscoveredChanges {
         }
 
         changes.broken_root_count = broken_roots.len();
+        changes.remove_repeated_git_changes();
         changes.git_only.extend(self.values);
         changes.findings.extend(self.findings);
         Ok(changes)

@@ -28,7 +28,7 @@ struct SiteApplications {
     context: Option<String>,
     applications: LiveApplications,
     /// Why a set or one of its Applications could not be read.
-    notes: Vec<Finding>,
+    warnings: Vec<Finding>,
     request_count: usize,
 }
 
@@ -56,8 +56,8 @@ impl LiveOwners {
         all
     }
 
-    pub(super) fn notes(&self) -> impl Iterator<Item = Finding> {
-        self.sites.iter().flat_map(|site| site.notes.clone())
+    pub(super) fn warnings(&self) -> impl Iterator<Item = Finding> {
+        self.sites.iter().flat_map(|site| site.warnings.clone())
     }
 
     pub(super) fn request_count(&self) -> usize {
@@ -124,8 +124,9 @@ fn read_site(
                 source.describe(),
                 error.message
             );
-            let note = Finding::note(ids::OWNER_GENERATED, message);
-            site.notes.push(note.optional_hint(error.hint.clone()));
+            let warning = Finding::warn(ids::OWNER_GENERATED, message);
+            site.warnings
+                .push(warning.optional_hint(error.hint.clone()));
         }
     }
     site.request_count = source.request_count().unwrap_or(0);

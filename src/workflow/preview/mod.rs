@@ -163,7 +163,7 @@ pub(crate) fn execute(
 
     let failure = previews.failure.or(build_failure);
     findings.extend(previews.findings);
-    findings.extend(live_owners.notes());
+    findings.extend(live_owners.warnings());
     complete_hints(&mut findings, request);
 
     let report = PreviewReport {

@@ -54,7 +54,7 @@ pub(super) fn read_sync_specs(value: &Value, file: &RepoPath) -> Vec<SyncSpec> {
             revision: Some(Revision::from_argo_target(
                 source["targetRevision"].as_str(),
             )),
-            is_generated: false,
+            application_set: None,
             doubt: None,
             obstacle: None,
             copied_folders: Vec::new(),

@@ -10,6 +10,7 @@ use super::folder_sync::FolderSync;
 use super::owners::mentions_owner_kind;
 use super::parents::Parents;
 use super::{IndexedTree, Owner, Root, Site, UnsettledSet};
+use crate::model::object::ObjectId;
 use crate::model::path::RepoPath;
 
 /// An owner on one site. Owners with one name on two sites are two owners.
@@ -18,6 +19,8 @@ use crate::model::path::RepoPath;
 pub struct SiteOwner {
     pub site: Site,
     pub owner: Owner,
+    /// The `ApplicationSet` that generates the owner.
+    pub application_set: Option<ObjectId>,
     /// Why Git does not settle the name, the source or the destination of a generated owner.
     pub doubt: Option<String>,
 }
@@ -37,6 +40,9 @@ pub enum Stranding {
 struct UnlocatedOwner {
     site: Site,
     name: String,
+    file: RepoPath,
+    /// The start of its path, up to the first variable or template expression.
+    known_prefix: String,
     cause: Stranding,
 }
 
@@ -92,6 +98,20 @@ impl Deployers {
         (self.parents).is_detached(&entry.site, &self.entry_points, &other.parents)
     }
 
+    /// Returns the owner that has the name and the site of `entry`, which is from another revision.
+    pub fn find_successor(&self, entry: &SiteOwner) -> Option<&SiteOwner> {
+        let mut owners = self.by_root.values().flatten();
+        owners.find(|other| other.site == entry.site && other.owner.is_same(&entry.owner))
+    }
+
+    /// Returns whether an owner in `owner_file` has an unknown path that can lead to `file`.
+    pub(super) fn may_deploy(&self, owner_file: &RepoPath, file: &RepoPath) -> bool {
+        let mut owners = self.unlocated.iter();
+        owners.any(|owner| {
+            owner.file == *owner_file && file.as_str().starts_with(&owner.known_prefix)
+        })
+    }
+
     /// Returns the roots whose builds have to succeed before `entry` is applied or deleted.
     pub fn list_parent_roots(&self, entry: &SiteOwner) -> BTreeSet<RepoPath> {
         let file = &entry.owner.file;
@@ -144,6 +164,7 @@ impl Deployers {
         let on_site = SiteOwner {
             site: spec.site.clone(),
             owner: spec.owner.clone(),
+            application_set: spec.application_set.clone(),
             doubt: spec.doubt.clone(),
         };
         if !spec.copied_folders.is_empty() {
@@ -201,6 +222,8 @@ impl IndexedTree<'_> {
             deployers.unlocated.push(UnlocatedOwner {
                 site: spec.site.clone(),
                 name: spec.owner.display_name.clone(),
+                file: spec.owner.file.clone(),
+                known_prefix: spec.known_path_prefix().to_owned(),
                 cause,
             });
         }

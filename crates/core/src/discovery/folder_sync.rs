@@ -12,6 +12,7 @@ use super::resolve::{PathKind, resolve};
 use super::{BuildSettings, Owner, Site};
 use crate::failure::Failure;
 use crate::kustomize::files::Files;
+use crate::model::object::ObjectId;
 use crate::model::path::RepoPath;
 use crate::model::revision::Revision;
 
@@ -44,8 +45,8 @@ pub(super) struct SyncSpec {
     pub(super) site: Site,
     /// The branch, tag or commit that is deployed, if known.
     pub(super) revision: Option<Revision>,
-    /// Whether an `ApplicationSet` generates the owner.
-    pub(super) is_generated: bool,
+    /// The `ApplicationSet` that generates the owner.
+    pub(super) application_set: Option<ObjectId>,
     /// Why Git does not settle the name, the source or the destination of a generated owner.
     pub(super) doubt: Option<String>,
     /// Why the path cannot be followed into this repository.
@@ -64,6 +65,12 @@ impl SyncSpec {
     /// Returns whether the path contains an unresolved template expression or variable.
     pub(super) fn has_template_path(&self) -> bool {
         self.path.contains("{{") || self.path.contains("${")
+    }
+
+    /// Returns the path up to its first template expression or variable.
+    pub(super) fn known_path_prefix(&self) -> &str {
+        let path = self.path.trim_start_matches("./");
+        path.split(['{', '$']).next().unwrap_or_default()
     }
 
     /// Returns why the owner may deploy a folder of this tree even if its path leads to none.

@@ -414,7 +414,7 @@ impl Walker<'_, '_, '_> {
             }
 
             for mut sync_spec in self.read_owner(&object, file, traversal)? {
-                sync_spec.is_generated = true;
+                sync_spec.application_set = Some(application_set::live_id(set));
                 if doubt.is_some() {
                     sync_spec.owner.display_name = set.id.to_string();
                     sync_spec.doubt.clone_from(&doubt);

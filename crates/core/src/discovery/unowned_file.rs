@@ -104,7 +104,7 @@ impl Deployers {
             .or_else(|| list_owners(false).map(|owners| UnownedFile::Chart { owners }))
     }
 
-    /// Names the owner nearest to `file` that could not be followed, and counts the others.
+    /// Names the likeliest owner of `file` among those that could not be followed, and counts the others.
     fn describe_unfollowed(&self, file: &RepoPath) -> Option<String> {
         let unfollowed = (self.unfollowed.iter()).map(|(path, reason)| (path, reason.as_str()));
         let dormant = (self.dormant_entry_points.iter())
@@ -112,7 +112,8 @@ impl Deployers {
         let reasons: BTreeMap<&RepoPath, &str> = unfollowed.chain(dormant).collect();
 
         let owners = reasons.iter().rev();
-        let (owner_file, reason) = owners.max_by_key(|(other, _)| common_depth(other, file))?;
+        let (owner_file, reason) = owners
+            .max_by_key(|(other, _)| (self.may_deploy(other, file), common_depth(other, file)))?;
         let others = and_more(reasons.len() - 1);
         Some(format!(
             "leeward cannot tell what `{owner_file}` deploys ({reason}){others}"

@@ -23,6 +23,7 @@ pub struct UnsettledSet {
     set: Object,
     /// What Git shows of each output of the generators.
     outputs: Vec<Parameters>,
+    doubt: String,
 }
 
 impl UnsettledSet {
@@ -31,8 +32,8 @@ impl UnsettledSet {
         set: &Object,
         predicted: &[GeneratedApplication],
     ) -> Option<Self> {
-        let is_unsettled = predicted.iter().any(|entry| entry.doubt.is_some());
-        is_unsettled.then(|| Self {
+        Some(Self {
+            doubt: predicted.iter().find_map(|entry| entry.doubt.clone())?,
             set: set.clone(),
             outputs: (predicted.iter())
                 .map(|entry| entry.parameters.clone())
@@ -42,9 +43,24 @@ impl UnsettledSet {
 
     /// Returns the id of the live set.
     pub fn id(&self) -> ObjectId {
-        let mut id = self.set.id.clone();
-        id.namespace.get_or_insert(DEFAULT_NAMESPACE.to_owned());
-        id
+        live_id(&self.set)
+    }
+
+    /// Returns why Git does not settle one of its Applications.
+    pub fn doubt(&self) -> &str {
+        &self.doubt
+    }
+
+    /// Returns whether this set generates every Application that `other` does.
+    pub fn includes(&self, other: &Self) -> bool {
+        let to_text = |output: &Parameters| json!(output).to_string();
+        let has_all_outputs = || {
+            let own: BTreeSet<String> = self.outputs.iter().map(to_text).collect();
+            (other.outputs.iter()).all(|output| own.contains(&to_text(output)))
+        };
+        self.id() == other.id()
+            && self.set.value["spec"] == other.set.value["spec"]
+            && has_all_outputs()
     }
 
     /// Returns the Applications in the status of `live_set`. Returns none if its template names other
@@ -145,6 +161,13 @@ impl LiveApplications {
             }
         }));
     }
+}
+
+/// Returns the id that a set from Git has on the API server.
+pub(in crate::discovery) fn live_id(set: &Object) -> ObjectId {
+    let mut id = set.id.clone();
+    id.namespace.get_or_insert(DEFAULT_NAMESPACE.to_owned());
+    id
 }
 
 fn template_of(set: &Value) -> &Value {

@@ -26,6 +26,7 @@ use serde_json::Value;
 pub(super) use self::application::GeneratedApplication;
 use self::generator::Evaluator;
 pub(super) use self::git::find_broken_files;
+pub(super) use self::live::live_id;
 pub use self::live::{LiveApplications, UnsettledSet};
 use self::output::{MAX_APPLICATIONS, truncate_outputs};
 use self::parameters::Syntax;

@@ -3,7 +3,9 @@
 use std::collections::BTreeSet;
 
 use super::*;
-use crate::preview::changed_roots::pair_owners;
+use crate::preview::changed_roots::{
+    check_handover, check_owner_pairs, check_unsettled_sets, pair_owners,
+};
 
 pub(super) const WEB: &str = "apiVersion: v1\nkind: Service\nmetadata: {name: web}\n";
 const READS_SETTINGS: &str = "  postBuild: {substituteFrom: [{kind: ConfigMap, name: settings}]}\n";
@@ -245,4 +247,72 @@ fn an_owner_is_detached_only_from_a_site_that_stays() {
     // A new site takes over an owner that was applied by hand.
     left_out.files.0.remove("root.yaml");
     assert!(!is_detached(&left_out, &included));
+}
+
+/// Returns the owners of a repository with the folders `east` and `west`, and the given set.
+fn with_set(set: &str) -> Deployers {
+    let files = [
+        ("set.yaml", set),
+        ("east/web.yaml", WEB),
+        ("west/web.yaml", WEB),
+    ];
+    TestRepo::new(&files).deployers()
+}
+
+/// Returns the ids of the findings about the set and the owners of `east`.
+fn compare_sets(base: &str, head: &str) -> Vec<&'static str> {
+    let (base, head) = (with_set(base), with_set(head));
+    let [old, new] = [&base, &head].map(|side| Vec::from_iter(side.owners(&path("east"))));
+    let pairs = pair_owners(&old, &new);
+
+    let mut findings = check_unsettled_sets(&base, &head);
+    findings.extend(check_owner_pairs(&path("east"), &pairs, |_| None));
+    findings.extend(pairs.iter().filter_map(|pair| check_handover(pair, &head)));
+    findings.iter().map(|finding| finding.id).collect()
+}
+
+#[test]
+fn a_change_to_an_unsettled_set_has_an_unknown_effect() {
+    let set = application_set("clusters: {}", "{{name}}");
+    let edited = set.replace("team-", "shop-");
+    let labelled = set.replace("namespace: argocd", "namespace: argocd, labels: {a: b}");
+
+    assert_eq!(compare_sets(&set, &edited), ["root-unsure"]);
+    assert_eq!(compare_sets(&set, ""), ["root-unsure"]);
+    assert_eq!(compare_sets("", &set), ["root-unsure"]);
+    assert_eq!(compare_sets(&set, &labelled), [""; 0]);
+}
+
+#[test]
+fn a_name_that_becomes_unknown_is_not_called_a_deletion() {
+    let set = application_set("list: {elements: [{name: east}]}", "east");
+    let unknown = set.replace("name: '{{name}}'", "name: '{{unset}}'");
+
+    assert_eq!(compare_sets(&set, &unknown), ["root-unsure"]);
+}
+
+#[test]
+fn a_renamed_set_deletes_its_applications() {
+    let set = application_set("list: {elements: [{name: east}]}", "{{name}}");
+    let renamed = set.replace("name: apps", "name: sites");
+
+    assert_eq!(compare_sets(&set, &set), [""; 0]);
+    assert_eq!(compare_sets(&set, &renamed), ["owner-leaves"]);
+}
+
+#[test]
+fn the_set_whose_path_fits_is_named_as_the_possible_owner() {
+    let repo = TestRepo::new(&[
+        (
+            "a.yaml",
+            &application_set("clusters: {}", "stages/{{name}}"),
+        ),
+        ("b.yaml", &application_set("clusters: {}", "sites/{{name}}")),
+        ("sites/east/web.yaml", WEB),
+    ]);
+
+    let Some(UnownedFile::Unsure { reason, .. }) = repo.classify("sites/east/web.yaml", &[]) else {
+        panic!("the file may be deployed");
+    };
+    assert!(reason.contains("`b.yaml`"), "{reason}");
 }

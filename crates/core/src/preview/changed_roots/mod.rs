@@ -2,6 +2,7 @@
 //!
 //! The *owner* of a root is the Flux Kustomization or Argo CD Application that applies it.
 
+mod application_sets;
 mod compat;
 mod files;
 mod namesakes;
@@ -10,6 +11,8 @@ mod owners;
 mod pairing;
 mod select;
 
+#[doc(hidden)]
+pub use application_sets::{check_handover, check_unsettled_sets};
 pub use compat::compare_owners;
 #[doc(hidden)]
 pub use files::list_unread_files;

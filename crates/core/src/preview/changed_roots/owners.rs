@@ -31,6 +31,13 @@ pub fn check_owner_pairs(
         let Some(SiteOwner { owner: old, .. }) = pair.before else {
             continue;
         };
+        // Git does not show whether a generated owner keeps its name.
+        let is_unsettled =
+            |entry: Option<&SiteOwner>| entry.is_some_and(|entry| entry.doubt.is_some());
+        if pair.after.is_some() && is_unsettled(pair.before) != is_unsettled(pair.after) {
+            continue;
+        }
+
         let finding = match pair.after.filter(|new| new.owner.is_same(old)) {
             Some(new) => changed_spec_warning(path, old, &new.owner),
             None => Some(match new_root(old) {
@@ -95,10 +102,20 @@ fn moved_owner_warning(path: &RepoPath, owner: &Owner, new_path: &RepoPath) -> F
 }
 
 fn removed_owner_warning(path: &RepoPath, owner: &Owner) -> Finding {
+    let message = format!(
+        "`{}` no longer applies `{path}`: {}",
+        owner.display_name,
+        describe_deletion(owner)
+    );
+    Finding::warn(ids::OWNER_LEAVES, message)
+}
+
+/// Says what happens to the objects of an owner that is deleted.
+pub(super) fn describe_deletion(owner: &Owner) -> &'static str {
     // With this finalizer, deleting an Application deletes its objects.
     let has_resources_finalizer = strings(&owner.manifest["metadata"]["finalizers"])
         .any(|finalizer| finalizer.contains("resources-finalizer"));
-    let consequence = match owner.controller {
+    match owner.controller {
         Controller::Flux if FluxObject(&owner.manifest).prunes() => {
             "once it is deleted, Flux deletes everything it applied (`spec.prune: true`)"
         }
@@ -108,13 +125,7 @@ fn removed_owner_warning(path: &RepoPath, owner: &Owner) -> Finding {
         _ => {
             "once it is deleted, the objects it applied stay in the cluster, but nothing manages them"
         }
-    };
-
-    let message = format!(
-        "`{}` no longer applies `{path}`: {consequence}",
-        owner.display_name
-    );
-    Finding::warn(ids::OWNER_LEAVES, message)
+    }
 }
 
 fn changed_spec_warning(path: &RepoPath, before: &Owner, after: &Owner) -> Option<Finding> {

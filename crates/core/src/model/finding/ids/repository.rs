@@ -98,7 +98,7 @@ findings! {
 
     OWNER_GENERATED = "owner-generated" {
         meaning: "Git does not settle what an ApplicationSet, a template or an artifact deploys.",
-        action: "Name the root: `--cluster ROOT:NAMESPACE/NAME`.",
+        action: "Name the root: `--cluster ROOT:NAMESPACE/NAME`. For `preview`, grant the right that it names.",
     }
 
     OWNER_UNREADABLE = "owner-unreadable" {
