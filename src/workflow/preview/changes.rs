@@ -15,7 +15,7 @@ use super::side::{RootBuild, Side};
 use super::units::{Certainty, RootOwners, Unit, list_units};
 use super::unowned::{UnownedChanges, warn_about_secret_variables};
 use crate::builder::Builder;
-use crate::discovery::{LiveApplications, Root, Stranding, UnsettledSet};
+use crate::discovery::{LiveApplications, Owner, Root, Stranding, UnsettledSet};
 use crate::errors::{error_messages, to_failure};
 use crate::failure::{Failure, refused};
 use crate::git::{Base, Repository, Tree};
@@ -27,8 +27,9 @@ use crate::model::object::PXC_GROUP;
 use crate::model::path::RepoPath;
 use crate::parallel;
 use crate::preview::changed_roots::{
-    ChangedRoot, SiteMarks, check_handover, check_owner_pairs, check_unsettled_sets, find_new_root,
-    is_touched, list_unread_files, parse_paths, undeployed_files_note,
+    ChangedRoot, SiteMarks, check_deleted_owners, check_generated_applications, check_owner_pairs,
+    check_unsettled_sets, find_new_root, is_touched, list_unread_files, parse_paths,
+    undeployed_files_note,
 };
 use crate::preview::{self, PredictedCluster, ReleaseChange, RootChange};
 use crate::redact::redact_url_credentials;
@@ -45,6 +46,8 @@ pub(super) struct DiscoveredChanges {
     values: Vec<ChangedRoot>,
     /// The roots whose owners name a folder that the head lacks, each with its error.
     missing_folders: Vec<(RepoPath, anyhow::Error)>,
+    /// The names of the owners that have a warning because they leave their roots.
+    leaving_owners: BTreeSet<String>,
     /// Whether an owner that could not be followed may deploy a changed file.
     has_unsure_file: bool,
     findings: Vec<Finding>,
@@ -93,6 +96,7 @@ impl DiscoveredChanges {
             units: Vec::new(),
             values: Vec::new(),
             missing_folders: Vec::new(),
+            leaving_owners: BTreeSet::new(),
             has_unsure_file: false,
             findings: config_warning.into_iter().chain(path_warning).collect(),
         };
@@ -106,6 +110,7 @@ impl DiscoveredChanges {
         let Self {
             base,
             head,
+            leaving_owners,
             findings,
             ..
         } = &mut changes;
@@ -113,7 +118,9 @@ impl DiscoveredChanges {
         let unowned = UnownedChanges::find(&unread_files, base, head)?;
         all_inputs.extend(unowned.explained);
         findings.extend(unowned.findings);
-        findings.extend(check_unsettled_sets(&base.deployers, &head.deployers));
+        let (old, new) = (&base.deployers, &head.deployers);
+        findings.extend(check_unsettled_sets(old, new));
+        findings.extend(check_generated_applications(old, new, leaving_owners));
         findings.extend(warn_about_secret_variables(&changed_files, head));
         findings.extend(undeployed_files_note(&changed_files, &all_inputs));
 
@@ -173,10 +180,14 @@ impl DiscoveredChanges {
         }
 
         let mut findings = Vec::from_iter(check_artifact(path, base, head));
-        findings.extend((pairs.iter()).filter_map(|pair| check_handover(pair, &head.deployers)));
+        let mut leaving_owners = Vec::new();
         if !units.is_empty() {
             findings.extend(check_owner_pairs(path, &pairs, |owner| {
-                find_new_root(owner, &base.roots, &head.roots)
+                let new_root = find_new_root(owner, &base.roots, &head.roots);
+                if new_root.is_none() {
+                    leaving_owners.push(owner.display_name.clone());
+                }
+                new_root
             }));
         } else if let Some(error) = error {
             findings.push(unknown_inputs_warning(path, error));
@@ -201,6 +212,7 @@ impl DiscoveredChanges {
             }
         }
 
+        self.leaving_owners.extend(leaving_owners);
         self.units.extend(units);
         self.findings.extend(findings);
         self.missing_folders.extend(missing_folders);
@@ -244,7 +256,7 @@ impl DiscoveredChanges {
     }
 
     /// Builds the changed roots of both revisions in parallel.
-    pub(super) fn build(self, builder: &Builder) -> anyhow::Result<BuiltChanges> {
+    pub(super) fn build(self, builder: &Builder) -> BuiltChanges {
         let Self {
             base, head, units, ..
         } = &self;
@@ -257,11 +269,21 @@ impl DiscoveredChanges {
         );
         builder.add_usage(&base_builder);
 
+        // One owner can have several roots, and applies none of them while one does not build.
+        let failing_owners: Vec<&Owner> = (units.iter().zip(&head_results))
+            .filter(|(unit, result)| {
+                (result.as_ref()).is_err_and(|error| head.is_mistake(&unit.path, error, builder))
+            })
+            .filter_map(|(unit, _)| unit.after.as_ref()?.owner.as_ref())
+            .collect();
+
         let mut changes = BuiltChanges::default();
         let mut broken_roots = BTreeSet::new();
-        for (unit, results) in (units.iter()).zip(base_results?.into_iter().zip(head_results?)) {
+        for (unit, results) in (units.iter()).zip(base_results.into_iter().zip(head_results)) {
             let path = &unit.path;
+            let owner = unit.root().and_then(|root| root.owner.as_ref());
             match results {
+                (Ok(_), Ok(_)) if owner.is_some_and(|owner| failing_owners.contains(&owner)) => {}
                 (Ok(before), Ok(after)) => {
                     let releases = ReleaseChange::pair(predict(&before), predict(&after));
                     changes.helm_clusters.extend(after.helm_clusters);
@@ -301,9 +323,13 @@ impl DiscoveredChanges {
 
         changes.broken_root_count = broken_roots.len();
         changes.remove_repeated_git_changes();
+        let all_roots = changes.changed.iter().chain(&changes.git_only);
+        let built: Vec<&RootChange> = all_roots.map(|change| &change.built).collect();
+        let deletions = check_deleted_owners(&built, &self.leaving_owners);
+        changes.findings.extend(deletions);
         changes.git_only.extend(self.values);
         changes.findings.extend(self.findings);
-        Ok(changes)
+        changes
     }
 }
 

@@ -101,7 +101,7 @@ pub(crate) fn execute(
         let prefetch = discovered.prefetch(request.clusters.is_empty());
         std::thread::spawn(move || LiveReader::open(options, prefetch))
     });
-    let mut built = discovered.build(&builder)?;
+    let mut built = discovered.build(&builder);
     if !request.clusters.is_empty() {
         built.skip_git_only();
     }

@@ -320,46 +320,42 @@ impl Side {
         kind_of(error) != FailureKind::External && !is_unsupported
     }
 
-    /// Returns the first root among `paths` that its controller cannot build either.
-    pub(super) fn find_broken(
+    /// Returns the error of each root among `paths` that does not build.
+    pub(super) fn list_build_errors(
         &self,
         paths: BTreeSet<RepoPath>,
         builder: &Builder,
-    ) -> Option<RepoPath> {
-        let build = |root| self.deployment.build_all_objects(root, builder);
-        paths.into_iter().find(|path| {
-            let error = self.roots.get(path).and_then(|root| build(root).err());
-            error.is_some_and(|error| self.is_mistake(path, &error, builder))
+    ) -> impl Iterator<Item = (RepoPath, anyhow::Error)> {
+        paths.into_iter().filter_map(move |path| {
+            let error = self.build_root(self.roots.get(&path)?, builder).err()?;
+            Some((path, error))
         })
     }
 
     /// Returns one build result for each root. One that is missing from this revision has no objects.
-    ///
-    /// # Errors
-    /// Fails when the revision cannot be read any more.
     pub(super) fn build<'a>(
         &self,
         roots: impl Iterator<Item = Option<&'a Root>>,
         builder: &Builder,
-    ) -> anyhow::Result<Vec<anyhow::Result<RootBuild>>> {
-        let tree = self.deployment.tree()?;
+    ) -> Vec<anyhow::Result<RootBuild>> {
         let build_root = |root: Option<&Root>| match root {
-            Some(root) if self.converted_folders.contains(&root.path) => {
-                let root = &root.without_restores(&tree);
-                let manifests = [&root.manifests[..], &root.possible_manifests[..]].concat();
-                RootBuild::new(
-                    root,
-                    Arc::new(build_manifests(&tree, root, &manifests, builder)?),
-                )
-            }
-            Some(root) => {
-                require_kustomization(&tree, root)?;
-                RootBuild::new(root, self.deployment.build_all_objects(root, builder)?)
-            }
+            Some(root) => self.build_root(root, builder),
             None => Ok(RootBuild::default()),
         };
+        roots.map(build_root).collect()
+    }
 
-        Ok(roots.map(build_root).collect())
+    fn build_root(&self, root: &Root, builder: &Builder) -> anyhow::Result<RootBuild> {
+        let tree = self.deployment.tree()?;
+        if self.converted_folders.contains(&root.path) {
+            let root = &root.without_restores(&tree);
+            let manifests = [&root.manifests[..], &root.possible_manifests[..]].concat();
+            let built = build_manifests(&tree, root, &manifests, builder)?;
+            return RootBuild::new(root, Arc::new(built));
+        }
+
+        require_kustomization(&tree, root)?;
+        RootBuild::new(root, self.deployment.build_all_objects(root, builder)?)
     }
 }
 

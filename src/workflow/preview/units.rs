@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use super::side::Side;
 use crate::builder::Builder;
 use crate::discovery::{Owner, Root, SiteOwner, Stranding};
+use crate::failure::{FailureKind, kind_of};
 use crate::model::path::RepoPath;
 use crate::preview::changed_roots::{OwnerPair, pair_owners};
 
@@ -105,7 +106,8 @@ fn ignore_unbuilt_side(pair: &mut OwnerPair<'_>, base: &Side, head: &Side, build
 
     let has_broken_parent = |side: &Side, entry: &SiteOwner| {
         let parents = side.deployers.list_parent_roots(entry);
-        side.find_broken(parents, builder).is_some()
+        let mut errors = side.list_build_errors(parents, builder);
+        errors.any(|(path, error)| side.is_mistake(&path, &error, builder))
     };
     match (has_broken_parent(base, old), has_broken_parent(head, new)) {
         (false, true) => pair.after = pair.before,
@@ -124,7 +126,13 @@ fn find_stranding(
     head.deployers
         .find_stranding(old, &base.deployers)
         .or_else(|| {
-            let broken = head.find_broken(base.deployers.list_parent_roots(old), builder)?;
+            let parents = base.deployers.list_parent_roots(old);
+            // A remote that cannot be fetched can hide a mistake.
+            let (broken, _) = head
+                .list_build_errors(parents, builder)
+                .find(|(path, error)| {
+                    kind_of(error) == FailureKind::External || head.is_mistake(path, error, builder)
+                })?;
             let reason = format!("`{broken}`, which included it, cannot be built");
             Some(Stranding::Unknown { reason })
         })

@@ -88,13 +88,32 @@ impl UnownedChanges {
 
         for source in sources {
             match build_unit(&source, base, head) {
-                Ok(unit) => changes.units.push(unit),
+                Ok(unit) => changes.add_unit(unit),
                 Err(error) => changes
                     .findings
                     .push(unknown_effect_warning(&source, &error)),
             }
         }
         Ok(changes)
+    }
+
+    /// Adds a unit. A manifest that a folder loses shares one with a manifest that it gains, so that a
+    /// renamed file changes no object.
+    fn add_unit(&mut self, unit: Unit) {
+        let is_counterpart = |other: &&mut Unit| {
+            let has_one_side = |unit: &Unit| unit.before.is_none() || unit.after.is_none();
+            other.path == unit.path
+                && has_one_side(other)
+                && has_one_side(&unit)
+                && other.before.is_some() != unit.before.is_some()
+        };
+        match self.units.iter_mut().find(is_counterpart) {
+            Some(other) => {
+                other.before = other.before.take().or(unit.before);
+                other.after = other.after.take().or(unit.after);
+            }
+            None => self.units.push(unit),
+        }
     }
 
     /// Adds the difference in a file of values that `owners` pass to Helm.

@@ -438,3 +438,36 @@ fn kustomize_settings_need_a_kustomization() {
     let objects = objects_with(&preview(&repo, &["--git-only"]).json(), "intended");
     assert!(objects.contains(&"ConfigMap web/x-settings".to_owned()));
 }
+
+#[test_with::path(../shared/data/everyday)]
+#[test]
+fn renaming_a_bootstrap_file_changes_no_object() {
+    let repo = commit_case("deletion-in-git-only");
+    repo.git(&["switch", "-q", "-c", "edit"]);
+    repo.git(&["mv", "cluster/shop.yaml", "cluster/store.yaml"]);
+    repo.commit("Rename the file");
+
+    let run = preview(&repo, &["--git-only"]);
+
+    assert_eq!(run.code, 0, "{run:?}");
+}
+
+#[test_with::path(../shared/data/everyday)]
+#[test]
+fn a_part_that_does_not_build_removes_nothing_from_its_folder() {
+    let repo = commit_case("deletion-in-git-only");
+    repo.git(&["rm", "-q", "apps/shop/kustomization.yaml"]);
+    repo.replace("cluster/shop.yaml", "apps/shop", "apps");
+    repo.commit("Deploy a plain folder");
+    repo.git(&["switch", "-q", "-c", "edit"]);
+    repo.write(
+        "apps/shop/kustomization.yaml",
+        "resources: [missing.yaml]\n",
+    );
+    repo.commit("Add a kustomization");
+
+    let run = preview(&repo, &["--git-only"]);
+
+    assert_eq!(run.code, REFUSED, "{run:?}");
+    assert_eq!(objects_with(&run.json(), "intended"), [""; 0]);
+}

@@ -54,7 +54,7 @@ pub(super) fn read_sync_specs(value: &Value, file: &RepoPath) -> Vec<SyncSpec> {
             revision: Some(Revision::from_argo_target(
                 source["targetRevision"].as_str(),
             )),
-            application_set: None,
+            is_generated: false,
             doubt: None,
             obstacle: None,
             copied_folders: Vec::new(),

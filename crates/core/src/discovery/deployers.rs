@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
+use super::application_set::{Applications, GeneratedSet};
 use super::chart_inputs::ChartInput;
 use super::folder_sync::FolderSync;
 use super::owners::mentions_owner_kind;
@@ -19,8 +20,6 @@ use crate::model::path::RepoPath;
 pub struct SiteOwner {
     pub site: Site,
     pub owner: Owner,
-    /// The `ApplicationSet` that generates the owner.
-    pub application_set: Option<ObjectId>,
     /// Why Git does not settle the name, the source or the destination of a generated owner.
     pub doubt: Option<String>,
 }
@@ -54,6 +53,8 @@ pub struct Deployers {
     pub roots: Vec<Root>,
     /// The `ApplicationSet` objects with Applications that only an API server can show.
     pub unsettled_sets: Vec<UnsettledSet>,
+    /// The Applications of each `ApplicationSet`, including those without a folder.
+    pub(crate) generated: BTreeMap<ObjectId, Applications>,
     by_root: BTreeMap<RepoPath, Vec<SiteOwner>>,
     parents: Parents,
     unlocated: Vec<UnlocatedOwner>,
@@ -96,12 +97,6 @@ impl Deployers {
     /// The change between the two then deletes or creates it.
     pub fn is_detached(&self, entry: &SiteOwner, other: &Self) -> bool {
         (self.parents).is_detached(&entry.site, &self.entry_points, &other.parents)
-    }
-
-    /// Returns the owner that has the name and the site of `entry`, which is from another revision.
-    pub fn find_successor(&self, entry: &SiteOwner) -> Option<&SiteOwner> {
-        let mut owners = self.by_root.values().flatten();
-        owners.find(|other| other.site == entry.site && other.owner.is_same(&entry.owner))
     }
 
     /// Returns whether an owner in `owner_file` has an unknown path that can lead to `file`.
@@ -164,7 +159,6 @@ impl Deployers {
         let on_site = SiteOwner {
             site: spec.site.clone(),
             owner: spec.owner.clone(),
-            application_set: spec.application_set.clone(),
             doubt: spec.doubt.clone(),
         };
         if !spec.copied_folders.is_empty() {
@@ -199,6 +193,7 @@ impl IndexedTree<'_> {
         let mut deployers = Deployers {
             roots,
             unsettled_sets: self.owners.unsettled_sets.clone(),
+            generated: GeneratedSet::join(&self.owners.generated),
             parents: Parents::new(&self.owners.syncs),
             entry_points: self.owners.entry_points.clone(),
             chart_inputs: self.owners.chart_inputs.clone(),

@@ -45,7 +45,7 @@ pub(super) fn read_sync_spec(value: &Value, file: &RepoPath) -> Option<SyncSpec>
         // `hierarchy` sets the site and the revision, which depend on other objects.
         site: Site::default(),
         revision: None,
-        application_set: None,
+        is_generated: false,
         doubt: None,
         obstacle: None,
         copied_folders: Vec::new(),

@@ -12,7 +12,6 @@ use super::resolve::{PathKind, resolve};
 use super::{BuildSettings, Owner, Site};
 use crate::failure::Failure;
 use crate::kustomize::files::Files;
-use crate::model::object::ObjectId;
 use crate::model::path::RepoPath;
 use crate::model::revision::Revision;
 
@@ -45,8 +44,8 @@ pub(super) struct SyncSpec {
     pub(super) site: Site,
     /// The branch, tag or commit that is deployed, if known.
     pub(super) revision: Option<Revision>,
-    /// The `ApplicationSet` that generates the owner.
-    pub(super) application_set: Option<ObjectId>,
+    /// Whether an `ApplicationSet` generates the owner.
+    pub(super) is_generated: bool,
     /// Why Git does not settle the name, the source or the destination of a generated owner.
     pub(super) doubt: Option<String>,
     /// Why the path cannot be followed into this repository.

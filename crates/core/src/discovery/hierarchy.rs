@@ -7,7 +7,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::application_set::{self, GeneratedApplication, LiveApplications, UnsettledSet};
+use super::application_set::{
+    self, GeneratedApplication, GeneratedSet, LiveApplications, UnsettledSet,
+};
 use super::chart_inputs::{ChartInput, read_chart_inputs};
 use super::config_objects::{ConfigObjects, common_depth};
 use super::deploy_source::{DeploySource, ThisRepository};
@@ -59,6 +61,7 @@ pub(super) struct Traversal {
     pub(super) unfollowed: Vec<(RepoPath, String)>,
     /// The sets that may deploy from this repository, and that Git does not settle.
     pub(super) unsettled_sets: Vec<UnsettledSet>,
+    pub(super) generated: Vec<GeneratedSet>,
     /// The `ConfigMap` objects with variables that each site applies.
     config_maps: ConfigMapsBySite,
     /// The `config_maps` of the previous round, from which variables are read.
@@ -398,6 +401,9 @@ impl Walker<'_, '_, '_> {
         } else {
             (applications.iter_mut()).for_each(GeneratedApplication::ignore_unknown_metadata);
         }
+        traversal
+            .generated
+            .push(GeneratedSet::new(set, &applications));
         let unsettled = UnsettledSet::new(set, &applications);
         (self.written.live_applications).settle(set, &mut applications);
 
@@ -414,7 +420,7 @@ impl Walker<'_, '_, '_> {
             }
 
             for mut sync_spec in self.read_owner(&object, file, traversal)? {
-                sync_spec.application_set = Some(application_set::live_id(set));
+                sync_spec.is_generated = true;
                 if doubt.is_some() {
                     sync_spec.owner.display_name = set.id.to_string();
                     sync_spec.doubt.clone_from(&doubt);

@@ -104,8 +104,7 @@ impl IndexedTree<'_> {
         for sync in &self.owners.syncs {
             let deployed = self.roots_deployed_by(sync, &paths);
             let sync_spec = &sync.spec;
-            let is_generated = sync_spec.application_set.is_some();
-            let is_template = is_generated && has_template_destination(sync_spec);
+            let is_template = sync_spec.is_generated && has_template_destination(sync_spec);
             for root in deployed {
                 if self.owners.reports_assumptions
                     && let Some(assumption) = sync.assumption()
@@ -117,7 +116,7 @@ impl IndexedTree<'_> {
                     owner: sync_spec.owner.clone(),
                     revision: sync_spec.revision.clone(),
                     is_template,
-                    is_generated,
+                    is_generated: sync_spec.is_generated,
                 });
             }
         }

@@ -76,6 +76,7 @@ pub(super) fn find_owners(
         owners.chart_inputs.extend(traversal.chart_inputs);
         owners.unfollowed.extend(traversal.unfollowed);
         owners.unsettled_sets.extend(traversal.unsettled_sets);
+        owners.generated.extend(traversal.generated);
         sync_specs.extend(traversal.sync_specs);
     }
     sync_specs.sort_by(|left, right| {

@@ -11,7 +11,7 @@ use std::sync::LazyLock;
 
 use regex::Regex;
 
-use super::application_set::UnsettledSet;
+use super::application_set::{GeneratedSet, UnsettledSet};
 use super::chart_inputs::ChartInput;
 use super::deploy_source::{DeploySource, SourceMatch, ThisRepository};
 use super::documents::FileObject;
@@ -43,6 +43,7 @@ pub(super) struct Owners {
     /// The files with an owner whose folder is not known, each with the reason.
     pub(super) unfollowed: BTreeMap<RepoPath, String>,
     pub(super) unsettled_sets: Vec<UnsettledSet>,
+    pub(super) generated: Vec<GeneratedSet>,
     /// The owners of this repository whose path leads to no folder.
     pub(super) unlocated: Vec<SyncSpec>,
     /// Files that may contain an owner but cannot be parsed.

@@ -164,7 +164,7 @@ impl LiveApplications {
 }
 
 /// Returns the id that a set from Git has on the API server.
-pub(in crate::discovery) fn live_id(set: &Object) -> ObjectId {
+pub(super) fn live_id(set: &Object) -> ObjectId {
     let mut id = set.id.clone();
     id.namespace.get_or_insert(DEFAULT_NAMESPACE.to_owned());
     id

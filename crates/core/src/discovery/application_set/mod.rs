@@ -21,18 +21,55 @@ mod template;
 #[cfg(test)]
 mod tests;
 
+use std::collections::BTreeMap;
+
 use serde_json::Value;
 
 pub(super) use self::application::GeneratedApplication;
 use self::generator::Evaluator;
 pub(super) use self::git::find_broken_files;
-pub(super) use self::live::live_id;
 pub use self::live::{LiveApplications, UnsettledSet};
 use self::output::{MAX_APPLICATIONS, truncate_outputs};
 use self::parameters::Syntax;
 use super::scan::TreeScan;
 use crate::model::json_fields::items;
-use crate::model::object::Object;
+use crate::model::object::{Object, ObjectId};
+
+/// The Applications of a set, by name. `None` if Git does not settle
+/// all of them.
+pub(crate) type Applications = Option<BTreeMap<String, Object>>;
+
+/// A set on one site, with its Applications.
+pub(super) struct GeneratedSet {
+    id: ObjectId,
+    applications: Applications,
+}
+
+impl GeneratedSet {
+    pub(super) fn new(set: &Object, predicted: &[GeneratedApplication]) -> Self {
+        let settled = predicted.iter().map(|entry| {
+            let object = &entry.object;
+            (entry.doubt.is_none()).then(|| (object.id.name.clone(), object.clone()))
+        });
+        Self {
+            id: live::live_id(set),
+            applications: settled.collect(),
+        }
+    }
+
+    /// Joins the Applications of the sets with one id on all sites.
+    pub(super) fn join(sets: &[Self]) -> BTreeMap<ObjectId, Applications> {
+        let mut by_id: BTreeMap<ObjectId, Applications> = BTreeMap::new();
+        for set in sets {
+            let all = by_id.entry(set.id.clone()).or_insert(Some(BTreeMap::new()));
+            match (all.as_mut(), &set.applications) {
+                (Some(all), Some(own)) => all.extend(own.clone()),
+                _ => *all = None,
+            }
+        }
+        by_id
+    }
+}
 
 /// Returns the Applications that `set` generates. `is_this_repository` says whether the `repoURL`
 /// of a Git generator is the repository of `scan`.

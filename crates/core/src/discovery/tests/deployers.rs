@@ -3,8 +3,10 @@
 use std::collections::BTreeSet;
 
 use super::*;
+use crate::preview::RootChange;
 use crate::preview::changed_roots::{
-    check_handover, check_owner_pairs, check_unsettled_sets, pair_owners,
+    check_deleted_owners, check_generated_applications, check_owner_pairs, check_unsettled_sets,
+    pair_owners,
 };
 
 pub(super) const WEB: &str = "apiVersion: v1\nkind: Service\nmetadata: {name: web}\n";
@@ -267,7 +269,7 @@ fn compare_sets(base: &str, head: &str) -> Vec<&'static str> {
 
     let mut findings = check_unsettled_sets(&base, &head);
     findings.extend(check_owner_pairs(&path("east"), &pairs, |_| None));
-    findings.extend(pairs.iter().filter_map(|pair| check_handover(pair, &head)));
+    findings.extend(check_generated_applications(&base, &head, &BTreeSet::new()));
     findings.iter().map(|finding| finding.id).collect()
 }
 
@@ -292,12 +294,40 @@ fn a_name_that_becomes_unknown_is_not_called_a_deletion() {
 }
 
 #[test]
-fn a_renamed_set_deletes_its_applications() {
-    let set = application_set("list: {elements: [{name: east}]}", "{{name}}");
-    let renamed = set.replace("name: apps", "name: sites");
+fn a_set_deletes_an_application_that_it_no_longer_generates() {
+    let set = application_set("list: {elements: [{name: cache}]}", "")
+        .replace("path: ''", "chart: redis");
+    let renamed = set.replace("name: cache", "name: queue");
 
     assert_eq!(compare_sets(&set, &set), [""; 0]);
     assert_eq!(compare_sets(&set, &renamed), ["owner-leaves"]);
+}
+
+#[test]
+fn an_owner_that_leaves_git_is_reported_if_it_deletes_its_objects() {
+    let count_warnings = |before: &str, after: &str| {
+        let parse = |text| rendering::parse_objects(text);
+        let root = RootChange {
+            path: path("owners"),
+            before: parse(before),
+            after: parse(after),
+            in_base: true,
+            in_head: true,
+        };
+        check_deleted_owners(&[&root], &BTreeSet::new()).len()
+    };
+    let set = application_set("clusters: {}", "web");
+    let preserving = format!("{set}  syncPolicy: {{preserveResourcesOnDeletion: true}}\n");
+
+    assert_eq!(count_warnings(&set, ""), 1);
+    assert_eq!(
+        count_warnings(&set, &set.replace("name: apps", "name: sites")),
+        1
+    );
+    assert_eq!(count_warnings(&set, &preserving), 0);
+    assert_eq!(count_warnings(&preserving, ""), 0);
+    assert_eq!(count_warnings(&argo("web", "{path: web}"), ""), 0);
+    assert_eq!(count_warnings(WEB, ""), 0);
 }
 
 #[test]

@@ -64,7 +64,6 @@ fn without_sites(root: Option<&Root>) -> Vec<SiteOwner> {
         .map(|owner| SiteOwner {
             site: Site::default(),
             owner: owner.clone(),
-            application_set: None,
             doubt: None,
         })
         .collect()

@@ -2,7 +2,6 @@
 //!
 //! The *owner* of a root is the Flux Kustomization or Argo CD Application that applies it.
 
-mod application_sets;
 mod compat;
 mod files;
 mod namesakes;
@@ -10,9 +9,8 @@ mod other_clusters;
 mod owners;
 mod pairing;
 mod select;
+mod unfollowed;
 
-#[doc(hidden)]
-pub use application_sets::{check_handover, check_unsettled_sets};
 pub use compat::compare_owners;
 #[doc(hidden)]
 pub use files::list_unread_files;
@@ -27,6 +25,8 @@ pub use owners::{check_owner_pairs, find_new_root};
 #[doc(hidden)]
 pub use pairing::{OwnerPair, pair_owners};
 pub use select::select_clusters;
+#[doc(hidden)]
+pub use unfollowed::{check_deleted_owners, check_generated_applications, check_unsettled_sets};
 
 use serde_json::Value;
 

@@ -10,7 +10,7 @@ use serde_json::{Map, Value};
 
 use super::OwnerPair;
 use crate::discovery::build_settings::{FLUX_BUILD_FIELDS, is_evaluated_argo_option};
-use crate::discovery::{Controller, Owner, Root, SiteOwner};
+use crate::discovery::{Owner, Root, SiteOwner};
 use crate::model::finding::{Finding, ids};
 use crate::model::flux::FluxObject;
 use crate::model::json_fields::strings;
@@ -24,7 +24,7 @@ type RootsByPath = BTreeMap<RepoPath, Root>;
 pub fn check_owner_pairs(
     path: &RepoPath,
     pairs: &[OwnerPair<'_>],
-    new_root: impl Fn(&Owner) -> Option<RepoPath>,
+    mut new_root: impl FnMut(&Owner) -> Option<RepoPath>,
 ) -> Vec<Finding> {
     let mut findings = Vec::new();
     for pair in pairs {
@@ -105,26 +105,41 @@ fn removed_owner_warning(path: &RepoPath, owner: &Owner) -> Finding {
     let message = format!(
         "`{}` no longer applies `{path}`: {}",
         owner.display_name,
-        describe_deletion(owner)
+        describe_deletion(&owner.manifest)
     );
     Finding::warn(ids::OWNER_LEAVES, message)
 }
 
-/// Says what happens to the objects of an owner that is deleted.
-pub(super) fn describe_deletion(owner: &Owner) -> &'static str {
-    // With this finalizer, deleting an Application deletes its objects.
-    let has_resources_finalizer = strings(&owner.manifest["metadata"]["finalizers"])
-        .any(|finalizer| finalizer.contains("resources-finalizer"));
-    match owner.controller {
-        Controller::Flux if FluxObject(&owner.manifest).prunes() => {
+/// Returns whether `manifest` is that of an owner or a set whose objects are deleted together with it.
+pub(super) fn deletes_its_objects(manifest: &Value) -> bool {
+    let has_finalizer = |metadata: &Value| {
+        strings(&metadata["finalizers"]).any(|name| name.contains("resources-finalizer"))
+    };
+    let spec = &manifest["spec"];
+    match manifest["kind"].as_str() {
+        Some("Kustomization") => FluxObject(manifest).prunes(),
+        Some("Application") => has_finalizer(&manifest["metadata"]),
+        Some("ApplicationSet") => {
+            spec["syncPolicy"]["preserveResourcesOnDeletion"] != true
+                || has_finalizer(&spec["template"]["metadata"])
+        }
+        _ => false,
+    }
+}
+
+/// Says what happens to the objects of an owner or a set that is deleted.
+pub(super) fn describe_deletion(manifest: &Value) -> &'static str {
+    if !deletes_its_objects(manifest) {
+        return "once it is deleted, the objects it applied stay in the cluster, but nothing manages them";
+    }
+    match manifest["kind"].as_str() {
+        Some("Kustomization") => {
             "once it is deleted, Flux deletes everything it applied (`spec.prune: true`)"
         }
-        Controller::ArgoCd if has_resources_finalizer => {
-            "once it is deleted, Argo CD deletes everything it applied (because of its finalizer)"
+        Some("ApplicationSet") => {
+            "once it is deleted, Argo CD deletes its Applications and everything they applied"
         }
-        _ => {
-            "once it is deleted, the objects it applied stay in the cluster, but nothing manages them"
-        }
+        _ => "once it is deleted, Argo CD deletes everything it applied (because of its finalizer)",
     }
 }
 
@@ -181,6 +196,7 @@ fn unbuilt_fields(owner: &Owner) -> Map<String, Value> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::discovery::Controller;
     use crate::kustomize::restrict::Restrictor;
     use crate::preview::changed_roots::compare_owners;
     use serde_json::json;
@@ -221,7 +237,10 @@ mod tests {
                 .collect()
         };
 
-        let pruning = ("K ns/a", json!({"spec": {"prune": true}}));
+        let pruning = (
+            "K ns/a",
+            json!({"kind": "Kustomization", "spec": {"prune": true}}),
+        );
         let edited = (
             "K ns/a",
             json!({"spec": {"prune": true, "targetNamespace": "other", "force": true}}),
@@ -263,7 +282,10 @@ mod tests {
     #[test]
     fn an_owner_of_the_same_name_on_another_cluster_takes_nothing_over() {
         let path = RepoPath::parse("a").unwrap();
-        let apps = ("K ns/apps", json!({"spec": {"prune": true}}));
+        let apps = (
+            "K ns/apps",
+            json!({"kind": "Kustomization", "spec": {"prune": true}}),
+        );
         let first = root(from_ref(&apps));
         let mut second = root(from_ref(&apps));
         second.path = RepoPath::parse("b").unwrap();

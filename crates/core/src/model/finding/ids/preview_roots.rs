@@ -55,7 +55,7 @@ findings! {
     }
 
     OWNER_LEAVES = "owner-leaves" {
-        meaning: "Nothing applies the folder any more, and its objects may be deleted.",
+        meaning: "An owner is deleted or no longer applies its folder, so its objects may be deleted.",
         action: "To keep them, first turn off Flux's pruning, or remove the Application's \
             finalizer.",
     }

@@ -1,0 +1,88 @@
+//! Warns about the owners that a change deletes, where the objects of no root show the effect.
+//!
+//! Such an owner deploys a chart or an unknown folder, or is created again under the same name.
+
+use std::collections::BTreeSet;
+
+use super::owners::{deletes_its_objects, describe_deletion};
+use crate::discovery::{Deployers, UnsettledSet};
+use crate::model::finding::{Finding, ids};
+use crate::model::object::Object;
+use crate::preview::RootChange;
+
+/// Warns about each set that may generate other Applications after the change, if Git does not show
+/// which.
+#[doc(hidden)]
+pub fn check_unsettled_sets(base: &Deployers, head: &Deployers) -> Vec<Finding> {
+    let changed = (base.unsettled_sets.iter())
+        .filter(|old| !head.unsettled_sets.iter().any(|new| new.includes(old)));
+    let is_new = |new: &&UnsettledSet| base.unsettled_sets.iter().all(|old| old.id() != new.id());
+    let added = head.unsettled_sets.iter().filter(is_new);
+
+    let mut findings = Vec::new();
+    for set in changed.chain(added) {
+        let message = format!(
+            "`{}` may create, change or delete Applications and their objects: leeward cannot tell which, because {}",
+            set.id(),
+            set.doubt()
+        );
+        let warning = Finding::warn(ids::ROOT_UNSURE, message);
+        if !findings.contains(&warning) {
+            findings.push(warning);
+        }
+    }
+    findings
+}
+
+/// Warns about each Application that its set no longer generates. The set deletes it, even if another
+/// one creates it again. `reported` has the names of the owners that already have a warning.
+#[doc(hidden)]
+pub fn check_generated_applications(
+    base: &Deployers,
+    head: &Deployers,
+    reported: &BTreeSet<String>,
+) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    for (set, before) in &base.generated {
+        let (Some(before), Some(Some(after))) = (before, head.generated.get(set)) else {
+            continue;
+        };
+        for (name, Object { id, value }) in before {
+            if !after.contains_key(name) && !reported.contains(&id.to_string()) {
+                let effect = describe_deletion(value);
+                let message = format!("`{set}` no longer generates `{id}`: {effect}");
+                findings.push(Finding::warn(ids::OWNER_LEAVES, message));
+            }
+        }
+    }
+    findings
+}
+
+/// Warns about each object that leaves `roots`, if it is an owner that takes its objects with it.
+#[doc(hidden)]
+pub fn check_deleted_owners(roots: &[&RootChange], reported: &BTreeSet<String>) -> Vec<Finding> {
+    // An owner that only moves to another root is not deleted for certain, and has its own finding.
+    let added: BTreeSet<_> = (roots.iter())
+        .flat_map(|root| subtract(&root.after, &root.before))
+        .map(|object| object.id.key())
+        .collect();
+    let removed = (roots.iter())
+        .flat_map(|root| subtract(&root.before, &root.after))
+        .filter(|object| deletes_its_objects(&object.value) && !added.contains(&object.id.key()));
+
+    let mut findings = Vec::new();
+    for Object { id, value } in removed {
+        let message = format!("`{id}` leaves Git: {}", describe_deletion(value));
+        let warning = Finding::warn(ids::OWNER_LEAVES, message);
+        if !reported.contains(&id.to_string()) && !findings.contains(&warning) {
+            findings.push(warning);
+        }
+    }
+    findings
+}
+
+/// Returns those of `objects` that `others` lacks.
+fn subtract<'a>(objects: &'a [Object], others: &'a [Object]) -> impl Iterator<Item = &'a Object> {
+    let keys: BTreeSet<_> = others.iter().map(|other| other.id.key()).collect();
+    (objects.iter()).filter(move |object| !keys.contains(&object.id.key()))
+}
