@@ -10,17 +10,16 @@ use std::sync::Arc;
 
 use super::built::BuiltChanges;
 use super::live_reader::Prefetch;
-use super::revisions::Revisions;
+use super::revisions::{Revisions, check_newer_base, read_head_config};
 use super::side::{RootBuild, Side};
 use super::units::{Certainty, RootOwners, Unit, list_units};
 use super::unowned::{UnownedChanges, warn_about_secret_variables};
 use crate::builder::Builder;
 use crate::discovery::{LiveApplications, Owner, Root, Stranding, UnsettledSet};
-use crate::errors::{error_messages, to_failure};
-use crate::failure::{Failure, refused};
-use crate::git::{Base, Repository, Tree};
+use crate::errors::error_messages;
+use crate::failure::refused;
+use crate::git::Base;
 use crate::kustomize::restrict::Restrictor;
-use crate::model::config::LoadRestrictor;
 use crate::model::finding::{Finding, ids};
 use crate::model::live::LiveData;
 use crate::model::object::PXC_GROUP;
@@ -32,10 +31,7 @@ use crate::preview::changed_roots::{
     undeployed_files_note,
 };
 use crate::preview::{self, PredictedCluster, ReleaseChange, RootChange};
-use crate::redact::redact_url_credentials;
 use crate::state::Workspace;
-use crate::state::config::read_committed_config;
-use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand};
 
 /// The roots that change, before they are built.
 pub(super) struct DiscoveredChanges {
@@ -339,39 +335,6 @@ fn predict(build: &RootBuild) -> Vec<PredictedCluster> {
         .collect()
 }
 
-/// Returns the load restrictor that `leeward.yaml` sets for both revisions, and a warning if the file
-/// is invalid after the change.
-///
-/// The setting describes the controller, so it also holds for the base of the change that adds it.
-/// An invalid file keeps the base's setting, so that working roots are not blamed for it.
-fn read_head_config(
-    repository: &Repository,
-    revisions: &Revisions,
-    head: &Tree<'_>,
-) -> anyhow::Result<(Option<Restrictor>, Option<Finding>)> {
-    let (config, warning) = match read_committed_config(head) {
-        Ok(config) => (config.unwrap_or_default(), None),
-        Err(error) => {
-            let base = repository.tree(&revisions.base.commit)?;
-            let (config, effect) = match read_committed_config(&base) {
-                Ok(config) => (config, "leeward would stop working after the merge"),
-                Err(_) => (
-                    None,
-                    "leeward does not work on the base, and the merge does not fix that",
-                ),
-            };
-
-            let Failure { message, hint, .. } = to_failure(&error);
-            let message = redact_url_credentials(&format!("{effect}: {message}"));
-            let warning = Finding::warn(ids::CONFIG_INVALID, message).optional_hint(hint);
-            (config.unwrap_or_default(), Some(warning))
-        }
-    };
-
-    let allows_outside_files = config.load_restrictor == Some(LoadRestrictor::None);
-    Ok((allows_outside_files.then_some(Restrictor::None), warning))
-}
-
 /// Warns if the change makes a root read a file that its `ArtifactGenerator` does not copy.
 fn check_artifact(path: &RepoPath, base: &Side, head: &Side) -> Option<Finding> {
     let find_uncopied = |side: &Side| {
@@ -391,55 +354,4 @@ fn unknown_inputs_warning(path: &RepoPath, error: &anyhow::Error) -> Finding {
         error_messages(error).join(": ")
     );
     Finding::warn(ids::ROOT_UNSURE, message)
-}
-
-/// Warns if commits on the base branch after the merge base change any of `inputs`.
-fn check_newer_base(
-    repository: &Repository,
-    revisions: &Revisions,
-    tip: &Base,
-    inputs: &BTreeSet<RepoPath>,
-) -> anyhow::Result<Option<Finding>> {
-    let newer_paths = repository.changed_paths(&revisions.base.commit, &tip.commit)?;
-    let valid_paths: BTreeSet<RepoPath> = newer_paths
-        .iter()
-        .filter_map(|path| RepoPath::parse(path).ok())
-        .collect();
-
-    // A path that cannot be parsed might be an input.
-    let has_invalid_path = valid_paths.len() != newer_paths.len();
-    let may_change_inputs = has_invalid_path || is_touched(inputs, &valid_paths);
-    if !may_change_inputs {
-        return Ok(None);
-    }
-
-    let message = format!(
-        "`{}` has newer commits than `{}`, in files that are deployed: merging gives another result than shown",
-        tip.name, revisions.head.name
-    );
-    Ok(Some(Finding::warn(ids::BASE_MOVED, message).hint(
-        update_branch_hint(repository, &revisions.head, tip),
-    )))
-}
-
-fn update_branch_hint(repository: &Repository, head: &Base, tip: &Base) -> Hint {
-    let segments: Vec<&str> = head.name.split('/').collect();
-    if let [.., "leeward", incident, "protect"] = segments[..] {
-        // leeward's own branch is updated by proposing again. `git merge` would conflict if the
-        // base has opened another incident in the same root.
-        return SuggestedCommand::leeward(Subcommand::Propose)
-            .flag(Flag::INCIDENT, incident)
-            .into();
-    }
-
-    let merge = SuggestedCommand::git("merge").operand(&tip.name);
-    let is_head_checked_out = repository
-        .head(None)
-        .is_ok_and(|checked_out| checked_out.commit == head.commit);
-    if is_head_checked_out {
-        return merge.into();
-    }
-
-    let checkout = SuggestedCommand::git("checkout").operand(&head.name);
-    Hint::RepositoryScript(format!("{checkout} && {merge}"))
 }

@@ -23,6 +23,7 @@ const ABOUT_READING: &[&str] = &[
     "workflow/preview/changes.rs",
     "workflow/preview/live_owners.rs",
     "workflow/preview/live_reader.rs",
+    "workflow/preview/revisions.rs",
     "workflow/preview/sites.rs",
     "workflow/preview/unowned.rs",
     "workflow/recovery/base/closed_incidents.rs",
