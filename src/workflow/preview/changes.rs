@@ -138,7 +138,8 @@ impl DiscoveredChanges {
         let mut sets = Vec::new();
         if self.has_unsure_file || self.units.iter().any(Unit::lacks_owner) {
             for set in &self.base.deployers.unsettled_sets {
-                if self.head.deployers.unsettled_sets.contains(set) && !sets.contains(set) {
+                let is_unchanged = self.head.deployers.unsettled_sets.contains(set);
+                if set.may_have_root && is_unchanged && !sets.contains(set) {
                     sets.push(set.clone());
                 }
             }
@@ -319,9 +320,8 @@ impl DiscoveredChanges {
 
         changes.broken_root_count = broken_roots.len();
         changes.remove_repeated_git_changes();
-        let all_roots = changes.changed.iter().chain(&changes.git_only);
-        let built: Vec<&RootChange> = all_roots.map(|change| &change.built).collect();
-        let deletions = check_deleted_owners(&built, &self.leaving_owners);
+        let all_roots: Vec<_> = changes.changed.iter().chain(&changes.git_only).collect();
+        let deletions = check_deleted_owners(&all_roots, &self.leaving_owners);
         changes.findings.extend(deletions);
         changes.git_only.extend(self.values);
         changes.findings.extend(self.findings);

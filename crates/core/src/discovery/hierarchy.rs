@@ -59,7 +59,6 @@ pub(super) struct Traversal {
     pub(super) chart_inputs: Vec<ChartInput>,
     /// The `ApplicationSet` files whose Applications may deploy any folder, each with the reason.
     pub(super) unfollowed: Vec<(RepoPath, String)>,
-    /// The sets that may deploy from this repository, and that Git does not settle.
     pub(super) unsettled_sets: Vec<UnsettledSet>,
     pub(super) generated: Vec<GeneratedSet>,
     /// The `ConfigMap` objects with variables that each site applies.
@@ -432,8 +431,9 @@ impl Walker<'_, '_, '_> {
         let repository = self.written.repository;
         let may_be_here =
             |spec: &SyncSpec| repository.source_match(&spec.source, &spec.path).is_some();
-        if has_patch || sync_specs.iter().any(may_be_here) {
-            traversal.unsettled_sets.extend(unsettled);
+        if let Some(mut unsettled) = unsettled {
+            unsettled.may_have_root = has_patch || sync_specs.iter().any(may_be_here);
+            traversal.unsettled_sets.push(unsettled);
         }
         Ok(sync_specs)
     }

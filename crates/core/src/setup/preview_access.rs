@@ -119,11 +119,11 @@ impl DeployedKinds {
         }
     }
 
-    /// Adds a set whose Applications a preview reads from the API server.
+    /// Adds a set, if a preview reads its Applications from the API server.
     #[doc(hidden)]
     pub fn add_unsettled_set(&mut self, set: &UnsettledSet) {
         let ObjectId { group, name, .. } = set.id();
-        if parse_object_name("name", &name).is_ok() {
+        if set.may_have_root && parse_object_name("name", &name).is_ok() {
             // A Role would need the namespace of Argo CD, which not every site has.
             insert(&mut self.cluster_wide, &group, "applicationsets", &name);
             insert(&mut self.cluster_wide, "", "configmaps", "argocd-cm");

@@ -24,6 +24,8 @@ pub struct UnsettledSet {
     /// What Git shows of each output of the generators.
     outputs: Vec<Parameters>,
     doubt: String,
+    /// Whether an Application may deploy a folder of this repository.
+    pub may_have_root: bool,
 }
 
 impl UnsettledSet {
@@ -35,6 +37,7 @@ impl UnsettledSet {
         Some(Self {
             doubt: predicted.iter().find_map(|entry| entry.doubt.clone())?,
             set: set.clone(),
+            may_have_root: true,
             outputs: (predicted.iter())
                 .map(|entry| entry.parameters.clone())
                 .collect(),
@@ -51,16 +54,22 @@ impl UnsettledSet {
         &self.doubt
     }
 
-    /// Returns whether this set generates every Application that `other` does.
+    /// Returns whether this set generates every Application that `other` does. Applications without
+    /// a root are compared only by name, because a preview shows none of their objects anyway.
     pub fn includes(&self, other: &Self) -> bool {
         let to_text = |output: &Parameters| json!(output).to_string();
         let has_all_outputs = || {
             let own: BTreeSet<String> = self.outputs.iter().map(to_text).collect();
             (other.outputs.iter()).all(|output| own.contains(&to_text(output)))
         };
-        self.id() == other.id()
-            && self.set.value["spec"] == other.set.value["spec"]
-            && has_all_outputs()
+        let compared: &[&str] = if other.may_have_root {
+            &["/spec"]
+        } else {
+            &["/spec/generators", "/spec/template/metadata/name"]
+        };
+        let is_equal =
+            |field: &&str| self.set.value.pointer(field) == other.set.value.pointer(field);
+        self.id() == other.id() && compared.iter().all(is_equal) && has_all_outputs()
     }
 
     /// Returns the Applications in the status of `live_set`. Returns none if its template names other

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use super::*;
 use crate::preview::RootChange;
 use crate::preview::changed_roots::{
-    check_deleted_owners, check_generated_applications, check_owner_pairs, check_unsettled_sets,
-    pair_owners,
+    ChangedRoot, check_deleted_owners, check_generated_applications, check_owner_pairs,
+    check_unsettled_sets, pair_owners,
 };
 
 pub(super) const WEB: &str = "apiVersion: v1\nkind: Service\nmetadata: {name: web}\n";
@@ -306,15 +306,7 @@ fn a_set_deletes_an_application_that_it_no_longer_generates() {
 #[test]
 fn an_owner_that_leaves_git_is_reported_if_it_deletes_its_objects() {
     let count_warnings = |before: &str, after: &str| {
-        let parse = |text| rendering::parse_objects(text);
-        let root = RootChange {
-            path: path("owners"),
-            before: parse(before),
-            after: parse(after),
-            in_base: true,
-            in_head: true,
-        };
-        check_deleted_owners(&[&root], &BTreeSet::new()).len()
+        check_deleted_owners(&[&changed_root(before, after)], &BTreeSet::new()).len()
     };
     let set = application_set("clusters: {}", "web");
     let preserving = format!("{set}  syncPolicy: {{preserveResourcesOnDeletion: true}}\n");
@@ -328,6 +320,40 @@ fn an_owner_that_leaves_git_is_reported_if_it_deletes_its_objects() {
     assert_eq!(count_warnings(&preserving, ""), 0);
     assert_eq!(count_warnings(&argo("web", "{path: web}"), ""), 0);
     assert_eq!(count_warnings(WEB, ""), 0);
+
+    // An Application without a finalizer leaves the set that it has applied in the cluster.
+    let orphaned = ChangedRoot {
+        is_deployed: false,
+        owner_before: Some(serde_json::json!({"kind": "Application"})),
+        ..changed_root(&set, "")
+    };
+    assert_eq!(check_deleted_owners(&[&orphaned], &BTreeSet::new()), []);
+}
+
+/// Returns a root with the objects of these two texts.
+fn changed_root(before: &str, after: &str) -> ChangedRoot {
+    let built = RootChange {
+        path: path("owners"),
+        before: rendering::parse_objects(before),
+        after: rendering::parse_objects(after),
+        in_base: true,
+        in_head: true,
+    };
+    let root = Some(Root::default());
+    ChangedRoot::new(root.clone(), root, built, Vec::new()).unwrap()
+}
+
+#[test]
+fn an_unsettled_set_of_charts_is_unsure_only_if_its_names_may_change() {
+    let set = application_set("clusters: {}", "").replace("path: ''", "chart: redis");
+    let narrowed = set.replace(
+        "clusters: {}",
+        "clusters: {selector: {matchLabels: {a: b}}}",
+    );
+
+    assert_eq!(compare_sets(&set, &narrowed), ["root-unsure"]);
+    assert_eq!(compare_sets(&set, &set.replace("redis", "valkey")), [""; 0]);
+    assert_eq!(compare_sets("", &set), [""; 0]);
 }
 
 #[test]

@@ -4,11 +4,11 @@
 
 use std::collections::BTreeSet;
 
+use super::ChangedRoot;
 use super::owners::{deletes_its_objects, describe_deletion};
 use crate::discovery::{Deployers, UnsettledSet};
 use crate::model::finding::{Finding, ids};
 use crate::model::object::Object;
-use crate::preview::RootChange;
 
 /// Warns about each set that may generate other Applications after the change, if Git does not show
 /// which.
@@ -17,7 +17,7 @@ pub fn check_unsettled_sets(base: &Deployers, head: &Deployers) -> Vec<Finding> 
     let changed = (base.unsettled_sets.iter())
         .filter(|old| !head.unsettled_sets.iter().any(|new| new.includes(old)));
     let is_new = |new: &&UnsettledSet| base.unsettled_sets.iter().all(|old| old.id() != new.id());
-    let added = head.unsettled_sets.iter().filter(is_new);
+    let added = (head.unsettled_sets.iter()).filter(|new| new.may_have_root && is_new(new));
 
     let mut findings = Vec::new();
     for set in changed.chain(added) {
@@ -58,16 +58,17 @@ pub fn check_generated_applications(
     findings
 }
 
-/// Warns about each object that leaves `roots`, if it is an owner that takes its objects with it.
+/// Warns about each object that leaves its root, if it is an owner that takes its objects with it.
 #[doc(hidden)]
-pub fn check_deleted_owners(roots: &[&RootChange], reported: &BTreeSet<String>) -> Vec<Finding> {
+pub fn check_deleted_owners(changes: &[&ChangedRoot], reported: &BTreeSet<String>) -> Vec<Finding> {
     // An owner that only moves to another root is not deleted for certain, and has its own finding.
-    let added: BTreeSet<_> = (roots.iter())
-        .flat_map(|root| subtract(&root.after, &root.before))
+    let added: BTreeSet<_> = (changes.iter())
+        .flat_map(|change| subtract(&change.built.after, &change.built.before))
         .map(|object| object.id.key())
         .collect();
-    let removed = (roots.iter())
-        .flat_map(|root| subtract(&root.before, &root.after))
+    let removed = (changes.iter())
+        .filter(|change| !is_orphaned(change))
+        .flat_map(|change| subtract(&change.built.before, &change.built.after))
         .filter(|object| deletes_its_objects(&object.value) && !added.contains(&object.id.key()));
 
     let mut findings = Vec::new();
@@ -79,6 +80,12 @@ pub fn check_deleted_owners(roots: &[&RootChange], reported: &BTreeSet<String>) 
         }
     }
     findings
+}
+
+/// Returns whether the change removes the root's owner, and that leaves its objects in the cluster.
+fn is_orphaned(change: &ChangedRoot) -> bool {
+    let owner = change.owner_before.as_ref();
+    !change.is_deployed && owner.is_some_and(|owner| !deletes_its_objects(owner))
 }
 
 /// Returns those of `objects` that `others` lacks.
