@@ -8,6 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::LiveOptions;
 use super::source::LiveSource;
 use crate::discovery::{LiveApplications, UnsettledSet};
+use crate::errors::to_external_failure;
+use crate::failure::Failure;
 use crate::kubernetes::ReadDetail;
 use crate::model::config::Config;
 use crate::model::finding::{Finding, ids};
@@ -94,9 +96,15 @@ fn read_site(
     };
     let mut options = options.clone();
     options.access.context.clone_from(&site.context);
-    // If a changed root belongs to this site, its preview reports the error.
-    let Ok(source) = LiveSource::open(&options) else {
-        return site;
+    let source = match LiveSource::open(&options) {
+        Ok(source) => source,
+        Err(error) => {
+            let Failure { message, hint, .. } = to_external_failure(&error);
+            let message = format!("the live Applications of a site were not read: {message}");
+            let warning = Finding::warn(ids::OWNER_GENERATED, message);
+            site.warnings.push(warning.optional_hint(hint));
+            return site;
+        }
     };
 
     let read = |ids: BTreeSet<ObjectId>| -> BTreeMap<ObjectId, ReadResult> {

@@ -167,3 +167,22 @@ fn missing_rights_leave_the_difference_in_git() {
     assert!(has_finding(&report["findings"], "root-unsure"));
     assert!(has_finding(&report["findings"], "owner-generated"));
 }
+
+#[test]
+fn a_site_that_cannot_be_read_is_reported_beside_the_others() {
+    let sites = Sites::new();
+    let assert_partial = |report: Value| {
+        assert_eq!(prediction(&report), ["web-us", "change"], "{report:#}");
+        assert!(has_finding(&report["findings"], "owner-generated"));
+    };
+
+    sites.eu.set_down(true);
+    assert_partial(sites.preview(&[]));
+
+    // The settings of the base count, so the other context has to be renamed there.
+    sites.repo.git(&["switch", "-q", "main"]);
+    (sites.repo).replace("leeward.yaml", "context: eu", "context: missing");
+    sites.repo.commit("Name a context that does not exist");
+    sites.repo.git(&["switch", "-q", "edit"]);
+    assert_partial(sites.preview(&[]));
+}
