@@ -71,9 +71,10 @@ impl LiveOwners {
         self.sites_of(change).next().is_some()
     }
 
-    /// Returns the named contexts that have the live owner of `change`.
+    /// Returns the named contexts that have the live owner of `change`. Returns none for a root with a
+    /// database cluster, whose context comes from `leeward.yaml` as in every other command.
     pub(super) fn contexts_of(&self, change: &ChangedRoot) -> Vec<&str> {
-        let sites = self.sites_of(change);
+        let sites = self.sites_of(change).filter(|_| !change.has_cluster());
         sites.filter_map(|site| site.context.as_deref()).collect()
     }
 
