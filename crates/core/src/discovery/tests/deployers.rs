@@ -350,8 +350,10 @@ fn an_unsettled_set_of_charts_is_unsure_only_if_its_names_may_change() {
         "clusters: {}",
         "clusters: {selector: {matchLabels: {a: b}}}",
     );
+    let settled = set.replace("clusters: {}", "list: {elements: [{name: east}]}");
 
     assert_eq!(compare_sets(&set, &narrowed), ["root-unsure"]);
+    assert_eq!(compare_sets(&settled, &set), ["root-unsure"]);
     assert_eq!(compare_sets(&set, &set.replace("redis", "valkey")), [""; 0]);
     assert_eq!(compare_sets("", &set), [""; 0]);
 }

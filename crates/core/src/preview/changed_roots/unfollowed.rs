@@ -17,7 +17,12 @@ pub fn check_unsettled_sets(base: &Deployers, head: &Deployers) -> Vec<Finding> 
     let changed = (base.unsettled_sets.iter())
         .filter(|old| !head.unsettled_sets.iter().any(|new| new.includes(old)));
     let is_new = |new: &&UnsettledSet| base.unsettled_sets.iter().all(|old| old.id() != new.id());
-    let added = (head.unsettled_sets.iter()).filter(|new| new.may_have_root && is_new(new));
+    // A set of charts matters only if it may lose Applications, so a new one is left out.
+    let may_have_effect =
+        |new: &&UnsettledSet| new.may_have_root || base.generated.contains_key(&new.id());
+    let added = (head.unsettled_sets.iter())
+        .filter(is_new)
+        .filter(may_have_effect);
 
     let mut findings = Vec::new();
     for set in changed.chain(added) {
