@@ -186,3 +186,18 @@ fn a_site_that_cannot_be_read_is_reported_beside_the_others() {
     sites.repo.git(&["switch", "-q", "edit"]);
     assert_partial(sites.preview(&[]));
 }
+
+#[test]
+fn a_password_in_the_settings_of_a_live_application_is_not_shown() {
+    let sites = Sites::new();
+    let path = "/apis/argoproj.io/v1alpha1/namespaces/argocd/applications/web";
+    sites.us.change(path, |application| {
+        let annotations = json!({"password": "sesame-1234", "region": "ohio"});
+        application["spec"]["source"]["kustomize"] = json!({"commonAnnotations": annotations});
+    });
+
+    let report = sites.preview(&[]).to_string();
+
+    assert!(report.contains("ohio"), "{report}");
+    assert!(!report.contains("sesame"), "{report}");
+}

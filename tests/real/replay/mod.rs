@@ -43,8 +43,8 @@
 //! - It reads the settings of owners itself: sources, `substituteFrom`, the copies of an
 //!   `ArtifactGenerator` and `source.kustomize`. It infers which folder an OCI artifact holds, and
 //!   assumes that an Argo CD plugin runs kustomize.
-//! - If Git declares no cluster that an `ApplicationSet` selects, one cluster with the wanted
-//!   labels stands in.
+//! - If Git declares no cluster that an `ApplicationSet` selects, the judge registers one
+//!   cluster with the labels that the selector requires.
 //! - It does not follow owners that a chart or a `ResourceSet` generates. It ignores
 //!   `.sourceignore`, and a source's `ignore` and `include`.
 

@@ -21,7 +21,7 @@ use crate::model::object::{Object, ObjectId};
 #[derive(Debug, Clone, PartialEq)]
 pub struct UnsettledSet {
     set: Object,
-    /// What Git shows of each output of the generators.
+    /// The parameters that the generators yield for each Application, as far as Git has them.
     outputs: Vec<Parameters>,
     doubt: String,
     /// Whether an Application may deploy a folder of this repository.

@@ -35,8 +35,7 @@ use super::scan::TreeScan;
 use crate::model::json_fields::items;
 use crate::model::object::{Object, ObjectId};
 
-/// The Applications of a set, by name. `None` if Git does not settle
-/// all of them.
+/// The Applications of a set, by name. `None` if Git does not settle all of them.
 pub(crate) type Applications = Option<BTreeMap<String, Object>>;
 
 /// A set on one site, with its Applications.
