@@ -7,6 +7,8 @@ use crate::support::kube_api::FakeKubeApi;
 use crate::support::repo::TestRepo;
 use crate::support::two_sites::merge_kubeconfigs;
 
+const APPLICATION: &str = "/apis/argoproj.io/v1alpha1/namespaces/argocd/applications/web";
+
 /// Deploys the folder that is named like the site. Only Argo CD knows that name.
 fn application_set() -> Value {
     json!({
@@ -190,8 +192,7 @@ fn a_site_that_cannot_be_read_is_reported_beside_the_others() {
 #[test]
 fn a_password_in_the_settings_of_a_live_application_is_not_shown() {
     let sites = Sites::new();
-    let path = "/apis/argoproj.io/v1alpha1/namespaces/argocd/applications/web";
-    sites.us.change(path, |application| {
+    sites.us.change(APPLICATION, |application| {
         let annotations = json!({"password": "sesame-1234", "region": "ohio"});
         application["spec"]["source"]["kustomize"] = json!({"commonAnnotations": annotations});
     });
@@ -200,4 +201,31 @@ fn a_password_in_the_settings_of_a_live_application_is_not_shown() {
 
     assert!(report.contains("ohio"), "{report}");
     assert!(!report.contains("sesame"), "{report}");
+}
+
+#[test]
+fn a_database_is_read_in_its_own_context_even_if_another_site_has_its_application() {
+    let sites = Sites::new();
+    let cluster = json!({
+        "apiVersion": "pxc.percona.com/v1",
+        "kind": "PerconaXtraDBCluster",
+        "metadata": {"name": "us", "namespace": "db"},
+        "spec": {"crVersion": "1.18.0"},
+    });
+    let repo = &sites.repo;
+    repo.git(&["switch", "-q", "main"]);
+    repo.write("sites/us/db.yaml", &cluster.to_string());
+    repo.replace("sites/us/kustomization.yaml", "]", ", db.yaml]");
+    repo.commit("Add a database");
+    repo.git(&["switch", "-q", "edit"]);
+    repo.git(&["rebase", "-q", "main"]);
+    sites.us.deny("get", "applicationsets");
+    sites.eu.change(APPLICATION, |application| {
+        application["spec"] = application_spec("us");
+    });
+
+    sites.preview(&[]);
+
+    assert!(sites.us.received("perconaxtradbclusters/us"));
+    assert!(!sites.eu.received("perconaxtradbclusters/us"));
 }
