@@ -15,6 +15,8 @@ pub struct RestoreObject {
     pub state: String,
     /// `status.completed`.
     pub completed_at: Option<Timestamp>,
+    /// `spec`, which names the backup and the binlogs to read.
+    pub spec: Value,
 }
 
 impl RestoreObject {
@@ -24,7 +26,23 @@ impl RestoreObject {
             cluster: string_or_empty(&object["spec"]["pxcCluster"]),
             state: string_or_empty(&object["status"]["state"]),
             completed_at: parse_time(&object["status"]["completed"]),
+            spec: object["spec"].clone(),
         }
+    }
+
+    /// Returns the Restores of a namespace whose backups, binlogs and keys are still needed. These are
+    /// the unfinished ones, and the failed ones until a later Restore of their cluster has succeeded.
+    pub fn list_pending(restores: &[Self]) -> impl Iterator<Item = &Self> {
+        let is_superseded = |failed: &Self| {
+            restores.iter().any(|other| {
+                other.cluster == failed.cluster
+                    && other.state == "Succeeded"
+                    && other.meta.created_at > failed.meta.created_at
+            })
+        };
+        restores.iter().filter(move |restore| {
+            !restore.is_finished() || (restore.state == "Failed" && !is_superseded(restore))
+        })
     }
 
     pub fn is_finished(&self) -> bool {
@@ -50,6 +68,31 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn a_failed_restore_is_pending_until_a_later_one_of_its_cluster_succeeds() {
+        let restore = |name: &str, cluster: &str, day: u8, state: &str| {
+            RestoreObject::from_value(&json!({
+                "metadata": {"name": name, "creationTimestamp": format!("2026-11-{day}T06:00:00Z")},
+                "spec": {"pxcCluster": cluster},
+                "status": {"state": state},
+            }))
+        };
+        let restores = [
+            restore("superseded", "db", 20, "Failed"),
+            restore("other-cluster", "copy", 20, "Failed"),
+            restore("done", "db", 21, "Succeeded"),
+            restore("failed", "db", 22, "Failed"),
+            restore("running", "db", 23, "Restoring"),
+        ];
+
+        let pending = RestoreObject::list_pending(&restores).map(|restore| &restore.meta.name);
+
+        assert_eq!(
+            Vec::from_iter(pending),
+            ["other-cluster", "failed", "running"]
+        );
+    }
 
     #[test]
     fn a_successful_restore_replaces_the_data_up_to_its_last_second() {
