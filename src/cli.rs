@@ -178,7 +178,7 @@ pub enum CliCommand {
     Status(Box<StatusArgs>),
     /// Close the pull request of a proposal and remove its branch
     Withdraw(WithdrawArgs),
-    /// List or verify backups, or print a script that copies them
+    /// List or verify backups, or print a script to copy or delete them
     Backups(Box<BackupsArgs>),
     /// Create and test a key for a storage, or disable the old one
     Key(Box<KeyArgs>),

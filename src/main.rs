@@ -35,7 +35,7 @@ fn main() -> ExitCode {
         CommandLine::Drill(args, _) => commands::run_drill(args, flags, now, &progress::show),
         CommandLine::Other(cli, added) => {
             commands::apply_settings(cli);
-            run(cli, *added, &console, now)
+            run(cli, added, &console, now)
         }
     };
     for note in commands::forward_notes() {
@@ -186,7 +186,7 @@ fn is_json_requested() -> bool {
 /// terminal for the value and runs the command again.
 fn run(
     cli: &mut Cli,
-    added: AddedFlags,
+    added: &AddedFlags,
     console: &Console,
     now: jiff::Timestamp,
 ) -> anyhow::Result<commands::CommandOutput> {

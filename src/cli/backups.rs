@@ -1,5 +1,5 @@
 //! The flags of `leeward backups`, which lists the backups of a database cluster, verifies them,
-//! or prints a script that copies them.
+//! or prints a script that copies or deletes them.
 //!
 //! A *storage* is an entry of the cluster's `spec.backup.storages`. A *target* is a destination
 //! defined in `leeward.yaml`. The doc comments of the flags are their help text.

@@ -5,7 +5,7 @@ use std::ffi::OsString;
 use std::path::Path;
 use std::time::Duration;
 
-use clap::{Arg, ArgMatches, Command, CommandFactory as _, FromArgMatches as _};
+use clap::{Arg, ArgAction, ArgMatches, Command, CommandFactory as _, FromArgMatches as _};
 use jiff::Timestamp;
 
 use super::flag_rules::is_on_command_line;
@@ -16,6 +16,12 @@ use super::{Cli, CliCommand, Color, DrillArgs, Format};
 
 const BACKUPS: &str = "backups";
 const DRILL: &str = "drill";
+const DELETE_SCRIPT_HELP: &str =
+    "Print a script that deletes the backups that are no longer needed";
+const DELETE_SCRIPT_DETAILS: &str = "These are leeward's test backups, and the Backups and binlogs on \
+    storages that the cluster has left. The script says what stays and why. To give up Backups before \
+    their time, name them, or use `all` with --storage. Only a check with --read-secrets releases a \
+    successful backup.";
 
 #[derive(Debug)]
 pub enum CommandLine {
@@ -24,10 +30,12 @@ pub enum CommandLine {
 }
 
 /// The flags that the released struct of their command cannot gain.
-#[derive(Debug, Clone, Copy, Default)]
+#[derive(Debug, Clone, Default)]
 pub struct AddedFlags {
     /// `--timeout` of `backups`.
     pub backups_timeout: Option<Duration>,
+    /// `--delete-script` of `backups`, with its values.
+    pub delete_script: Option<Vec<String>>,
 }
 
 impl AddedFlags {
@@ -42,9 +50,21 @@ impl AddedFlags {
             .hide_short_help(true)
             .hide_env(true)
             .display_order(usize::MAX);
+        // It has no variable, because giving up a backup is a choice for one command.
+        let delete_script = Arg::new("delete_script")
+            .long("delete-script")
+            .value_name("BACKUP")
+            .num_args(0..=1)
+            .value_delimiter(',')
+            .action(ArgAction::Append)
+            .help(DELETE_SCRIPT_HELP)
+            .long_help(format!("{DELETE_SCRIPT_HELP}\n\n{DELETE_SCRIPT_DETAILS}"))
+            .help_heading("Delete")
+            .hide_short_help(true)
+            .display_order(usize::MAX);
         program.mut_subcommands(|command| {
             if command.get_name() == BACKUPS {
-                command.arg(timeout.clone())
+                command.arg(timeout.clone()).arg(delete_script.clone())
             } else {
                 command
             }
@@ -52,11 +72,14 @@ impl AddedFlags {
     }
 
     fn from_matches(matches: &ArgMatches) -> Self {
-        let seconds = matches
-            .subcommand_matches(BACKUPS)
-            .and_then(|backups| backups.get_one("timeout"));
+        let Some(backups) = matches.subcommand_matches(BACKUPS) else {
+            return Self::default();
+        };
+        let seconds = backups.get_one("timeout");
+        let given_up = backups.get_many::<String>("delete_script");
         Self {
             backups_timeout: seconds.copied().map(Duration::from_secs),
+            delete_script: given_up.map(|names| names.cloned().collect()),
         }
     }
 }

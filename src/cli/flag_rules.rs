@@ -41,6 +41,8 @@ fn conflicts(command: &str) -> &'static [(&'static str, &'static str)] {
         "verify" => &[("test_backup", "backup"), ("secrets", "read_secrets")],
         "backups" => &[
             ("verify", "copy_to"),
+            ("verify", "delete_script"),
+            ("copy_to", "delete_script"),
             ("url", "read_secrets"),
             ("url", "storage"),
             ("ca_file", "no_verify_tls"),
@@ -277,9 +279,11 @@ fn resolve_requirements(
 /// Returns whether the command line or a variable sets a flag. `false` and `--dry-run none` count
 /// as not set.
 pub(super) fn is_set(matches: &ArgMatches, flag: &str) -> bool {
-    let is_given = matches
-        .value_source(flag)
-        .is_some_and(|source| source != ValueSource::DefaultValue);
+    // The released `Cli` lacks the added flags.
+    let is_given = matches.try_contains_id(flag).is_ok()
+        && matches
+            .value_source(flag)
+            .is_some_and(|source| source != ValueSource::DefaultValue);
     let is_false = matches
         .try_get_one::<bool>(flag)
         .is_ok_and(|value| value == Some(&false));

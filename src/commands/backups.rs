@@ -1,4 +1,4 @@
-//! `leeward backups`: lists backups, verifies them, or prints a script that copies them.
+//! `leeward backups`: lists backups, verifies them, or prints a script that copies or deletes them.
 
 use std::time::Duration;
 
@@ -6,7 +6,7 @@ use jiff::Timestamp;
 
 use super::CommandOutput;
 use super::context::require_configured_context;
-use crate::cli::{BackupsArgs, Format, repeat_flags};
+use crate::cli::{AddedFlags, BackupsArgs, Format, repeat_flags};
 use crate::console::progress;
 use crate::integrity::Depth;
 use crate::state::{BuildOptions, RepositoryOptions, Workspace};
@@ -20,11 +20,13 @@ use crate::workflow::shared::integrity::CheckOptions;
 
 pub(super) fn run(
     args: &BackupsArgs,
-    timeout: Option<Duration>,
+    added: &AddedFlags,
     format: Format,
     now: Timestamp,
 ) -> anyhow::Result<CommandOutput> {
-    let timeout = timeout.unwrap_or(BuildOptions::default().timeout);
+    let timeout = added
+        .backups_timeout
+        .unwrap_or(BuildOptions::default().timeout);
     if args.verification.verify {
         let workspace = Workspace::with_timeout(&repository_options(args), timeout);
         return run_verification(&workspace, args, timeout, format, now);
@@ -38,6 +40,7 @@ pub(super) fn run(
         cluster: args.cluster.clone(),
         storages: args.storage.clone(),
         copy_to: args.copy_to.clone(),
+        delete_script: added.delete_script.clone(),
         endpoints: args.endpoint.clone(),
         reads_secrets: args.read_secrets,
         access: args.api_server.to_kube_options(timeout),
@@ -45,7 +48,8 @@ pub(super) fn run(
     };
     workspace.update_live_selectors(&mut request.cluster);
 
-    let outcome = if request.cluster.is_none() && request.copy_to.is_none() {
+    let prints_script = request.copy_to.is_some() || request.delete_script.is_some();
+    let outcome = if request.cluster.is_none() && !prints_script {
         backups::run_all(&workspace, &request, now)?
     } else {
         AllOutcome::One(Box::new(backups::run(&workspace, &request, now)?))

@@ -132,7 +132,7 @@ pub fn run(
     run_as(
         Path::new("leeward"),
         cli,
-        AddedFlags::default(),
+        &AddedFlags::default(),
         now,
         show_progress,
     )
@@ -143,7 +143,7 @@ pub fn run(
 pub fn run_as(
     program: &Path,
     cli: &Cli,
-    added: AddedFlags,
+    added: &AddedFlags,
     now: Timestamp,
     show_progress: &dyn Fn(&str),
 ) -> anyhow::Result<CommandOutput> {
@@ -166,7 +166,7 @@ pub fn run_as(
         CliCommand::Propose(args) => propose::run(args, format, now),
         CliCommand::Preview(args) => preview::run(args, format, now),
         CliCommand::Status(args) => status::run(args, format, now),
-        CliCommand::Backups(args) => backups::run(args, added.backups_timeout, format, now),
+        CliCommand::Backups(args) => backups::run(args, added, format, now),
         CliCommand::Key(args) => key::run(args, format, now),
         CliCommand::Verify(args) => verify::run(args, format, now, show_progress),
         CliCommand::Withdraw(args) => withdraw::run(args, format),

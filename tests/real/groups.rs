@@ -264,6 +264,10 @@ const AUTOMATION_TESTS: &[RealTest] = &[
         [OPERATOR, FLUX, MINIO]
     ),
     test!(
+        advance::printed::scripts_lose_no_restore_point_and_leave_no_test_data,
+        [OPERATOR, FLUX, MINIO, RCLONE]
+    ),
+    test!(
         advance::rules::keeps_the_history_if_the_original_returns_empty_and_fails_again,
         [OPERATOR, FLUX, MINIO]
     ),

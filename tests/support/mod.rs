@@ -42,6 +42,7 @@ pub(crate) mod refusal;
 pub(crate) mod release;
 pub(crate) mod repo;
 pub(crate) mod restore;
+pub(crate) mod restore_points;
 pub(crate) mod s3;
 pub(crate) mod s3_client_output;
 pub(crate) mod s3_errors;

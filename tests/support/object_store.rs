@@ -39,6 +39,8 @@ struct StoreState {
     /// The response to a request for the lifecycle rules of any bucket.
     lifecycle: Option<Response>,
     is_encrypted: bool,
+    /// Whether uploads and deletions change the buckets.
+    is_writable: bool,
     list_version: ListVersion,
 }
 
@@ -135,6 +137,15 @@ impl ObjectStore {
         self.state.lock().unwrap().list_version = version;
     }
 
+    /// Stores uploads and carries out deletions, which are otherwise only acknowledged.
+    pub(crate) fn accept_writes(&self) {
+        self.state.lock().unwrap().is_writable = true;
+    }
+
+    pub(crate) fn objects(&self, bucket: &str) -> Objects {
+        self.state.lock().unwrap().buckets[bucket].clone()
+    }
+
     /// Gives all objects `ETag`s that only look like MD5 digests, as SSE-KMS does.
     pub(crate) fn encrypt(&self) {
         self.state.lock().unwrap().is_encrypted = true;
@@ -142,8 +153,8 @@ impl ObjectStore {
 }
 
 impl StoreState {
-    fn respond(&self, request: &Request) -> Option<Response> {
-        if request.method != "GET" || request.path.starts_with("/minio/") {
+    fn respond(&mut self, request: &Request) -> Option<Response> {
+        if (request.method != "GET" && !self.is_writable) || request.path.starts_with("/minio/") {
             return None;
         }
 
@@ -155,6 +166,9 @@ impl StoreState {
             Some((bucket, _port)) => (bucket, &path[1..]),
             None => path[1..].split_once('/').unwrap_or((&path[1..], "")),
         };
+        if request.method != "GET" {
+            return self.handle_object(request, bucket, key);
+        }
         let Some(objects) = self.buckets.get(bucket) else {
             return Some(s3_error(404, "NoSuchBucket"));
         };
@@ -184,12 +198,40 @@ impl StoreState {
         )
     }
 
+    /// Answers the requests with which rclone writes, inspects and deletes one object.
+    fn handle_object(&mut self, request: &Request, bucket: &str, key: &str) -> Option<Response> {
+        let objects = self.buckets.get_mut(bucket).filter(|_| !key.is_empty())?;
+        let with_etag = |response: Response, content: &[u8]| {
+            response.with_header("etag", &format!("\"{}\"", md5_hex(content)))
+        };
+
+        match (request.method.as_str(), objects.get(key)) {
+            ("PUT", _) => {
+                objects.insert(key.to_owned(), request.body.clone());
+                Some(with_etag(Response::new(200, ""), &request.body))
+            }
+            ("DELETE", _) => {
+                objects.remove(key);
+                Some(Response::new(204, ""))
+            }
+            ("HEAD", Some(content)) => {
+                Some(with_etag(Response::new(200, content.clone()), content))
+            }
+            ("HEAD", None) => Some(Response::new(404, "")),
+            _ => None,
+        }
+    }
+
     fn list(&self, objects: &Objects, request: &Request) -> String {
         let parameter = |name| decode(request.parameter(name).unwrap_or_default());
         let (prefix, delimiter) = (parameter("prefix"), parameter("delimiter"));
         let (token, token_element) = match self.list_version {
             ListVersion::V1 { has_next_marker } => {
                 (parameter("marker"), has_next_marker.then_some("NextMarker"))
+            }
+            // rclone asks for the first version.
+            ListVersion::V2 if self.is_writable && request.parameter("list-type").is_none() => {
+                (parameter("marker"), Some("NextMarker"))
             }
             ListVersion::V2 => (
                 parameter("continuation-token").max(parameter("start-after")),

@@ -12,6 +12,7 @@
 mod bounds;
 mod branches;
 mod by_cluster;
+mod closed;
 mod files;
 mod history;
 mod linked;
@@ -35,6 +36,7 @@ pub use bounds::{BackupBounds, find_backup_bounds};
 pub(crate) use branches::IncidentBranches;
 pub(crate) use branches::{branch_name, incident_id_of, parse_branch_name};
 pub(crate) use by_cluster::IncidentsByCluster;
+pub(crate) use closed::read_closed_incidents;
 pub use files::is_overlay_folder;
 pub(crate) use files::{file_history_command, read_overlays};
 pub(crate) use list::IncidentList;

@@ -1,84 +1,155 @@
-//! Suggests deleting the backups on the storages that a cluster no longer writes to.
+//! Reviews what may be deleted of a cluster, for the report and for `--delete-script`.
 
-use std::collections::BTreeSet;
+use std::path::absolute;
 
 use jiff::Timestamp;
 
 use super::BackupsRequest;
-use crate::backups::{DeletionDecision, DeletionRequest};
-use crate::kubernetes::KubeClient;
-use crate::model::backup::Storage;
+use crate::backups::{DeletionPlan, IncidentFacts};
+use crate::kubernetes::KubeOptions;
+use crate::model::cluster::ClusterId;
+use crate::render::deletion::DeletionScript;
 use crate::report::DeletionsReport;
-use crate::state::sites::LiveCluster;
+use crate::state::incidents::read_closed_incidents;
+use crate::state::sites::{ConnectedCluster, LiveCluster};
+use crate::state::{Deployment, RepositoryOptions, Workspace};
+use crate::suggestion::{Flag, Subcommand, SuggestedCommand};
+use crate::workflow::shared::deletions::{BinlogFolder, DeletionReader};
 use crate::workflow::shared::integrity::BackupChecker;
 
-const RESTORE_POINTS_KEPT: &str = "only these Backups restore certain times, which your retention \
-    would still keep. To give those up, name the storage with `--storage`";
+#[derive(Default)]
+pub(super) struct Deletions {
+    pub(super) report: DeletionsReport,
+    /// Set with `--delete-script`.
+    pub(super) script: Option<String>,
+    pub(super) notes: Vec<String>,
+}
 
-/// Also returns a note on the restore points that retention would keep, or on a failed check.
-pub(super) fn suggest_deletions(
+/// # Errors
+/// Refuses a value of `--delete-script` that selects no Backup.
+pub(super) fn review(
+    workspace: &Workspace,
     request: &BackupsRequest,
+    connected: &ConnectedCluster,
     live: &LiveCluster,
-    client: &KubeClient,
-    mut checker: BackupChecker,
+    checker: BackupChecker,
     now: Timestamp,
-) -> (DeletionsReport, Vec<String>) {
-    let LiveCluster {
-        access,
-        spec,
-        backups,
-        ..
-    } = live;
-    let is_selected =
-        |name: &String| request.storages.is_empty() || request.storages.contains(name);
-    // leeward cannot verify a volume, so backups on a buffer do not replace those on S3.
-    let used: Vec<&Storage> = spec
-        .storages
-        .values()
-        .filter(|storage| spec.uses(&storage.name))
-        .collect();
-    let is_on_buffer = !used.is_empty() && used.iter().all(|storage| storage.is_volume());
-    let unused: BTreeSet<String> = backups
-        .iter()
-        .filter(|backup| {
-            !is_on_buffer || backup.is_on_volume() || request.storages.contains(&backup.storage)
-        })
-        .map(|backup| backup.storage.clone())
-        .filter(|name| !spec.uses(name) && is_selected(name))
-        .collect();
+) -> anyhow::Result<Deletions> {
+    let mut backups = live.backups.iter();
+    let has_candidates =
+        backups.any(|backup| backup.tested_change.is_some() || !live.spec.uses(&backup.storage));
+    if request.delete_script.is_none() && !has_candidates {
+        return Ok(Deletions::default());
+    }
 
-    let mut deletion = DeletionRequest {
-        backups,
-        spec,
-        storages: &Vec::from_iter(unused),
-        checked: &[],
-        owns_folders: false,
-        access_flags: &access.to_flags(),
-        now,
+    let declared = match &connected.id {
+        Some(id) => Some((workspace.base()?.as_ref(), id)),
+        None => None,
+    };
+    let mut notes = Vec::new();
+    let incidents = match declared {
+        Some((deployment, id)) => read_incidents(deployment, id, &mut notes)?,
+        None => IncidentFacts::default(),
     };
 
-    let mut checked = Vec::new();
-    if deletion.needs_checks() && request.reads_secrets && request.copy_to.is_none() {
-        checked = checker.check_all(live.storages(client), backups);
-    }
-    deletion.checked = &checked;
+    let mut reader = DeletionReader::new(live, &connected.client, incidents, checker, now);
+    let given_up = request.delete_script.as_deref().unwrap_or_default();
+    let mut plan = reader.review_backups(&request.storages, given_up)?;
+    notes.extend(reader.restore_error().map(|error| error.message.clone()));
 
-    let mut notes = Vec::from_iter(deletion.describe_failed_check());
-    let report = match deletion.decide() {
-        DeletionDecision::Delete(deletions) => DeletionsReport::new(Ok(deletions)),
-        DeletionDecision::Blocked(blocker) => DeletionsReport::new(Err(blocker)),
-        DeletionDecision::Keep(kept) => {
-            notes.push(kept.to_string());
-            // A person who names the storage has chosen to see how to end it earlier.
-            if request.storages.is_empty() {
-                DeletionsReport {
-                    deletions: Vec::new(),
-                    deletion_blocked: Some(RESTORE_POINTS_KEPT),
-                }
-            } else {
-                DeletionsReport::new(Ok(kept.early_deletions))
+    let mut script = None;
+    if request.delete_script.is_some() {
+        if let Some((deployment, id)) = declared {
+            let folders = reader.review_binlogs(&request.storages, &plan, deployment, id)?;
+            for (storage, folder) in folders {
+                let hold = match folder {
+                    BinlogFolder::Empty => continue,
+                    BinlogFolder::Filled(hold) => hold,
+                    BinlogFolder::Unread(error) => {
+                        Some(format!("that folder was not read: {}", error.message))
+                    }
+                };
+                plan.binlogs.push((storage, hold));
             }
         }
+        script = Some(render_script(workspace, request, connected, live, &plan)?);
+    } else {
+        notes.extend(plan.failed_check.clone());
+    }
+
+    let command = script_command(request, &request.repository, &live.access, live);
+    Ok(Deletions {
+        report: DeletionsReport::from_plan(&plan, &live.spec, command),
+        script,
+        notes,
+    })
+}
+
+fn read_incidents(
+    deployment: &Deployment,
+    id: &ClusterId,
+    notes: &mut Vec<String>,
+) -> anyhow::Result<IncidentFacts> {
+    let overlays = deployment.parsed_incidents()?.iter();
+    let mut open: Vec<_> = overlays.map(|overlay| &overlay.incident).collect();
+    open.retain(|incident| incident.cluster.matches_id(id));
+
+    // Without the history, more Backups stay.
+    let history = read_closed_incidents(deployment).unwrap_or_else(|error| {
+        notes.push(format!("earlier incidents were not read: {error:#}"));
+        Vec::new()
+    });
+    let closed: Vec<_> = history
+        .into_iter()
+        .filter(|incident| incident.cluster.root == id.root.as_str())
+        .map(|incident| deployment.update_incident(incident))
+        .filter(|incident| incident.cluster.matches_id(id))
+        .collect();
+    Ok(IncidentFacts::new(&open, &closed))
+}
+
+fn render_script(
+    workspace: &Workspace,
+    request: &BackupsRequest,
+    connected: &ConnectedCluster,
+    live: &LiveCluster,
+    plan: &DeletionPlan,
+) -> anyhow::Result<String> {
+    // The script may run in another directory.
+    let access = KubeOptions {
+        kubeconfig: live.access.kubeconfig.as_ref().map(absolute).transpose()?,
+        ..live.access.clone()
     };
-    (report, notes)
+    let mut repository = request.repository.clone();
+    if workspace.has_repository() {
+        repository.path = absolute(&repository.path)?;
+    }
+
+    let script = DeletionScript {
+        plan,
+        cluster: &live.state,
+        spec: &live.spec,
+        server: &connected.client.describe(),
+        access_flags: &access.to_flags(),
+        command: &script_command(request, &repository, &access, live),
+    };
+    script.render()
+}
+
+/// Returns the command that prints the script for the same Backups.
+fn script_command(
+    request: &BackupsRequest,
+    repository: &RepositoryOptions,
+    access: &KubeOptions,
+    live: &LiveCluster,
+) -> SuggestedCommand {
+    let command = SuggestedCommand::leeward(Subcommand::Backups)
+        .flag(Flag::CLUSTER, &live.selector)
+        .append(&Flag::STORAGE.with_each(&request.storages))
+        .append(&access.to_flags());
+    let command = repository.apply_to(command).switch(Flag::READ_SECRETS);
+    match request.delete_script.as_deref() {
+        None | Some([]) => command.switch(Flag::DELETE_SCRIPT),
+        Some(names) => command.flag(Flag::DELETE_SCRIPT, names.join(",")),
+    }
 }

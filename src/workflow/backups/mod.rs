@@ -1,5 +1,5 @@
 //! Lists the Backups of a live cluster and how long each is retained, or generates a script that
-//! copies them.
+//! copies or deletes them.
 //!
 //! This workflow only reads: the cluster and, if it may use the keys in the cluster's Secrets, the
 //! storages.
@@ -31,7 +31,7 @@ use crate::state::{RepositoryOptions, Workspace};
 use crate::suggestion::{ArgumentValue, Flag, Hint, Subcommand, SuggestedCommand};
 use crate::verify::BackupDestination;
 use crate::workflow::shared::integrity::{BackupChecker, CheckOptions, StorageKeys};
-use deletions::suggest_deletions;
+use deletions::Deletions;
 use local_endpoints::LocalEndpoints;
 
 pub(crate) use all::{AllOutcome, run_all};
@@ -44,6 +44,8 @@ pub(crate) struct BackupsRequest {
     pub(crate) storages: Vec<String>,
     /// The storage or target for which to generate a copy script.
     pub(crate) copy_to: Option<String>,
+    /// Set to print the deletion script. It has the Backups that the user gives up before their time.
+    pub(crate) delete_script: Option<Vec<String>>,
     /// For a copy: the addresses at which this machine reaches storages, as `[STORAGE=]URL`.
     pub(crate) endpoints: Vec<String>,
     /// Whether to use the keys in the cluster's Secrets, to measure the size of each backup or to
@@ -130,7 +132,6 @@ fn report_cluster(
     let mut retained = list_retained(state, backups, cluster.versions.operator, now)?;
 
     let new_checker = || BackupChecker::new(shared.keys.clone(), CheckOptions::quick(now));
-    let (deletions, mut notes) = suggest_deletions(request, &cluster, client, new_checker(), now);
     // The copy script sends the session token, and a size does not depend on what backups can use.
     let storages = cluster.storages(client).with_session_token();
     let of_backups = retained.iter().map(|entry| &entry.backup.storage);
@@ -143,8 +144,16 @@ fn report_cluster(
         retained.retain(|entry| request.storages.contains(&entry.backup.storage));
     }
 
+    // A copy script has no use for the review, which may have to read every backup.
+    let Deletions {
+        report: deletions,
+        mut script,
+        mut notes,
+    } = match request.copy_to {
+        Some(_) => Deletions::default(),
+        None => deletions::review(workspace, request, live, &cluster, new_checker(), now)?,
+    };
     notes.extend(live.identity_note.clone());
-    let mut script = None;
     let mut sizes = BackupSizes::default();
     if let Some(target) = &request.copy_to {
         let destination = target::find(workspace, live, spec, target)?;
@@ -167,7 +176,7 @@ fn report_cluster(
             notes.push(format!("not copied: {reason}"));
         }
         script = Some(copy::render_script(&copies, state, spec, &retained)?);
-    } else if request.reads_secrets {
+    } else if request.reads_secrets && script.is_none() {
         sizes = measure_sizes(storages, new_checker(), &retained);
     }
 

@@ -60,7 +60,7 @@ use checks::neighbours::Neighbours;
 use checks::nested_roots::refuse_roots_in_plain_folders;
 use cleanup::prove_cleanup;
 use evidence::destination::DestinationEvidence;
-use evidence::leftover_binlogs::check_leftover_binlogs;
+use evidence::leftovers::review_leftovers;
 use evidence::live_backups::LiveBackups;
 use evidence::provenance::find_provenances;
 use evidence::site::check_sites;
@@ -287,7 +287,7 @@ fn plan_stage(
         proven = Some(proof.changes);
     }
     if let Some(subjects) = &cleanup_subjects {
-        check_leftover_binlogs(&state, &live, subjects, &mut plan, now)?;
+        review_leftovers(&state, &live, subjects, &mut plan, now)?;
     }
 
     findings.extend(state.describe_unread());

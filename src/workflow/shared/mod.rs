@@ -2,6 +2,7 @@
 
 pub(crate) mod broken_roots;
 pub(crate) mod comments;
+pub(crate) mod deletions;
 pub(crate) mod forges;
 pub(crate) mod integrity;
 pub(crate) mod new_plan;

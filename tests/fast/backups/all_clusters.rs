@@ -10,7 +10,8 @@ use crate::support::stored_backup::BackupFiles;
 use crate::support::text::one_line;
 use crate::support::two_sites::MANIFEST;
 
-const DELETE: &str = "kubectl delete perconaxtradbclusterbackups.pxc.percona.com";
+const PRINT_SCRIPT: &str =
+    "backups --cluster us:shop/db --context us --read-secrets --delete-script";
 
 /// Returns two sites on which backups have moved from `old` to `new`. Only `us` still has Backups on
 /// `old`: a scheduled one and a test backup.
@@ -67,17 +68,16 @@ fn each_cluster_gets_a_row_and_the_deletions_need_a_check() {
     let check = "backups --cluster us:shop/db --read-secrets --format json";
     let report = live.run(check).json();
     assert_eq!(report["deletions"], json!([]));
-    let reason = report["deletion_blocked"].as_str().unwrap();
-    assert!(reason.contains("`--storage`"), "{reason}");
+    assert!(report["deletion_blocked"].is_string(), "{report:#}");
 
-    let deletions = &live.run(&format!("{check} --storage old")).json()["deletions"];
-    assert_eq!(
-        deletions[0]["command"],
-        format!("{DELETE} test -n shop --context us")
-    );
-    assert_eq!(
-        deletions[1]["command"],
-        format!("{DELETE} d20 -n shop --context us")
+    let report = live
+        .run(&format!("{check} --storage old --delete-script all"))
+        .json();
+    assert_eq!(report["deletions"][0]["backups"], json!(["d20", "test"]));
+    let script = report["script"].as_str().unwrap();
+    assert!(
+        script.ends_with("\ndelete_backup d20\ndelete_backup test\n"),
+        "{script}"
     );
     assert!(live.apis.iter().all(|api| api.writes().is_empty()));
 }
@@ -93,12 +93,15 @@ fn a_refused_cleanup_prints_the_commands_that_unblock_it() {
 
     let _stores = ["d22", "d22-2", "d22-3"].map(|name| add_complete_backup(&live, name));
     let run = live.run("plan --stage cleanup --storage old --cluster us:shop/db --read-secrets");
-    let delete = |name| format!("{DELETE} {name} -n shop --context us");
-    let hint = format!("hint: {} && {}\n", delete("test"), delete("d20"));
+    let hint = format!("hint: leeward {PRINT_SCRIPT}\n");
     assert!(run.code == REFUSED && run.stderr.contains(&hint), "{run:?}");
-    let loss = "1 test backup of leeward (the data is deleted and cannot be restored; \
-        restore points lost: 2026-11-21 03:07 UTC to 2026-11-22 03:07 UTC)";
-    assert!(one_line(&run.stdout).contains(loss), "{run:?}");
+    assert!(
+        one_line(&run.stdout).contains("Nothing has to stay"),
+        "{run:?}"
+    );
+
+    let script = live.run(PRINT_SCRIPT).success().stdout;
+    assert!(script.contains("restore 2026-11-20 03:07 UTC"), "{script}");
 }
 
 #[test]

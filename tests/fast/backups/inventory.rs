@@ -138,7 +138,7 @@ d1      old      Succeeded  2 d 7 h   -     about 2026-11-23, by retention of da
 d2      old      Failed     1 d 7 h   -     you delete it: failed
 d3      old      Succeeded  7 h       -     about 2026-11-24, by retention of daily
   keep      delete nothing yet: the cluster has no newer successful backup on another storage, so
-            take one first
+            take one first. `--delete-script` lists what stays and why
 Next: leeward backups --cluster pxc/c1 --storage old --copy-to new --kubeconfig ../kubeconfig
 ";
 

@@ -34,7 +34,7 @@ const ABOUT_READING: &[&str] = &[
     "workflow/recovery/checks/assumptions.rs",
     "workflow/recovery/checks/charts.rs",
     "workflow/recovery/checks/neighbours.rs",
-    "workflow/recovery/evidence/leftover_binlogs.rs",
+    "workflow/recovery/evidence/leftovers.rs",
     "workflow/recovery/manual/survey.rs",
     "workflow/recovery/report.rs",
     "workflow/setup/contexts.rs",

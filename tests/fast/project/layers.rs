@@ -84,7 +84,7 @@ fn may_import(importer: &str, imported: &str) -> bool {
         "preview" => &["compatibility", "discovery", "integrity"],
         "publish" => &["keys"],
         "setup" => &["discovery", "kustomize", "preview", "provenance"],
-        "render" => &["kustomize", "plan", "provenance", "setup"],
+        "render" => &["backups", "kustomize", "plan", "provenance", "setup"],
         "fleet" => &["discovery", "preview"],
         "direct_script" => &["discovery", "fleet", "kustomize", "plan", "render"],
         "keys" => &["discovery", "fleet"],

@@ -49,7 +49,6 @@ fn continue_until(world: &mut World, is_done: impl Fn(&World) -> bool) {
             return;
         }
         world.run_deletions(&report);
-        world.give_up_volumes(&report);
         world.run_schedules();
         world.pass_minutes(61);
     }
@@ -136,10 +135,10 @@ fn a_target_that_cannot_be_judged_comes_after_one_that_passes() {
 fn backups_go_to_the_buffer_then_to_the_target_then_home() {
     let mut world = on_buffer();
     world.advance().assert_reasons(["original-storage"; 2]);
-    let listing = world
-        .follow("leeward backups --cluster shop/db --context eu")
+    let script = world
+        .follow("leeward backups --cluster shop/db --context eu --read-secrets --delete-script")
         .success();
-    assert!(!listing.stdout.contains("kubectl delete"), "{listing:?}");
+    assert!(!script.stdout.contains("delete_backup"), "{script:?}");
 
     world.new.set_down(false);
     assert_moves_to(&mut world, "new");

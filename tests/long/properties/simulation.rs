@@ -90,14 +90,17 @@ impl Simulation {
             .insert(storage.to_owned());
     }
 
-    /// Empties the storages of the Backups that a `kubectl delete` line names.
-    pub(crate) fn delete_backups_named_in(&self, line: &str) {
+    /// Empties the storages that have Backups, but no schedule.
+    pub(crate) fn empty_unused_storages(&self) {
+        let cluster = self.api.objects("perconaxtradbclusters").remove(0);
+        let schedules = cluster["spec"]["backup"]["schedule"].as_array().unwrap();
         for backup in self.api.objects("perconaxtradbclusterbackups") {
-            if line
-                .split(' ')
-                .any(|word| backup["metadata"]["name"] == word)
+            let storage = &backup["spec"]["storageName"];
+            if !schedules
+                .iter()
+                .any(|schedule| schedule["storageName"] == *storage)
             {
-                self.delete_backups(backup["spec"]["storageName"].as_str().unwrap());
+                self.delete_backups(storage.as_str().unwrap());
             }
         }
     }

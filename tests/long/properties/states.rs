@@ -288,17 +288,10 @@ impl SimulatedUser {
 
     /// Runs a command line and returns the next one, or `None` once no incident is open.
     fn run_and_choose_next(&mut self, line: &str, random: &mut Random) -> Option<String> {
-        if line.starts_with("kubectl delete ") {
-            self.simulation.delete_backups_named_in(line);
-            return Some(SHOW_STATUS.to_owned());
-        }
-
         let run = self.run_shell(line);
         if line.starts_with("leeward backups ") {
             // The user decides that the listed backups are no longer needed.
-            let args = parse_leeward_args(line).unwrap();
-            let flag_index = args.iter().position(|arg| arg == "--storage").unwrap();
-            self.simulation.delete_backups(&args[flag_index + 1]);
+            self.simulation.empty_unused_storages();
             return Some(SHOW_STATUS.to_owned());
         }
 
@@ -344,7 +337,7 @@ fn suggested_commands(line: &str, run: &Run) -> Vec<String> {
 
     // A hint is either a whole command or flags to add to the previous one.
     let to_command = |text: &str| {
-        if text.starts_with("leeward ") || text.starts_with("kubectl delete ") {
+        if text.starts_with("leeward ") {
             text.to_owned()
         } else {
             format!(

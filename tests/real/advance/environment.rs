@@ -53,6 +53,9 @@ pub(super) struct Variation {
 impl Variation {
     fn backup_settings(self, site: &str, storage_a: &S3Server, storage_b: &S3Server) -> Value {
         let mut settings = backup_settings(site, storage_a);
+        if let Some(keep) = self.keep {
+            settings["schedule"][0]["keep"] = keep.into();
+        }
         if self.has_binlog_server {
             settings["storages"]["minio-a"]["s3"]["endpointUrl"] = storage_b.pod_endpoint().into();
         }
@@ -379,14 +382,21 @@ impl<'a> TwoSiteEnv<'a> {
     }
 
     pub(super) fn run_printed_deletions(&self, clusters: &[Value]) {
-        for hint in clusters
+        for script in self.print_deletion_scripts(clusters) {
+            assert!(script.contains("\ndelete_backup "), "{script}");
+            run_checked(&mut self.shell_with_rclone(&script));
+        }
+    }
+
+    /// Returns the scripts that the hints of `clusters` print.
+    pub(super) fn print_deletion_scripts(&self, clusters: &[Value]) -> Vec<String> {
+        clusters
             .iter()
             .flat_map(|cluster| cluster["hints"].as_array().unwrap())
-        {
-            let line = hint.as_str().unwrap();
-            assert!(line.contains("kubectl delete "), "{line}");
-            run_checked(&mut self.shell_with_rclone(line));
-        }
+            .filter_map(Value::as_str)
+            .filter(|hint| hint.contains("--delete-script"))
+            .map(|hint| self.run_script(&format!("git fetch -q origin && {hint}")))
+            .collect()
     }
 
     /// Returns a shell that runs `script` as the administrator, with rclone and the key of the storages.
@@ -396,6 +406,7 @@ impl<'a> TwoSiteEnv<'a> {
         let mut shell = self.command("sh");
         shell
             .args(["-c", script])
+            .current_dir(self.repository.folder())
             .env("PATH", format!("{folder}:{}", Self::search_path()))
             .env("AWS_ACCESS_KEY_ID", ROOT_USER)
             .env("AWS_SECRET_ACCESS_KEY", ROOT_SECRET);
@@ -513,9 +524,6 @@ fn repository_files(
         for (part, value) in settings.as_object().unwrap() {
             manifest["spec"]["backup"][part] = value.clone();
         }
-        if let Some(keep) = variation.keep {
-            manifest["spec"]["backup"]["schedule"][0]["keep"] = keep.into();
-        }
         let mut yaml = serde_yaml::to_string(&manifest).unwrap();
         if variation.own_storage.is_some() {
             yaml = yaml.replace(&storage_a.endpoint(), "http://${HOST}:${PORT}");
@@ -550,7 +558,7 @@ pub(super) fn backup_settings(site: &str, server: &S3Server) -> Value {
     // The schedule must not fire during the test.
     let mut schedule = json!({"name": "daily", "schedule": "0 3 29 2 *", "storageName": "minio-a"});
     if site == "us" {
-        // Without binlogs, the backups of an outage stay until retention would have deleted them.
+        // Without binlogs, the test backups of an outage stay until retention would have deleted them.
         schedule["keep"] = 1.into();
     }
 

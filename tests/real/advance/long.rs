@@ -65,9 +65,9 @@ pub(crate) fn the_printed_commands_delete_a_volume(testbed: &Testbed) {
     let env = TwoSiteEnv::start(testbed, GitOpsController::Flux, ["volume-a", "volume-b"]);
     let pxc = &env.eu.pxc;
     let kubectl = format!("kubectl --context eu -n {}", pxc.namespace);
-    let list_backups = || -> Value {
+    let list_backups = |flags: &str| -> Value {
         let command = format!(
-            "leeward backups --cluster eu:{}/{CLUSTER} --storage buffer --format json",
+            "leeward backups --cluster eu:{}/{CLUSTER} --storage buffer --format json {flags}",
             pxc.namespace
         );
         serde_json::from_str(&env.run_script(&command)).unwrap()
@@ -84,7 +84,7 @@ pub(crate) fn the_printed_commands_delete_a_volume(testbed: &Testbed) {
     pxc.create_backup("buffered", "buffer");
     pxc.complete_backup("buffered");
 
-    let report = list_backups();
+    let report = list_backups("");
     let backup = &report["backups"][0];
     assert_eq!(report["deletions"], json!([]));
     assert_eq!(backup["volume"]["bytes"], 2_u64 << 30);
@@ -99,9 +99,14 @@ pub(crate) fn the_printed_commands_delete_a_volume(testbed: &Testbed) {
         env.run_script(&format!("{kubectl} get pvc -o name"))
             .contains(claim)
     };
-    let deletion = &list_backups()["deletions"][0];
+    assert_eq!(
+        list_backups("")["deletions"],
+        json!([]),
+        "a person has created it"
+    );
+    assert!(has_claim());
+
+    let deletion = &list_backups("--delete-script buffered")["deletions"][0];
     env.run_script(deletion["command"].as_str().unwrap());
-    assert!(has_claim(), "a Backup without a finalizer leaves its claim");
-    env.run_script(deletion["data_commands"][0].as_str().unwrap());
     assert!(!has_claim());
 }

@@ -14,6 +14,7 @@ pub(crate) mod long;
 pub(crate) mod open_pull;
 pub(crate) mod pipeline;
 mod pod;
+pub(crate) mod printed;
 pub(crate) mod refused_key;
 pub(crate) mod rules;
 pub(crate) mod secret_domain;
@@ -66,17 +67,9 @@ fn drive(mut env: TwoSiteEnv<'_>) {
     for object in &objects_before {
         assert!(objects_after.contains(object), "{object:?} is lost");
     }
-    // Each cluster took one test backup on each storage, and the one on A remains.
     for backups in [env.eu.pxc.backups(), env.us.backups()] {
-        let is_test =
-            |backup: &&Value| backup["metadata"]["labels"]["leeward/incident"].is_string();
-        let names: Vec<&Value> = (backups.iter().filter(is_test))
-            .map(|backup| &backup["metadata"]["name"])
-            .collect();
-        assert!(
-            matches!(names[..], [name] if name.as_str().unwrap().ends_with("-2")),
-            "{names:?}"
-        );
+        let is_test = |backup: &Value| backup["metadata"]["labels"]["leeward/incident"].is_string();
+        assert!(!backups.iter().any(is_test), "{backups:#?}");
     }
 }
 

@@ -34,7 +34,7 @@ pub(crate) fn keeps_the_history_if_the_original_returns_empty_and_fails_again(te
     // Only the target restores the outage, and retention would still keep its backup.
     env.run_live_schedules("home-1");
     let report = env.advance();
-    assert_no_deletion(&report);
+    assert_no_deletion(&env, &report);
     assert_eq!(report["state"], "waiting", "{report:#}");
     for cluster in clusters(&report) {
         let text = cluster.to_string();
@@ -45,10 +45,14 @@ pub(crate) fn keeps_the_history_if_the_original_returns_empty_and_fails_again(te
         env.run_live_schedules(name);
     }
     let report = env.advance();
-    for cluster in clusters(&report) {
-        let hints = cluster["hints"].to_string();
-        assert!(hints.contains("kubectl delete "), "{report:#}");
-    }
+    let scripts = env.print_deletion_scripts(clusters(&report));
+    assert_eq!(scripts.len(), 2, "{report:#}");
+    assert!(
+        scripts
+            .iter()
+            .all(|script| script.contains("\ndelete_backup on-target\n")),
+        "{scripts:#?}"
+    );
 
     // Before anyone has run these deletions, the target has the only readable backups again.
     env.storage_a.stop();
@@ -56,6 +60,13 @@ pub(crate) fn keeps_the_history_if_the_original_returns_empty_and_fails_again(te
     assert_eq!(stages, ["protect", "resume"]);
     assert!(schedules_use(&env, &env.storage_b));
     assert_schedules_succeed(&env, "second-outage");
+
+    let objects = env.storage_b.objects(BUCKET, "").unwrap();
+    for script in &scripts {
+        let output = env.shell_with_rclone(script).output().unwrap();
+        assert_eq!(output.status.code(), Some(1), "{output:?}");
+    }
+    assert_eq!(env.storage_b.objects(BUCKET, "").unwrap(), objects);
 }
 
 pub(crate) fn returns_to_the_original_if_the_target_blocks_all_backups(testbed: &Testbed) {
@@ -75,7 +86,7 @@ pub(crate) fn returns_to_the_original_if_the_target_blocks_all_backups(testbed: 
     let eu = &clusters(&report)[0];
     assert_eq!(eu["reason"], "approval", "{report:#}");
     assert_eq!(env.eu.pxc.backups().len(), backup_count, "{report:#}");
-    assert_no_deletion(&report);
+    assert_no_deletion(&env, &report);
 
     let stage = env.merge_and_apply(eu["pull_request"]["number"].as_u64().unwrap());
     assert_eq!(stage, "failback");
@@ -233,7 +244,7 @@ fn advance_until(env: &TwoSiteEnv<'_>, is_done: impl Fn(&Value) -> bool) -> Vec<
     let mut stages = Vec::new();
     for round in 0.. {
         let report = env.advance();
-        assert_no_deletion(&report);
+        assert_no_deletion(&env, &report);
         assert_eq!(report["state"], "waiting", "{report:#}");
         if is_done(&report) {
             break;
@@ -271,11 +282,9 @@ fn all_have_reason(report: &Value, reason: &str) -> bool {
 }
 
 #[track_caller]
-fn assert_no_deletion(report: &Value) {
-    let text = report.to_string();
-    // `rclone deletefile` removes only the collector's cache.
-    for command in ["kubectl delete ", "rclone delete "] {
-        assert!(!text.contains(command), "{report:#}");
+fn assert_no_deletion(env: &TwoSiteEnv<'_>, report: &Value) {
+    for script in env.print_deletion_scripts(clusters(report)) {
+        assert!(!script.contains("\ndelete_"), "{script}");
     }
 }
 

@@ -49,7 +49,7 @@ pub(crate) fn every_link_opens_and_every_command_runs(testbed: &Testbed) {
     reader.read(&env, &history);
 
     let is_guarded_deletion = |command: &String| {
-        command.contains("rclone delete ") && command.contains("${SECRET_FOLDER:?}")
+        command.contains("\ndelete_data ") && command.contains("${SECRET_FOLDER:?}")
     };
     assert!(
         reader.commands.iter().any(is_guarded_deletion),
@@ -157,7 +157,11 @@ impl Reader {
             "{command}: {output:?}"
         );
         for stream in [output.stdout, output.stderr] {
-            self.read(env, &String::from_utf8(stream).unwrap());
+            let text = String::from_utf8(stream).unwrap();
+            self.read(env, &text);
+            if text.starts_with("#!/bin/sh\n") && self.commands.insert(text.clone()) {
+                self.run(env, &text, report);
+            }
         }
     }
 

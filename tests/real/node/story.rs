@@ -115,30 +115,33 @@ fn handle_incident(site: &Site) -> Vec<String> {
     stages
 }
 
-/// Runs the printed deletion with a wrong key, which must leave its Backups, and then with the right one.
-fn run_deletion(site: &Site, deletion: &str) {
+/// Prints the script, and runs it first with a wrong key, which must leave its Backups.
+fn run_deletion(site: &Site, print_script: &str) {
     let list_backups = "kubectl get pxc-backup -n shop -o json |
         jq -r '.items[] | select(.spec.storageName == \"minio-b\") | .metadata.name'";
     let backups = site.run(list_backups);
     assert_ne!(site.run(LIST_TARGET), "");
-    site.node.write("deletion.sh", deletion);
+    site.run(&format!(
+        "git fetch -q origin && {print_script} >../deletion.sh"
+    ));
 
     // Runbooks and CI steps often set `pipefail`.
-    let with_key = |file: &str| format!("set -a; source {file}; bash -o pipefail deletion.sh");
-    let refused = site.node.try_run(&with_key("minio.env"));
+    let refused = site.try_run_with_token(
+        "sed 's/^    key=.*/    key=wrong/' ../deletion.sh >../wrong.sh && bash -o pipefail ../wrong.sh",
+    );
     assert_ne!(refused.code, Some(0), "{}", refused.output);
     assert_eq!(site.run(list_backups), backups);
 
-    site.node.run(&with_key("minio-b.env"));
+    site.run("bash -o pipefail ../deletion.sh");
 }
 
-/// Returns the printed command that deletes data from the target, if there is one.
+/// Returns the command that prints the deletion script, if the run needs a person for that.
 fn find_deletion(cluster: &Value) -> Option<&str> {
     let mut hints = cluster["hints"]
         .as_array()?
         .iter()
         .filter_map(Value::as_str);
-    hints.find(|command| command.contains("rclone delete"))
+    hints.find(|command| cluster["reason"] == "refused" && command.contains("--delete-script"))
 }
 
 /// Runs a Job of the `CronJob`, and returns its report.

@@ -16,6 +16,7 @@ pub(crate) const FIRST_KEY: &str = "sesame";
 const CLUSTERS: &str = "perconaxtradbclusters";
 const BACKUPS: &str = "perconaxtradbclusterbackups";
 const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
+const ANCESTOR: &str = "percona.com/backup-ancestor";
 const DEPLOYMENTS: &str = "/apis/apps/v1/namespaces/shop/deployments";
 
 pub(crate) struct Site {
@@ -68,6 +69,16 @@ impl Site {
         storage.as_str().unwrap().to_owned()
     }
 
+    /// Returns whether a schedule of the Backup's cluster writes to its storage.
+    pub(crate) fn writes_to(&self, backup: &Value) -> bool {
+        let cluster = self.cluster_named(backup["spec"]["pxcCluster"].as_str().unwrap());
+        let mut schedules = cluster["spec"]["backup"]["schedule"]
+            .as_array()
+            .unwrap()
+            .iter();
+        schedules.any(|schedule| schedule["storageName"] == backup["spec"]["storageName"])
+    }
+
     pub(crate) fn backups(&self) -> Vec<Value> {
         self.api.objects(BACKUPS)
     }
@@ -81,6 +92,7 @@ impl Site {
     /// Stores the cluster as ready, and starts or removes its binlog collector. Only `db` may have one.
     pub(crate) fn apply(&self, mut cluster: Value) {
         cluster["metadata"]["annotations"][LAST_APPLIED] = cluster.to_string().into();
+        cluster["metadata"]["uid"] = format!("uid-{}", self.name).into();
         cluster["metadata"]["generation"] = 1.into();
         cluster["metadata"]["creationTimestamp"] = "2026-09-01T09:00:00Z".into();
         cluster["status"] = json!({"state": "ready", "observedGeneration": 1});
@@ -166,6 +178,40 @@ impl Site {
         }
     }
 
+    /// Creates a Backup of `db` for the schedule at this position, with the operator's labels and finalizer.
+    pub(crate) fn schedule_labelled_backup(&self, index: usize, now: Timestamp) {
+        let schedule = &self.backup_spec()["schedule"][index];
+        self.api.put(json!({
+            "apiVersion": "pxc.percona.com/v1",
+            "kind": "PerconaXtraDBClusterBackup",
+            "metadata": {
+                "name": format!("cron-db-{}", now.as_second()),
+                "namespace": "shop",
+                "labels": {ANCESTOR: ancestor(schedule), "percona.com/backup-type": "cron"},
+                "finalizers": ["percona.com/delete-backup"],
+            },
+            "spec": {"pxcCluster": "db", "storageName": schedule["storageName"]},
+        }));
+    }
+
+    /// Returns the Backups that the retention of the schedule at this position deletes now.
+    pub(crate) fn list_surplus_backups(&self, index: usize) -> Vec<Value> {
+        let schedule = &self.backup_spec()["schedule"][index];
+        let keep = schedule["keep"]
+            .as_u64()
+            .or(schedule["retention"]["count"].as_u64());
+
+        // The names sort by time.
+        let mut backups = self.backups();
+        backups.retain(|backup| {
+            backup["metadata"]["labels"][ANCESTOR] == ancestor(schedule)
+                && backup["status"]["state"] == "Succeeded"
+        });
+        let keep = keep.map_or(usize::MAX, |count| count.try_into().unwrap());
+        backups.truncate(backups.len().saturating_sub(keep));
+        backups
+    }
+
     /// Lets each new Backup run, without ending it.
     pub(crate) fn start_backups(&self) {
         for mut backup in self.backups() {
@@ -232,4 +278,8 @@ impl Site {
         let path = format!("/apis/pxc.percona.com/v1/namespaces/shop/{BACKUPS}/{name}");
         self.api.remove(&path);
     }
+}
+
+fn ancestor(schedule: &Value) -> String {
+    format!("1a2b3-{}", schedule["name"].as_str().unwrap())
 }

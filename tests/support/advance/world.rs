@@ -438,40 +438,21 @@ impl World {
         self.run(&args)
     }
 
-    /// Runs the printed `kubectl delete` commands, and gives up the Backups for which leeward prints a
-    /// check instead. Returns whether there were any.
+    /// Acts as a person who gives up the Backups that hold up a cleanup: on each site for which `report`
+    /// offers the deletion script, it deletes those on the storages that the cluster has left. Returns
+    /// whether there were any.
     pub(crate) fn run_deletions(&self, report: &Advance) -> bool {
-        let hints = report.hints();
-        let commands = hints.iter().flat_map(|hint| hint.split(['\n', ';', '&']));
-        let deletions: Vec<&str> = commands
-            .filter(|line| line.contains("kubectl delete "))
-            .collect();
-
-        for line in &deletions {
-            let is_there = |site: &&Site| line.contains(&format!("--context {}", site.name));
-            let site = self.sites.iter().find(is_there).expect("it names its site");
-            for word in line.split(' ') {
-                site.delete_backup(word);
-            }
-        }
-        self.give_up_volumes(report) || !deletions.is_empty()
-    }
-
-    /// These storages hold no objects, so no backup is complete, and the person has to decide that the
-    /// listed Backups can go. Returns whether there were any.
-    pub(crate) fn give_up_volumes(&self, report: &Advance) -> bool {
         let mut has_deleted = false;
         for site in &self.sites {
-            let flags = format!("--context {} --read-secrets", site.name);
-            let is_listing =
-                |hint: &&String| hint.starts_with("leeward backups ") && hint.ends_with(&flags);
-            for hint in report.hints().iter().filter(is_listing) {
-                for backup in site.backups() {
-                    let storage = backup["spec"]["storageName"].as_str().unwrap();
-                    if hint.contains(&format!("--storage {storage} ")) {
-                        site.delete_backup(backup["metadata"]["name"].as_str().unwrap());
-                        has_deleted = true;
-                    }
+            let flags = format!("--context {} --read-secrets --delete-script", site.name);
+            if !report.hints().iter().any(|hint| hint.contains(&flags)) {
+                continue;
+            }
+
+            for backup in site.backups() {
+                if !site.writes_to(&backup) {
+                    site.delete_backup(backup["metadata"]["name"].as_str().unwrap());
+                    has_deleted = true;
                 }
             }
         }

@@ -152,6 +152,17 @@ impl FakeKubeApi {
             .any(|(_, response)| matches!(response, Response::Stall | Response::Streamed { .. }))
     }
 
+    /// Serves the list of all API groups, without which kubectl finds no resource.
+    pub(crate) fn serve_api_groups(&self) {
+        let versions = json!({"kind": "APIVersions", "versions": ["v1"]});
+        let version = json!({"groupVersion": "pxc.percona.com/v1", "version": "v1"});
+        let group =
+            json!({"name": "pxc.percona.com", "versions": [version], "preferredVersion": version});
+        let groups = json!({"kind": "APIGroupList", "apiVersion": "v1", "groups": [group]});
+        self.add_route("/api", Response::json(200, &versions));
+        self.add_route("/apis", Response::json(200, &groups));
+    }
+
     pub(crate) fn add_route(&self, path: &str, response: Response) {
         self.state().routes.push((path.to_owned(), response));
     }

@@ -85,6 +85,7 @@ impl ObjectStore {
         match request.method.as_str() {
             "POST" => self.create(request.json()),
             "PATCH" => self.patch(&request.path, &request.json()),
+            "DELETE" if is_dry_run(request) => self.get(request),
             "DELETE" => match self.objects.remove(&request.path) {
                 Some(object) => Response::json(200, &object),
                 None => object_not_found(&request.path),
@@ -183,6 +184,7 @@ impl ObjectStore {
         let verb = match request.method.as_str() {
             "POST" => "create",
             "PATCH" => "patch",
+            "DELETE" => "delete",
             _ if has_name => "get",
             _ if request.parameter("watch").is_some() => "watch",
             _ => "list",
@@ -219,6 +221,11 @@ fn discovery_document(api_version: &str) -> Response {
         .map(|(_, resource, kind)| api_resource(resource, kind))
         .collect();
     responses::resource_list(api_version, &resources)
+}
+
+/// kubectl sends the options of a deletion in the body.
+fn is_dry_run(request: &Request) -> bool {
+    !request.body.is_empty() && request.json()["dryRun"].is_array()
 }
 
 fn last_segment(path: &str) -> &str {

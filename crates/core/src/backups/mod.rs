@@ -1,12 +1,17 @@
-//! Predicts how long each Backup of a cluster is retained, by the operator's rules.
+//! Predicts how long each Backup of a cluster is retained, by the operator's rules, and decides which
+//! ones a person may delete.
 //!
 //! A storage and its Secrets are needed as long as a Backup refers to them. Deletion times are
 //! estimates, because they assume that all future backups succeed.
 
-mod data_deletion;
-mod deletion;
+mod binlogs;
+mod compat;
+mod data;
+#[cfg(test)]
+pub(crate) mod fixture;
 mod rclone;
 mod restore_points;
+mod review;
 mod variable_check;
 mod volume;
 
@@ -18,15 +23,21 @@ use crate::model::cron::Cron;
 use crate::model::observed::{BackupObject, BackupState, ClusterState};
 use crate::model::version::{Quirk, Version, VersionRules};
 use crate::redact::Resolved;
-pub use data_deletion::{DeletionDecision, DeletionRequest, KeptRestorePoints};
-pub use deletion::{BackupDeletion, DeletionBlocker, deletion_hint, plan_deletions};
-pub(crate) use rclone::{
-    ClusterSite, delete_binlogs_command, delete_file_command, describe_rclone_variables,
+pub use binlogs::LeftBinlogs;
+pub use compat::{
+    BackupDeletion, DeletionBlocker, DeletionDecision, DeletionRequest, KeptRestorePoints,
+    deletion_hint, plan_deletions,
 };
+pub(crate) use data::BackupData;
+pub(crate) use rclone::{ClusterSite, delete_file_command};
+pub(crate) use review::ALL_BACKUPS;
+pub use review::{DeletionPlan, DeletionReview, Expiry, Hold, IncidentFacts, Release, Verdict};
 #[doc(hidden)]
 pub use variable_check::list_variable_checks;
 pub use volume::BackupVolume;
 pub(crate) use volume::describe_volumes;
+
+pub(crate) const BACKUP_RESOURCE: &str = "perconaxtradbclusterbackups.pxc.percona.com";
 
 /// There is no estimate for a deletion that is more scheduled runs away than this.
 const MAX_ESTIMATED_RUNS: usize = 10_000;

@@ -1,22 +1,15 @@
-//! Finds the times that only certain Backups restore, and how long the cluster's retention would
-//! keep those Backups.
+//! Finds the times that only certain Backups restore.
 
 use std::ops::RangeInclusive;
 
 use jiff::Timestamp;
 
-use super::time_after_runs;
 use crate::integrity::{Continuity, Restorability, Timeline};
-use crate::model::backup::{BackupSpec, Schedule};
-use crate::model::cron::Cron;
 use crate::model::duration::format_time;
 use crate::model::observed::BackupObject;
-use crate::model::schedule_name::is_name_during_incident;
 
 /// A message names this many periods. Of a longer list, it names only the bounds.
 const MAX_NAMED_PERIODS: usize = 4;
-/// Of two schedules, the one that first completes this many runs is the more frequent one.
-const COMPARED_RUNS: u64 = 10;
 
 /// Consecutive times to which a cluster can be restored. A backup without binlogs has only one.
 pub(super) type Period = RangeInclusive<Timestamp>;
@@ -117,46 +110,4 @@ pub(super) fn describe_periods(periods: &[Period]) -> Vec<String> {
         }
     };
     periods.iter().map(describe).collect()
-}
-
-/// Returns when retention would delete a Backup if no incident had renamed its schedule. That is
-/// `now` if it is due, and `None` if retention would never delete its data.
-///
-/// leeward's test backups follow the most frequent schedule.
-pub(super) fn retention_end(
-    backup: &BackupObject,
-    backups: &[BackupObject],
-    spec: &BackupSpec,
-    now: Timestamp,
-) -> Option<Timestamp> {
-    let time_of_run = |schedule: &Schedule, runs| {
-        time_after_runs(runs, Cron::parse(&schedule.cron).as_ref(), now)
-    };
-    let schedule = if backup.tested_change.is_some() {
-        let schedules = spec.schedules.iter();
-        schedules
-            .min_by_key(|schedule| time_of_run(schedule, COMPARED_RUNS).unwrap_or(Timestamp::MAX))?
-    } else {
-        original_schedule(backup, spec)?
-    };
-    let (Some(keep_count), true) = schedule.retention() else {
-        return None;
-    };
-
-    let newer_count = backups
-        .iter()
-        .filter(|other| other.is_restorable() && other.meta.created_at > backup.meta.created_at)
-        .filter_map(|other| original_schedule(other, spec))
-        .filter(|other| other.name == schedule.name)
-        .count();
-    time_of_run(schedule, keep_count.saturating_sub(newer_count as u64))
-}
-
-/// Returns the schedule that created a Backup, under its own name or under that of an incident.
-fn original_schedule<'a>(backup: &BackupObject, spec: &'a BackupSpec) -> Option<&'a Schedule> {
-    let name = backup.schedule.as_deref()?;
-    spec.schedules
-        .iter()
-        .filter(|schedule| schedule.name == name || is_name_during_incident(name, &schedule.name))
-        .max_by_key(|schedule| (schedule.name == name, schedule.name.len()))
 }

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use super::deletion::BACKUP_RESOURCE;
+use super::BACKUP_RESOURCE;
 use super::rclone::ClusterSite;
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::observed::{BackupObject, ClusterState};
@@ -35,7 +35,7 @@ pub(super) fn storage_fields(storage: &Storage, site: ClusterSite<'_>) -> Vec<Li
 
 /// Returns the fields that hold the location of a backup. Those of the cluster come first, because they
 /// outlast the Backup, which is needed only for an earlier value.
-pub(super) fn backup_fields(
+fn backup_fields(
     backup: &BackupObject,
     spec: &BackupSpec,
     site: ClusterSite<'_>,

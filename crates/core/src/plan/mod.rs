@@ -22,7 +22,7 @@ mod failover;
 mod guard;
 mod hints;
 mod incident_id;
-mod leftover_binlogs;
+mod leftovers;
 mod live_records;
 mod live_storages;
 mod prediction;
@@ -50,7 +50,7 @@ pub use binlog_switch::{
     cache_key, find_next_binlog_storage,
 };
 pub use changes::{BackupChange, StorageRole};
-pub use compat::find_open_incident;
+pub use compat::{LeftoverBinlogs, find_open_incident};
 pub use drift::{
     check_added_schedules, check_binlogs_away, check_inherited_schedules, find_returned_schedule,
 };
@@ -64,7 +64,6 @@ pub use guard::shared_root::{ClusterInstance, check_instances, describe_instance
 pub(crate) use guard::storage::check_storage_references;
 pub use hints::{new_incident_command, protect_command, repair_command, revoke_command};
 pub use incident_id::generate_incident_id;
-pub use leftover_binlogs::LeftoverBinlogs;
 pub use live_records::LiveRecords;
 pub use live_storages::has_storages_of_git;
 pub use repair::{

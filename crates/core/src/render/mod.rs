@@ -6,6 +6,8 @@
 
 mod compat;
 pub mod copy;
+#[doc(hidden)]
+pub mod deletion;
 pub mod json_patch;
 pub mod manual;
 #[doc(hidden)]

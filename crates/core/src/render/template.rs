@@ -36,6 +36,7 @@ const TEMPLATES: &[(&str, &str)] = embed![
     "cronjob-site.yaml.j2",
     "cronjob.sh.j2",
     "cronjob.yaml.j2",
+    "delete.sh.j2",
     "drill-functions.sh.j2",
     "drill-rbac.yaml.j2",
     "gitlab-include.yaml.j2",

@@ -171,9 +171,7 @@ impl TextWriter {
             .filter(|(_, finding)| finding.severity() != Some(Level::Note))
         {
             let key = (finding.rank(), finding.id.clone(), finding.message.clone());
-            // The deletion of Backups can be a shell line with several commands.
-            let is_command =
-                |hint: &Hint| matches!(hint, Hint::Command(_)) || finding.id == ids::BACKUPS_HELD;
+            let is_command = |hint: &Hint| matches!(hint, Hint::Command(_));
             let command = finding.hint.clone().filter(is_command);
             let shared = merged.entry(key).or_insert(SharedFinding {
                 finding,

@@ -245,24 +245,26 @@ impl SuggestedCommand {
             Advance, Check, Init, Key, Plan, Preview, Propose, Rbac, Status, Verify, Withdraw,
         };
 
-        matches!(
-            self.program,
-            Program::Git { .. }
-                | Program::Drill
-                | Program::Leeward(
-                    Advance
-                        | Check
-                        | Init
-                        | Key
-                        | Plan
-                        | Preview
-                        | Propose
-                        | Rbac
-                        | Status
-                        | Verify
-                        | Withdraw
-                )
-        )
+        // The script follows the incidents in Git.
+        self.has_flag(Flag::DELETE_SCRIPT)
+            || matches!(
+                self.program,
+                Program::Git { .. }
+                    | Program::Drill
+                    | Program::Leeward(
+                        Advance
+                            | Check
+                            | Init
+                            | Key
+                            | Plan
+                            | Preview
+                            | Propose
+                            | Rbac
+                            | Status
+                            | Verify
+                            | Withdraw
+                    )
+            )
     }
 
     /// Returns the program and its arguments, for running the command without a shell.
@@ -324,13 +326,6 @@ impl SuggestedCommand {
     pub(crate) fn chain(commands: &[&Self]) -> String {
         let mut line = Self::guards(commands);
         line.extend(commands.iter().map(|command| command.pipeline()));
-        line.join(" && ")
-    }
-
-    /// Like [`Self::chain`], after `steps` that are already formatted.
-    pub(crate) fn after(&self, steps: &str) -> String {
-        let mut line = Self::guards(&[self]);
-        line.extend([steps.to_owned(), self.pipeline()]);
         line.join(" && ")
     }
 

@@ -89,6 +89,8 @@ flags! {
     CREDENTIALS_SECRET = "--credentials-secret",
     CRONJOB = "--cronjob",
     DEEP = "--deep",
+    #[doc(hidden)]
+    DELETE_SCRIPT = "--delete-script",
     DIAGNOSIS = "--diagnosis",
     #[doc(hidden)]
     DIRECT = "--direct",

@@ -108,7 +108,6 @@ mod tests {
         let second = SuggestedCommand::program("b").operand(ArgumentValue::from_template("${B}"));
 
         assert_eq!(second.to_string(), r#"b "${B:?}""#);
-        assert_eq!(second.after("a"), r#": "${B:?}" && a && b "${B:?}""#);
         assert_eq!(
             SuggestedCommand::chain(&[&first, &second]),
             r#": "${B:?}" && a '${LITERAL}' && b "${B:?}""#

@@ -1,13 +1,12 @@
-//! The incidents that have ended. Only the history of the base still has their files.
+//! The ended incidents of the clusters in a plan.
 
 use std::collections::BTreeMap;
-
-use jiff::Timestamp;
 
 use super::PlanContext;
 use crate::model::cluster::ClusterId;
 use crate::model::finding::{Finding, ids};
 use crate::model::incident::Incident;
+use crate::state::incidents::read_closed_incidents;
 
 /// The incidents by the root of their cluster, or the reason why the history is unreadable.
 pub(super) type ClosedIncidents = anyhow::Result<BTreeMap<String, Vec<Incident>>>;
@@ -37,16 +36,8 @@ impl PlanContext<'_> {
     }
 
     fn read_closed_incidents(&self) -> ClosedIncidents {
-        let files =
-            self.repository
-                .deleted_files(&self.base.commit, "incident.yaml", Timestamp::MIN)?;
-
         let mut by_root: BTreeMap<String, Vec<Incident>> = BTreeMap::new();
-        // Other tools can have files of the same name.
-        for incident in files
-            .iter()
-            .filter_map(|file| Incident::from_bytes(&file.bytes))
-        {
+        for incident in read_closed_incidents(self.deployment)? {
             let root = incident.cluster.root.clone();
             by_root.entry(root).or_default().push(incident);
         }

@@ -5,7 +5,7 @@ mod binlog_location;
 pub(super) mod collect;
 pub(super) mod destination;
 pub(super) mod failed_storages;
-pub(super) mod leftover_binlogs;
+pub(super) mod leftovers;
 pub(super) mod live_backups;
 mod new_endpoint;
 mod overlay_history;

@@ -124,12 +124,7 @@ impl StorageReader<'_> {
             });
         } else if let Some(cluster) = cluster {
             subject.binlogs.now = Some(self.now);
-            let scope = self.state.request.selection.scope;
-            subject.inspected_backups = if subject.awaits_deletion(scope) {
-                checker.check_all(cluster, backups)
-            } else {
-                inspect_newest(backups, &mut checker, cluster)
-            };
+            subject.inspected_backups = inspect_newest(backups, &mut checker, cluster);
         }
         Ok(())
     }

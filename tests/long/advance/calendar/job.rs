@@ -20,6 +20,8 @@ pub(super) struct Output {
     pub(super) error: String,
     /// The report in short, for the log only.
     pub(super) summary: String,
+    /// The deletion script that each hint of a failed run prints, with its cluster.
+    scripts: Vec<(String, String)>,
     entries: Vec<Value>,
 }
 
@@ -48,6 +50,7 @@ impl Output {
             hints,
             error: run.stderr,
             summary: lines.join("\n"),
+            scripts: Vec::new(),
             entries,
         }
     }
@@ -63,20 +66,17 @@ impl Output {
         own.peek().is_some() && own.all(|entry| entry["waiting_for"] == request)
     }
 
-    /// Returns each word of the printed `kubectl delete` commands, with its cluster.
+    /// Returns each word of the steps that delete Backups, with its cluster. Earlier builds print them
+    /// as hints.
     pub(super) fn deletions(&self) -> Vec<(String, String)> {
+        let is_deletion =
+            |step: &&str| step.contains("kubectl delete ") || step.starts_with("delete_backup");
+
         let mut deletions = Vec::new();
-        for (cluster, hint) in &self.hints {
-            for command in hint
-                .split(['\n', ';', '&'])
-                .filter(|command| command.contains("kubectl delete "))
-            {
-                deletions.extend(
-                    command
-                        .split(' ')
-                        .map(|word| (cluster.clone(), word.to_owned())),
-                );
-            }
+        for (cluster, text) in self.hints.iter().chain(&self.scripts) {
+            let steps = text.split(['\n', ';', '&']).filter(is_deletion);
+            let words = steps.flat_map(|step| step.split(' '));
+            deletions.extend(words.map(|word| (cluster.clone(), word.to_owned())));
         }
         deletions
     }
@@ -90,19 +90,25 @@ impl Estate {
         let template = self.world.command(&[]);
         let clone = template.get_current_dir().unwrap();
         let program = env_var("LEEWARD_CALENDAR_PROGRAM").unwrap_or_else(|| LEEWARD.into());
-        let run = run_without_leak(
-            Command::new(program)
-                .args(["advance", "--format", "json"])
-                .current_dir(clone)
-                .env_clear()
-                .envs(
-                    template
-                        .get_envs()
-                        .filter_map(|(name, value)| Some((name, value?))),
-                )
-                .env("GIT_AUTHOR_DATE", now.to_string())
-                .env("GIT_COMMITTER_DATE", now.to_string()),
-        );
+        let run = |line: &str| {
+            let variables = template.get_envs();
+            run_without_leak(
+                Command::new(&program)
+                    .args(line.split(' ').skip(1))
+                    .current_dir(clone)
+                    .env_clear()
+                    .envs(variables.filter_map(|(name, value)| Some((name, value?))))
+                    .env("GIT_AUTHOR_DATE", now.to_string())
+                    .env("GIT_COMMITTER_DATE", now.to_string()),
+            )
+        };
+
+        let mut output = Output::parse(run("leeward advance --format json"));
+        for (cluster, hint) in &output.hints {
+            if output.code != 0 && hint.contains("--delete-script") {
+                output.scripts.push((cluster.clone(), run(hint).stdout));
+            }
+        }
         std::fs::remove_dir_all(clone).unwrap();
 
         for site in &self.world.sites {
@@ -119,7 +125,7 @@ impl Estate {
                 pull.created_at.get_or_insert_with(|| now.to_string());
             }
         });
-        Output::parse(run)
+        output
     }
 
     /// Lets the fake servers show the present state.

@@ -172,10 +172,13 @@ fn start_backups(estate: &mut Estate, output: &Output) {
 fn delete_backups(estate: &mut Estate, output: &Output, run: &Run) {
     for (name, cluster) in &mut estate.live {
         let server = cluster.manifest.destinations.backups;
-        let is_inspected = output
-            .hints
-            .iter()
-            .any(|(subject, hint)| subject == name && hint.starts_with("leeward backups "));
+        // If no script deletes anything, a person who has seen the list decides alone.
+        let has_steps = run.deletions.iter().any(|(subject, _)| subject == name);
+        let is_inspected = !has_steps
+            && output
+                .hints
+                .iter()
+                .any(|(subject, hint)| subject == name && hint.starts_with("leeward backups "));
         let has_replacement = cluster.jobs.last().is_some_and(|job| {
             job.backup.state == BackupState::Stored && job.backup.server == server
         });

@@ -7,19 +7,15 @@ use crate::support::repo::NOW;
 use crate::support::stored_backup::binlog;
 use crate::support::two_sites::SITES;
 
-/// Nobody runs the `rclone` commands here, so the second outage meets the binlogs of the first.
-#[test_with::executable(kustomize || kubectl)]
+/// Nobody runs the scripts here, so the second outage meets the binlogs of the first.
+#[test_with::executable(kubectl, rclone)]
 #[test]
 fn two_outages_in_a_row_end_with_the_original_files() {
     let mut stored = StoredWorld::with_s3_target();
     let first_commit = stored.world.person.rev_parse("main");
-    let server = format!(
-        "--s3-provider Other --s3-env-auth --s3-endpoint {} --s3-region us-east-1",
-        stored.new.endpoint()
-    );
 
     for folder in ["binlogs", "binlogs-2"] {
-        let report = stored.play_outage();
+        stored.play_outage();
         let verification = stored.report("leeward backups --verify").to_string();
         assert!(
             verification.contains(&format!("\"new-{folder}\"")),
@@ -28,22 +24,24 @@ fn two_outages_in_a_row_end_with_the_original_files() {
         let copy = stored.report("leeward backups --cluster eu:shop/db --copy-to old");
         assert_mentions(&copy["script"], &format!("eu/db/{folder}"));
 
-        let world = &mut stored.world;
-        for (site, cluster) in SITES.iter().zip(report.clusters()) {
-            let command = format!("rclone delete :s3:dr/{site}/db/ {server} --include '/db-2026");
-            assert_mentions(&cluster["hints"][0], &command);
-            let command = format!("&& rclone delete :s3:dr/{site}/db/{folder}/ {server}");
-            assert_mentions(&cluster["hints"][0], &command);
-        }
-        assert!(world.run_deletions(&report));
+        let report = stored.outlast_retention();
+        assert!(stored.world.run_deletions(&report));
 
-        for text in [world.advance_text(), world.only_open_pull().body] {
-            for site in SITES {
-                let command =
-                    format!("rclone delete :s3:dr/{site}/db/{folder}/ {server} --include");
-                assert!(text.contains(&command), "{text}");
-            }
+        let text = stored.world.advance_text();
+        let body = stored.world.only_open_pull().body;
+        for site in SITES {
+            let command = format!(
+                "leeward backups --cluster {site}:shop/db --context {site} --read-secrets --delete-script"
+            );
+            assert!(
+                text.contains(&command) && body.contains(&command),
+                "{text}{body}"
+            );
+            let step = format!("\ndelete_binlogs dr/{site}/db/{folder}\n");
+            assert!(stored.print_script(&command).contains(&step));
         }
+
+        let world = &mut stored.world;
         world.merge_and_apply();
         assert_eq!(world.advance().state(), "idle");
         assert_eq!(world.person.git(&["diff", &first_commit, "main"]), "");
@@ -62,13 +60,15 @@ fn two_outages_in_a_row_end_with_the_original_files() {
     }
 }
 
-#[test_with::executable(kustomize || kubectl)]
+#[test_with::executable(kubectl, rclone)]
 #[test]
 fn binlogs_stay_if_a_backup_or_another_cluster_may_need_them() {
     let mut stored = StoredWorld::with_s3_target();
-    let report = stored.play_outage();
+    stored.play_outage();
+    let report = stored.outlast_retention();
+    let hints = report.hints();
 
-    // The command leaves a running Backup, which will need the binlogs.
+    // The script leaves a running Backup, which will need the binlogs.
     stored.world.sites[1].api.put(json!({
         "apiVersion": "pxc.percona.com/v1",
         "kind": "PerconaXtraDBClusterBackup",
@@ -77,23 +77,29 @@ fn binlogs_stay_if_a_backup_or_another_cluster_may_need_them() {
         "status": {"state": "Running"},
     }));
 
-    // The nodes of `eu` had purged the binlogs that follow its backup from before the outage.
+    // The nodes of `eu` had purged the binlogs that follow all but its newest backup.
+    let remaining = format!("{}-150", stored.last_transaction);
     stored.old.change("pxc", |objects| {
         objects.retain(|key, _| !key.starts_with("eu/binlogs/"));
-        objects.extend(binlog("eu/binlogs", NOW, "130-150"));
+        objects.extend(binlog("eu/binlogs", NOW, &remaining));
     });
-    let [eu, us] = stored.cleanup_findings("backups-held");
-    assert_mentions(&eu["fact"], "no other backup is known to restore");
-    assert_mentions(&eu["hint"], "leeward backups ");
-    assert_mentions(&us["hint"], "kubectl delete ");
-    assert!(!us["hint"].to_string().contains("binlog"), "{us}");
+    for (hint, reason) in hints
+        .iter()
+        .zip(["they continue Backup", "`running` stays"])
+    {
+        let script = stored.print_script(hint);
+        assert!(
+            script.contains("\ndelete_backup ") && script.contains(reason),
+            "{script}"
+        );
+        assert!(!script.contains("delete_binlogs"), "{script}");
+    }
 
-    stored.world.sites[1].delete_backup("running");
     assert!(stored.world.run_deletions(&report));
     let [eu, us] = stored.cleanup_findings("binlogs-left");
-    assert_mentions(&eu["fact"], "they continue Backup `cron-db-");
+    assert_mentions(&eu["fact"], "they continue Backup `");
     assert!(eu["hint"].is_null(), "{eu}");
-    assert_mentions(&us["hint"], "rclone delete :s3:dr/us/db/binlogs/ ");
+    assert_eq!(us["hint"], hints[1]);
 
     let person = &stored.world.person;
     let replica = person
@@ -108,27 +114,26 @@ fn binlogs_stay_if_a_backup_or_another_cluster_may_need_them() {
     let [_, us] = stored.cleanup_findings("binlogs-left");
     assert_mentions(&us["fact"], "`asia:shop/replica` has a storage");
     assert!(us["hint"].is_null(), "{us}");
+    assert!(!stored.print_script(&hints[1]).contains("delete_binlogs"));
 
     stored.world.sites[1].api.deny("get", "secrets");
     let [_, us] = stored.cleanup_findings("binlogs-left");
     assert_mentions(&us["fact"], "that folder was not read");
-    assert!(!us.to_string().contains("rclone"), "{us}");
+    assert!(!us.to_string().contains("--delete-script"), "{us}");
 }
 
-#[test_with::executable(kustomize || kubectl)]
+#[test_with::executable(kubectl, rclone)]
 #[test]
 fn an_outage_before_the_cleanup_ends_together_with_the_first() {
     let mut stored = StoredWorld::with_s3_target();
     let first_commit = stored.world.person.rev_parse("main");
     stored.play_outage();
-    let report = stored.play_outage();
-    for folder in ["binlogs", "binlogs-2"] {
-        let command = format!("rclone delete :s3:dr/eu/db/{folder}/ ");
-        assert_mentions(&report.clusters()[0]["hints"][0], &command);
-    }
+    stored.play_outage();
+    let report = stored.outlast_retention();
+    stored.run_scripts(&report);
+    assert!(stored.new.objects("dr").is_empty());
 
     let world = &mut stored.world;
-    assert!(world.run_deletions(&report));
     let alone = world.follow("leeward plan --incident old-1122 --stage cleanup");
     assert!(alone.stderr.contains("--incident old-1122-2"), "{alone:?}");
 

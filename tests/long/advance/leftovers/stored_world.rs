@@ -13,9 +13,13 @@ use crate::support::http::Response;
 use crate::support::minio_keys::MinioKeys;
 use crate::support::object_store::ObjectStore;
 use crate::support::repo::{NOW, TestRepo};
+use crate::support::restore_points;
 use crate::support::s3::{FakeS3, reads_marker};
 use crate::support::stored_backup::{BackupFiles, Objects, binlog_until};
 use crate::support::two_sites::{CLUSTER, CONFIG, CONTEXTS, MANIFEST, SITES};
+
+/// The number of backups that the schedule `daily` keeps.
+pub(super) const KEEP: usize = 3;
 
 const MAX_ROUNDS: usize = 20;
 const REFUSED_KEY_LOG: &str = "An error occurred (InvalidAccessKeyId) when calling the ListObjectsV2 \
@@ -31,6 +35,10 @@ pub(crate) struct Faults {
 impl Faults {
     pub(crate) fn set_down(&self, is_down: bool) {
         self.is_down.store(is_down, Ordering::SeqCst);
+    }
+
+    pub(super) fn is_down(&self) -> bool {
+        self.is_down.load(Ordering::SeqCst)
     }
 
     pub(crate) fn disable_first_key(&self) {
@@ -58,7 +66,7 @@ fn start_store(bucket: &str) -> (ObjectStore, Arc<Faults>) {
             return Some(response);
         }
 
-        // An `ObjectStore` ignores uploads, but the test of a key reads its object back.
+        // An `ObjectStore` may ignore uploads, but the test of a key reads its object back.
         if request.method == "PUT" {
             last_upload.clone_from(&request.body);
         }
@@ -76,17 +84,21 @@ pub(crate) struct StoredWorld {
     pub(crate) new: ObjectStore,
     pub(crate) old_faults: Arc<Faults>,
     pub(crate) new_faults: Arc<Faults>,
-    /// The last transaction of the next backups. The binlogs have the transactions 1 to 150.
-    last_transaction: u64,
+    /// The last transaction of the next backups.
+    pub(super) last_transaction: u64,
+    /// The transactions in the binlogs that the nodes still have.
+    binlog_numbers: &'static str,
+    /// Whether scheduled Backups get the operator's labels and finalizer, and are pruned.
+    has_retention: bool,
 }
 
 impl StoredWorld {
     pub(super) fn with_s3_target() -> Self {
-        Self::start(CONFIG, |_| {})
+        Self::with_retention(CONFIG, |_| {})
     }
 
     pub(super) fn with_buffer() -> Self {
-        Self::start(
+        Self::with_retention(
             "version: 1\ntargets:\n  buffer: {type: filesystem, size: 10Gi}\n",
             |_| {},
         )
@@ -94,6 +106,27 @@ impl StoredWorld {
 
     /// Starts a world in which both clusters have just backed up. `edit` changes the first commit.
     pub(crate) fn start(config: &str, edit: impl FnOnce(&TestRepo)) -> Self {
+        let mut stored = Self::without_backups(config, edit);
+        stored.run_schedules();
+        stored.last_transaction = 140;
+        stored
+    }
+
+    /// Like [`Self::start`], with an operator that prunes, and servers that kubectl and rclone can use.
+    /// Each backup has one more transaction than the one before.
+    pub(super) fn with_retention(config: &str, edit: impl FnOnce(&TestRepo)) -> Self {
+        let mut stored = Self::without_backups(config, edit);
+        stored.has_retention = true;
+        stored.old.accept_writes();
+        stored.new.accept_writes();
+        for site in &stored.world.sites {
+            site.api.serve_api_groups();
+        }
+        stored.run_schedules();
+        stored
+    }
+
+    fn without_backups(config: &str, edit: impl FnOnce(&TestRepo)) -> Self {
         let (old, old_faults) = start_store("pxc");
         let (new, new_faults) = start_store("dr");
 
@@ -117,38 +150,42 @@ impl StoredWorld {
             std::fs::remove_dir_all(repo.path().join("base")).unwrap();
         });
 
-        let mut stored = Self {
+        Self {
             world,
             old,
             new,
             old_faults,
             new_faults,
             last_transaction: 100,
-        };
-        stored.run_schedules();
-        stored.last_transaction = 140;
-        stored
+            binlog_numbers: "1-150",
+            has_retention: false,
+        }
     }
 
-    /// Takes both clusters through an outage and home again. Returns the first report that needs a
-    /// person.
     pub(super) fn play_outage(&mut self) -> Advance {
+        self.play_outage_with(|_| {})
+    }
+
+    /// Takes both clusters through an outage and home again, and returns the first report about the
+    /// Backups on the target. `on_target` is called just before the original storage returns.
+    pub(super) fn play_outage_with(&mut self, mut on_target: impl FnMut(&mut Self)) -> Advance {
         self.old_faults.set_down(true);
         self.run_schedules();
 
         for round in 0.. {
             let report = self.world.advance();
             assert!(round < MAX_ROUNDS, "{:#}", report.0);
+            let cluster = &report.clusters()[0];
             match report.reasons()[0] {
-                "refused" => return report,
                 "approval" => self.world.merge_and_apply(),
-                "original-storage" => {
+                "original-storage" if self.old_faults.is_down() => {
                     self.run_schedules();
+                    on_target(self);
                     self.old_faults.set_down(false);
                 }
-                _ if report.clusters()[0]["waiting_for"] == "the next scheduled backup" => {
-                    self.run_schedules();
-                }
+                _ if cluster["waiting_for"] == "the next scheduled backup" => self.run_schedules(),
+                "refused" => return report,
+                _ if cluster["message"].to_string().contains("still need") => return report,
                 _ => {}
             }
             self.run_pods(&SITES);
@@ -156,17 +193,63 @@ impl StoredWorld {
         unreachable!("the loop returns or panics")
     }
 
+    /// Runs `daily` until its retention would have deleted all earlier backups, and then `advance`.
+    pub(super) fn outlast_retention(&mut self) -> Advance {
+        for _ in 0..KEEP {
+            self.run_schedules();
+        }
+        self.world.advance()
+    }
+
+    /// Lets the nodes purge their binlogs, so that the original folder gets a gap.
+    pub(super) fn purge_binlogs(&mut self) {
+        self.old.change("pxc", |objects| {
+            objects.retain(|key, _| !key.contains("/binlogs/"));
+        });
+        self.binlog_numbers = "130-150";
+        self.last_transaction = 130;
+    }
+
     pub(crate) fn run_schedules(&mut self) {
+        self.run_schedule(0);
+    }
+
+    /// Runs the schedule at this position on both sites.
+    pub(super) fn run_schedule(&mut self, index: usize) {
         self.world.pass_minutes(1);
         for site in &self.world.sites {
-            site.schedule_backup(self.world.now);
+            if self.has_retention {
+                site.schedule_labelled_backup(index, self.world.now);
+            } else {
+                site.schedule_backup(self.world.now);
+            }
         }
         self.run_pods(&SITES);
+
+        for site in self.world.sites.iter().filter(|_| self.has_retention) {
+            for backup in site.list_surplus_backups(index) {
+                site.delete_backup(backup["metadata"]["name"].as_str().unwrap());
+                self.delete_data(&backup);
+            }
+        }
+    }
+
+    /// Does the work of the operator's finalizer.
+    pub(super) fn delete_data(&self, backup: &Value) {
+        if let Some(((store, bucket, _), path)) = self
+            .find_folder(&backup["status"]["s3"])
+            .zip(restore_points::path(backup))
+        {
+            store.change(bucket, |objects| {
+                objects.retain(|key, _| !key.starts_with(path))
+            });
+        }
     }
 
     /// Lets the new Backups and the collectors of some sites upload.
     pub(crate) fn run_pods(&mut self, names: &[&str]) {
         self.world.pass_minutes(1);
+        self.last_transaction += u64::from(self.has_retention && self.last_transaction < 149);
         let now = self.world.now;
         let sites = self.world.sites.iter();
         for site in sites.filter(|site| names.contains(&site.name)) {
@@ -192,7 +275,7 @@ impl StoredWorld {
                 && self.find_error(site, &storage["s3"]).is_none()
                 && let Some((store, bucket, folder)) = self.find_folder(&storage["s3"])
             {
-                store.put(bucket, binlog_until(folder, NOW, now, "1-150"));
+                store.put(bucket, binlog_until(folder, NOW, now, self.binlog_numbers));
             }
         }
         self.world.pass_minutes(1);
@@ -231,13 +314,18 @@ impl StoredWorld {
 
     /// Plans the cleanup, and returns the finding `id` of `eu` and of `us`.
     pub(super) fn cleanup_findings(&mut self, id: &str) -> [Value; 2] {
+        self.cleanup_findings_of([id; 2])
+    }
+
+    /// Like [`Self::cleanup_findings`], with an id for each site.
+    pub(super) fn cleanup_findings_of(&mut self, ids: [&str; 2]) -> [Value; 2] {
         let report = self.report("leeward plan --stage cleanup");
         [0, 1].map(|index| {
             let mut findings = report["clusters"][index]["findings"]
                 .as_array()
                 .into_iter()
                 .flatten();
-            let finding = findings.find(|finding| finding["id"] == id);
+            let finding = findings.find(|finding| finding["id"] == ids[index]);
             finding.unwrap_or_else(|| panic!("{report:#}")).clone()
         })
     }

@@ -41,6 +41,8 @@ pub(crate) fn a_time_of_the_outage_restores_after_all_advice(testbed: &Testbed) 
         .filter(|hint| PROGRAMS.iter().any(|program| hint.starts_with(program)))
         .map(|hint| follow(&mut env, hint))
         .collect();
+    let script = &outputs[0];
+    follow(&mut env, script);
 
     let report = env.verify_backups(&[], SUCCESS);
     report.assert_binlogs(FIRST_BACKUP, BINLOGS_ON_A, "gap");
@@ -49,14 +51,7 @@ pub(crate) fn a_time_of_the_outage_restores_after_all_advice(testbed: &Testbed) 
 
     // The advice has only shown how a person could give up that time.
     assert_eq!(findings[0]["id"], "restore-points-kept", "{plan:#}");
-    let words: Vec<&str> = outputs[0].split_whitespace().collect();
-    for expected in [
-        "--copy-to minio-a",
-        "restore points lost:",
-        "kubectl delete",
-    ] {
-        assert!(words.join(" ").contains(expected), "{}", outputs[0]);
-    }
+    assert!(script.contains("To give one up sooner"), "{script}");
 }
 
 /// Runs a hint, which has to succeed, and returns its output.

@@ -6,7 +6,7 @@ use jiff::Timestamp;
 
 use super::facts::{is_bucket_fault, is_outage};
 use super::observed::WRITE_FAULTS;
-use super::probe_backups::{can_take_backup, is_probe_backup};
+use super::probe_backups::can_take_backup;
 use super::{Diagnosed, DiagnosisRef, ObservedCluster, OpenIncident};
 use crate::diagnose::{Cause, Confidence, TrackRecord};
 use crate::lifecycle::{NextStep, Rollout};
@@ -174,7 +174,11 @@ impl<'a> Fleet<'a> {
             return;
         };
 
-        for backup in live.backups.iter().filter(|backup| is_probe_backup(backup)) {
+        for backup in live
+            .backups
+            .iter()
+            .filter(|backup| backup.is_probe_backup())
+        {
             if let Some(storage) = cluster.declared.storages.get(&backup.storage)
                 && let Some(tested) = &backup.tested_change
             {

@@ -16,12 +16,11 @@ use crate::model::backup::Storage;
 use crate::model::finding::Level;
 use crate::model::new_key::fingerprint;
 use crate::model::observed::{
-    BackupObject, BackupState, STORAGE_FAILED_ANNOTATION, STORAGE_PASSED_ANNOTATION,
+    BackupState, PROBE_PURPOSE, STORAGE_FAILED_ANNOTATION, STORAGE_PASSED_ANNOTATION,
 };
 use crate::model::symptoms::is_in_progress;
 use crate::readiness::Health;
 
-const PROBE_PURPOSE: &str = "probe";
 /// The purpose of a backup that replaces a run which the schedule has skipped.
 pub(super) const CATCH_UP_PURPOSE: &str = "missed";
 
@@ -29,11 +28,6 @@ pub(super) const CATCH_UP_PURPOSE: &str = "missed";
 const MAX_DOUBT_TIME: SignedDuration = SignedDuration::from_hours(1);
 /// Keeps the name of a test backup within what old operators use for its Job.
 const DIGEST_CHARS: usize = 8;
-
-pub(super) fn is_probe_backup(backup: &BackupObject) -> bool {
-    let tested = backup.tested_change.as_ref();
-    tested.is_some_and(|tested| tested.incident == PROBE_PURPOSE)
-}
 
 /// Returns whether a new Backup would start, and show something about the settings in Git.
 pub(super) fn can_take_backup(cluster: &ObservedCluster<'_>, now: Timestamp) -> bool {
@@ -174,7 +168,7 @@ impl<'a> Reconciler<'a> {
             {
                 records.push((backup, STORAGE_FAILED_ANNOTATION, Vec::new()));
             }
-            if is_probe_backup(backup)
+            if backup.is_probe_backup()
                 && backup.state != BackupState::Failed
                 && backup.storage_passed_at.is_empty()
             {

@@ -26,6 +26,8 @@ const MAX_JOB_NAME_LENGTH: usize = 63;
 pub const INCIDENT_LABEL: &str = "leeward/incident";
 /// The label with the digest of the tested change on leeward's test backups.
 pub const CHANGE_LABEL: &str = "leeward/change";
+/// The value of [`INCIDENT_LABEL`] on a test backup that settles a failed probe.
+pub(crate) const PROBE_PURPOSE: &str = "probe";
 /// The annotation with a time at which a probe of the Backup's storage failed: the last one while a
 /// failback waits for the storage, and the first one of the present failure while it is in use.
 pub const STORAGE_FAILED_ANNOTATION: &str = "leeward/storage-failed-at";
@@ -127,6 +129,11 @@ impl BackupObject {
     #[doc(hidden)]
     pub fn ended_at(&self) -> Option<Timestamp> {
         self.completed_at.or(self.meta.created_at)
+    }
+
+    pub(crate) fn is_probe_backup(&self) -> bool {
+        let tested = self.tested_change.as_ref();
+        tested.is_some_and(|tested| tested.incident == PROBE_PURPOSE)
     }
 
     /// Returns how long the backup took, if it has succeeded.

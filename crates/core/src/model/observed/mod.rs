@@ -11,6 +11,7 @@ mod restore;
 mod state_history;
 mod workload;
 
+pub(crate) use backup::PROBE_PURPOSE;
 pub use backup::TestedChange;
 pub(crate) use backup::backup_job_name;
 pub use backup::{

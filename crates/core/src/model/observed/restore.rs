@@ -89,7 +89,7 @@ mod tests {
         let pending = RestoreObject::list_pending(&restores).map(|restore| &restore.meta.name);
 
         assert_eq!(
-            Vec::from_iter(pending),
+            pending.collect::<Vec<_>>(),
             ["other-cluster", "failed", "running"]
         );
     }

@@ -7,20 +7,17 @@
 use std::collections::BTreeSet;
 
 use super::protect::new_incident;
-use crate::backups::{
-    BackupDeletion, BackupVolume, DeletionBlocker, DeletionDecision, DeletionRequest,
-    deletion_hint, describe_rclone_variables, describe_volumes,
-};
+use crate::backups::{BackupVolume, describe_volumes};
 use crate::lifecycle::{CleanupFacts, IncidentState, StepBeforeCleanup, step_before_cleanup};
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::finding::{Finding, Level, ids};
 use crate::model::incident::{Incident, IncidentTarget, Stage};
-use crate::model::observed::BackupObject;
 use crate::plan::ClusterPlan;
 use crate::plan::affected::AffectedSet;
 use crate::plan::changes::{BackupChange, StorageRole, diff_specs};
 use crate::plan::desired::{BackupDraft, DesiredState, parse_spec};
 use crate::plan::hints::leave_buffer_command;
+use crate::plan::leftovers::script_command;
 use crate::plan::request::{PlanSubject, StageRequest, StorageScope};
 use crate::redact::Resolved;
 use crate::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand, placeholder};
@@ -121,15 +118,10 @@ fn must_remove_all(subject: &PlanSubject) -> bool {
 }
 
 impl PlanSubject {
-    /// Returns whether a cleanup is refused until successful Backups are deleted. Its
-    /// `inspected_backups` then have to be all successful Backups.
+    /// Returns the storages that a cleanup can remove only after their Backups are deleted.
     #[doc(hidden)]
-    pub fn awaits_deletion(&self, scope: StorageScope) -> bool {
-        let vacated = find_vacated_storages(scope, self).unwrap_or_default();
-        let backups = self.live_backups.as_deref().unwrap_or_default();
-        must_remove_all(self)
-            && vacated.iter().any(|name| !self.current.backup.uses(name))
-            && deletion_request(self, backups, &vacated).needs_checks()
+    pub fn vacated_storages(&self, scope: StorageScope) -> Vec<String> {
+        find_vacated_storages(scope, self).unwrap_or_default()
     }
 }
 
@@ -382,104 +374,19 @@ fn kept_storages_finding(
     Finding::warn(ids::BACKUPS_HELD, message).hint(list_backups)
 }
 
-/// Refuses a cleanup that has nothing to do but remove `storages`. The hint deletes the Backups
-/// that hold them, if that is safe.
+/// Refuses a cleanup that has nothing to do but remove `storages`.
+/// [`ClusterPlan::explain_held_backups`] adds whether their Backups may go.
 fn kept_storages_refusal(
     subject: &PlanSubject,
     storages: &[String],
     vacated: &[String],
 ) -> Finding {
-    let mut refusal = Finding {
+    let refusal = Finding {
         level: Level::Refuse,
         ..kept_storages_finding(subject, storages, vacated)
     };
-    let Some(backups) = &subject.live_backups else {
+    if subject.live_backups.is_none() {
         return refusal;
-    };
-
-    let check_backups = match &refusal.hint {
-        Some(Hint::Command(list_backups)) => {
-            Some(list_backups.clone().switch(Flag::READ_SECRETS).into())
-        }
-        _ => None,
-    };
-    let request = deletion_request(subject, backups, vacated);
-    let advice = match request.decide() {
-        DeletionDecision::Delete(deletions) => {
-            refusal.hint = deletion_hint(&deletions).or(refusal.hint);
-            advise_deletion(&request, &deletions)
-        }
-        DeletionDecision::Keep(kept) => {
-            refusal.hint = check_backups;
-            if kept.until.is_some() {
-                refusal.id = ids::RESTORE_POINTS_KEPT;
-            }
-            format!(": {kept}. To give that up, the command prints what you can copy and delete")
-        }
-        DeletionDecision::Blocked(blocker) => {
-            if blocker == DeletionBlocker::NoCompleteBackup {
-                refusal.hint = check_backups;
-            }
-            match request.describe_failed_check() {
-                Some(problem) => format!(": {}. {problem}", blocker.description()),
-                None => format!(": {}", blocker.description()),
-            }
-        }
-    };
-    refusal.message.push_str(&advice);
-    refusal
-}
-
-/// Returns the sentences that follow the list of held storages.
-fn advise_deletion(request: &DeletionRequest, deletions: &[BackupDeletion]) -> String {
-    let losses: Vec<String> = deletions.iter().map(BackupDeletion::description).collect();
-    let mut losses = losses.join(" and ");
-    let loses_no_time = |deletion: &BackupDeletion| deletion.lost_restore_points.is_empty();
-    if request.needs_checks() && deletions.iter().all(loses_no_time) {
-        losses.push_str(". Other backups restore the same times");
     }
-    if deletions.iter().any(BackupDeletion::needs_rclone) {
-        let storages = request
-            .storages
-            .iter()
-            .map(|name| &request.spec.storages[name]);
-        losses.push_str(". rclone needs ");
-        losses.push_str(describe_rclone_variables(storages));
-    }
-
-    let is_in_bucket = |name: &String| !request.spec.storages[name].is_volume();
-    if request.storages.iter().any(is_in_bucket) {
-        format!(
-            ". Copy those on S3 that you want to keep (`backups --copy-to`). Then, while the storage answers, delete {losses}"
-        )
-    } else {
-        format!(". Delete {losses}")
-    }
-}
-
-pub(in crate::plan) fn deletion_request<'a>(
-    subject: &'a PlanSubject,
-    backups: &'a [BackupObject],
-    vacated: &'a [String],
-) -> DeletionRequest<'a> {
-    let newest_backup = || {
-        backups
-            .iter()
-            .filter_map(|backup| backup.meta.created_at)
-            .max()
-    };
-    DeletionRequest {
-        backups,
-        spec: &subject.current.backup,
-        storages: vacated,
-        checked: &subject.inspected_backups,
-        // With an incident, only a failback leads here, and its overlay has added the storages.
-        owns_folders: subject.incident_in_base.is_some(),
-        access_flags: &subject.access_flags,
-        now: subject
-            .binlogs
-            .now
-            .or_else(newest_backup)
-            .unwrap_or_default(),
-    }
+    refusal.hint(script_command(&subject.current.id, &subject.access_flags))
 }

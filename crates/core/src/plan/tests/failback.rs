@@ -6,7 +6,7 @@
 
 use super::cleanup::with_backup_counts;
 use super::fixture::PlanCase;
-use super::integrity::{complete, damaged};
+use crate::backups::{DeletionPlan, Expiry, Hold, Release, Verdict};
 use crate::model::incident::{Action, Incident, Stage};
 use crate::plan::BackupProof;
 
@@ -210,36 +210,11 @@ fn cleanup_after_failback_waits_until_the_target_has_no_backups() {
     };
 
     let target_has_backups = clean_up(PlanCase::resume(), &[("minio-b", 2), ("minio-a", 1)]);
-    let target_has_backups = target_has_backups.with_subject(|subject| {
-        let newest = subject.live_backups.as_mut().unwrap().last_mut().unwrap();
-        newest.completed_at = "2026-11-23T03:00:00Z".parse().ok();
-    });
-    let unchecked = target_has_backups.findings("backups-held");
-    assert!(
-        unchecked.ends_with(" --storage minio-b --context prod --read-secrets"),
-        "the check comes first: {unchecked}"
-    );
-
-    let replaced = target_has_backups.with_subject(|subject| {
-        subject.inspected_backups = vec![
-            complete("minio-a-0", &[]),
-            damaged("minio-b-0"),
-            damaged("minio-b-1"),
-        ];
-    });
-    replaced.assert_findings(
+    target_has_backups.assert_findings(
         "backups-held",
-        "refuse: 2 Backups still need the storages `minio-b`, `minio-b-binlogs`. Copy those on S3 that \
-         you want to keep (`backups --copy-to`). Then, while the storage answers, delete 2 \
-         scheduled or on-demand backups (the data is deleted and cannot be restored). Other \
-         backups restore the same times\n  \
-         hint: kubectl delete perconaxtradbclusterbackups.pxc.percona.com minio-b-0 minio-b-1 \
-         -n pxc-a --context prod --ignore-not-found",
-    );
-    let hint = clean_up(PlanCase::resume(), &[("minio-b-binlogs", 1)]).findings("backups-held");
-    assert!(
-        hint.ends_with(" --storage minio-b-binlogs --context prod"),
-        "the only backup is listed, not deleted: {hint}"
+        "refuse: 2 Backups still need the storages `minio-b`, `minio-b-binlogs`\n  \
+         hint: leeward backups --cluster prod:pxc-a/cluster1 --context prod --read-secrets \
+         --delete-script",
     );
 
     let target_is_empty = clean_up(PlanCase::resume(), &[("minio-a", 2)]);
@@ -254,30 +229,60 @@ fn cleanup_after_failback_waits_until_the_target_has_no_backups() {
 }
 
 #[test]
-fn cleanup_after_failback_waits_for_the_retention_of_restore_points() {
-    let case = failback(PlanCase::resume().patch_manifest(
-        "schedule: [{name: daily, schedule: 0 0 * * *, storageName: minio-a, keep: 3}]",
-    ))
-    .merged()
-    .with_request(|request| request.stage = Stage::Cleanup);
-    let case =
-        with_backup_counts(case, &[("minio-b", 1), ("minio-a", 1)]).with_subject(|subject| {
-            for (backup, day) in subject.live_backups.iter_mut().flatten().zip(22..) {
-                backup.schedule = Some("daily".to_owned());
-                backup.meta.created_at = format!("2026-11-{day}T00:00:00Z").parse().ok();
-            }
-            subject.inspected_backups = vec![complete("minio-a-0", &[])];
-        });
+fn cleanup_after_failback_says_what_it_waits_for() {
+    let case = failback(PlanCase::resume())
+        .merged()
+        .with_request(|request| request.stage = Stage::Cleanup);
+    let case = with_backup_counts(case, &[("minio-b", 2)]);
+    let explain = |verdicts: [Verdict; 2]| {
+        let backups = case.subject.live_backups.clone().unwrap();
+        let mut deletions = DeletionPlan::default();
+        deletions.backups.extend(backups.into_iter().zip(verdicts));
 
-    case.assert_findings(
-        "restore-points-kept",
-        "refuse: 1 Backup still needs the storages `minio-b`, `minio-b-binlogs`: no other backup is \
-         known to restore 2026-11-22 00:00 UTC, and your retention would keep that until \
-         2026-11-25 00:00 UTC. To give that up, the command prints what you can copy and delete\n  \
-         hint: leeward backups --cluster prod:pxc-a/cluster1 --storage minio-b --context prod \
-         --read-secrets",
-    );
-    assert!(case.plan().abandoned_storages(&case.subject).is_empty());
+        let mut plan = case.plan();
+        plan.explain_held_backups(&deletions, &["minio-b".to_owned()]);
+        let refusal = plan.findings.remove(0);
+        let (_, explanation) = refusal.message.split_once(". ").unwrap();
+        (refusal.id, explanation.to_owned())
+    };
+    let retention = || {
+        let until = Expiry::At("2026-11-25T00:00:00Z".parse().unwrap());
+        Err(Hold::Retention("daily".to_owned(), until))
+    };
+
+    for (verdicts, id, expected) in [
+        (
+            [Ok(Release::Expired), Ok(Release::Failed)],
+            "backups-held",
+            "Nothing has to stay",
+        ),
+        (
+            [Ok(Release::Failed), Err(Hold::NoCompleteBackup)],
+            "backups-held",
+            "`minio-b-1` stays, because no check",
+        ),
+        (
+            [retention(), Err(Hold::NoCompleteBackup)],
+            "restore-points-kept",
+            "The cleanup waits for `minio-b-0`, because the retention of \
+             `daily` keeps it until about 2026-11-25 00:00 UTC. The command lists what stays. To \
+             give all of that up now, add `--storage minio-b --delete-script all`",
+        ),
+        (
+            [Err(Hold::OnDemand), retention()],
+            "restore-points-kept",
+            "The cleanup waits until you give up `minio-b-0`",
+        ),
+        (
+            [Err(Hold::Restore("r1".to_owned())), retention()],
+            "restore-points-kept",
+            "The cleanup waits for `minio-b-0`, because Restore `r1`",
+        ),
+    ] {
+        let (actual_id, explanation) = explain(verdicts);
+        assert_eq!(actual_id, id);
+        assert!(explanation.starts_with(expected), "{explanation}");
+    }
 }
 
 #[test]
@@ -286,8 +291,7 @@ fn leftover_binlogs_stay_without_a_backup_or_with_an_unread_cluster() {
         .merged()
         .with_request(|request| request.stage = Stage::Cleanup);
     let case = with_backup_counts(case, &[]);
-    let abandoned = case.plan().abandoned_storages(&case.subject);
-    assert_eq!(abandoned, ["minio-b", "minio-b-binlogs"]);
+    let abandoned = ["minio-b", "minio-b-binlogs"].map(str::to_owned);
 
     for (has_unread_clusters, reason) in [(false, "no complete backup"), (true, "has not read")] {
         let mut plan = case.plan();

@@ -3,6 +3,7 @@
 //! Storages that are no longer written to come first: they cannot be removed from the cluster's
 //! manifest while backups still need them.
 
+mod deletions;
 mod list;
 mod volumes;
 
@@ -15,11 +16,10 @@ use super::clock::format_duration;
 use super::phrases::pluralize;
 use super::writer::TextWriter;
 use super::{Report, StyledText, next_step};
-use crate::backups::{
-    BackupDeletion, BackupVolume, DeletionBlocker, RetainedBackup, RetentionReason, deletion_hint,
-};
+use crate::backups::{BackupVolume, RetainedBackup, RetentionReason};
 use crate::model::quantity::format_size;
 use crate::suggestion::Hint;
+pub use deletions::DeletionsReport;
 pub use list::{BackupsList, ClusterBackups};
 
 const HEADERS: [&str; 6] = ["BACKUP", "STORAGE", "STATE", "AGE", "SIZE", "STAYS UNTIL"];
@@ -39,100 +39,18 @@ pub struct BackupsReport {
     pub storages: Vec<StorageSummary>,
     /// The backups, the oldest first.
     pub backups: Vec<RetainedBackupReport>,
-    /// How to delete the backups on the storages that the cluster no longer writes to.
+    /// How to delete the backups that are no longer needed.
     #[serde(flatten)]
     pub deletions: DeletionsReport,
     /// The errors of reads that failed.
     #[serde(rename = "trouble")]
     pub read_errors: Vec<String>,
-    /// With `--copy-to`, the shell script that copies the backups. It replaces the text output.
+    /// With `--copy-to` or `--delete-script`, the shell script. It replaces the text output.
     #[serde(rename = "script")]
     pub copy_script: Option<String>,
     /// The command that the user should run next.
     #[serde(flatten, serialize_with = "next_step::serialize")]
     pub next: Option<Hint>,
-}
-
-/// The commands that free the unused storages of a cluster.
-#[derive(Debug, Clone, Default, Serialize)]
-pub struct DeletionsReport {
-    /// leeward's test backups first.
-    pub deletions: Vec<DeletionReport>,
-    /// The reason why there is no command although an unused storage has backups.
-    pub deletion_blocked: Option<&'static str>,
-}
-
-/// A command that deletes Backups.
-#[derive(Debug, Clone, Serialize)]
-pub struct DeletionReport {
-    /// The names of the Backups.
-    pub backups: Vec<String>,
-    /// Whether these are leeward's test backups.
-    pub test_backups: bool,
-    /// A human-readable description of the Backups and of the data that their deletion destroys.
-    pub description: String,
-    pub command: Hint,
-    /// The commands that then delete the remaining data. Absent if there is none.
-    #[doc(hidden)]
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub data_commands: Vec<Hint>,
-}
-
-impl DeletionReport {
-    fn new(deletion: BackupDeletion) -> Self {
-        let mut report = Self {
-            description: deletion.description(),
-            backups: deletion.names.clone(),
-            test_backups: deletion.is_of_test_backups,
-            command: deletion.command.clone().into(),
-            data_commands: deletion
-                .data_commands
-                .iter()
-                .cloned()
-                .map(Hint::from)
-                .collect(),
-        };
-
-        // Shell variables are compared with the Backups, so one line has to do that first.
-        if deletion.has_variables()
-            && let Some(line) = deletion_hint(&[deletion])
-        {
-            report.command = line;
-            report.data_commands.clear();
-        }
-        report
-    }
-}
-
-impl DeletionsReport {
-    pub fn new(plan: Result<Vec<BackupDeletion>, DeletionBlocker>) -> Self {
-        Self {
-            deletion_blocked: plan.as_ref().err().map(|blocker| blocker.description()),
-            deletions: plan
-                .into_iter()
-                .flatten()
-                .map(DeletionReport::new)
-                .collect(),
-        }
-    }
-
-    fn write(&self, writer: &mut TextWriter) {
-        writer.rows(
-            "keep",
-            (self.deletion_blocked).map(|reason| format!("delete nothing yet: {reason}")),
-        );
-        if !self.deletions.is_empty() {
-            writer.sentence(
-                "To free the unused storages, first copy the backups that you want to keep. Then, while the storages answer:",
-            );
-        }
-        for deletion in &self.deletions {
-            writer.repeat_label();
-            writer.rows("delete", [&deletion.description]);
-            let commands = std::iter::once(&deletion.command).chain(&deletion.data_commands);
-            writer.unwrapped_rows("delete", commands.map(|command| format!("  {command}")));
-        }
-    }
 }
 
 /// A storage that backups are on.
@@ -310,7 +228,7 @@ fn describe_retention(retained: &RetainedBackup) -> String {
         (RetentionReason::Unfinished, ..) => "not finished".to_owned(),
         (RetentionReason::Deleting, ..) => "being deleted; needs its storage for that".to_owned(),
         (RetentionReason::OnDemand, ..) if retained.backup.tested_change.is_some() => {
-            "you delete it: test backup of leeward".to_owned()
+            "--delete-script deletes it: test backup".to_owned()
         }
         (RetentionReason::OnDemand, ..) => "you delete it: on-demand".to_owned(),
         (RetentionReason::Failed, ..) => "you delete it: failed".to_owned(),

@@ -53,8 +53,8 @@ findings! {
 
     BACKUPS_HELD = "backups-held" {
         meaning: "Backup objects still need an old storage, or its binlogs.",
-        action: "[Copy or delete them](../guides/leave-storage.md#delete-the-backups); a refusal prints the \
-            `kubectl delete` commands, or [what has to come first](steps.md#data-on-the-target).",
+        action: "[Copy or delete them](../guides/leave-storage.md#delete-the-backups); the command of a refusal \
+            prints [the script](steps.md#data-on-the-target) for that.",
     }
 
     BACKUPS_KEEP_SETTINGS = "backups-keep-settings" {
@@ -88,9 +88,9 @@ findings! {
 
     #[doc(hidden)]
     RESTORE_POINTS_KEPT = "restore-points-kept" {
-        meaning: "Only the Backups on an unused storage restore certain times, so the cleanup \
-            waits until your retention would have deleted them.",
-        action: "Wait, or [end it earlier](steps.md#data-on-the-target) with the printed command.",
+        meaning: "Backups on an unused storage have to stay, for example for your retention or for a \
+            Restore, so the cleanup waits.",
+        action: "Wait, or [give them up](steps.md#data-on-the-target).",
     }
 
     RETENTION_CONTINUES = "retention-continues" {

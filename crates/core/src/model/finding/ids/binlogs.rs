@@ -61,7 +61,7 @@ findings! {
 
     BINLOGS_LEFT = "binlogs-left" {
         meaning: "A cleanup removes the target's binlog storage, but not the binlogs in its bucket.",
-        action: "Run the printed command, if there is one. Otherwise, [keep the \
+        action: "If there is a command, run the script that it prints before the merge. Otherwise, [keep the \
             binlogs](steps.md#data-on-the-target).",
     }
 

@@ -1,12 +1,9 @@
-//! Builds the `kubectl delete` commands that free a storage of its Backups. The user runs them, not
-//! leeward.
+//! Builds the `kubectl delete` commands that free a storage of its Backups.
 
-use super::rclone::is_rclone_command;
+use crate::backups::BACKUP_RESOURCE;
 use crate::model::name::parse_object_name;
 use crate::model::observed::BackupObject;
 use crate::suggestion::{Arguments, Hint, SuggestedCommand};
-
-pub(super) const BACKUP_RESOURCE: &str = "perconaxtradbclusterbackups.pxc.percona.com";
 
 /// The reason why no deletion is suggested.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -45,7 +42,7 @@ pub struct BackupDeletion {
     /// The number of successful backups whose data stays in the storage.
     pub orphaned_count: usize,
     pub command: SuggestedCommand,
-    /// The commands that delete what `command` leaves. [`deletion_hint`] puts them in order.
+    /// The commands that delete what `command` leaves.
     #[doc(hidden)]
     pub data_commands: Vec<SuggestedCommand>,
     /// Describes the times that no remaining backup restores, oldest first.
@@ -54,15 +51,6 @@ pub struct BackupDeletion {
 }
 
 impl BackupDeletion {
-    pub(crate) fn needs_rclone(&self) -> bool {
-        self.data_commands.iter().any(is_rclone_command)
-    }
-
-    pub(crate) fn has_variables(&self) -> bool {
-        let mut commands = self.data_commands.iter();
-        commands.any(|command| !command.shell_variables().is_empty())
-    }
-
     /// Describes the Backups and what is lost with them.
     pub fn description(&self) -> String {
         let count = self.names.len();
@@ -125,21 +113,10 @@ pub fn plan_deletions<'a>(
 
 /// Returns one shell line that runs all deletions, or `None` if there is none.
 pub fn deletion_hint(deletions: &[BackupDeletion]) -> Option<Hint> {
-    let (of_objects, of_claims): (Vec<_>, Vec<_>) = deletions
+    let commands: Vec<&SuggestedCommand> = deletions
         .iter()
-        .flat_map(|deletion| &deletion.data_commands)
-        .partition(|command| is_rclone_command(command));
-
-    // Only its Backup names the data of a backup, so it stays until its objects are gone. A claim has to
-    // outlive its Backup (docs/internals/operator.md 12.16), so its deletion is only tried beforehand.
-    let dry_runs: Vec<SuggestedCommand> = of_claims
-        .iter()
-        .map(|&command| command.clone().switch("--dry-run=server"))
+        .flat_map(|deletion| std::iter::once(&deletion.command).chain(&deletion.data_commands))
         .collect();
-    let mut commands = of_objects;
-    commands.extend(&dry_runs);
-    commands.extend(deletions.iter().map(|deletion| &deletion.command));
-    commands.extend(of_claims);
     match commands.as_slice() {
         [] => None,
         &[only] => Some(only.clone().into()),

@@ -1,0 +1,105 @@
+//! Renders the shell script that deletes what a [`DeletionPlan`] releases. The user runs it, not leeward.
+//!
+//! The script has no rules of its own. Before its first step, it runs the command that printed it, and
+//! continues only if the new script has the same digest.
+
+mod steps;
+mod summary;
+
+use serde::Serialize;
+use sha2::{Digest as _, Sha256};
+
+use super::template;
+use crate::backups::{DeletionPlan, list_variable_checks};
+use crate::model::backup::BackupSpec;
+use crate::model::observed::ClusterState;
+use crate::suggestion::variables::require_variables;
+use crate::suggestion::{Arguments, SuggestedCommand};
+use steps::{Functions, Steps};
+
+/// The number of bytes of the SHA-256 that identify a plan.
+const DIGEST_BYTES: usize = 8;
+
+/// The input of the script.
+#[doc(hidden)]
+pub struct DeletionScript<'a> {
+    pub plan: &'a DeletionPlan,
+    pub cluster: &'a ClusterState,
+    pub spec: &'a BackupSpec,
+    /// The context and the API server, for a comment.
+    pub server: &'a str,
+    /// The flags that select that API server in any directory.
+    pub access_flags: &'a Arguments,
+    /// The command that prints this script in any directory.
+    pub command: &'a SuggestedCommand,
+}
+
+#[derive(Serialize)]
+struct TemplateInput {
+    summary: Vec<String>,
+    access: String,
+    /// `access` with the namespace.
+    site: String,
+    command: String,
+    digest: String,
+    /// The command that stops the script unless its shell variables are set.
+    variable_check: Option<String>,
+    /// The commands that compare those variables with the live objects.
+    comparisons: Vec<String>,
+    steps: Vec<String>,
+    #[serde(flatten)]
+    functions: Functions,
+}
+
+impl DeletionScript<'_> {
+    /// # Errors
+    /// Fails if a value for a step contains a control character.
+    pub fn render(&self) -> anyhow::Result<String> {
+        let namespace = &self.cluster.meta.namespace;
+        let steps = Steps::list(self.plan, self.spec, namespace);
+        let lines: Vec<String> = steps.commands.iter().map(ToString::to_string).collect();
+
+        let variables = steps.shell_variables();
+        let comparisons = list_variable_checks(
+            variables.clone(),
+            self.cluster,
+            self.spec,
+            self.plan.released().map(|(backup, _)| backup),
+            self.access_flags,
+        );
+
+        let site = self.access_flags.clone().flag("--namespace", namespace);
+        let input = TemplateInput {
+            summary: summary::summarize(self, &steps),
+            access: self.access_flags.to_string(),
+            site: site.to_string(),
+            command: self.command.to_string(),
+            digest: self.digest(&lines),
+            variable_check: require_variables(variables),
+            comparisons: comparisons.iter().map(ToString::to_string).collect(),
+            steps: lines,
+            functions: steps.functions,
+        };
+        Ok(String::from_utf8(template::render(
+            "delete.sh.j2",
+            &input,
+        )?)?)
+    }
+
+    /// The UIDs tell sites apart, and a Backup from a later one of the same name. The steps have variables
+    /// in place of secrets, so nobody can guess those from the digest.
+    fn digest(&self, steps: &[String]) -> String {
+        let backups = self.plan.released().map(|(backup, _)| &backup.meta.uid);
+        let mut hasher = Sha256::new();
+        for line in backups.chain([&self.cluster.meta.uid]).chain(steps) {
+            hasher.update(line);
+            hasher.update("\n");
+        }
+
+        let bytes = hasher.finalize().into_iter().take(DIGEST_BYTES);
+        bytes.fold(String::new(), |text, byte| text + &format!("{byte:02x}"))
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,124 @@
+//! The part of the report that says whether Backups may be deleted, and how to print the script for that.
+
+use serde::Serialize;
+
+use crate::backups::{BackupData, BackupDeletion, DeletionBlocker, DeletionPlan, deletion_hint};
+use crate::model::backup::BackupSpec;
+use crate::report::phrases::pluralize;
+use crate::report::writer::TextWriter;
+use crate::suggestion::{Hint, SuggestedCommand};
+
+/// What may be deleted of a cluster's test backups, and of the Backups on its unused storages.
+#[derive(Debug, Clone, Default, Serialize)]
+pub struct DeletionsReport {
+    pub deletions: Vec<DeletionReport>,
+    /// The reason why there is no command although an unused storage has backups.
+    pub deletion_blocked: Option<&'static str>,
+}
+
+/// A command that deletes Backups.
+#[derive(Debug, Clone, Serialize)]
+pub struct DeletionReport {
+    /// The names of the Backups.
+    pub backups: Vec<String>,
+    /// Whether all of them are leeward's test backups.
+    pub test_backups: bool,
+    /// A human-readable description of the Backups and of the data that their deletion destroys.
+    pub description: String,
+    /// A shell line that prints the script and runs it.
+    pub command: Hint,
+    /// The command that only prints the script.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub script_command: Option<Hint>,
+}
+
+impl DeletionsReport {
+    /// Reports the commands of [`plan_deletions`](crate::backups::plan_deletions).
+    pub fn new(plan: Result<Vec<BackupDeletion>, DeletionBlocker>) -> Self {
+        let to_report = |deletion: BackupDeletion| {
+            Some(DeletionReport {
+                description: deletion.description(),
+                command: deletion_hint(std::slice::from_ref(&deletion))?,
+                test_backups: deletion.is_of_test_backups,
+                backups: deletion.names,
+                script_command: None,
+            })
+        };
+        Self {
+            deletion_blocked: plan.as_ref().err().map(|blocker| blocker.description()),
+            deletions: plan.into_iter().flatten().filter_map(to_report).collect(),
+        }
+    }
+
+    /// `script_command` prints the script for `plan`.
+    #[doc(hidden)]
+    pub fn from_plan(
+        plan: &DeletionPlan,
+        spec: &BackupSpec,
+        script_command: SuggestedCommand,
+    ) -> Self {
+        let released: Vec<_> = plan.released().map(|(backup, _)| backup).collect();
+        if released.is_empty() {
+            let on_unused = plan
+                .held()
+                .filter(|(backup, _)| !spec.uses(&backup.storage));
+            // A hold that needs an action comes first.
+            let first = on_unused.min_by_key(|(_, hold)| hold.is_expected());
+            return Self {
+                deletions: Vec::new(),
+                deletion_blocked: first.map(|(_, hold)| hold.summary()),
+            };
+        }
+
+        let leaves_data = released
+            .iter()
+            .any(|backup| BackupData::locate(backup, spec) == BackupData::Stays);
+        let count = pluralize(released.len(), "Backup is", "Backups are");
+        let data = if leaves_data {
+            "some data stays in the storage"
+        } else {
+            "the data is deleted too"
+        };
+        let lost = plan
+            .describe_lost_restore_points()
+            .map(|times| format!("; restore points lost: {times}"))
+            .unwrap_or_default();
+
+        let deletion = DeletionReport {
+            backups: released
+                .iter()
+                .map(|backup| backup.meta.name.clone())
+                .collect(),
+            test_backups: released.iter().all(|backup| backup.tested_change.is_some()),
+            description: format!("{count} no longer needed ({data}{lost})"),
+            // A pipe would hide a failure of leeward.
+            command: format!(r#"script=$({script_command}) && sh -c "$script""#).into(),
+            script_command: Some(script_command.into()),
+        };
+        Self {
+            deletions: vec![deletion],
+            deletion_blocked: None,
+        }
+    }
+
+    pub(super) fn write(&self, writer: &mut TextWriter) {
+        let explain = |reason| {
+            format!("delete nothing yet: {reason}. `--delete-script` lists what stays and why")
+        };
+        writer.rows("keep", self.deletion_blocked.map(explain));
+
+        for deletion in &self.deletions {
+            writer.repeat_label();
+            let (description, command) = match &deletion.script_command {
+                Some(command) => (
+                    format!("{}. This prints the script:", deletion.description),
+                    command,
+                ),
+                None => (deletion.description.clone(), &deletion.command),
+            };
+            writer.rows("delete", [description]);
+            writer.unwrapped_rows("delete", [format!("  {command}")]);
+        }
+    }
+}

@@ -1,0 +1,163 @@
+//! Reads what the core needs to decide which Backups and binlogs of a cluster may be deleted.
+
+use jiff::Timestamp;
+
+use super::integrity::BackupChecker;
+use crate::backups::{DeletionPlan, DeletionReview, IncidentFacts, LeftBinlogs};
+use crate::integrity::{CheckedBackup, binlog_key_prefix};
+use crate::kubernetes::KubeClient;
+use crate::model::backup::Storage;
+use crate::model::cluster::ClusterId;
+use crate::model::live::RequestError;
+use crate::model::observed::RestoreObject;
+use crate::state::Deployment;
+use crate::state::sites::LiveCluster;
+
+/// A cluster, with a connection to its site.
+pub(crate) struct DeletionReader<'a> {
+    cluster: &'a LiveCluster,
+    client: &'a KubeClient,
+    incidents: IncidentFacts,
+    restores: Result<Vec<RestoreObject>, RequestError>,
+    checker: BackupChecker,
+    now: Timestamp,
+}
+
+/// The state of a folder to which an incident has sent binlogs.
+pub(crate) enum BinlogFolder {
+    Empty,
+    Unread(RequestError),
+    /// It has binlogs, with the reason to keep them if there is one.
+    Filled(Option<String>),
+}
+
+impl<'a> DeletionReader<'a> {
+    pub(crate) fn new(
+        cluster: &'a LiveCluster,
+        client: &'a KubeClient,
+        incidents: IncidentFacts,
+        checker: BackupChecker,
+        now: Timestamp,
+    ) -> Self {
+        let restores = cluster.list_restores(client);
+        Self {
+            cluster,
+            client,
+            incidents,
+            restores: restores.map(|list| list.iter().map(RestoreObject::from_value).collect()),
+            checker,
+            now,
+        }
+    }
+
+    /// Returns the reason why the Restores are unknown, which holds every Backup.
+    pub(crate) fn restore_error(&self) -> Option<&RequestError> {
+        self.restores.as_ref().err()
+    }
+
+    /// Decides on the Backups. Their buckets are read only if that can release one.
+    ///
+    /// # Errors
+    /// Refuses a value of `given_up` that selects nothing.
+    pub(crate) fn review_backups(
+        &mut self,
+        storages: &[String],
+        given_up: &[String],
+    ) -> anyhow::Result<DeletionPlan> {
+        let review = self.review(storages, given_up);
+        review.check_given_up()?;
+        let plan = review.decide();
+        if !plan.needs_checks() {
+            return Ok(plan);
+        }
+
+        let cluster = self.cluster.storages(self.client);
+        let checked = self.checker.check_all(cluster, &self.cluster.backups);
+        let review = DeletionReview {
+            checked: &checked,
+            ..self.review(storages, given_up)
+        };
+        Ok(review.decide())
+    }
+
+    /// Decides on the binlogs that incidents have left, given that `plan` is carried out.
+    ///
+    /// # Errors
+    /// Fails if the other clusters of the repository cannot be listed.
+    pub(crate) fn review_binlogs(
+        &mut self,
+        storages: &[String],
+        plan: &DeletionPlan,
+        deployment: &Deployment,
+        id: &ClusterId,
+    ) -> anyhow::Result<Vec<(Storage, BinlogFolder)>> {
+        let review = self.review(storages, &[]);
+        let candidates: Vec<(Storage, Option<String>)> = review
+            .binlog_storages()
+            .map(|storage| (storage.clone(), review.hold_binlogs(storage, plan)))
+            .collect();
+
+        let mut folders = Vec::new();
+        for (storage, hold) in candidates {
+            let (bucket, folder) = storage.binlog_folder();
+            let cluster = self.cluster.storages(self.client);
+            let bucket = self.checker.open(cluster, &storage, &bucket);
+            let state =
+                match bucket.and_then(|found| found.has_objects(&binlog_key_prefix(&folder))) {
+                    Err(error) => BinlogFolder::Unread(error),
+                    Ok(false) => BinlogFolder::Empty,
+                    Ok(true) if hold.is_some() => BinlogFolder::Filled(hold),
+                    Ok(true) => {
+                        let compared = self.compare_remaining(&storage, plan);
+                        let binlogs = LeftBinlogs {
+                            cluster: id,
+                            storage: &storage,
+                            left_storages: &self.incidents.left_storages,
+                            backups: &compared,
+                            clusters: &deployment.clusters()?.clusters,
+                            has_unread_clusters: !deployment.unread_sources()?.is_empty(),
+                        };
+                        BinlogFolder::Filled(binlogs.find_hold())
+                    }
+                };
+            folders.push((storage, state));
+        }
+        Ok(folders)
+    }
+
+    /// Compares each successful Backup that remains with the binlogs on `storage`.
+    fn compare_remaining(&mut self, storage: &Storage, plan: &DeletionPlan) -> Vec<CheckedBackup> {
+        let cluster = self.cluster.storages(self.client);
+        self.cluster
+            .backups
+            .iter()
+            .filter(|backup| backup.is_restorable() && !backup.is_on_volume())
+            .filter(|backup| !plan.deletes(backup))
+            .map(|backup| CheckedBackup {
+                name: backup.meta.name.clone(),
+                restorability: self.checker.check_with_former_binlogs(
+                    cluster,
+                    backup,
+                    &[&storage.name],
+                ),
+            })
+            .collect()
+    }
+
+    fn review<'b>(&'b self, storages: &'b [String], given_up: &'b [String]) -> DeletionReview<'b> {
+        let state = &self.cluster.state;
+        DeletionReview {
+            namespace: &self.cluster.namespace,
+            cluster: &self.cluster.name,
+            backups: &self.cluster.backups,
+            spec: &self.cluster.spec,
+            is_stopped: state.is_paused || !state.is_ready(),
+            restores: self.restores.as_deref().ok(),
+            incidents: &self.incidents,
+            checked: &[],
+            storages,
+            given_up,
+            now: self.now,
+        }
+    }
+}
