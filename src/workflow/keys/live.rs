@@ -14,13 +14,13 @@ use super::scope::KeyScope;
 use super::users::KeyUsers;
 use crate::errors::to_failure;
 use crate::failure::{Failure, external, refused};
-use crate::keys::ScopedCluster;
+use crate::keys::{ScopedCluster, list_restore_secrets};
 use crate::kubernetes::{KubeOptions, ReadDetail, ReadRequest};
 use crate::model::backup::Storage;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::live::{ReadResult, RequestError};
 use crate::model::object::ObjectId;
-use crate::model::observed::{BackupObject, ClusterState};
+use crate::model::observed::{BackupObject, ClusterState, RestoreObject};
 use crate::state::Sites;
 use crate::state::sites::{Connection, LiveCluster, check_identity, cluster_lookup};
 use crate::suggestion::{Flag, Hint, placeholder};
@@ -34,7 +34,10 @@ pub(super) struct DeployedCluster {
     pub(super) namespace_backups: Vec<BackupObject>,
     /// The names of the Secrets that get the new key.
     pub(super) rotated_secrets: BTreeSet<String>,
-    /// The existing Secrets that storages and Backups name.
+    /// The Restores of the namespace. Only [`DeployedClusters::read_other_users`] reads them.
+    pub(super) restores: Vec<RestoreObject>,
+    /// The existing Secrets that storages and Backups name, and after
+    /// [`DeployedClusters::read_other_users`] those of targets and pending Restores.
     pub(super) secrets: BTreeMap<String, Result<Value, RequestError>>,
 }
 
@@ -99,7 +102,31 @@ impl DeployedClusters {
                 reader.live.unread.insert(id.clone(), to_failure(&error));
             }
         }
+        reader.live.read_other_users(git);
         reader.live
+    }
+
+    /// Reads what else may need a key that is about to be disabled or deleted: the Restores, and the
+    /// Secrets that they and the targets name. A cluster whose Restores cannot be listed is unread.
+    pub(super) fn read_other_users(&mut self, git: &KeyUsers) {
+        for cluster in &git.declared.clusters {
+            for deployed in self.found.get_mut(&cluster.id).into_iter().flatten() {
+                match deployed.live.list_restores(&deployed.client) {
+                    Ok(objects) => {
+                        deployed.restores = objects.iter().map(RestoreObject::from_value).collect();
+                    }
+                    Err(error) => {
+                        let message = format!("failed to list the Restores: {}", error.message);
+                        let failure = refused(message).optional_hint(error.hint);
+                        self.unread.entry(cluster.id.clone()).or_insert(failure);
+                    }
+                }
+
+                let mut names = git.target_secrets(cluster);
+                names.extend(list_restore_secrets(&deployed.restores).map(str::to_owned));
+                deployed.read_named_secrets(&names);
+            }
+        }
     }
 
     pub(super) fn clusters(&self) -> impl Iterator<Item = &DeployedCluster> {
@@ -229,6 +256,7 @@ impl<'a> ClusterReader<'a> {
                 live,
                 namespace_backups: backups,
                 rotated_secrets,
+                restores: Vec::new(),
                 secrets: BTreeMap::new(),
             };
 
@@ -337,19 +365,23 @@ impl DeployedCluster {
             .namespace_backups
             .iter()
             .filter_map(|backup| backup.s3["credentialsSecret"].as_str());
-        let names: BTreeSet<&str> = storage_secrets
+        let names = storage_secrets
             .chain(backup_secrets)
             .chain(self.rotated_secrets.iter().map(String::as_str))
+            .map(str::to_owned)
             .collect();
+        self.read_named_secrets(&names);
+    }
 
+    fn read_named_secrets(&mut self, names: &BTreeSet<String>) {
         let namespace = self.live.namespace.as_str();
-        let request = |name| ReadRequest {
+        let request = |name: &String| ReadRequest {
             id: ObjectId::namespaced("", "v1", "Secret", namespace, name),
             detail: ReadDetail::Whole,
         };
         let requests: Vec<ReadRequest> = names
-            .into_iter()
-            .filter(|name| !name.is_empty())
+            .iter()
+            .filter(|name| !name.is_empty() && !self.secrets.contains_key(*name))
             .map(request)
             .collect();
 

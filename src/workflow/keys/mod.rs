@@ -173,10 +173,13 @@ impl<'a> KeyContext<'a> {
         git: Option<&KeyUsers>,
         now: Timestamp,
     ) -> anyhow::Result<Self> {
-        let live = match git {
-            Some(git) => DeployedClusters::read(workspace.sites(), settings, git, scope)?,
-            None => DeployedClusters::default(),
-        };
+        let mut live = DeployedClusters::default();
+        if let Some(git) = git {
+            live = DeployedClusters::read(workspace.sites(), settings, git, scope)?;
+            if settings.action == KeyAction::Revoke {
+                live.read_other_users(git);
+            }
+        }
         let current_keys = if settings.reads_current_keys {
             OldKeys::collect(&live)
         } else {

@@ -1,5 +1,5 @@
-//! Checks that no Secret, running Backup or binlog collector still uses an old key, before that key
-//! is revoked.
+//! Checks that no Secret, running Backup, pending Restore or binlog collector still uses an old
+//! key, before that key is revoked.
 //!
 //! A cluster or Secret that could not be read may use any key, so it fails the check.
 
@@ -11,8 +11,9 @@ use super::users::KeyUsers;
 use super::{KeyContext, KeyRequest};
 use crate::discovery::SecretLookup;
 use crate::failure::{Failure, external, refused};
-use crate::keys::{ScopedCluster, check_backups, check_collector};
+use crate::keys::{ScopedCluster, check_backups, check_collector, check_restores};
 use crate::kubernetes::ListRequest;
+use crate::model::cluster::ClusterId;
 use crate::model::live::RequestError;
 use crate::redact::Resolved;
 use crate::s3::S3Credentials;
@@ -22,8 +23,8 @@ impl KeyContext<'_> {
     /// read.
     ///
     /// # Errors
-    /// Refuses if a Secret, an unfinished Backup or the binlog collector has the old key, or may
-    /// have it.
+    /// Refuses if a Secret, an unfinished Backup, a pending Restore or the binlog collector has the
+    /// old key, or may have it.
     pub(super) fn check_clusters(
         &self,
         request: &KeyRequest,
@@ -57,7 +58,7 @@ impl KeyContext<'_> {
 
             for deployed in self.live.found.get(&cluster.id).into_iter().flatten() {
                 let live = &deployed.live;
-                Self::check_secrets(request, deployed, old_keys, new_key)?;
+                self.check_secrets(request, &cluster.id, deployed, old_keys, new_key)?;
                 Self::check_running_pods(deployed)?;
                 checked_secrets.extend(
                     deployed
@@ -78,8 +79,13 @@ impl KeyContext<'_> {
         git: &KeyUsers,
         old_keys: &[SecretString],
     ) -> Result<(), Failure> {
-        for (cluster, name) in self.scope.secrets() {
-            if let SecretLookup::Found(source) = git.sources.find(&cluster.id, name)
+        let of_storages = (self.scope.secrets()).map(|(cluster, name)| (cluster, name.to_owned()));
+        let of_targets = git.declared.clusters.iter().flat_map(|cluster| {
+            let names = git.target_secrets(cluster).into_iter();
+            names.map(move |name| (cluster, name))
+        });
+        for (cluster, name) in of_storages.chain(of_targets) {
+            if let SecretLookup::Found(source) = git.sources.find(&cluster.id, &name)
                 && contains_key(&source.object.value, old_keys)
             {
                 let message = format!(
@@ -88,7 +94,7 @@ impl KeyContext<'_> {
                 );
                 return Err(refused(message).hint(format!(
                     "replace Secret `{}` in Git, and merge that first",
-                    Resolved::new(name)
+                    Resolved::new(&name)
                 )));
             }
         }
@@ -99,7 +105,9 @@ impl KeyContext<'_> {
     /// Refuses a live Secret that is unreadable, has an old key, or has a damaged copy of the new
     /// one.
     fn check_secrets(
+        &self,
         request: &KeyRequest,
+        id: &ClusterId,
         cluster: &DeployedCluster,
         old_keys: &[SecretString],
         new_key: &S3Credentials,
@@ -118,6 +126,9 @@ impl KeyContext<'_> {
             })?;
 
             let problem = if contains_key(secret, old_keys) {
+                if let Some(target) = self.scope.find_target(id, name) {
+                    return Err(target.refuse_old_key());
+                }
                 "still has the old key"
             } else if cluster.rotated_secrets.contains(name) && is_inexact_copy(secret, new_key) {
                 "has the new access key, but not exactly the key that was tested,"
@@ -140,7 +151,8 @@ impl KeyContext<'_> {
         Ok(())
     }
 
-    /// Refuses if a Backup or the binlog collector may have started with the old key.
+    /// Refuses if a Backup or the binlog collector may have started with the old key, or if a Restore
+    /// may need it.
     pub(super) fn check_running_pods(cluster: &DeployedCluster) -> Result<(), Failure> {
         let live = &cluster.live;
         check_backups(
@@ -148,6 +160,7 @@ impl KeyContext<'_> {
             &cluster.namespace_backups,
             &live.access.to_flags(),
         )?;
+        check_restores(&cluster.restores, !cluster.rotated_secrets.is_empty())?;
         Self::check_collector(cluster)
     }
 

@@ -7,11 +7,11 @@ use secrecy::SecretString;
 
 use super::live::DeployedClusters;
 use super::secrets::contains_key;
+use super::users::may_be_minio;
 use super::{KeyContext, KeyUsers};
 use crate::failure::{Failure, refused};
 use crate::model::backup::Storage;
 use crate::model::cluster::Cluster;
-use crate::model::location::canonical_aws_endpoint;
 use crate::redact::Resolved;
 use crate::state::Sites;
 
@@ -33,6 +33,9 @@ impl KeyContext<'_> {
             for (name, secret) in deployments.flat_map(|deployed| &deployed.secrets) {
                 match secret {
                     Ok(secret) if contains_key(secret, old_keys) => {
+                        if let Some(target) = self.scope.find_target(id, name) {
+                            return Err(target.refuse_old_key());
+                        }
                         let message = format!(
                             "Secret `{}` of `{id}` has the old key too, and its storage may be the same server under another address",
                             Resolved::new(name)
@@ -75,7 +78,7 @@ impl KeyContext<'_> {
         ))
     }
 
-    /// Returns the other clusters with an S3 storage that may be a MinIO.
+    /// Returns the other clusters with an S3 storage or target that may be a MinIO.
     fn list_outside_scope<'g>(&self, git: &'g KeyUsers) -> Vec<&'g Cluster> {
         let in_scope: BTreeSet<_> = self
             .scope
@@ -84,10 +87,8 @@ impl KeyContext<'_> {
             .map(|scoped| &scoped.cluster.id)
             .collect();
         let may_use_minio = |cluster: &Cluster| {
-            cluster.backup.storages.values().any(|storage| {
-                storage.kind() == "s3"
-                    && canonical_aws_endpoint(&storage.endpoint(), None).is_none()
-            })
+            cluster.backup.storages.values().any(may_be_minio)
+                || !git.target_secrets(cluster).is_empty()
         };
         git.declared
             .clusters

@@ -153,7 +153,7 @@ impl<'a> OwnedKeys<'a> {
         Ok(())
     }
 
-    /// Reads every cluster that has a storage on the server, with its Secrets.
+    /// Reads every cluster that has a storage or a target on the server, with its Secrets.
     fn read_clusters(&self, workspace: &Workspace) -> anyhow::Result<DeployedClusters> {
         if !self.settings.reads_secrets() {
             bail!("the live Secrets were not read");
@@ -169,6 +169,7 @@ impl<'a> OwnedKeys<'a> {
         let only_site = context.filter(|_| self.settings.is_unattended);
         for cluster in &git.declared.clusters {
             let mut storages: Vec<Storage> = cluster.backup.storages.values().cloned().collect();
+            storages.extend(git.target_storages(cluster));
             // A key is deleted only if no cluster may use it, on any site and under any name.
             let servers = [&self.endpoint, &self.server.endpoint.server()]
                 .map(|endpoint| cluster.server_at(endpoint));
@@ -201,7 +202,8 @@ impl<'a> OwnedKeys<'a> {
             bail!("{reason}");
         }
 
-        let live = DeployedClusters::read(workspace.sites(), self.settings, &git, &scope)?;
+        let mut live = DeployedClusters::read(workspace.sites(), self.settings, &git, &scope)?;
+        live.read_other_users(&git);
         if let Some((id, reason)) = live.unread.first_key_value() {
             bail!("`{id}` was not read: {}", reason.message);
         }

@@ -9,10 +9,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::KeySettings;
 use super::users::KeyUsers;
 use crate::failure::{Failure, refused};
-use crate::keys::{OtherCluster, ScopedCluster, SecretRef, find_groups, list_secrets};
+use crate::keys::{
+    OtherCluster, ScopedCluster, SecretRef, TargetSecret, find_groups, list_secrets,
+};
 use crate::kubernetes::KubeOptions;
 use crate::model::backup::{BackupSpec, Storage};
-use crate::model::cluster::Cluster;
+use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::port_forward::SiteAccess;
 use crate::model::server_id::ServerId;
 use crate::model::target::S3Target;
@@ -43,6 +45,8 @@ pub(super) struct KeyScope {
     pub(super) site: Option<SiteAccess>,
     /// The clusters that were not selected, but get the key through a shared Secret.
     pub(super) added_clusters: Vec<String>,
+    /// The Secrets of targets on the server that do not get the key, but may hold the old one.
+    pub(super) target_secrets: Vec<TargetSecret>,
     /// The Secrets that must not get the key, with the reason.
     pub(super) conflicts: BTreeMap<SecretRef, String>,
 }
@@ -120,6 +124,24 @@ impl KeyScope {
         }
 
         Ok(())
+    }
+
+    /// Records the targets of all clusters that may be on the server.
+    pub(super) fn add_target_secrets(&mut self, git: &KeyUsers) {
+        let Some(server) = &self.server_id else {
+            return;
+        };
+        for cluster in &git.declared.clusters {
+            for target in git.target_storages(cluster) {
+                let secret = TargetSecret::new(cluster, &target, server, &self.clusters);
+                self.target_secrets.extend(secret);
+            }
+        }
+    }
+
+    pub(super) fn find_target(&self, cluster: &ClusterId, secret: &str) -> Option<&TargetSecret> {
+        (self.target_secrets.iter())
+            .find(|entry| entry.cluster == *cluster && entry.secret == secret)
     }
 
     /// Takes account of a cluster that `--cluster` cannot select, such as one from Helm. Adds its

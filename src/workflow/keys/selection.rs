@@ -104,6 +104,7 @@ fn suggests(hint: Option<&Hint>, flag: &Flag) -> bool {
 /// Adds the other storages and clusters in Git that depend on the key.
 pub(super) fn add_key_users(scope: &mut KeyScope, git: &KeyUsers) -> anyhow::Result<()> {
     scope.add_sharing_storages(git)?;
+    scope.add_target_secrets(git);
     check_no_inline_keys(scope)?;
     scope.is_endpoint_ambiguous = git
         .declared

@@ -7,13 +7,18 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::KeySettings;
 use super::other_clusters::find_other_clusters;
+use super::scope::target_storage;
 use super::variables::{ResolvedClusters, resolve_clusters};
 use crate::discovery::{Inventory, Root, SecretSources, SecretTree};
 use crate::failure::Failure;
 use crate::fleet::Fleet;
 use crate::keys::{OtherCluster, count_deployments};
-use crate::model::cluster::ClusterId;
+use crate::model::backup::Storage;
+use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::finding::ids;
+use crate::model::location::canonical_aws_endpoint;
+use crate::model::target::Target;
+use crate::model::target_entry::TargetSyntax;
 use crate::state::Workspace;
 use crate::state::deployment::{ClusterSet, apply_flux_changes};
 
@@ -114,8 +119,34 @@ impl<'a> KeyUsers<'a> {
             .optional_hint(reason.hint.clone())
     }
 
+    /// Returns the S3 targets of a cluster as storages. A failover uses the keys in their Secrets.
+    pub(super) fn target_storages(&self, cluster: &Cluster) -> Vec<Storage> {
+        let targets = self.declared.targets(cluster).into_iter();
+        targets
+            .filter_map(
+                |(name, entry)| match entry.to_target(name, TargetSyntax::Fields) {
+                    Ok(Target::S3(target)) => Some(target_storage(name, &target, "")),
+                    _ => None,
+                },
+            )
+            .collect()
+    }
+
+    /// Returns the Secrets of a cluster's targets that may be on a MinIO, under any of its addresses.
+    pub(super) fn target_secrets(&self, cluster: &Cluster) -> BTreeSet<String> {
+        let targets = self.target_storages(cluster);
+        (targets.iter().filter(|target| may_be_minio(target)))
+            .filter_map(Storage::credentials_secret)
+            .map(str::to_owned)
+            .collect()
+    }
+
     /// See [`count_deployments`].
     pub(super) fn count_deployments(&self, cluster: &ClusterId) -> Option<usize> {
         count_deployments(self.inventory, cluster)
     }
+}
+
+pub(super) fn may_be_minio(storage: &Storage) -> bool {
+    storage.kind() == "s3" && canonical_aws_endpoint(&storage.endpoint(), None).is_none()
 }

@@ -2,6 +2,7 @@
 
 use super::KeyContext;
 use super::key_file::{self, OLD_KEY_VARIABLE};
+use crate::keys::TargetSecret;
 use crate::redact::Resolved;
 use crate::report::abbreviate_list;
 use crate::s3::S3Credentials;
@@ -33,6 +34,7 @@ Resolved::new(&self.scope.endpoint), self.scope.server().endpoint.resolved_url()
         }
 
         warnings.extend(self.warn_about_unread_backups());
+        warnings.extend(TargetSecret::list_warnings(&self.scope.target_secrets));
 
         if let Some(file) = self.key_file {
             if key_file::recorded_old_keys(file).is_empty() {

@@ -356,3 +356,101 @@ fn a_key_stays_if_a_plain_folder_with_an_unknown_controller_may_use_it() {
 
     rotation.assert_revoke_refused("us/cluster.yaml");
 }
+
+/// Returns the route of a Secret in `pxc` with another name than `keys`.
+fn other_secret(name: &str, access_key: &str) -> (String, Response) {
+    let mut object = secret(access_key, "2026-11-22T08:00:00Z");
+    object["metadata"]["name"] = name.into();
+    (
+        SECRET_PATH.replace("keys", name),
+        Response::json(200, &object),
+    )
+}
+
+fn add_target(rotation: &Rotation, endpoint: &str, secret: &str) {
+    let target = json!({
+        "type": "s3", "endpoint": endpoint, "bucket": "dr", "region": "us-east-1", "credentialsSecret": secret,
+    });
+    let config = json!({"version": 1, "targets": {"site-a": target}});
+    rotation.repo.write("leeward.yaml", &config.to_string());
+    rotation.repo.commit("Add a target");
+}
+
+#[test]
+fn a_key_that_a_target_has_stays() {
+    let with_target = |access_key: &str| {
+        let rotation =
+            Rotation::with_cluster(|live| live.overrides.push(other_secret("spare", access_key)));
+        add_target(&rotation, &rotation.storage.endpoint(), "spare");
+        rotation
+    };
+
+    let rotation = with_target(OLD_KEY_BASE64);
+    let run =
+        (rotation.repo).leeward(&["key", "--credentials", "../new.env", "--storage", "minio-a"]);
+    assert!(run.stdout.contains("`pxc/spare`"), "{run:?}");
+    rotation.assert_revoke_refused("Secret `pxc/spare` still has the old key, which");
+    rotation.assert_revoke_refused("leeward key --to site-a");
+
+    // The target may be the same server under another address.
+    add_target(&rotation, "https://alias.example", "spare");
+    rotation.assert_revoke_refused("Secret `pxc/spare` still has the old key");
+
+    let rotation = with_target(NEW_KEY_BASE64);
+    assert!(rotation.revoke().code == 0 && rotation.is_old_key_disabled());
+}
+
+#[test]
+fn a_key_that_the_target_of_a_cluster_on_another_server_has_stays() {
+    let rotation = Rotation::ready();
+    let mut cluster: Value = serde_json::from_str(&rotation.repo.read("pxc/cluster.yaml")).unwrap();
+    // Its own storage cannot have a key of this server.
+    let s3 = json!({"bucket": "us", "region": "us-east-1", "credentialsSecret": "aws"});
+    cluster["spec"]["backup"] = json!({"storages": {"aws": {"type": "s3", "s3": s3}}});
+    cluster["metadata"]["uid"] = "of-us".into();
+    rotation.repo.write("us/cluster.yaml", &cluster.to_string());
+    rotation
+        .repo
+        .write("us/kustomization.yaml", "resources: [cluster.yaml]\n");
+    add_target(&rotation, &rotation.storage.endpoint(), "keys");
+    let mut config: Value = serde_json::from_str(&rotation.repo.read("leeward.yaml")).unwrap();
+    config["clusters"] = json!({
+        "pxc:pxc/cluster1": {"context": "here"},
+        "us:pxc/cluster1": {"context": "us"},
+    });
+    rotation.repo.write("leeward.yaml", &config.to_string());
+    rotation.repo.commit("Name the sites");
+
+    let _site = rotation.start_site(&cluster.to_string(), OLD_KEY_BASE64);
+    rotation.assert_revoke_refused("which `us:pxc/cluster1` needs for its target `site-a`");
+}
+
+#[test]
+fn a_key_that_a_restore_may_need_stays() {
+    let with_restores = |states: &[&str]| {
+        let to_restore = |(day, state): (u8, &&str)| {
+            json!({
+                "apiVersion": "pxc.percona.com/v1",
+                "kind": "PerconaXtraDBClusterRestore",
+                "metadata": {
+                    "name": format!("r{day}"), "namespace": "pxc",
+                    "creationTimestamp": format!("2026-11-{day}T06:00:00Z"),
+                },
+                "spec": {"pxcCluster": "cluster1", "backupName": "daily"},
+                "status": {"state": state},
+            })
+        };
+        Rotation::with_cluster(|live| live.restores = (20..).zip(states).map(to_restore).collect())
+    };
+
+    with_restores(&["Restoring"]).assert_revoke_refused("Restore `pxc/r20` is not finished");
+    with_restores(&["Succeeded", "Failed"]).assert_revoke_refused("Restore `pxc/r21` has failed");
+
+    let url = "/apis/pxc.percona.com/v1/namespaces/pxc/perconaxtradbclusterrestores?limit=500";
+    let denied = failure(403, "Forbidden", "restores are forbidden");
+    Rotation::with_cluster(|live| live.overrides.push((url.to_owned(), denied)))
+        .assert_revoke_refused("failed to list the Restores");
+
+    let rotation = with_restores(&["Failed", "Succeeded"]);
+    assert!(rotation.revoke().code == 0 && rotation.is_old_key_disabled());
+}

@@ -8,10 +8,12 @@ mod other_cluster;
 mod scoped_cluster;
 mod server_key;
 mod sharing;
+mod target_secret;
 
 pub use deliveries::{DeliveryPlanner, count_deployments, warn_approver};
-pub use old_key::{check_backups, check_collector};
+pub use old_key::{check_backups, check_collector, check_restores, list_restore_secrets};
 pub use other_cluster::{OtherCluster, SecretReach};
 pub use scoped_cluster::{ScopedCluster, list_secrets};
 pub use server_key::{ProposedKeyState, list_removable, rotation_digest};
 pub use sharing::{SecretReader, SecretRef, find_groups};
+pub use target_secret::TargetSecret;

@@ -1,11 +1,11 @@
-//! Decides whether a running pod may have started with an old key. `access` has the flags that
-//! select the cluster's API server in a hint.
+//! Decides whether a running pod may have started with an old key, or a Restore may still need it.
+//! `access` has the flags that select the cluster's API server in a hint.
 
 use jiff::Timestamp;
 use serde_json::Value;
 
 use crate::failure::{Failure, refused};
-use crate::model::observed::{BackupObject, ClusterState, PodState};
+use crate::model::observed::{BackupObject, ClusterState, PodState, RestoreObject};
 use crate::suggestion::{Arguments, Flag, Subcommand, SuggestedCommand};
 
 /// The container that collects binlogs.
@@ -34,6 +34,39 @@ pub fn check_backups(
     Err(refused(message).hint(hint))
 }
 
+/// Refuses while a Restore of a namespace is unfinished, because its pod may have started with the
+/// old key.
+///
+/// If the namespace `gets_new_key`, a failed Restore that no later one has superseded counts too.
+/// Its next attempt may read a folder that only the old key allows.
+pub fn check_restores(restores: &[RestoreObject], gets_new_key: bool) -> Result<(), Failure> {
+    let mut pending = RestoreObject::list_pending(restores);
+    let Some(restore) = pending.find(|restore| gets_new_key || !restore.is_finished()) else {
+        return Ok(());
+    };
+
+    let name = format!("{}/{}", restore.meta.namespace, restore.meta.name);
+    Err(if restore.is_finished() {
+        refused(format!(
+            "Restore `{name}` has failed, and another attempt may need the old key"
+        ))
+        .hint("restore the cluster first, or delete that Restore if you no longer need it")
+    } else {
+        refused(format!(
+            "Restore `{name}` is not finished, and may use the old key"
+        ))
+        .hint("wait until it has succeeded")
+    })
+}
+
+/// Returns the Secrets that pending Restores name themselves, instead of through a Backup or a
+/// storage.
+pub fn list_restore_secrets(restores: &[RestoreObject]) -> impl Iterator<Item = &str> {
+    RestoreObject::list_pending(restores)
+        .flat_map(|restore| [&restore.spec, &restore.spec["pitr"]])
+        .filter_map(|part| part["backupSource"]["s3"]["credentialsSecret"].as_str())
+}
+
 /// Refuses while the binlog collector is older than its Secret, which it reads only at its
 /// start.
 pub fn check_collector(
@@ -60,7 +93,7 @@ pub fn check_collector(
     }
 
     let restart = SuggestedCommand::program("kubectl")
-        .append(access)
+        .append(&access.or_any_context())
         .operand("rollout")
         .operand("restart")
         .flag("-n", namespace)
@@ -91,6 +124,22 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn a_failed_restore_in_another_namespace_counts_only_through_its_secrets() {
+        let source = |secret: &str| json!({"s3": {"credentialsSecret": secret}});
+        let restores = [RestoreObject::from_value(&json!({
+            "spec": {"backupSource": source("full"), "pitr": {"backupSource": source("logs")}},
+            "status": {"state": "Failed"},
+        }))];
+
+        assert!(check_restores(&restores, true).is_err());
+        assert!(check_restores(&restores, false).is_ok());
+        assert_eq!(
+            list_restore_secrets(&restores).collect::<Vec<_>>(),
+            ["full", "logs"]
+        );
+    }
 
     #[test]
     fn a_collector_must_have_started_after_the_last_write_of_any_manager() {
