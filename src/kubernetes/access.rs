@@ -99,6 +99,15 @@ impl KubeOptions {
         .to_flags()
     }
 
+    /// Returns these options with the name of the current context, unless they name a context. A
+    /// printed command may run later, when another context is current.
+    pub(crate) fn with_named_context(&self) -> Self {
+        Self {
+            context: self.context.clone().or_else(|| self.current_context()),
+            ..self.clone()
+        }
+    }
+
     /// Returns the current context of the kubeconfig, if there is a usable one. Contacts no server.
     pub fn current_context(&self) -> Option<String> {
         let Ok(ConfigSource::Kubeconfig(paths)) = find_config_source(self) else {

@@ -1,5 +1,7 @@
 //! The work of one run for one cluster and incident.
 
+use std::cell::LazyCell;
+
 use super::RunLog;
 use super::snapshot::Snapshot;
 use super::subject::Subject;
@@ -109,8 +111,9 @@ impl Task<'_> {
         }
 
         let access = &self.subject.access;
+        let site = LazyCell::new(|| access.with_named_context().to_flags());
         progress.hints = (progress.hints.into_iter())
-            .map(|hint| snapshot.restore_base(hint).on_site(&access.to_flags()))
+            .map(|hint| snapshot.restore_base(hint).on_site(&site))
             .collect();
         if let Some(open) = self.incident.filter(|open| open.may_revoke_old_key())
             && progress.reason == Reason::Approval

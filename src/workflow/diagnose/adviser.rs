@@ -114,8 +114,13 @@ impl Adviser<'_> {
             report.set_target_result(region);
         }
 
-        if let Some(observed) = observed.filter(|_| options.access_flags.has_flag(Flag::CONTEXT)) {
-            report.set_access_flags(&observed.namespace, &options.access_flags);
+        if let Some(observed) = observed {
+            // The context of this run may have been the current one, or one from `leeward.yaml`.
+            let mut access = options.access_flags.clone();
+            if let Some(context) = context {
+                access = (Flag::CONTEXT.with(context)).append(&access.without(&[Flag::CONTEXT]));
+            }
+            report.set_access_flags(&observed.namespace, &access);
         }
 
         let mut action_flags = run.action_flags(&decision);

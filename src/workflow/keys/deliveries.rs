@@ -29,6 +29,7 @@ impl KeyContext<'_> {
             let contexts = deployments.iter().map(|live| live.client.context());
             (id, contexts.collect())
         });
+        let current_context = self.settings.site_flags()[0].current_context();
         let planner = DeliveryPlanner {
             clusters: &self.scope.clusters,
             conflicts: &self.scope.conflicts,
@@ -39,6 +40,7 @@ impl KeyContext<'_> {
             found_in: found.collect(),
             mismatched: &self.live.mismatched,
             contexts: &self.settings.contexts,
+            current_context: current_context.as_deref(),
             kubeconfig: kubeconfig.as_deref(),
             key_file: &key_file.to_string_lossy(),
             has_token,

@@ -42,6 +42,7 @@ use crate::model::cluster::ClusterId;
 use crate::model::config::Config;
 use crate::model::finding::Finding;
 use crate::model::incident::{Action, Stage};
+use crate::model::observed::Meta;
 use crate::model::path::RepoPath;
 use crate::model::repair::RepairedSetting;
 use crate::plan::{self, ClusterPlan, Plan};
@@ -127,6 +128,8 @@ pub struct Recovery {
     clock: Vec<ClockReport>,
     /// When the last backup on the affected storages succeeded, for each cluster that was read.
     last_backups: BTreeMap<ClusterId, Timestamp>,
+    /// The metadata of the live clusters that were read.
+    live_clusters: BTreeMap<ClusterId, Meta>,
     /// Whether the repository's remote is on a known forge.
     pub is_on_forge: bool,
     /// The display name of each cluster, in the order of the plan.
@@ -316,6 +319,7 @@ fn plan_stage(
         .iter()
         .map(|selected_cluster| state.display_name(&selected_cluster.id))
         .collect();
+    let live_clusters = live.list_metadata();
     let roots = keep_planned_roots(state.roots, &plan);
 
     Ok(Recovery {
@@ -328,6 +332,7 @@ fn plan_stage(
         key_creator: key.and_then(|key| key.creator.clone()),
         clock: incident.clock,
         last_backups,
+        live_clusters,
         is_on_forge: is_on_forge(repository),
         cluster_names,
         findings,

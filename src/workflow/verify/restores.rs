@@ -11,7 +11,7 @@ use crate::model::observed::{BackupObject, ClusterState};
 use crate::preview::restore::RestoreEvidence;
 use crate::readiness::RestoreRehearsal;
 use crate::render::restore::render_restores_with_comments;
-use crate::render::restore_steps::restore_steps;
+use crate::render::restore_steps::restore_steps_on_site;
 use crate::state::sites::ClusterStorages;
 use crate::verify::{DesiredCluster, ExpectedChange, RestoreCandidate, select_restores};
 use crate::workflow::shared::integrity::BackupChecker;
@@ -70,10 +70,11 @@ pub(super) fn write(
     notes.extend_from_slice(&comments);
 
     let controller = find_controller(desired, &live.state);
-    comments.extend(restore_steps(
+    comments.extend(restore_steps_on_site(
         &desired.namespace,
         desired.name(),
         controller.as_ref(),
+        client.context(),
     ));
 
     let manifests =

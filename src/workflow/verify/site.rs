@@ -143,7 +143,7 @@ impl Site<'_> {
             read_at: self.timer.now(),
             api_server: client.describe(),
             context: client.context().map(str::to_owned),
-            access_flags: self.access.to_flags(),
+            access_flags: self.access.with_named_context().to_flags(),
             notes: cluster.history.sync_notes.clone(),
             restore_error: None,
         })

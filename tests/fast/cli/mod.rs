@@ -4,6 +4,7 @@ mod bad_flags;
 mod completion;
 mod default_output;
 mod interrupted_writes;
+mod named_site;
 mod overview;
 mod scripting;
 mod variables;

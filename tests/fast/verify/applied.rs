@@ -55,7 +55,7 @@ fn a_suspended_kustomization_fails_unless_it_has_applied_the_change() {
     object["spec"]["suspend"] = true.into();
     fixture.api.put(object.clone());
     let expected = "failed: Flux `Kustomization flux-system/pxc-a` is suspended; it applied main@sha1:BASE, which does not have the change";
-    let hint = "flux resume kustomization pxc-a --namespace flux-system --kubeconfig ../kubeconfig";
+    let hint = "flux resume kustomization pxc-a --namespace flux-system --context here --kubeconfig ../kubeconfig";
     masked_check(&fixture, "applied")
         .assert_summary(expected)
         .assert_hint(hint);
@@ -66,7 +66,7 @@ fn a_suspended_kustomization_fails_unless_it_has_applied_the_change() {
         "kubectl patch kustomization.kustomize.toolkit.fluxcd.io/pxc-a --namespace flux-system ",
         "--field-manager=flux-client-side-apply --type merge --patch ",
         r#"'{"metadata":{"annotations":{"kustomize.toolkit.fluxcd.io/reconcile":null}},"#,
-        r#""spec":{"suspend":null}}' --kubeconfig ../kubeconfig"#
+        r#""spec":{"suspend":null}}' --context here --kubeconfig ../kubeconfig"#
     ));
 
     let mut object = flux_kustomization(&fixture.repo.rev_parse("main"));

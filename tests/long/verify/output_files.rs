@@ -181,8 +181,8 @@ fn restores_from_both_storages_are_written_but_not_applied() {
 # A GitOps controller can restart the database during a restore. Apply the Restore with kubectl, not
 # through Git. Run `before` first, and `after` once it has succeeded, in the cluster's context.
 # With a Flux Kustomization:
-#   before: kubectl annotate pxc cluster1 -n pxc-a --overwrite kustomize.toolkit.fluxcd.io/reconcile=disabled
-#   after:  kubectl annotate pxc cluster1 -n pxc-a kustomize.toolkit.fluxcd.io/reconcile-
+#   before: kubectl annotate pxc cluster1 -n pxc-a --overwrite kustomize.toolkit.fluxcd.io/reconcile=disabled --context here
+#   after:  kubectl annotate pxc cluster1 -n pxc-a kustomize.toolkit.fluxcd.io/reconcile- --context here
 ---
 # The best backup: on minio-b-daily, finished at 2026-11-22T10:04:12Z
 # Data: not checked: no key of the storage was given

@@ -44,7 +44,9 @@ impl ReportedCheck {
     /// Asserts that the hint is `command` with the kubeconfig of the run.
     #[track_caller]
     pub(crate) fn assert_kubectl_hint(&self, command: &str) -> &Self {
-        self.assert_hint(&format!("{command} --kubeconfig ../kubeconfig"))
+        self.assert_hint(&format!(
+            "{command} --context here --kubeconfig ../kubeconfig"
+        ))
     }
 
     #[track_caller]

@@ -11,6 +11,9 @@ const ENV_AUTH_FLAG: &str = "--s3-env-auth";
 /// Runs its arguments until the reader of the pipe signals the process id that it prints first. It
 /// always succeeds, because a shell with `pipefail` would take that signal for a failure.
 const START_FORWARD: &str = r#"echo $$; "$@" & trap "kill $!" HUP INT TERM; wait; true"#;
+/// Precedes [`START_FORWARD`] if the host may be an ordinary DNS name. It prints an empty address only
+/// if the API server says that there is no such Service.
+const SKIP_FORWARD: &str = r#"found=$(name=$3; shift 4; kubectl get "$name" --ignore-not-found -o name "$@") || exit; [ "$found" ] || { echo $$; echo; exit; }"#;
 /// Reads that id, and the local address that `kubectl port-forward` has chosen. A fixed port could
 /// belong to a forward to another site.
 const READ_FORWARD: &str = r#"read pid; trap "kill $pid 2>/dev/null" EXIT; read _ _ address _"#;
@@ -64,13 +67,18 @@ fn rclone_behind_forward(
             .flag("-c", script)
             .operand("sh")
     };
-    let forward = shell(START_FORWARD)
+    let start = if service.is_certain {
+        START_FORWARD.to_owned()
+    } else {
+        format!("{SKIP_FORWARD}; {START_FORWARD}")
+    };
+    let forward = shell(&start)
         .operand("kubectl")
         .operand("port-forward")
         .operand(service.kubectl_target())
         .operand(format!(":{}", service.port))
         .flag("-n", &service.namespace)
-        .append(site.access_flags);
+        .append(&site.access_flags.or_any_context());
 
     // No certificate names the local address. The API server has chosen the pod instead.
     let local_flags = if storage.uses_plain_http() {
@@ -78,11 +86,12 @@ fn rclone_behind_forward(
     } else {
         r#"--s3-endpoint "https://$address" --no-check-certificate"#
     };
+    // rclone does not run if the forward fails, and does not retry a port whose forward has ended.
+    let local_flags = format!("{local_flags} --retries 1 --low-level-retries 1");
     let script = if service.is_certain {
         format!(r#"{READ_FORWARD} && "$@" {local_flags}"#)
     } else {
-        // Without such a Service, the name is an ordinary one.
-        format!(r#"{READ_FORWARD}; "$@" ${{address:+{local_flags}}}"#)
+        format!(r#"{READ_FORWARD} && "$@" ${{address:+{local_flags}}}"#)
     };
     shell(&script).operand("rclone").piped_from(forward)
 }

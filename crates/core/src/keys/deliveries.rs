@@ -31,6 +31,8 @@ pub struct DeliveryPlanner<'a> {
     pub mismatched: &'a BTreeSet<ClusterId>,
     /// The contexts that the user named.
     pub contexts: &'a [String],
+    /// The current context of the kubeconfig, if there is one.
+    pub current_context: Option<&'a str>,
     pub kubeconfig: Option<&'a str>,
     pub key_file: &'a str,
     /// Whether the key has a session token.
@@ -134,7 +136,10 @@ impl DeliveryPlanner<'_> {
             (Some(configured), _) => KubeContext::Named(configured),
             // Git shows signs of several sites, but not which one has this cluster.
             _ if self.fleet.has_name_clash(id) || config.has_own_contexts() => KubeContext::Unknown,
-            (None, []) => KubeContext::Current,
+            (None, []) => match self.current_context {
+                Some(current) if !has_several_unconfigured_roots => KubeContext::Named(current),
+                _ => KubeContext::Current,
+            },
             (None, [only]) if !has_several_unconfigured_roots => KubeContext::Named(only),
             (None, _) => KubeContext::Unknown,
         }

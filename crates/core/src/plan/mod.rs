@@ -197,7 +197,14 @@ pub fn plan(request: &StageRequest, subjects: Vec<PlanSubject>, others: &[Cluste
         .collect();
     let mut clusters: Vec<ClusterPlan> = subjects
         .into_iter()
-        .map(|subject| plan_cluster(request, subject))
+        .map(|subject| {
+            let access = subject.access_flags.clone();
+            let mut plan = plan_cluster(request, subject);
+            for finding in &mut plan.findings {
+                finding.hint = finding.hint.take().map(|hint| hint.on_site(&access));
+            }
+            plan
+        })
         .collect();
 
     if matches!(request.stage, Stage::Protect | Stage::Resume) {

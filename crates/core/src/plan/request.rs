@@ -98,7 +98,7 @@ pub struct PlanSubject {
     pub failed_storages: Vec<PriorStorageFailure>,
     /// For stage `cleanup`: the cluster's Backups, or `None` if they were not read.
     pub live_backups: Option<Vec<BackupObject>>,
-    /// The flags that select the API server from which `live_backups` were read.
+    /// The flags that select the API server of the cluster, as far as it is known.
     pub access_flags: Arguments,
     /// The reason why `live_backups` is missing although an API server was selected.
     pub backup_count_error: Option<Failure>,

@@ -4,11 +4,22 @@
 use crate::model::argo::SKIP_RECONCILE;
 use crate::model::flux::FLUX_RECONCILE;
 use crate::model::object::ObjectId;
-use crate::suggestion::{SuggestedCommand, placeholder};
+use crate::suggestion::{Flag, SuggestedCommand, placeholder};
+
+/// Returns [`restore_steps_on_site`] for a cluster whose context the user has to fill in.
+pub fn restore_steps(namespace: &str, cluster: &str, controller: Option<&ObjectId>) -> Vec<String> {
+    restore_steps_on_site(namespace, cluster, controller, None)
+}
 
 /// Returns the lines that accompany a printed Restore. If the `controller` that applies the cluster
 /// is not known, they cover each kind.
-pub fn restore_steps(namespace: &str, cluster: &str, controller: Option<&ObjectId>) -> Vec<String> {
+pub fn restore_steps_on_site(
+    namespace: &str,
+    cluster: &str,
+    controller: Option<&ObjectId>,
+    context: Option<&str>,
+) -> Vec<String> {
+    let access = Flag::CONTEXT.with_each(context);
     let may_be = |kind: &str| controller.is_none_or(|id| id.kind == kind);
     let select_controller = |command: SuggestedCommand| {
         let name = controller.map_or_else(|| placeholder("NAME"), |id| id.name.as_str().into());
@@ -26,8 +37,8 @@ pub fn restore_steps(namespace: &str, cluster: &str, controller: Option<&ObjectI
     let mut add_steps = |heading: &str, [before, after]: [SuggestedCommand; 2]| {
         lines.extend([
             format!("{heading}:"),
-            format!("  before: {before}"),
-            format!("  after:  {after}"),
+            format!("  before: {}", before.on_site(&access)),
+            format!("  after:  {}", after.on_site(&access)),
         ]);
     };
 
@@ -90,10 +101,10 @@ mod tests {
         );
 
         assert_eq!(
-            restore_steps("shop", "db", Some(&release))[3..],
+            restore_steps_on_site("shop", "db", Some(&release), Some("eu"))[3..],
             [
-                "  before: flux suspend helmrelease orders -n apps",
-                "  after:  flux resume helmrelease orders -n apps"
+                "  before: flux suspend helmrelease orders -n apps --context eu",
+                "  after:  flux resume helmrelease orders -n apps --context eu"
             ]
         );
     }

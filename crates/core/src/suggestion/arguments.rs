@@ -178,6 +178,17 @@ impl Arguments {
         self
     }
 
+    /// Returns these flags of an API server, with a placeholder for `--context` if they have none. A
+    /// command that changes something must not depend on the current context.
+    pub(crate) fn or_any_context(&self) -> Self {
+        if self.has_flag(Flag::CONTEXT) {
+            return self.clone();
+        }
+        Self::new()
+            .flag(Flag::CONTEXT, placeholder("CONTEXT"))
+            .append(self)
+    }
+
     pub fn append(mut self, other: &Self) -> Self {
         self.0.extend_from_slice(&other.0);
         self

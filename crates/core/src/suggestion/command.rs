@@ -223,6 +223,25 @@ impl SuggestedCommand {
         self
     }
 
+    /// See [`Hint::on_site`](super::Hint::on_site).
+    pub(crate) fn on_site(self, access: &Arguments) -> Self {
+        let only_reads = match self.program {
+            Program::Kubectl { subcommand } => {
+                ["auth", "config", "describe", "get", "kustomize", "logs"].contains(&subcommand)
+            }
+            Program::Other("flux") => false,
+            _ => return self,
+        };
+
+        if self.has_flag(Flag::CONTEXT) || self.has_flag(Flag::KUBECONFIG) {
+            self
+        } else if only_reads {
+            self.append(access)
+        } else {
+            self.append(&access.or_any_context())
+        }
+    }
+
     pub fn has_flag(&self, name: &str) -> bool {
         self.arguments.has_flag(name)
     }

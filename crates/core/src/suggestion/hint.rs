@@ -7,7 +7,6 @@ use std::path::Path;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::command::Program;
 use super::{ArgumentValue, Arguments, SuggestedCommand, quoted};
 
 /// Something that the user can do next. In JSON, it is a string.
@@ -50,18 +49,12 @@ impl Hint {
     }
 
     /// Adds `--context` and `--kubeconfig` from `access` to a `kubectl` or `flux` command that has neither.
-    /// Without them, it would act on a same-named object of the current context.
+    /// Without them, it would act on a same-named object of the current context. If `access` has no
+    /// context, a command that changes something gets a placeholder for it.
     #[must_use]
     pub fn on_site(self, access: &Arguments) -> Self {
         match self {
-            Self::Command(command)
-                if matches!(
-                    command.program,
-                    Program::Kubectl { .. } | Program::Other("flux")
-                ) && !access.flag_names().any(|name| command.has_flag(name)) =>
-            {
-                command.append(access).into()
-            }
+            Self::Command(command) => command.on_site(access).into(),
             other => other,
         }
     }

@@ -101,3 +101,17 @@ fn hints_that_need_the_repository_name_it_once() {
     );
     assert_eq!(render(Hint::switch("--all")), "--all");
 }
+
+#[test]
+fn a_command_that_changes_something_never_relies_on_the_current_context() {
+    let on_site =
+        |verb, access: &Arguments| SuggestedCommand::kubectl(verb).on_site(access).to_string();
+    let eu = Flag::CONTEXT.with("eu");
+
+    assert_eq!(on_site("delete", &eu), "kubectl delete --context eu");
+    assert_eq!(
+        on_site("delete", &Arguments::new()),
+        "kubectl delete --context CONTEXT"
+    );
+    assert_eq!(on_site("get", &Arguments::new()), "kubectl get");
+}

@@ -2,7 +2,7 @@
 //! needs them.
 
 use std::cell::OnceCell;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use anyhow::Context as _;
@@ -12,7 +12,7 @@ use crate::integrity::RestoreVersions;
 use crate::model::backup::BackupSpec;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::incident::{Action, Stage};
-use crate::model::observed::{BackupObject, ClusterState};
+use crate::model::observed::{BackupObject, ClusterState, Meta};
 use crate::model::version::VersionRules;
 use crate::plan::{PlanSubject, has_storages_of_git};
 use crate::state::sites::{LiveCluster, Observation, Observations, Unobserved, access_for};
@@ -120,6 +120,33 @@ impl<'a> LiveBackups<'a> {
         ))
     }
 
+    /// Records in each subject the flags that select its API server. Another site can have objects
+    /// with the same names, so a suggested command never relies on the current context. That
+    /// context counts only if this run uses it.
+    pub(crate) fn name_sites(&self, subjects: &mut [PlanSubject]) {
+        let flags = self.state.access();
+        let named = OnceCell::new();
+        for subject in subjects {
+            let id = &subject.current.id;
+            let mut access = access_for(&self.state.config, id, &flags);
+            if access.context.is_none() && self.requested.contains(id) {
+                access.clone_from(named.get_or_init(|| flags.with_named_context()));
+            }
+            subject.access_flags = access.to_flags();
+        }
+    }
+
+    /// Returns the metadata of the live clusters that this run has read so far.
+    pub(crate) fn list_metadata(&self) -> BTreeMap<ClusterId, Meta> {
+        let clusters = self
+            .observations()
+            .into_iter()
+            .flat_map(|all| &all.clusters);
+        clusters
+            .filter_map(|(id, found)| Some((id.clone(), found.state.as_ref().ok()?.meta.clone())))
+            .collect()
+    }
+
     /// Records in each subject (the planner's input for one cluster) the Backups on each
     /// storage. Only a failback and a cleanup need that, because they give up a storage.
     pub(crate) fn count_by_storage(
@@ -127,8 +154,6 @@ impl<'a> LiveBackups<'a> {
         subjects: &mut [PlanSubject],
         stage: Stage,
     ) -> anyhow::Result<()> {
-        let flags = self.state.access();
-        let current_context = OnceCell::new();
         for subject in subjects {
             let lookup = match stage {
                 Stage::Protect | Stage::Resume => BackupLookup::NotRequested,
@@ -139,17 +164,7 @@ impl<'a> LiveBackups<'a> {
             match lookup {
                 BackupLookup::NotRequested => {}
                 BackupLookup::Unknown(failure) => subject.backup_count_error = Some(failure),
-                BackupLookup::Found(backups) => {
-                    record_backups(subject, backups);
-                    // Another site can have Backups with the same names, so a suggested command
-                    // never relies on the current context.
-                    let mut access = access_for(&self.state.config, &subject.current.id, &flags);
-                    if access.context.is_none() {
-                        let current = current_context.get_or_init(|| flags.current_context());
-                        access.context.clone_from(current);
-                    }
-                    subject.access_flags = access.to_flags();
-                }
+                BackupLookup::Found(backups) => record_backups(subject, backups),
             }
         }
 

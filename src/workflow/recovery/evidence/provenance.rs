@@ -62,7 +62,7 @@ pub(crate) fn has_other_source(state: &PlanContext, id: &ClusterId) -> anyhow::R
 
 fn manual_plan_command(state: &PlanContext, id: &ClusterId) -> SuggestedCommand {
     let mut access = access_for(&state.config, id, &state.access());
-    access.context = access.context.clone().or_else(|| access.current_context());
+    access = access.with_named_context();
 
     let request = state.request;
     request

@@ -84,6 +84,7 @@ pub(super) fn attach_evidence(
 ) -> anyhow::Result<()> {
     attach_repair_facts(subjects, state, live, this_incident, now)?;
     attach_backup_proofs(subjects, state, live, this_incident, now)?;
+    live.name_sites(subjects);
     live.count_by_storage(subjects, this_incident.stage)?;
     attach_storage_evidence(subjects, state, live, this_incident.stage, now)
 }

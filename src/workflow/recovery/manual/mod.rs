@@ -310,6 +310,7 @@ fn plan_stage(
         target: target.or(state.target.clone()).unwrap_or_default(),
         clock: incident.clock,
         last_backups,
+        live_clusters: live.list_metadata(),
         is_on_forge: false,
         cluster_names: (selected.iter())
             .map(|cluster| cluster.id.namespaced_name())

@@ -42,7 +42,7 @@ fn a_held_or_leaked_lease_is_reported_with_a_fix() {
         )
     };
 
-    let end_job = "kubectl patch job xb-one -n pxc --type merge -p '{\"spec\":{\"activeDeadlineSeconds\":1}}'";
+    let end_job = "kubectl patch job xb-one -n pxc --type merge -p '{\"spec\":{\"activeDeadlineSeconds\":1}}' --context here --kubeconfig kubeconfig";
     assert_eq!(finding(&live), ("lease-held".into(), end_job.into()));
 
     live.lease = Some(backup_lease("gone-uid"));
@@ -50,7 +50,7 @@ fn a_held_or_leaked_lease_is_reported_with_a_fix() {
         finding(&live),
         (
             "lease-leaked".into(),
-            "kubectl delete lease pxc-cluster1-backup-lock -n pxc".into()
+            "kubectl delete lease pxc-cluster1-backup-lock -n pxc --context here --kubeconfig kubeconfig".into()
         )
     );
 

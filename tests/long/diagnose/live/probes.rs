@@ -85,9 +85,14 @@ fn a_storage_that_only_the_pods_cannot_reach_is_a_contradiction() {
         &["diagnose", "--evidence", "bundle", "--format", "json"],
     );
 
-    // The reports differ only in the next command, which has `--kubeconfig` if the run had it.
+    // The reports differ only in the commands, which name the site if the run has read one.
+    let site = format!(
+        "--context here --kubeconfig {}",
+        api.kubeconfig_path().display()
+    );
     let without_next = |run: &Run| {
-        let mut report = run.json();
+        let text = run.stdout.replace(&site, "--context CONTEXT");
+        let mut report: Value = serde_json::from_str(&text).unwrap();
         report["next"] = Value::Null;
         report["next_step"] = Value::Null;
         report

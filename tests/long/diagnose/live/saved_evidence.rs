@@ -44,8 +44,9 @@ fn saved_evidence_gives_the_same_report_and_contains_no_secret() {
             &["diagnose", "--format", format, "--evidence", folder],
         );
         assert_eq!(again.code, 0, "{again:?}");
-        // Only the next command differs, because the evidence has no kubeconfig.
+        // Only the commands differ, because the evidence has no kubeconfig and no context.
         let without_kubeconfig = (first.stdout.replace(" --kubeconfig kubeconfig", ""))
+            .replace("]' --context here", "]' --context CONTEXT")
             .replace(",\n      \"--kubeconfig\",\n      \"kubeconfig\"", "");
         assert_eq!(again.stdout, without_kubeconfig);
 

@@ -23,6 +23,7 @@ use crate::model::backup::Storage;
 use crate::model::finding::{Finding, Level, ids};
 use crate::model::incident::{Incident, Stage};
 use crate::model::live::ErrorReason;
+use crate::model::port_forward::ServicePort;
 use crate::model::version::Quirk;
 use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
 
@@ -336,14 +337,18 @@ impl<'a> BinlogSwitch<'a> {
 
         let (bucket, _) = storage.binlog_folder();
         let path = format!("{bucket}/{}", cache_key(storage));
-        if storage.kind() != "s3" || storage.location_variable().is_some() {
+        // Only a forward reaches the Service of this site, and it would show the secret name.
+        let namespace = self.subject.current.id.namespace.as_deref();
+        let is_secret_service = storage.resolved_endpoint().is_secret()
+            && ServicePort::parse(&storage.endpoint(), namespace).is_some();
+        if storage.kind() != "s3" || storage.location_variable().is_some() || is_secret_service {
             let path = storage.resolved(path);
             return format!("delete `{path}` from storage `{}`", storage.name).into();
         }
 
         let site = ClusterSite {
             cluster: &self.subject.current.id.name,
-            namespace: self.subject.current.id.namespace.as_deref(),
+            namespace,
             access_flags: &self.subject.access_flags,
         };
         delete_file_command(storage, &path, site).into()

@@ -8,20 +8,23 @@ use serde_json::{Value, json};
 
 use super::failback::failback;
 use super::fixture::PlanCase;
+use crate::backups::{ClusterSite, delete_file_command};
 use crate::lifecycle::{BackupEvidence, NextStep, Rollout, next_step};
+use crate::model::backup::Storage;
 use crate::model::binlog::BinlogExpiry;
 use crate::model::incident::{Action, Stage};
 use crate::model::live::{ErrorReason, RequestError};
 use crate::plan::{BackupProof, CacheFile, FinishedRestore, LocationState, check_binlogs_away};
+use crate::suggestion::Flag;
 
 const NODE: &str = "cluster1-pxc-0.cluster1-pxc.pxc-a.svc.cluster.local";
 const LAST_UPLOAD: &str = "2026-11-22T09:00:00.123456789Z";
 /// The host `a` is a Service in the cluster's namespace.
 const REMOVE_CACHE: &str = concat!(
     r#"sh -c 'echo $$; "$@" & trap "kill $!" HUP INT TERM; wait; true' sh "#,
-    "kubectl port-forward service/a :9000 -n pxc-a | ",
+    "kubectl port-forward service/a :9000 -n pxc-a --context CONTEXT | ",
     r#"sh -c 'read pid; trap "kill $pid 2>/dev/null" EXIT; read _ _ address _ && "#,
-    r#""$@" --s3-endpoint "https://$address" --no-check-certificate' sh "#,
+    r#""$@" --s3-endpoint "https://$address" --no-check-certificate --retries 1 --low-level-retries 1' sh "#,
     "rclone deletefile :s3:pxc-a/cluster1/gtid-binlog-cache.json ",
     "--s3-provider Other --s3-env-auth --s3-endpoint https://a:9000",
 );
@@ -410,4 +413,46 @@ fn a_backup_on_a_volume_returns_the_schedules_but_not_the_binlogs() {
         binlog_storage(&seen_on(second, "minio-a")).unwrap(),
         "minio-a"
     );
+}
+
+#[test]
+fn the_cache_is_deleted_under_its_host_name_only_if_the_site_has_no_such_service() {
+    let storage = Storage {
+        name: "a".to_owned(),
+        value: json!({"type": "s3", "s3": {"bucket": "b", "endpointUrl": "http://minio.dr:9000"}}),
+    };
+    let site = ClusterSite {
+        cluster: "db",
+        namespace: Some("shop"),
+        access_flags: &Flag::CONTEXT.with("eu"),
+    };
+    let command = delete_file_command(&storage, "b/cache", site).to_string();
+
+    // Returns the last endpoint that rclone gets. The inner shells know the same stubs.
+    let run = |get: &str, forward: &str| {
+        let stubs = format!(
+            r#"kubectl() {{ case "$*" in "get service/minio "*"-n dr --context eu") {get};; port-forward*eu) {forward};; *) false;; esac; }}
+            rclone() {{ echo "$*"; }}"#
+        );
+        let script = format!(
+            r#"stubs=$1; sh() {{ body=$2; shift 2; command sh -c "$stubs; $body" "$@"; }}; {command}"#
+        );
+        let output = std::process::Command::new("sh")
+            .args(["-c", &script, "sh", &stubs])
+            .output()
+            .unwrap();
+        let call = String::from_utf8(output.stdout).unwrap();
+        assert_eq!(output.status.success(), !call.is_empty());
+        let (_, rest) = call.rsplit_once("--s3-endpoint ")?;
+        rest.split_whitespace().next().map(str::to_owned)
+    };
+    let (found, forwards) = (
+        "echo service/minio",
+        "echo Forwarding from 127.0.0.1:1 to 9000",
+    );
+
+    assert_eq!(run(found, forwards).unwrap(), "http://127.0.0.1:1");
+    assert_eq!(run("true", "false").unwrap(), "http://minio.dr:9000");
+    assert_eq!(run(found, "false"), None);
+    assert_eq!(run("false", "false"), None);
 }

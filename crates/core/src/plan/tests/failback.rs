@@ -93,7 +93,7 @@ fn refuses_without_a_backup_on_the_original_storage() {
 #[test]
 fn warns_about_pending_backup_deletions() {
     let message = "Backup `old-1` is being deleted: once `minio-a` works again, its data is deleted too unless you keep it";
-    let keep = r#"kubectl patch pxc-backup old-1 -n pxc-a --type merge -p '{"metadata":{"finalizers":null}}'"#;
+    let keep = r#"kubectl patch pxc-backup old-1 -n pxc-a --type merge -p '{"metadata":{"finalizers":null}}' --context CONTEXT"#;
     let with_deletion = failback(PlanCase::resume())
         .with_subject(|subject| subject.terminating_backups = vec!["old-1".to_owned()]);
     with_deletion.assert_findings("backup-ending", &format!("warn: {message}\n  hint: {keep}"));

@@ -330,10 +330,14 @@ impl DiagnosisReport {
         configured.or(self.leading_suspect.endpoint.as_deref())
     }
 
-    /// Adds the flags that select the API server to the commands that keep data.
+    /// Adds the flags that select the API server to the commands that act on it.
     pub fn set_access_flags(&mut self, namespace: &str, flags: &Arguments) {
         if let Some(site) = &mut self.site {
-            site.keep_data_commands = keep_data::commands(namespace, &site.being_deleted, flags);
+            site.keep_data_commands =
+                keep_data::commands(namespace, &site.being_deleted, &flags.or_any_context());
+            for finding in &mut site.findings {
+                finding.hint = finding.hint.take().map(|hint| hint.on_site(flags));
+            }
         }
     }
 
