@@ -141,6 +141,14 @@ fn assert_clusters(testbed: &Testbed, namespaces: &[&str], storage: &str, size: 
     }
 }
 
+fn assert_changed_nothing(output: &Output) {
+    let errors = String::from_utf8_lossy(&output.stderr);
+    assert!(
+        !output.status.success() && errors.contains("print a new one"),
+        "{output:?}"
+    );
+}
+
 /// Prints the script. `bed` is the context in the testbed's kubeconfig.
 const PLAN: &str = "leeward plan --storage minio --to new --direct --context bed";
 
@@ -219,6 +227,11 @@ pub(crate) fn a_flux_parent_keeps_the_suspension_until_the_later_steps_lift_it(t
     reconcile_parent(&merge_commit);
     assert_clusters(testbed, &namespaces, "new", 5);
 
+    // A second run suspends nothing.
+    let again = run_script(testbed, &repository, &script);
+    assert_changed_nothing(&again);
+    assert_eq!(children_suspended(), [false, false]);
+
     // The parent manages its children again.
     run_successfully(testbed, &repository, plain_suspend);
     reconcile_parent(&merge_commit);
@@ -295,4 +308,66 @@ pub(crate) fn an_app_of_apps_keeps_the_suspension_until_the_later_steps_lift_it(
     merge_proposal(testbed, &repository, &script, &namespaces);
     run_later_steps(testbed, &repository, &script, "kubectl ");
     assert_clusters(testbed, &namespaces, "new", 5);
+}
+
+pub(crate) fn a_script_whose_reasons_no_longer_hold_changes_nothing(testbed: &Testbed) {
+    const NAMESPACE: &str = "direct-again";
+    let kubernetes = testbed.kubernetes();
+    pxc_objects::install_crds(kubernetes);
+    let repository = testbed.gitea().create_repository("again").unwrap();
+    repository
+        .push(&create_clusters(testbed, &[NAMESPACE]), "first")
+        .unwrap();
+
+    let run = |script: &str| run_successfully(testbed, &repository, script);
+    let deploy = || kubernetes.apply(&cluster_manifest(NAMESPACE, 3)).unwrap();
+    let recreate = || {
+        run(&format!(
+            "kubectl delete pxc db -n {NAMESPACE} --ignore-not-found"
+        ));
+        deploy();
+    };
+    // Git names no controller, so an annotation of the cluster is the suspension.
+    let run_and_resume = |script: &str| {
+        run(script);
+        run_later_steps(testbed, &repository, script, "kubectl ");
+    };
+    let assert_stops = |script: &str| {
+        let read = || kubernetes.get(&["pxc", "db", "-n", NAMESPACE]).unwrap();
+        let before = read();
+        assert_changed_nothing(&run_script(testbed, &repository, script));
+        assert_eq!(read(), before);
+    };
+
+    // Without `--context`, leeward reads no cluster, and only the dry run can tell. The patch of a move
+    // only adds a storage, so it would apply twice.
+    let offline = PLAN.replace(" --context bed", "");
+    for plan in [offline.clone(), format!("{offline} --action move")] {
+        recreate();
+        let script = run(&plan);
+        assert!(!script.contains("metadata.uid"), "{script}");
+        run_and_resume(&script);
+        assert_stops(&script);
+    }
+
+    // The context leads to another cluster with the same name and settings.
+    recreate();
+    let script = run(PLAN);
+    recreate();
+    assert_stops(&script);
+
+    // The backups have returned to the old storage.
+    let script = run(PLAN);
+    run_and_resume(&script);
+    let mut cluster = kubernetes.get(&["pxc", "db", "-n", NAMESPACE]).unwrap();
+    let original: Value = serde_json::from_str(&cluster_manifest(NAMESPACE, 3)).unwrap();
+    cluster["spec"] = original["spec"].clone();
+    kubernetes
+        .kubectl_with_input(&["replace", "-f", "-"], &cluster.to_string())
+        .unwrap();
+    assert_stops(&script);
+
+    std::fs::write(repository.folder().join("direct.sh"), &script).unwrap();
+    let shellcheck = program::path("shellcheck").unwrap();
+    run(&format!("{} --shell=sh direct.sh", shellcheck.display()));
 }

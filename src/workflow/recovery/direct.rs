@@ -78,6 +78,7 @@ impl Recovery {
                 .iter()
                 .map(|(id, access)| (*id, to_kubectl(access)))
                 .collect(),
+            live_clusters: &self.live_clusters,
             current_context: options.access.current_context(),
             propose: &options.propose,
         };

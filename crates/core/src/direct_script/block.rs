@@ -7,16 +7,19 @@ use crate::discovery::Root;
 use crate::failure::refused;
 use crate::model::cluster::Cluster;
 use crate::model::object::child_pointer;
+use crate::model::observed::Meta;
 use crate::model::substitution::find_variable;
 use crate::model::yaml;
 use crate::plan::{ClusterPlan, POD_FIELDS};
 use crate::redact::{Redactor, secret_values};
 use crate::render::patch::render_backup_patch;
 
-/// Returns the steps for one cluster. `current` is the cluster as the base has it.
+/// Returns the steps for one cluster. `current` is the cluster as the base has it, and `live` its
+/// metadata on the API server, if that was read.
 pub(super) fn build_block(
     plan: &ClusterPlan,
     current: &Cluster,
+    live: Option<&Meta>,
     root: &Root,
     kubectl: Kubectl<'_>,
     suspender: &Suspender<'_>,
@@ -30,7 +33,7 @@ pub(super) fn build_block(
         ..ScriptBlock::default()
     };
     block.notes.push(format!(
-        "{}: stop the controller, then patch the cluster if it has the old values.",
+        "{}: if the cluster has the old values, stop the controller and patch the cluster.",
         current.id
     ));
 
@@ -58,6 +61,7 @@ pub(super) fn build_block(
         let arguments = ["--type", "json", "-p", &patch];
         (block.commands).push(kubectl.command("patch", &object, &arguments)?);
     }
+    block.check_patch(kubectl, &object, live, &patch)?;
     Ok(block)
 }
 

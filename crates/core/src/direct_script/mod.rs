@@ -24,6 +24,7 @@ use crate::failure::{Failure, refused};
 use crate::fleet::Fleet;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::incident::Stage;
+use crate::model::observed::Meta;
 use crate::plan::Plan;
 use crate::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
 use block::build_block;
@@ -44,6 +45,8 @@ pub struct DirectScript<'a> {
     pub base_clusters: BTreeMap<ClusterId, (&'a Root, Cluster)>,
     /// The API server of each cluster that the plan changes. The others get no commands.
     pub patched_clusters: BTreeMap<&'a ClusterId, Kubectl<'a>>,
+    /// The metadata of the live clusters that the plan has read.
+    pub live_clusters: &'a BTreeMap<ClusterId, Meta>,
     pub current_context: Option<String>,
     /// The command that brings the same change into Git.
     pub propose: &'a SuggestedCommand,
@@ -77,7 +80,15 @@ impl DirectScript<'_> {
                 context: kubectl.context.or(self.current_context.as_deref()),
                 ..*kubectl
             };
-            blocks.push(build_block(plan, current, root, kubectl, &self.suspender)?);
+            let live = self.live_clusters.get(id);
+            blocks.push(build_block(
+                plan,
+                current,
+                live,
+                root,
+                kubectl,
+                &self.suspender,
+            )?);
         }
 
         Ok(render_script(&blocks, &self.propose.to_string()))

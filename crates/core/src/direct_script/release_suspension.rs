@@ -38,7 +38,7 @@ impl Suspender<'_> {
         };
         check_single_site(root, &installations)?;
         block
-            .commands
+            .checks
             .push(cluster_kubectl.command("get", cluster, &["-o", "name"])?);
 
         let (controller, id) = match &release.installer {

@@ -1,7 +1,11 @@
 //! The layout of the shell script that `plan --direct` prints. Each cluster gets a block like:
 //!
 //! ```text
+//! {
 //! kubectl get ... &&
+//! kubectl patch ... --dry-run=server | grep ... ||
+//! { echo 'Nothing was changed ...' >&2; false; }
+//! } &&
 //! kubectl patch ... ||
 //! { echo 'FAILED: prod:db/main' >&2; leeward_failed=yes; }
 //! ```
@@ -10,6 +14,10 @@
 
 use std::collections::HashSet;
 
+use super::Kubectl;
+use crate::failure::Failure;
+use crate::model::object::ObjectId;
+use crate::model::observed::Meta;
 use crate::model::shell::comment;
 use crate::suggestion::quoted;
 
@@ -23,6 +31,8 @@ pub struct ScriptBlock {
     pub cluster: String,
     /// Comments above the commands.
     pub notes: Vec<String>,
+    /// Commands that change nothing. All have to succeed before the first of `commands` runs.
+    pub checks: Vec<String>,
     /// Each command runs only if the previous one succeeded.
     pub commands: Vec<String>,
     /// Commands that show which revision the controller has fetched.
@@ -33,27 +43,77 @@ pub struct ScriptBlock {
     pub resume: Vec<String>,
 }
 
+impl ScriptBlock {
+    /// Adds the checks that the reasons for a JSON patch still hold. `live` is the metadata of the
+    /// cluster, if it was read.
+    ///
+    /// The cluster must be the same object with the same `spec`, and the patch must apply and change
+    /// something. The patch alone would also apply after a failback, or twice if it only adds fields.
+    pub fn check_patch(
+        &mut self,
+        kubectl: Kubectl<'_>,
+        cluster: &ObjectId,
+        live: Option<&Meta>,
+        patch: &str,
+    ) -> Result<(), Failure> {
+        if let Some(live) = live.filter(|live| !live.uid.is_empty() && live.generation > 0) {
+            let generation = live.generation.to_string();
+            for (field, value) in [("uid", &live.uid), ("generation", &generation)] {
+                let condition = format!("--for=jsonpath={{.metadata.{field}}}={value}");
+                (self.checks).push(kubectl.command(
+                    "wait",
+                    cluster,
+                    &[&condition, "--timeout=0"],
+                )?);
+            }
+        }
+
+        let arguments = ["--dry-run=server", "--type", "json", "-p", patch];
+        let dry_run = kubectl.command("patch", cluster, &arguments)?;
+        // kubectl prints nothing here if the patch fails.
+        (self.checks).push(format!(r#"{dry_run} | grep -qvF "(no change)""#));
+        Ok(())
+    }
+}
+
 /// Returns the commands of all clusters. A failure ends the block of one cluster and sets the exit
 /// status.
 pub fn render_blocks(blocks: &[ScriptBlock]) -> Vec<String> {
-    let mut lines = vec!["leeward_failed=".to_owned()];
+    // A failure of any command in a chain is meant to reach its `||`, and `$` occurs in Go templates.
+    let header = ["# shellcheck disable=SC2015,SC2016", "leeward_failed="];
+    let mut lines = Vec::from(header.map(str::to_owned));
 
     for block in blocks {
         lines.push(String::new());
         lines.extend(block.notes.iter().map(|note| comment(note)));
+        let cluster = block.cluster.replace(char::is_control, " ");
 
-        if let Some((last, others)) = block.commands.split_last() {
-            let message = quoted(&format!(
-                "FAILED: {}",
-                block.cluster.replace(char::is_control, " ")
-            ));
-            lines.extend(others.iter().map(|command| format!("{command} &&")));
-            lines.push(format!("{last} ||"));
-            lines.push(format!("{{ echo {message} >&2; leeward_failed=yes; }}"));
+        if !block.checks.is_empty() {
+            let message = format!(
+                "Nothing was changed for {cluster}. If this script has run before, or the cluster or its site has changed, print a new one with leeward plan --direct."
+            );
+            lines.push("{".to_owned());
+            lines.extend(chain(&block.checks, &message, "false"));
+            lines.push("} &&".to_owned());
         }
+        let message = format!("FAILED: {cluster}");
+        lines.extend(chain(&block.commands, &message, "leeward_failed=yes"));
     }
 
     lines
+}
+
+/// Joins commands so that the first one that fails prints `message` and runs `on_failure`.
+fn chain(commands: &[String], message: &str, on_failure: &str) -> Vec<String> {
+    let Some((last, others)) = commands.split_last() else {
+        return Vec::new();
+    };
+    let ending = [
+        format!("{last} ||"),
+        format!("{{ echo {} >&2; {on_failure}; }}", quoted(message)),
+    ];
+    let others = others.iter().map(|command| format!("{command} &&"));
+    others.chain(ending).collect()
 }
 
 /// Returns the lines of the script.

@@ -59,7 +59,7 @@ impl<'a> Suspender<'a> {
 
         // Stop before anything is suspended if the cluster is not on this API server.
         block
-            .commands
+            .checks
             .push(cluster_kubectl.command("get", cluster, &["-o", "name"])?);
         let suspensions = self.find_suspensions(installations.iter(), false)?;
         self.add_suspensions(block, suspensions, cluster_kubectl)
@@ -94,7 +94,7 @@ impl<'a> Suspender<'a> {
             }
         }
 
-        // Suspend after all checks, and parents first, so that they cannot resume their children.
+        // Suspend parents first, so that they cannot resume their children.
         block.commands.extend(suspend_commands.into_iter().rev());
         Ok(())
     }
@@ -219,8 +219,8 @@ pub(super) fn add_source_checks(
         // With `--timeout=0`, `kubectl wait` is an assertion.
         let condition = format!("--for=jsonpath={}={}", source.field, source.path);
         let check = kubectl.command("wait", &reconciler.object.id, &[&condition, "--timeout=0"])?;
-        if !block.commands.contains(&check) {
-            block.commands.push(check);
+        if !block.checks.contains(&check) {
+            block.checks.push(check);
         }
     }
     Ok(())
@@ -234,7 +234,7 @@ pub(super) fn require_confirmation(block: &mut ScriptBlock) {
         "Add it there first, and suspend the controller that deploys the ApplicationSet.".to_owned(),
         "Then confirm with: export CONTROLLER_SUSPENDED=yes".to_owned(),
     ]);
-    block.commands.push(CONFIRMATION.to_owned());
+    block.checks.push(CONFIRMATION.to_owned());
 }
 
 /// Refuses a root that is deployed to several sites.

@@ -8,6 +8,7 @@ use crate::direct_script::{EXIT_STATUS, ScriptBlock, patch_without_ownership, re
 use crate::failure::{Failure, refused};
 use crate::kubernetes::KubeOptions;
 use crate::model::object::{ObjectId, PXC_GROUP, PXC_KIND};
+use crate::model::observed::Meta;
 use crate::plan::Plan;
 use crate::render::manual::{has_secret_in_patch, render_live_patch};
 use crate::report::ManualChange;
@@ -48,14 +49,18 @@ pub(super) fn render(
 
         let namespace = id.namespace.as_deref().unwrap_or_default();
         let object = ObjectId::namespaced(PXC_GROUP, "v1", PXC_KIND, namespace, &id.name);
-        blocks.push(ScriptBlock {
+        let patch = patch.to_string();
+        let mut block = ScriptBlock {
             notes: vec![format!(
                 "{name}: patch the cluster if it has the old values."
             )],
-            commands: patch_without_ownership(kubectl, &object, &patch.to_string())?.into(),
+            commands: patch_without_ownership(kubectl, &object, &patch)?.into(),
             cluster: name,
             ..ScriptBlock::default()
-        });
+        };
+        let meta = Meta::from_object(&live.object);
+        block.check_patch(kubectl, &object, Some(&meta), &patch)?;
+        blocks.push(block);
     }
     if blocks.is_empty() {
         return Err(refused("the live cluster already has this change").hint("leave out --direct"));

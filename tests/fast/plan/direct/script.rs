@@ -167,7 +167,8 @@ fn a_failed_step_stops_the_patch_of_that_site_only() {
     let repo = create_sites(&["eu", "us"]);
     let script = commit_and_plan(&repo, &[]);
 
-    for step in ["get", "wait", "patch kustomization"] {
+    // The first patch of the cluster is a dry run.
+    for step in ["get", "wait", "patch kustomization", "patch percona"] {
         let execution = execute_after(&format!("failing='{step}*--context eu*'"), &repo, &script);
         assert!(!execution.succeeded);
         assert_eq!(
