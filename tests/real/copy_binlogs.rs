@@ -139,3 +139,60 @@ pub(crate) fn the_printed_command_writes_a_restore_from_the_copy_alone(testbed: 
     assert_eq!(spec, site.restore("after-gap")["spec"]);
     assert_eq!(pitr["backupSource"]["s3"], spec["backupSource"]["s3"]);
 }
+
+pub(crate) fn a_later_run_takes_nothing_from_a_restore(testbed: &Testbed) {
+    let mut site = start_site(testbed, "copy-again", ["again-old", "again-new"]);
+    // Without this, each request to the stopped server is repeated for a minute.
+    site.wrap_program(
+        "rclone",
+        r#"exec "$real" "$@" --retries 1 --low-level-retries 1"#,
+    );
+    let file = site.manifest_file("after-gap");
+    let read = || std::fs::read_to_string(&file).unwrap();
+
+    let checked_script = site.write_script(&["--read-secrets"]);
+    site.run_script(0);
+    assert!(has_pitr(&site, "after-gap"));
+    let first = read();
+
+    // A script without a check of its own keeps the result of the earlier one.
+    site.write_script(&[]);
+    site.run_script(0);
+    assert_eq!(read(), first);
+    std::fs::write(site.folder.join("copy.sh"), checked_script).unwrap();
+
+    // The collector has returned to the source. `type: latest` would replay its binlogs too.
+    upload(
+        &site.old,
+        "old",
+        binlog("db", "2026-11-22T10:09:00Z", "501-600"),
+    );
+    let output = site.run_script(1);
+    assert!(output.contains("print a new script"), "{output}");
+    assert_eq!(read(), first);
+
+    site.old
+        .mc(&["rm", "--recursive", "--force", "it/old/db"])
+        .unwrap();
+    site.run_script(0);
+    assert_eq!(read(), first);
+
+    site.old.stop();
+    site.run_script(1);
+    assert_eq!(read(), first);
+
+    // Another machine gets the same Restore from the copy alone.
+    std::fs::remove_file(&file).unwrap();
+    site.run_script(1);
+    assert_eq!(read(), first);
+
+    let (lost, _) = newest_binlog().pop_first().unwrap();
+    let lost = format!("{}/{}", site.copy_path(), &lost["db/".len()..]);
+    site.new.remove("new", &lost).unwrap();
+    let output = site.run_script(1);
+    assert!(
+        output.contains("after-gap: its manifest loses pitr"),
+        "{output}"
+    );
+    assert!(!has_pitr(&site, "after-gap"));
+}

@@ -62,6 +62,13 @@ pub(crate) fn a_restore_has_the_options_and_the_location_of_its_copy(testbed: &T
     let restore = site.submit(&filled_in).unwrap();
 
     let folder = format!("new/{}", site.copy_path());
+
+    // A later run keeps what the user has filled in.
+    let file = site.manifest_file("daily");
+    std::fs::write(&file, &filled_in).unwrap();
+    site.run_script(0);
+    assert_eq!(std::fs::read_to_string(file).unwrap(), filled_in);
+
     assert_eq!(
         restore["spec"],
         json!({

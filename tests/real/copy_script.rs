@@ -180,7 +180,9 @@ pub(crate) fn run_copy_script(testbed: &Testbed, folder: &Path) -> Output {
             .to_string()
     });
 
-    let path = [program_folders.join(":"), search_path()].join(":");
+    // A test can wrap a program with a script in `bin`.
+    let wrappers = folder.join("bin").display().to_string();
+    let path = [wrappers, program_folders.join(":"), search_path()].join(":");
     let mut sh = testbed.command("sh");
     sh.args(["-x", "copy.sh"])
         .current_dir(folder)

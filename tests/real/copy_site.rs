@@ -6,9 +6,10 @@ use std::process::Output;
 use serde_json::{Value, json};
 
 use crate::copy_script::{run_copy_script, storage};
+use crate::support::script::write_script;
 use crate::support::stored_backup::{Objects, write_manifest};
 use crate::testbed::s3_server::{ROOT_SECRET, ROOT_USER, S3Options, S3Server};
-use crate::testbed::{Testbed, pxc_objects};
+use crate::testbed::{Testbed, program, pxc_objects};
 
 /// The longest name that the operator accepts.
 pub(crate) const CLUSTER: &str = "orders-production-eu-1";
@@ -117,6 +118,17 @@ impl<'a> CopySite<'a> {
 
         assert_eq!(status.code(), Some(exit_code), "{text}");
         text
+    }
+
+    /// Makes the script run `lines` in place of a program. They find the real one in `$real`.
+    pub(crate) fn wrap_program(&self, name: &'static str, lines: &str) {
+        let real = program::path(name).unwrap();
+        let folder = self.folder.join("bin");
+        std::fs::create_dir_all(&folder).unwrap();
+        write_script(
+            &folder.join(name),
+            &format!("real='{}'\n{lines}", real.display()),
+        );
     }
 
     /// Returns the path of the copies of the storage `old` in the bucket `new`.

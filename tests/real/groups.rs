@@ -504,6 +504,10 @@ const INCIDENTS_TESTS: &[RealTest] = &[
         [KUBERNETES, FLUX, OPERATOR_CRDS]
     ),
     test!(
+        direct::a_script_whose_reasons_no_longer_hold_changes_nothing,
+        [KUBERNETES, FLUX, OPERATOR_CRDS, LINTERS]
+    ),
+    test!(
         direct::an_app_of_apps_keeps_the_suspension_until_the_later_steps_lift_it,
         [KUBERNETES, ARGO_CD, OPERATOR_CRDS]
     ),
@@ -754,6 +758,22 @@ const STORAGES_TESTS: &[RealTest] = &[
     test!(
         copy_binlogs::the_printed_command_writes_a_restore_from_the_copy_alone,
         [KUBERNETES, MINIO, RCLONE, OPERATOR_CRDS]
+    ),
+    test!(
+        copy_binlogs::a_later_run_takes_nothing_from_a_restore,
+        [KUBERNETES, MINIO, RCLONE, OPERATOR_CRDS]
+    ),
+    test!(
+        copy_services::a_name_is_used_only_if_the_site_has_no_such_service,
+        [KUBERNETES, MINIO, RCLONE, OPERATOR_CRDS, LINTERS]
+    ),
+    test!(
+        copy_services::a_forward_that_ends_stops_the_script,
+        [KUBERNETES, MINIO, RCLONE, OPERATOR_CRDS, LINTERS]
+    ),
+    test!(
+        copy_services::only_the_site_of_the_script_is_copied,
+        [KUBERNETES, MINIO, RCLONE, OPERATOR_CRDS, LINTERS]
     ),
     test!(
         copy_two_sites::each_restore_reads_the_data_of_its_own_cluster,

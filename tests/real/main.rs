@@ -22,6 +22,7 @@ mod copy_binlogs;
 mod copy_damage;
 mod copy_manifests;
 mod copy_script;
+mod copy_services;
 mod copy_site;
 mod copy_two_sites;
 mod deployers;

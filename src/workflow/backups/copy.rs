@@ -4,7 +4,7 @@
 //! Each source storage gets its own folder on the target, which neither the operator nor the binlog
 //! collector reads. Anything that cannot be copied is listed with the reason.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use jiff::Timestamp;
@@ -21,8 +21,8 @@ use crate::model::target::{SecretKeyRef, parse_prefix};
 use crate::redact::Resolved;
 use crate::render::copy::{
     BackupCopy, BinlogCopy, CopyRestore, CopyScript, Destination, Destinations, RcloneRemote,
-    RestoreOptions, RestoreSource, render_copy_restore, render_copy_script_with,
-    render_gap_condition, render_pitr_section,
+    RestoreOptions, RestoreSource, ScriptSite, render_copy_restore_on_site,
+    render_copy_script_with, render_gap_condition, render_pitr_section,
 };
 use crate::s3::{AddressingStyle, S3Location, TlsTrust, UnsupportedStorage};
 use crate::state::sites::ConnectedCluster;
@@ -149,12 +149,14 @@ pub(super) fn plan_copies(
     Ok(planner.script)
 }
 
-/// Renders a script that first compares its shell variables with the live objects.
+/// Renders a script that first checks its site, and compares its shell variables with the live
+/// objects. `local_remotes` have an address from `--copy-endpoint`.
 pub(super) fn render_script(
     copies: &CopyScript,
     state: &ClusterState,
     spec: &BackupSpec,
     retained: &[RetainedBackup],
+    local_remotes: BTreeSet<String>,
 ) -> anyhow::Result<String> {
     let [context, kubeconfig] =
         [&copies.context, &copies.kubeconfig].map(|text| (!text.is_empty()).then_some(text));
@@ -170,7 +172,12 @@ pub(super) fn render_script(
         backups,
         &access_flags,
     );
-    render_copy_script_with(copies, &comparisons)
+    let site = ScriptSite {
+        cluster_uid: state.meta.uid.clone(),
+        comparisons,
+        local_remotes,
+    };
+    render_copy_script_with(copies, &site)
 }
 
 /// Returns whether the collector is configured to write in or below `folder` on `endpoint`. It
@@ -311,7 +318,7 @@ impl CopyPlanner<'_> {
         }
 
         let to = self.destinations(&backup.storage, Flag::URL, |source| {
-            render_copy_restore(&CopyRestore {
+            let restore = CopyRestore {
                 description: &format!("a copy of Backup {name}"),
                 comments: &comments,
                 namespace: self.namespace,
@@ -320,7 +327,9 @@ impl CopyPlanner<'_> {
                 object_prefix: &object_prefix,
                 source,
                 options: &options,
-            })
+            };
+            let context = Some(self.script.context.as_str()).filter(|name| !name.is_empty());
+            render_copy_restore_on_site(&restore, context)
         })?;
 
         self.script.backups.push(BackupCopy {

@@ -89,14 +89,18 @@ impl LocalEndpoints {
         Ok(Self(endpoints))
     }
 
-    pub(super) fn apply_to_script(&self, script: &mut CopyScript) {
+    /// Returns the names of the remotes that have got a local address.
+    pub(super) fn apply_to_script(&self, script: &mut CopyScript) -> BTreeSet<String> {
+        let mut names = BTreeSet::new();
         for remote in &mut script.remotes {
             if let Some(local) = self.0.get(&server_of(remote)) {
                 local.url().clone_into(&mut remote.endpoint);
                 // This provider keeps the bucket out of the host name.
                 remote.provider = "Other";
+                names.insert(remote.name.clone());
             }
         }
+        names
     }
 
     /// Returns copies of the storages and Backups that have the local addresses.

@@ -170,12 +170,12 @@ fn report_cluster(
                 &retained,
             ));
         }
-        endpoints.apply_to_script(&mut copies);
+        let local = endpoints.apply_to_script(&mut copies);
 
         for reason in &copies.skip_messages {
             notes.push(format!("not copied: {reason}"));
         }
-        script = Some(copy::render_script(&copies, state, spec, &retained)?);
+        script = Some(copy::render_script(&copies, state, spec, &retained, local)?);
     } else if request.reads_secrets && script.is_none() {
         sizes = measure_sizes(storages, new_checker(), &retained);
     }

@@ -21,6 +21,7 @@ case "$*" in
     md5sum*) echo "d41d8cd98f00b204e9800998ecf8427e  $OBJECTS/part" ;;
     rcat*) cat >/dev/null ;;
     *" secret "*) echo sesame ;;
+    *" perconaxtradbclusters."*uid*) echo u-c1 ;;
     *uid*) echo "${UID_SEEN-u-d1}" ;;
 esac
 "#;

@@ -20,12 +20,13 @@ use crate::model::location::{Endpoint, canonical_endpoint_in_region};
 use crate::model::port_forward::ServicePort;
 use crate::model::target::SecretKeyRef;
 use crate::redact::Resolved;
-use crate::suggestion::SuggestedCommand;
 use crate::suggestion::variables::require_variables;
+use crate::suggestion::{Flag, Subcommand, SuggestedCommand, placeholder};
 
 pub use options::{RestoreOptions, fill_in};
 pub use restore::{
-    CopyRestore, RestoreSource, render_copy_restore, render_gap_condition, render_pitr_section,
+    CopyRestore, RestoreSource, render_copy_restore, render_copy_restore_on_site,
+    render_gap_condition, render_pitr_section,
 };
 pub use settings::{STORED_MANIFEST_SUFFIX, StoredSettings};
 
@@ -139,6 +140,18 @@ pub struct Destination {
     pub url_flag: String,
 }
 
+/// What ties a script to the site for which it is made.
+#[doc(hidden)]
+#[derive(Debug, Clone, Default)]
+pub struct ScriptSite {
+    /// The UID of the cluster object. If it is empty, the script cannot check its site.
+    pub cluster_uid: String,
+    /// The commands that compare the script's shell variables with the live objects.
+    pub comparisons: Vec<SuggestedCommand>,
+    /// The names of the remotes whose address the user has chosen. No port is forwarded to them.
+    pub local_remotes: BTreeSet<String>,
+}
+
 /// A remote that the script reaches through `kubectl port-forward`.
 #[derive(Serialize)]
 struct ForwardedRemote<'a> {
@@ -147,8 +160,8 @@ struct ForwardedRemote<'a> {
     /// The argument that selects the pods.
     target: String,
     port: u16,
-    /// Empty if the host may be an ordinary DNS name.
-    service_host: String,
+    /// False if the host may be an ordinary DNS name.
+    is_certain: bool,
     uses_tls: bool,
 }
 
@@ -162,34 +175,48 @@ struct ScriptInput<'a> {
     variable_check: Option<String>,
     /// The commands that compare those variables with the live objects.
     comparisons: Vec<String>,
+    /// Whether a remote needs a forward, which would show the secret name of its Service.
+    has_secret_service: bool,
+    cluster_name: &'a str,
+    cluster_uid: &'a str,
+    /// The command that prints a new script.
+    print_command: String,
+    /// Says how to reach a storage without a forward.
+    endpoint_advice: String,
+    /// Says how to use earlier copies if the site is lost.
+    without_site: String,
 }
 
 impl<'a> ForwardedRemote<'a> {
-    fn new(remote: &'a RcloneRemote, namespace: &str) -> Option<Self> {
+    /// Returns `None` unless the remote may be a Service. The flag says whether its name is secret.
+    fn new(remote: &'a RcloneRemote, namespace: &str) -> Option<(Self, bool)> {
         let endpoint = Endpoint::parse(&remote.endpoint).ok()?;
-        // A forward would name the Service.
-        if endpoint.resolved_url().is_secret() {
-            return None;
-        }
         let service = ServicePort::parse(endpoint.authority(), Some(namespace))?;
-        let (scheme, host_and_port) = endpoint.url().split_once("://")?;
-        let host = host_and_port
-            .split(':')
-            .next()
-            .filter(|_| service.is_certain);
 
-        Some(Self {
+        let forward = Self {
             name: &remote.name,
             target: service.kubectl_target(),
             port: service.port,
-            service_host: host.unwrap_or_default().to_owned(),
-            uses_tls: scheme == "https",
+            is_certain: service.is_certain,
+            uses_tls: endpoint.url().starts_with("https://"),
             namespace: service.namespace,
-        })
+        };
+        Some((forward, endpoint.resolved_url().is_secret()))
     }
 }
 
 impl CopyScript {
+    fn print_command(&self) -> SuggestedCommand {
+        let [context, kubeconfig] =
+            [&self.context, &self.kubeconfig].map(|text| (!text.is_empty()).then_some(text));
+        SuggestedCommand::leeward(Subcommand::Backups)
+            .flag(Flag::CLUSTER, &self.cluster)
+            .flag(Flag::COPY_TO, &self.target)
+            .switch(Flag::READ_SECRETS)
+            .optional_flag(Flag::CONTEXT, context)
+            .optional_flag(Flag::KUBECONFIG, kubeconfig)
+    }
+
     /// Returns the canonical endpoint of each remote.
     fn endpoints(&self) -> BTreeMap<&str, String> {
         let to_endpoint = |remote: &RcloneRemote| {
@@ -243,24 +270,36 @@ impl CopyScript {
 /// # Errors
 /// Fails if a value for a comment contains a control character.
 pub fn render_copy_script(copies: &CopyScript) -> anyhow::Result<String> {
-    render_copy_script_with(copies, &[])
+    render_copy_script_with(copies, &ScriptSite::default())
 }
 
-/// Like [`render_copy_script`], for a script that stops unless the `comparisons` succeed.
+/// Like [`render_copy_script`], for a script that stops unless it runs against `site`.
 #[doc(hidden)]
-pub fn render_copy_script_with(
-    copies: &CopyScript,
-    comparisons: &[SuggestedCommand],
-) -> anyhow::Result<String> {
-    let remotes = copies.remotes.iter();
+pub fn render_copy_script_with(copies: &CopyScript, site: &ScriptSite) -> anyhow::Result<String> {
+    let (secret_services, forwards): (Vec<_>, Vec<_>) = (copies.remotes.iter())
+        .filter(|remote| !site.local_remotes.contains(&remote.name))
+        .filter_map(|remote| ForwardedRemote::new(remote, &copies.namespace))
+        .partition(|(_, is_secret)| *is_secret);
+    let with_endpoint =
+        (copies.print_command()).flag(Flag::COPY_ENDPOINT, placeholder("STORAGE=URL"));
+
     let input = ScriptInput {
         script: copies,
-        forwards: remotes
-            .filter_map(|remote| ForwardedRemote::new(remote, &copies.namespace))
-            .collect(),
+        forwards: forwards.into_iter().map(|(forward, _)| forward).collect(),
+        has_secret_service: !secret_services.is_empty(),
         endpoints: copies.endpoints(),
         variable_check: require_variables(copies.shell_variables()),
-        comparisons: comparisons.iter().map(ToString::to_string).collect(),
+        comparisons: site.comparisons.iter().map(ToString::to_string).collect(),
+        cluster_name: copies.cluster.rsplit('/').next().unwrap_or_default(),
+        cluster_uid: &site.cluster_uid,
+        print_command: copies.print_command().to_string(),
+        endpoint_advice: format!(
+            "If this machine reaches the storage of this site at another address, print a new script:\n  {with_endpoint}"
+        ),
+        without_site: format!(
+            "Earlier copies do not need the site. Their restore manifests are in {}, and beside each copy as NAME{STORED_MANIFEST_SUFFIX}.",
+            copies.restore_folder
+        ),
     };
     Ok(String::from_utf8(template::render("copy.sh.j2", &input)?)?)
 }
