@@ -21,7 +21,7 @@ const KEEP: u8 = 2;
 const RETENTION: Retention = Retention {
     schedule: "daily",
     keep: KEEP as usize,
-    on_demand: &["before", "during", "after"],
+    on_demand: &["before", "during"],
 };
 
 pub(crate) fn scripts_lose_no_restore_point_and_leave_no_test_data(testbed: &Testbed) {
@@ -41,12 +41,15 @@ pub(crate) fn scripts_lose_no_restore_point_and_leave_no_test_data(testbed: &Tes
     let advance = |env: &TwoSiteEnv<'_>| {
         let report = env.advance();
         let clusters = report["clusters"].as_array().unwrap();
-        let is_on_target = clusters
-            .iter()
-            .all(|cluster| cluster["reason"] == "original-storage");
-        let awaits_retention = clusters
-            .iter()
-            .any(|cluster| cluster["waiting_for"].to_string().contains("retention"));
+        let all = |field: &str, text: &str| {
+            clusters
+                .iter()
+                .all(|cluster| cluster[field].to_string().contains(text))
+        };
+        let is_active = report["state"] != "idle";
+        let awaits_retention = is_active && all("waiting_for", "retention");
+        let awaits_schedule = is_active && all("waiting_for", "the next scheduled backup");
+        let is_on_target = all("reason", "original-storage") && !env.storage_a.is_running();
 
         if awaits_retention {
             kept_scripts
@@ -54,7 +57,7 @@ pub(crate) fn scripts_lose_no_restore_point_and_leave_no_test_data(testbed: &Tes
                 .extend(env.print_deletion_scripts(clusters));
             run_and_judge(env, &kept_scripts.borrow());
         }
-        if awaits_retention || (is_on_target && !env.storage_a.is_running()) {
+        if awaits_retention || awaits_schedule || is_on_target {
             env.run_live_schedules(&format!("day-{}", days.next().unwrap()));
             return env.advance();
         }
@@ -80,7 +83,7 @@ pub(crate) fn scripts_lose_no_restore_point_and_leave_no_test_data(testbed: &Tes
         assert_eq!(RETENTION.find_test_data(&holdings), Vec::<String>::new());
     }
     assert!(
-        days.next() > Some(1),
+        days.next() > Some(2),
         "the cleanup has not waited for the retention"
     );
 }
