@@ -77,7 +77,8 @@ fn print_output(
         write_result = write_result.and(console.print(screen));
     }
 
-    for note in &output.notes {
+    let hidden_settings = commands::unknown_source_note(&text);
+    for note in output.notes.iter().chain(&hidden_settings) {
         console.note(&report::escaped(note));
     }
 

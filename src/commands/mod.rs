@@ -41,6 +41,8 @@ use crate::cli::{AddedFlags, Cli, CliCommand, CommandLine, Format, GlobalFlags};
 use crate::console::Console;
 use crate::failure::{Failure, usage};
 use crate::kubernetes::forwarded_services;
+use crate::model::name::abbreviate_list;
+use crate::redact::{REDACTED, secret_filter};
 use crate::report::{Report, StyledText, escaped};
 use crate::state::settings::Settings;
 use crate::state::{BuildOptions, RepositoryOptions, Workspace};
@@ -175,6 +177,23 @@ pub fn run_as(
         CliCommand::Man => reference::man(),
         CliCommand::Overview(args) => status::run_overview(args, format, now),
     }
+}
+
+/// Returns a note if `output` hides settings only because their source is unknown.
+#[doc(hidden)]
+pub fn unknown_source_note(output: &str) -> Option<String> {
+    if !output.contains(REDACTED) && !output.contains("HIDDEN_") {
+        return None;
+    }
+
+    let clusters = secret_filter().list_unknown_sources();
+    let names: Vec<String> = clusters.iter().map(|name| format!("`{name}`")).collect();
+    (!names.is_empty()).then(|| {
+        format!(
+            "storage settings of {} are hidden, because they may come from a Secret. The live object has them in `spec.backup.storages`. leeward shows them if it can read them in Git, or can read a Flux or Argo CD owner that uses no Secret",
+            abbreviate_list(&names)
+        )
+    })
 }
 
 /// Returns a note for each Service that this process has reached through the API server.

@@ -38,6 +38,7 @@ use crate::failure::external;
 use crate::model::live::{ReadResult, RequestError, ResourceScope};
 use crate::model::object::ObjectId;
 use crate::model::port_forward::SiteAccess;
+use crate::redact::trace_sources;
 pub use access::KubeOptions;
 pub(crate) use access::is_in_pod;
 use discovery::DiscoveryCache;
@@ -149,7 +150,9 @@ impl KubeClient {
 
     /// Reads every object, each with its own result.
     pub fn read(&self, reads: &[ReadRequest]) -> BTreeMap<ObjectId, ReadResult> {
-        self.block_on(read::read_all(self, reads))
+        let results = self.block_on(read::read_all(self, reads));
+        self.read_owners(results.values().filter_map(ReadResult::found));
+        results
     }
 
     /// Reads objects and OpenAPI v3 documents at the same time.
@@ -171,7 +174,9 @@ impl KubeClient {
 
     /// Runs list requests concurrently and returns their results in the same order.
     pub fn list_all(&self, requests: &[ListRequest]) -> Vec<ListResult> {
-        self.block_on(listing::list_all(self, requests))
+        let lists = self.block_on(listing::list_all(self, requests));
+        self.read_owners(lists.iter().flatten().flatten());
+        lists
     }
 
     /// Reads objects by name and lists at the same time.
@@ -180,10 +185,29 @@ impl KubeClient {
         reads: &[ReadRequest],
         lists: &[ListRequest],
     ) -> (BTreeMap<ObjectId, ReadResult>, Vec<ListResult>) {
-        self.block_on(join(
+        let (results, lists) = self.block_on(join(
             read::read_all(self, reads),
             listing::list_all(self, lists),
-        ))
+        ));
+        let listed = lists.iter().flatten().flatten();
+        self.read_owners(results.values().filter_map(ReadResult::found).chain(listed));
+        (results, lists)
+    }
+
+    /// Reads the owners of those clusters among `objects` whose settings would otherwise be hidden.
+    /// If an owner cannot be read, they stay hidden.
+    fn read_owners<'a>(&self, objects: impl Iterator<Item = &'a Value>) {
+        trace_sources(objects, |ids| {
+            let to_request = |id: &ObjectId| ReadRequest {
+                id: id.clone(),
+                detail: ReadDetail::Whole,
+            };
+            let requests: Vec<ReadRequest> = ids.iter().map(to_request).collect();
+            let results = self.block_on(read::read_all(self, &requests));
+            (results.into_iter())
+                .filter_map(|(id, result)| Some((id, result.found()?.clone())))
+                .collect()
+        });
     }
 
     /// Returns the last `limit_bytes` bytes of a log.

@@ -17,6 +17,7 @@ use crate::model::cluster::ClusterId;
 use crate::model::config::Config;
 use crate::model::selector::Selector;
 use crate::model::version::Version;
+use crate::redact::secret_filter;
 
 /// Opens nothing until it is needed, because some commands also work outside a repository.
 pub(crate) struct Workspace {
@@ -88,6 +89,9 @@ impl Workspace {
             base: OnceLock::new(),
             base_of_flags: OnceLock::new(),
         };
+        if !workspace.has_repository() {
+            secret_filter().declare_all_roots();
+        }
         if build.choice == BuilderChoice::Builtin {
             return workspace.without_remotes("--builder builtin");
         }

@@ -23,7 +23,7 @@
 //! - `recordings`: logs and uploads of the operator's backup script, and of XtraBackup 2.4.20, against
 //!   MinIO. Its README says which programs were real.
 //! - `more-layouts`: constructed repositories.
-//! - `masks`: constructed repositories and live objects, whose secrets are made up.
+//! - `masks`, `unknown-values`: constructed repositories and live objects, whose secrets are made up.
 //! - `pasted`, `secrets-and-text/pasted-table`: constructed output of `kubectl`.
 //!
 //! The recorded cases have this layout:

@@ -15,6 +15,7 @@ use crate::model::placement::assign_sites;
 use crate::model::selector::Selector;
 use crate::model::target_entry::TargetEntry;
 use crate::parallel;
+use crate::redact::secret_filter;
 use crate::state::unread::UnreadSource;
 use crate::suggestion::{ArgumentValue, Flag, Hint, placeholder};
 
@@ -68,6 +69,9 @@ impl Deployment {
     ) -> anyhow::Result<impl Iterator<Item = (&Root, anyhow::Result<Vec<Cluster>>)>> {
         let roots = &self.inventory()?.discovery.roots;
         let results = parallel::map_on_cores(roots, |root| self.load_clusters(root, &self.builder));
+        if self.inventory()?.unowned_roots.is_empty() {
+            secret_filter().declare_all_roots();
+        }
         Ok(roots.iter().zip(results))
     }
 

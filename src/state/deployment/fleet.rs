@@ -101,5 +101,6 @@ pub(crate) fn collect_fleet(
             }
         }
     }
+    secret_filter().declare_all_roots();
     (fleet, broken_roots)
 }

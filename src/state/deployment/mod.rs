@@ -213,6 +213,7 @@ impl Deployment {
                     self.deployers.get_or_init(|| index.deployers());
                     index.inventory(&[])
                 })
+                .inspect(read_clusters::declare_unmanaged)
             };
             let paths = self.paths()?;
             if paths.len() < MIN_FILES_TO_READ_AHEAD || parallel::core_count() == 1 {

@@ -3,7 +3,7 @@
 use anyhow::Context as _;
 
 use crate::builder::{BuildOutput, BuiltObject};
-use crate::discovery::Root;
+use crate::discovery::{Inventory, Root};
 use crate::failure::{Failure, refused};
 use crate::model::cluster::Cluster;
 use crate::model::helm::Release;
@@ -19,10 +19,18 @@ pub fn read_clusters(root: &Root, built: &BuildOutput) -> anyhow::Result<Vec<Clu
             secret_filter().declare(cluster, None);
         }
         for owner in root.owners() {
-            secret_filter().declare(cluster, owner.substitution.as_ref());
+            secret_filter().declare_owned(cluster, &owner.manifest, owner.substitution.as_ref());
         }
     }
     Ok(clusters)
+}
+
+/// Tells the filter which settings Git shows for the clusters that no root builds.
+pub(super) fn declare_unmanaged(inventory: &Inventory) {
+    let clusters = inventory.unmanaged.iter();
+    for backup in clusters.filter_map(|cluster| cluster.backup.as_ref()) {
+        secret_filter().declare_settings(backup);
+    }
 }
 
 /// Like [`read_clusters`], for a build that is not deployed, and so says nothing about secrets.

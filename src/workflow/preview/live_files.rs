@@ -16,6 +16,7 @@ use crate::model::live::{ErrorReason, ReadResult, RequestError};
 use crate::model::object::{Object, ObjectId, PXC_GROUP, UnversionedKey};
 use crate::model::shell::kubectl_command_for;
 use crate::model::yaml;
+use crate::redact::secret_filter;
 use crate::suggestion::{Flag, Hint, SuggestedCommand, placeholder};
 
 const MAX_FILE_MIB: u64 = 256;
@@ -153,6 +154,7 @@ impl LiveFiles {
                 .into());
         }
 
+        secret_filter().observe(&id.kind, &value);
         self.objects.insert(key, value);
         Ok(())
     }

@@ -1,51 +1,14 @@
 //! Runs the cases of `masks` in the optional test data. In each, Flux fills in a setting from a Secret.
 
-use leeward::model::yaml::parse_documents;
-
-use crate::support::data;
-use crate::support::kube_api::FakeKubeApi;
+use super::case::Case;
 use crate::support::leaks::assert_no_file_contains;
-use crate::support::repo::{Run, TestRepo, copy_dir};
-
-struct Case {
-    repo: TestRepo,
-    _api: FakeKubeApi,
-}
-
-impl Case {
-    /// Commits the case `name`, and serves its live objects in the context `context`.
-    fn start(name: &str, context: &str) -> Self {
-        let mut repo = TestRepo::empty();
-        copy_dir(&data::folder("masks").join(name), &repo.path());
-        let api = FakeKubeApi::start(parse_documents(&repo.read("live.txt")).unwrap());
-        for file in ["live.txt", "NOTE.md"] {
-            std::fs::remove_file(repo.path().join(file)).unwrap();
-        }
-        repo.commit("Add the site");
-
-        repo.write("../kubeconfig", &api.kubeconfig().replace("here", context));
-        let kubeconfig = repo.temp_dir().join("kubeconfig");
-        repo.set_env("KUBECONFIG", kubeconfig.to_str().unwrap());
-        Self { repo, _api: api }
-    }
-
-    /// Runs a command, whose output must have `expected` and lack each of `hidden`.
-    #[track_caller]
-    fn run(&self, line: &str, expected: &str, hidden: &[&str]) -> Run {
-        let run = self.repo.leeward(&line.split(' ').collect::<Vec<_>>());
-        let output = format!("{}{}", run.stdout, run.stderr);
-        assert!(output.contains(expected), "{run:?}");
-        assert!(!hidden.iter().any(|text| output.contains(text)), "{run:?}");
-        run
-    }
-}
 
 const DIAGNOSE: &str = "diagnose --context prod --no-probe --details";
 
 #[test_with::path(../shared/data/masks)]
 #[test]
 fn a_context_keeps_a_name_that_a_secret_has_too() {
-    let case = Case::start("mask-in-command", "prod-eu");
+    let case = Case::start("masks/mask-in-command", "prod-eu");
 
     let diagnose = "diagnose --context prod-eu --no-probe --format json";
     case.run(diagnose, "--context prod-eu", &["***", "dumps/prod-eu"]);
@@ -59,7 +22,7 @@ fn a_context_keeps_a_name_that_a_secret_has_too() {
 #[test_with::path(../shared/data/masks)]
 #[test]
 fn a_target_keeps_a_domain_that_a_secret_has_too() {
-    let case = Case::start("mask-in-plan", "prod");
+    let case = Case::start("masks/mask-in-plan", "prod");
 
     for flags in ["", " --manual --cluster shop/db --to spare"] {
         let plan = format!("plan --storage main --context prod --details{flags}");
@@ -74,7 +37,7 @@ fn a_target_keeps_a_domain_that_a_secret_has_too() {
 #[test_with::path(../shared/data/masks)]
 #[test]
 fn an_address_from_a_patch_of_flux_is_hidden() {
-    let case = Case::start("flux-patch", "prod");
+    let case = Case::start("masks/flux-patch", "prod");
 
     let in_git = "s3.${SECRET_DOMAIN}";
     case.run("check --context prod --details", in_git, &["hidden-corp"]);
@@ -84,7 +47,7 @@ fn an_address_from_a_patch_of_flux_is_hidden() {
 #[test_with::path(../shared/data/masks)]
 #[test]
 fn an_address_is_hidden_if_its_root_does_not_build() {
-    let case = Case::start("root-not-built", "prod");
+    let case = Case::start("masks/root-not-built", "prod");
 
     case.run(
         &format!("{DIAGNOSE} --save ../evidence"),
@@ -103,7 +66,7 @@ fn an_address_is_hidden_if_its_root_does_not_build() {
 #[test_with::path(../shared/data/masks)]
 #[test]
 fn a_service_is_hidden_in_every_form() {
-    let case = Case::start("service-name", "prod");
+    let case = Case::start("masks/service-name", "prod");
     let hidden = ["store-7", "team-42"];
 
     case.run(
@@ -125,7 +88,7 @@ fn a_service_is_hidden_in_every_form() {
 #[test_with::path(../shared/data/masks)]
 #[test]
 fn a_number_in_a_bucket_name_reaches_no_commit() {
-    let case = Case::start("word-in-address", "prod");
+    let case = Case::start("masks/word-in-address", "prod");
     let (spelling, account) = ("dumps-${AWS_ACCOUNT_ID}", "481516234200");
 
     let diagnosis = case.run(&format!("{DIAGNOSE} --format json"), spelling, &[account]);

@@ -1,4 +1,6 @@
 //! Further tests of the promise that no command shows a secret.
 
+mod case;
 mod masks;
 mod planted;
+mod unknown_values;

@@ -109,6 +109,14 @@ impl Substitution {
         (is_always || has_variables).then_some(substitution)
     }
 
+    /// Returns the substitution of an owner that was not read, and so may define any variable.
+    pub(crate) fn unknown() -> Self {
+        Self {
+            sources: vec!["an unknown source".to_owned()],
+            ..Self::default()
+        }
+    }
+
     /// Adds an object whose variables are unknown.
     pub(crate) fn add_source(&mut self, source: &str, is_encrypted: bool) {
         let suffix = if is_encrypted { ENCRYPTED_SUFFIX } else { "" };

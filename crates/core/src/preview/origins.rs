@@ -5,7 +5,8 @@
 //! | Git, or a default in the schema | yes |
 //! | a Flux variable that Git does not define, or SOPS | as Git has it |
 //! | Helm values that leeward cannot read | no |
-//! | only the live object or a dry run | numbers, booleans and the known fields |
+//! | only the live object or a dry run, with a public [`Source`] or from a person | numbers, booleans and the known fields |
+//! | only the live object, with another source | no text |
 
 use std::collections::HashSet;
 
@@ -26,7 +27,7 @@ use crate::model::object::ObjectId;
 use crate::model::placeholder::has_placeholder;
 use crate::model::substitution::{Substitution, split_at_references};
 use crate::redact::known_fields::{is_known_text, scalar_text, visit_scalars};
-use crate::redact::{Declaration, REDACTED, Redactor, is_secret};
+use crate::redact::{Declaration, REDACTED, Redactor, Source, is_secret, secret_filter};
 
 /// Determines where each value of one live object comes from, by comparing it with Git.
 #[derive(Default)]
@@ -37,9 +38,9 @@ pub(crate) struct Origins {
     git_lines: HashSet<String>,
     /// The live values of their references.
     filled_values: Redactor,
-    /// Whether the controller fills in values from Secrets. A value that it has written, and that Git
-    /// lacks, may then come from a reference in an earlier commit.
-    has_secret_source: bool,
+    /// Unless this is public, a value that the controller has written, and that Git lacks, may come from
+    /// a patch, or from a reference in an earlier commit.
+    source: Source,
     managers: Option<Vec<FieldManager>>,
     method: ApplyMethod,
 }
@@ -47,11 +48,23 @@ pub(crate) struct Origins {
 impl Origins {
     /// Starts with an object that is in neither commit.
     pub(crate) fn new(controller: &RootController, live: Option<&Value>) -> Self {
-        let substitution = controller.flux.substitution.as_ref();
         Self {
-            has_secret_source: substitution.is_some_and(Substitution::may_have_secrets),
+            source: controller.source(live),
             managers: live.and_then(field_managers),
             method: controller.method,
+            ..Self::default()
+        }
+    }
+
+    /// Starts with the cluster of a Helm release. Only kubectl counts as a person there, because Helm
+    /// has several field managers.
+    pub(crate) fn for_release(live: &Value) -> Self {
+        let mut managers = field_managers(live).unwrap_or_default();
+        managers.retain(|manager| manager.name.starts_with("kubectl"));
+        Self {
+            // The predictions say which amounts a Secret can set.
+            source: secret_filter().source_of(live).min(Source::Unknown),
+            managers: Some(managers),
             ..Self::default()
         }
     }
@@ -75,10 +88,24 @@ impl Origins {
         self.git_lines
             .extend(lines(controller.in_git.apply(manifest)));
 
-        self.has_secret_source |=
-            manifest.get("sops").is_some() || has_placeholder(&manifest.to_string());
+        if manifest.get("sops").is_some() || has_placeholder(&manifest.to_string()) {
+            self.source = Source::Secret;
+        }
+
+        // An owner that was not read may substitute any variable. If one that was read substitutes
+        // none, a live value in the place of a variable is a difference, but its source is unknown.
         let substitution = controller.flux.substitution.clone();
-        self.add(manifest, substitution, UnreadValues::default());
+        let is_unknown = substitution.is_none();
+        if !is_unknown || controller.has_settings() {
+            self.add(manifest, substitution, UnreadValues::default());
+        }
+        if is_unknown {
+            self.add(
+                manifest,
+                Some(Substitution::unknown()),
+                UnreadValues::default(),
+            );
+        }
     }
 
     /// Adds the object as the model of the Helm chart predicts it for one commit.
@@ -121,10 +148,10 @@ impl Origins {
 
     /// Hides the parts of the `value` at `pointer` that must not be shown.
     pub(crate) fn hide(&self, value: &mut Value, pointer: &str) {
+        let is_public = self.source.is_public() || self.has_manual_edit(&FieldPath::parse(pointer));
+        // An amount is hidden only if a controller that reads Secrets is known to have written it.
         let may_be_outdated = self.managers.is_some() || self.declarations.is_empty();
-        let may_be_filled_in = self.has_secret_source
-            && may_be_outdated
-            && !self.has_manual_edit(&FieldPath::parse(pointer));
+        let shows_numbers = is_public || self.source != Source::Secret || !may_be_outdated;
 
         visit_scalars(value, pointer, &mut |pointer, scalar| {
             let text = scalar_text(scalar);
@@ -132,8 +159,12 @@ impl Origins {
                 return;
             }
 
-            let is_known = scalar.is_number() || is_known_text(pointer, &text);
-            if is_known && !may_be_filled_in && !self.is_secret_field(pointer) {
+            let is_shown = if scalar.is_number() {
+                shows_numbers
+            } else {
+                is_public && is_known_text(pointer, &text)
+            };
+            if is_shown && !self.is_secret_field(pointer) {
                 *scalar = self.filled_values.redact_json(scalar);
             } else {
                 *scalar = self.keep_git_lines(&text).into();
@@ -163,8 +194,13 @@ pub(crate) fn hide_live_values(
     manifest: Option<&Value>,
     substitution: Option<&Substitution>,
 ) -> Value {
+    let has_secret_variables = substitution.is_some_and(Substitution::may_have_secrets);
     let mut origins = Origins {
-        has_secret_source: substitution.is_some_and(Substitution::may_have_secrets),
+        source: if has_secret_variables {
+            Source::Secret
+        } else {
+            secret_filter().source_of(live).min(Source::Unknown)
+        },
         managers: Some(Vec::new()),
         ..Origins::default()
     };

@@ -123,8 +123,9 @@ impl ReleaseChange {
         self.after.iter().chain(&self.before)
     }
 
-    fn origins(&self) -> Origins {
-        let mut origins = Origins::default();
+    fn origins(&self, live: &LiveData) -> Origins {
+        let object = find_read_result(live, &self.id).and_then(ReadResult::found);
+        let mut origins = object.map(Origins::for_release).unwrap_or_default();
         for side in self.before.iter().chain(&self.after) {
             origins.add_prediction(&side.object.value, side.unread_values.clone());
         }
@@ -211,7 +212,7 @@ pub fn add_release_previews(
 
     let previews: Vec<ObjectPreview> = (releases.iter())
         .map(|change| {
-            let mut origins = change.origins();
+            let mut origins = change.origins(live);
             let mut preview = preview_release(change, root, live, &mut origins);
             shared.redactor.redact_object(&mut preview, &origins);
             preview

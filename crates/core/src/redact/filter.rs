@@ -2,40 +2,51 @@
 //!
 //! leeward needs some of them, such as the endpoint that it probes, and they return in Backups, logs
 //! and error messages. The filter compares each live cluster with Git, in whichever order they are read.
+//! Until it has the evidence that a setting is public, it hides it. So a command that formats a value
+//! before it has read Git prints `***`, and never the value.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 
 use super::origin::{
-    self, Comparison, DeclaredCluster, list_fields, storage_settings, to_settings,
+    Comparison, DeclaredCluster, LiveEvidence, Origin, list_fields, storage_settings, to_settings,
 };
+use super::source::{Applier, Source};
 use super::spellings::{Spellings, SpellingsBuilder};
-use crate::model::backup::Storage;
+use crate::model::backup::{BackupSpec, Storage};
 use crate::model::cluster::Cluster;
 use crate::model::config::Config;
 use crate::model::object::{BACKUP_KIND, PXC_KIND};
 use crate::model::substitution::Substitution;
+use crate::model::target::Target;
 
 /// Collects the values from Secrets, and redacts them.
 #[derive(Default)]
 pub struct SecretFilter {
     /// By the name of the cluster, because Git may not have its namespace.
     declarations: BTreeMap<String, Vec<DeclaredCluster>>,
-    /// The targets of `leeward.yaml`.
+    /// The targets of `leeward.yaml` and of flags.
     targets: Vec<Storage>,
+    /// The settings that Git has for clusters outside all roots.
+    other_settings: Vec<Value>,
     /// The contexts of port forwards.
     contexts: BTreeSet<String>,
     /// By the name and then the namespace of the cluster.
     observations: BTreeMap<String, BTreeMap<String, BTreeSet<Observation>>>,
+    /// What the live owners of a cluster have shown.
+    traced_sources: BTreeMap<Observation, Source>,
+    /// Whether all roots were visited, so that a cluster without a declaration is not in Git.
+    has_all_roots: bool,
     /// Whether a part of the repository could not be read.
     has_unread_root: bool,
-    may_have_secrets: bool,
     /// Created when it is first needed, and again if an origin that it has used turns out wrong.
     builder: Option<SpellingsBuilder>,
     /// The observations that `builder` does not have yet. A fleet is often read one cluster at a time,
     /// so they are added without building the others again.
     pending: BTreeSet<Observation>,
+    /// The source of each cluster that `builder` has, by its namespace and name.
+    cluster_sources: BTreeMap<(String, String), Source>,
 }
 
 /// The settings of a live cluster, or those that one of its Backups has recorded.
@@ -43,12 +54,51 @@ pub struct SecretFilter {
 struct Observation {
     namespace: String,
     cluster: String,
-    is_backup: bool,
+    /// `None` for a Backup.
+    applier: Option<Applier>,
     /// As JSON, which can be ordered.
     settings: String,
 }
 
 impl Observation {
+    fn new(kind: &str, object: &Value) -> Option<Self> {
+        let spec = &object["spec"];
+        let (cluster, settings) = match kind {
+            PXC_KIND => (
+                &object["metadata"]["name"],
+                to_settings(&spec["backup"], &spec["pxc"]["image"]),
+            ),
+            BACKUP_KIND => {
+                let name = spec["storageName"].as_str().unwrap_or_default();
+                let status = &object["status"];
+                let kind = if status["azure"].is_object() {
+                    "azure"
+                } else {
+                    "s3"
+                };
+                let storage = json!({"type": kind, kind: status[kind]});
+                (&spec["pxcCluster"], storage_settings(name, &storage))
+            }
+            _ => return None,
+        };
+
+        let to_text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
+        Some(Self {
+            namespace: to_text(&object["metadata"]["namespace"]),
+            cluster: to_text(cluster),
+            applier: (kind == PXC_KIND).then(|| Applier::of(object)),
+            settings: settings.to_string(),
+        })
+    }
+
+    fn is_backup(&self) -> bool {
+        self.applier.is_none()
+    }
+
+    fn cluster_key(&self) -> (String, String) {
+        (self.namespace.clone(), self.cluster.clone())
+    }
+
     fn parse_settings(&self) -> Value {
         serde_json::from_str(&self.settings).unwrap_or_default()
     }
@@ -62,7 +112,24 @@ impl Observation {
 impl SecretFilter {
     /// Adds a cluster from Git. `substitution` is that of its Flux Kustomization.
     pub fn declare(&mut self, cluster: &Cluster, substitution: Option<&Substitution>) {
-        let declared = DeclaredCluster::new(cluster, substitution);
+        self.add_declared(cluster, DeclaredCluster::new(cluster, None, substitution));
+    }
+
+    /// Like [`Self::declare`], for a cluster whose Kustomization or Application is in Git too.
+    #[doc(hidden)]
+    pub fn declare_owned(
+        &mut self,
+        cluster: &Cluster,
+        owner: &Value,
+        substitution: Option<&Substitution>,
+    ) {
+        self.add_declared(
+            cluster,
+            DeclaredCluster::new(cluster, Some(owner), substitution),
+        );
+    }
+
+    fn add_declared(&mut self, cluster: &Cluster, declared: DeclaredCluster) {
         let name = &cluster.id.name;
         if (self.declarations.get(name)).is_some_and(|namesakes| namesakes.contains(&declared)) {
             return;
@@ -74,7 +141,6 @@ impl SecretFilter {
         if let Some(builder) = &mut self.builder {
             builder.add_declared(name, &declared);
         }
-        self.may_have_secrets |= declared.may_have_secrets();
         self.declarations
             .entry(name.clone())
             .or_default()
@@ -87,8 +153,8 @@ impl SecretFilter {
         let is_better = |observation: &Observation| {
             let (live, best) = self.compare(observation);
             let mut others = self.find_declarations(&observation.namespace, name);
-            others.next().is_none()
-                || declared.compare(&live, self.has_unread_root).distance() < best.distance()
+            let new = declared.compare(&live, self.evidence(observation), self.has_unread_root);
+            others.next().is_none() || new.distance() < best.distance()
         };
 
         let by_namespace = self.observations.get(name).into_iter().flatten();
@@ -110,14 +176,45 @@ impl SecretFilter {
                 "region": entry.region,
                 "credentialsSecret": entry.credentials_secret,
             });
-            let target = Storage {
-                name: name.clone(),
-                value: json!({"type": "s3", "s3": s3}),
-            };
-            if entry.bucket.is_some() && !self.targets.contains(&target) {
-                self.targets.push(target);
-                self.builder = None;
+            if entry.bucket.is_some() {
+                self.add_target(name, &s3);
             }
+        }
+    }
+
+    /// Adds a target that the user has described with flags.
+    #[doc(hidden)]
+    pub fn declare_target(&mut self, target: &Target) {
+        if let Target::S3(target) = target {
+            let s3 = json!({
+                "endpointUrl": target.endpoint.url(),
+                "bucket": target.bucket,
+                "prefix": target.prefix,
+                "region": target.region,
+                "credentialsSecret": target.credentials_secret,
+            });
+            self.add_target(&target.name, &s3);
+        }
+    }
+
+    fn add_target(&mut self, name: &str, s3: &Value) {
+        let target = Storage {
+            name: name.to_owned(),
+            value: json!({"type": "s3", "s3": s3}),
+        };
+        if !self.targets.contains(&target) {
+            self.targets.push(target);
+            self.builder = None;
+        }
+    }
+
+    /// Adds the settings that Git has for a cluster that no root builds.
+    #[doc(hidden)]
+    pub fn declare_settings(&mut self, backup: &BackupSpec) {
+        let settings = to_settings(&backup.value, &Value::Null);
+        if !self.other_settings.contains(&settings) {
+            self.other_settings.push(settings);
+            self.builder = None;
         }
     }
 
@@ -129,12 +226,21 @@ impl SecretFilter {
         }
     }
 
+    /// Records that every root was visited, or that there is no repository. Until then, any cluster
+    /// may still turn out to have a reference in Git.
+    #[doc(hidden)]
+    pub fn declare_all_roots(&mut self) {
+        if !self.has_all_roots {
+            self.has_all_roots = true;
+            self.builder = None;
+        }
+    }
+
     /// Records that a root could not be read. An address that no other root has may then be secret.
     #[doc(hidden)]
     pub fn declare_unread_root(&mut self) {
         if !self.has_unread_root {
             self.has_unread_root = true;
-            self.may_have_secrets = true;
             self.builder = None;
         }
     }
@@ -142,26 +248,8 @@ impl SecretFilter {
     /// Adds a live object of this `kind`. A Backup counts too, because it keeps the location that
     /// its storage had.
     pub fn observe(&mut self, kind: &str, object: &Value) {
-        let spec = &object["spec"];
-        let (cluster, settings) = match kind {
-            PXC_KIND => (
-                &object["metadata"]["name"],
-                to_settings(&spec["backup"], &spec["pxc"]["image"]),
-            ),
-            BACKUP_KIND => {
-                let name = spec["storageName"].as_str().unwrap_or_default();
-                let storage = json!({"type": "s3", "s3": object["status"]["s3"]});
-                (&spec["pxcCluster"], storage_settings(name, &storage))
-            }
-            _ => return,
-        };
-
-        let to_text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
-        let observation = Observation {
-            namespace: to_text(&object["metadata"]["namespace"]),
-            cluster: to_text(cluster),
-            is_backup: kind == BACKUP_KIND,
-            settings: settings.to_string(),
+        let Some(observation) = Observation::new(kind, object) else {
+            return;
         };
         let by_namespace = self
             .observations
@@ -174,25 +262,77 @@ impl SecretFilter {
             return;
         }
 
-        if !observation.is_backup && self.confirms_added_backup(&observation) {
+        if !observation.is_backup() && self.changes_added_backups(&observation) {
             self.builder = None;
         }
         self.pending.insert(observation);
     }
 
-    /// Returns whether `cluster` has a value that the builder knows only from one of its Backups, and
-    /// so has taken for an earlier one.
-    fn confirms_added_backup(&self, cluster: &Observation) -> bool {
+    /// Returns whether the builder has judged a Backup that it would judge differently with `cluster`.
+    fn changes_added_backups(&self, cluster: &Observation) -> bool {
         let Some(builder) = &self.builder else {
             return false;
         };
-        let mut new_values = cluster.values();
-        new_values.retain(|value| !builder.is_current_value(value));
-
-        self.observations[&cluster.cluster][&cluster.namespace]
+        let has_added_backup = self.observations[&cluster.cluster][&cluster.namespace]
             .iter()
-            .filter(|other| other.is_backup && !self.pending.contains(other))
-            .any(|backup| !backup.values().is_disjoint(&new_values))
+            .any(|other| other.is_backup() && !self.pending.contains(other));
+        let has_other_source = || {
+            self.cluster_sources.get(&cluster.cluster_key())
+                != Some(&self.compare(cluster).1.source)
+        };
+
+        (cluster.values().iter()).any(|value| builder.is_earlier_value(value))
+            || (has_added_backup && has_other_source())
+    }
+
+    /// Returns the source of the values of a live cluster that Git does not show.
+    pub(crate) fn source_of(&self, cluster: &Value) -> Source {
+        let observation = Observation::new(PXC_KIND, cluster);
+        observation.map_or(Source::Unknown, |known| self.compare(&known).1.source)
+    }
+
+    /// Returns whether the live owners of `cluster` could show that a hidden setting is public.
+    pub(super) fn needs_owners(&self, cluster: &Value) -> bool {
+        let Some(observation) = Observation::new(PXC_KIND, cluster) else {
+            return false;
+        };
+        self.has_all_roots
+            && !self.has_unread_root
+            && !self.traced_sources.contains_key(&observation)
+            && self.compare(&observation).1.source == Source::Unknown
+    }
+
+    /// Adds what the live owners of `cluster` have shown.
+    pub(super) fn add_traced_source(&mut self, cluster: &Value, source: Source) {
+        if let Some(observation) = Observation::new(PXC_KIND, cluster) {
+            self.traced_sources.insert(observation, source);
+            if source != Source::Unknown {
+                self.builder = None;
+            }
+        }
+    }
+
+    /// Returns `NAMESPACE/NAME` of each cluster with a setting that is hidden only because its source
+    /// is unknown.
+    #[doc(hidden)]
+    pub fn list_unknown_sources(&mut self) -> BTreeSet<String> {
+        let mut candidates = Vec::new();
+        let by_namespace = self.observations.values().flat_map(BTreeMap::values);
+        for cluster in by_namespace.flatten().filter(|known| !known.is_backup()) {
+            let (_, comparison) = self.compare(cluster);
+            if comparison.source == Source::Unknown {
+                let name = format!("{}/{}", cluster.namespace, cluster.cluster);
+                candidates.push((name, comparison.settings));
+            }
+        }
+
+        candidates.retain(|(_, settings)| {
+            settings.iter().any(|setting| {
+                setting.origin == Origin::Unknown
+                    && self.find_template(None, &setting.value).is_some()
+            })
+        });
+        candidates.into_iter().map(|(name, _)| name).collect()
     }
 
     /// Redacts the text of another program, such as a log or a status message.
@@ -218,31 +358,65 @@ impl SecretFilter {
         namesakes.filter(move |declared| declared.may_be_in(namespace))
     }
 
-    /// Returns the settings of `observation`, and their origins.
+    /// Returns what the API server has shown about the source of `observation`.
+    fn evidence<'a>(&self, observation: &'a Observation) -> LiveEvidence<'a> {
+        let applier = observation.applier.as_ref();
+        let source = match applier {
+            Some(applier) => {
+                (self.traced_sources.get(observation).copied()).unwrap_or(applier.source())
+            }
+            None => (self
+                .cluster_sources
+                .get(&observation.cluster_key())
+                .copied())
+            .unwrap_or(Source::Unknown),
+        };
+        LiveEvidence { applier, source }
+    }
+
+    /// Returns the settings of `observation`, and their origins. Several sites can declare a cluster
+    /// of one name, so this takes the declaration that explains them best.
     fn compare(&self, observation: &Observation) -> (Value, Comparison) {
         let live = observation.parse_settings();
-        let declarations = self.find_declarations(&observation.namespace, &observation.cluster);
-        let comparison = origin::compare(&live, declarations, self.has_unread_root);
+        let evidence = self.evidence(observation);
+        let best = self
+            .find_declarations(&observation.namespace, &observation.cluster)
+            .map(|declared| declared.compare(&live, evidence, self.has_unread_root))
+            .min_by_key(Comparison::distance);
+
+        let comparison = best.unwrap_or_else(|| {
+            let is_outside_git = self.has_all_roots && !self.has_unread_root;
+            let source = if is_outside_git {
+                evidence.source
+            } else {
+                Source::Unknown
+            };
+            Comparison::without_git(&live, source)
+        });
         (live, comparison)
     }
 
-    /// Returns the spellings of all that is known, or `None` if no value can be from a Secret.
+    /// Returns the spellings of all that is known, or `None` if there is no live value.
     fn spellings(&mut self) -> Option<&mut Spellings> {
-        if !self.may_have_secrets {
+        if self.observations.is_empty() {
             return None;
         }
 
         let mut builder = self.builder.take().unwrap_or_else(|| self.start_builder());
         let (backups, clusters): (Vec<_>, Vec<_>) = std::mem::take(&mut self.pending)
             .into_iter()
-            .partition(|observation| observation.is_backup);
-        let [clusters, backups] = [clusters, backups].map(|observations| {
-            let comparisons = observations
-                .iter()
-                .map(|observation| self.compare(observation));
-            comparisons.collect::<Vec<_>>()
-        });
-        builder.add_comparisons(&clusters, backups);
+            .partition(Observation::is_backup);
+
+        let mut compared_clusters = Vec::new();
+        for cluster in &clusters {
+            let (live, comparison) = self.compare(cluster);
+            let known = self.cluster_sources.entry(cluster.cluster_key());
+            let source = known.or_insert(comparison.source);
+            *source = comparison.source.max(*source);
+            compared_clusters.push((live, comparison));
+        }
+        let backups = backups.iter().map(|backup| self.compare(backup));
+        builder.add_comparisons(&compared_clusters, backups.collect());
         Some(self.builder.insert(builder).spellings())
     }
 
@@ -250,8 +424,12 @@ impl SecretFilter {
     fn start_builder(&mut self) -> SpellingsBuilder {
         let by_namespace = self.observations.values().flat_map(BTreeMap::values);
         self.pending = by_namespace.flatten().cloned().collect();
+        self.cluster_sources.clear();
 
         let mut builder = SpellingsBuilder::new(&self.targets, &self.contexts);
+        for settings in &self.other_settings {
+            builder.add_public(settings);
+        }
         for (name, namesakes) in &self.declarations {
             for declared in namesakes {
                 builder.add_declared(name, declared);

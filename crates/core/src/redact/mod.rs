@@ -2,7 +2,8 @@
 //! requests.
 //!
 //! Where a value comes from decides first: `declaration` finds the values that a controller fills in
-//! from Secrets, and `known_fields` lists what is shown of other text that only the cluster has.
+//! from Secrets. Any other value that only the cluster has is secret too, unless its `Source` is public
+//! and it is one of the `known_fields`.
 //! A message writes a live setting as a `Resolved`, and passes the text of another program through
 //! `redact_quoted`. Nothing filters the finished output.
 //!
@@ -24,6 +25,7 @@ mod properties;
 mod resolved;
 mod sanitize;
 mod secrets;
+mod source;
 mod spellings;
 mod template;
 
@@ -41,10 +43,11 @@ use find::SecretFinder;
 pub use line::redact_lines;
 pub use names::is_sensitive_key;
 #[doc(hidden)]
-pub use resolved::{Resolved, redact_quoted, secret_filter};
+pub use resolved::{Resolved, redact_quoted, secret_filter, trace_sources};
 pub(crate) use resolved::{SETTING_FIELDS, hide_in_object, serialize_quoted, serialize_resolved};
 pub use sanitize::sanitize_line;
 pub use secrets::{FORGE_TOKENS, is_secret, secret_values};
+pub(crate) use source::Source;
 
 /// The placeholder for a secret.
 pub const REDACTED: &str = "***";

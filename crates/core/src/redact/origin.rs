@@ -3,21 +3,22 @@
 //! | The live value | Origin |
 //! |---|---|
 //! | fills in a variable, a placeholder or ciphertext | [`Origin::Reference`] |
-//! | is in Git, or no Secret can have supplied it | [`Origin::Public`] |
-//! | differs from Git, and a Secret may have supplied it | [`Origin::Unknown`] |
+//! | is in Git, or has a public [`Source`] | [`Origin::Public`] |
+//! | is any other | [`Origin::Unknown`] |
 
-use std::collections::BTreeSet;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 
 use super::SETTING_FIELDS;
 use super::declaration::Declaration;
 use super::known_fields::{is_known_field, scalar_text};
+use super::source::{Applier, Source};
 use crate::model::cluster::Cluster;
 use crate::model::helm::UnreadValues;
 use crate::model::object::child_pointer;
 use crate::model::path::RepoPath;
-use crate::model::placeholder::has_placeholder;
 use crate::model::substitution::Substitution;
 
 const SCHEDULES_POINTER: &str = "/spec/backup/schedule";
@@ -29,7 +30,30 @@ pub(super) enum Origin {
     Reference(String),
     /// A Backup has recorded the value that this text from Git had earlier.
     EarlierReference(String),
+    /// A Secret may have supplied the value, and Git has no text for it.
     Unknown,
+}
+
+impl Origin {
+    /// Returns the origin of a value that differs from Git. Images, cron expressions and the like name
+    /// no storage, and are hidden only if Git shows that a Secret sets them.
+    fn outside_git(pointer: &str, source: Source) -> Self {
+        let field = pointer.rsplit('/').next().unwrap_or_default();
+        if source.is_public() || !SETTING_FIELDS.contains(&field) {
+            Self::Public
+        } else {
+            Self::Unknown
+        }
+    }
+}
+
+/// What the API server shows about the source of a live object.
+#[derive(Clone, Copy)]
+pub(super) struct LiveEvidence<'a> {
+    /// `None` for a Backup, which has the source of its cluster.
+    pub(super) applier: Option<&'a Applier>,
+    /// The source that counts unless Git has the object's owner.
+    pub(super) source: Source,
 }
 
 /// A text field of a live cluster that reports can show.
@@ -47,45 +71,83 @@ pub(super) struct DeclaredCluster {
     pub(super) namespace: Option<String>,
     pub(super) settings: Value,
     declaration: Declaration,
-    /// Whether Flux or a plugin substitutes from a Secret. A value that Git lacks may then come from a
-    /// patch of the Kustomization, or from a variable of an earlier commit.
+    /// Whether the cluster gets any value from a Secret. One that Git lacks may then come from a patch
+    /// of the Kustomization, or from a reference in an earlier commit.
     has_secret_source: bool,
+    /// The appliers whose inputs are all in Git.
+    known_appliers: Vec<Applier>,
 }
 
 impl DeclaredCluster {
-    pub(super) fn new(cluster: &Cluster, substitution: Option<&Substitution>) -> Self {
+    /// `owner` is the manifest of the root's Kustomization or Application, if Git has one.
+    pub(super) fn new(
+        cluster: &Cluster,
+        owner: Option<&Value>,
+        substitution: Option<&Substitution>,
+    ) -> Self {
         let settings = to_settings(&cluster.backup.value, &json!(cluster.server.image));
 
         // If Git shows no substitution, a variable may come from anywhere.
         let secret_variables = match substitution {
             Some(known) => Some(known.clone()).filter(Substitution::may_have_secrets),
-            None => Some(Substitution::default()),
+            None => Some(Substitution::unknown()),
         };
         let unread_values = UnreadValues::from_source(&cluster.backup_source);
-        let has_secret_source = substitution.is_some_and(Substitution::may_have_secrets)
-            || has_placeholder(&settings.to_string());
+        let declaration = Declaration::new(settings.clone(), secret_variables, unread_values);
+        let has_secret_source = declaration.has_secret_fields()
+            || Source::of_owner(owner.unwrap_or(&Value::Null), substitution) == Source::Secret;
+
+        let mut known_appliers =
+            Vec::from_iter(owner.map(|owner| match owner["metadata"]["name"].as_str() {
+                Some(name) if owner["kind"] == "Kustomization" => {
+                    Applier::Kustomization(name.into())
+                }
+                _ => Applier::Application,
+            }));
+        if cluster.backup_source.release().is_some() {
+            known_appliers.extend([Applier::Helm, Applier::Application]);
+            // The Kustomization that applies a `HelmRelease` can change its values.
+            known_appliers.extend(owner.map(|_| Applier::FluxHelmRelease));
+        }
 
         Self {
             root: cluster.id.root.clone(),
             namespace: cluster.id.namespace.clone(),
-            declaration: Declaration::new(settings.clone(), secret_variables, unread_values),
+            declaration,
             settings,
             has_secret_source,
+            known_appliers,
         }
-    }
-
-    pub(super) fn may_have_secrets(&self) -> bool {
-        self.has_secret_source || self.declaration.has_secret_fields()
     }
 
     pub(super) fn may_be_in(&self, namespace: &str) -> bool {
         (self.namespace.as_deref()).is_none_or(|known| known == namespace)
     }
 
-    pub(super) fn compare(&self, live: &Value, has_unread_root: bool) -> Comparison {
+    /// With `has_unread_root`, the object may belong to a declaration that is missing.
+    pub(super) fn compare(
+        &self,
+        live: &Value,
+        evidence: LiveEvidence<'_>,
+        has_unread_root: bool,
+    ) -> Comparison {
+        let has_owner =
+            (evidence.applier).is_some_and(|applier| self.known_appliers.contains(applier));
+        let source = if self.has_secret_source {
+            Source::Secret
+        } else if has_unread_root {
+            Source::Unknown
+        } else if has_owner {
+            Source::Public
+        } else {
+            evidence.source
+        };
+
         let mut restored = live.clone();
         let mut comparison = Comparison {
             secret_values: self.declaration.restore_references(&mut restored),
+            source,
+            has_owner,
             ..Comparison::default()
         };
 
@@ -97,11 +159,10 @@ impl DeclaredCluster {
                 None if in_git.as_ref() == Some(&value) => Origin::Public,
                 None => {
                     comparison.difference_count += 1;
-                    let has_secret_source = self.has_secret_source || has_unread_root;
                     if self.declaration.is_secret_field(&pointer) {
                         Origin::Unknown
                     } else {
-                        undeclared_origin(&pointer, has_secret_source)
+                        Origin::outside_git(&pointer, source)
                     }
                 }
             };
@@ -121,58 +182,50 @@ pub(super) struct Comparison {
     pub(super) settings: Vec<Setting>,
     /// The values of the references, also of those in fields that no report shows.
     pub(super) secret_values: Vec<String>,
+    /// The source of the settings that differ from Git.
+    pub(super) source: Source,
     difference_count: usize,
+    /// Whether the declaration has the owner that the live object names.
+    has_owner: bool,
 }
 
 impl Comparison {
-    /// Marks the references of a Backup whose value no cluster has any more. A command must not read
-    /// them from the variables of Git.
-    pub(super) fn mark_earlier_values(&mut self, current_values: &BTreeSet<String>) {
+    /// Returns the origins of the `live` settings of a cluster that Git does not declare.
+    pub(super) fn without_git(live: &Value, source: Source) -> Self {
+        let to_setting = |(pointer, value): (String, String)| Setting {
+            origin: Origin::outside_git(&pointer, source),
+            pointer,
+            value,
+        };
+        Self {
+            settings: list_fields(live).into_iter().map(to_setting).collect(),
+            source,
+            ..Self::default()
+        }
+    }
+
+    /// Compares the settings of a Backup with the `current_values` of all clusters. A command must not
+    /// read a value that no cluster has any more from the variables of Git. About a value that a cluster
+    /// has, that cluster knows more than a Backup whose source is unknown.
+    pub(super) fn mark_earlier_values(&mut self, current_values: &BTreeMap<String, Source>) {
         for setting in &mut self.settings {
-            if let Origin::Reference(text) = &setting.origin
-                && !current_values.contains(&setting.value)
-            {
-                setting.origin = Origin::EarlierReference(text.clone());
+            match (&setting.origin, current_values.get(&setting.value)) {
+                (Origin::Reference(text), None) => {
+                    setting.origin = Origin::EarlierReference(text.clone());
+                }
+                (Origin::Unknown, Some(Source::Public)) if self.source == Source::Unknown => {
+                    setting.origin = Origin::Public;
+                }
+                _ => {}
             }
         }
     }
 
-    /// Is smallest for the declaration that has the most settings in clear text.
-    pub(super) fn distance(&self) -> (usize, usize) {
-        (self.difference_count, self.secret_values.len())
-    }
-}
-
-/// Compares the `live` settings with the declaration that explains them best. Several sites can
-/// declare a cluster of one name, and with `has_unread_root` the right one may be missing.
-pub(super) fn compare<'a>(
-    live: &Value,
-    declarations: impl Iterator<Item = &'a DeclaredCluster>,
-    has_unread_root: bool,
-) -> Comparison {
-    let best = declarations
-        .map(|declared| declared.compare(live, has_unread_root))
-        .min_by_key(Comparison::distance);
-
-    best.unwrap_or_else(|| {
-        let to_setting = |(pointer, value): (String, String)| Setting {
-            origin: undeclared_origin(&pointer, has_unread_root),
-            pointer,
-            value,
-        };
-        Comparison {
-            settings: list_fields(live).into_iter().map(to_setting).collect(),
-            ..Comparison::default()
-        }
-    })
-}
-
-fn undeclared_origin(pointer: &str, has_secret_source: bool) -> Origin {
-    let field = pointer.rsplit('/').next().unwrap_or_default();
-    if has_secret_source && SETTING_FIELDS.contains(&field) {
-        Origin::Unknown
-    } else {
-        Origin::Public
+    /// Is smallest for the declaration that has the most settings in clear text. Among equal ones, it
+    /// prefers that with the object's owner, and then the one that hides the most.
+    pub(super) fn distance(&self) -> impl Ord + use<> {
+        let counts = (self.difference_count, self.secret_values.len());
+        (counts, !self.has_owner, Reverse(self.source))
     }
 }
 

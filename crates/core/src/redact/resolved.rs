@@ -4,16 +4,19 @@
 //! has one [`SecretFilter`], which learns from every cluster that is read from Git or from an API
 //! server, and [`Resolved`] looks up the origin there.
 
+use std::collections::BTreeSet;
 use std::fmt;
 use std::sync::{LazyLock, Mutex, MutexGuard, PoisonError};
 
 use serde::{Serialize, Serializer};
 use serde_json::Value;
 
-use super::{REDACTED, SecretFilter, template};
+use super::source::Owners;
+use super::{REDACTED, SecretFilter, Source, template};
 use crate::model::backup::Storage;
 use crate::model::cluster::Cluster;
 use crate::model::location::{Endpoint, canonical_endpoint_in_region};
+use crate::model::object::{ObjectId, PXC_KIND};
 use crate::model::observed::BackupObject;
 use crate::model::port_forward::ServicePort;
 use crate::suggestion::ArgumentValue;
@@ -41,10 +44,44 @@ const QUOTED_FIELDS: [&str; 6] = ["comments", "error", "image", "imageID", "mess
 
 static FILTER: LazyLock<Mutex<SecretFilter>> = LazyLock::new(Mutex::default);
 
-/// Returns the filter of this process. Git has to be added before a live value is formatted.
+/// Returns the filter of this process. It hides the settings of a live cluster until Git is added.
 #[doc(hidden)]
 pub fn secret_filter() -> MutexGuard<'static, SecretFilter> {
     FILTER.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Tells the filter what the live owners show about each cluster among `objects` whose source Git
+/// leaves unknown. `read` returns those of the requested owners that it finds.
+#[doc(hidden)]
+pub fn trace_sources<'a>(
+    objects: impl IntoIterator<Item = &'a Value>,
+    mut read: impl FnMut(&BTreeSet<ObjectId>) -> Vec<(ObjectId, Value)>,
+) {
+    let mut clusters: Vec<&Value> = (objects.into_iter())
+        .filter(|object| object["kind"] == PXC_KIND && secret_filter().needs_owners(object))
+        .collect();
+
+    let mut owners = Owners::new();
+    loop {
+        let mut missing = BTreeSet::new();
+        clusters.retain(|cluster| match Source::trace(cluster, &owners) {
+            Ok(source) => {
+                secret_filter().add_traced_source(cluster, source);
+                false
+            }
+            Err(id) => {
+                missing.insert(id);
+                true
+            }
+        });
+        if missing.is_empty() {
+            return;
+        }
+
+        let found = read(&missing);
+        owners.extend(missing.into_iter().map(|id| (id, None)));
+        owners.extend(found.into_iter().map(|(id, owner)| (id, Some(owner))));
+    }
 }
 
 /// Hides the values from Secrets in a log line, the error of a server or a status message.

@@ -6,6 +6,7 @@ use super::PlanContext;
 use crate::fleet::Fleet;
 use crate::kubernetes::KubeOptions;
 use crate::model::cluster::ClusterId;
+use crate::redact::secret_filter;
 use crate::state::sites::Observations;
 
 impl PlanContext<'_> {
@@ -40,6 +41,7 @@ impl PlanContext<'_> {
     pub(crate) fn fleet(&self) -> anyhow::Result<Fleet> {
         // The plan may read a root that does not build as committed, so its own roots come last.
         let mut fleet = if self.has_all_roots && self.inventory.unowned_roots.is_empty() {
+            secret_filter().declare_all_roots();
             Fleet::new(self.config.clone())
         } else {
             self.deployment.fleet_with_config(self.config.clone())?

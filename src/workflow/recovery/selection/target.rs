@@ -11,6 +11,7 @@ use crate::model::incident::{Action, Incident, Stage};
 use crate::model::server_id::ServerId;
 use crate::model::target_entry::TargetEntry;
 use crate::plan::selection::TargetRanking;
+use crate::redact::secret_filter;
 use crate::suggestion::{Arguments, Flag, placeholder};
 use crate::workflow::recovery::base::PlanContext;
 
@@ -165,6 +166,10 @@ pub(crate) fn choose_target(
     selected: &[SelectedCluster],
     storage_question: Option<Question>,
 ) -> anyhow::Result<Option<String>> {
+    if let Some(target) = &state.request.target.inline {
+        secret_filter().declare_target(target);
+    }
+
     let mut questions = Vec::from_iter(storage_question);
     match infer_target_name(state, selected) {
         Ok(name) if questions.is_empty() => return Ok(name),

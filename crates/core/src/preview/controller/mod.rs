@@ -39,6 +39,7 @@ use crate::preview::diff::field_path::FieldPath;
 use crate::preview::diff::normalize::{annotation, label};
 use crate::preview::flux::settings::FluxSettings;
 use crate::preview::{ApplyMethod, RootChange};
+use crate::redact::Source;
 use crate::suggestion::{Flag, Hint, placeholder};
 
 /// The controller of one root, with its settings.
@@ -78,6 +79,19 @@ impl RootController {
     /// Returns the owner for a message, or a general phrase if it is unknown.
     pub(crate) fn describe_owner(&self) -> &str {
         self.owner.as_deref().unwrap_or("the controller's object")
+    }
+
+    /// Returns whether Git or the API server has supplied the owner's settings.
+    pub(crate) fn has_settings(&self) -> bool {
+        self.manifest.get("spec").is_some()
+    }
+
+    /// Returns the source of the values of a `live` object that Git does not show.
+    pub(crate) fn source(&self, live: Option<&Value>) -> Source {
+        match live {
+            Some(object) if self.owner.is_none() => Source::without_owner(object),
+            _ => Source::of_owner(&self.manifest, self.flux.substitution.as_ref()),
+        }
     }
 
     /// Returns the JSON pointers of the labels and annotations with which the controller tracks its

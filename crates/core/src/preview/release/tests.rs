@@ -70,7 +70,7 @@ fn preview(after: &Value, live: &Value) -> Vec<ObjectPreview> {
 
     let changes = ReleaseChange::pair(vec![predict(&values("old"))], vec![predict(after)]);
     (changes.iter())
-        .map(|change| preview_release(change, &root, &live, &mut change.origins()))
+        .map(|change| preview_release(change, &root, &live, &mut change.origins(&live)))
         .collect()
 }
 

@@ -12,7 +12,7 @@ use crate::model::substitution::may_have_reference;
 use crate::redact::origin::{
     Comparison, DeclaredCluster, Origin, Setting, list_fields, storage_settings,
 };
-use crate::redact::template;
+use crate::redact::{Source, template};
 
 /// Limits the search for the root of a cluster in a folder, which takes cubic time.
 const MAX_FOLDER_DEPTH: usize = 32;
@@ -21,8 +21,10 @@ const MAX_FOLDER_DEPTH: usize = 32;
 pub(in crate::redact) struct SpellingsBuilder {
     spellings: Spellings,
     targets: Vec<Storage>,
-    /// The settings of the live clusters.
-    current_values: BTreeSet<String>,
+    /// The settings of the live clusters, each with the greatest source of those that have it.
+    current_values: BTreeMap<String, Source>,
+    /// The hidden settings of Backups that no cluster had when they were added.
+    earlier_values: BTreeSet<String>,
     /// The text that Git has for each value of a setting.
     texts_in_git: BTreeMap<String, String>,
     /// The hosts and folder names that have a value from a Secret, with their template if Git has one.
@@ -64,13 +66,21 @@ impl SpellingsBuilder {
         clusters: &[(Value, Comparison)],
         mut backups: Vec<(Value, Comparison)>,
     ) {
-        let settings = clusters
-            .iter()
-            .flat_map(|(_, comparison)| &comparison.settings);
-        self.current_values
-            .extend(settings.map(|setting| setting.value.clone()));
+        for (_, comparison) in clusters {
+            for setting in &comparison.settings {
+                let known = self.current_values.entry(setting.value.clone());
+                let source = known.or_insert(comparison.source);
+                *source = comparison.source.max(*source);
+            }
+        }
         for (_, comparison) in &mut backups {
             comparison.mark_earlier_values(&self.current_values);
+            let earlier = comparison.settings.iter().filter(|setting| {
+                setting.origin != Origin::Public
+                    && !self.current_values.contains_key(&setting.value)
+            });
+            self.earlier_values
+                .extend(earlier.map(|setting| setting.value.clone()));
         }
 
         let comparisons = || clusters.iter().chain(&backups);
@@ -82,15 +92,15 @@ impl SpellingsBuilder {
         }
     }
 
-    pub(in crate::redact) fn is_current_value(&self, value: &str) -> bool {
-        self.current_values.contains(value)
+    pub(in crate::redact) fn is_earlier_value(&self, value: &str) -> bool {
+        self.earlier_values.contains(value)
     }
 
     pub(in crate::redact) fn spellings(&mut self) -> &mut Spellings {
         &mut self.spellings
     }
 
-    fn add_public(&mut self, settings: &Value) {
+    pub(in crate::redact) fn add_public(&mut self, settings: &Value) {
         let values = list_fields(settings).into_iter().map(|(_, value)| value);
         for value in values.filter(|value| !may_have_reference(value)) {
             self.spellings.add(None, &value, &value);

@@ -22,6 +22,8 @@ pub(super) struct Spellings {
     /// By the text of the form.
     forms: BTreeMap<String, Vec<Spelling>>,
     finder: Finder,
+    /// Without a secret form, no text has to be searched.
+    has_secret_form: bool,
 }
 
 #[derive(PartialEq)]
@@ -81,6 +83,7 @@ impl Spellings {
             if spellings.is_empty() {
                 self.finder.add(form);
             }
+            self.has_secret_form |= spelling.template.is_some();
             spellings.push(spelling);
         }
     }

@@ -58,6 +58,10 @@ impl Finder {
 impl Spellings {
     /// Replaces the secret forms and words in a text that another program has written.
     pub(in crate::redact) fn redact_quoted(&mut self, text: &str) -> String {
+        if !self.has_secret_form {
+            return text.to_owned();
+        }
+
         self.finder.index_new_forms();
         let mut matches: Vec<_> = self
             .finder
