@@ -179,7 +179,7 @@ pub fn run_as(
     }
 }
 
-/// Returns a note if `output` hides settings only because their source is unknown.
+/// Returns a note if `output` hides settings, and Git does not show why.
 #[doc(hidden)]
 pub fn unknown_source_note(output: &str) -> Option<String> {
     if !output.contains(REDACTED) && !output.contains("HIDDEN_") {

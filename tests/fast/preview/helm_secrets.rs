@@ -3,6 +3,8 @@
 use serde_json::{Value, json};
 
 use crate::support::exit_code::FOUND;
+use crate::support::kube_api::FakeKubeApi;
+use crate::support::repo::TestRepo;
 use crate::support::two_sites::{CONTEXTS, TwoSites};
 
 const VALUES: &str = "\
@@ -82,5 +84,54 @@ fn created_and_changed_values_show_no_secret_in_any_format() {
             assert!(run.stdout.contains("bucket-2"), "{run:?}");
             assert!(!format!("{run:?}").contains("anary"), "{run:?}");
         }
+    }
+}
+
+#[test]
+fn a_value_that_git_has_taken_over_from_a_secret_stays_hidden() {
+    let backup = |bucket: &str, region: &str| json!({"storages": {"old": {"type": "s3", "s3": {"bucket": bucket, "region": region}}}, "schedule": [], "pitr": {"enabled": false}});
+    let cluster = json!({
+        "apiVersion": "pxc.percona.com/v1",
+        "kind": "PerconaXtraDBCluster",
+        "metadata": {"name": "db", "namespace": "shop",
+            "annotations": {"meta.helm.sh/release-name": "db", "meta.helm.sh/release-namespace": "shop"}},
+        "spec": {"crVersion": "1.20.0", "backup": backup("earlier-bucket", "eu-1")},
+    });
+    let api = FakeKubeApi::start(vec![cluster]);
+
+    // Helm has not yet applied the base, which sets the bucket.
+    for (values_from, is_shown) in [
+        (json!([{"kind": "Secret", "name": "values"}]), false),
+        (json!([]), true),
+    ] {
+        let release = json!({
+            "apiVersion": "helm.toolkit.fluxcd.io/v2",
+            "kind": "HelmRelease",
+            "metadata": {"name": "db", "namespace": "shop"},
+            "spec": {
+                "chart": {"spec": {"chart": "pxc-db", "version": "1.20.0"}},
+                "values": {"fullnameOverride": "db", "backup": backup("dumps", "eu-1")},
+                "valuesFrom": values_from,
+            },
+        });
+        let repo = TestRepo::with_files([
+            ("site/kustomization.yaml", "resources: [db.yaml]\n"),
+            ("site/db.yaml", &release.to_string()),
+        ]);
+        repo.write("../kubeconfig", &api.kubeconfig());
+        repo.replace("site/db.yaml", "eu-1", "eu-2");
+        repo.commit("Change the region");
+
+        let flags = [
+            "preview",
+            "--base",
+            "HEAD~",
+            "--kubeconfig",
+            "../kubeconfig",
+        ];
+        let run = repo.leeward_details(&flags);
+
+        assert!(run.stdout.contains("s3.bucket"), "{run:?}");
+        assert_eq!(run.stdout.contains("earlier-bucket"), is_shown, "{run:?}");
     }
 }

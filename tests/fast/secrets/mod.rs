@@ -2,3 +2,4 @@
 
 mod cases;
 mod site;
+mod unknown_sources;

@@ -312,15 +312,14 @@ impl SecretFilter {
         }
     }
 
-    /// Returns `NAMESPACE/NAME` of each cluster with a setting that is hidden only because its source
-    /// is unknown.
+    /// Returns `NAMESPACE/NAME` of each cluster with a hidden setting that Git does not explain.
     #[doc(hidden)]
     pub fn list_unknown_sources(&mut self) -> BTreeSet<String> {
         let mut candidates = Vec::new();
         let by_namespace = self.observations.values().flat_map(BTreeMap::values);
         for cluster in by_namespace.flatten().filter(|known| !known.is_backup()) {
             let (_, comparison) = self.compare(cluster);
-            if comparison.source == Source::Unknown {
+            if comparison.source == Source::Unknown || self.traced_sources.contains_key(cluster) {
                 let name = format!("{}/{}", cluster.namespace, cluster.cluster);
                 candidates.push((name, comparison.settings));
             }
@@ -385,13 +384,12 @@ impl SecretFilter {
             .min_by_key(Comparison::distance);
 
         let comparison = best.unwrap_or_else(|| {
-            let is_outside_git = self.has_all_roots && !self.has_unread_root;
-            let source = if is_outside_git {
-                evidence.source
-            } else {
-                Source::Unknown
-            };
-            Comparison::without_git(&live, source)
+            if self.has_all_roots && !self.has_unread_root {
+                return Comparison::without_git(&live, evidence.source);
+            }
+            let mut comparison = Comparison::without_git(&live, Source::Unknown);
+            comparison.has_unread_references = true;
+            comparison
         });
         (live, comparison)
     }

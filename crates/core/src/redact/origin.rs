@@ -184,6 +184,8 @@ pub(super) struct Comparison {
     pub(super) secret_values: Vec<String>,
     /// The source of the settings that differ from Git.
     pub(super) source: Source,
+    /// Whether Git may have references for these settings that leeward has not seen.
+    pub(super) has_unread_references: bool,
     difference_count: usize,
     /// Whether the declaration has the owner that the live object names.
     has_owner: bool,

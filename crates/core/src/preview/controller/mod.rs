@@ -90,7 +90,12 @@ impl RootController {
     pub(crate) fn source(&self, live: Option<&Value>) -> Source {
         match live {
             Some(object) if self.owner.is_none() => Source::without_owner(object),
-            _ => Source::of_owner(&self.manifest, self.flux.substitution.as_ref()),
+            _ => {
+                let of = |known: &Self| {
+                    Source::of_owner(&known.manifest, known.flux.substitution.as_ref())
+                };
+                of(self).max(of(self.before_merge()))
+            }
         }
     }
 

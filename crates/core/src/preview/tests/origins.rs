@@ -227,3 +227,38 @@ fn a_variable_that_only_the_live_kustomization_has_is_hidden() {
         assert!(!json!(object).to_string().contains("sesame"), "{object:#?}");
     }
 }
+
+#[test]
+fn an_owner_that_was_not_read_may_have_supplied_any_text() {
+    let preview_without_owner = |declared: &Value, live: &Value| {
+        let root = changed_root(&[declared], &[declared]);
+        let live = live_state(&[], applied(live, ApplyMethod::Flux));
+        let controller = find_controller(&[], &live, &root, None);
+        (preview(&root, &controller, &live, &default_options()).objects).remove(0)
+    };
+    let mut live = with_value(ENDPOINT, "https://sesame.example");
+    live["spec"]["pxc"]["size"] = 5.into();
+
+    for (in_git, drift) in [
+        ("${URL}", json!([5])),
+        ("${URL:=https://a.example}", json!([5])),
+        ("https://a.example", json!(["***", 5])),
+    ] {
+        let object = preview_without_owner(&with_value(ENDPOINT, in_git), &live);
+
+        let values: Vec<_> = object.drift.iter().map(|change| &change.after).collect();
+        assert_eq!(json!(values), drift, "{in_git}");
+        assert!(!json!(object).to_string().contains("sesame"), "{object:#?}");
+    }
+}
+
+#[test]
+fn a_variable_that_the_owner_does_not_substitute_hides_its_live_value() {
+    for method in METHODS {
+        let live = applied(&with_value(ENDPOINT, "https://sesame.example"), method);
+
+        let output = preview_all_changes(&with_value(ENDPOINT, "${URL}"), &live, &owner(method));
+
+        assert!(!output.contains("sesame"), "{output}");
+    }
+}

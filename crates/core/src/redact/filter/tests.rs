@@ -256,6 +256,7 @@ fn an_address_that_git_lacks_is_secret_if_a_secret_may_have_supplied_it() {
     let patched = filter_for(&at("https://s3.example", "dumps"), &live);
 
     let mut unread = SecretFilter::default();
+    unread.declare_all_roots();
     unread.observe(PXC_KIND, &manifest(&live));
     assert_eq!(unread.find_template(None, "patched.example:443"), None);
     unread.declare_unread_root();
@@ -398,6 +399,136 @@ fn quoted_text_loses_the_values_and_keeps_the_names_of_git() {
     ] {
         assert_eq!(filter.redact(text), expected);
     }
+}
+
+const ADDRESS: &str = "s3.live.example:443/dumps-7";
+const HIDDEN_ADDRESS: &str = "***:443/***";
+
+fn live_storage() -> Value {
+    at("https://s3.live.example", "dumps-7")
+}
+
+/// Returns a cluster at [`ADDRESS`] that the Kustomization `owner` has applied.
+fn applied_by(owner: &str) -> Value {
+    let mut cluster = manifest(&live_storage());
+    cluster["metadata"]["labels"] = json!({"kustomize.toolkit.fluxcd.io/name": owner,
+        "kustomize.toolkit.fluxcd.io/namespace": "flux-system"});
+    cluster
+}
+
+/// Returns a filter that has read all of Git, where the cluster has another address.
+fn filter_with_owner(owner: Option<&str>) -> SecretFilter {
+    let object = Object::new(manifest(&at("https://s3.git.example", "dumps")));
+    let cluster = Cluster::from_object(&RepoPath::parse("site").unwrap(), &object, None);
+    let cluster = cluster.unwrap().unwrap();
+
+    let mut filter = SecretFilter::default();
+    match owner {
+        Some(name) => {
+            let owner = json!({"kind": "Kustomization", "metadata": {"name": name}, "spec": {}});
+            filter.declare_owned(&cluster, &owner, None);
+        }
+        None => filter.declare(&cluster, None),
+    }
+    filter.declare_all_roots();
+    filter
+}
+
+#[test]
+fn nothing_is_shown_before_git_is_read() {
+    let mut filter = SecretFilter::default();
+    filter.observe(PXC_KIND, &manifest(&live_storage()));
+    assert_shown(&mut filter, &[(ADDRESS, HIDDEN_ADDRESS)]);
+    assert_eq!(filter.redact("no bucket dumps-7"), "no bucket ***");
+
+    filter.declare_all_roots();
+    assert_shown(&mut filter, &[(ADDRESS, ADDRESS)]);
+}
+
+#[test]
+fn an_owner_in_git_vouches_only_for_the_object_that_it_applies() {
+    for (owner, expected) in [
+        (Some("site"), ADDRESS),
+        (Some("other"), HIDDEN_ADDRESS),
+        (None, HIDDEN_ADDRESS),
+    ] {
+        let mut filter = filter_with_owner(owner);
+        filter.observe(PXC_KIND, &applied_by("site"));
+
+        assert_shown(&mut filter, &[(ADDRESS, expected)]);
+        let is_hidden = expected != ADDRESS;
+        assert_eq!(filter.needs_owners(&applied_by("site")), is_hidden);
+        assert_eq!(filter.list_unknown_sources().contains("shop/db"), is_hidden);
+    }
+}
+
+#[test]
+fn the_live_owner_decides_for_a_cluster_and_its_backups() {
+    let earlier = json!({"s3": at("https://s3.live.example", "dumps-6")});
+    let azure = json!({"azure": {"container": "blobs-5"}});
+
+    for source in [Source::Public, Source::Unknown, Source::Secret] {
+        let mut filter = filter_with_owner(None);
+        observe_backup(&mut filter, "main", &earlier);
+        observe_backup(&mut filter, "blobs", &azure);
+        assert_shown(&mut filter, &[("dumps-6", "***")]);
+        filter.observe(PXC_KIND, &applied_by("site"));
+        assert_shown(&mut filter, &[(ADDRESS, HIDDEN_ADDRESS)]);
+
+        filter.add_traced_source(&applied_by("site"), source);
+
+        for text in [ADDRESS, "dumps-6", "blobs-5"] {
+            let is_shown = show(&mut filter, None, text) == text;
+            assert_eq!(is_shown, source.is_public(), "{text}: {source:?}");
+        }
+        assert!(!filter.needs_owners(&applied_by("site")));
+    }
+}
+
+#[test]
+fn a_backup_without_a_cluster_hides_only_its_own_values() {
+    let mut filter = SecretFilter::default();
+    filter.declare_all_roots();
+    let status = json!({"s3": at("https://s3.live.example", "gone-3")});
+    observe_backup(&mut filter, "main", &status);
+    assert_shown(&mut filter, &[("s3.live.example:443", "***:443")]);
+
+    let mut other = manifest(&live_storage());
+    other["metadata"]["name"] = "another".into();
+    filter.observe(PXC_KIND, &other);
+
+    assert_shown(&mut filter, &[(ADDRESS, ADDRESS), ("gone-3", "***")]);
+}
+
+#[test]
+fn settings_in_git_and_on_a_target_need_no_source() {
+    let on_target = "s3-dr.corp.example:443/backups/shop/db";
+    let mut cluster = applied_by("site");
+    let mut filter = SecretFilter::default();
+    filter.declare_targets(&Config::parse(CONFIG).unwrap());
+    filter.declare_settings(&BackupSpec::from_value(&cluster["spec"]["backup"]).unwrap());
+    filter.declare_all_roots();
+    cluster["spec"]["backup"]["storages"]["spare"] =
+        json!({"type": "s3", "s3": at("https://s3-dr.corp.example", "backups/shop/db")});
+
+    filter.observe(PXC_KIND, &cluster);
+
+    assert_shown(&mut filter, &[(ADDRESS, ADDRESS), (on_target, on_target)]);
+    assert_eq!(filter.list_unknown_sources(), BTreeSet::new());
+}
+
+#[test]
+fn a_folder_on_the_target_hides_what_an_unread_root_may_have_copied() {
+    let mut filter = SecretFilter::default();
+    filter.declare_targets(&Config::parse(CONFIG).unwrap());
+    filter.declare_unread_root();
+    filter.observe(PXC_KIND, &applied_by("site"));
+    let s3 = at("https://s3-dr.corp.example", "backups/site/db/dumps-7");
+
+    observe_backup(&mut filter, "spare", &json!({"s3": s3}));
+
+    let folder = "s3://backups/site/db/dumps-7/full";
+    assert_shown(&mut filter, &[(folder, "s3://backups/site/db/***/full")]);
 }
 
 proptest! {

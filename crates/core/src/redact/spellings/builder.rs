@@ -84,8 +84,11 @@ impl SpellingsBuilder {
         }
 
         let comparisons = || clusters.iter().chain(&backups);
-        for (_, comparison) in comparisons() {
+        for (live, comparison) in comparisons() {
             self.add_references(comparison);
+            if comparison.has_unread_references {
+                self.add_possible_references(live);
+            }
         }
         for (live, comparison) in comparisons() {
             self.add_live(live, &comparison.settings);
@@ -138,6 +141,20 @@ impl SpellingsBuilder {
                     self.folder_templates
                         .entry(name.to_owned())
                         .or_insert(template);
+                }
+            }
+        }
+    }
+
+    /// Takes each host and folder name outside the targets for the value of a variable, which a failover
+    /// copies into its folder on a target.
+    fn add_possible_references(&mut self, live: &Value) {
+        for storage in list_storages(live).values() {
+            if self.find_target(storage).is_none() {
+                let (url, bucket) = storage.url_and_bucket();
+                let texts = [url, bucket, storage.string_field("prefix")];
+                for name in texts.into_iter().flatten().flat_map(segments) {
+                    self.folder_templates.entry(name.to_owned()).or_default();
                 }
             }
         }
