@@ -190,7 +190,7 @@ pub fn unknown_source_note(output: &str) -> Option<String> {
     let names: Vec<String> = clusters.iter().map(|name| format!("`{name}`")).collect();
     (!names.is_empty()).then(|| {
         format!(
-            "storage settings of {} are hidden, because they may come from a Secret. The live object has them in `spec.backup.storages`. leeward shows them if it can read them in Git, or can read a Flux or Argo CD owner that uses no Secret",
+            "storage settings of {} are hidden, because they may come from a Secret. The live object has them in `spec.backup.storages`. To show them, run leeward in a repository that has them, for example as a target in `leeward.yaml`, or let it read a Flux or Argo CD owner that uses no Secret",
             abbreviate_list(&names)
         )
     })

@@ -7,7 +7,7 @@ use crate::support::exit_code::REFUSED;
 use crate::support::json::merge_json;
 use crate::support::kube_api::object_path;
 use crate::support::live_sites::LiveSites;
-use crate::support::repo::NOW;
+use crate::support::repo::{NOW, Run};
 use crate::support::two_sites::{CONFIG, succeeded_backup};
 
 const FAILOVER: &str = "--storage old --to new";
@@ -99,6 +99,50 @@ fn a_pasted_failover_can_be_resumed_and_failed_back() {
         assert!(cluster["spec"]["backup"]["storages"]["new"].is_object());
         assert!(live.apis[0].writes().is_empty());
     }
+}
+
+#[test]
+fn a_release_whose_storages_are_hidden_passes_every_stage() {
+    let typed = "--storage old --to new --endpoint http://127.0.0.1:2 --bucket dr --region us-east-1 --credentials-secret dr";
+    let live = sites_with(&[TERRAFORM, ("leeward.yaml", "version: 1\n")]);
+    live.apis[0].change(&object_path(&live.cluster), |cluster| {
+        cluster["metadata"]["annotations"]["meta.helm.sh/release-name"] = "db".into();
+        cluster["spec"]["backup"]["storages"]["old"]["s3"]["bucket"] = "canary-7".into();
+    });
+
+    // `LiveSites::run` tries each hint in a shell, which lacks the variables for hidden values.
+    let run_plan = |flags: &str, form: &str| {
+        let line = format!("plan {flags} --context eu {form}");
+        let args: Vec<&str> = line.split(' ').collect();
+        let output = live.sites.repo.leeward_command(&args).output().unwrap();
+        Run::from_output(output).success()
+    };
+
+    let mut cluster = Value::Null;
+    for (flags, storage) in [
+        (typed, "new"),
+        ("--stage resume", "old"),
+        ("--stage failback", ""),
+    ] {
+        for form in ["--details", "--direct", "--format json"] {
+            let run = run_plan(flags, form);
+            for unwanted in ["canary", "block-incomplete"] {
+                assert!(!format!("{run:?}").contains(unwanted), "{run:?}");
+            }
+        }
+
+        cluster = paste(&live, &run_plan(flags, "--format json").json()["manual"][0]);
+        if !storage.is_empty() {
+            take_backup(&live, &cluster, storage);
+        }
+    }
+
+    let backup = &cluster["spec"]["backup"];
+    assert_eq!(
+        backup["schedule"],
+        live.cluster["spec"]["backup"]["schedule"]
+    );
+    assert_eq!(backup["storages"]["old"]["s3"]["bucket"], "canary-7");
 }
 
 #[test]
