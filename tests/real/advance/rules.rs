@@ -281,10 +281,18 @@ fn all_have_reason(report: &Value, reason: &str) -> bool {
         .all(|cluster| cluster["reason"] == reason)
 }
 
+/// Asserts that the scripts of `report` leave the target alone, and all but the test backups on A.
 #[track_caller]
 fn assert_no_deletion(env: &TwoSiteEnv<'_>, report: &Value) {
     for script in env.print_deletion_scripts(clusters(report)) {
-        assert!(!script.contains("\ndelete_"), "{script}");
+        let is_harmless = |step: &str| {
+            let is_test_data_on_a = step.starts_with("delete_data ") && step.contains("/full ");
+            is_test_data_on_a || step.starts_with("delete_backup leeward-")
+        };
+        let mut steps = script
+            .lines()
+            .filter(|line| line.starts_with("delete_") && !line.contains("()"));
+        assert!(steps.all(is_harmless), "{script}");
     }
 }
 

@@ -82,6 +82,11 @@ fn describe_wait(backup: &BackupObject, hold: &Hold) -> String {
     } else {
         format!("The cleanup waits for `{name}`, because {hold}")
     };
+    if matches!(hold, Hold::Restore(_)) {
+        return format!(
+            "{wait}. A failed Restore counts until a later one succeeds, or you delete it"
+        );
+    }
     if !hold.can_be_lifted() {
         return wait;
     }
