@@ -30,7 +30,7 @@ use crate::preview::{
     RootPreview, SecretReading, SharedPreviewData, preview_among,
 };
 use crate::state::Deployment;
-use crate::suggestion::{Flag, Hint};
+use crate::suggestion::{Arguments, Flag, Hint};
 
 pub(super) struct LiveReader {
     pub(super) source: LiveSource,
@@ -63,6 +63,14 @@ impl LiveReader {
         }
 
         Ok(reader)
+    }
+
+    /// Returns the flags that select this API server. They are empty if none is read.
+    pub(super) fn access_flags(&self) -> Arguments {
+        match self.source {
+            LiveSource::Cluster(_) => self.options.access.with_named_context().to_flags(),
+            LiveSource::Files(_) | LiveSource::Nothing => Arguments::new(),
+        }
     }
 
     /// Returns a preview of each root, and the findings about the whole site.

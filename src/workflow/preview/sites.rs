@@ -17,7 +17,7 @@ use crate::model::path::RepoPath;
 use crate::preview::changed_roots::{ChangedRoot, SiteMarks};
 use crate::preview::{MergeTarget, RootPreview};
 use crate::state::sites;
-use crate::suggestion::{Flag, Hint, placeholder};
+use crate::suggestion::{Arguments, Flag, Hint, placeholder};
 use crate::workflow::shared::root_contexts::RootContext;
 
 /// The previews from all sites.
@@ -84,7 +84,10 @@ impl<'a> SitePreviewer<'a> {
         let merge_target = self.merge_target.clone();
         let (mut roots, _) =
             reader.preview_roots(changed, &[], merge_target, self.restore_reader)?;
-        roots.iter_mut().for_each(RootPreview::keep_git_changes);
+        for root in &mut roots {
+            root.keep_git_changes();
+            name_site_in_hints(root, &Arguments::new());
+        }
         Ok(roots)
     }
 
@@ -161,7 +164,9 @@ impl<'a> SitePreviewer<'a> {
             self.merge_target.clone(),
             self.restore_reader,
         )?;
+        let access_flags = reader.access_flags();
         for root in &mut roots {
+            name_site_in_hints(root, &access_flags);
             match &reader.source {
                 LiveSource::Cluster(_)
                     if optional_roots.contains(&root.path) && root.is_forbidden() =>
@@ -268,6 +273,14 @@ impl<'a> SitePreviewer<'a> {
             .into_iter()
             .flatten()
             .copied()
+    }
+}
+
+/// Makes the suggested `kubectl` and `flux` commands act on the site of the root.
+fn name_site_in_hints(root: &mut RootPreview, access_flags: &Arguments) {
+    let of_objects = (root.objects.iter_mut()).flat_map(|object| &mut object.findings);
+    for finding in root.findings.iter_mut().chain(of_objects) {
+        finding.hint = finding.hint.take().map(|hint| hint.on_site(access_flags));
     }
 }
 

@@ -5,6 +5,8 @@ use serde_json::json;
 
 use crate::support::live_cluster::LiveCluster;
 use crate::support::repo::TestRepo;
+use crate::support::stored_sites::StoredSites;
+use crate::support::two_sites::flux_kustomization;
 
 #[test]
 fn a_command_names_the_context_that_was_current() {
@@ -31,4 +33,35 @@ fn a_command_names_the_context_that_was_current() {
         call.starts_with("patch ") && call.ends_with(" --context here\n"),
         "{call}"
     );
+}
+
+#[test]
+fn a_preview_names_the_site_of_each_suspended_owner() {
+    let stored = StoredSites::start();
+    let repo = &stored.sites.repo;
+    for site in ["eu", "us"] {
+        let mut owner = flux_kustomization(site, site);
+        repo.write(&format!("flux/{site}.yaml"), &owner.to_string());
+        owner["spec"]["suspend"] = true.into();
+        stored.site(site).api.put(owner);
+    }
+    repo.commit("Deploy both sites with Flux");
+    repo.git(&["switch", "-q", "--detach"]);
+    repo.replace("eu/db.yaml", "image: backup", "image: newer");
+    repo.replace("us/db.yaml", "image: backup", "image: newer");
+    repo.commit("Update the image");
+
+    let report = stored.leeward(&["preview", "--format", "json"]).json();
+
+    let hints: Vec<&str> = (report["roots"].as_array().unwrap().iter())
+        .flat_map(|root| root["findings"].as_array().into_iter().flatten())
+        .filter(|finding| finding["id"] == "suspended")
+        .filter_map(|finding| finding["hint"].as_str())
+        .collect();
+    let expected = ["eu", "us"].map(|site| {
+        format!(
+            "flux resume kustomization {site} --namespace flux-system --context {site} --kubeconfig ../kubeconfig"
+        )
+    });
+    assert_eq!(hints, expected, "{report}");
 }

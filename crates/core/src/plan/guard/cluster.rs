@@ -6,7 +6,7 @@ use crate::model::finding::{Finding, ids};
 use crate::model::incident::{Action, Stage};
 use crate::model::version::Quirk;
 use crate::redact::Resolved;
-use crate::suggestion::quoted;
+use crate::suggestion::{Arguments, quoted};
 
 pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
     let mut findings = Vec::from_iter(check_paused(&context.subject.without_overlay));
@@ -52,7 +52,8 @@ fn check_blocking_backups(context: &GuardContext) -> Option<Finding> {
     let message = format!(
         "any {blocking_state} Backup on `{failed_storages}` blocks all later ones (`allowParallel: false`)"
     );
-    Some(Finding::warn(ids::BACKUP_LEASE, message).hint(unblock_hint(cluster, failed_jobs_block)))
+    let hint = unblock_hint(cluster, &context.subject.access_flags, failed_jobs_block);
+    Some(Finding::warn(ids::BACKUP_LEASE, message).hint(hint))
 }
 
 /// Lists the conditions that only the API server shows.
@@ -74,15 +75,16 @@ fn note_unchecked(context: &GuardContext) -> Finding {
 
 /// Returns a shell line that lists the Backups and stops the Job of one. Deleting the Backup itself
 /// would be unsafe (docs/internals/operator.md 12.7, 12.9).
-fn unblock_hint(cluster: &Cluster, failed_jobs_block: bool) -> String {
+fn unblock_hint(cluster: &Cluster, access: &Arguments, failed_jobs_block: bool) -> String {
     let namespace = quoted(cluster.id.namespace.as_deref().unwrap_or("NAMESPACE"));
+    let kubectl = format!("kubectl {} -n {namespace}", access.or_any_context());
     let delete = if failed_jobs_block {
-        format!("; kubectl -n {namespace} delete job xb-BACKUP")
+        format!("; {kubectl} delete job xb-BACKUP")
     } else {
         String::new()
     };
     format!(
-        "kubectl -n {namespace} get pxc-backup; kubectl -n {namespace} patch job xb-BACKUP --type merge -p '{{\"spec\":{{\"activeDeadlineSeconds\":1}}}}'{delete}"
+        "{kubectl} get pxc-backup; {kubectl} patch job xb-BACKUP --type merge -p '{{\"spec\":{{\"activeDeadlineSeconds\":1}}}}'{delete}"
     )
 }
 

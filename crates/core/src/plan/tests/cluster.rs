@@ -42,7 +42,8 @@ fn warns_that_an_unfinished_backup_blocks_later_ones() {
             "backup-lease",
             "warn: any unfinished Backup on `minio-a` blocks all later ones (`allowParallel: \
              false`)\n  \
-             hint: kubectl -n pxc-a get pxc-backup; kubectl -n pxc-a patch job xb-BACKUP \
+             hint: kubectl --context CONTEXT -n pxc-a get pxc-backup; \
+             kubectl --context CONTEXT -n pxc-a patch job xb-BACKUP \
              --type merge -p '{\"spec\":{\"activeDeadlineSeconds\":1}}'",
         );
 
@@ -59,9 +60,10 @@ fn warns_that_an_unfinished_backup_blocks_later_ones() {
             "backup-lease",
             "warn: any unfinished or failed Backup on `minio-a` blocks all later ones \
              (`allowParallel: false`)\n  \
-             hint: kubectl -n pxc-a get pxc-backup; kubectl -n pxc-a patch job xb-BACKUP \
-             --type merge -p '{\"spec\":{\"activeDeadlineSeconds\":1}}'; kubectl -n pxc-a \
-             delete job xb-BACKUP",
+             hint: kubectl --context CONTEXT -n pxc-a get pxc-backup; \
+             kubectl --context CONTEXT -n pxc-a patch job xb-BACKUP \
+             --type merge -p '{\"spec\":{\"activeDeadlineSeconds\":1}}'; \
+             kubectl --context CONTEXT -n pxc-a delete job xb-BACKUP",
         );
 
     // Operator 1.12 has no `allowParallel`.
