@@ -174,7 +174,10 @@ impl Holdings {
 
         let replay = |binlogs: &Vec<RangeInclusive<u64>>| {
             let is_stored = |number: &u64| binlogs.iter().any(|range| range.contains(number));
-            (last + 1..).take_while(is_stored).last().unwrap_or(last)
+            (last + 1..u64::MAX)
+                .take_while(is_stored)
+                .last()
+                .unwrap_or(last)
         };
         folders.values().map(replay).max().unwrap_or(last)
     }

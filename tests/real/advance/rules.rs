@@ -244,7 +244,7 @@ fn advance_until(env: &TwoSiteEnv<'_>, is_done: impl Fn(&Value) -> bool) -> Vec<
     let mut stages = Vec::new();
     for round in 0.. {
         let report = env.advance();
-        assert_no_deletion(&env, &report);
+        assert_no_deletion(env, &report);
         assert_eq!(report["state"], "waiting", "{report:#}");
         if is_done(&report) {
             break;

@@ -157,6 +157,10 @@ impl Case {
         })
     }
 
+    #[expect(
+        clippy::redundant_closure_for_method_calls,
+        reason = "the method does not accept every lifetime of the review"
+    )]
     pub(crate) fn decide(&self) -> DeletionPlan {
         self.with_review(|review| review.decide())
     }

@@ -6,6 +6,7 @@ use jiff::Timestamp;
 use serde_json::Value;
 
 use super::stored_world::StoredWorld;
+use crate::support::advance::site::Site;
 use crate::support::advance::world::Advance;
 use crate::support::kube_api::StoredObjects;
 use crate::support::programs;
@@ -47,7 +48,7 @@ impl StoredWorld {
             shell.envs(KEY_VARIABLES);
         }
 
-        let before = self.world.sites.each_ref().map(|site| site.backups());
+        let before = self.world.sites.each_ref().map(Site::backups);
         let run = Run::from_command(&mut shell);
         for (site, backups) in self.world.sites.iter().zip(before) {
             let remaining = site.backups();

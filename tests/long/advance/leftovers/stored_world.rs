@@ -241,7 +241,7 @@ impl StoredWorld {
             .zip(restore_points::path(backup))
         {
             store.change(bucket, |objects| {
-                objects.retain(|key, _| !key.starts_with(path))
+                objects.retain(|key, _| !key.starts_with(path));
             });
         }
     }
