@@ -29,7 +29,7 @@ pub(super) fn arrange(command: Command) -> Command {
             return shorten(arg).help_heading(Resettable::Reset);
         }
 
-        // Every flag has a variable with a predictable name, so the help does not list them.
+        // The name of a flag's variable is predictable, so the help does not list it.
         let arg = arg.hide_env(true);
         let detail_order = FIRST_DETAIL_ORDER + arg.get_display_order();
         // Resetting the heading moves a main flag into clap's default section, which comes first.
