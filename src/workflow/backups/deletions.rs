@@ -19,6 +19,7 @@ use crate::workflow::shared::integrity::BackupChecker;
 
 #[derive(Default)]
 pub(super) struct Deletions {
+    pub(super) plan: DeletionPlan,
     pub(super) report: DeletionsReport,
     /// Set with `--delete-script`.
     pub(super) script: Option<String>,
@@ -80,6 +81,7 @@ pub(super) fn review(
     let command = script_command(request, &request.repository, &live.access, live);
     Ok(Deletions {
         report: DeletionsReport::from_plan(&plan, &live.spec, command),
+        plan,
         script,
         notes,
     })

@@ -146,6 +146,7 @@ fn report_cluster(
 
     // A copy script has no use for the review, which may have to read every backup.
     let Deletions {
+        plan,
         report: deletions,
         mut script,
         mut notes,
@@ -195,7 +196,8 @@ fn report_cluster(
         backups: retained
             .iter()
             .map(|entry| {
-                RetainedBackupReport::new(entry, sizes.bytes.get(&entry.backup.meta.name).copied())
+                let bytes = sizes.bytes.get(&entry.backup.meta.name).copied();
+                RetainedBackupReport::reviewed(entry, bytes, plan.verdict_of(&entry.backup))
                     .with_volume(&entry.backup, spec)
             })
             .collect::<anyhow::Result<_>>()?,

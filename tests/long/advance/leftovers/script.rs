@@ -42,6 +42,7 @@ fn the_script_changes_nothing_once_its_reasons_have_changed() {
         stopped.code == 1 && stored.holdings() == before,
         "{stopped:?}"
     );
+    assert!(stopped.stderr.contains("is damaged"), "{stopped:?}");
 
     // The command for a new script works in any directory.
     let command = stopped.stderr.lines().last().unwrap();
@@ -50,6 +51,13 @@ fn the_script_changes_nothing_once_its_reasons_have_changed() {
     assert!(!new_script.contains("delete_data "), "{new_script}");
 
     stored.restore(&printed_at);
+    let before = stored.holdings();
+    let without_rclone = stored.shell(&format!("PATH=/nonexistent\n{script}"));
+    assert!(
+        without_rclone.stderr.contains("rclone is not installed") && stored.holdings() == before,
+        "{without_rclone:?}"
+    );
+
     stored.shell(&format!("cd /\n{script}")).success();
     assert!(
         stored

@@ -21,6 +21,8 @@ pub struct DeletionPlan {
     pub backups: Vec<(BackupObject, Verdict)>,
     /// The storages that may have leftover binlogs, each with the reason to keep them, if there is one.
     pub binlogs: Vec<(Storage, Option<String>)>,
+    /// The selected storages that the cluster writes to. Only their test backups are candidates.
+    pub used_storages: Vec<String>,
     /// The reason why the newest backup has not passed its check.
     pub failed_check: Option<String>,
     /// The times that only the released Backups restore, oldest first.
@@ -29,7 +31,7 @@ pub struct DeletionPlan {
 
 /// The reason why a Backup may be deleted.
 #[doc(hidden)]
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Release {
     Failed,
     /// Retention would have deleted it.
@@ -38,8 +40,8 @@ pub enum Release {
     Damaged,
     /// It is a test backup without restore points of its own.
     Covered,
-    /// A person has named it.
-    GivenUp,
+    /// A person has named it, which lifts this hold.
+    GivenUp(Hold),
 }
 
 /// The reason why a Backup stays.
@@ -80,9 +82,9 @@ pub enum Expiry {
 }
 
 impl DeletionPlan {
-    pub fn released(&self) -> impl Iterator<Item = (&BackupObject, Release)> {
+    pub fn released(&self) -> impl Iterator<Item = (&BackupObject, &Release)> {
         let backups = self.backups.iter();
-        backups.filter_map(|(backup, verdict)| Some((backup, *verdict.as_ref().ok()?)))
+        backups.filter_map(|(backup, verdict)| Some((backup, verdict.as_ref().ok()?)))
     }
 
     pub fn held(&self) -> impl Iterator<Item = (&BackupObject, &Hold)> {
@@ -90,9 +92,14 @@ impl DeletionPlan {
         backups.filter_map(|(backup, verdict)| Some((backup, verdict.as_ref().err()?)))
     }
 
+    pub fn verdict_of(&self, backup: &BackupObject) -> Option<&Verdict> {
+        let mut backups = self.backups.iter();
+        let (_, verdict) = backups.find(|(other, _)| other.meta.name == backup.meta.name)?;
+        Some(verdict)
+    }
+
     pub fn deletes(&self, backup: &BackupObject) -> bool {
-        self.released()
-            .any(|(released, _)| released.meta.name == backup.meta.name)
+        self.verdict_of(backup).is_some_and(Result::is_ok)
     }
 
     /// Returns the storages whose binlogs may be deleted.
@@ -108,7 +115,9 @@ impl DeletionPlan {
 
     /// Names the times that no remaining backup is known to restore, if there are any.
     pub fn describe_lost_restore_points(&self) -> Option<String> {
-        let periods = describe_periods(&self.lost_restore_points);
+        let mut periods = describe_periods(&self.lost_restore_points);
+        // The words do not show seconds.
+        periods.dedup();
         (!periods.is_empty()).then(|| periods.join(", "))
     }
 }
@@ -189,7 +198,7 @@ impl fmt::Display for Hold {
             ),
             Self::RestorePoints(expiry) => write!(
                 formatter,
-                "no other backup keeps its restore points {expiry}, as your retention would"
+                "it is a test backup with restore points of its own, which your retention would keep {expiry}"
             ),
             Self::Incident(id) => write!(formatter, "incident `{id}` is still open"),
             Self::ProbeRecord => write!(
@@ -215,7 +224,9 @@ impl fmt::Display for Release {
             Self::Covered => {
                 "it is a test backup, and other backups keep its restore points for as long as your retention would"
             }
-            Self::GivenUp => "you have given it up",
+            Self::GivenUp(hold) => {
+                return write!(formatter, "you have given it up, although {hold}");
+            }
         })
     }
 }

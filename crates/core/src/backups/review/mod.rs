@@ -71,7 +71,9 @@ impl<'a> DeletionReview<'a> {
                     "`{}` is neither a test backup nor a Backup on a selected storage that the cluster has left",
                     name.escape_debug()
                 );
-                return Err(refused(message).hint(Hint::switch(Flag::DELETE_SCRIPT)));
+                let hint =
+                    "`--delete-script` without a name lists the Backups that you can give up";
+                return Err(refused(message).hint(hint));
             }
             if self.storages.is_empty() {
                 return Err(usage("`--delete-script all` needs `--storage`")
@@ -87,6 +89,10 @@ impl<'a> DeletionReview<'a> {
             backups: self
                 .candidates()
                 .map(|backup| (backup.clone(), self.judge(backup)))
+                .collect(),
+            used_storages: (self.storages.iter())
+                .filter(|storage| self.spec.uses(storage))
+                .cloned()
                 .collect(),
             failed_check: self.describe_failed_check(),
             ..DeletionPlan::default()
@@ -164,7 +170,8 @@ impl<'a> DeletionReview<'a> {
         }
 
         let is_given_up = self.is_given_up(backup);
-        if !is_given_up && let Some(hold) = self.find_promise(backup) {
+        let promise = self.find_promise(backup);
+        if !is_given_up && let Some(hold) = promise {
             return Err(hold);
         }
         self.check_replacement(backup)?;
@@ -172,14 +179,15 @@ impl<'a> DeletionReview<'a> {
             return Err(Hold::RestoresNotRead);
         }
 
-        if !backup.is_restorable() {
-            Ok(Release::Failed)
-        } else if is_given_up {
-            Ok(Release::GivenUp)
-        } else if backup.tested_change.is_some() {
-            self.judge_test_backup(backup)
-        } else {
-            Ok(Release::Expired)
+        let verdict = match promise {
+            Some(hold) => Err(hold),
+            None if !backup.is_restorable() => Ok(Release::Failed),
+            None if backup.tested_change.is_some() => self.judge_test_backup(backup),
+            None => Ok(Release::Expired),
+        };
+        match verdict {
+            Err(hold) if is_given_up => Ok(Release::GivenUp(hold)),
+            other => other,
         }
     }
 
@@ -206,13 +214,17 @@ impl<'a> DeletionReview<'a> {
 
     /// Returns a hold that a person can lift by giving the Backup up.
     fn find_promise(self, backup: &BackupObject) -> Option<Hold> {
+        let open_incident = self.incidents.storages_in_play.get(&backup.storage);
+        let open_incident = open_incident.cloned().map(Hold::Incident);
+
         if backup.tested_change.is_none() {
             let Some(name) = &backup.schedule else {
                 return Some(Hold::OnDemand);
             };
             if backup.is_restorable() {
                 let Some(schedule) = self.schedule_of(backup) else {
-                    return Some(Hold::UnknownSchedule(name.clone()));
+                    // An open incident has only renamed the schedule.
+                    return open_incident.or_else(|| Some(Hold::UnknownSchedule(name.clone())));
                 };
                 let expiry = self.promised_expiry(backup);
                 if expiry != Expiry::Due {
@@ -221,14 +233,11 @@ impl<'a> DeletionReview<'a> {
             }
         }
 
-        if let Some(incident) = self.incidents.storages_in_play.get(&backup.storage) {
-            return Some(Hold::Incident(incident.clone()));
-        }
         let is_record = backup.is_probe_backup()
             && backup.is_restorable()
             && backup.storage_passed_at.is_empty()
             && self.spec.uses(&backup.storage);
-        is_record.then_some(Hold::ProbeRecord)
+        open_incident.or(is_record.then_some(Hold::ProbeRecord))
     }
 
     /// Requires a newer backup outside the storages to free. It has to be complete in its bucket, unless

@@ -112,10 +112,10 @@ fn a_backup_without_a_known_limit_stays_until_a_person_gives_it_up() {
         ),
     ] {
         assert!(hold.is_expected() && hold.can_be_lifted());
-        assert_eq!(verdict(&case), Err(hold));
+        assert_eq!(verdict(&case), Err(hold.clone()));
 
         case.given_up = vec!["new-22".to_owned()];
-        assert_eq!(verdict(&case), Ok(Release::GivenUp));
+        assert_eq!(verdict(&case), Ok(Release::GivenUp(hold)));
     }
 }
 
@@ -151,7 +151,7 @@ fn only_a_newer_complete_backup_replaces_one_that_was_given_up() {
     let mut case = outage()
         .backup("old", 24, &complete())
         .backup("old", 25, &gone());
-    assert_eq!(verdict(&case), Ok(Release::GivenUp));
+    assert!(matches!(verdict(&case), Ok(Release::GivenUp(_))));
     case.checked.clear();
     assert!(case.decide().needs_checks());
 }
@@ -245,6 +245,17 @@ fn a_test_backup_goes_on_a_storage_in_use_too() {
         verdict(&tested(complete()).three_days_later()),
         Ok(Release::Expired)
     );
+}
+
+#[test]
+fn an_open_incident_holds_the_backups_of_the_schedule_that_it_has_renamed() {
+    let mut case = Case::new()
+        .backup("new", 22, &complete())
+        .of_schedule(Some("hourly"))
+        .three_days_later();
+    case.incidents.storages_in_play = [("new".to_owned(), "new-1122".to_owned())].into();
+
+    assert_eq!(verdict(&case), Err(Hold::Incident("new-1122".to_owned())));
 }
 
 #[test]

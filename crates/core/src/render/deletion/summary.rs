@@ -2,7 +2,7 @@
 
 use super::DeletionScript;
 use super::steps::Steps;
-use crate::backups::{ALL_BACKUPS, BackupData, Hold};
+use crate::backups::{ALL_BACKUPS, BackupData, Hold, Release};
 use crate::model::backup::Storage;
 use crate::model::observed::BackupObject;
 use crate::suggestion::Flag;
@@ -21,7 +21,7 @@ struct Group<'a> {
 pub(super) fn summarize(script: &DeletionScript<'_>, steps: &Steps) -> Vec<String> {
     let meta = &script.cluster.meta;
     let mut lines = vec![format!(
-        " Deletes backups of {}/{} on {}.",
+        " The deletion plan for {}/{} on {}.",
         meta.namespace, meta.name, script.server
     )];
     if steps.functions.uses_rclone {
@@ -58,8 +58,12 @@ fn list_going(script: &DeletionScript<'_>) -> Vec<String> {
             BackupData::Claim(_) => ", with the volume",
             BackupData::GoesWithBackup | BackupData::Objects { .. } => ", with the data",
         };
+        let kind = match release {
+            Release::GivenUp(hold) => kind_of(hold),
+            _ => release.to_string(),
+        };
         Group {
-            key: format!("{release}{remark}"),
+            key: kind + remark,
             members: vec![backup],
             remark,
             reason: release.to_string(),
@@ -71,6 +75,9 @@ fn list_going(script: &DeletionScript<'_>) -> Vec<String> {
         entries.push(name_binlogs(storage));
         entries.push("  because no remaining Backup needs them".to_owned());
     }
+    if entries.is_empty() {
+        entries.push("nothing".to_owned());
+    }
     if let Some(times) = script.plan.describe_lost_restore_points() {
         entries.push(format!(
             "Afterwards, no backup is known to restore {times}."
@@ -81,11 +88,7 @@ fn list_going(script: &DeletionScript<'_>) -> Vec<String> {
 
 fn list_staying(script: &DeletionScript<'_>) -> Vec<String> {
     let groups = script.plan.held().map(|(backup, hold)| Group {
-        // Each backup of a schedule has its own date.
-        key: match hold {
-            Hold::Retention(schedule, _) => schedule.clone(),
-            _ => hold.to_string(),
-        },
+        key: kind_of(hold),
         members: vec![backup],
         remark: "",
         reason: hold.to_string(),
@@ -101,12 +104,24 @@ fn list_staying(script: &DeletionScript<'_>) -> Vec<String> {
                 .map(|text| format!("  ({text})")),
         );
     }
+    for storage in &script.plan.used_storages {
+        entries.push(format!("all other Backups on {storage}"));
+        entries.push("  because the cluster writes there".to_owned());
+    }
     for (storage, hold) in &script.plan.binlogs {
         if let Some(reason) = hold {
             entries.extend([name_binlogs(storage), format!("  because {reason}")]);
         }
     }
     entries
+}
+
+/// Returns the same text for the backups of one schedule, although each has its own date.
+fn kind_of(hold: &Hold) -> String {
+    match hold {
+        Hold::Retention(schedule, _) => schedule.clone(),
+        _ => hold.to_string(),
+    }
 }
 
 /// Merges the groups that belong together, and returns two lines for each.
@@ -129,12 +144,12 @@ fn describe_groups<'a>(singles: impl Iterator<Item = Group<'a>>) -> Vec<String> 
         let (newest, older) = group.members.split_last().expect("a group has a member");
         let others = match older {
             [] => String::new(),
-            [only] => format!(", like {}", only.meta.name),
-            several => format!(", like {} older ones", several.len()),
+            [only] => format!(" and {}", only.meta.name),
+            several => format!(" and {} older ones", several.len()),
         };
         [
             format!(
-                "{} on {}{others}{}",
+                "{}{others} on {}{}",
                 newest.meta.name, newest.storage, group.remark
             ),
             format!("  because {}", group.reason),

@@ -77,6 +77,25 @@ fn a_script_without_steps_says_what_stays() {
 }
 
 #[test]
+fn a_script_says_what_each_backup_that_is_given_up_was_promised() {
+    let mut case = Case::new()
+        .backup("new", 19, &complete())
+        .of_schedule(None)
+        .backup("new", 20, &complete())
+        .of_schedule(Some("weekly-old-1121"))
+        .backup("new", 21, &complete())
+        .backup("new", 22, &complete())
+        .backup("old", 24, &complete());
+    case.selected = vec!["new".to_owned(), "old".to_owned()];
+    case.given_up = vec!["all".to_owned()];
+
+    let script = render(&case);
+
+    let (summary, _) = script.split_once("set -eu").unwrap();
+    insta::assert_snapshot!(summary);
+}
+
+#[test]
 fn the_digest_follows_the_site_and_the_steps_but_not_what_stays() {
     let script = render(&after_a_week());
 

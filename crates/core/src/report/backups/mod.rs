@@ -16,7 +16,7 @@ use super::clock::format_duration;
 use super::phrases::pluralize;
 use super::writer::TextWriter;
 use super::{Report, StyledText, next_step};
-use crate::backups::{BackupVolume, RetainedBackup, RetentionReason};
+use crate::backups::{BackupVolume, Expiry, Hold, RetainedBackup, RetentionReason, Verdict};
 use crate::model::quantity::format_size;
 use crate::suggestion::Hint;
 pub use deletions::DeletionsReport;
@@ -115,6 +115,16 @@ pub struct RetainedBackupReport {
 
 impl RetainedBackupReport {
     pub fn new(retained: &RetainedBackup, bytes: Option<u64>) -> Self {
+        Self::reviewed(retained, bytes, None)
+    }
+
+    /// Like [`Self::new`], with the `verdict` that a deletion script follows for this Backup.
+    #[doc(hidden)]
+    pub fn reviewed(
+        retained: &RetainedBackup,
+        bytes: Option<u64>,
+        verdict: Option<&Verdict>,
+    ) -> Self {
         let backup = &retained.backup;
         Self {
             name: backup.meta.name.clone(),
@@ -132,7 +142,10 @@ impl RetainedBackupReport {
             volume: None,
             restore_manifest: None,
             is_restorable: retained.is_restorable(),
-            stays_until: describe_retention(retained),
+            stays_until: verdict
+                .filter(|_| retained.reason.needs_manual_deletion())
+                .and_then(describe_verdict)
+                .unwrap_or_else(|| describe_retention(retained)),
         }
     }
 }
@@ -197,6 +210,26 @@ fn format_day(time: Timestamp) -> String {
     time.strftime("%Y-%m-%d").to_string()
 }
 
+/// Says how long to keep a Backup that the operator never deletes, if the review knows more than that.
+fn describe_verdict(verdict: &Verdict) -> Option<String> {
+    Some(match verdict {
+        Ok(_) => "--delete-script deletes it".to_owned(),
+        Err(Hold::Retention(schedule, Expiry::At(time))) => {
+            format!(
+                "keep until about {}, as {schedule} would",
+                format_day(*time)
+            )
+        }
+        Err(Hold::Retention(schedule, _)) => format!("keep it, as {schedule} would"),
+        Err(Hold::RestorePoints(Expiry::At(time))) => {
+            format!("keep until about {}: test backup", format_day(*time))
+        }
+        Err(Hold::Incident(id)) => format!("keep while incident {id} is open"),
+        Err(Hold::Restore(name)) => format!("keep for Restore {name}"),
+        Err(_) => return None,
+    })
+}
+
 fn describe_retention(retained: &RetainedBackup) -> String {
     let schedule = retained
         .backup
@@ -228,7 +261,7 @@ fn describe_retention(retained: &RetainedBackup) -> String {
         (RetentionReason::Unfinished, ..) => "not finished".to_owned(),
         (RetentionReason::Deleting, ..) => "being deleted; needs its storage for that".to_owned(),
         (RetentionReason::OnDemand, ..) if retained.backup.tested_change.is_some() => {
-            "--delete-script deletes it: test backup".to_owned()
+            "test backup: see --delete-script".to_owned()
         }
         (RetentionReason::OnDemand, ..) => "you delete it: on-demand".to_owned(),
         (RetentionReason::Failed, ..) => "you delete it: failed".to_owned(),
@@ -329,6 +362,24 @@ mod tests {
             leaves_data: false,
             secrets: Vec::new(),
         }
+    }
+
+    #[test]
+    fn a_verdict_replaces_only_the_advice_to_delete_a_backup() {
+        let until = Expiry::At("2031-01-01T03:00:00Z".parse().unwrap());
+        let verdict = Err(Hold::Retention("yearly".to_owned(), until));
+        let describe = |reason| {
+            RetainedBackupReport::reviewed(&kept_because(reason), None, Some(&verdict)).stays_until
+        };
+
+        assert_eq!(
+            describe(RetentionReason::ScheduleGone),
+            "keep until about 2031-01-01, as yearly would"
+        );
+        assert_eq!(
+            describe(RetentionReason::Retention),
+            describe_retention(&kept_because(RetentionReason::Retention))
+        );
     }
 
     #[test]
