@@ -334,7 +334,7 @@ fn fail_back_and_clean_up(env: &IncidentEnv<'_>, backup_on_b: &str) {
         .output()
         .unwrap();
     assert!(
-        String::from_utf8_lossy(&refusal.stderr).contains("restore-points-kept"),
+        String::from_utf8_lossy(&refusal.stderr).contains("backups-held"),
         "{refusal:?}"
     );
 
