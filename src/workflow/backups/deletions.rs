@@ -54,6 +54,7 @@ pub(super) fn review(
     };
 
     let mut reader = DeletionReader::new(live, &connected.client, incidents, checker, now);
+    let has_all_restores = request.delete_script.is_some() && reader.read_foreign_restores();
     let given_up = request.delete_script.as_deref().unwrap_or_default();
     let mut plan = reader.review_backups(&request.storages, given_up)?;
     notes.extend(reader.restore_error().map(|error| error.message.clone()));
@@ -73,7 +74,14 @@ pub(super) fn review(
                 plan.binlogs.push((storage, hold));
             }
         }
-        script = Some(render_script(workspace, request, connected, live, &plan)?);
+        script = Some(render_script(
+            workspace,
+            request,
+            connected,
+            live,
+            &plan,
+            has_all_restores,
+        )?);
     } else {
         notes.extend(plan.failed_check.clone());
     }
@@ -116,6 +124,7 @@ fn render_script(
     connected: &ConnectedCluster,
     live: &LiveCluster,
     plan: &DeletionPlan,
+    has_all_restores: bool,
 ) -> anyhow::Result<String> {
     // The script may run in another directory.
     let access = KubeOptions {
@@ -129,6 +138,7 @@ fn render_script(
 
     let script = DeletionScript {
         plan,
+        has_all_restores,
         cluster: &live.state,
         spec: &live.spec,
         server: &connected.client.describe(),

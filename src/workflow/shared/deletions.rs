@@ -5,10 +5,11 @@ use jiff::Timestamp;
 use super::integrity::BackupChecker;
 use crate::backups::{DeletionPlan, DeletionReview, IncidentFacts, LeftBinlogs};
 use crate::integrity::{CheckedBackup, binlog_key_prefix};
-use crate::kubernetes::KubeClient;
+use crate::kubernetes::{KubeClient, ListRequest};
 use crate::model::backup::Storage;
 use crate::model::cluster::ClusterId;
 use crate::model::live::RequestError;
+use crate::model::object::{PXC_GROUP, RESTORE_KIND};
 use crate::model::observed::RestoreObject;
 use crate::state::Deployment;
 use crate::state::sites::LiveCluster;
@@ -19,6 +20,7 @@ pub(crate) struct DeletionReader<'a> {
     client: &'a KubeClient,
     incidents: IncidentFacts,
     restores: Result<Vec<RestoreObject>, RequestError>,
+    foreign_restores: Vec<RestoreObject>,
     checker: BackupChecker,
     now: Timestamp,
 }
@@ -45,9 +47,27 @@ impl<'a> DeletionReader<'a> {
             client,
             incidents,
             restores: restores.map(|list| list.iter().map(RestoreObject::from_value).collect()),
+            foreign_restores: Vec::new(),
             checker,
             now,
         }
+    }
+
+    /// Reads the Restores of the site's other namespaces too, and returns whether that has succeeded.
+    /// The accounts of the jobs lack that right, so only the script asks for it.
+    pub(crate) fn read_foreign_restores(&mut self) -> bool {
+        let request = ListRequest {
+            namespace: None,
+            ..ListRequest::in_namespace(PXC_GROUP, "v1", RESTORE_KIND, "")
+        };
+        let Ok(objects) = self.client.list(&request) else {
+            return false;
+        };
+
+        self.foreign_restores = (objects.iter().map(RestoreObject::from_value))
+            .filter(|restore| restore.meta.namespace != self.cluster.namespace)
+            .collect();
+        true
     }
 
     /// Returns the reason why the Restores are unknown, which holds every Backup.
@@ -145,14 +165,14 @@ impl<'a> DeletionReader<'a> {
     }
 
     fn review<'b>(&'b self, storages: &'b [String], given_up: &'b [String]) -> DeletionReview<'b> {
-        let state = &self.cluster.state;
         DeletionReview {
             namespace: &self.cluster.namespace,
             cluster: &self.cluster.name,
             backups: &self.cluster.backups,
             spec: &self.cluster.spec,
-            is_stopped: state.is_paused || !state.is_ready(),
+            is_stopped: self.cluster.state.is_stopped(),
             restores: self.restores.as_deref().ok(),
+            foreign_restores: &self.foreign_restores,
             incidents: &self.incidents,
             checked: &[],
             storages,

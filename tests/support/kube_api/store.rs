@@ -154,19 +154,23 @@ impl ObjectStore {
         }
     }
 
-    /// Returns the selected objects of one namespace. Only database clusters can be listed across
-    /// all namespaces; other such lists are empty.
+    /// Returns the selected objects of one namespace. Only database clusters and Restores can be listed
+    /// across all namespaces; other such lists are empty.
     fn list(&self, request: &Request) -> Vec<Value> {
         let prefix = format!("{}/", request.path);
         let selector = percent_decode_str(request.parameter("labelSelector").unwrap_or_default())
             .decode_utf8_lossy();
+        let kind_of_all_namespaces = match request.path.strip_prefix("/apis/pxc.percona.com/v1/") {
+            Some("perconaxtradbclusters") => Some("PerconaXtraDBCluster"),
+            Some("perconaxtradbclusterrestores") => Some("PerconaXtraDBClusterRestore"),
+            _ => None,
+        };
 
         self.objects
             .iter()
             .filter(|(path, object)| {
                 let is_listed = path.starts_with(&prefix)
-                    || (request.path == "/apis/pxc.percona.com/v1/perconaxtradbclusters"
-                        && object["kind"] == "PerconaXtraDBCluster");
+                    || kind_of_all_namespaces.is_some_and(|kind| object["kind"] == kind);
                 is_listed && matches_selector(object, &selector)
             })
             .map(|(_, object)| object.clone())

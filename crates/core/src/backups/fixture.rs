@@ -34,6 +34,7 @@ pub(crate) struct Case {
     pub(crate) backups: Vec<BackupObject>,
     pub(crate) checked: Vec<CheckedBackup>,
     pub(crate) restores: Option<Vec<RestoreObject>>,
+    pub(crate) foreign_restores: Vec<RestoreObject>,
     pub(crate) is_stopped: bool,
     pub(crate) incidents: IncidentFacts,
     pub(crate) selected: Vec<String>,
@@ -55,6 +56,7 @@ impl Case {
                 "new-binlogs": {"type": "s3", "s3": {"bucket": "new/binlogs", "credentialsSecret": "new-keys"}},
             }),
             restores: Some(Vec::new()),
+            foreign_restores: Vec::new(),
             is_stopped: false,
             incidents: IncidentFacts {
                 original_schedules: ["daily", "weekly"]
@@ -149,6 +151,7 @@ impl Case {
             spec: &self.spec(),
             is_stopped: self.is_stopped,
             restores: self.restores.as_deref(),
+            foreign_restores: &self.foreign_restores,
             incidents: &self.incidents,
             checked: &self.checked,
             storages: &self.selected,

@@ -2,6 +2,7 @@
 //!
 //! ```text
 //! {
+//! { test "$#" -eq 0 || ...; } &&
 //! kubectl get ... &&
 //! kubectl patch ... --dry-run=server | grep ... ||
 //! { echo 'Nothing was changed ...' >&2; false; }
@@ -23,6 +24,10 @@ use crate::suggestion::quoted;
 
 /// The last line of a script, which fails if a block has failed.
 pub const EXIT_STATUS: &str = r#"test -z "$leeward_failed""#;
+
+/// Fails if the script has an argument, such as `--dry-run`, which it would otherwise ignore.
+const NO_ARGUMENTS: &str =
+    r#"{ test "$#" -eq 0 || { echo 'This script takes no arguments.' >&2; false; }; } &&"#;
 
 /// The steps for one cluster.
 #[derive(Default)]
@@ -92,7 +97,7 @@ pub fn render_blocks(blocks: &[ScriptBlock]) -> Vec<String> {
             let message = format!(
                 "Nothing was changed for {cluster}. If this script has run before, or the cluster or its site has changed, print a new one with leeward plan --direct."
             );
-            lines.push("{".to_owned());
+            lines.extend(["{", NO_ARGUMENTS].map(str::to_owned));
             lines.extend(chain(&block.checks, &message, "false"));
             lines.push("} &&".to_owned());
         }

@@ -163,6 +163,15 @@ fn refuses_one_context_for_clusters_with_the_same_name() {
 }
 
 #[test]
+fn the_script_changes_nothing_if_it_gets_an_argument() {
+    let repo = create_sites(&["eu", "us"]);
+
+    let execution = execute_after("set -- --dry-run", &repo, &commit_and_plan(&repo, &[]));
+
+    assert!(!execution.succeeded && execution.calls.is_empty());
+}
+
+#[test]
 fn a_failed_step_stops_the_patch_of_that_site_only() {
     let repo = create_sites(&["eu", "us"]);
     let script = commit_and_plan(&repo, &[]);

@@ -58,6 +58,12 @@ fn the_script_changes_nothing_once_its_reasons_have_changed() {
         "{without_rclone:?}"
     );
 
+    let with_argument = stored.shell(&format!("set -- --dry-run\n{script}"));
+    assert!(
+        with_argument.stderr.contains("no arguments") && stored.holdings() == before,
+        "{with_argument:?}"
+    );
+
     stored.shell(&format!("cd /\n{script}")).success();
     assert!(
         stored
@@ -116,6 +122,30 @@ fn every_command_names_the_restore_that_holds_the_backups() {
     assert!(
         script.contains("could not be listed") && !script.contains("delete_"),
         "{script}"
+    );
+}
+
+#[test_with::executable(kubectl, rclone)]
+#[test]
+fn a_restore_in_another_namespace_stops_the_script() {
+    let mut stored = after_retention();
+    let script = stored.print_script(PRINT);
+    let site = &stored.world.sites[0];
+    let mut backups = site.backups().into_iter();
+    let source = backups.find(|backup| backup["spec"]["storageName"] == "new");
+    site.api.put(json!({
+        "apiVersion": "pxc.percona.com/v1",
+        "kind": "PerconaXtraDBClusterRestore",
+        "metadata": {"name": "refresh", "namespace": "clone"},
+        "spec": {"pxcCluster": "db", "backupSource": {"destination": source.unwrap()["status"]["destination"]}},
+    }));
+
+    let before = stored.holdings();
+    let stopped = stored.shell(&script);
+
+    assert!(
+        stopped.stderr.contains("Restore `clone/refresh`") && stored.holdings() == before,
+        "{stopped:?}"
     );
 }
 

@@ -131,6 +131,7 @@ impl DeletionRequest<'_> {
             spec: self.spec,
             is_stopped: false,
             restores: Some(&[]),
+            foreign_restores: &[],
             incidents,
             checked: self.checked,
             storages: self.storages,

@@ -153,7 +153,7 @@ impl Hold {
         match self {
             Self::Unfinished => "a Backup is still running",
             Self::BeingDeleted => {
-                "a Backup is being deleted, which cannot finish while its storage is down"
+                "a Backup is being deleted, which needs the operator and its storage"
             }
             Self::Restore(_) => "a Restore is unfinished or has failed",
             Self::RestoresNotRead => "the Restores of the namespace could not be listed",
@@ -181,7 +181,7 @@ impl fmt::Display for Hold {
             Self::Unfinished => write!(formatter, "it is still running"),
             Self::BeingDeleted => write!(
                 formatter,
-                "it is being deleted, which cannot finish while its storage is down"
+                "it is being deleted, which needs the operator and its storage"
             ),
             Self::Restore(name) => write!(
                 formatter,

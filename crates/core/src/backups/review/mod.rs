@@ -10,6 +10,7 @@ mod retention;
 use std::collections::BTreeSet;
 
 use jiff::Timestamp;
+use serde_json::Value;
 
 use super::BackupData;
 use super::restore_points::{Period, merge, possible_period, proven_periods, subtract};
@@ -39,6 +40,9 @@ pub struct DeletionReview<'a> {
     pub is_stopped: bool,
     /// The Restores of the cluster's namespace, or `None` if they were not read.
     pub restores: Option<&'a [RestoreObject]>,
+    /// The Restores of the site's other namespaces, as far as they were read. They can name a backup by
+    /// its address.
+    pub foreign_restores: &'a [RestoreObject],
     pub incidents: &'a IncidentFacts,
     /// The Backups that this run has checked in their buckets.
     pub checked: &'a [CheckedBackup],
@@ -131,6 +135,13 @@ impl<'a> DeletionReview<'a> {
             return Some(format!("Restore `{}` may need them", restore.meta.name));
         }
 
+        let bucket = &storage.value["s3"]["bucket"];
+        if let Some(name) = self
+            .find_foreign_restore(|spec| spec["pitr"]["backupSource"]["s3"]["bucket"] == *bucket)
+        {
+            return Some(format!("Restore `{name}` may need them"));
+        }
+
         if !BackupData::is_reachable(storage, self.namespace) {
             return Some("they may be behind a Service whose name comes from a Secret".to_owned());
         }
@@ -165,8 +176,8 @@ impl<'a> DeletionReview<'a> {
         if !backup.state.is_finished() {
             return Err(Hold::Unfinished);
         }
-        if let Some(restore) = self.find_restore(backup) {
-            return Err(Hold::Restore(restore.meta.name.clone()));
+        if let Some(name) = self.find_restore(backup) {
+            return Err(Hold::Restore(name));
         }
 
         let is_given_up = self.is_given_up(backup);
@@ -198,13 +209,24 @@ impl<'a> DeletionReview<'a> {
             .any(|name| *name == backup.meta.name || (name == ALL_BACKUPS && !is_name(name)))
     }
 
-    /// Returns a Restore that reads the Backup, or that has left its cluster without data.
-    fn find_restore(self, backup: &BackupObject) -> Option<&'a RestoreObject> {
-        RestoreObject::list_pending(self.restores?).find(|restore| {
+    /// Names a Restore that reads the Backup, or that has left its cluster without data.
+    fn find_restore(self, backup: &BackupObject) -> Option<String> {
+        let has_address =
+            |spec: &Value| spec["backupSource"]["destination"] == backup.destination.as_str();
+        let own = RestoreObject::list_pending(self.restores?).find(|restore| {
             restore.spec["backupName"] == backup.meta.name.as_str()
-                || restore.spec["backupSource"]["destination"] == backup.destination.as_str()
+                || has_address(&restore.spec)
                 || self.has_stopped_cluster(restore)
-        })
+        });
+        own.map(|restore| restore.meta.name.clone())
+            .or_else(|| self.find_foreign_restore(has_address))
+    }
+
+    /// Names a pending Restore of another namespace whose `spec` matches.
+    fn find_foreign_restore(self, matches: impl Fn(&Value) -> bool) -> Option<String> {
+        let mut pending = RestoreObject::list_pending(self.foreign_restores);
+        let meta = &pending.find(|restore| matches(&restore.spec))?.meta;
+        Some(format!("{}/{}", meta.namespace, meta.name))
     }
 
     /// Returns whether a pending Restore may have erased this cluster, which then needs every backup.

@@ -1,6 +1,6 @@
 //! Tests of the verdicts on the Backups of a [`Case`].
 
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::*;
 use crate::backups::fixture::{Case, complete, day, gone, unreadable};
@@ -302,6 +302,20 @@ fn only_a_finished_backup_of_a_schedule_or_of_leeward_goes() {
 }
 
 #[test]
+fn a_restore_of_another_namespace_holds_only_the_backup_at_its_address() {
+    let is_held = |spec| {
+        let mut case = expired();
+        case.foreign_restores = vec![restore("db", "Restoring", spec)];
+        verdict(&case).is_err()
+    };
+
+    assert!(is_held(
+        json!({"backupSource": {"destination": "s3://new/new-22-full"}})
+    ));
+    assert!(!is_held(json!({"backupName": "new-22"})));
+}
+
+#[test]
 fn a_backup_stays_with_one_that_has_the_same_objects() {
     let case = Case::new()
         .backup("new", 22, &complete())
@@ -339,6 +353,10 @@ fn binlogs_stay_while_anything_on_the_target_may_need_them() {
     assert_held("were not read", &|case| case.restores = None);
     assert_held("Restore `r1`", &|case| {
         case.restores = Some(vec![restore("copy", "", json!({"pitr": {}}))]);
+    });
+    assert_held("/r1`", &|case| {
+        let source = json!({"backupSource": {"s3": {"bucket": "new/binlogs"}}});
+        case.foreign_restores = vec![restore("db", "", json!({"pitr": source}))];
     });
     assert_held("`old` uses that folder", &|case| {
         case.storages["old"]["s3"]["bucket"] = "new/binlogs".into();

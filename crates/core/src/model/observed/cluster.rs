@@ -70,4 +70,10 @@ impl ClusterState {
     pub fn is_ready(&self) -> bool {
         self.state == "ready"
     }
+
+    /// Returns whether it is paused or not ready, as after a Restore that has failed halfway.
+    #[doc(hidden)]
+    pub fn is_stopped(&self) -> bool {
+        self.is_paused || !self.is_ready()
+    }
 }

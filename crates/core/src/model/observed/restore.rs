@@ -30,12 +30,13 @@ impl RestoreObject {
         }
     }
 
-    /// Returns the Restores of a namespace whose backups, binlogs and keys are still needed. These are
+    /// Returns the Restores whose backups, binlogs and keys are still needed. These are
     /// the unfinished ones, and the failed ones until a later Restore of their cluster has succeeded.
     pub fn list_pending(restores: &[Self]) -> impl Iterator<Item = &Self> {
         let is_superseded = |failed: &Self| {
             restores.iter().any(|other| {
                 other.cluster == failed.cluster
+                    && other.meta.namespace == failed.meta.namespace
                     && other.state == "Succeeded"
                     && other.meta.created_at > failed.meta.created_at
             })

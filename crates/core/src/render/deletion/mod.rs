@@ -24,6 +24,8 @@ const DIGEST_BYTES: usize = 8;
 #[doc(hidden)]
 pub struct DeletionScript<'a> {
     pub plan: &'a DeletionPlan,
+    /// Whether `plan` considers the Restores of every namespace of the site.
+    pub has_all_restores: bool,
     pub cluster: &'a ClusterState,
     pub spec: &'a BackupSpec,
     /// The context and the API server, for a comment.
@@ -87,10 +89,11 @@ impl DeletionScript<'_> {
     }
 
     /// The UIDs tell sites apart, and a Backup from a later one of the same name. The steps have variables
-    /// in place of secrets, so nobody can guess those from the digest.
+    /// in place of secrets, so nobody can guess those from the digest. A script for a running
+    /// cluster lacks the warning about a stopped one, so that state counts too.
     fn digest(&self, steps: &[String]) -> String {
         let backups = self.plan.released().map(|(backup, _)| &backup.meta.uid);
-        let mut hasher = Sha256::new();
+        let mut hasher = Sha256::new_with_prefix([u8::from(self.cluster.is_stopped())]);
         for line in backups.chain([&self.cluster.meta.uid]).chain(steps) {
             hasher.update(line);
             hasher.update("\n");

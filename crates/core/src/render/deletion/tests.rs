@@ -18,9 +18,11 @@ fn render_on(case: &Case, uid: &str) -> String {
 
     let access_flags = Arguments::new().flag(Flag::CONTEXT, "prod eu");
     let metadata = json!({"namespace": "shop", "name": "db", "uid": uid});
+    let cluster = json!({"metadata": metadata, "spec": {"pause": case.is_stopped}, "status": {"state": "ready"}});
     let script = DeletionScript {
         plan: &plan,
-        cluster: &ClusterState::from_value(&json!({"metadata": metadata})),
+        has_all_restores: true,
+        cluster: &ClusterState::from_value(&cluster),
         spec: &spec,
         server: "context prod eu",
         access_flags: &access_flags,
@@ -108,6 +110,11 @@ fn the_digest_follows_the_site_and_the_steps_but_not_what_stays() {
     let mut created_again = after_a_week();
     created_again.backups[1].meta.uid = "other".to_owned();
     assert_ne!(digest(&render(&created_again)), digest(&script));
+
+    let mut paused = after_a_week();
+    paused.is_stopped = true;
+    assert!(render(&paused).contains("The cluster is paused"));
+    assert_ne!(digest(&render(&paused)), digest(&script));
 
     let mut moved = after_a_week();
     moved.storages["new-binlogs"]["s3"]["bucket"] = "new/other".into();
