@@ -191,7 +191,9 @@ fn awaited_event(report: &AdvanceReport) -> Option<&str> {
     if report.awaits_person() {
         return None;
     }
-    (report.clusters.iter()).find_map(|cluster| cluster.progress.waiting_for.as_deref())
+    (report.clusters.iter())
+        .filter_map(|cluster| cluster.progress.waiting_for.as_deref())
+        .find(|event| *event != proposals::END_OF_RETENTION)
 }
 
 /// Fetches the base with its whole history. Returns a workspace for it, and its name.

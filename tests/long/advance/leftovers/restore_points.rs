@@ -47,6 +47,12 @@ fn the_history_on_the_target_stays_until_a_person_gives_it_up() {
     stored.run_scripts(&report);
     assert_eq!(stored.world.advance().state(), "waiting");
 
+    let waited = stored.shell("leeward advance --wait --wait-timeout 20");
+    assert!(
+        waited.code == 0 && !waited.stderr.contains("waiting for"),
+        "{waited:?}"
+    );
+
     let listing = stored.report("leeward backups --cluster eu:shop/db");
     let copy = stored.report(listing["next"].as_str().unwrap());
     assert_mentions(&copy["script"], "eu/db/binlogs");
