@@ -430,17 +430,10 @@ pub(crate) fn revoking_spares_earlier_backups_copies_and_other_keys_of_the_user(
         .unwrap();
     writeln!(file, "OLD_ACCESS_KEY_ID={OLD_ACCESS_KEY}").unwrap();
 
-    // Revoking is refused until the new key can read the earlier backup.
-    expect_run(
-        "--revoke",
-        REFUSED,
-        "is not known to work in `earlier/2025`",
-    );
-    expect_run(
-        "--read-secrets",
-        SUCCESS,
-        "added `earlier/2025` to the policy",
-    );
+    // Revoking is refused until the new key can read the earlier backup. Its cluster is gone, so
+    // nothing shows that its folder is public.
+    expect_run("--revoke", REFUSED, "is not known to work in `***`");
+    expect_run("--read-secrets", SUCCESS, "added `***` to the policy");
     assert!(
         succeeds(new_key, &["cat", earlier_backup]) && succeeds(new_key, &["cat", copied_backup])
     );
