@@ -74,14 +74,11 @@ pub(super) fn review(
                 plan.binlogs.push((storage, hold));
             }
         }
-        script = Some(render_script(
-            workspace,
-            request,
-            connected,
-            live,
-            &plan,
-            has_all_restores,
-        )?);
+        let (text, caveats) =
+            render_script(workspace, request, connected, live, &plan, has_all_restores)?;
+        script = Some(text);
+        // The script usually goes to a file, so the terminal shows them too.
+        notes.extend(caveats);
     } else {
         notes.extend(plan.failed_check.clone());
     }
@@ -118,6 +115,7 @@ fn read_incidents(
     Ok(IncidentFacts::new(&open, &closed))
 }
 
+/// Returns the script and its caveats.
 fn render_script(
     workspace: &Workspace,
     request: &BackupsRequest,
@@ -125,7 +123,7 @@ fn render_script(
     live: &LiveCluster,
     plan: &DeletionPlan,
     has_all_restores: bool,
-) -> anyhow::Result<String> {
+) -> anyhow::Result<(String, Vec<String>)> {
     // The script may run in another directory.
     let access = KubeOptions {
         kubeconfig: live.access.kubeconfig.as_ref().map(absolute).transpose()?,
@@ -145,7 +143,7 @@ fn render_script(
         access_flags: &access.to_flags(),
         command: &script_command(request, &repository, &access, live),
     };
-    script.render()
+    Ok((script.render()?, script.list_caveats()))
 }
 
 /// Returns the command that prints the script for the same Backups.

@@ -85,7 +85,10 @@ impl ScriptBlock {
 /// status.
 pub fn render_blocks(blocks: &[ScriptBlock]) -> Vec<String> {
     // A failure of any command in a chain is meant to reach its `||`, and `$` occurs in Go templates.
-    let header = ["# shellcheck disable=SC2015,SC2016", "leeward_failed="];
+    let header = [
+        "# shellcheck shell=sh disable=SC2015,SC2016",
+        "leeward_failed=",
+    ];
     let mut lines = Vec::from(header.map(str::to_owned));
 
     for block in blocks {

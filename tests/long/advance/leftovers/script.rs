@@ -6,6 +6,7 @@ use serde_json::json;
 
 use super::stored_world::StoredWorld;
 use crate::support::exit_code::{REFUSED, USAGE};
+use crate::support::kube_api::responses;
 use crate::support::programs;
 use crate::support::repo::Run;
 use crate::support::stored_backup::Objects;
@@ -58,11 +59,13 @@ fn the_script_changes_nothing_once_its_reasons_have_changed() {
         "{without_rclone:?}"
     );
 
-    let with_argument = stored.shell(&format!("set -- --dry-run\n{script}"));
-    assert!(
-        with_argument.stderr.contains("no arguments") && stored.holdings() == before,
-        "{with_argument:?}"
-    );
+    for dry_run in ["set -- --dry-run", "export RCLONE_DRY_RUN=true"] {
+        let run = stored.shell(&format!("{dry_run}\n{script}"));
+        assert!(
+            run.stderr.contains("no dry run") && stored.holdings() == before,
+            "{run:?}"
+        );
+    }
 
     stored.shell(&format!("cd /\n{script}")).success();
     assert!(
@@ -145,6 +148,16 @@ fn a_restore_in_another_namespace_stops_the_script() {
 
     assert!(
         stopped.stderr.contains("Restore `clone/refresh`") && stored.holdings() == before,
+        "{stopped:?}"
+    );
+
+    // An account that cannot see this Restore checks less than the script says.
+    let all_restores = "/apis/pxc.percona.com/v1/perconaxtradbclusterrestores";
+    let forbidden = responses::failure(403, "Forbidden", "cannot list at the cluster scope");
+    stored.world.sites[0].api.add_route(all_restores, forbidden);
+    let stopped = stored.shell(&script);
+    assert!(
+        stopped.stderr.contains("in another namespace") && stored.holdings() == before,
         "{stopped:?}"
     );
 }

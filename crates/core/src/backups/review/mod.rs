@@ -135,10 +135,13 @@ impl<'a> DeletionReview<'a> {
             return Some(format!("Restore `{}` may need them", restore.meta.name));
         }
 
-        let bucket = &storage.value["s3"]["bucket"];
-        if let Some(name) = self
-            .find_foreign_restore(|spec| spec["pitr"]["backupSource"]["s3"]["bucket"] == *bucket)
-        {
+        // A `storageName` refers to the storages of another cluster, which were not read.
+        let bucket = storage.value["s3"]["bucket"].as_str().unwrap_or_default();
+        let may_read_folder = |spec: &Value| {
+            let source = &spec["pitr"]["backupSource"]["s3"]["bucket"];
+            !spec["pitr"].is_null() && (source.is_null() || is_same_address(source, bucket))
+        };
+        if let Some(name) = self.find_foreign_restore(may_read_folder) {
             return Some(format!("Restore `{name}` may need them"));
         }
 
@@ -211,8 +214,9 @@ impl<'a> DeletionReview<'a> {
 
     /// Names a Restore that reads the Backup, or that has left its cluster without data.
     fn find_restore(self, backup: &BackupObject) -> Option<String> {
-        let has_address =
-            |spec: &Value| spec["backupSource"]["destination"] == backup.destination.as_str();
+        let has_address = |spec: &Value| {
+            is_same_address(&spec["backupSource"]["destination"], &backup.destination)
+        };
         let own = RestoreObject::list_pending(self.restores?).find(|restore| {
             restore.spec["backupName"] == backup.meta.name.as_str()
                 || has_address(&restore.spec)
@@ -381,6 +385,17 @@ impl<'a> DeletionReview<'a> {
         let found = checked.find(|checked| checked.name == backup.meta.name)?;
         Some(&found.restorability)
     }
+}
+
+/// Compares an address in a Restore with a known one, ignoring `s3://` and extra slashes.
+fn is_same_address(written: &Value, address: &str) -> bool {
+    fn segments(address: &str) -> impl Iterator<Item = &str> {
+        let path = address.strip_prefix("s3://").unwrap_or(address);
+        path.split('/').filter(|segment| !segment.is_empty())
+    }
+    written
+        .as_str()
+        .is_some_and(|written| segments(written).eq(segments(address)))
 }
 
 #[cfg(test)]

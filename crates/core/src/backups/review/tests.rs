@@ -310,7 +310,7 @@ fn a_restore_of_another_namespace_holds_only_the_backup_at_its_address() {
     };
 
     assert!(is_held(
-        json!({"backupSource": {"destination": "s3://new/new-22-full"}})
+        json!({"backupSource": {"destination": "s3://new/new-22-full/"}})
     ));
     assert!(!is_held(json!({"backupName": "new-22"})));
 }
@@ -354,10 +354,18 @@ fn binlogs_stay_while_anything_on_the_target_may_need_them() {
     assert_held("Restore `r1`", &|case| {
         case.restores = Some(vec![restore("copy", "", json!({"pitr": {}}))]);
     });
-    assert_held("/r1`", &|case| {
-        let source = json!({"backupSource": {"s3": {"bucket": "new/binlogs"}}});
-        case.foreign_restores = vec![restore("db", "", json!({"pitr": source}))];
-    });
+    let replay_elsewhere = |case: &mut Case, source: &Value| {
+        let spec = json!({"pitr": {"backupSource": source}});
+        case.foreign_restores = vec![restore("db", "", spec)];
+    };
+    for source in [
+        json!({"s3": {"bucket": "s3://new/binlogs/"}}),
+        json!({"storageName": "any"}),
+    ] {
+        assert_held("/r1`", &|case| replay_elsewhere(case, &source));
+    }
+    let other_folder = json!({"s3": {"bucket": "new/other"}});
+    assert_eq!(hold(&|case| replay_elsewhere(case, &other_folder)), None);
     assert_held("`old` uses that folder", &|case| {
         case.storages["old"]["s3"]["bucket"] = "new/binlogs".into();
     });

@@ -88,13 +88,34 @@ impl DeletionScript<'_> {
         )?)?)
     }
 
+    /// Says which Restores the plan cannot know of. It is empty if nothing would be deleted.
+    pub fn list_caveats(&self) -> Vec<String> {
+        if self.plan.released().next().is_none() && self.plan.released_binlogs().next().is_none() {
+            return Vec::new();
+        }
+
+        let unread = if self.has_all_restores {
+            "on another site"
+        } else {
+            "in another namespace or on another site"
+        };
+        let mut caveats = vec![format!(
+            "leeward has not checked whether a Restore {unread} reads these backups"
+        )];
+        if self.cluster.is_stopped() {
+            caveats.push("the cluster is paused or not ready: if a restore has failed, keep every backup until one succeeds".to_owned());
+        }
+        caveats
+    }
+
     /// The UIDs tell sites apart, and a Backup from a later one of the same name. The steps have variables
-    /// in place of secrets, so nobody can guess those from the digest. A script for a running
-    /// cluster lacks the warning about a stopped one, so that state counts too.
+    /// in place of secrets, so nobody can guess those from the digest. The caveats count too, because
+    /// the reader of the script has agreed only to those.
     fn digest(&self, steps: &[String]) -> String {
         let backups = self.plan.released().map(|(backup, _)| &backup.meta.uid);
-        let mut hasher = Sha256::new_with_prefix([u8::from(self.cluster.is_stopped())]);
-        for line in backups.chain([&self.cluster.meta.uid]).chain(steps) {
+        let uids = backups.chain([&self.cluster.meta.uid]);
+        let mut hasher = Sha256::new();
+        for line in uids.chain(steps).chain(&self.list_caveats()) {
             hasher.update(line);
             hasher.update("\n");
         }

@@ -27,9 +27,8 @@ pub(super) fn summarize(script: &DeletionScript<'_>, steps: &Steps) -> Vec<Strin
     if steps.functions.uses_rclone {
         lines.push(" It needs leeward, kubectl and rclone, and reads the keys of the storages from their Secrets.".to_owned());
     }
-    if !steps.commands.is_empty() {
-        lines.extend(list_caveats(script));
-    }
+    let caveats = script.list_caveats().into_iter();
+    lines.extend(caveats.map(|caveat| format!(" Note: {caveat}.")));
 
     for (heading, entries) in [
         ("Goes", list_going(script)),
@@ -52,22 +51,6 @@ pub(super) fn summarize(script: &DeletionScript<'_>, steps: &Steps) -> Vec<Strin
     let on_one_line =
         |line: &String| line.replace(|c: char| c.is_control() || c.is_whitespace(), " ");
     lines.iter().map(on_one_line).collect()
-}
-
-/// Says which Restores the plan cannot know of.
-fn list_caveats(script: &DeletionScript<'_>) -> Vec<String> {
-    let unread = if script.has_all_restores {
-        "on other sites"
-    } else {
-        "in other namespaces or on other sites"
-    };
-    let mut lines = vec![format!(
-        " It has not checked whether a Restore {unread} reads these backups."
-    )];
-    if script.cluster.is_stopped() {
-        lines.push(" WARNING: The cluster is paused or not ready. If a restore has failed, keep every backup until one succeeds.".to_owned());
-    }
-    lines
 }
 
 fn list_going(script: &DeletionScript<'_>) -> Vec<String> {

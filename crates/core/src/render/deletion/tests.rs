@@ -113,7 +113,7 @@ fn the_digest_follows_the_site_and_the_steps_but_not_what_stays() {
 
     let mut paused = after_a_week();
     paused.is_stopped = true;
-    assert!(render(&paused).contains("The cluster is paused"));
+    assert!(render(&paused).contains("the cluster is paused"));
     assert_ne!(digest(&render(&paused)), digest(&script));
 
     let mut moved = after_a_week();
