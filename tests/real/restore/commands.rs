@@ -63,11 +63,14 @@ impl Verification {
 }
 
 impl RestoreEnv<'_> {
-    /// Returns a shell command that finds `kubectl` and `rclone`.
+    /// Returns a shell command that finds `leeward`, `kubectl` and `rclone`.
     pub(super) fn shell(&self, script: &str) -> Command {
         let mut path = search_path();
-        for name in ["kubectl", "rclone"] {
-            let program = program::path(name).unwrap();
+        let tools = ["kubectl", "rclone"].map(|name| program::path(name).unwrap());
+        for program in tools
+            .into_iter()
+            .chain([env!("CARGO_BIN_EXE_leeward").into()])
+        {
             path = format!("{}:{path}", program.parent().unwrap().display());
         }
 

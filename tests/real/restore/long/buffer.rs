@@ -57,7 +57,7 @@ pub(crate) fn advance_goes_to_the_buffer_then_to_the_target_then_home(testbed: &
 
     sites.env.incident.storage_a.restart().unwrap();
     let report = sites.advance_until("refused");
-    sites.follow_hints(&report);
+    sites.run_deletion_scripts(&report);
     sites.advance_until("no-failure");
     sites.assert_files_restored();
     let stages: Vec<&str> = sites.merged.iter().map(stage).collect();

@@ -118,17 +118,20 @@ impl<'a> TwoSites<'a> {
         panic!("the clusters do not reach `{reason}`: {:#}", self.advance());
     }
 
-    /// Runs the printed commands of each cluster.
-    pub(super) fn follow_hints(&mut self, report: &Value) {
+    /// Runs the deletion script that the hint of each cluster prints.
+    pub(super) fn run_deletion_scripts(&mut self, report: &Value) {
+        self.git(&["fetch", "-q", "origin"]);
         for hint in items(&report["clusters"])
             .iter()
             .flat_map(|cluster| items(&cluster["hints"]))
         {
-            let mut shell = self.env.shell(hint.as_str().unwrap());
+            let hint = hint.as_str().unwrap();
+            let mut shell = self
+                .env
+                .shell(&format!(r#"script=$({hint}) && sh -c "$script""#));
             shell
-                .env("KUBECONFIG", &self.kubeconfig)
-                .env("AWS_ACCESS_KEY_ID", ROOT_USER)
-                .env("AWS_SECRET_ACCESS_KEY", ROOT_SECRET);
+                .current_dir(self.env.incident.repository.folder())
+                .env("KUBECONFIG", &self.kubeconfig);
             let finished = self.env.run(shell);
             assert_eq!(finished.code, 0, "{hint}: {finished:?}");
         }
