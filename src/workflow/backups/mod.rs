@@ -211,18 +211,10 @@ fn report_cluster(
         copy_script: script,
     };
 
-    let failure = sizes.errors.into_values().next().map(|error| Failure {
-        hint: error.hint,
-        ..external(format!(
-            "failed to list the objects of backups: {}",
-            error.message
-        ))
-    });
-
     Ok(BackupsOutcome {
         report,
         notes,
-        failure,
+        failure: sizes.into_failure(),
         storage_names,
     })
 }
@@ -251,6 +243,14 @@ struct BackupSizes {
     bytes: BTreeMap<String, u64>,
     /// The errors by the name of the storage.
     errors: BTreeMap<String, RequestError>,
+}
+
+impl BackupSizes {
+    fn into_failure(self) -> Option<Failure> {
+        let error = self.errors.into_values().next()?;
+        let message = format!("failed to list the objects of backups: {}", error.message);
+        Some(external(message).optional_hint(error.hint))
+    }
 }
 
 /// Adds up the S3 objects of each backup. A storage is not contacted again after its first error.

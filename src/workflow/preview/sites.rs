@@ -278,9 +278,15 @@ impl<'a> SitePreviewer<'a> {
 
 /// Makes the suggested `kubectl` and `flux` commands act on the site of the root.
 fn name_site_in_hints(root: &mut RootPreview, access_flags: &Arguments) {
-    let of_objects = (root.objects.iter_mut()).flat_map(|object| &mut object.findings);
-    for finding in root.findings.iter_mut().chain(of_objects) {
-        finding.hint = finding.hint.take().map(|hint| hint.on_site(access_flags));
+    let mut hints: Vec<&mut Option<Hint>> = Vec::new();
+    hints.extend(root.findings.iter_mut().map(|finding| &mut finding.hint));
+    for object in &mut root.objects {
+        hints.extend(object.findings.iter_mut().map(|finding| &mut finding.hint));
+        hints.extend(object.error.as_mut().map(|error| &mut error.hint));
+    }
+
+    for hint in hints {
+        *hint = hint.take().map(|hint| hint.on_site(access_flags));
     }
 }
 
