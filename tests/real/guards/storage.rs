@@ -152,9 +152,10 @@ pub(super) fn lease_held(testbed: &Testbed) {
         &pxc.log_marker(),
     ]);
 
-    // The hint ends with a command, in which `BACKUP` stands for the stuck Backup.
+    // The hint ends with a command, in which `BACKUP` stands for the stuck Backup. The plan has not read
+    // the cluster, so the user fills in its context too.
     let (_, command) = plan.hint("backup-lease").unwrap().split_once("; ").unwrap();
-    pxc.run_shell(&command.replace("BACKUP", "one"));
+    pxc.run_shell(&command.replace("BACKUP", "one").replace("CONTEXT", "bed"));
     pxc.operator
         .wait_for_backup(&pxc.namespace, "one", "Failed")
         .unwrap();

@@ -91,6 +91,7 @@ pub(crate) fn the_printed_steps_keep_flux_from_interrupting(testbed: &Testbed) {
     let env = start(testbed, ["steps-a", "steps-b"], &json!({"pause": false}));
     let commit = env.repository.git(&["rev-parse", "origin/main"]).unwrap();
     let file = printed_restore(&env.pxc.namespace, "minio-a-binlogs");
+    let file = file.replace("--context CONTEXT", "--context bed");
 
     env.pxc.run_shell(printed_step(&file, "before"));
     env.pxc.operator.kubernetes.apply(&file).unwrap();
