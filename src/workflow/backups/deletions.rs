@@ -27,7 +27,7 @@ pub(super) struct Deletions {
 }
 
 /// # Errors
-/// Refuses a value of `--delete-script` that selects no Backup.
+/// Refuses a value of `--delete-script` that selects no Backup, and an environment in which the script is unsafe.
 pub(super) fn review(
     workspace: &Workspace,
     request: &BackupsRequest,
@@ -143,6 +143,11 @@ fn render_script(
         access_flags: &access.to_flags(),
         command: &script_command(request, &repository, &access, live),
     };
+    let variable_names: Vec<String> = std::env::vars_os()
+        .filter_map(|(name, _)| name.into_string().ok())
+        .collect();
+    script.check_environment(&variable_names)?;
+
     Ok((script.render()?, script.list_caveats()))
 }
 

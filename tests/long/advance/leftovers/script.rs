@@ -59,13 +59,11 @@ fn the_script_changes_nothing_once_its_reasons_have_changed() {
         "{without_rclone:?}"
     );
 
-    for dry_run in ["set -- --dry-run", "export RCLONE_DRY_RUN=true"] {
-        let run = stored.shell(&format!("{dry_run}\n{script}"));
-        assert!(
-            run.stderr.contains("no dry run") && stored.holdings() == before,
-            "{run:?}"
-        );
-    }
+    let with_argument = stored.shell(&format!("set -- --dry-run\n{script}"));
+    assert!(
+        with_argument.stderr.contains("no dry run") && stored.holdings() == before,
+        "{with_argument:?}"
+    );
 
     stored.shell(&format!("cd /\n{script}")).success();
     assert!(
@@ -75,6 +73,41 @@ fn the_script_changes_nothing_once_its_reasons_have_changed() {
             .keys()
             .all(|key| key.starts_with("us/"))
     );
+}
+
+#[test_with::executable(kubectl, rclone)]
+#[test]
+fn the_script_refuses_variables_that_change_what_rclone_deletes() {
+    let mut stored = after_retention();
+    let script = stored.print_script(PRINT);
+    let before = stored.holdings();
+    let variables = [
+        "RCLONE_INCLUDE='**'",
+        "RCLONE_FILTER='+ **'",
+        "RCLONE_MIN_AGE=1000y",
+        "RCLONE_DRY_RUN=true",
+    ];
+
+    for variable in variables {
+        let stopped = stored.shell(&format!("export {variable}\n{script}"));
+        assert!(stored.holdings() == before, "{variable}: {stopped:?}");
+        assert_eq!(stopped.code, 1, "{variable}: {stopped:?}");
+    }
+
+    let export = format!("export {} RCLONE_TIMEOUT=1m", variables.join(" "));
+    let stopped = stored.shell(&format!("{export}\n{script}"));
+    let mut lines = stopped.stderr.lines();
+    let hint = lines
+        .find_map(|line| line.trim().strip_prefix("hint: "))
+        .unwrap();
+    assert!(!hint.contains("RCLONE_TIMEOUT"), "{hint}");
+
+    stored
+        .shell(&format!("{export}\n{hint}\n{script}"))
+        .success();
+    let remaining = stored.new.objects("dr");
+    assert!(!remaining.is_empty(), "the other site's backups must stay");
+    assert!(remaining.keys().all(|key| key.starts_with("us/")));
 }
 
 #[test_with::executable(kubectl, rclone)]

@@ -3,6 +3,7 @@
 //! The script has no rules of its own. Before its first step, it runs the command that printed it, and
 //! continues only if the new script has the same digest.
 
+mod environment;
 mod steps;
 mod summary;
 
@@ -11,6 +12,7 @@ use sha2::{Digest as _, Sha256};
 
 use super::template;
 use crate::backups::{DeletionPlan, list_variable_checks};
+use crate::failure::Failure;
 use crate::model::backup::BackupSpec;
 use crate::model::observed::ClusterState;
 use crate::suggestion::variables::require_variables;
@@ -88,9 +90,25 @@ impl DeletionScript<'_> {
         )?)?)
     }
 
+    /// Checks the names of leeward's environment variables. The script runs leeward before its first
+    /// step, so this check also covers the environment of the script.
+    ///
+    /// # Errors
+    /// Refuses a variable that could change what the steps delete.
+    pub fn check_environment(&self, variable_names: &[String]) -> Result<(), Failure> {
+        if self.deletes_nothing() {
+            return Ok(());
+        }
+        environment::check(variable_names)
+    }
+
+    fn deletes_nothing(&self) -> bool {
+        self.plan.released().next().is_none() && self.plan.released_binlogs().next().is_none()
+    }
+
     /// Says which Restores the plan cannot know of. It is empty if nothing would be deleted.
     pub fn list_caveats(&self) -> Vec<String> {
-        if self.plan.released().next().is_none() && self.plan.released_binlogs().next().is_none() {
+        if self.deletes_nothing() {
             return Vec::new();
         }
 
