@@ -83,17 +83,7 @@ impl Operator {
     }
 
     pub(super) fn check_declared(&self, cluster: &Cluster) -> (Vec<CheckResult>, Vec<Finding>) {
-        let mut server = cluster.server.clone();
-        let mut versions =
-            RestoreVersions::parse(None, cluster.cr_version.as_deref().unwrap_or_default());
-        versions.operator = self.version;
-        if let Some(release) = cluster.backup_source.release()
-            && !release.has_known_defaults()
-        {
-            server.image = None;
-            versions.cr_version = None;
-        }
-
+        let (server, versions) = cluster.declared_versions(self.version);
         let setup = Setup {
             name: &cluster.id.name,
             server: &server,

@@ -19,8 +19,10 @@ pub use operator::{DeclaredOperator, may_declare_operator};
 
 use crate::integrity::RestoreVersions;
 use crate::model::backup::BackupSpec;
+use crate::model::cluster::Cluster;
 use crate::model::finding::Finding;
 use crate::model::server::ServerSettings;
+use crate::model::version::Version;
 
 /// A cluster, and the operator that runs it.
 #[derive(Clone, Copy)]
@@ -54,5 +56,27 @@ impl Setup<'_> {
             })
             .filter_map(|bug| bug.to_finding(self.versions))
             .collect()
+    }
+}
+
+impl Cluster {
+    /// Returns the server's settings and the versions as far as Git shows them. The defaults of an
+    /// unknown chart are left out.
+    #[doc(hidden)]
+    pub fn declared_versions(
+        &self,
+        operator: Option<Version>,
+    ) -> (ServerSettings, RestoreVersions) {
+        let mut server = self.server.clone();
+        let mut versions =
+            RestoreVersions::parse(None, self.cr_version.as_deref().unwrap_or_default());
+        versions.operator = operator;
+        if let Some(release) = self.backup_source.release()
+            && !release.has_known_defaults()
+        {
+            server.image = None;
+            versions.cr_version = None;
+        }
+        (server, versions)
     }
 }

@@ -2,7 +2,6 @@ use serde_json::{Value, json};
 
 use super::*;
 use crate::model::finding::Level;
-use crate::model::version::Version;
 
 /// Returns the refusals and warnings for a cluster as text. `changes` are pointers into its `spec`.
 fn problems(operator: Option<&str>, cr_version: &str, changes: &[(&str, Value)]) -> Vec<String> {

@@ -60,6 +60,7 @@ pub use guard::installations::{check_revisions, warn_shared_root};
 #[doc(hidden)]
 pub use guard::repository::refuse_owner_override;
 pub(crate) use guard::schedule::check_cron;
+pub(crate) use guard::settings::check_settings;
 pub use guard::shared_root::{ClusterInstance, check_instances, describe_instances};
 pub(crate) use guard::storage::check_storage_references;
 pub use hints::{new_incident_command, protect_command, repair_command, revoke_command};

@@ -42,6 +42,7 @@ pub use restore::check_uploads;
 pub use restore::{RestoreFacts, check_paused_binlogs};
 pub use restore_rehearsal::{RestoreRehearsal, judge_spelling, judge_spelling_with_crds};
 pub use result::{CheckKind, CheckResult, Question, Readiness};
+pub(crate) use schedule::check_any_schedule;
 pub use schedule::{check_backup_age, check_schedules, missing_schedule};
 pub(crate) use shared_folders::FolderUser;
 pub use shared_folders::{FolderConflicts, SharedFolders};

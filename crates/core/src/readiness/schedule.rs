@@ -7,6 +7,7 @@ use crate::diagnose::clock::BACKUP_CREATION_GRACE;
 use crate::model::backup::{BackupSpec, Schedule};
 use crate::model::cron::Cron;
 use crate::model::duration::format_time;
+use crate::model::finding::{Finding, ids};
 use crate::model::observed::BackupObject;
 use crate::model::symptoms::is_in_progress;
 use crate::model::version::VersionRules;
@@ -33,20 +34,32 @@ pub fn check_schedules(
         .map(|finding| CHECK.failed_by(&finding))
         .collect();
 
+    results.extend(check_any_schedule(spec, now).map(|finding| CHECK.failed_by(&finding)));
+    results
+}
+
+/// Reports a cluster whose schedules never take a backup, or that has none.
+pub(crate) fn check_any_schedule(spec: &BackupSpec, now: Timestamp) -> Option<Finding> {
+    if spec.schedules.is_empty() {
+        return Some(no_schedule_finding());
+    }
+
     // A date such as February 30 is a common way to turn one schedule off.
     let is_never_due = |schedule: &Schedule| {
         Cron::parse(&schedule.cron).is_some_and(|cron| cron.runs_after(now).next().is_none())
     };
-    if spec.schedules.iter().all(is_never_due) {
-        let result = CHECK.not_ready("schedule-missing", "no schedule is ever due");
-        results.push(result.hint("give a schedule a date that exists"));
-    }
-    results
+    spec.schedules.iter().all(is_never_due).then(|| {
+        Finding::refuse(ids::SCHEDULE_MISSING, "no schedule is ever due")
+            .hint("give a schedule a date that exists")
+    })
 }
 
 pub fn missing_schedule() -> CheckResult {
-    CHECK
-        .not_ready("schedule-missing", "the cluster has no backup schedule")
+    CHECK.failed_by(&no_schedule_finding())
+}
+
+fn no_schedule_finding() -> Finding {
+    Finding::refuse(ids::SCHEDULE_MISSING, "the cluster has no backup schedule")
         .hint("add one to `backup.schedule`; Helm values also need `backup.enabled: true`")
 }
 

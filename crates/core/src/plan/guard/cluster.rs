@@ -21,7 +21,7 @@ pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
     findings
 }
 
-fn check_paused(cluster: &Cluster) -> Option<Finding> {
+pub(super) fn check_paused(cluster: &Cluster) -> Option<Finding> {
     let message = "the cluster is paused (`spec.pause`), so no backup runs";
     cluster
         .is_paused

@@ -18,6 +18,7 @@ mod repair_address;
 mod repair_backups;
 pub(super) mod repository;
 pub(super) mod schedule;
+pub(super) mod settings;
 mod shared_backup_name;
 mod shared_location;
 mod shared_quota;

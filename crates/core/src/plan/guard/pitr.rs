@@ -13,9 +13,10 @@ use serde_json::Value;
 
 use super::GuardContext;
 use crate::model::backup::{BackupSpec, Storage};
+use crate::model::cluster::Cluster;
 use crate::model::finding::{Finding, Level, ids};
 use crate::model::incident::{Action, Stage};
-use crate::model::version::Quirk;
+use crate::model::version::{Quirk, VersionRules};
 use crate::plan::ClusterPlan;
 use crate::plan::hints::test_backup_command;
 use crate::plan::request::BackupProof;
@@ -31,9 +32,11 @@ const DEFAULT_UPLOAD_INTERVAL: f64 = 60.0;
 const RECOMMENDED_UPLOAD_INTERVAL: f64 = 300.0;
 
 pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
-    let mut findings: Vec<Finding> = check_ignored_prefix(context).into_iter().collect();
-    findings.extend(check_binlogs_on_volumes(context));
-    findings.extend(check_schedule_on_volumes(context));
+    let mut findings: Vec<Finding> = Vec::from_iter(check_ignored_prefix(
+        &context.subject.without_overlay.backup,
+    ));
+    findings.extend(check_binlogs_on_volumes(&context.desired.backup));
+    findings.extend(check_new_schedule_on_volumes(context));
     match context.request.stage {
         Stage::Protect => findings.extend(check_protect(context)),
         Stage::Resume => findings.extend(check_resume(context)),
@@ -52,19 +55,38 @@ pub(in crate::plan) fn check_failback(context: &GuardContext) -> Vec<Finding> {
     }
 
     [
-        check_binlogs_on_volumes(context),
-        check_schedule_on_volumes(context),
+        check_binlogs_on_volumes(&context.desired.backup),
+        check_new_schedule_on_volumes(context),
         check_timeout(context),
-        check_resources(context, Level::Refuse),
+        check_resources(&context.desired.backup, Level::Refuse),
     ]
     .into_iter()
     .flatten()
     .collect()
 }
 
-/// Warns if the original binlog storage has an `s3.prefix`, which the collector ignores.
-fn check_ignored_prefix(context: &GuardContext) -> Option<Finding> {
-    let backup = &context.subject.without_overlay.backup;
+/// Checks the settings with which the collector of `cluster` runs, if it does.
+pub(super) fn check_settings(cluster: &Cluster, rules: VersionRules) -> Vec<Finding> {
+    let backup = &cluster.backup;
+    let missing_secret = (backup.active_pitr_storage())
+        .and_then(|name| backup.storages.get(name))
+        .filter(|storage| !storage.is_volume() && !cluster.is_secret_unknown(storage))
+        .and_then(|storage| check_secret(storage, Level::Refuse));
+
+    [
+        check_ignored_prefix(backup),
+        check_binlogs_on_volumes(backup),
+        check_schedule_on_volumes(backup, rules),
+        check_resources(backup, Level::Refuse),
+        missing_secret,
+    ]
+    .into_iter()
+    .flatten()
+    .collect()
+}
+
+/// Warns if the binlog storage has an `s3.prefix`, which the collector ignores.
+fn check_ignored_prefix(backup: &BackupSpec) -> Option<Finding> {
     let storage = backup.storages.get(backup.active_pitr_storage()?)?;
     let prefix = storage.resolved(storage.string_field("prefix")?);
     let message = format!(
@@ -76,8 +98,7 @@ fn check_ignored_prefix(context: &GuardContext) -> Option<Finding> {
 
 /// Refuses binlogs on volumes: the cluster's reconcile fails and no backup runs
 /// (docs/internals/operator.md 0).
-fn check_binlogs_on_volumes(context: &GuardContext) -> Option<Finding> {
-    let backup = &context.desired.backup;
+fn check_binlogs_on_volumes(backup: &BackupSpec) -> Option<Finding> {
     let storage = backup
         .active_pitr_storage()
         .and_then(|name| backup.storages.get(name))?;
@@ -90,25 +111,25 @@ fn check_binlogs_on_volumes(context: &GuardContext) -> Option<Finding> {
     })
 }
 
-/// Refuses a schedule on volumes while PITR is on, or warns if the cluster already had one. From
-/// 1.19 on, a binlog gap then fails every reconciliation (docs/internals/operator.md 12.12).
-fn check_schedule_on_volumes(context: &GuardContext) -> Option<Finding> {
-    if !context.subject.rules.has_quirk(Quirk::MarksGaps) {
-        return None;
+/// Refuses a schedule on volumes while PITR is on, or warns if the cluster already had one.
+fn check_new_schedule_on_volumes(context: &GuardContext) -> Option<Finding> {
+    let mut finding = check_schedule_on_volumes(&context.desired.backup, context.subject.rules)?;
+    if schedule_on_volumes(&context.subject.without_overlay.backup).is_none() {
+        finding.level = Level::Refuse;
+        finding = finding.hint("choose a target on S3");
     }
+    Some(finding)
+}
 
-    let schedule = schedule_on_volumes(&context.desired.backup)?;
-    let is_preexisting = schedule_on_volumes(&context.subject.without_overlay.backup).is_some();
+/// Warns about a schedule on volumes while PITR is on. From 1.19 on, a binlog gap then fails every
+/// reconciliation (docs/internals/operator.md 12.12).
+fn check_schedule_on_volumes(backup: &BackupSpec, rules: VersionRules) -> Option<Finding> {
+    let schedule = schedule_on_volumes(backup).filter(|_| rules.has_quirk(Quirk::MarksGaps))?;
     let message = format!(
         "schedule `{schedule}` writes to a filesystem while point-in-time recovery is on: a gap in the binlogs would make every reconcile fail"
     );
-    let (level, hint) = if is_preexisting {
-        (Level::Warn, "storageName: STORAGE")
-    } else {
-        (Level::Refuse, "choose a target on S3")
-    };
-
-    Some(Finding::new(ids::FILESYSTEM_BESIDE_PITR, level, message).hint(hint))
+    let hint = "give the schedule a `storageName` on S3";
+    Some(Finding::warn(ids::FILESYSTEM_BESIDE_PITR, message).hint(hint))
 }
 
 /// Returns the name of a schedule that writes to volumes, if PITR is on.
@@ -134,7 +155,7 @@ fn check_protect(context: &GuardContext) -> Vec<Finding> {
     let mut findings: Vec<Finding> = if is_paused {
         vec![gap_finding(context)]
     } else {
-        check_resources(context, Level::Warn)
+        check_resources(&context.desired.backup, Level::Warn)
             .into_iter()
             .chain(check_unmoved_binlogs(context))
             .collect()
@@ -296,7 +317,7 @@ fn check_resume(context: &GuardContext) -> Vec<Finding> {
     findings.extend(check_rotated_bucket(context));
     findings.extend(check_timeout(context));
     findings.extend(check_location_is_empty(context, Level::Warn));
-    findings.extend(check_resources(context, Level::Refuse));
+    findings.extend(check_resources(&context.desired.backup, Level::Refuse));
     findings.extend(check_credentials(context, Level::Refuse));
     findings
 }
@@ -457,25 +478,23 @@ fn check_rotated_bucket(context: &GuardContext) -> Option<Finding> {
     Some(Finding::warn(ids::BINLOGS_UNPROVEN, message).hint(hint))
 }
 
-/// Reports a binlog storage without a Secret. Unlike backups, the collector cannot use the node's
-/// role (docs/internals/operator.md 8).
+/// Reports a new binlog storage without a Secret.
 fn check_credentials(context: &GuardContext, level: Level) -> Option<Finding> {
     let name = &context.desired.incident.destination.binlog_storage;
-    let storage = context
-        .desired
-        .backup
-        .storages
-        .get(name)
-        .filter(|storage| storage.credentials_secret().is_none())?;
-    let message = format!(
-        "storage `{}` has no Secret, and the binlog collector cannot get its keys from a role",
-        storage.name
-    );
+    let finding = check_secret(context.desired.backup.storages.get(name)?, level)?;
+    Some(finding.hint("choose a target with `credentialsSecret`"))
+}
 
-    Some(
-        Finding::new(ids::PITR_WITHOUT_SECRET, level, message)
-            .hint("choose a target with `credentialsSecret`"),
-    )
+/// Reports a binlog storage without a Secret. Unlike backups, the collector cannot use the node's
+/// role (docs/internals/operator.md 8).
+fn check_secret(storage: &Storage, level: Level) -> Option<Finding> {
+    storage.credentials_secret().is_none().then(|| {
+        let message = format!(
+            "storage `{}` has no Secret, and the binlog collector cannot get its keys from a role",
+            storage.name
+        );
+        Finding::new(ids::PITR_WITHOUT_SECRET, level, message).hint("set its `credentialsSecret`")
+    })
 }
 
 /// Warns about a timeout that the first upload of all binlogs may not fit in
@@ -528,8 +547,8 @@ fn check_timeout(context: &GuardContext) -> Option<Finding> {
 }
 
 /// Reports collector resources that make the operator panic (docs/internals/operator.md 1).
-fn check_resources(context: &GuardContext, level: Level) -> Option<Finding> {
-    if !context.desired.backup.pitr.lacks_memory() {
+fn check_resources(backup: &BackupSpec, level: Level) -> Option<Finding> {
+    if !backup.pitr.lacks_memory() {
         return None;
     }
 

@@ -20,7 +20,7 @@ use crate::redact::Resolved;
 const NAME_PREFIX_LENGTH: usize = 16;
 
 pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
-    let mut findings = check_backup_names(context);
+    let mut findings = check_new_backup_names(context);
     let schedules = context.desired.backup.schedules.iter();
     findings.extend(schedules.filter_map(|schedule| check_cron(schedule, context.subject.rules)));
     if context.request.stage == Stage::Protect {
@@ -50,9 +50,8 @@ fn moved_schedules<'a>(context: &'a GuardContext) -> impl Iterator<Item = &'a Sc
         .filter(move |schedule| is_moving && context.desired.affected.contains(&schedule.storage))
 }
 
-/// Reports schedules whose backups get the same name, because the operator silently drops one of
-/// them (docs/internals/operator.md 12.5). Only new collisions are refused.
-fn check_backup_names(context: &GuardContext) -> Vec<Finding> {
+/// Refuses a collision of backup names only if the plan adds one.
+fn check_new_backup_names(context: &GuardContext) -> Vec<Finding> {
     let before = colliding_pairs(&context.subject.without_overlay.backup);
     let after = colliding_pairs(&context.desired.backup);
     let level = if after.len() > before.len() {
@@ -60,6 +59,16 @@ fn check_backup_names(context: &GuardContext) -> Vec<Finding> {
     } else {
         Level::Warn
     };
+
+    let findings = check_backup_names(&context.desired.backup, level).into_iter();
+    findings
+        .map(|finding| finding.hint("give the target another name"))
+        .collect()
+}
+
+/// Reports schedules whose backups get the same name, because the operator silently drops one of
+/// them (docs/internals/operator.md 12.5).
+pub(super) fn check_backup_names(backup: &BackupSpec, level: Level) -> Vec<Finding> {
     let finding = |(first, second): &(&Schedule, &Schedule)| {
         let message = format!(
             "schedules `{}` and `{}` run at the same time, and their storage names share the prefix `{}`: both backups get the same name, and one is lost",
@@ -67,10 +76,11 @@ fn check_backup_names(context: &GuardContext) -> Vec<Finding> {
             second.name,
             backup_name_prefix(&first.storage)
         );
-        Finding::new(ids::BACKUP_NAME_SHARED, level, message).hint("give the target another name")
+        Finding::new(ids::BACKUP_NAME_SHARED, level, message)
+            .hint("run one of them in another minute")
     };
 
-    after.iter().map(finding).collect()
+    colliding_pairs(backup).iter().map(finding).collect()
 }
 
 fn colliding_pairs(backup: &BackupSpec) -> Vec<(&Schedule, &Schedule)> {
@@ -110,11 +120,11 @@ pub(crate) fn check_cron(schedule: &Schedule, rules: VersionRules) -> Option<Fin
         // The operator puts the first characters of the cron's checksum into each backup's name.
         CronHazard::ShortChecksum => (
             "its checksum is too short, which crashes the operator at the next run".to_owned(),
-            "change a minute of the cron in the base",
+            "change a minute of the cron",
         ),
         CronHazard::Unreadable => {
             let error = Cron::try_parse(&schedule.cron).err()?;
-            (error.to_string(), error.hint())
+            (format!("{error}, so the schedule never runs"), error.hint())
         }
     };
 

@@ -127,6 +127,29 @@ pub(super) fn check(plans: &[ClusterPlan], others: &[Cluster]) -> Vec<PlanFindin
         .collect()
 }
 
+/// Reports the writers of one cluster that share a location with each other.
+pub(super) fn check_own_writers(cluster: &Cluster) -> Vec<Finding> {
+    let locations = writers_by_location(&[], std::slice::from_ref(cluster), |plan| {
+        (&plan.desired_spec, planned_binlogs(plan))
+    });
+
+    let mut findings = Vec::new();
+    for writers in locations.values().flat_map(BTreeMap::values) {
+        let location = Resolved::new(&writers[0].location).to_string();
+        let clashes = find_clashes(writers, writers);
+        for clash in clashes
+            .iter()
+            .filter(|clash| clash.kind == ClashKind::Overwrite)
+        {
+            let finding = describe_clash(clash, &location, Level::Warn);
+            findings.push(finding.hint(
+                "run them in different minutes, or give each a storage with its own folder in `bucket`",
+            ));
+        }
+    }
+    findings
+}
+
 fn is_repair(plan: &ClusterPlan) -> bool {
     let incident = plan.incident.as_ref();
     incident.is_some_and(|incident| incident.action == Action::Repair)

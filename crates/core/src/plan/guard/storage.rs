@@ -7,6 +7,7 @@ use serde_json::Value;
 
 use super::GuardContext;
 use crate::model::backup::{BackupSpec, Storage};
+use crate::model::cluster::Cluster;
 use crate::model::finding::{Finding, Level, ids};
 use crate::model::incident::Action;
 use crate::model::location::is_recorded_endpoint;
@@ -15,7 +16,7 @@ use crate::model::name::is_dns_label;
 use crate::model::server_id::ServerMatch;
 use crate::model::substitution::has_variable_or_placeholder;
 use crate::model::target::{DEFAULT_REGION, Target};
-use crate::model::version::Quirk;
+use crate::model::version::{Quirk, VersionRules};
 use crate::plan::request::StorageRecovery;
 use crate::redact::secret_values;
 use crate::suggestion::{Flag, Hint, placeholder};
@@ -34,7 +35,7 @@ pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
         findings.extend(
             context
                 .target_storages()
-                .flat_map(|storage| check_ignored_fields(context, storage)),
+                .flat_map(|storage| check_ignored_fields(context.subject.rules, storage)),
         );
     }
 
@@ -100,6 +101,31 @@ fn check_storage(context: &GuardContext, storage: &Storage) -> Vec<Finding> {
     } else {
         Level::Warn
     };
+    let mut findings = check_address(&context.subject.without_overlay, storage, level);
+
+    let name = &storage.name;
+    let (url, _) = storage.url_and_bucket();
+    if storage.kind() == "s3"
+        && !storage.verifies_tls()
+        && url
+            .is_none_or(|url| url.starts_with("https") || (is_repair && !storage.uses_plain_http()))
+    {
+        let message = format!(
+            "storage `{name}` does not verify certificates: others on the network can read and change backups"
+        );
+        let hint = if is_repair {
+            "for a private CA, use --ca-secret NAME/KEY with --verify-tls true (operator 1.19)"
+        } else {
+            "ca: {secret: NAME, key: ca.crt}"
+        };
+        findings.push(Finding::warn(ids::TLS_UNVERIFIED, message).hint(hint));
+    }
+
+    findings
+}
+
+/// Checks the fields that say where a storage of `cluster` writes to, and its name.
+pub(super) fn check_address(cluster: &Cluster, storage: &Storage, level: Level) -> Vec<Finding> {
     let name = &storage.name;
     let (url, bucket) = storage.url_and_bucket();
     let mut findings = Vec::new();
@@ -109,7 +135,7 @@ fn check_storage(context: &GuardContext, storage: &Storage) -> Vec<Finding> {
 
     let lacks_bucket = match bucket {
         Some(bucket) => bucket.starts_with('/'),
-        None => !context.subject.without_overlay.is_location_unknown(storage),
+        None => !cluster.is_location_unknown(storage),
     };
     if storage.kind() == "s3" && lacks_bucket {
         let message = format!(
@@ -160,29 +186,12 @@ fn check_storage(context: &GuardContext, storage: &Storage) -> Vec<Finding> {
         );
     }
 
-    if storage.kind() == "s3"
-        && !storage.verifies_tls()
-        && url
-            .is_none_or(|url| url.starts_with("https") || (is_repair && !storage.uses_plain_http()))
-    {
-        let message = format!(
-            "storage `{name}` does not verify certificates: others on the network can read and change backups"
-        );
-        let hint = if is_repair {
-            "for a private CA, use --ca-secret NAME/KEY with --verify-tls true (operator 1.19)"
-        } else {
-            "ca: {secret: NAME, key: ca.crt}"
-        };
-        findings.push(Finding::warn(ids::TLS_UNVERIFIED, message).hint(hint));
-    }
-
     findings
 }
 
 /// Refuses location and TLS settings that this operator version or `crVersion` ignores
 /// (docs/internals/operator.md 1).
-fn check_ignored_fields(context: &GuardContext, storage: &Storage) -> Vec<Finding> {
-    let rules = context.subject.rules;
+pub(super) fn check_ignored_fields(rules: VersionRules, storage: &Storage) -> Vec<Finding> {
     let mut used_fields = Vec::new();
     if storage.kind() == "azure" {
         used_fields.push("azure");
@@ -223,9 +232,9 @@ fn check_ignored_fields(context: &GuardContext, storage: &Storage) -> Vec<Findin
                     .hint(format!("verifyTLS: false until {component} is 1.19"))
             }
             "caBundle" => Finding::refuse(ids::CA_DROPPED, message)
-                .hint("choose a target with a public certificate"),
+                .hint("use a server with a public certificate"),
             "verifyTLS" => Finding::refuse(ids::FIELD_DROPPED, message)
-                .hint("choose a target with a public certificate"),
+                .hint("use a server with a public certificate"),
             "prefix" => Finding::refuse(ids::PREFIX_DROPPED, message).hint("bucket: BUCKET/PREFIX"),
             _ => Finding::refuse(ids::FIELD_DROPPED, message).hint(format!("leave out {field}")),
         }
@@ -379,8 +388,9 @@ pub(crate) fn check_storage_references(backup: &BackupSpec) -> Vec<Finding> {
     let mut findings = Vec::new();
     let mut require_storage = |writer: &str, name: &str| {
         if !backup.storages.contains_key(name) {
-            let message =
-                format!("{writer} uses storage `{name}`, which the cluster does not have");
+            let message = format!(
+                "{writer} uses storage `{name}`, which the cluster does not have, so the operator rejects the cluster and no backup runs"
+            );
             findings.push(
                 Finding::refuse(ids::STORAGE_DANGLING, message).hint("correct its `storageName`"),
             );

@@ -18,7 +18,15 @@ pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
         .values()
         .filter(|storage| storage.kind() == "filesystem");
     let mut findings: Vec<Finding> = filesystems
-        .filter_map(|storage| check_claim(context, storage))
+        .filter_map(|storage| {
+            let mut targets = context.target_storages();
+            let level = if targets.any(|target| target.name == storage.name) {
+                Level::Refuse
+            } else {
+                Level::Warn
+            };
+            check_claim(&context.desired.backup, storage, level)
+        })
         .collect();
     findings.extend(check_capacity(context));
 
@@ -26,14 +34,9 @@ pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
 }
 
 /// Reports a missing or incomplete claim template, which makes the operator panic or fail.
-fn check_claim(context: &GuardContext, storage: &Storage) -> Option<Finding> {
+pub(super) fn check_claim(backup: &BackupSpec, storage: &Storage, level: Level) -> Option<Finding> {
     let claim = storage.value.pointer("/volume/persistentVolumeClaim");
-    let has_schedule = context
-        .desired
-        .backup
-        .schedules_on(&storage.name)
-        .next()
-        .is_some();
+    let has_schedule = backup.schedules_on(&storage.name).next().is_some();
     let problem = match claim {
         None => "has no `volume.persistentVolumeClaim`: anything else crashes the operator",
         Some(claim) if claim.pointer("/resources/requests/storage").is_none() => {
@@ -43,15 +46,6 @@ fn check_claim(context: &GuardContext, storage: &Storage) -> Option<Finding> {
             "has a claim without `accessModes`: the operator sets them only for storages of schedules"
         }
         Some(_) => return None,
-    };
-
-    let level = if context
-        .target_storages()
-        .any(|target| target.name == storage.name)
-    {
-        Level::Refuse
-    } else {
-        Level::Warn
     };
 
     let name = &storage.name;

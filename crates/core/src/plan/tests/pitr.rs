@@ -92,7 +92,7 @@ fn reports_a_filesystem_schedule_while_pitr_is_on() {
             "filesystem-beside-pitr",
             "warn: schedule `local` writes to a filesystem while point-in-time recovery is on: \
              a gap in the binlogs would make every reconcile fail\n  \
-             hint: storageName: STORAGE",
+             hint: give the schedule a `storageName` on S3",
         );
     PlanCase::resume()
         .patch_manifest(&with_nas_schedule)
@@ -110,7 +110,7 @@ fn reports_a_filesystem_schedule_while_pitr_is_on() {
             "filesystem-beside-pitr",
             "warn: schedule `local` writes to a filesystem while point-in-time recovery is on: \
              a gap in the binlogs would make every reconcile fail\n  \
-             hint: storageName: STORAGE",
+             hint: give the schedule a `storageName` on S3",
         );
 
     // Moving the first schedule to volumes is refused.

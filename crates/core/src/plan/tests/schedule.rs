@@ -174,17 +174,18 @@ fn warns_about_crons_that_break_the_operator() {
             "54 9 * * 5",
             "warn: cron `54 9 * * 5` of schedule `daily-inc1`: its checksum is too short, \
              which crashes the operator at the next run\n  \
-             hint: change a minute of the cron in the base",
+             hint: change a minute of the cron",
         ),
         (
             "0 0 0 * * *",
-            "warn: cron `0 0 0 * * *` of schedule `daily-inc1`: it does not have five fields\n  \
+            "warn: cron `0 0 0 * * *` of schedule `daily-inc1`: it does not have five fields, \
+             so the schedule never runs\n  \
              hint: write minute, hour, day, month and weekday, such as `0 3 * * *`",
         ),
         (
             "0 3 * * 7",
             "warn: cron `0 3 * * 7` of schedule `daily-inc1`: the operator does not accept its \
-             weekday\n  \
+             weekday, so the schedule never runs\n  \
              hint: use 0 to 6, or `sun` to `sat`, in the last field: Sunday is `0`",
         ),
     ] {

@@ -143,7 +143,7 @@ fn refuses_fields_that_the_operator_drops() {
             "field-dropped",
             "refuse: `verifyTLS` of storage `minio-b` has no effect: operator 1.10.0 ignores \
              it\n  \
-             hint: choose a target with a public certificate",
+             hint: use a server with a public certificate",
         );
 
     // `prefix` and `forcePathStyle` need operator 1.20.
@@ -292,7 +292,8 @@ fn refuses_a_reference_to_a_missing_storage() {
         format!("schedule: [{{name: daily, schedule: 0 0 * * *, storageName: minio-a}}, {lost}]");
     PlanCase::failover().patch_manifest(&base).assert_findings(
         "storage-dangling",
-        "refuse: schedule `lost` uses storage `gone`, which the cluster does not have\n  \
+        "refuse: schedule `lost` uses storage `gone`, which the cluster does not have, so the \
+         operator rejects the cluster and no backup runs\n  \
          hint: correct its `storageName`",
     );
     let case = PlanCase::failover().patch_manifest("pitr: {storageName: gone}");
@@ -300,7 +301,7 @@ fn refuses_a_reference_to_a_missing_storage() {
     case.assert_findings(
         "storage-dangling",
         "refuse: point-in-time recovery uses storage `gone`, which the cluster does not \
-         have\n  \
+         have, so the operator rejects the cluster and no backup runs\n  \
          hint: correct its `storageName`",
     );
 }

@@ -26,7 +26,7 @@ findings! {
 
     BACKUP_NAME_SHARED = "backup-name-shared" {
         meaning: "Two schedules give their backups the same name, so one backup is lost.",
-        action: "Give the target another name.",
+        action: "Give the target another name, or one schedule another minute.",
     }
 
     BACKUP_NOT_CHECKED = "backup-not-checked" {
@@ -97,7 +97,7 @@ findings! {
         meaning: "Retention counts the old backups too: each new backup deletes the oldest one, on \
             any storage.",
         action: "[Copy the backups](../guides/leave-storage.md#copy-the-backups) that you want to \
-            keep before you merge.",
+            keep before you merge. In your own change, you can rename the schedule instead.",
     }
 
     RETENTION_FROZEN = "retention-frozen" {
@@ -111,6 +111,11 @@ findings! {
         action: "If it would delete backups that you need, change that field before you merge.",
     }
 
+    RETENTION_SHRINKS = "retention-shrinks" {
+        meaning: "A change makes a schedule keep fewer backups or days, or delete data that it kept.",
+        action: "To keep the existing backups, rename the schedule in the same change.",
+    }
+
     SCHEDULE_CHANGED = "schedule-changed" {
         meaning: "Somebody changed a schedule that stage `protect` moved.",
         action: "Propose stage `protect` again.",
@@ -119,6 +124,11 @@ findings! {
     SCHEDULE_LEFT_BEHIND = "schedule-left-behind" {
         meaning: "A schedule was added on the storage that an incident left.",
         action: "Run the command in the hint.",
+    }
+
+    SCHEDULE_MISSING = "schedule-missing" {
+        meaning: "The cluster has no schedule that is ever due.",
+        action: "Add a schedule.",
     }
 
     SCHEDULE_NAME_LONG = "schedule-name-long" {
