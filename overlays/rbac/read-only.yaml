@@ -1,4 +1,4 @@
-# What `leeward preview` needs to read a cluster, and nothing else: the verb `get`, on the kinds that the roots hold.
+# What `leeward preview` needs to read a cluster, and nothing else: `get` on the kinds that the roots hold, and `list` on Backups.
 #
 # It never watches, and asks for each object of the pull request by name. From 16 objects of a kind in a namespace on (or 48
 # in all namespaces) it first tries one `list` instead: grant `list` beside `get` on the kinds below where pull requests
@@ -29,6 +29,10 @@ rules:
   - apiGroups: ["pxc.percona.com"]
     resources: ["perconaxtradbclusters", "perconaxtradbclusterbackups"]
     verbs: ["get"]
+  # The backups that a change puts at stake. Without this rule, a warning does not name them.
+  - apiGroups: ["pxc.percona.com"]
+    resources: ["perconaxtradbclusterbackups"]
+    verbs: ["list"]
   # Volumes that are in Git.
   - apiGroups: [""]
     resources: ["persistentvolumeclaims"]

@@ -90,7 +90,11 @@ fn preview_rights(repo: &TestRepo, site: &str) -> Vec<String> {
     for role in leeward::model::yaml::parse_documents(&run.success().stdout).unwrap() {
         let namespace = role["metadata"]["namespace"].as_str().unwrap_or("*");
         for rule in role["rules"].as_array().into_iter().flatten() {
-            if rule["resources"] == json!(["perconaxtradbclusterrestores"]) {
+            let listed = [
+                "perconaxtradbclusterbackups",
+                "perconaxtradbclusterrestores",
+            ];
+            if listed.iter().any(|name| rule["resources"] == json!([name])) {
                 assert_eq!(rule["verbs"], json!(["get", "list"]));
             } else {
                 assert_eq!(rule["verbs"], json!(["get"]));

@@ -25,13 +25,13 @@ const CONTROLLER_RESOURCES: [(&str, &str); 4] = [
     ("source.toolkit.fluxcd.io", "gitrepositories"),
 ];
 
-/// The rights to check a Restore that a pull request adds beside a cluster.
-const RESTORE_RULES: [ReadRule<'static>; 2] = [
+/// The rights to name the Backups that a pull request puts at stake, and to check a Restore that it adds.
+const BACKUP_RULES: [ReadRule<'static>; 2] = [
     ReadRule {
         group: PXC_GROUP,
         resource: "perconaxtradbclusterbackups",
         names: None,
-        may_list: false,
+        may_list: true,
     },
     ReadRule {
         group: PXC_GROUP,
@@ -189,7 +189,7 @@ impl DeployedKinds {
                 .iter()
                 .any(|rule| rule.group == PXC_GROUP && rule.resource == "perconaxtradbclusters")
             {
-                rules.extend(RESTORE_RULES);
+                rules.extend(BACKUP_RULES);
             }
             roles.push((namespace.as_str(), rules));
         }
