@@ -51,6 +51,6 @@ pub use leeward_core::{
     advance, backups, diagnose, discovery, failure, fleet, integrity, lifecycle, model, plan,
     preview, publish, readiness, redact, render, report, setup, suggestion, verify,
 };
-use leeward_core::{compatibility, direct_script, drill, keys, next, provenance};
+use leeward_core::{backup_review, compatibility, direct_script, drill, keys, next, provenance};
 /// The built-in implementation of kustomize.
 pub use leeward_kustomize as kustomize;

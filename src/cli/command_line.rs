@@ -5,6 +5,7 @@ use std::ffi::OsString;
 use std::path::Path;
 use std::time::Duration;
 
+use clap::builder::BoolishValueParser;
 use clap::{Arg, ArgAction, ArgMatches, Command, CommandFactory as _, FromArgMatches as _};
 use jiff::Timestamp;
 
@@ -15,6 +16,7 @@ use super::shared_variables::ignore_values_of_other_commands;
 use super::{Cli, CliCommand, Color, DrillArgs, Format};
 
 const BACKUPS: &str = "backups";
+const PREVIEW: &str = "preview";
 const DRILL: &str = "drill";
 const DELETE_SCRIPT_HELP: &str =
     "Print a script that deletes the backups that are no longer needed";
@@ -22,6 +24,7 @@ const DELETE_SCRIPT_DETAILS: &str = "These are leeward's test backups, and the B
     storages that the cluster has left. The script says what stays and why. To give up Backups before \
     their time, name them, or use `all` with --storage. Only a check with --read-secrets releases a \
     successful backup.";
+const FAIL_ON_RISK_HELP: &str = "Exit with 3 if a warning is about backups or deleted data";
 
 #[derive(Debug)]
 pub enum CommandLine {
@@ -36,6 +39,8 @@ pub struct AddedFlags {
     pub backups_timeout: Option<Duration>,
     /// `--delete-script` of `backups`, with its values.
     pub delete_script: Option<Vec<String>>,
+    /// `--fail-on-risk` of `preview`.
+    pub fail_on_risk: bool,
 }
 
 impl AddedFlags {
@@ -62,24 +67,37 @@ impl AddedFlags {
             .help_heading("Delete")
             .hide_short_help(true)
             .display_order(usize::MAX);
-        program.mut_subcommands(|command| {
-            if command.get_name() == BACKUPS {
-                command.arg(timeout.clone()).arg(delete_script.clone())
-            } else {
-                command
-            }
+        let fail_on_risk = Arg::new("fail_on_risk")
+            .long("fail-on-risk")
+            .env("LEEWARD_FAIL_ON_RISK")
+            .value_name("FAIL_ON_RISK")
+            .action(ArgAction::SetTrue)
+            .value_parser(BoolishValueParser::new())
+            .help(FAIL_ON_RISK_HELP)
+            .help_heading("Change")
+            .hide_env(true)
+            .display_order(usize::MAX);
+        program.mut_subcommands(|command| match command.get_name() {
+            BACKUPS => command.arg(timeout.clone()).arg(delete_script.clone()),
+            PREVIEW => command.arg(fail_on_risk.clone()),
+            _ => command,
         })
     }
 
     fn from_matches(matches: &ArgMatches) -> Self {
         let Some(backups) = matches.subcommand_matches(BACKUPS) else {
-            return Self::default();
+            let preview = matches.subcommand_matches(PREVIEW);
+            return Self {
+                fail_on_risk: preview.is_some_and(|preview| preview.get_flag("fail_on_risk")),
+                ..Self::default()
+            };
         };
         let seconds = backups.get_one("timeout");
         let given_up = backups.get_many::<String>("delete_script");
         Self {
             backups_timeout: seconds.copied().map(Duration::from_secs),
             delete_script: given_up.map(|names| names.cloned().collect()),
+            fail_on_risk: false,
         }
     }
 }

@@ -22,6 +22,8 @@ pub(super) struct CommentStep<'a> {
     /// The head branch of the pull request.
     pub(super) branch: &'a str,
     pub(super) search: PullSearch<'a>,
+    /// Whether a pull request without an earlier comment gets none.
+    pub(super) only_updates: bool,
 }
 
 impl CommentStep<'_> {
@@ -73,6 +75,7 @@ impl CommentStep<'_> {
             pull_request: self.args.pull_request,
             branch: self.branch,
             search: self.search,
+            only_updates: self.only_updates,
         }
     }
 }

@@ -166,7 +166,7 @@ pub fn run_as(
         CliCommand::Diagnose(args) => diagnose::run(args, format, now),
         CliCommand::Plan(args) => plan::run(args, format, now),
         CliCommand::Propose(args) => propose::run(args, format, now),
-        CliCommand::Preview(args) => preview::run(args, format, now),
+        CliCommand::Preview(args) => preview::run(args, added, format, now),
         CliCommand::Status(args) => status::run(args, format, now),
         CliCommand::Backups(args) => backups::run(args, added, format, now),
         CliCommand::Key(args) => key::run(args, format, now),

@@ -9,7 +9,7 @@ use jiff::Timestamp;
 use super::CommandOutput;
 use super::comment::CommentStep;
 use super::outputs::{self, StepOutputs, StepResult};
-use crate::cli::{DryRunArg, Format, PreviewArgs, SecretsArg};
+use crate::cli::{AddedFlags, DryRunArg, Format, PreviewArgs, SecretsArg};
 use crate::report::Report as _;
 use crate::state::{RepositoryOptions, Workspace};
 use crate::workflow::preview::{self, LiveOptions, PreviewRequest, SecretAccess};
@@ -22,22 +22,31 @@ const MAX_SUMMARY_BYTES: usize = 1_000_000;
 
 pub(super) fn run(
     args: &PreviewArgs,
+    added: &AddedFlags,
     format: Format,
     now: Timestamp,
 ) -> anyhow::Result<CommandOutput> {
     outputs::finish_step(
         &args.pipeline,
         &PIPELINE_OUTPUTS,
-        preview_and_comment(args, format, now),
+        preview_and_comment(args, added, format, now),
     )
 }
 
-fn preview_and_comment(args: &PreviewArgs, format: Format, now: Timestamp) -> StepResult {
+fn preview_and_comment(
+    args: &PreviewArgs,
+    added: &AddedFlags,
+    format: Format,
+    now: Timestamp,
+) -> StepResult {
     let mut request = to_request(args);
     let workspace = Workspace::open(&request.repository, request.build)?;
     workspace.enable_helm_charts()?;
     workspace.update_selectors(&mut request.clusters);
-    let outcome = preview::execute(&workspace, &request, Some(now))?;
+    let mut outcome = preview::execute(&workspace, &request, Some(now))?;
+    if added.fail_on_risk {
+        outcome.fail_on_risk();
+    }
 
     let exit_code = outcome.exit_code();
     let report = outcome.report;
@@ -65,6 +74,8 @@ fn preview_and_comment(args: &PreviewArgs, format: Format, now: Timestamp) -> St
         kind: "preview",
         branch: &report.head.name,
         search: PullSearch::OpenOnly,
+        // An earlier comment must not keep its warnings.
+        only_updates: exit_code == 0,
     };
     comment_step.post_if_requested(
         workspace.repository()?,

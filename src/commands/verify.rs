@@ -211,6 +211,7 @@ fn publish(
                 base: &report.base,
                 marker: &marker,
             },
+            only_updates: false,
         };
         comment_step.post_if_requested(repository, reports, &mut output, &mut step_outputs);
     }

@@ -88,6 +88,22 @@ impl Forge {
             .with_context(|| format!("failed to delete a comment on pull request {pull_number}"))
     }
 
+    /// Returns whether leeward has a comment with `name`, which is from [`comment_name`].
+    pub(crate) fn has_comment(&self, pull_number: u64, name: &str) -> anyhow::Result<bool> {
+        let find = || {
+            for comment in self.list_comments(pull_number)? {
+                if part_id(&comment.body, name).is_some()
+                    && self.token_user()?.is_author(&comment.author)
+                {
+                    return Ok(true);
+                }
+            }
+            Ok(false)
+        };
+        (find().map_err(|error| self.to_failure(error)))
+            .with_context(|| format!("failed to read the comments on pull request {pull_number}"))
+    }
+
     fn list_comments(&self, pull_number: u64) -> Result<Vec<Comment>, ApiError> {
         let items = (self.client).list(&self.api().comments_path(pull_number), &[])?;
         (items.iter())

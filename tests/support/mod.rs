@@ -34,6 +34,7 @@ pub(crate) mod merged_incident;
 pub(crate) mod minio_keys;
 pub(crate) mod object_store;
 pub(crate) mod permissions;
+pub(crate) mod preview;
 pub(crate) mod programs;
 pub(crate) mod proxy;
 pub(crate) mod random;

@@ -16,6 +16,9 @@ inputs:
   git-only:
     description: Whether to read no cluster and post no comment, for pull requests from forks. The job summary has the difference in Git
     default: "false"
+  fail-on-risk:
+    description: Whether a warning about backups or deleted data fails the step
+    default: "false"
   token:
     description: A token that may comment on pull requests
     default: ${{ github.token }}
@@ -42,6 +45,7 @@ runs:
         LEEWARD_LIVE: ${{ inputs.live }}
         LEEWARD_CLUSTER: ${{ inputs.cluster }}
         LEEWARD_GIT_ONLY: ${{ inputs.git-only }}
+        LEEWARD_FAIL_ON_RISK: ${{ inputs.fail-on-risk }}
         LEEWARD_COMMENT: "true"
       run: |
         [ -n "$LEEWARD_BASE" ] || LEEWARD_BASE="${GITHUB_BASE_REF:+origin/$GITHUB_BASE_REF}"

@@ -16,6 +16,7 @@
 //!
 //! - [`model`] has the shared types.
 //! - [`backups`] predicts how long each Backup is retained.
+//! - `backup_review` decides what anybody's change of a cluster does to its backups.
 //! - [`integrity`] decides whether a backup can be restored, and up to which time.
 //! - [`readiness`] decides before an outage whether a restore and a failover would work.
 //! - [`setup`] prepares a repository: contexts, rights and the release that a pipeline installs.
@@ -44,6 +45,8 @@ macro_rules! impl_as_str {
 }
 
 pub mod advance;
+#[doc(hidden)]
+pub mod backup_review;
 pub mod backups;
 mod compat;
 #[doc(hidden)]

@@ -10,10 +10,11 @@ use std::sync::Arc;
 
 use super::built::BuiltChanges;
 use super::live_reader::Prefetch;
-use super::revisions::{Revisions, check_newer_base, read_head_config};
+use super::revisions::{MergeObstacle, Revisions, check_newer_base, read_head_config};
 use super::side::{RootBuild, Side};
 use super::units::{Certainty, RootOwners, Unit, list_units};
 use super::unowned::{UnownedChanges, warn_about_secret_variables};
+use crate::backup_review::warn_about_unmanaged_clusters;
 use crate::builder::Builder;
 use crate::discovery::{LiveApplications, Owner, Root, Stranding, UnsettledSet};
 use crate::errors::error_messages;
@@ -27,8 +28,8 @@ use crate::model::path::RepoPath;
 use crate::parallel;
 use crate::preview::changed_roots::{
     ChangedRoot, SiteMarks, check_deleted_owners, check_generated_applications, check_owner_pairs,
-    check_unsettled_sets, find_new_root, is_touched, list_unread_files, parse_paths,
-    undeployed_files_note,
+    check_recreated_applications, check_unsettled_sets, find_new_root, is_touched,
+    join_moved_releases, list_unread_files, parse_paths, undeployed_files_note,
 };
 use crate::preview::{self, PredictedCluster, ReleaseChange, RootChange};
 use crate::state::Workspace;
@@ -117,10 +118,16 @@ impl DiscoveredChanges {
         let (old, new) = (&base.deployers, &head.deployers);
         findings.extend(check_unsettled_sets(old, new));
         findings.extend(check_generated_applications(old, new, leaving_owners));
+        findings.extend(check_recreated_applications(old, new));
+        findings.extend(warn_about_unmanaged_clusters(
+            &base.unmanaged,
+            &head.unmanaged,
+            &changed_files,
+        ));
         findings.extend(warn_about_secret_variables(&changed_files, head));
         findings.extend(undeployed_files_note(&changed_files, &all_inputs));
 
-        if let Some(tip) = &revisions.newer_base {
+        if let Some(MergeObstacle::Unwritable { base_tip: tip }) = &revisions.obstacle {
             let owners = head.roots.values().flat_map(Root::owners);
             all_inputs.extend(owners.map(|owner| owner.file.clone()));
             findings.extend(check_newer_base(repository, revisions, tip, &all_inputs)?);
@@ -156,10 +163,11 @@ impl DiscoveredChanges {
         builder: &Builder,
     ) -> anyhow::Result<BTreeSet<RepoPath>> {
         let Self { base, head, .. } = &*self;
-        // If the files that a root reads are unknown, assume that it reads only its own folder.
+        // If the files that a root reads are unknown, assume its folder and those that it has read.
         let (mut inputs, error) = match (base.inputs(path), head.inputs(path)) {
             (Ok(old), Ok(new)) => (old.union(new).cloned().collect(), None),
-            (Err(error), _) | (_, Err(error)) => (BTreeSet::from([path.clone()]), Some(error)),
+            (Ok(old), Err(error)) => (old.iter().chain([path]).cloned().collect(), Some(error)),
+            (Err(error), _) => (BTreeSet::from([path.clone()]), Some(error)),
         };
         let is_root_touched = is_touched(&inputs, changed_files);
         let RootOwners { pairs, stranded } = RootOwners::pair(path, base, head, builder);
@@ -282,7 +290,7 @@ impl DiscoveredChanges {
             match results {
                 (Ok(_), Ok(_)) if owner.is_some_and(|owner| failing_owners.contains(&owner)) => {}
                 (Ok(before), Ok(after)) => {
-                    let releases = ReleaseChange::pair(predict(&before), predict(&after));
+                    let mut releases = ReleaseChange::pair(predict(&before), predict(&after));
                     changes.helm_clusters.extend(after.helm_clusters);
                     let built = RootChange {
                         path: path.clone(),
@@ -291,6 +299,9 @@ impl DiscoveredChanges {
                         in_base: base.has_folder(path),
                         in_head: head.has_folder(path),
                     };
+                    releases.retain(|release| {
+                        !release.is_predicted_once(&built, &base.unmanaged, &head.unmanaged)
+                    });
                     changes.add(unit, built, releases);
 
                     let old_owner = unit.before.as_ref().and_then(|root| root.owner.as_ref());
@@ -319,6 +330,7 @@ impl DiscoveredChanges {
         }
 
         changes.broken_root_count = broken_roots.len();
+        join_moved_releases(&mut changes.changed);
         changes.remove_repeated_git_changes();
         let all_roots: Vec<_> = changes.changed.iter().chain(&changes.git_only).collect();
         let deletions = check_deleted_owners(&all_roots, &self.leaving_owners);

@@ -9,9 +9,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
+use super::backups::BackupReader;
 use super::restores::RestoreReader;
 use super::source::{LiveSource, SchemaDocuments};
 use super::{LiveOptions, SecretAccess};
+use crate::backup_review::{ClusterChange, ReviewFacts};
 use crate::compatibility::Crds;
 use crate::integrity::RestoreVersions;
 use crate::kubernetes::{DryRunRequest, ReadDetail};
@@ -19,9 +21,11 @@ use crate::model::cluster::ClusterId;
 use crate::model::finding::{Finding, ids};
 use crate::model::live::{ErrorReason, LiveData, ReadResult, RequestError, ResourceScope};
 use crate::model::object::{Object, ObjectId, PXC_GROUP};
+use crate::model::version::Version;
 use crate::parallel;
+use crate::preview::DeclaredSecrets;
 use crate::preview::changed_roots::{
-    ChangedRoot, SiteMarks, name_shared_root, remove_roots_of_other_sites,
+    ChangedRoot, SiteMarks, add_handover_warnings, name_shared_root, remove_roots_of_other_sites,
 };
 use crate::preview::restore::PendingRestore;
 use crate::preview::schema::{KindSchema, spelling};
@@ -47,6 +51,14 @@ pub(super) struct Prefetch {
     pub(super) objects: BTreeSet<ObjectId>,
     /// The API versions whose schemas to read.
     pub(super) api_versions: Vec<String>,
+}
+
+/// The changed roots of a site. `changed` and `controllers` have one entry for each.
+struct SiteRoots<'a> {
+    changed: &'a [ChangedRoot],
+    controllers: &'a [RootController],
+    crds: &'a Crds,
+    shared: &'a SharedPreviewData<'a>,
 }
 
 impl LiveReader {
@@ -84,6 +96,7 @@ impl LiveReader {
         site_marks: &[SiteMarks],
         merge_target: MergeTarget,
         restore_reader: RestoreReader<'_>,
+        backup_reader: &BackupReader<'_>,
     ) -> anyhow::Result<(Vec<RootPreview>, Vec<Finding>)> {
         self.source.restart_timeout();
         self.read_root_objects(&mut changed);
@@ -157,15 +170,70 @@ impl LiveReader {
         let crds = document.map(Crds::from_openapi).unwrap_or_default();
         for (root, change) in roots.iter_mut().zip(&changed) {
             preview::add_release_previews(root, &change.releases, &live, &shared);
+            add_handover_warnings(root, change);
             root.findings.extend(name_shared_root(change, &changed));
             root.findings
                 .extend(self.check_spelling(change, restore_reader.head, &crds));
         }
 
         self.live = live;
-        for mut restore in PendingRestore::find_all(&mut roots, &changed, &controllers) {
-            let root = &changed[restore.root_index].root;
-            if let Err(error) = restore_reader.add_clusters(&mut restore, root) {
+        let site = SiteRoots {
+            changed: &changed,
+            controllers: &controllers,
+            crds: &crds,
+            shared: &shared,
+        };
+        self.review_backups(&site, backup_reader, &mut roots);
+        findings.extend(self.check_restores(&site, restore_reader, &mut roots));
+
+        // The process exits soon, and freeing all these JSON values would take a tenth of its run
+        // time.
+        std::mem::forget(shared);
+        std::mem::forget((changed, controllers, std::mem::take(&mut self.live)));
+        Ok((roots, findings))
+    }
+
+    /// Adds what the change does to the backups of each cluster.
+    fn review_backups(
+        &mut self,
+        site: &SiteRoots<'_>,
+        reader: &BackupReader<'_>,
+        roots: &mut [RootPreview],
+    ) {
+        let clusters = ClusterChange::find_all(site.changed, site.controllers);
+        let secrets = DeclaredSecrets::new(site.changed);
+
+        self.source.restart_timeout();
+        if matches!(self.source, LiveSource::Cluster(_)) {
+            let wanted = (clusters.iter()).flat_map(|change| change.secrets_to_read(&secrets));
+            self.read_missing_objects(wanted.collect());
+        }
+
+        let backup_lists = reader.list_backups(&clusters, &self.source);
+        for (change, backups) in clusters.iter().zip(backup_lists) {
+            let facts = ReviewFacts {
+                operator: reader.find_operator(change, self.requested_operator(), site.crds),
+                backups,
+                neighbours: reader.find_neighbours(change),
+                secrets: &secrets,
+                incidents: &reader.incidents,
+                live: &self.live,
+            };
+            change.add_findings(roots, &facts, site.shared);
+        }
+    }
+
+    /// Adds the findings about each new Restore. Returns those that belong to no object.
+    fn check_restores(
+        &mut self,
+        site: &SiteRoots<'_>,
+        reader: RestoreReader<'_>,
+        roots: &mut [RootPreview],
+    ) -> Vec<Finding> {
+        let mut findings = Vec::new();
+        for mut restore in PendingRestore::find_all(roots, site.changed, site.controllers) {
+            let root = &site.changed[restore.root_index].root;
+            if let Err(error) = reader.add_clusters(&mut restore, root) {
                 let message = format!(
                     "the cluster of `{}` was not read from Git: {error:#}",
                     restore.id
@@ -177,26 +245,24 @@ impl LiveReader {
             for _ in 0..2 {
                 self.read_missing_objects(restore.objects_to_read(&self.live));
             }
-            let evidence = restore_reader.read(
+            let evidence = reader.read(
                 &restore,
                 &root.path,
                 &self.source,
                 &self.options,
                 &self.live,
             );
-            restore.add_findings(&mut roots, &self.live, &evidence, &shared);
+            restore.add_findings(roots, &self.live, &evidence, site.shared);
         }
+        findings
+    }
 
-        // The process exits soon, and freeing all these JSON values would take a tenth of its run
-        // time.
-        std::mem::forget(shared);
-        std::mem::forget((changed, controllers, std::mem::take(&mut self.live)));
-        Ok((roots, findings))
+    fn requested_operator(&self) -> Option<Version> {
+        RestoreVersions::parse(self.options.operator_version.as_deref(), "").operator
     }
 
     fn check_spelling(&self, change: &ChangedRoot, head: &Deployment, crds: &Crds) -> Vec<Finding> {
-        let requested =
-            RestoreVersions::parse(self.options.operator_version.as_deref(), "").operator;
+        let requested = self.requested_operator();
         let findings = spelling::check_changed_root(change, |_| requested, crds);
         if findings.is_empty() || requested.is_some() {
             return findings;

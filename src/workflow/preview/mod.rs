@@ -1,23 +1,26 @@
-//! Predicts how merging a change will affect the live cluster, without writing anything.
+//! Predicts how merging a change will affect the live cluster, without changing a branch or the
+//! cluster.
 //!
 //! The workflow finds the roots (deployed folders) that differ between the base and head revisions,
 //! builds both versions, and reads the live objects. [`crate::preview`] then computes the
 //! prediction.
 
+mod backups;
 mod built;
 mod changes;
+mod incidents;
 mod live_files;
 mod live_owners;
 mod live_reader;
 mod request;
 mod restores;
-mod reverted;
 mod revisions;
 mod side;
 mod sites;
 mod source;
 mod units;
 mod unowned;
+mod variables;
 
 #[expect(deprecated, reason = "this is the released path")]
 pub use crate::compat::preview as run;
@@ -27,23 +30,23 @@ pub use request::{LiveOptions, PreviewRequest, SecretAccess};
 use jiff::Timestamp;
 
 use crate::discovery::LiveApplications;
-use crate::failure::Failure;
+use crate::failure::{Failure, refused};
 use crate::fleet::Fleet;
 use crate::git::{Base, BaseBranch};
 use crate::model::config::Config;
-use crate::model::finding::Finding;
 use crate::preview::MergeTarget;
 use crate::preview::changed_roots::select_clusters;
 use crate::report::{NamedCommit, PreviewReport, PreviewSummary};
 use crate::state::Workspace;
 use crate::state::config::config_or_warning;
 use crate::workflow::shared::root_contexts;
+use backups::BackupReader;
 use built::BuiltChanges;
 use changes::DiscoveredChanges;
 use live_owners::LiveOwners;
 use live_reader::LiveReader;
 use restores::RestoreReader;
-use revisions::{Revisions, resolve_revisions};
+use revisions::{Revisions, conflict_warning, find_conflict, resolve_revisions};
 use sites::SitePreviewer;
 
 pub struct PreviewOutcome {
@@ -65,6 +68,16 @@ impl PreviewOutcome {
             _ => self.report.summary().exit_code(),
         }
     }
+
+    /// Makes a warning about backups or data a failure, unless there already is one.
+    pub(crate) fn fail_on_risk(&mut self) {
+        if self.failure.is_none()
+            && let Some(risk) = self.report.describe_risk()
+        {
+            let hint = "follow the hints of the warnings; if the effect is intended, merge without this check";
+            self.failure = Some(refused(format!("the change is a risk: {risk}")).hint(hint));
+        }
+    }
 }
 
 /// Previews the change in `request`. Without `now`, the storage of a Restore is not read.
@@ -78,13 +91,15 @@ pub(crate) fn execute(
 ) -> anyhow::Result<PreviewOutcome> {
     let repository = workspace.repository()?;
     let revisions = resolve_revisions(repository, request)?;
+    if let Some(failure) = find_conflict(&revisions) {
+        return Ok(report_conflict(&revisions, request, failure));
+    }
     let builder = workspace.builder();
 
     // `leeward.yaml` can assign a kubeconfig context to each cluster. It is read from the base
     // branch, so that a pull request cannot redirect its own preview. If it is invalid, that is
     // only a warning, which does not block the pull request that repairs it.
-    let base_tip = revisions.newer_base.as_ref().unwrap_or(&revisions.base);
-    let base_tip = workspace.deployment(base_tip);
+    let base_tip = workspace.deployment(revisions.base_tip());
     let reads_api_server = request.live.reads_api_server();
     let (config, config_warning) = if reads_api_server {
         config_or_warning(&base_tip.tree()?)
@@ -114,12 +129,12 @@ pub(crate) fn execute(
         failure: build_failure,
         broken_root_count,
     } = built;
-    findings.extend(reverted::find_harmful_reverts(
-        workspace,
-        &revisions,
+    let incidents = incidents::read_changed_incidents(workspace, &revisions)?;
+    findings.extend(incidents::find_harmful_reverts(
+        &incidents,
         &changed,
         &helm_clusters,
-    )?);
+    ));
     findings.extend(select_clusters(&mut changed, &request.clusters)?);
     findings.extend(config_warning);
 
@@ -134,6 +149,7 @@ pub(crate) fn execute(
     };
     let base = workspace.deployment(&revisions.base);
     let head = workspace.deployment(&revisions.head);
+    let backup_reader = BackupReader::new(&base, &head, incidents.proposed);
     let previewer = SitePreviewer::new(
         &fleet,
         &site_marks,
@@ -144,6 +160,7 @@ pub(crate) fn execute(
             head: &head,
             now,
         },
+        &backup_reader,
     );
 
     let unplaced = previewer.preview_in_git(&request.live, git_only)?;
@@ -160,15 +177,16 @@ pub(crate) fn execute(
     };
 
     previews.roots.extend(unplaced);
+    variables::accept_unset_variables(&mut previews.roots, &head)?;
 
     let failure = previews.failure.or(build_failure);
     findings.extend(previews.findings);
     findings.extend(live_owners.warnings());
-    complete_hints(&mut findings, request);
+    findings.extend(backup_reader.warn_about_unread_neighbours());
 
-    let report = PreviewReport {
+    let mut report = PreviewReport {
         base: named_commit(&revisions.base),
-        head: named_commit(&revisions.head),
+        head: named_commit(&revisions.branch),
         live_source: previews.sources.join(", "),
         request_count: (previews.request_count).map(|count| count + live_owners.request_count()),
         builder: builder.describe(),
@@ -178,12 +196,40 @@ pub(crate) fn execute(
         is_partial: failure.is_some(),
         broken_root_count,
     };
+    complete_hints(&mut report, request);
 
     Ok(PreviewOutcome {
         report,
         failure,
         notes: builder.notes(),
     })
+}
+
+/// Returns a report too, so that the comment of an earlier run does not stay.
+fn report_conflict(
+    revisions: &Revisions,
+    request: &PreviewRequest,
+    failure: Failure,
+) -> PreviewOutcome {
+    let mut report = PreviewReport {
+        base: named_commit(&revisions.base),
+        head: named_commit(&revisions.branch),
+        live_source: "not read".to_owned(),
+        request_count: None,
+        builder: String::new(),
+        roots: Vec::new(),
+        findings: vec![conflict_warning(&failure)],
+        next: None,
+        is_partial: true,
+        broken_root_count: 0,
+    };
+    complete_hints(&mut report, request);
+
+    PreviewOutcome {
+        report,
+        failure: Some(failure),
+        notes: Vec::new(),
+    }
 }
 
 /// Finds the changed roots. If Git does not show all of their owners, live Applications fill in.
@@ -217,8 +263,10 @@ fn merge_target(base: BaseBranch) -> MergeTarget {
 }
 
 /// Makes the suggested commands use the repository of the request.
-fn complete_hints(findings: &mut [Finding], request: &PreviewRequest) {
-    for finding in findings {
+fn complete_hints(report: &mut PreviewReport, request: &PreviewRequest) {
+    let objects = report.roots.iter_mut().flat_map(|root| &mut root.objects);
+    let of_objects = objects.flat_map(|object| &mut object.findings);
+    for finding in of_objects.chain(&mut report.findings) {
         let hint = finding.hint.take();
         finding.hint = hint.map(|hint| request.repository.apply_to_hint(hint));
     }

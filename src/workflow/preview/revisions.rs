@@ -5,10 +5,11 @@ use std::collections::BTreeSet;
 use super::PreviewRequest;
 use crate::errors::to_failure;
 use crate::failure::{Failure, refused};
-use crate::git::{Base, Repository, Tree};
+use crate::git::{Base, MergeResult, Repository, Tree};
 use crate::kustomize::restrict::Restrictor;
 use crate::model::config::LoadRestrictor;
 use crate::model::finding::{Finding, ids};
+use crate::model::name::abbreviate_list;
 use crate::model::path::RepoPath;
 use crate::preview::changed_roots::is_touched;
 use crate::redact::redact_url_credentials;
@@ -16,15 +17,42 @@ use crate::state::config::read_committed_config;
 use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
 
 pub(super) struct Revisions {
-    /// The state before the change, usually the merge base of both branches.
+    /// The state before the change: the tip of the base branch.
     pub(super) base: Base,
-    /// The state after the change.
+    /// The state after the change: the result of the merge, with the name of `branch`.
     pub(super) head: Base,
-    /// The tip of the base branch, if it has commits after the merge base.
-    pub(super) newer_base: Option<Base>,
+    /// The commit that is merged.
+    pub(super) branch: Base,
+    /// Why `head` is not the result of the merge.
+    pub(super) obstacle: Option<MergeObstacle>,
 }
 
-/// Resolves the head revision and its merge base with the base branch.
+pub(super) enum MergeObstacle {
+    /// These paths conflict.
+    Conflicts(Vec<String>),
+    /// The clone is read-only. `base` is then the merge base, and this is the tip of its branch.
+    Unwritable { base_tip: Base },
+}
+
+impl Revisions {
+    fn direct(base: Base, head: Base) -> Self {
+        Self {
+            base,
+            branch: head.clone(),
+            head,
+            obstacle: None,
+        }
+    }
+
+    pub(super) fn base_tip(&self) -> &Base {
+        match &self.obstacle {
+            Some(MergeObstacle::Unwritable { base_tip }) => base_tip,
+            _ => &self.base,
+        }
+    }
+}
+
+/// Resolves both revisions, and merges them if the base branch has newer commits.
 ///
 /// # Errors
 /// Fails if a revision is missing. Without an explicit base, also fails if there is nothing to
@@ -43,11 +71,7 @@ pub(super) fn resolve_revisions(
     if request.repository.base.is_some() && has_nothing_to_merge {
         // Nothing can be merged into the base that the user chose, so compare the revisions
         // directly.
-        return Ok(Revisions {
-            base: base_tip,
-            head,
-            newer_base: None,
-        });
+        return Ok(Revisions::direct(base_tip, head));
     }
 
     let merge_base = merge_base.ok_or_else(|| {
@@ -77,15 +101,49 @@ pub(super) fn resolve_revisions(
             .into());
     }
 
-    let newer_base = (base_tip.commit != merge_base).then(|| base_tip.clone());
-    Ok(Revisions {
-        base: Base {
-            commit: merge_base,
-            name: base_tip.name,
-        },
-        head,
-        newer_base,
-    })
+    let mut revisions = Revisions::direct(base_tip.clone(), head);
+    if base_tip.commit != merge_base {
+        match repository.merge_commits(&base_tip.commit, &revisions.branch.commit)? {
+            MergeResult::Merged(commit) => revisions.head.commit = commit,
+            MergeResult::Conflicts(paths) => {
+                revisions.obstacle = Some(MergeObstacle::Conflicts(paths));
+            }
+            MergeResult::Unwritable => {
+                revisions.base.commit = merge_base;
+                revisions.obstacle = Some(MergeObstacle::Unwritable { base_tip });
+            }
+        }
+    }
+    Ok(revisions)
+}
+
+/// Returns the error for a change that cannot be merged.
+pub(super) fn find_conflict(revisions: &Revisions) -> Option<Failure> {
+    let Some(MergeObstacle::Conflicts(paths)) = &revisions.obstacle else {
+        return None;
+    };
+    let Revisions { base, branch, .. } = revisions;
+    let paths: Vec<String> = paths
+        .iter()
+        .map(|path| format!("`{}`", path.escape_debug()))
+        .collect();
+    let message = format!(
+        "`{}` conflicts with `{}` in {}",
+        branch.name,
+        base.name,
+        abbreviate_list(&paths)
+    );
+    let hint = propose_again_hint(branch).unwrap_or_else(|| {
+        Hint::from(format!(
+            "merge `{}` into the branch, and resolve the conflict",
+            base.name
+        ))
+    });
+    Some(refused(message).hint(hint))
+}
+
+pub(super) fn conflict_warning(conflict: &Failure) -> Finding {
+    Finding::warn(ids::MERGE_CONFLICT, &conflict.message).optional_hint(conflict.hint.clone())
 }
 
 fn same_branch_error(repository: &Repository, branch: &str) -> Failure {
@@ -154,7 +212,7 @@ pub(super) fn check_newer_base(
     }
 
     let message = format!(
-        "`{}` has newer commits than `{}`, in files that are deployed: merging gives another result than shown",
+        "`{}` has newer commits than `{}`, in files that are deployed, and the clone is read-only: merging gives another result than shown",
         tip.name, revisions.head.name
     );
     Ok(Some(Finding::warn(ids::BASE_MOVED, message).hint(
@@ -162,14 +220,20 @@ pub(super) fn check_newer_base(
     )))
 }
 
+/// Returns the command that updates `branch`, if it is one of leeward's. `git merge` would conflict if
+/// the base has opened another incident in the same root.
+fn propose_again_hint(branch: &Base) -> Option<Hint> {
+    let segments: Vec<&str> = branch.name.split('/').collect();
+    let [.., "leeward", incident, "protect"] = segments[..] else {
+        return None;
+    };
+    let command = SuggestedCommand::leeward(Subcommand::Propose).flag(Flag::INCIDENT, incident);
+    Some(command.into())
+}
+
 fn update_branch_hint(repository: &Repository, head: &Base, tip: &Base) -> Hint {
-    let segments: Vec<&str> = head.name.split('/').collect();
-    if let [.., "leeward", incident, "protect"] = segments[..] {
-        // leeward's own branch is updated by proposing again. `git merge` would conflict if the
-        // base has opened another incident in the same root.
-        return SuggestedCommand::leeward(Subcommand::Propose)
-            .flag(Flag::INCIDENT, incident)
-            .into();
+    if let Some(hint) = propose_again_hint(head) {
+        return hint;
     }
 
     let merge = SuggestedCommand::git("merge").operand(&tip.name);

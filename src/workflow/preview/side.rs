@@ -11,7 +11,9 @@ use memchr::memmem;
 
 use crate::builder::{BuildOutput, Builder};
 use crate::discovery::kustomization::find_in_folder;
-use crate::discovery::{self, BuildSettings, Deployers, Root, SiteOwner, UnownedFile};
+use crate::discovery::{
+    self, BuildSettings, Deployers, Root, SiteOwner, UnmanagedCluster, UnownedFile,
+};
 use crate::failure::{FailureKind, kind_of, refused};
 use crate::git::Tree;
 use crate::kustomize::files::{Entry, Files as _};
@@ -58,6 +60,8 @@ pub(super) struct Side {
     deployment: Arc<Deployment>,
     pub(super) deployers: Deployers,
     pub(super) roots: BTreeMap<RepoPath, Root>,
+    /// The clusters that no root builds.
+    pub(super) unmanaged: Vec<UnmanagedCluster>,
     /// The load restrictor that the user or `leeward.yaml` has chosen.
     restrictor: Option<Restrictor>,
     inputs: BTreeMap<RepoPath, RootInputs>,
@@ -75,6 +79,8 @@ impl Side {
         let tree = deployment.tree()?;
         let mut roots = BTreeMap::new();
         let mut inputs = BTreeMap::new();
+        // This comes first, because it also finds the deployers.
+        let unmanaged = deployment.inventory()?.unmanaged.clone();
         let mut deployers = deployment.deployers()?.clone();
         for mut root in std::mem::take(&mut deployers.roots) {
             if deployers.is_dormant(&root.path) {
@@ -94,6 +100,7 @@ impl Side {
             deployment,
             deployers,
             roots,
+            unmanaged,
             restrictor,
             inputs,
             files,

@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::LiveOptions;
+use super::backups::BackupReader;
 use super::live_owners::LiveOwners;
 use super::live_reader::{LiveReader, Prefetch};
 use super::restores::RestoreReader;
@@ -41,6 +42,7 @@ pub(super) struct SitePreviewer<'a> {
     live_owners: &'a LiveOwners,
     merge_target: MergeTarget,
     restore_reader: RestoreReader<'a>,
+    backup_reader: &'a BackupReader<'a>,
     previews: SitePreviews,
 }
 
@@ -51,6 +53,7 @@ impl<'a> SitePreviewer<'a> {
         live_owners: &'a LiveOwners,
         merge_target: MergeTarget,
         restore_reader: RestoreReader<'a>,
+        backup_reader: &'a BackupReader<'a>,
     ) -> Self {
         let mut clusters_by_root: BTreeMap<_, Vec<_>> = BTreeMap::new();
         for id in fleet.clusters() {
@@ -64,6 +67,7 @@ impl<'a> SitePreviewer<'a> {
             live_owners,
             merge_target,
             restore_reader,
+            backup_reader,
             previews: SitePreviews::default(),
         }
     }
@@ -82,8 +86,13 @@ impl<'a> SitePreviewer<'a> {
         options.is_git_only = true;
         let mut reader = LiveReader::open(options, Prefetch::default())?;
         let merge_target = self.merge_target.clone();
-        let (mut roots, _) =
-            reader.preview_roots(changed, &[], merge_target, self.restore_reader)?;
+        let (mut roots, _) = reader.preview_roots(
+            changed,
+            &[],
+            merge_target,
+            self.restore_reader,
+            self.backup_reader,
+        )?;
         for root in &mut roots {
             root.keep_git_changes();
             name_site_in_hints(root, &Arguments::new());
@@ -163,6 +172,7 @@ impl<'a> SitePreviewer<'a> {
             self.site_marks,
             self.merge_target.clone(),
             self.restore_reader,
+            self.backup_reader,
         )?;
         let access_flags = reader.access_flags();
         for root in &mut roots {

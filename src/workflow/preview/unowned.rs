@@ -12,7 +12,7 @@ use super::units::{Certainty, Unit};
 use crate::discovery::{Root, UnownedFile};
 use crate::errors::error_messages;
 use crate::kustomize::encoding::likely_text;
-use crate::model::finding::{Finding, ids};
+use crate::model::finding::{Finding, Level, ids};
 use crate::model::helm::FileDocument;
 use crate::model::name::abbreviate_list;
 use crate::model::object::Object;
@@ -65,8 +65,16 @@ impl UnownedChanges {
                 }
                 UnownedFile::Unsure { source, reason } => {
                     let message = format!("{names} may be deployed: {reason}");
-                    let warning = Finding::warn(ids::ROOT_UNSURE, message);
-                    changes.findings.push(warning);
+                    // A file outside its source, such as a Component, can change other folders too.
+                    let is_shown = |source: &RepoPath| files.iter().all(|file| file.is_in(source));
+                    let level = if source.as_ref().is_some_and(is_shown) {
+                        Level::Note
+                    } else {
+                        Level::Warn
+                    };
+                    changes
+                        .findings
+                        .push(Finding::new(ids::ROOT_UNSURE, level, message));
                     changes.has_unsure_file = true;
                     sources.extend(source);
                 }

@@ -23,6 +23,8 @@ pub(crate) struct CommentRequest<'a> {
     pub(crate) pull_request: Option<u64>,
     pub(crate) branch: &'a str,
     pub(crate) search: PullSearch<'a>,
+    /// Whether to leave out a report that has no comment yet.
+    pub(crate) only_updates: bool,
 }
 
 /// A report that gets its own comment.
@@ -66,13 +68,19 @@ pub(crate) fn post_comments(
     };
 
     let max_bytes = forge.project.kind.max_text_bytes();
-    let comments: Vec<String> = reports
-        .iter()
-        .flat_map(|ScopedReport { scope, report }| {
-            report.comments(&comment_name(request.kind, scope), max_bytes)
-        })
-        .collect();
-    let counts = forge.sync_comments(pull_request, request.kind, &comments)?;
+    let mut comments = Vec::new();
+    for ScopedReport { scope, report } in reports {
+        let name = comment_name(request.kind, scope);
+        if !request.only_updates || forge.has_comment(pull_request, &name)? {
+            comments.extend(report.comments(&name, max_bytes));
+        }
+    }
+
+    let counts = if comments.is_empty() {
+        CommentCounts::default()
+    } else {
+        forge.sync_comments(pull_request, request.kind, &comments)?
+    };
     Ok(PostedComments {
         pull_request,
         counts,

@@ -172,36 +172,6 @@ fn a_comment_only_change_is_no_difference() {
 }
 
 #[test]
-fn warns_if_deployed_files_changed_on_the_base() {
-    let repo = repo_with_proposal();
-    repo.replace("base/pxc/cluster.yaml", "size: 3", "size: 4");
-    repo.commit("grow");
-
-    let run = preview(
-        &repo,
-        &[
-            "--head",
-            BRANCH,
-            "--cluster",
-            "pxc-a/cluster1",
-            "--format",
-            "json",
-        ],
-    );
-
-    let report = run.json();
-    let expected = json!({
-        "id": "base-moved",
-        "level": "warn",
-        "fact": "`main` has newer commits than `leeward/minio-a-1122/protect`, in files that are deployed: merging gives another result than shown",
-        "hint": "leeward propose --incident minio-a-1122",
-    });
-
-    assert_eq!(run.code, FOUND);
-    assert_eq!(&report["findings"][0], &expected);
-}
-
-#[test]
 fn an_explicit_base_with_newer_commits_gives_the_same_preview_as_the_default() {
     let repo = repo_with_proposal();
     repo.replace("base/pxc/cluster.yaml", "size: 3", "size: 4");

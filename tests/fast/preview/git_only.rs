@@ -5,7 +5,7 @@ use crate::support::repo::TestRepo;
 use crate::support::stored_sites::StoredSites;
 use crate::support::two_sites::{CONTEXTS, MANIFEST, SITES, TwoSites, flux_kustomization};
 
-const SECRET: &str = "{apiVersion: v1, kind: Secret, metadata: {name: keys, namespace: shop}, stringData: {key: sesame-1234}}\n";
+const SECRET: &str = "{apiVersion: v1, kind: Secret, metadata: {name: web, namespace: shop}, stringData: {key: sesame-1234}}\n";
 const SETTINGS: &str = "{apiVersion: v1, kind: ConfigMap, metadata: {name: web, namespace: shop}, data: {size: small}}\n";
 
 #[test]
@@ -60,7 +60,7 @@ fn a_change_without_effect_on_objects_is_no_difference() {
         "--git-only",
     ]);
 
-    let heading = "Git changes no object; the cluster was not read\n";
+    let heading = "No deployed object changes; the cluster was not read\n";
     assert!(run.success().stdout.starts_with(heading));
 }
 

@@ -48,7 +48,7 @@ fn the_heading_says_that_the_change_does_not_build() {
     repo.git(&["revert", "--no-edit", "HEAD"]);
     let repair = stored.leeward(&["preview", "--base", &broken, "--controller", "flux"]);
     assert!(
-        repair.stdout.starts_with("Merging") || repair.stdout.starts_with("No change"),
+        repair.stdout.starts_with("Git changes 1 object"),
         "{repair:?}"
     );
 }

@@ -19,6 +19,7 @@ const ABOUT_READING: &[&str] = &[
     "workflow/advance/unmanaged/listing.rs",
     "workflow/advance/unmanaged/mod.rs",
     "workflow/plan/mod.rs",
+    "workflow/preview/backups.rs",
     "workflow/preview/built.rs",
     "workflow/preview/changes.rs",
     "workflow/preview/live_owners.rs",

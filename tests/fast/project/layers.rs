@@ -67,6 +67,7 @@ fn may_import(importer: &str, imported: &str) -> bool {
             "provenance",
             "render",
         ],
+        "backup_review" => &["compatibility", "discovery", "plan", "preview", "readiness"],
         "backups" | "compatibility" => &["integrity"],
         "drill" => &["diagnose", "integrity", "preview", "readiness", "render"],
         "diagnose" => &["compatibility", "integrity"],

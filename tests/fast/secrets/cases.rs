@@ -253,7 +253,7 @@ fn the_name_of_a_restore_stays_text_in_the_heading() {
 
     let heading = run.stdout.lines().find(|line| line.starts_with("## "));
     assert!(
-        heading.unwrap().contains(" `shop/restore-<date>`"),
+        heading.unwrap().contains(" `site:shop/restore-<date>`"),
         "{run:?}"
     );
 }

@@ -89,6 +89,32 @@ fn preview_keeps_one_comment_up_to_date() {
 }
 
 #[test]
+fn a_change_without_effect_gets_no_new_comment_and_updates_an_old_one() {
+    let repo = HostedRepo::new(ForgeKind::Gitea);
+    repo.propose(&[]).success();
+    let number = repo.forge.only_pull().number.to_string();
+    repo.local.git(&["branch", "docs"]);
+    repo.local.commit_on("docs", "notes.md", "Notes\n");
+    let comments_after = |head: &str| {
+        let flags = ["--head", head, "--comment", "--pull-request", &number];
+        repo.leeward(&[&["preview", "--git-only"], &flags[..]].concat());
+        repo.forge.state().comments
+    };
+
+    assert!(comments_after("docs").is_empty());
+
+    let [comment] = comments_after(BRANCH).try_into().unwrap();
+    assert!(!comment.body.contains("--details"), "{}", comment.body);
+
+    let [comment] = comments_after("docs").try_into().unwrap();
+    assert!(
+        comment.body.contains("No deployed object changes"),
+        "{}",
+        comment.body
+    );
+}
+
+#[test]
 fn concurrent_jobs_keep_one_comment_for_each_cluster() {
     let clusters = ["pxc-a/cluster1", "pxc-b/cluster1"];
     for command in ["preview", "verify"] {

@@ -1,5 +1,7 @@
 //! Further tests of `leeward preview`.
 
+mod cases;
+mod everyday;
 mod live_owners;
 mod owners;
 mod restore_controllers;

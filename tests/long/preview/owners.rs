@@ -1,12 +1,10 @@
 //! Tests that previews and recoveries build each folder with the settings of its owners.
 
-use std::path::PathBuf;
-
 use serde_json::Value;
 
-use crate::support::data;
+use super::cases::{case_folder, commit_case, commit_edit, objects_with, preview};
 use crate::support::exit_code::{FOUND, REFUSED};
-use crate::support::repo::{Run, TestRepo, copy_dir};
+use crate::support::preview::warning_ids;
 
 const BUFFER: [&str; 9] = [
     "propose",
@@ -19,47 +17,6 @@ const BUFFER: [&str; 9] = [
     "--incident",
     "trial",
 ];
-
-fn case_folder(name: &str) -> PathBuf {
-    data::folder("everyday").join(name)
-}
-
-/// Commits the repository of a case on `main`.
-fn commit_case(name: &str) -> TestRepo {
-    let repo = TestRepo::empty();
-    copy_dir(&case_folder(name).join("repo"), &repo.path());
-    repo.commit("Add the manifests");
-    repo
-}
-
-/// Like [`commit_case`], and commits the edit of the case on the branch `edit`.
-fn commit_edit(name: &str) -> TestRepo {
-    let repo = commit_case(name);
-    repo.git(&["switch", "-q", "-c", "edit"]);
-    let patch = case_folder(name).join("edit.patch");
-    repo.git(&["apply", &patch.to_string_lossy()]);
-    repo.commit("Edit");
-    repo
-}
-
-fn preview(repo: &TestRepo, source: &[&str]) -> Run {
-    repo.leeward(&[&["preview", "--base", "main", "--format", "json"], source].concat())
-}
-
-/// Returns `KIND NAMESPACE/NAME` of each object that has entries in `list`, sorted.
-fn objects_with(report: &Value, list: &str) -> Vec<String> {
-    let roots = report["roots"].as_array().unwrap().iter();
-    let mut names: Vec<String> = roots
-        .flat_map(|root| root["objects"].as_array().unwrap())
-        .filter(|object| object[list].as_array().is_some_and(|list| !list.is_empty()))
-        .map(|object| {
-            let text = |field: &str| object["id"][field].as_str().unwrap_or("-");
-            format!("{} {}/{}", text("kind"), text("namespace"), text("name"))
-        })
-        .collect();
-    names.sort();
-    names
-}
 
 #[test_with::path(../shared/data/everyday)]
 #[test]
@@ -335,7 +292,7 @@ fn the_live_effect_of_a_recovery_keeps_the_fields_that_flux_patches() {
     let cluster = &run.json()["roots"][0]["objects"][0];
     assert_eq!(cluster["action"], "change");
     assert_eq!(cluster["effective"], cluster["intended"]);
-    assert_eq!(cluster["findings"], serde_json::json!([]));
+    assert_eq!(warning_ids(&run), [""; 0]);
 }
 
 #[test_with::path(../shared/data/everyday)]

@@ -109,6 +109,7 @@
 - name: the owner patches fields beside the change
   class: "the owner's patches"
   exact: true
+  warnings: [pitr-gap]
   objects: [cr, config, workload]
   flux: &patches
     patches:

@@ -55,6 +55,8 @@ pub struct Deployers {
     pub unsettled_sets: Vec<UnsettledSet>,
     /// The Applications of each `ApplicationSet`, including those without a folder.
     pub(crate) generated: BTreeMap<ObjectId, Applications>,
+    /// Those of `roots` that contain a cluster.
+    pub(crate) with_cluster: BTreeSet<RepoPath>,
     by_root: BTreeMap<RepoPath, Vec<SiteOwner>>,
     parents: Parents,
     unlocated: Vec<UnlocatedOwner>,
@@ -192,6 +194,7 @@ impl IndexedTree<'_> {
         let paths: BTreeSet<RepoPath> = roots.iter().map(|root| root.path.clone()).collect();
         let mut deployers = Deployers {
             roots,
+            with_cluster,
             unsettled_sets: self.owners.unsettled_sets.clone(),
             generated: GeneratedSet::join(&self.owners.generated),
             parents: Parents::new(&self.owners.syncs),
@@ -226,7 +229,7 @@ impl IndexedTree<'_> {
         for sync in &self.owners.syncs {
             for root in self.roots_deployed_by(sync, &paths) {
                 // Somebody may apply such an owner by hand, and a cluster must not be overlooked.
-                if sync.spec.is_dormant && !with_cluster.contains(&root) {
+                if sync.spec.is_dormant && !deployers.with_cluster.contains(&root) {
                     let file = sync.spec.site.entry_point.clone();
                     deployers.dormant_entry_points.insert(file);
                     let sites = deployers.dormant_roots.entry(root).or_default();

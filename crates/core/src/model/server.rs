@@ -45,6 +45,13 @@ impl ServerSettings {
     }
 }
 
+/// Explains why a cluster with this [`ServerSettings::local_volume`] cannot be restored.
+pub(crate) fn describe_local_volume(volume: &str) -> String {
+    format!(
+        "the cluster's data is on `{volume}` volumes, so a Restore stops all nodes and then waits for ever for a volume claim"
+    )
+}
+
 /// Returns the fields of a cluster's `spec` that are meant as `backup`, or as one of its blocks.
 pub(crate) fn stray_backup_fields(spec: &Value) -> Vec<String> {
     let is_stray = |name: &&String| {

@@ -1,7 +1,7 @@
 //! Reduces the preview of a root to its difference in Git, for a run that did not read the cluster.
 
-use super::{Basis, ObjectAction, ObjectPreview, RootPreview};
-use crate::model::finding::ids;
+use super::{BackupEffect, Basis, ObjectAction, ObjectPreview, RootPreview};
+use crate::model::finding::{Level, ids};
 
 impl RootPreview {
     /// Keeps the objects that Git changes, and marks their live effect as unknown.
@@ -13,6 +13,12 @@ impl RootPreview {
         // The difference in Git is the same for every controller.
         self.findings
             .retain(|finding| finding.id != ids::CONTROLLER_UNKNOWN);
+        // A manual sync is a setting of the owner, and says nothing about the change in Git.
+        for finding in &mut self.findings {
+            if finding.id == ids::NOT_AUTOMATED {
+                finding.level = Level::Note;
+            }
+        }
         self.objects
             .retain(|object| !object.intended_changes.is_empty() || has_other_effect(object));
 
@@ -28,14 +34,8 @@ impl RootPreview {
 
 /// Returns whether the merge has an effect through the object that its difference does not show.
 fn has_other_effect(object: &ObjectPreview) -> bool {
-    let ids = [
-        ids::VALUES_UNMODELLED,
-        ids::RESTORE_ERASES,
-        ids::MOVES_ROOT,
-        ids::DELETES_DATA,
-    ];
-    object
-        .findings
-        .iter()
-        .any(|finding| ids.contains(&finding.id))
+    let ids = [ids::VALUES_UNMODELLED, ids::MOVES_ROOT];
+    object.findings.iter().any(|finding| {
+        ids.contains(&finding.id) || BackupEffect::of(finding, Some(&object.id)).is_some()
+    })
 }

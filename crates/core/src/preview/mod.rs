@@ -15,13 +15,15 @@
 
 mod api_server;
 mod argocd;
+mod backup_effect;
 pub mod changed_roots;
 mod context;
 mod controller;
+mod declared_secrets;
 mod diff;
 pub(crate) mod flux;
 mod git_only;
-mod identity;
+pub(crate) mod identity;
 mod input;
 mod object;
 pub(crate) mod origins;
@@ -42,12 +44,18 @@ mod properties;
 #[cfg(test)]
 mod tests;
 
+pub(crate) use backup_effect::BackupEffect;
 pub use controller::namespaces::resolve_namespaces;
 pub use controller::related::related_object_to_read;
 pub use controller::target::is_different_owner;
 pub use controller::{RootController, controller_objects_to_read, find_controller};
+#[doc(hidden)]
+pub use declared_secrets::DeclaredSecrets;
 pub(crate) use diff::field_path::pointers_overlap;
+#[doc(hidden)]
+pub use flux::release::FluxInGit;
 pub use input::{ApplyMethod, MergeTarget, PreviewOptions, RootChange, SecretReading};
+pub(crate) use outcome::NAME_POINTER;
 pub use outcome::{Basis, FieldChange, ObjectAction, ObjectPreview, RootPreview, UnsureField};
 pub use release::{PredictedCluster, ReleaseChange, add_release_previews};
 pub(crate) use root::preview_each_object;

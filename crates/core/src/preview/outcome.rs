@@ -1,7 +1,8 @@
 //! The result of a preview. These types are serialized as JSON output, so their field names must
 //! stay stable.
 
-use serde::Serialize;
+use serde::ser::SerializeMap as _;
+use serde::{Serialize, Serializer};
 use serde_json::Value;
 
 use super::input::ApplyMethod;
@@ -80,7 +81,7 @@ pub struct ObjectPreview {
     pub error: Option<RequestError>,
     pub basis: Basis,
     /// Changes from the base commit to the head commit.
-    #[serde(rename = "intended")]
+    #[serde(flatten, serialize_with = "serialize_intended")]
     pub intended_changes: Vec<FieldChange>,
     /// Changes from the base commit to the live object, except defaults and fields that operators
     /// add.
@@ -92,6 +93,32 @@ pub struct ObjectPreview {
     pub unsure_fields: Vec<UnsureField>,
     /// Notes and warnings for the reviewer.
     pub findings: Vec<Finding>,
+}
+
+/// The pointer of the intended change that shows an object to enter or leave Git.
+pub(crate) const NAME_POINTER: &str = "/metadata/name";
+
+/// Writes the changes as `intended`, and their sum as `in_git`.
+fn serialize_intended<S: Serializer>(
+    changes: &[FieldChange],
+    serializer: S,
+) -> Result<S::Ok, S::Error> {
+    let mut fields = serializer.serialize_map(Some(2))?;
+    fields.serialize_entry("in_git", &action_in_git(changes))?;
+    fields.serialize_entry("intended", changes)?;
+    fields.end()
+}
+
+fn action_in_git(intended: &[FieldChange]) -> ObjectAction {
+    match intended
+        .iter()
+        .find(|change| change.pointer == NAME_POINTER)
+    {
+        Some(FieldChange { before: None, .. }) => ObjectAction::Create,
+        Some(FieldChange { after: None, .. }) => ObjectAction::Delete,
+        _ if intended.is_empty() => ObjectAction::Unchanged,
+        _ => ObjectAction::Change,
+    }
 }
 
 impl FieldChange {
@@ -113,6 +140,16 @@ impl FieldChange {
 }
 
 impl ObjectPreview {
+    /// Returns what the change does to the object's manifest, whatever the cluster has.
+    pub(crate) fn action_in_git(&self) -> ObjectAction {
+        action_in_git(&self.intended_changes)
+    }
+
+    /// Returns the intended changes without the name, which only marks a created or deleted object.
+    pub(crate) fn intended_fields(&self) -> impl Iterator<Item = &FieldChange> {
+        (self.intended_changes.iter()).filter(|change| change.pointer != NAME_POINTER)
+    }
+
     pub fn changes_mut(&mut self) -> impl Iterator<Item = &mut FieldChange> {
         self.intended_changes
             .iter_mut()

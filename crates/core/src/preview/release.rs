@@ -7,14 +7,16 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use super::controller::prune::data_loss_warning;
+use super::RootChange;
+use super::controller::prune::{data_loss_warning, keep_object_hint};
 use super::diff::field_path::{FieldPath, is_within, pointers_overlap};
 use super::diff::normalize::annotation;
-use super::diff::{change_at, differences, identity_only};
+use super::diff::{change_at, differences, existence_changes};
 use super::identity::{find_read_result, is_same};
 use super::origins::Origins;
 use super::schema::KindSchema;
 use super::{Basis, FieldChange, ObjectAction, ObjectPreview, RootPreview, SharedPreviewData};
+use crate::discovery::UnmanagedCluster;
 use crate::model::argo::Application;
 use crate::model::cluster::Cluster;
 use crate::model::finding::{Finding, ids};
@@ -31,6 +33,7 @@ const UNREACHED_FINDINGS: [&str; 2] = [ids::OWNER_FOLLOWS_OTHER, ids::OWNER_OF_O
 #[derive(Debug, Clone)]
 pub struct PredictedCluster {
     pub(super) object: Object,
+    pub(crate) cluster: Cluster,
     release: Release,
     /// The values of all readable layers. They may contain secrets.
     values: Value,
@@ -53,6 +56,7 @@ impl PredictedCluster {
         }
         Some(Self {
             object: source.predicted_object()?.clone(),
+            cluster: cluster.clone(),
             values: release.merged_values(document).ok()?,
             unread_values: UnreadValues::from_release(release, document),
             release: release.clone(),
@@ -97,8 +101,8 @@ impl PredictedCluster {
 #[derive(Debug, Clone)]
 pub struct ReleaseChange {
     pub id: ObjectId,
-    before: Option<PredictedCluster>,
-    pub(super) after: Option<PredictedCluster>,
+    pub(crate) before: Option<PredictedCluster>,
+    pub(crate) after: Option<PredictedCluster>,
 }
 
 impl ReleaseChange {
@@ -117,6 +121,32 @@ impl ReleaseChange {
         (sides.into_iter())
             .map(|(id, (before, after))| Self { id, before, after })
             .collect()
+    }
+
+    /// Returns whether `root` has the release in both revisions, but leeward can predict its cluster in
+    /// only one. That is neither a deletion nor a creation.
+    #[doc(hidden)]
+    pub fn is_predicted_once(
+        &self,
+        root: &RootChange,
+        unmanaged_before: &[UnmanagedCluster],
+        unmanaged_after: &[UnmanagedCluster],
+    ) -> bool {
+        let (known, others) = match (&self.before, &self.after) {
+            (Some(before), None) => (before, unmanaged_after),
+            (None, Some(after)) => (after, unmanaged_before),
+            _ => return false,
+        };
+        let name = known.installer().map_or(&known.release.name, |id| &id.name);
+        let is_unmanaged = (others.iter())
+            .any(|other| other.file == known.release.file && other.matches_selector(name));
+
+        // A file that its kustomization no longer lists is unmanaged too, but its release is deleted.
+        let has_installer = |objects: &[Object]| {
+            (known.installer())
+                .is_some_and(|id| objects.iter().any(|object| is_same(&object.id, id)))
+        };
+        is_unmanaged && has_installer(&root.before) == has_installer(&root.after)
     }
 
     fn sides(&self) -> impl Iterator<Item = &PredictedCluster> {
@@ -146,13 +176,11 @@ impl ReleaseChange {
     fn intended_changes(&self) -> Vec<FieldChange> {
         match (&self.before, &self.after) {
             (Some(before), Some(after)) => compare(&before.object.value, &after.object.value),
-            (None, Some(PredictedCluster { object, .. })) => {
-                compare(&identity_only(&object.value), &object.value)
-            }
-            (Some(PredictedCluster { object, .. }), None) => {
-                compare(&object.value, &identity_only(&object.value))
-            }
-            (None, None) => Vec::new(),
+            (before, after) => existence_changes(
+                before.as_ref().map(|side| &side.object.value),
+                after.as_ref().map(|side| &side.object.value),
+                &KindSchema::unknown().root,
+            ),
         }
     }
 
@@ -381,17 +409,24 @@ fn preview_removal(
             preview
                 .effective_changes
                 .clone_from(&preview.intended_changes);
-            preview.findings.extend(data_loss_warning(&preview.id));
+            preview
+                .findings
+                .extend(data_loss_warning(&preview.id, object, root.method));
         }
+        _ if find_installer(before, root).is_some_and(is_not_pruned) => {}
         _ => {
             let message = format!(
                 "`{}` may be deleted: leeward no longer finds it in release `{}`. Its finalizers \
                  decide whether its volumes and Secrets are deleted too",
                 preview.id, before.release.name
             );
-            preview
-                .findings
-                .push(Finding::warn(ids::DELETES_DATA, message));
+            let leaving = find_installer(before, root)
+                .filter(|installer| installer.action_in_git() == ObjectAction::Delete);
+            let hint = leaving.map_or_else(
+                || "keep the name of the release and of its cluster".to_owned(),
+                |installer| keep_object_hint(root.method, &format!("`{}`", installer.id)),
+            );
+            (preview.findings).push(Finding::warn(ids::DELETES_DATA, message).hint(hint));
         }
     }
 }
@@ -463,6 +498,10 @@ fn is_suspended(cluster: &PredictedCluster, live: &LiveData) -> bool {
     (cluster.installer())
         .and_then(|id| find_read_result(live, id)?.found())
         .is_some_and(|installer| FluxObject(installer).is_suspended())
+}
+
+fn is_not_pruned(installer: &ObjectPreview) -> bool {
+    (installer.findings.iter()).any(|finding| finding.id == ids::NOT_PRUNED)
 }
 
 fn find_installer<'a>(

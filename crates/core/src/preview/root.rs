@@ -87,6 +87,7 @@ pub fn preview_among(
             if let Some(substitution) = &controller.flux.substitution {
                 // This also marks unchanged objects as `CannotTell` if a variable has no value.
                 findings.extend(variables::warn_and_mark_variable_errors(
+                    controller.before_merge().flux.substitution.as_ref(),
                     substitution,
                     &pairs,
                     &mut objects,

@@ -8,36 +8,39 @@ use crate::redact;
 const MIN_COMMENT_BYTES: usize = 2_000;
 const MAX_SUBJECT_BYTES: usize = 200;
 
-pub(super) struct Comment {
+/// The heading of a report's comments.
+pub(super) struct CommentFrame {
     pub(super) heading: String,
     pub(super) subject: Option<String>,
-    /// The language in which `short` is highlighted.
-    pub(super) language: &'static str,
-    pub(super) short: String,
-    pub(super) details: String,
 }
 
-impl Comment {
-    pub(super) fn new(report: &impl Report) -> Self {
-        Self {
-            heading: report.heading(),
-            subject: report.subject(),
-            language: "text",
-            short: report.text(false),
-            details: report.text(true),
-        }
-    }
+/// Returns the comments of a report whose short text is shown as it is.
+pub(super) fn from_text(report: &impl Report, name: &str, max_bytes: usize) -> Vec<String> {
+    let frame = CommentFrame {
+        heading: report.heading(),
+        subject: report.subject(),
+    };
+    frame.wrap(name, max_bytes, |limit| {
+        markdown::paginate(&report.text(false), &report.text(true), limit)
+    })
+}
 
-    /// Returns comments of at most `max_bytes`. Each starts with a hidden marker that contains
-    /// `name`, so that a later run can update it.
-    pub(super) fn to_parts(&self, name: &str, max_bytes: usize) -> Vec<String> {
+impl CommentFrame {
+    /// Returns comments of at most `max_bytes`, one for each part that `paginate` returns for a limit.
+    /// Each starts with a hidden marker that contains `name`, so that a later run can update it.
+    pub(super) fn wrap(
+        &self,
+        name: &str,
+        max_bytes: usize,
+        paginate: impl FnOnce(usize) -> Vec<String>,
+    ) -> Vec<String> {
         let title = prose(&self.heading);
         let heading = match &self.subject {
             Some(subject) => format!("{title} · `{}`", format_subject(subject)),
             None => title,
         };
         let limit = max_bytes.max(MIN_COMMENT_BYTES) - heading.len();
-        let parts = markdown::paginate(self.language, &self.short, &self.details, limit);
+        let parts = paginate(limit);
 
         let total = parts.len();
         (1..)

@@ -31,7 +31,7 @@ pub(super) fn fenced(language: &str, text: &str) -> String {
 
 /// Returns a report in at most `limit` bytes, with a notice if it had to be truncated.
 pub(super) fn page(heading: &str, short: &str, details: &str, limit: usize) -> String {
-    let mut parts = paginate("text", short, details, limit);
+    let mut parts = paginate(short, details, limit);
     let notice = if parts.len() > 1 {
         TRUNCATION_NOTICE
     } else {
@@ -41,17 +41,21 @@ pub(super) fn page(heading: &str, short: &str, details: &str, limit: usize) -> S
 }
 
 /// Returns Markdown parts of at most `limit` bytes. The short text takes up to half of the first
-/// one, and is highlighted as `language`.
-pub(super) fn paginate(language: &str, short: &str, details: &str, limit: usize) -> Vec<String> {
+/// one.
+pub(super) fn paginate(short: &str, details: &str, limit: usize) -> Vec<String> {
     let short_parts = split(short, limit / 2);
-    let mut first = fenced(language, &short_parts[0]);
+    let mut first = fenced("text", &short_parts[0]);
     if short_parts.len() > 1 {
         first.push_str(TRUNCATION_NOTICE);
     }
     if short == details {
         return vec![first];
     }
+    append_details(&first, details, limit)
+}
 
+/// Returns Markdown parts of at most `limit` bytes: `first`, followed by the collapsed `details`.
+pub(super) fn append_details(first: &str, details: &str, limit: usize) -> Vec<String> {
     let collapse = |part: &String| {
         format!(
             "<details><summary>Details</summary>\n\n{}\n</details>\n",

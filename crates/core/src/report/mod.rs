@@ -132,6 +132,6 @@ pub trait Report: Serialize + Sized {
     /// Returns the report as pull request comments of at most `max_bytes` each, marked with the
     /// name of `command`.
     fn comments(&self, command: &str, max_bytes: usize) -> Vec<String> {
-        comment::Comment::new(self).to_parts(command, max_bytes)
+        comment::from_text(self, command, max_bytes)
     }
 }

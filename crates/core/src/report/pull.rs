@@ -6,7 +6,7 @@
 
 mod destinations;
 mod diff;
-mod document;
+pub(super) mod document;
 mod evidence;
 mod findings;
 mod follow_up;
@@ -16,6 +16,7 @@ mod new_plan;
 mod reason;
 
 pub use evidence::SavedEvidence;
+pub(super) use findings::describe_hint;
 pub use follow_up::FollowUp;
 pub use hold::{failed_destination_comment, hold_comment, obstacle_comment, recovery_comment};
 pub use new_plan::new_plan_comment;
@@ -203,7 +204,7 @@ impl PullRequestBody<'_> {
 }
 
 /// Joins the labels of some of the `total` clusters, or counts them if there are many.
-fn name_clusters(labels: &[String], total: usize) -> String {
+pub(super) fn name_clusters(labels: &[String], total: usize) -> String {
     match labels.len() {
         count if count <= MAX_NAMED_CLUSTERS => labels.join(", "),
         count if count == total => format!("all {total} clusters"),

@@ -121,6 +121,8 @@ flags! {
     OUT = "--out",
     PATH_STYLE = "--path-style",
     PR = "--pr",
+    #[doc(hidden)]
+    PREFIX = "--prefix",
     PROBE = "--probe",
     PULL_REQUEST = "--pull-request",
     PUSH = "--push",

@@ -87,3 +87,23 @@ impl Finding {
         }
     }
 }
+
+/// Returns `after` with a warning for each problem that the change causes, and a note for the others.
+///
+/// A problem that breaks backups is new unless `before` has the same finding. A lesser one is new only
+/// if more of its kind exist, because a step towards a fix also changes its message.
+pub(crate) fn mark_new_problems(before: &[Finding], mut after: Vec<Finding>) -> Vec<Finding> {
+    let count = |findings: &[Finding], id| findings.iter().filter(|other| other.id == id).count();
+    let is_new = |finding: &Finding| match finding.level {
+        _ if before.contains(finding) => false,
+        Level::Refuse => true,
+        Level::Warn => count(&after, finding.id) > count(before, finding.id),
+        Level::Note => false,
+    };
+
+    let are_new: Vec<bool> = after.iter().map(is_new).collect();
+    for (finding, is_new) in after.iter_mut().zip(are_new) {
+        finding.level = if is_new { Level::Warn } else { Level::Note };
+    }
+    after
+}

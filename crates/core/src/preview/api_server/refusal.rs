@@ -105,7 +105,9 @@ pub(crate) fn adjust_update(
             .push(Finding::warn(ids::RECREATES_OBJECT, message));
         // Deleting a Secret only breaks the references to it, and recreating it repairs them.
         if !input.id.is_secret() {
-            preview.findings.extend(data_loss_warning(input.id));
+            let warning = data_loss_warning(input.id, input.live, input.controller.method);
+            let hint = "keep the field as it is, or save the data first";
+            (preview.findings).extend(warning.map(|warning| warning.hint(hint)));
         }
         let mut value = input.sent.clone();
         builtin::apply_defaults(input.id, input.schema, &mut value);

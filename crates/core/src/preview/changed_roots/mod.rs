@@ -4,9 +4,10 @@
 
 mod compat;
 mod files;
+mod handover;
 mod namesakes;
 mod other_clusters;
-mod owners;
+pub(super) mod owners;
 mod pairing;
 mod select;
 mod unfollowed;
@@ -15,6 +16,8 @@ pub use compat::compare_owners;
 #[doc(hidden)]
 pub use files::list_unread_files;
 pub use files::{is_touched, parse_paths, undeployed_files_note};
+#[doc(hidden)]
+pub use handover::{add_handover_warnings, join_moved_releases};
 #[doc(hidden)]
 pub use namesakes::{SiteMarks, name_shared_root};
 pub use other_clusters::remove_roots_of_other_clusters;
@@ -26,7 +29,10 @@ pub use owners::{check_owner_pairs, find_new_root};
 pub use pairing::{OwnerPair, pair_owners};
 pub use select::select_clusters;
 #[doc(hidden)]
-pub use unfollowed::{check_deleted_owners, check_generated_applications, check_unsettled_sets};
+pub use unfollowed::{
+    check_deleted_owners, check_generated_applications, check_recreated_applications,
+    check_unsettled_sets,
+};
 
 use serde_json::Value;
 

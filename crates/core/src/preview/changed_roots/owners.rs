@@ -16,6 +16,17 @@ use crate::model::flux::FluxObject;
 use crate::model::json_fields::strings;
 use crate::model::path::RepoPath;
 
+/// The fields of an owner that decide when it applies its objects, but not what it applies.
+const TIMING_FIELDS: [&str; 7] = [
+    "dependsOn",
+    "healthCheckExprs",
+    "healthChecks",
+    "interval",
+    "retryInterval",
+    "timeout",
+    "wait",
+];
+
 type RootsByPath = BTreeMap<RepoPath, Root>;
 
 /// Reports the owners of the root at `path` that move, leave, or change in a way that no build
@@ -41,7 +52,7 @@ pub fn check_owner_pairs(
         let finding = match pair.after.filter(|new| new.owner.is_same(old)) {
             Some(new) => changed_spec_warning(path, old, &new.owner),
             None => Some(match new_root(old) {
-                Some(new_path) => moved_owner_warning(path, old, &new_path),
+                Some(new_path) => moved_owner_note(path, old, &new_path),
                 None => removed_owner_warning(path, old),
             }),
         };
@@ -93,12 +104,12 @@ fn is_owned_by(root: &Root, owner: &Owner) -> bool {
     root.owners().any(|other| other.is_same(owner))
 }
 
-fn moved_owner_warning(path: &RepoPath, owner: &Owner, new_path: &RepoPath) -> Finding {
+fn moved_owner_note(path: &RepoPath, owner: &Owner, new_path: &RepoPath) -> Finding {
     let message = format!(
         "`{}` will apply `{new_path}` instead of `{path}`: objects that only `{path}` has are removed",
         owner.display_name
     );
-    Finding::warn(ids::OWNER_MOVES, message)
+    Finding::note(ids::OWNER_MOVES, message)
 }
 
 fn removed_owner_warning(path: &RepoPath, owner: &Owner) -> Finding {
@@ -111,7 +122,7 @@ fn removed_owner_warning(path: &RepoPath, owner: &Owner) -> Finding {
 }
 
 /// Returns whether `manifest` is that of an owner or a set whose objects are deleted together with it.
-pub(super) fn deletes_its_objects(manifest: &Value) -> bool {
+pub(in crate::preview) fn deletes_its_objects(manifest: &Value) -> bool {
     let has_finalizer = |metadata: &Value| {
         strings(&metadata["finalizers"]).any(|name| name.contains("resources-finalizer"))
     };
@@ -173,6 +184,7 @@ fn unbuilt_fields(owner: &Owner) -> Map<String, Value> {
     for name in FLUX_BUILD_FIELDS
         .into_iter()
         .chain(["postBuild", "commonMetadata"])
+        .chain(TIMING_FIELDS)
     {
         spec.remove(name);
     }

@@ -2,7 +2,7 @@
 //!
 //! Such an owner deploys a chart or an unknown folder, or is created again under the same name.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::ChangedRoot;
 use super::owners::{deletes_its_objects, describe_deletion};
@@ -57,6 +57,37 @@ pub fn check_generated_applications(
                 let effect = describe_deletion(value);
                 let message = format!("`{set}` no longer generates `{id}`: {effect}");
                 findings.push(Finding::warn(ids::OWNER_LEAVES, message));
+            }
+        }
+    }
+    findings
+}
+
+/// Warns about each database whose Application leaves its set, and is then created again under the same
+/// name. No object of its root changes.
+#[doc(hidden)]
+pub fn check_recreated_applications(base: &Deployers, head: &Deployers) -> Vec<Finding> {
+    let mut paths_by_owner = BTreeMap::new();
+    for path in &head.with_cluster {
+        let owners = head.owners(path).iter();
+        paths_by_owner.extend(owners.map(|entry| (&entry.owner.display_name, path)));
+    }
+
+    let mut findings = Vec::new();
+    for (set, before) in &base.generated {
+        for (name, Object { id, value }) in before.iter().flatten() {
+            // A set that Git no longer settles has its own warning.
+            let may_stay = (head.generated.get(set))
+                .is_some_and(|after| after.as_ref().is_none_or(|after| after.contains_key(name)));
+            if !may_stay
+                && deletes_its_objects(value)
+                && let Some(path) = paths_by_owner.get(&id.to_string())
+            {
+                let message = format!(
+                    "`{id}` leaves `{set}`: if Argo CD deletes it before creating it again, the database in `{path}` is deleted"
+                );
+                let hint = "first merge `syncPolicy.preserveResourcesOnDeletion: true` in the set, and remove the Application's finalizer";
+                findings.push(Finding::warn(ids::DELETES_DATA, message).hint(hint));
             }
         }
     }

@@ -5,11 +5,14 @@ use serde_json::Value;
 use super::RootController;
 use super::settings::{OwnerName, Pruning};
 use crate::model::finding::{Finding, ids};
-use crate::model::flux::FLUX_GROUP;
+use crate::model::flux::{FLUX_GROUP, FluxObject};
 use crate::model::live::{ErrorReason, RequestError};
-use crate::model::object::{ObjectId, PXC_GROUP, PXC_KIND};
+use crate::model::object::{BACKUP_KIND, ObjectId, PXC_GROUP, PXC_KIND};
+use crate::model::observed::BackupObject;
+use crate::preview::ApplyMethod;
 use crate::preview::argocd::settings::SYNC_OPTIONS;
 use crate::preview::argocd::tracking::{INSTANCE_LABEL, TRACKING_ID, names_application};
+use crate::preview::changed_roots::owners::deletes_its_objects;
 use crate::preview::diff::normalize::{annotation, label};
 use crate::preview::flux::has_policy;
 use crate::preview::identity::is_same;
@@ -154,26 +157,87 @@ fn kept_by_argo(live: &Value, controller: &RootController) -> Option<String> {
     Some(format!("the live object is not tracked by `{name}`"))
 }
 
-/// Returns a warning if deleting this kind of object can lose data.
-pub(crate) fn data_loss_warning(id: &ObjectId) -> Option<Finding> {
-    let message = format!("`{id}` is deleted: {}", describe_data_loss(id)?);
-    Some(Finding::warn(ids::DELETES_DATA, message))
+/// Returns why the settings in Git alone keep an object that leaves it. `manifest` is its last version.
+pub(crate) fn kept_by_settings(
+    manifest: &Value,
+    controller: &RootController,
+) -> Option<&'static str> {
+    let owner = &controller.manifest;
+    let is_owner_known = owner.get("spec").is_some();
+    if is_owner_known && controller.target.is_leaving() {
+        return survives_owner(manifest, owner)
+            .then_some("the deletion of its owner leaves it there");
+    }
+
+    if !controller.method.is_flux() {
+        return has_sync_option(manifest, "Prune=false").then_some("`Prune=false` is set");
+    }
+    if has_policy(manifest, "prune", "disabled") {
+        return Some("it has the annotation that disables pruning");
+    }
+    (is_owner_known && !FluxObject(owner).prunes())
+        .then_some("`spec.prune` of the Kustomization is off")
+}
+
+/// Returns whether an object stays in the cluster when its Kustomization or Application is deleted.
+pub(crate) fn survives_owner(manifest: &Value, owner: &Value) -> bool {
+    let is_protected = if owner["kind"] == "Kustomization" {
+        has_policy(manifest, "prune", "disabled")
+    } else {
+        has_sync_option(manifest, "Delete=false")
+    };
+    is_protected || !deletes_its_objects(owner)
+}
+
+fn has_sync_option(manifest: &Value, option: &str) -> bool {
+    annotation(manifest, SYNC_OPTIONS).is_some_and(|options| options.contains(option))
+}
+
+/// Returns a warning if deleting `object` can lose data. `method` is that of its controller.
+pub(crate) fn data_loss_warning(
+    id: &ObjectId,
+    object: &Value,
+    method: ApplyMethod,
+) -> Option<Finding> {
+    warn_about_data_loss(id, object, method, " is deleted: ")
 }
 
 /// Like [`data_loss_warning`], for an object that was not read from the cluster. `cause` says when it
 /// would be deleted.
-pub(crate) fn possible_data_loss_warning(id: &ObjectId, cause: &str) -> Option<Finding> {
+pub(crate) fn possible_data_loss_warning(
+    id: &ObjectId,
+    manifest: &Value,
+    method: ApplyMethod,
+    cause: &str,
+) -> Option<Finding> {
     // Secrets are read only on request, and each new value of a generated one replaces it.
-    let consequence = describe_data_loss(id).filter(|_| !id.is_secret())?;
-    let message = format!("`{id}` {cause}, {consequence}");
-    Some(Finding::warn(ids::DELETES_DATA, message))
+    warn_about_data_loss(id, manifest, method, &format!(" {cause}, ")).filter(|_| !id.is_secret())
 }
 
-fn describe_data_loss(id: &ObjectId) -> Option<&'static str> {
+/// Says how to keep `object` in the cluster when it or its owner leaves Git.
+pub(crate) fn keep_object_hint(method: ApplyMethod, object: &str) -> String {
+    let annotation = if method.is_flux() {
+        "kustomize.toolkit.fluxcd.io/prune: disabled"
+    } else {
+        "argocd.argoproj.io/sync-options: Prune=false,Delete=false"
+    };
+    format!("to keep it, first merge the annotation `{annotation}` on {object}")
+}
+
+fn warn_about_data_loss(
+    id: &ObjectId,
+    object: &Value,
+    method: ApplyMethod,
+    event: &str,
+) -> Option<Finding> {
     let consequence = match (id.group.as_str(), id.kind.as_str()) {
         (PXC_GROUP, PXC_KIND) => {
             "the database cluster is deleted; its finalizers decide whether its volumes and \
              Secrets are deleted too"
+        }
+        (PXC_GROUP, BACKUP_KIND) => {
+            BackupObject::from_value(object).data_finalizer(None)?;
+            "its finalizer deletes the backup from the storage"
         }
         ("", "PersistentVolumeClaim") => {
             "its data is deleted unless the volume's reclaim policy keeps it"
@@ -183,5 +247,9 @@ fn describe_data_loss(id: &ObjectId) -> Option<&'static str> {
         _ => return None,
     };
 
-    Some(consequence)
+    let message = format!("`{id}`{event}{consequence}");
+    Some(
+        Finding::warn(ids::DELETES_DATA, message)
+            .hint(keep_object_hint(method, "the object in Git")),
+    )
 }

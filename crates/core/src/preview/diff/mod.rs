@@ -11,9 +11,9 @@ use serde_json::{Value, json};
 
 use self::field_path::FieldPath;
 use crate::model::object::ObjectId;
-use crate::preview::FieldChange;
 use crate::preview::identity::is_built_in;
 use crate::preview::schema::SchemaNode;
+use crate::preview::{FieldChange, NAME_POINTER};
 
 /// Returns the fields that differ in meaning. For example, the quantities `1Gi` and `1024Mi` are
 /// equal.
@@ -53,6 +53,25 @@ pub(crate) fn stored_differences(
         &mut changes,
     );
 
+    changes
+}
+
+/// Returns the changes of an object that only one side has. Its name is among them, which tells it
+/// apart from an object that only gains or loses fields.
+pub(crate) fn existence_changes(
+    before: Option<&Value>,
+    after: Option<&Value>,
+    node: &SchemaNode,
+) -> Vec<FieldChange> {
+    let mut changes = match (before, after) {
+        (None, Some(after)) => differences(&identity_only(after), after, node),
+        (Some(before), None) => differences(before, &identity_only(before), node),
+        _ => return Vec::new(),
+    };
+
+    let name = |manifest: Option<&Value>| Some(manifest?["metadata"]["name"].clone());
+    let path = FieldPath::parse(NAME_POINTER);
+    changes.push(change_at(&path, name(before), name(after)));
     changes
 }
 

@@ -5,6 +5,7 @@
 //! in which it detects no change.
 
 pub(super) mod inventory;
+pub(super) mod release;
 pub(super) mod settings;
 pub(super) mod variables;
 

@@ -6,9 +6,11 @@
 //! A variable is *unset* if it is known to have no value. It is *unknown* if leeward cannot
 //! evaluate it.
 
+use std::collections::BTreeSet;
+
 use serde_json::Value;
 
-use crate::model::finding::{Finding, ids};
+use crate::model::finding::{Finding, Level, ids};
 use crate::model::live::{ErrorReason, RequestError};
 use crate::model::location_template::variables;
 use crate::model::substitution::{Substitution, UnresolvedField};
@@ -17,11 +19,22 @@ use crate::preview::identity::ManifestPair;
 use crate::preview::{Basis, ObjectAction, ObjectPreview, RootPreview};
 
 impl RootPreview {
-    /// Returns whether a current release of Flux refuses to build the root after the merge.
+    /// Returns whether the change makes Flux refuse to build the root.
     pub fn is_build_refused(&self) -> bool {
-        self.findings
-            .iter()
-            .any(|finding| [ids::VARIABLE_UNSET, ids::VARIABLE_INVALID].contains(&finding.id))
+        self.findings.iter().any(|finding| {
+            finding.level == Level::Warn
+                && [ids::VARIABLE_UNSET, ids::VARIABLE_INVALID].contains(&finding.id)
+        })
+    }
+
+    /// Turns the warnings about unset variables into notes, for a Flux that accepts them.
+    #[doc(hidden)]
+    pub fn accept_unset_variables(&mut self) {
+        for finding in &mut self.findings {
+            if finding.id == ids::VARIABLE_UNSET {
+                finding.level = Level::Note;
+            }
+        }
     }
 }
 
@@ -29,8 +42,9 @@ impl RootPreview {
 /// objects as `CannotTell` if they would otherwise count as unchanged.
 ///
 /// Predicted changes and deletions stay visible: Flux before 2.9 applies them despite an unset
-/// variable.
+/// variable. A variable that was also unset with the `previous` ones is only a note.
 pub(crate) fn warn_and_mark_variable_errors(
+    previous: Option<&Substitution>,
     substitution: &Substitution,
     pairs: &[ManifestPair<'_>],
     objects: &mut [ObjectPreview],
@@ -42,12 +56,13 @@ pub(crate) fn warn_and_mark_variable_errors(
         .collect();
 
     for (pair, object) in pairs.iter().zip(objects) {
-        let Some(finding) = check_object(substitution, *pair) else {
+        let Some(finding) = check_object(previous, substitution, *pair) else {
             continue;
         };
+        let is_new = finding.level == Level::Warn;
         findings.push(finding);
 
-        if object.action == ObjectAction::Unchanged {
+        if is_new && object.action == ObjectAction::Unchanged {
             object.action = ObjectAction::CannotTell;
             object.basis = Basis::NoPrediction;
             object.error.get_or_insert_with(|| {
@@ -73,9 +88,12 @@ fn check_name(name: &str) -> Option<Finding> {
     Some(Finding::warn(ids::VARIABLE_INVALID, message).hint("spec.postBuild.substitute"))
 }
 
-/// Reports the first unset variable of an object, or else the first unknown one that the change
-/// introduces.
-fn check_object(substitution: &Substitution, pair: ManifestPair<'_>) -> Option<Finding> {
+/// Reports an unset variable of an object, or else the first unknown one that the change introduces.
+fn check_object(
+    previous: Option<&Substitution>,
+    substitution: &Substitution,
+    pair: ManifestPair<'_>,
+) -> Option<Finding> {
     let mut after = pair.after?.clone();
     let unresolved = substitution.apply(&mut after);
     let locate = |field: &UnresolvedField| {
@@ -86,7 +104,20 @@ fn check_object(substitution: &Substitution, pair: ManifestPair<'_>) -> Option<F
         )
     };
 
-    if let Some(field) = unresolved.iter().find(|field| field.is_unset) {
+    let unset: Vec<&UnresolvedField> = unresolved.iter().filter(|field| field.is_unset).collect();
+    if let Some(first) = unset.first() {
+        let old = (previous.zip(pair.before))
+            .map(|(previous, before)| previous.apply(&mut before.clone()))
+            .unwrap_or_default();
+        let old_reasons: BTreeSet<&String> = old.iter().map(|field| &field.reason).collect();
+        let (field, level) = match unset
+            .iter()
+            .find(|field| !old_reasons.contains(&field.reason))
+        {
+            Some(new) => (new, Level::Warn),
+            None => (first, Level::Note),
+        };
+
         // In a Secret, text that looks like a variable may be part of a password.
         let reason = if pair.id.is_secret() {
             "a variable has neither a value nor a default: Flux 2.9 and newer refuse the build"
@@ -95,8 +126,12 @@ fn check_object(substitution: &Substitution, pair: ManifestPair<'_>) -> Option<F
         };
 
         return Some(
-            Finding::warn(ids::VARIABLE_UNSET, format!("{}: {reason}", locate(field)))
-                .hint("spec.postBuild.substitute"),
+            Finding::new(
+                ids::VARIABLE_UNSET,
+                level,
+                format!("{}: {reason}", locate(field)),
+            )
+            .hint("spec.postBuild.substitute"),
         );
     }
 

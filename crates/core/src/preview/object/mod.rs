@@ -24,13 +24,13 @@ use crate::preview::api_server::{builtin, undeclared};
 use crate::preview::context::RootContext;
 use crate::preview::controller::desired::desired_object;
 use crate::preview::controller::prune::{
-    PruneOutcome, data_loss_warning, possible_data_loss_warning, predict_pruning,
+    PruneOutcome, data_loss_warning, kept_by_settings, possible_data_loss_warning, predict_pruning,
 };
 use crate::preview::controller::{RootController, unmodelled};
 use crate::preview::diff::drift::detect_drift;
 use crate::preview::diff::field_path::is_within;
 use crate::preview::diff::normalize::normalized;
-use crate::preview::diff::{differences, identity_only, stored_differences};
+use crate::preview::diff::{differences, existence_changes, identity_only, stored_differences};
 use crate::preview::identity::{ManifestPair, find_read_result};
 use crate::preview::origins::{Origins, restore_string_data};
 use crate::preview::schema::KindSchema;
@@ -145,27 +145,10 @@ impl ObjectPreviewer<'_> {
         let before = declared(self.pair.before, self.old_controller());
         let after = declared(self.pair.after, self.context.controller);
 
-        let changes = match (&before, &after) {
-            (Some(before), Some(after)) => {
-                return stored_differences(self.pair.id, before, after, node);
-            }
-            (None, Some(after)) => differences(&identity_only(after), after, node),
-            (Some(before), None) => differences(before, &identity_only(before), node),
-            (None, None) => return Vec::new(),
-        };
-        if !changes.is_empty() {
-            return changes;
+        match (&before, &after) {
+            (Some(before), Some(after)) => stored_differences(self.pair.id, before, after, node),
+            (before, after) => existence_changes(before.as_ref(), after.as_ref(), node),
         }
-
-        // An object such as a Namespace can consist of its name alone.
-        let name = |manifest: Option<Value>| Some(manifest?["metadata"]["name"].clone());
-        vec![FieldChange {
-            pointer: "/metadata/name".to_owned(),
-            path: "metadata.name".to_owned(),
-            before: name(before),
-            after: name(after),
-            changed_by: None,
-        }]
     }
 
     /// Explains which controller settings make the outcome for this object unpredictable, if any
@@ -213,26 +196,32 @@ impl ObjectPreviewer<'_> {
     /// Adds what Git alone shows about an object that leaves this root.
     fn preview_unread(&self, error: RequestError, preview: &mut ObjectPreview) {
         preview.error = Some(error);
-        if self.pair.before.is_none() || self.pair.after.is_some() {
+        let (Some(manifest), None) = (self.pair.before, self.pair.after) else {
             return;
-        }
+        };
 
         let id = self.pair.id;
         let Some(new_root) = moved::find_new_root(id, self.context) else {
-            let cause = "leaves Git: if the controller deletes it";
-            preview
-                .findings
-                .extend(possible_data_loss_warning(id, cause));
+            let reason_to_stay = kept_by_settings(manifest, self.context.controller);
+            preview.findings.extend(match reason_to_stay {
+                Some(reason) => Some(Finding::note(
+                    ids::NOT_PRUNED,
+                    format!("removed from Git, which says that it stays in the cluster: {reason}"),
+                )),
+                None => possible_data_loss_warning(
+                    id,
+                    manifest,
+                    self.context.controller.method,
+                    "leaves Git: if the controller deletes it",
+                ),
+            });
             return;
         };
 
         // The new root shows how the manifest changes.
         preview.intended_changes.clear();
-        preview.findings.extend(moved::describe_unread_move(
-            id,
-            self.current_root(),
-            new_root,
-        ));
+        let finding = moved::describe_unread_move(id, manifest, self.current_root(), new_root);
+        preview.findings.extend(finding);
     }
 
     fn preview_existing(&self, live: &Value, origins: &mut Origins, preview: &mut ObjectPreview) {
@@ -339,7 +328,11 @@ impl ObjectPreviewer<'_> {
                 preview.action = ObjectAction::Delete;
                 preview.effective_changes =
                     differences(&live, &identity_only(&live), &self.schema.root);
-                preview.findings.extend(data_loss_warning(self.pair.id));
+                preview.findings.extend(data_loss_warning(
+                    self.pair.id,
+                    &live,
+                    self.context.controller.method,
+                ));
             }
             // The finding about the move already explains why the object stays.
             PruneOutcome::Kept(_) if new_root.is_some() => preview.action = ObjectAction::Unchanged,

@@ -15,7 +15,7 @@ use crate::preview::argocd::settings::SYNC_OPTIONS;
 use crate::preview::context::RootContext;
 use crate::preview::controller::desired::DesiredObject;
 use crate::preview::controller::prune::{
-    PruneOutcome, possible_data_loss_warning, predict_pruning,
+    PruneOutcome, kept_by_settings, possible_data_loss_warning, predict_pruning,
 };
 use crate::preview::diff::normalize::normalized;
 use crate::preview::diff::{differences, identity_only};
@@ -202,6 +202,7 @@ pub(crate) fn preview_recreation(
 /// Reports the move of an object that was not read, unless it keeps its owner.
 pub(crate) fn describe_unread_move(
     id: &ObjectId,
+    manifest: &Value,
     old: ControlledRoot<'_>,
     new: ControlledRoot<'_>,
 ) -> Option<Finding> {
@@ -210,11 +211,17 @@ pub(crate) fn describe_unread_move(
     }
 
     let path = &new.root.path;
+    if let Some(reason) = kept_by_settings(manifest, old.controller) {
+        let message = format!("moves to the root `{path}`, and stays in the cluster: {reason}");
+        return Some(Finding::note(ids::MOVES_ROOT, message));
+    }
+
     let old_owner = (old.controller.owner.as_ref())
         .map_or_else(|| "its controller".to_owned(), |owner| format!("`{owner}`"));
     let cause = format!("moves to the root `{path}`: if {old_owner} deletes it first");
     let message = format!("moves to the root `{path}`: {old_owner} may delete it first");
-    possible_data_loss_warning(id, &cause).or_else(|| Some(Finding::warn(ids::MOVES_ROOT, message)))
+    possible_data_loss_warning(id, manifest, old.controller.method, &cause)
+        .or_else(|| Some(Finding::warn(ids::MOVES_ROOT, message)))
 }
 
 /// The direction of a move, seen from the root that is being previewed.

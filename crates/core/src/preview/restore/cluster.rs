@@ -10,7 +10,7 @@ use crate::model::live::ReadResult;
 use crate::model::name::{MAX_RESTORE_AND_CLUSTER_CHARS, abbreviate_list, parse_object_name};
 use crate::model::object::ObjectId;
 use crate::model::observed::ClusterState;
-use crate::model::server::ServerSettings;
+use crate::model::server::{ServerSettings, describe_local_volume};
 use crate::model::substitution::has_variable_or_placeholder;
 
 const DEPLOY_FIRST: &str = "merge the cluster first, and the Restore when the cluster is `ready`";
@@ -162,7 +162,7 @@ impl Review<'_> {
         let local_volume = |cluster| ServerSettings::from_cluster(cluster).local_volume;
         if let Some(volume) = running.and_then(local_volume).or(local_volume(cluster)) {
             self.fail(
-                format!("the cluster's data is on `{volume}` volumes, so a Restore stops all nodes and then waits for ever for a volume claim"),
+                describe_local_volume(volume),
                 "restore into a new cluster with `pxc.volumeSpec.persistentVolumeClaim`; Helm values need `pxc.persistence` without `hostPath`",
             );
         }

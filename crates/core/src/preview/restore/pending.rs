@@ -15,6 +15,7 @@ use crate::model::live::{ErrorReason, LiveData, ReadResult, RequestError};
 use crate::model::object::{BACKUP_KIND, Object, ObjectId, PXC_GROUP, PXC_KIND, RESTORE_KIND};
 use crate::model::substitution::has_variable_or_placeholder;
 use crate::model::version::Version;
+use crate::preview::DeclaredSecrets;
 use crate::preview::argocd::hook_type;
 use crate::preview::changed_roots::ChangedRoot;
 use crate::preview::controller::desired::desired_object;
@@ -74,7 +75,7 @@ impl PendingRestore {
         changed: &[ChangedRoot],
         controllers: &[RootController],
     ) -> Vec<Self> {
-        let declared_secrets = Arc::new(list_secrets(changed));
+        let declared_secrets = Arc::new(DeclaredSecrets::new(changed).after);
         let mut restores = Vec::new();
         for (root_index, (root, controller)) in previews.iter_mut().zip(controllers).enumerate() {
             if !root.objects.iter().any(|object| is_restore(&object.id)) {
@@ -270,18 +271,6 @@ fn list_backups(change: &ChangedRoot) -> BTreeMap<String, String> {
         .filter_map(|backup| {
             let cluster = backup.value["spec"]["pxcCluster"].as_str()?;
             Some((backup.id.name.clone(), cluster.to_owned()))
-        })
-        .collect()
-}
-
-fn list_secrets(changed: &[ChangedRoot]) -> BTreeSet<(Option<String>, String)> {
-    let objects = changed.iter().flat_map(|change| &change.built.after);
-    objects
-        .filter_map(|object| {
-            Some((
-                object.id.namespace.clone(),
-                object.provided_secret_name()?.to_owned(),
-            ))
         })
         .collect()
 }

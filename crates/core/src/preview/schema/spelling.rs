@@ -14,12 +14,12 @@ use super::{KindSchema, SchemaSource, openapi};
 use crate::compatibility::Crds;
 use crate::integrity::RestoreVersions;
 use crate::model::cluster::Cluster;
-use crate::model::finding::{Finding, Level, ids};
-use crate::model::object::{ObjectId, PXC_GROUP, PXC_KIND, RESTORE_KIND};
+use crate::model::finding::{Finding, Level, ids, mark_new_problems};
+use crate::model::object::{Object, ObjectId, PXC_GROUP, PXC_KIND, RESTORE_KIND};
 use crate::model::server::stray_backup_fields;
 use crate::model::version::{NEWEST_KNOWN, Version};
-use crate::preview::PredictedCluster;
 use crate::preview::changed_roots::ChangedRoot;
+use crate::preview::{PredictedCluster, ReleaseChange};
 
 static NEWEST_CLUSTER: LazyLock<KindSchema> = LazyLock::new(|| newest_schema(PXC_KIND));
 static NEWEST_RESTORE: LazyLock<KindSchema> = LazyLock::new(|| newest_schema(RESTORE_KIND));
@@ -36,31 +36,34 @@ pub fn check_cluster(cluster: &Cluster, operator: Option<Version>, crds: &Crds) 
     check_cluster_spec(&spec, operator, crds)
 }
 
-/// Warns about the backup settings that the clusters of a root have after a change.
+/// Warns about the mistakes that a change adds to the backup settings of a root, and notes older ones.
 pub fn check_changed_root(
     change: &ChangedRoot,
     operator: impl Fn(&ObjectId) -> Option<Version>,
     crds: &Crds,
 ) -> Vec<Finding> {
-    let manifests = change
-        .built
-        .after
-        .iter()
-        .filter(|object| object.is_cluster());
-    let from_manifests = manifests.map(|object| (&object.id, object.value["spec"].clone()));
-    let from_releases = change
-        .releases
-        .iter()
-        .filter_map(|release| Some((&release.id, release.after.as_ref()?.written_spec())));
+    let check_side = |objects: &[Object], side: fn(&ReleaseChange) -> Option<&PredictedCluster>| {
+        let manifests = objects.iter().filter(|object| object.is_cluster());
+        let from_manifests = manifests.map(|object| (&object.id, object.value["spec"].clone()));
+        let from_releases = (change.releases.iter())
+            .filter_map(|release| Some((&release.id, side(release)?.written_spec())));
 
-    let mut warnings = Vec::new();
-    for (id, spec) in from_manifests.chain(from_releases) {
-        for mut finding in check_cluster_spec(&spec, operator(id), crds) {
-            finding.message = format!("in `{id}`, {}", finding.message);
-            warnings.push(finding.without_refusal());
+        let mut findings = Vec::new();
+        for (id, spec) in from_manifests.chain(from_releases) {
+            for mut finding in check_cluster_spec(&spec, operator(id), crds) {
+                finding.message = format!("in `{id}`, {}", finding.message);
+                findings.push(finding);
+            }
         }
+        findings
+    };
+
+    let after = check_side(&change.built.after, |release| release.after.as_ref());
+    if after.is_empty() {
+        return after;
     }
-    warnings
+    let before = check_side(&change.built.before, |release| release.before.as_ref());
+    mark_new_problems(&before, after)
 }
 
 pub(in crate::preview) fn check_restore(

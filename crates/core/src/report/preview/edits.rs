@@ -10,7 +10,7 @@ use similar::{ChangeTag, TextDiff};
 
 use super::difference::{to_yaml, values_on_one_line};
 use crate::model::object::PXC_KIND;
-use crate::preview::{FieldChange, ObjectAction, ObjectPreview};
+use crate::preview::{FieldChange, NAME_POINTER, ObjectAction, ObjectPreview};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Sign {
@@ -45,12 +45,17 @@ pub(super) struct Edit {
 pub(super) fn from_object(object: &ObjectPreview) -> Vec<Edit> {
     let changes: &[FieldChange] = match object.action {
         ObjectAction::Delete => &[],
+        ObjectAction::CannotTell if object.action_in_git() == ObjectAction::Delete => &[],
         ObjectAction::CannotTell => &object.intended_changes,
         _ => &object.effective_changes,
     };
 
     let mut edits = Vec::new();
-    for change in changes {
+    // The heading of a section has the name.
+    for change in changes
+        .iter()
+        .filter(|change| change.pointer != NAME_POINTER)
+    {
         let mut collector = Collector {
             edits: &mut edits,
             is_cluster: object.id.kind == PXC_KIND,

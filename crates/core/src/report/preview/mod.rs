@@ -4,9 +4,12 @@
 //! changes in the cluster) and *effective* (the change that the controller will make). An object
 //! that could not be read is reported as unknown.
 
+mod comment;
 mod difference;
 mod edits;
+mod heading;
 mod overview;
+mod problems;
 #[cfg(test)]
 mod properties;
 mod restores;
@@ -22,16 +25,16 @@ use std::collections::BTreeSet;
 
 use serde::Serialize;
 
-use super::comment::Comment;
-use super::phrases::{abbreviate_list, pluralize};
+use super::comment::CommentFrame;
+use super::phrases::abbreviate_list;
 use super::revision::NamedCommit;
-use super::{Report, StyledText, json, next_step};
+use super::{Report, StyledText, json, markdown, next_step};
 use crate::model::finding::{Finding, ids};
 use crate::model::object::PXC_KIND;
+use crate::preview::BackupEffect;
 use crate::preview::{ObjectAction, ObjectPreview, RootPreview};
 use crate::redact::Redactor;
 use crate::suggestion::Hint;
-use overview::Notation;
 
 /// The predicted effect of merging `head` into `base`.
 #[derive(Debug, Clone, PartialEq, Serialize)]
@@ -71,11 +74,9 @@ impl Report for PreviewReport {
     const KIND: &'static str = "Preview";
 
     fn heading(&self) -> String {
-        self.special_heading().unwrap_or_else(|| {
-            let mut summary = self.summary();
-            summary.unknown_count -= self.untouched_secret_count();
-            summary.headline()
-        })
+        let mut summary = self.summary();
+        summary.unknown_count -= self.untouched_secret_count();
+        self.heading_with(summary)
     }
 
     fn subject(&self) -> Option<String> {
@@ -89,36 +90,38 @@ impl Report for PreviewReport {
             .filter_map(|root| root.context.as_ref())
             .collect();
         let site = match Vec::from_iter(contexts).as_slice() {
+            // The heading says that the cluster was not read, or that nothing changes.
+            [] if self.roots.iter().all(|root| root.is_git_only) => String::new(),
             [] => self.live_source.clone(),
             [only] => format!("context {only}"),
             several => format!("contexts {}", abbreviate_list(several)),
         };
 
-        Some(match clusters.len() {
-            0 => site,
-            1..=3 => format!("{}; {site}", clusters.join(", ")),
-            count => format!("{count} clusters; {site}"),
-        })
-        .filter(|subject| !subject.is_empty())
+        let clusters = match clusters.len() {
+            0..=3 => clusters.join(", "),
+            count => format!("{count} clusters"),
+        };
+        let mut parts = vec![clusters, site];
+        parts.retain(|part| !part.is_empty());
+        (!parts.is_empty()).then(|| parts.join("; "))
     }
 
     fn styled_text(&self, with_details: bool) -> StyledText {
         if with_details {
             text::render(self)
         } else {
-            overview::render(self, Notation::Arrow)
+            overview::render(self)
         }
     }
 
     fn comments(&self, command: &str, max_bytes: usize) -> Vec<String> {
-        let comment = Comment {
+        let frame = CommentFrame {
             heading: self.heading(),
             subject: self.subject(),
-            language: "diff",
-            short: overview::render(self, Notation::Diff).to_string(),
-            details: self.text(true),
         };
-        comment.to_parts(command, max_bytes)
+        frame.wrap(command, max_bytes, |limit| {
+            markdown::append_details(&comment::render(self, limit / 2), &self.text(true), limit)
+        })
     }
 
     /// Includes the comment markers, because pipelines post this output as a comment.
@@ -144,46 +147,16 @@ impl PreviewReport {
         summary
     }
 
-    /// Returns the heading if the numbers of predicted changes would mislead.
-    fn special_heading(&self) -> Option<String> {
-        self.build_failure_heading()
-            .or_else(|| restores::heading(self))
-            .or_else(|| self.git_only_heading())
+    /// Describes what the warnings mean for backups and data, if any is about them.
+    #[doc(hidden)]
+    pub fn describe_risk(&self) -> Option<String> {
+        let effects = self.backup_effects().into_iter();
+        let effects: Vec<&str> = effects.map(BackupEffect::describe).collect();
+        (!effects.is_empty()).then(|| effects.join("; "))
     }
 
-    fn git_only_heading(&self) -> Option<String> {
-        if self.roots.is_empty() || !self.roots.iter().all(|root| root.is_git_only) {
-            return None;
-        }
-
-        let changes = match self.roots.iter().map(|root| root.objects.len()).sum() {
-            0 => "no object".to_owned(),
-            count => pluralize(count, "object", "objects"),
-        };
-        Some(format!("Git changes {changes}; the cluster was not read"))
-    }
-
-    /// Returns the heading if the result of the merge cannot be built.
-    fn build_failure_heading(&self) -> Option<String> {
-        let folders = |count: usize| pluralize(count, "folder", "folders");
-        if self.broken_root_count > 0 {
-            let folders = folders(self.broken_root_count);
-            return Some(format!(
-                "Does not build: {folders} would fail after the merge"
-            ));
-        }
-
-        let refused_count = self
-            .roots
-            .iter()
-            .filter(|root| root.is_build_refused())
-            .count();
-        (refused_count > 0).then(|| {
-            format!(
-                "Flux would refuse to build {} after the merge",
-                folders(refused_count)
-            )
-        })
+    fn is_git_only(&self) -> bool {
+        !self.roots.is_empty() && self.roots.iter().all(|root| root.is_git_only)
     }
 
     fn untouched_secret_count(&self) -> usize {
@@ -201,15 +174,15 @@ impl PreviewReport {
             .filter(|(_, object)| object.id.kind == PXC_KIND)
     }
 
-    /// Returns `[ROOT:][NAMESPACE/]NAME`, with the root if there are several, and with the owner if
-    /// several deploy that root.
+    /// Returns `[ROOT:][NAMESPACE/]NAME`, with the root unless there is only one on a known site, and
+    /// with the owner if several deploy that root.
     fn object_name(&self, root: &RootPreview, object: &ObjectPreview) -> String {
         let id = &object.id;
         let name = match &id.namespace {
             Some(namespace) => format!("{namespace}/{}", id.name),
             None => id.name.clone(),
         };
-        if self.roots.len() == 1 {
+        if self.roots.len() == 1 && !root.is_git_only {
             return name;
         }
 
@@ -219,6 +192,17 @@ impl PreviewReport {
             None => format!("{}:{name}", root.path),
         }
     }
+}
+
+/// Returns the objects of a root that the short output shows, each with its name.
+fn listed_objects<'a>(
+    report: &PreviewReport,
+    root: &'a RootPreview,
+) -> Vec<(String, &'a ObjectPreview)> {
+    (notable_objects(root).into_iter())
+        .filter(|object| !summary::is_untouched_secret(object) || !object.findings.is_empty())
+        .map(|object| (report.object_name(root, object), object))
+        .collect()
 }
 
 /// Returns whether there is nothing to report about an object.

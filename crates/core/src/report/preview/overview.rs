@@ -6,13 +6,9 @@
 
 use super::edits::{Edit, EditKind, Sign};
 use super::sections::{self, Section};
-use super::summary::is_untouched_secret;
-use super::{PreviewReport, notable_objects, restores, text};
-use crate::model::finding::{Finding, ids};
-use crate::model::live::RequestError;
+use super::{PreviewReport, listed_objects, problems, restores, text};
 use crate::preview::{ObjectAction, ObjectPreview, RootPreview};
 use crate::redact;
-use crate::report::finding::{FindingReport, WHOLE_RUN};
 use crate::report::phrases::pluralize;
 use crate::report::writer::{TextWriter, WIDTH, wrapped};
 use crate::report::{Report as _, Style, StyledText};
@@ -24,7 +20,7 @@ const MAX_OTHER_CHARS: usize = 240;
 /// The most names in the heading of a section about all objects of a kind.
 const MAX_NAMES: usize = 4;
 
-/// How a replaced value is written.
+/// How a section is written: for a terminal, or for a comment.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Notation {
     /// `~ PATH: BEFORE → AFTER`
@@ -33,87 +29,48 @@ pub(super) enum Notation {
     Diff,
 }
 
-pub(super) fn render(report: &PreviewReport, notation: Notation) -> StyledText {
-    let objects: Vec<(String, &ObjectPreview)> = report
-        .roots
-        .iter()
-        .flat_map(|root| {
-            let objects = notable_objects(root).into_iter();
-            objects.map(move |object| (report.object_name(root, object), object))
-        })
-        .filter(|(_, object)| !is_untouched_secret(object) || !object.findings.is_empty())
+pub(super) fn render(report: &PreviewReport) -> StyledText {
+    let objects: Vec<(String, &ObjectPreview)> = (report.roots.iter())
+        .flat_map(|root| listed_objects(report, root))
         .collect();
 
     let mut writer = TextWriter::default();
-    // In Markdown, the heading is above the text.
-    if notation == Notation::Arrow {
-        writer.sentence(&report.heading());
-    }
-    restores::write_erasures(&mut writer, report);
-    write_problems(&mut writer, report, &objects);
-    restores::write_caveats(&mut writer, report);
+    writer.sentence(&report.heading());
+    restores::write_notes(&mut writer, &restores::list_erasures(report));
+    write_problems(&mut writer, report, objects.len());
+    restores::write_notes(&mut writer, &restores::list_caveats(report));
     write_clusters(&mut writer, report);
 
     let sections = sections::group(objects.iter().map(|(name, object)| (&**name, *object)));
     for section in &sections {
         writer.line("");
-        write_section(&mut writer, section, notation);
+        write_section(&mut writer, section, Notation::Arrow);
     }
     if !sections.is_empty() {
         writer.line("");
     }
 
-    write_sources(&mut writer, report);
+    writer.rows(
+        "live",
+        [format!("{}; more: --details", describe_sources(report))],
+    );
     writer.next_commands(&report.next);
     writer.finish().redacted(redact::redact_url_credentials)
 }
 
 /// Writes the warnings and the failed reads.
-fn write_problems(
-    writer: &mut TextWriter,
-    report: &PreviewReport,
-    objects: &[(String, &ObjectPreview)],
-) {
-    // A root that does not build explains the heading, so it comes first.
-    let (unbuilt, others): (Vec<Finding>, Vec<Finding>) =
-        (report.findings.iter().cloned()).partition(|finding| finding.id == ids::ROOT_UNBUILT);
-    writer.important_findings(
-        objects.len(),
-        (unbuilt.iter()).map(|finding| (WHOLE_RUN, FindingReport::new(finding))),
-    );
-
-    let mut problems: Vec<(String, FindingReport)> = Vec::new();
-    let mut add_problems = |subject: &str, findings: &[Finding], error: Option<&RequestError>| {
-        for finding in findings {
-            problems.push((subject.to_owned(), FindingReport::new(finding)));
-        }
-        if let Some(error) = error {
-            let line = FindingReport::read_error(&error.message, error.hint.as_ref());
-            problems.push((subject.to_owned(), line));
-        }
-    };
-    for (name, object) in objects {
-        let error = object.error.as_ref();
-        add_problems(
-            &format!("{} {name}", object.id.kind),
-            &object.findings,
-            error.filter(|_| !is_untouched_secret(object)),
-        );
-    }
-    for root in &report.roots {
-        let path = root.path.to_string();
-        add_problems(&path, &root.findings, root.read_error.as_ref());
-    }
-    add_problems(WHOLE_RUN, &others, None);
-
+fn write_problems(writer: &mut TextWriter, report: &PreviewReport, object_count: usize) {
     // An error that an object shares with its root must not count as one of all objects.
     let has_root_error = report.roots.iter().any(|root| root.read_error.is_some());
-    writer.important_findings(
-        if has_root_error { 0 } else { objects.len() },
-        problems
-            .iter()
-            .map(|(subject, line)| (subject.as_str(), line.clone())),
-    );
+    let subject_count = if has_root_error { 0 } else { object_count };
+
+    for same_rank in problems::list(report).chunk_by(|left, right| left.rank == right.rank) {
+        let lines = same_rank.iter();
+        writer.important_findings(
+            subject_count,
+            lines.map(|problem| (problem.subject.as_str(), problem.finding.clone())),
+        );
+    }
 }
 
 /// Writes one row for each database cluster, if there are several.
@@ -126,7 +83,7 @@ fn write_clusters(writer: &mut TextWriter, report: &PreviewReport) {
     let to_row = |(root, object): (&RootPreview, &ObjectPreview)| {
         let mut row = vec![format!("  {}", report.object_name(root, object))];
         row.extend(has_contexts.then(|| root.context.clone().unwrap_or_default()));
-        row.push(text::describe_action(object.action).to_owned());
+        row.push(text::describe_outcome(object).to_owned());
         row
     };
     let headers: &[&str] = if has_contexts {
@@ -139,21 +96,30 @@ fn write_clusters(writer: &mut TextWriter, report: &PreviewReport) {
     writer.table(headers, report.clusters().map(to_row));
 }
 
-fn write_section(writer: &mut TextWriter, section: &Section<'_>, notation: Notation) {
-    let Section { kind, names, .. } = section;
+pub(super) fn write_section(writer: &mut TextWriter, section: &Section<'_>, notation: Notation) {
+    let kind = section.key.kind;
+    let names = &section.names;
     let subject = if section.has_all && names.len() > MAX_NAMES {
         format!("each of {} {kind} objects", names.len())
     } else {
         format!("{kind} {}", names.join(", "))
     };
-    let (marker, style, effect) = match section.action {
-        ObjectAction::CannotTell => ('#', Style::Plain, ", in Git (the live effect is not known)"),
+    let (marker, style, effect) = match section.key.action {
         _ if section.is_addition => ('#', Style::Plain, ", in addition"),
+        ObjectAction::Create if section.key.is_in_git_only => {
+            ('+', Style::Added, ": created in Git")
+        }
+        ObjectAction::Delete if section.key.is_in_git_only => {
+            ('-', Style::Removed, ": deleted from Git")
+        }
+        _ if section.key.is_in_git_only => {
+            ('#', Style::Plain, ", in Git (the live effect is not known)")
+        }
         ObjectAction::Create => ('+', Style::Added, ": created"),
         ObjectAction::Delete => ('-', Style::Removed, ": deleted"),
         _ => ('#', Style::Plain, ""),
     };
-    let origin = if section.is_from_chart {
+    let origin = if section.key.is_from_chart {
         " (predicted from the chart)"
     } else {
         ""
@@ -180,7 +146,11 @@ fn write_section(writer: &mut TextWriter, section: &Section<'_>, notation: Notat
 
     if other_count > MAX_OTHER_LINES {
         let omitted = pluralize(other_count - MAX_OTHER_LINES, "more line", "more lines");
-        writer.line(&format!("  … {omitted}: --details"));
+        let place = match notation {
+            Notation::Arrow => ": --details",
+            Notation::Diff => " under \"Details\"",
+        };
+        writer.line(&format!("  … {omitted}{place}"));
     }
 }
 
@@ -229,7 +199,7 @@ fn shorten(line: &str) -> String {
     }
 }
 
-fn write_sources(writer: &mut TextWriter, report: &PreviewReport) {
+pub(super) fn describe_sources(report: &PreviewReport) -> String {
     let unread = match report.untouched_secret_count() {
         0 => String::new(),
         count => format!(
@@ -237,8 +207,5 @@ fn write_sources(writer: &mut TextWriter, report: &PreviewReport) {
             pluralize(count, "Secret", "Secrets")
         ),
     };
-    writer.rows(
-        "live",
-        [format!("{}{unread}; more: --details", report.live_source)],
-    );
+    format!("{}{unread}", report.live_source)
 }

@@ -1,9 +1,13 @@
 //! Property tests of the preview report with arbitrary text from the repository: comments stay
 //! within their size limit, and the text cannot inject Markdown or terminal escapes.
 
+use std::sync::LazyLock;
+
 use proptest::collection::vec;
 use proptest::option;
 use proptest::prelude::*;
+use pulldown_cmark::{Event, Parser, Tag, TagEnd};
+use regex::Regex;
 use serde_json::Value;
 
 use super::*;
@@ -196,42 +200,42 @@ prop_compose! {
     }
 }
 
-/// Returns whether a line is fixed Markdown of the report, or a heading whose special characters are all in one
-/// code span.
-fn is_own_markup(line: &str) -> bool {
-    let fixed_lines = [
-        "",
-        "<details><summary>Details</summary>",
-        "</details>",
-        "Cut to fit.",
-    ];
-    let is_plain = |c: char| c.is_ascii_alphanumeric() || "# ,:".contains(c);
-    let (heading, subject) = line.split_once(" · `").unwrap_or((line, "`"));
-    let is_plain_heading = heading.starts_with("## ")
-        && heading.chars().all(is_plain)
-        && subject
-            .strip_suffix('`')
-            .is_some_and(|text| !text.contains('`'));
-    fixed_lines.contains(&line) || is_plain_heading
-}
+/// Matches the HTML that a comment has of its own. Users' text is escaped inside `<code>`.
+static OWN_HTML: LazyLock<Regex> = LazyLock::new(|| {
+    let marker = r"<!-- leeward:preview part=\d+ of=\d+ -->";
+    let summary = r"<details( open)?><summary>([\w ,:]|<code>[^<>]*</code>)*</summary>";
+    Regex::new(&format!(r"^({marker}|{summary}|</details>|<br>)\n?$")).unwrap()
+});
 
-/// Asserts that generated text appears only inside code fences, and that every fence is closed.
-fn assert_text_is_fenced(comment: &str) {
-    // Inside a fence, the backticks that opened it. The same backticks close it.
-    let mut open_fence: Option<String> = None;
-    // The first line is the `<!-- leeward:preview … -->` marker.
-    for line in comment.lines().skip(1) {
-        if let Some(backticks) = &open_fence {
-            if line == backticks {
-                open_fence = None;
+/// Asserts, with a Markdown parser, that users' text becomes no markup, mention or reference.
+fn assert_text_stays_text(comment: &str) {
+    let mut is_code = false;
+    let mut heading_count = 0;
+    let mut open_folds = 0;
+    // The parser does not know the forges' syntax for an alert.
+    let comment = comment.replacen("> [!WARNING]\n", "", 1);
+
+    for event in Parser::new(&comment) {
+        match event {
+            Event::Start(Tag::CodeBlock(_)) => is_code = true,
+            Event::End(TagEnd::CodeBlock) => is_code = false,
+            Event::Start(Tag::Heading { .. }) => heading_count += 1,
+            Event::Start(Tag::Link { .. } | Tag::Image { .. } | Tag::Emphasis) => {
+                panic!("{event:?} in {comment}")
             }
-        } else if line.starts_with("```") {
-            open_fence = Some(line.replace("text", "").replace("diff", ""));
-        } else {
-            assert!(is_own_markup(line), "{line}");
+            Event::Text(text) if !is_code => {
+                let is_active = text.contains(['@', '#', '!', '<', '|']) || text.contains("://");
+                assert!(!is_active, "{text} in {comment}");
+            }
+            Event::Html(html) | Event::InlineHtml(html) => {
+                assert!(OWN_HTML.is_match(&html), "{html} in {comment}");
+                open_folds += i32::from(html.starts_with("<details"));
+                open_folds -= i32::from(html.starts_with("</details"));
+            }
+            _ => {}
         }
     }
-    assert_eq!(open_fence, None, "{comment}");
+    assert_eq!((heading_count, open_folds), (1, 0), "{comment}");
 }
 
 /// Returns whether a character could control a terminal or reverse the direction of the text.
@@ -259,7 +263,7 @@ proptest! {
 
             let start = format!("<!-- leeward:preview part={number} of={total} -->\n## ");
             prop_assert!(comment.starts_with(&start));
-            assert_text_is_fenced(comment);
+            assert_text_stays_text(comment);
         }
 
         // Splitting loses no object that has something to report.

@@ -7,6 +7,7 @@ use crate::model::finding::{Finding, Level, ids};
 use crate::preview::{ObjectPreview, RootPreview};
 use crate::report::phrases::abbreviate_list;
 use crate::report::writer::{INDENT, TextWriter};
+use crate::suggestion::Hint;
 
 const FAILURES: [&str; 5] = [
     ids::RESTORE_FAILS,
@@ -38,17 +39,39 @@ pub(super) fn heading(report: &PreviewReport) -> Option<String> {
     })
 }
 
-pub(super) fn write_erasures(writer: &mut TextWriter, report: &PreviewReport) {
-    write_notes(writer, report, "erases", ids::RESTORE_ERASES);
+/// A note about a Restore, with the label of its line.
+pub(super) struct RestoreNote<'a> {
+    pub(super) label: &'static str,
+    pub(super) message: String,
+    /// `None` if the next note has the same hint.
+    pub(super) hint: Option<&'a Hint>,
 }
 
-pub(super) fn write_caveats(writer: &mut TextWriter, report: &PreviewReport) {
-    write_notes(writer, report, "unchecked", ids::NOT_CHECKED);
-    write_notes(writer, report, "then", ids::RESTORE_REPEATS);
+pub(super) fn list_erasures(report: &PreviewReport) -> Vec<RestoreNote<'_>> {
+    list_notes(report, "erases", ids::RESTORE_ERASES)
 }
 
-fn write_notes(writer: &mut TextWriter, report: &PreviewReport, label: &'static str, id: &str) {
+pub(super) fn list_caveats(report: &PreviewReport) -> Vec<RestoreNote<'_>> {
+    let mut notes = list_notes(report, "unchecked", ids::NOT_CHECKED);
+    notes.extend(list_notes(report, "then", ids::RESTORE_REPEATS));
+    notes
+}
+
+pub(super) fn write_notes(writer: &mut TextWriter, notes: &[RestoreNote<'_>]) {
+    for note in notes {
+        writer.repeat_label();
+        writer.rows(note.label, [&note.message]);
+        writer.hint(INDENT, note.hint);
+    }
+}
+
+fn list_notes<'a>(
+    report: &'a PreviewReport,
+    label: &'static str,
+    id: &str,
+) -> Vec<RestoreNote<'a>> {
     let has_several = restores(report).nth(1).is_some();
+    let mut lines = Vec::new();
     for (root, object) in restores(report) {
         let subject = if has_several {
             format!("{}: ", report.object_name(root, object))
@@ -56,15 +79,17 @@ fn write_notes(writer: &mut TextWriter, report: &PreviewReport, label: &'static 
             String::new()
         };
         let is_selected = |finding: &&Finding| finding.id == id && finding.level == Level::Note;
-        let notes: Vec<&Finding> = object.findings.iter().filter(is_selected).collect();
-        for same_hint in notes.chunk_by(|left, right| left.hint == right.hint) {
-            for note in same_hint {
-                writer.repeat_label();
-                writer.rows(label, [format!("{subject}{}", note.message)]);
-            }
-            writer.hint(INDENT, same_hint[0].hint.as_ref());
+        let mut notes = object.findings.iter().filter(is_selected).peekable();
+        while let Some(note) = notes.next() {
+            let is_last_with_hint = notes.peek().is_none_or(|next| next.hint != note.hint);
+            lines.push(RestoreNote {
+                label,
+                message: format!("{subject}{}", note.message),
+                hint: note.hint.as_ref().filter(|_| is_last_with_hint),
+            });
         }
     }
+    lines
 }
 
 fn restores(report: &PreviewReport) -> impl Iterator<Item = (&RootPreview, &ObjectPreview)> {

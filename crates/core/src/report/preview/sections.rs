@@ -7,16 +7,25 @@ use crate::preview::{Basis, ObjectAction, ObjectPreview};
 
 /// Edits that apply to each of some objects.
 pub(super) struct Section<'a> {
-    pub(super) kind: &'a str,
-    pub(super) action: ObjectAction,
-    /// Whether the edits come from leeward's model of a Helm chart.
-    pub(super) is_from_chart: bool,
+    pub(super) key: SectionKey<'a>,
     pub(super) names: Vec<&'a str>,
     /// Whether `names` has every object of this kind and action.
     pub(super) has_all: bool,
     /// Whether an earlier section has the edits that these objects share with the others.
     pub(super) is_addition: bool,
     pub(super) edits: Vec<Edit>,
+}
+
+/// What the objects of a section have in common. The order of the fields is that of the sections.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct SectionKey<'a> {
+    /// Whether `action` is the one in Git, because the live effect is not known.
+    pub(super) is_in_git_only: bool,
+    rank: u8,
+    pub(super) kind: &'a str,
+    pub(super) action: ObjectAction,
+    /// Whether the edits come from leeward's model of a Helm chart.
+    pub(super) is_from_chart: bool,
 }
 
 /// Returns, for each kind and action, the edits of all its objects, then the remaining ones.
@@ -26,38 +35,38 @@ pub(super) fn group<'a>(
 ) -> Vec<Section<'a>> {
     let mut by_kind: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for (name, object) in objects {
-        let rank = match object.action {
+        let is_in_git_only = object.action == ObjectAction::CannotTell;
+        let action = if is_in_git_only {
+            object.action_in_git()
+        } else {
+            object.action
+        };
+        let rank = match action {
             ObjectAction::Delete => 0,
             ObjectAction::Change => 1,
             ObjectAction::Create => 2,
-            ObjectAction::CannotTell if !object.intended_changes.is_empty() => 3,
             ObjectAction::Unchanged | ObjectAction::CannotTell => continue,
         };
+        let key = SectionKey {
+            is_in_git_only,
+            rank,
+            kind: &object.id.kind,
+            action,
+            is_from_chart: object.basis == Basis::ChartModel,
+        };
         by_kind
-            .entry((
-                rank,
-                object.id.kind.as_str(),
-                object.action,
-                object.basis == Basis::ChartModel,
-            ))
+            .entry(key)
             .or_default()
             .push((name, edits::from_object(object)));
     }
 
     by_kind
         .into_iter()
-        .flat_map(|((_, kind, action, is_from_chart), objects)| {
-            group_kind(kind, action, is_from_chart, objects)
-        })
+        .flat_map(|(key, objects)| group_kind(key, objects))
         .collect()
 }
 
-fn group_kind<'a>(
-    kind: &'a str,
-    action: ObjectAction,
-    is_from_chart: bool,
-    objects: Vec<(&'a str, Vec<Edit>)>,
-) -> Vec<Section<'a>> {
+fn group_kind<'a>(key: SectionKey<'a>, objects: Vec<(&'a str, Vec<Edit>)>) -> Vec<Section<'a>> {
     let total = objects.len();
     let mut shared = objects[0].1.clone();
     for (_, edits) in &objects[1..] {
@@ -65,9 +74,7 @@ fn group_kind<'a>(
         shared.retain(|edit| edits.contains(edit));
     }
     let section = |names: Vec<&'a str>, edits, is_addition| Section {
-        kind,
-        action,
-        is_from_chart,
+        key,
         has_all: names.len() == total,
         is_addition,
         names,

@@ -1,4 +1,4 @@
-//! The object counts of a preview, and the headline and exit code that follow from them.
+//! The object counts of a preview, and the exit code that follows from them.
 
 use serde::Serialize;
 
@@ -75,49 +75,40 @@ impl PreviewSummary {
         }
     }
 
-    /// Returns, for example, `Merging changes 1 object, 2 unchanged`.
-    pub(super) fn headline(&self) -> String {
-        let Self {
-            create_count: create,
-            change_count: change,
-            delete_count: delete,
-            unchanged_count: unchanged,
-            unknown_count: unknown,
-            ..
-        } = *self;
-
-        if create + change + delete + unchanged + unknown == 0 {
-            return "Nothing was compared".to_owned();
-        }
-
-        let others = match (unchanged, unknown) {
-            (0, 0) => String::new(),
-            (_, 0) => format!(", {unchanged} unchanged"),
-            _ => format!(", {unchanged} unchanged, {unknown} not known"),
-        };
-        if !self.has_differences && !self.has_failed_read {
-            return format!("Merging changes nothing{others}");
-        }
-
-        let effects = [
-            (change, "changes"),
-            (create, "creates"),
-            (delete, "deletes"),
-        ]
-        .into_iter()
-        .filter(|(count, _)| *count > 0);
-        let effects: Vec<String> = effects
-            .map(|(count, verb)| format!("{verb} {}", pluralize(count, "object", "objects")))
-            .collect();
-
-        // With a warning or a failed read, the headline must not claim that nothing changes.
-        let effects = if effects.is_empty() {
-            "No change is known".to_owned()
-        } else {
-            format!("Merging {}", effects.join(", "))
-        };
-        format!("{effects}{others}")
+    /// Returns the predicted effects, as [`describe_counts`] does.
+    pub(super) fn describe_effects(&self) -> Option<String> {
+        describe_counts(|action| match action {
+            ObjectAction::Create => self.create_count,
+            ObjectAction::Change => self.change_count,
+            ObjectAction::Delete => self.delete_count,
+            ObjectAction::Unchanged => self.unchanged_count,
+            ObjectAction::CannotTell => self.unknown_count,
+        })
     }
+
+    /// Returns, for example, `, 2 unchanged`.
+    pub(super) fn describe_others(&self) -> String {
+        match (self.unchanged_count, self.unknown_count) {
+            (0, 0) => String::new(),
+            (unchanged, 0) => format!(", {unchanged} unchanged"),
+            (unchanged, unknown) => format!(", {unchanged} unchanged, {unknown} not known"),
+        }
+    }
+}
+
+/// Returns, for example, `changes 1 object, deletes 2 objects`, or `None` if all counts are zero.
+pub(super) fn describe_counts(count: impl Fn(ObjectAction) -> usize) -> Option<String> {
+    let verbs = [
+        (ObjectAction::Change, "changes"),
+        (ObjectAction::Create, "creates"),
+        (ObjectAction::Delete, "deletes"),
+    ];
+    let phrases: Vec<String> = (verbs.into_iter())
+        .map(|(action, verb)| (count(action), verb))
+        .filter(|(count, _)| *count > 0)
+        .map(|(count, verb)| format!("{verb} {}", pluralize(count, "object", "objects")))
+        .collect();
+    (!phrases.is_empty()).then(|| phrases.join(", "))
 }
 
 pub(super) fn has_warning(findings: &[Finding]) -> bool {
@@ -142,7 +133,7 @@ pub(super) fn is_untouched_secret(object: &ObjectPreview) -> bool {
 
 /// Describes the controllers and the basis of the prediction:
 /// `controller flux (…), predicted without a dry run`.
-pub(super) fn describe_controllers(report: &PreviewReport) -> String {
+pub(super) fn describe_controllers(report: &PreviewReport) -> Option<String> {
     let count = |basis| {
         report
             .roots
@@ -159,8 +150,8 @@ pub(super) fn describe_controllers(report: &PreviewReport) -> String {
         _ => ", partly checked by a dry run on the server",
     };
 
-    match report.roots.as_slice() {
-        [] => "no deployed folder changes".to_owned(),
+    let description = match report.roots.as_slice() {
+        [] => return None,
         [root] if !root.objects.is_empty() && count(Basis::ChartModel) == root.objects.len() => {
             "a file of Helm values, predicted from the chart".to_owned()
         }
@@ -180,7 +171,8 @@ pub(super) fn describe_controllers(report: &PreviewReport) -> String {
                 methods.join(", ")
             )
         }
-    }
+    };
+    Some(description)
 }
 
 pub(super) fn method_name(method: ApplyMethod) -> &'static str {

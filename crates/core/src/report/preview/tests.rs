@@ -469,7 +469,7 @@ fn says_that_nothing_was_compared_if_no_root_changes() {
     assert!(
         report(Vec::new())
             .text(true)
-            .starts_with("Nothing was compared; no deployed folder changes\n")
+            .starts_with("No deployed object changes\n")
     );
 }
 
@@ -623,9 +623,12 @@ fn shows_a_change_that_clusters_share_once() {
 #[test]
 fn an_unread_secret_counts_as_unknown_only_if_git_changes_it() {
     let mut report = failover();
-    assert_eq!(report.heading(), "Merging changes 1 object, 2 unchanged");
+    assert_eq!(
+        report.heading(),
+        "Merging changes 1 object, 2 unchanged; no harm to backups was found"
+    );
 
     report.roots[0].objects[3].intended_changes = vec![change("data.a", Value::Null, json!("***"))];
-    assert!(report.heading().ends_with("1 not known"));
+    assert!(report.heading().contains("1 not known"));
     assert!(report.text(false).contains("hint: --secrets metadata"));
 }

@@ -16,10 +16,11 @@ use crate::report::{Style, StyledText, revision};
 
 pub(super) fn render(report: &PreviewReport) -> StyledText {
     let mut writer = TextWriter::default();
-    let heading = report
-        .special_heading()
-        .unwrap_or_else(|| report.summary().headline());
-    writer.sentence(&format!("{heading}; {}", describe_controllers(report)));
+    let heading = report.heading_with(report.summary());
+    writer.sentence(&match describe_controllers(report) {
+        Some(controllers) => format!("{heading}; {controllers}"),
+        None => heading,
+    });
     write_details(&mut writer, report);
 
     writer.next_commands(&report.next);
@@ -127,18 +128,23 @@ fn write_root_read_error(writer: &mut TextWriter, root: &RootPreview) {
     }
 }
 
-pub(super) fn describe_action(action: ObjectAction) -> &'static str {
-    match action {
+pub(super) fn describe_outcome(object: &ObjectPreview) -> &'static str {
+    match object.action {
         ObjectAction::Create => "is created",
         ObjectAction::Change => "changes",
         ObjectAction::Delete => "is deleted",
         ObjectAction::Unchanged => "stays as it is",
-        ObjectAction::CannotTell => "is not known",
+        ObjectAction::CannotTell => match object.action_in_git() {
+            ObjectAction::Create => "is created in Git",
+            ObjectAction::Change => "changes in Git",
+            ObjectAction::Delete => "is deleted from Git",
+            ObjectAction::Unchanged | ObjectAction::CannotTell => "is not known",
+        },
     }
 }
 
 fn write_object(writer: &mut TextWriter, object: &ObjectPreview) {
-    let outcome = describe_action(object.action);
+    let outcome = describe_outcome(object);
     let basis = match object.basis {
         Basis::ServerVerified => " (verified by the server)",
         Basis::ChartModel => " (predicted from the chart)",
@@ -150,7 +156,7 @@ fn write_object(writer: &mut TextWriter, object: &ObjectPreview) {
         object.id.api_version(),
         object.id
     ));
-    for change in &object.intended_changes {
+    for change in object.intended_fields() {
         write_change(writer, "intended", change, None);
     }
     for change in &object.drift {
@@ -205,12 +211,9 @@ fn write_effective_changes(writer: &mut TextWriter, object: &ObjectPreview) {
     };
     let (as_intended, others): (Vec<&FieldChange>, Vec<&FieldChange>) =
         object.effective_changes.iter().partition(is_intended);
-    if !object.intended_changes.is_empty() {
-        let total = pluralize(
-            object.intended_changes.len(),
-            "intended change",
-            "intended changes",
-        );
+    let intended_count = object.intended_fields().count();
+    if intended_count > 0 {
+        let total = pluralize(intended_count, "intended change", "intended changes");
         writer.unwrapped_rows("effective", [format!("{} of {total}", as_intended.len())]);
     }
 

@@ -4,13 +4,13 @@
 const NOTICE_BYTES: usize = 60;
 const SECTION_END: &str = "\n\n</details>";
 
-pub(super) struct Document {
+pub(in crate::report) struct Document {
     text: String,
     max_bytes: usize,
 }
 
 impl Document {
-    pub(super) fn new(max_bytes: usize) -> Self {
+    pub(in crate::report) fn new(max_bytes: usize) -> Self {
         Self {
             text: String::new(),
             max_bytes,
@@ -18,7 +18,7 @@ impl Document {
     }
 
     /// Appends a block, unless it is empty or does not fit.
-    pub(super) fn push(&mut self, block: &str) {
+    pub(in crate::report) fn push(&mut self, block: &str) {
         let block = block.trim_end();
         if !block.is_empty() && block.len() <= self.remaining_bytes() {
             self.text.extend([block, "\n\n"]);
@@ -27,7 +27,7 @@ impl Document {
 
     /// Appends a collapsed section with one item on each line, as many as fit into half of the
     /// remaining room. `header` precedes the items. `summary` is HTML.
-    pub(super) fn fold(&mut self, summary: &str, header: &str, items: &[String]) {
+    pub(in crate::report) fn fold(&mut self, summary: &str, header: &str, items: &[String]) {
         if items.is_empty() {
             return;
         }
@@ -53,12 +53,12 @@ impl Document {
         self.push(&format!("{}{notice}{SECTION_END}", section.trim_end()));
     }
 
-    pub(super) fn finish(mut self) -> String {
+    pub(in crate::report) fn finish(mut self) -> String {
         self.text.pop();
         self.text
     }
 
-    fn remaining_bytes(&self) -> usize {
+    pub(in crate::report) fn remaining_bytes(&self) -> usize {
         self.max_bytes
             .saturating_sub(self.text.len() + "\n\n".len())
     }

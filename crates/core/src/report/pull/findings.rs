@@ -297,7 +297,7 @@ fn describe_hints(members: &[(&str, &Finding)], labels: &BTreeMap<&str, String>)
 }
 
 /// Returns `None` for a command that is too long to show whole.
-pub(super) fn describe_hint(hint: &Hint) -> Option<String> {
+pub(in crate::report) fn describe_hint(hint: &Hint) -> Option<String> {
     match hint {
         Hint::Command(command) => whole_code(&command.clone().without(&LOCAL_FLAGS).to_string()),
         Hint::Flags(_) => {

@@ -19,14 +19,21 @@ pub(super) fn single_line(text: &str, max_bytes: usize) -> String {
 }
 
 /// Returns a code span.
-pub(super) fn code(text: &str) -> String {
+pub(in crate::report) fn code(text: &str) -> String {
     span(&single_line(text, MAX_TEXT_BYTES))
 }
 
 /// Returns a code span, or `None` if the text would be truncated.
-pub(super) fn whole_code(text: &str) -> Option<String> {
+pub(in crate::report) fn whole_code(text: &str) -> Option<String> {
     let line = escaped(text);
     (line.len() <= MAX_TEXT_BYTES).then(|| span(&line))
+}
+
+/// Like [`code`], inside an HTML element, where Markdown has no effect.
+pub(in crate::report) fn html_code(text: &str) -> String {
+    let line = single_line(text, MAX_TEXT_BYTES);
+    let escaped = (line.replace('&', "&amp;").replace('<', "&lt;")).replace('>', "&gt;");
+    format!("<code>{escaped}</code>")
 }
 
 /// Returns a user's text as it is if that is safe, and otherwise as one code span.
@@ -68,7 +75,7 @@ pub(in crate::report) fn prose(message: &str) -> String {
 }
 
 /// Like [`prose`], with a capital letter and a full stop.
-pub(super) fn sentence(message: &str) -> String {
+pub(in crate::report) fn sentence(message: &str) -> String {
     let mut text = prose(message);
     if let Some(first) = text.get_mut(..1) {
         first.make_ascii_uppercase();

@@ -134,9 +134,9 @@ findings! {
     }
 
     PITR_GAP = "pitr-gap" {
-        meaning: "You cannot restore to a point in time until backups work again.",
+        meaning: "Point-in-time recovery is paused or turned off, or its binlogs move to another folder.",
         action: "Finish the recovery soon; run the printed statement on each node if they purge \
-            binlogs early.",
+            binlogs early. After your own change, take a full backup.",
     }
 
     PITR_LEFT_BEHIND = "pitr-left-behind" {

@@ -3,6 +3,13 @@
 findings! {
     section PREVIEW_OBJECTS = "`preview`: objects";
 
+    ADDRESS_EDITED = "address-edited" {
+        meaning: "A storage keeps its name but gets another endpoint, bucket or folder. Existing \
+            Backups keep the old address.",
+        action: "[Move the backups](../guides/leave-storage.md). If it is the same server under \
+            another name, [propose a repair](steps.md#repairs).",
+    }
+
     ADOPTS_OBJECT = "adopts-object" {
         meaning: "The object already exists and will be managed by Git.",
         action: "Make sure that no other tool still manages it.",
@@ -13,9 +20,19 @@ findings! {
         action: "Correct that object first.",
     }
 
+    BACKUPS_RARER = "backups-rarer" {
+        meaning: "After the change, the schedules take less than half as many backups.",
+        action: "Check that the change replaces no schedule by accident.",
+    }
+
     BEING_DELETED = "being-deleted" {
         meaning: "The object is being deleted, so changes to it are lost.",
         action: "Wait until it is gone.",
+    }
+
+    CHANGE_PROPOSED = "change-proposed" {
+        meaning: "leeward has proposed this change, so its intended effects on backups get no warning.",
+        action: "Read them in the description of the pull request.",
     }
 
     CHART_PREDICTED = "chart-predicted" {
@@ -24,8 +41,14 @@ findings! {
         action: "Nothing.",
     }
 
+    CLUSTER_RENAMED = "cluster-renamed" {
+        meaning: "A database cluster gets another name, namespace or site, and starts empty.",
+        action: "Keep the old cluster until you have [restored](../guides/restore.md) its data into \
+            the new one.",
+    }
+
     DELETES_DATA = "deletes-data" {
-        meaning: "Merging deletes an object together with data.",
+        meaning: "Merging deletes a database, a volume, a namespace, a Secret, or a Backup with its data.",
         action: "Keep the object, or save the data first.",
     }
 
@@ -139,6 +162,12 @@ findings! {
     STAGE_REFUSED = "stage-refused" {
         meaning: "The object is not applied, because the API server rejects another one.",
         action: "Correct that one first.",
+    }
+
+    STORAGE_REMOVED = "storage-removed" {
+        meaning: "A storage leaves the cluster although Backups or binlogs may still be there.",
+        action: "Keep the entry until you have [copied or deleted \
+            them](../guides/leave-storage.md#delete-the-backups).",
     }
 
     VALUES_UNMODELLED = "values-unmodelled" {

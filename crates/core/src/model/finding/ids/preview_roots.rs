@@ -4,7 +4,8 @@ findings! {
     section PREVIEW_ROOTS = "`preview`: folders and controllers";
 
     BASE_MOVED = "base-moved" {
-        meaning: "The base has newer commits in the same files.",
+        meaning: "The base has newer commits in the same files, and the merge could not be written to \
+            the clone, so only the branch is previewed.",
         action: "Propose again, or merge the base; then preview again.",
     }
 
@@ -31,6 +32,11 @@ findings! {
     INVENTORY_NOT_SHOWN = "inventory-not-shown" {
         meaning: "Flux may delete objects that are not shown.",
         action: "Check the inventory of the Kustomization.",
+    }
+
+    MERGE_CONFLICT = "merge-conflict" {
+        meaning: "The change conflicts with the base, so nothing is previewed.",
+        action: "Propose again, or merge the base and resolve the conflict.",
     }
 
     NOT_AUTOMATED = "not-automated" {

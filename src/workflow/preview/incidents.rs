@@ -1,8 +1,10 @@
-//! Warns if a change reverts a stage of an incident by hand and so breaks backups.
+//! Reads how a change affects the records of incidents.
 //!
-//! leeward commits a recovery in stages, and records the current one in an `incident.yaml`. A
-//! revert shows as such a file that is deleted or goes back to an earlier stage. leeward's own
-//! commits are skipped, because they describe their effects themselves.
+//! leeward commits a recovery in stages, and records the current one in an `incident.yaml`. If such a
+//! file changes in one of leeward's own commits, the change has intended effects on backups. If it is
+//! deleted or goes back to an earlier stage otherwise, somebody has reverted a stage by hand.
+
+use std::collections::BTreeMap;
 
 use super::revisions::Revisions;
 use crate::discovery::follow_moved_root;
@@ -23,19 +25,24 @@ struct RevertedIncident {
     keeps_earlier_stage: bool,
 }
 
+#[derive(Default)]
+pub(super) struct ChangedIncidents {
+    /// The records, from both revisions, of the incidents for which leeward has proposed the change.
+    pub(super) proposed: Vec<Incident>,
+    reverted: Vec<RevertedIncident>,
+}
+
+/// Warns about the reverts that break backups.
 pub(super) fn find_harmful_reverts(
-    workspace: &Workspace,
-    revisions: &Revisions,
+    incidents: &ChangedIncidents,
     changed: &[ChangedRoot],
     helm_clusters: &[Cluster],
-) -> anyhow::Result<Vec<Finding>> {
-    let reverted = find_reverted_incidents(workspace, revisions)?;
-
+) -> Vec<Finding> {
     let mut harmful = Vec::new();
     for RevertedIncident {
         incident,
         keeps_earlier_stage,
-    } in &reverted
+    } in &incidents.reverted
     {
         let from_helm = helm_clusters.iter().find(|cluster| {
             cluster.id.root.as_str() == incident.cluster.root
@@ -58,36 +65,51 @@ pub(super) fn find_harmful_reverts(
         }
     }
 
-    Ok(revert_warnings(&harmful))
+    revert_warnings(&harmful)
 }
 
-fn find_reverted_incidents(
+pub(super) fn read_changed_incidents(
     workspace: &Workspace,
     revisions: &Revisions,
-) -> anyhow::Result<Vec<RevertedIncident>> {
+) -> anyhow::Result<ChangedIncidents> {
     let repository = workspace.repository()?;
     let base = workspace.deployment(&revisions.base);
     let paths = repository.changed_paths(&revisions.base.commit, &revisions.head.commit)?;
 
-    let mut reverted = Vec::new();
+    let mut incidents = ChangedIncidents::default();
+    let mut is_proposed = BTreeMap::new();
     for path in paths.iter().filter(|path| path.ends_with("/incident.yaml")) {
-        let Some(before) = read_incident(repository, &revisions.base, path)? else {
+        let before = read_incident(repository, &revisions.base, path)?;
+        let before = before.map(|incident| base.update_incident(incident));
+        let after = read_incident(repository, &revisions.head, path)?;
+        let Some(id) = before
+            .iter()
+            .chain(&after)
+            .map(|record| record.id.clone())
+            .next()
+        else {
             continue;
         };
 
-        let after = read_incident(repository, &revisions.head, path)?;
-        let is_reverted = after
-            .as_ref()
-            .is_none_or(|after| !after.stage.has_reached(before.stage));
-        if is_reverted && !repository.is_incident_commit(&revisions.head.commit, &before.id)? {
-            reverted.push(RevertedIncident {
-                incident: base.update_incident(before),
+        if !is_proposed.contains_key(&id) {
+            let Revisions { base, branch, .. } = revisions;
+            let has_commit = repository.has_incident_commit(&base.commit, &branch.commit, &id)?;
+            is_proposed.insert(id.clone(), has_commit);
+        }
+
+        if is_proposed[&id] {
+            incidents.proposed.extend(before.into_iter().chain(after));
+        } else if let Some(before) = before
+            && (after.as_ref()).is_none_or(|after| !after.stage.has_reached(before.stage))
+        {
+            incidents.reverted.push(RevertedIncident {
+                incident: before,
                 keeps_earlier_stage: after.is_some(),
             });
         }
     }
 
-    Ok(reverted)
+    Ok(incidents)
 }
 
 fn read_incident(
