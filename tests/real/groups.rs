@@ -564,6 +564,10 @@ const OPERATOR_TESTS: &[RealTest] = &[
         [OPERATOR, FLUX, MINIO]
     ),
     test!(
+        guards::edits::the_preview_warns_exactly_if_a_backup_is_lost_or_none_comes,
+        [OPERATOR]
+    ),
+    test!(
         guards::flagged_settings_break_the_operator_as_documented,
         [OPERATOR]
     ),

@@ -5,6 +5,7 @@
 //! asserts the failure that `docs/internals/operator.md` describes. The cases mostly wait for cron
 //! schedules, so they run in parallel on separate clusters.
 
+pub(crate) mod edits;
 pub(crate) mod operator_crash;
 mod pitr;
 pub(crate) mod plan;
