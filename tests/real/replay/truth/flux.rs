@@ -1,6 +1,7 @@
 //! Finds the files and variables that a Flux Kustomization builds from.
 
 use std::borrow::Cow;
+use std::collections::BTreeSet;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -43,7 +44,7 @@ pub(super) fn deployment(
 
     let recipe = recipe(site, &id, spec);
     Some(Deployment {
-        path: folder_in_repository(&source.tree, &folder),
+        path: folder_in_repository(&snapshot.tree, &source.tree, &folder),
         is_certain: source.follows_branch,
         deletes_with_owner: spec["prune"] == true && spec["deletionPolicy"] != "Orphan",
         ..Deployment::new(id.to_string(), &folder, finder.finish(), recipe)
@@ -120,11 +121,24 @@ fn generated_source<'a>(
 }
 
 /// Returns the folder of the repository from which a folder of a source comes.
-fn folder_in_repository(source: &Tree, folder: &str) -> String {
+fn folder_in_repository(repository: &Tree, source: &Tree, folder: &str) -> String {
     let mut origins = source
         .below(folder)
         .filter_map(|(path, file)| file.origin.strip_suffix(relative(path, folder)));
-    join("", origins.next().unwrap_or(folder))
+    let origin = join("", origins.next().unwrap_or(folder));
+
+    // If only one subfolder was copied, the owner deploys that, and not the folder around it.
+    let paths: Vec<&str> = source
+        .below(folder)
+        .map(|(path, _)| relative(path, folder))
+        .collect();
+    let subfolders: BTreeSet<Option<&str>> = (paths.iter())
+        .map(|path| path.split_once('/').map(|(name, _)| name))
+        .collect();
+    match Vec::from_iter(subfolders)[..] {
+        [Some(only)] if repository.below(&origin).count() > paths.len() => join(&origin, only),
+        _ => origin,
+    }
 }
 
 /// Moves the variables of `substituteFrom` into `substitute`, because a dry run skips the former.
