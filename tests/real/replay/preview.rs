@@ -57,6 +57,22 @@ pub(super) struct Finding {
     pub(super) fact: String,
 }
 
+impl Preview {
+    /// Returns the warnings of all parts of the report.
+    pub(super) fn warnings(&self) -> Vec<&Finding> {
+        let Ok(report) = &self.report else {
+            return Vec::new();
+        };
+        let of_roots = report.roots.iter().flat_map(|root| {
+            let of_objects = root.objects.iter().flat_map(|object| &object.findings);
+            root.findings.iter().chain(of_objects)
+        });
+        (report.findings.iter().chain(of_roots))
+            .filter(|finding| finding.level == "warn")
+            .collect()
+    }
+}
+
 /// leeward writes a missing namespace as null.
 fn read_id<'de, D: Deserializer<'de>>(deserializer: D) -> Result<ObjectId, D::Error> {
     let mut id = Value::deserialize(deserializer)?;

@@ -9,7 +9,7 @@ use super::preview::Preview;
 use super::score::{Remark, Verdict, verdict};
 use super::truth::expectation::Expectation;
 
-/// The number of remarks that are printed for one commit.
+/// The number of remarks, and of warnings, that are printed for one commit.
 const MAX_REMARKS: usize = 8;
 
 /// The figures of one commit.
@@ -17,6 +17,7 @@ pub(super) struct Outcome {
     pub(super) verdict: Verdict,
     changed_objects: usize,
     reports_no_difference: bool,
+    has_warning: bool,
     leeward_seconds: f64,
     flux_seconds: f64,
     kustomize_seconds: f64,
@@ -29,6 +30,7 @@ impl Outcome {
             verdict: verdict(remarks),
             changed_objects: changes.filter(|change| change.is_required).count(),
             reports_no_difference: preview.code == Some(0),
+            has_warning: !preview.warnings().is_empty(),
             leeward_seconds: preview.cpu_seconds,
             flux_seconds: expectation.flux_seconds,
             kustomize_seconds: expectation.kustomize_seconds,
@@ -61,6 +63,9 @@ pub(super) fn print_commit(
     if remarks.len() > MAX_REMARKS {
         println!("    and {} more", remarks.len() - MAX_REMARKS);
     }
+    for warning in preview.warnings().iter().take(MAX_REMARKS) {
+        println!("    warning {}: {:.300}", warning.id, warning.fact);
+    }
 }
 
 pub(super) fn print_totals(title: &str, outcomes: &[Outcome]) {
@@ -81,6 +86,9 @@ pub(super) fn print_totals(title: &str, outcomes: &[Outcome]) {
         "== {title}: {right_without_change} right ones change no object; {quiet_unscored} that \
          are not scored exit with 0"
     );
+
+    let warned = outcomes.iter().filter(|outcome| outcome.has_warning);
+    println!("== {title}: {} reports have a warning", warned.count());
 
     let mut seconds: Vec<f64> = outcomes
         .iter()
