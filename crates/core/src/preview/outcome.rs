@@ -105,7 +105,11 @@ fn serialize_intended<S: Serializer>(
 ) -> Result<S::Ok, S::Error> {
     let mut fields = serializer.serialize_map(Some(2))?;
     fields.serialize_entry("in_git", &action_in_git(changes))?;
-    fields.serialize_entry("intended", changes)?;
+
+    // `in_git` already says what the name marks, so it is listed only for an object without fields.
+    let is_listed = |change: &&FieldChange| change.pointer != NAME_POINTER || changes.len() == 1;
+    let listed: Vec<&FieldChange> = changes.iter().filter(is_listed).collect();
+    fields.serialize_entry("intended", &listed)?;
     fields.end()
 }
 
