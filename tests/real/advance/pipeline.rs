@@ -149,7 +149,8 @@ impl Pipeline<'_> {
         repository.push(&FileTree::new(), "Add leeward").unwrap();
         let number = self.open_pull("setup");
         self.wait_for_job("preview", "pull_request");
-        assert_eq!(self.comments(number).len(), 1);
+        // The set-up changes no deployed object.
+        assert_eq!(self.comments(number).len(), 0);
 
         env.merge_and_apply(number);
         let job = self.wait_for_job("advance", "push");

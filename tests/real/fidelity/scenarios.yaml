@@ -139,6 +139,7 @@
     argocd: {source: {kustomize: {patches: *other-patches, images: ["example.test/front:2"]}}}
 - name: the owner sets the namespace and the names
   exact: true
+  warnings: [pitr-gap]
   objects: [cr, config]
   namespace: elsewhere
   kustomizations: {kustomization.yaml: {namespace: own, namePrefix: own-}}
@@ -202,6 +203,7 @@
 - name: a variable of the owner changes beside those of a ConfigMap
   only: [flux]
   exact: true
+  warnings: [pitr-gap]
   objects: [cr, config]
   variables: {size: "3", site: eu, zone: a}
   flux: *variables
