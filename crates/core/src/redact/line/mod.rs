@@ -220,6 +220,24 @@ fn add_secret_range(
     }
 }
 
+/// Returns whether `text` ends with the name of an S3 header that only selects how an object is stored.
+fn is_public_header(text: &str) -> bool {
+    const PUBLIC_HEADERS: [&str; 6] = [
+        "x-amz-acl",
+        "x-amz-server-side-encryption",
+        "x-amz-server-side-encryption-aws-kms-key-id",
+        "x-amz-server-side-encryption-bucket-key-enabled",
+        "x-amz-server-side-encryption-customer-algorithm",
+        "x-amz-storage-class",
+    ];
+
+    let name = text
+        .trim_end()
+        .strip_suffix(':')
+        .and_then(|text| text.rsplit([' ', '\t', '=', '"', '\'']).next());
+    name.is_some_and(|name| PUBLIC_HEADERS.contains(&name.to_ascii_lowercase().as_str()))
+}
+
 /// Returns the offset of the next XML tag, which may be escaped.
 fn element_end(line: &str, from: usize) -> usize {
     let ends = ["<", "&lt;", "\\u003c", "\\u003C"];
@@ -293,6 +311,7 @@ fn is_false_positive(
             let is_amount = value.len() <= MAX_AMOUNT_BYTES && value.parse::<u32>().is_ok();
             is_descriptive(name) || !may_be_secret(value) || is_amount
         }
+        SecretExtent::Parameter if is_public_header(&line[matched.clone()]) => true,
         SecretExtent::Generated => !is_generated(unquoted),
         SecretExtent::UserAndPassword => {
             // Other programs follow `-u` with a URL, an option or a format, as in `date -u +%H:%M`.

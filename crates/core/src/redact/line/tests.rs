@@ -6,7 +6,8 @@ use proptest::prelude::*;
 use super::*;
 
 /// Lines, each with the secret `sesame…` in it.
-const LINES_WITH_SECRETS: [&str; 43] = [
+const LINES_WITH_SECRETS: [&str; 44] = [
+    "--header=X-Amz-Server-Side-Encryption-Customer-Key:sesame",
     "mc alias set --insecure dest https://minio.example backup sesame",
     "curl -X POST https://hooks.slack.example/services/T0/B0/sesame",
     "curl -H 'X-Client: sesame' https://pmm.example",
@@ -81,6 +82,7 @@ fn leaves_sentences_about_keys_as_they_are() {
         "AWS_SECRET_ACCESS_KEY=\"\"",
         "SecretMissing: failed to get secret: secrets \"keys\" not found",
         "SecretAccessKey SignatureDoesNotMatch",
+        "--header=X-Amz-Server-Side-Encryption:AES256",
         "GET https://git.example:8443/org/repo@v1: 404",
         "list: https://minio:9000: no answer",
         "percona/percona-xtrabackup:8.0@sha256:0123456789abcdef",
