@@ -151,7 +151,7 @@ impl<'a> HelmReleaseReader<'a> {
                 is_text: false,
             }),
         });
-        release.add_unread_fields(spec, &["postRenderers"]);
+        release.add_post_renderers(&spec["postRenderers"]);
 
         Ok(release)
     }

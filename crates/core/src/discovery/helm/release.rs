@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
-use super::installation::{Installation, Slot};
+use super::installation::{Installation, Slot, patches_backup};
 use super::layer::ValuesLayer;
 use super::local_chart::{LocalChart, PxcDependency};
 use crate::discovery::classify::helm_markers::PXC_CHART;
@@ -232,13 +232,16 @@ impl Release {
             .collect()
     }
 
-    /// Adds an unread layer for each of `fields` whose text in `spec` mentions backups. These are
-    /// fields that can change the result, but that leeward does not evaluate.
-    pub(super) fn add_unread_fields(&mut self, spec: &Value, fields: &[&str]) {
-        for &field in fields {
-            if spec[field].to_string().contains("backup") {
-                self.layers.push(ValuesLayer::unread(format!("`{field}`")));
-            }
+    /// Adds an unread layer if one of Flux's `postRenderers` patches backup settings. leeward does not
+    /// apply these patches.
+    pub(super) fn add_post_renderers(&mut self, renderers: &Value) {
+        let mut patch_lists = items(renderers)
+            .iter()
+            .filter_map(|renderer| renderer["kustomize"].as_object())
+            .flat_map(|fields| fields.values());
+        if patch_lists.any(patches_backup) {
+            self.layers
+                .push(ValuesLayer::unread("`postRenderers`".to_owned()));
         }
     }
 

@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use super::chart::has_file;
 use super::inputs::CandidateFiles;
-use super::installation::{Installation, Slot, overriding_field};
+use super::installation::{Installation, Slot, overriding_field, patches_backup};
 use super::layer::ValuesLayer;
 use super::release::Release;
 use crate::discovery::classify::helm_markers::has_releases_key;
@@ -61,11 +61,6 @@ fn read_helmfile_release(
         is_read_only: entry["installed"] == false,
         ..Installation::default()
     };
-    for field in OVERRIDING_FIELDS {
-        if entry[field].to_string().contains("backup") {
-            (release.installation.findings).push(overriding_field(&format!("`{field}`"), file));
-        }
-    }
 
     for (position, values) in items(&entry["values"]).iter().enumerate() {
         if let Some(path) = values.as_str() {
@@ -89,9 +84,36 @@ fn read_helmfile_release(
     release
         .layers
         .extend(indirect_fields.map(|field| ValuesLayer::unread(format!("`{field}`"))));
-    release.add_unread_fields(entry, &OVERRIDING_FIELDS);
+
+    for field in OVERRIDING_FIELDS {
+        if overrides_backup(field, &entry[field]) {
+            (release.installation.findings).push(overriding_field(&format!("`{field}`"), file));
+            release
+                .layers
+                .push(ValuesLayer::unread(format!("`{field}`")));
+        }
+    }
 
     Ok(release)
+}
+
+/// Returns whether one of the [`OVERRIDING_FIELDS`] may change a setting below `backup`.
+fn overrides_backup(field: &str, entries: &Value) -> bool {
+    let has_backup_key = |path: &str| path.split(['.', '[']).any(|key| key == "backup");
+
+    // A template, or the name of a file with a patch, is only text.
+    let is_text_about_backups =
+        |value: &Value| value.as_str().is_some_and(|text| text.contains("backup"));
+    if is_text_about_backups(entries) || items(entries).iter().any(is_text_about_backups) {
+        return true;
+    }
+
+    match field {
+        "set" | "setString" => items(entries)
+            .iter()
+            .any(|entry| entry["name"].as_str().is_some_and(has_backup_key)),
+        _ => patches_backup(entries),
+    }
 }
 
 fn read_kustomize_release(
