@@ -4,10 +4,13 @@
 //! Only the settings that decide where and when backups go are compared. The API server and the
 //! chart fill in defaults for the others.
 
+use serde_json::Value;
+
 use super::ClusterPlan;
 use crate::model::backup::{BackupSpec, Schedule, Storage};
 use crate::model::cluster::Cluster;
 use crate::model::finding::{Finding, ids};
+use crate::model::json_fields::items;
 use crate::model::observed::ClusterState;
 use crate::model::substitution::has_variable_or_placeholder;
 use crate::model::version::Version;
@@ -53,6 +56,7 @@ impl ClusterPlan {
             return;
         }
 
+        let are_manual_edits = paths.iter().all(|path| is_edited_by_hand(live, path));
         paths.truncate(3);
         let paths = paths.join("`, `");
         let finding = if differences(&self.desired_spec).is_empty() {
@@ -63,6 +67,13 @@ impl ClusterPlan {
         } else if differences(&self.cluster.backup).is_empty() {
             let message = format!("the live cluster does not have the merged stage yet: `{paths}`");
             Finding::warn(ids::HELM_LIVE_DIFFERS, message)
+        } else if are_manual_edits {
+            let message = format!(
+                "somebody has edited `{paths}` of the live cluster with kubectl. Helm may keep that edit \
+                 or report a conflict when it applies this change"
+            );
+            Finding::warn(ids::HELM_LIVE_DIFFERS, message)
+                .hint("after the merge, check that the release is ready, and undo the edit if it has stayed")
         } else {
             let message = format!(
                 "the live cluster differs from the Helm values in Git at `{paths}`: values that leeward \
@@ -77,6 +88,24 @@ impl ClusterPlan {
         };
         self.findings.push(finding);
     }
+}
+
+/// Returns whether `kubectl edit` or `kubectl patch` has written a field at or below `path` in
+/// `spec.backup`. Such a difference says nothing about the values of the release.
+fn is_edited_by_hand(live: &ClusterState, path: &str) -> bool {
+    const MANAGERS: [&str; 2] = ["kubectl-edit", "kubectl-patch"];
+
+    let owns_path = |entry: &Value| {
+        let backup = &entry["fieldsV1"]["f:spec"]["f:backup"];
+        // The name of a storage can contain dots.
+        let keys = path.splitn(2, '.');
+        let owned = keys.fold(backup, |fields, key| &fields[format!("f:{key}")]);
+        !owned.is_null()
+    };
+    items(&live.value["metadata"]["managedFields"])
+        .iter()
+        .filter(|entry| MANAGERS.iter().any(|manager| entry["manager"] == *manager))
+        .any(owns_path)
 }
 
 /// Returns the paths in `spec.backup` at which `live` differs from `predicted`.

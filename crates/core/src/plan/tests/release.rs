@@ -110,3 +110,27 @@ fn only_an_unexplained_difference_from_the_live_cluster_refuses() {
     );
     assert_eq!(level_for(&edited), Some(Level::Refuse));
 }
+
+#[test]
+fn a_difference_that_kubectl_has_made_only_warns() {
+    let case = with_inherited_values(PlanCase::failover(), |_| {});
+    let level_for = |manager: &str, field: &str| {
+        let mut backup = case.subject.current.backup.value.clone();
+        backup["schedule"][0]["storageName"] = "other".into();
+        let fields = json!({"f:spec": {"f:backup": {field: {}}}});
+        let live = ClusterState::from_value(&json!({
+            "metadata": {"managedFields": [{"manager": manager, "fieldsV1": fields}]},
+            "spec": {"backup": backup},
+        }));
+
+        let mut plan = case.plan();
+        plan.check_prediction(&case.subject.current, &live);
+        let mut findings = plan.findings.iter();
+        let finding = findings.find(|finding| finding.id == "helm-live-differs");
+        finding.unwrap().level
+    };
+
+    assert_eq!(level_for("kubectl-patch", "f:schedule"), Level::Warn);
+    assert_eq!(level_for("kubectl-patch", "f:pitr"), Level::Refuse);
+    assert_eq!(level_for("helm-controller", "f:schedule"), Level::Refuse);
+}
