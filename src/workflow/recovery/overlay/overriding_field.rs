@@ -57,6 +57,9 @@ pub(crate) fn explain_mismatch(
     );
 
     let Some(field) = find_overriding_field(editor, overlays, changes, mismatch)? else {
+        if let Some(failure) = explain_unquoted_value(mismatch) {
+            return Ok(failure);
+        }
         let root = &editor.root.in_base.root.path;
         let build = SuggestedCommand::leeward(Subcommand::Build).operand(root.as_str());
         let message = format!("{message}: a later build step of `{root}` overrides the patch");
@@ -73,6 +76,23 @@ pub(crate) fn explain_mismatch(
     );
     let hint = format!("remove `{}` from `{field}` in {file}", mismatch.path);
     Ok(refused(message).hint(hint))
+}
+
+/// Explains a label or an annotation that has changed although no patch names it. kustomize converts an
+/// object to JSON for a JSON patch, and reads an unquoted `2026-01-01` or `1.10` as a date or a number.
+fn explain_unquoted_value(mismatch: &ProofMismatch) -> Option<Failure> {
+    let (field, key) = mismatch.path.strip_prefix("/metadata/")?.split_once('/')?;
+    if !["annotations", "labels"].contains(&field) || mismatch.wanted.is_none() {
+        return None;
+    }
+
+    let key = key.replace("~1", "/").replace("~0", "~");
+    let object = &mismatch.object_name;
+    let message = format!(
+        "the value of `{key}` in the {field} of `{object}` has no quotes, so kustomize would change it when it applies the recovery's patch"
+    );
+    let hint = format!("put the value of `{key}` in quotes, and merge that change first");
+    Some(refused(message).hint(hint))
 }
 
 /// Returns the field without which the change takes effect.
