@@ -1,6 +1,6 @@
-//! Drops the warnings about unset variables if the Flux in Git accepts them.
+//! Turns the warnings about unset variables into notes if the Flux in Git accepts such variables.
 
-use crate::kustomize::files::Files as _;
+use crate::kustomize::files::{Entry, Files as _};
 use crate::preview::{FluxInGit, RootPreview};
 use crate::state::Deployment;
 
@@ -15,9 +15,15 @@ pub(super) fn accept_unset_variables(
 
     let tree = head.tree()?;
     let mut flux = FluxInGit::default();
-    for (path, _) in head.paths()? {
-        if matches!(path.rsplit('.').next(), Some("yaml" | "yml")) {
-            flux.add_file(&tree.read(path).unwrap_or_default());
+    for (path, entry) in head.paths()? {
+        if matches!(entry, Entry::File { .. })
+            && matches!(path.rsplit('.').next(), Some("yaml" | "yml"))
+        {
+            // A file that cannot be read may make Flux strict, so the warnings stay.
+            let Ok(bytes) = tree.read(path) else {
+                return Ok(());
+            };
+            flux.add_file(&bytes);
         }
     }
 
