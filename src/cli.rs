@@ -11,6 +11,7 @@ mod check;
 mod command_line;
 mod diagnose;
 mod drill;
+mod duration;
 mod flag_rules;
 mod help;
 mod init;
@@ -27,6 +28,7 @@ mod rotation_rules;
 mod settings;
 mod shared_variables;
 mod status;
+mod typed_flags;
 mod verify;
 mod withdraw;
 
@@ -63,6 +65,8 @@ pub use recovery::{
 };
 pub use repeat::repeat_flags;
 pub use status::{ClockArgs, IncidentFilterArgs, StatusArgs, StatusForgeArgs};
+#[doc(hidden)]
+pub use typed_flags::TypedCommand;
 pub use verify::{
     BackupArgs, ProposalArgs, VerifyArgs, VerifyLiveArgs, VerifySecretsArg, WaitArgs,
 };
@@ -168,7 +172,7 @@ pub enum CliCommand {
     Diagnose(Box<DiagnoseArgs>),
     /// Show what a recovery changes, its risks and its files
     Plan(Box<PlanArgs>),
-    /// Commit the plan on a branch; --pr also opens a pull request
+    /// Start a recovery: commit it, and with --pr open a pull request
     Propose(Box<ProposeArgs>),
     /// Show what merging changes in the live cluster
     Preview(Box<PreviewArgs>),

@@ -4,7 +4,10 @@
 mod abbreviate;
 pub mod progress;
 
+use std::fs::File;
 use std::io::{ErrorKind, IsTerminal as _, Write as _};
+use std::os::fd::{AsFd as _, BorrowedFd};
+use std::os::unix::fs::MetadataExt as _;
 
 use anstream::{AutoStream, ColorChoice};
 use owo_colors::OwoColorize as _;
@@ -52,6 +55,17 @@ impl Console {
         self.write_line(&format!("{} {text}", "note:".cyan()));
     }
 
+    #[doc(hidden)]
+    pub fn warning(&self, text: &str) {
+        self.write_line(&format!("{} {text}", "warning:".yellow()));
+    }
+
+    /// Writes the command that follows an error.
+    #[doc(hidden)]
+    pub fn next_command(&self, line: &str) {
+        self.write_line(&format!("{} {line}", "Next:".cyan()));
+    }
+
     /// Like [`Self::error`], in at most five lines.
     #[doc(hidden)]
     pub fn short_error(&self, causes: &[String], hint: Option<&str>) {
@@ -87,6 +101,20 @@ impl Console {
     /// Returns whether stdout and stderr both go to a terminal.
     pub fn shares_terminal() -> bool {
         std::io::stdout().is_terminal() && std::io::stderr().is_terminal()
+    }
+
+    /// Returns whether stdout and stderr both go to a terminal, or to the same pipe or file.
+    #[doc(hidden)]
+    pub fn shares_destination() -> bool {
+        let identify = |stream: BorrowedFd<'_>| {
+            let metadata = File::from(stream.try_clone_to_owned().ok()?)
+                .metadata()
+                .ok()?;
+            Some((metadata.dev(), metadata.ino()))
+        };
+        let stdout = identify(std::io::stdout().as_fd());
+        Self::shares_terminal()
+            || (stdout.is_some() && stdout == identify(std::io::stderr().as_fd()))
     }
 
     /// Waits for Enter if a user is at the terminal.

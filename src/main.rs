@@ -3,6 +3,7 @@
 use std::process::ExitCode;
 
 use leeward::cli::{AddedFlags, Cli, Color, CommandLine, Format};
+use leeward::commands::ErrorAdvice;
 use leeward::console::{Choice, Console, progress, to_ansi};
 use leeward::failure::{FailureKind, hint_of, kind_of};
 use leeward::workflow::recovery::Undecided;
@@ -30,9 +31,12 @@ fn main() -> ExitCode {
     }
 
     let console = Console::new(flags.color);
+    for warning in &line.typed().warnings {
+        console.warning(warning);
+    }
     let now = flags.now.unwrap_or_else(jiff::Timestamp::now);
     let result = match &mut line {
-        CommandLine::Drill(args, _) => commands::run_drill(args, flags, now, &progress::show),
+        CommandLine::Drill(args, ..) => commands::run_drill(args, flags, now, &progress::show),
         CommandLine::Other(cli, added) => {
             commands::apply_settings(cli);
             run(cli, added, &console, now)
@@ -82,11 +86,18 @@ fn print_output(
         console.note(&report::escaped(note));
     }
 
-    let is_already_shown = output.is_failure_in_text && Console::shares_terminal();
-    if let Some(failure) = output.failure.filter(|_| !is_already_shown) {
-        // Stdout must hold a single JSON document, so the error goes there only if no report did.
-        let also_as_json = line.flags().format == Format::Json && text.is_empty();
-        print_error(line, console, &failure.into(), also_as_json);
+    let is_already_shown = output.is_failure_in_text && Console::shares_destination();
+    match output.failure {
+        Some(failure) if is_already_shown => {
+            let advice = failure.hint.map(|hint| ErrorAdvice::new(line, &hint));
+            print_next_command(console, advice.unwrap_or_default().next);
+        }
+        Some(failure) => {
+            // Stdout must hold a single JSON document, so the error goes there only if no report did.
+            let also_as_json = line.flags().format == Format::Json && text.is_empty();
+            print_error(line, console, &failure.into(), also_as_json);
+        }
+        None => {}
     }
 
     ExitCode::from(if write_result.is_ok() {
@@ -101,9 +112,9 @@ fn print_error(line: &CommandLine, console: &Console, error: &anyhow::Error, als
     progress::finish();
 
     let messages = leeward::workflow::errors::error_messages(error);
-    let hint = hint_of(error)
-        .and_then(|hint| commands::adapt_hint_to(line.name(), line.repo_and_base(), hint))
-        .map(|hint| hint.to_string());
+    let advice = hint_of(error).map(|hint| ErrorAdvice::new(line, hint));
+    let ErrorAdvice { hint, next } = advice.unwrap_or_default();
+    let hint = hint.map(|hint| hint.to_string());
     if also_as_json {
         let (message, causes) = messages.split_first().expect("an error has a message");
         drop(console.print(&report::failure_json(
@@ -124,6 +135,13 @@ fn print_error(line: &CommandLine, console: &Console, error: &anyhow::Error, als
     } else {
         console.short_error(&messages, hint.as_deref());
     }
+    print_next_command(console, next);
+}
+
+fn print_next_command(console: &Console, command: Option<impl ToString>) {
+    if let Some(command) = command {
+        console.next_command(&report::escaped(&command.to_string()));
+    }
 }
 
 /// Prints a usage error. clap also returns the help and the version as errors.
@@ -137,6 +155,9 @@ fn report_parse_error(error: &clap::Error) -> ExitCode {
             ExitCode::SUCCESS
         };
     }
+
+    let corrected = error.get(clap::error::ContextKind::SuggestedCommand);
+    print_next_command(&Console::new(Color::Never), corrected);
 
     if is_json_requested() {
         let text = error.render().to_string();

@@ -7,6 +7,7 @@ use clap::builder::BoolishValueParser;
 
 use super::ApiServerArgs;
 use super::build::BuilderArgs;
+use super::duration::seconds_in;
 use super::help::describe_context;
 use super::shared_variables::DryRunParser;
 use crate::forge;
@@ -62,9 +63,9 @@ pub struct AdvanceModeArgs {
     #[arg(long, env = "LEEWARD_WAIT", value_parser = BoolishValueParser::new())]
     pub wait: bool,
 
-    /// With --wait, stop waiting after this many seconds
-    #[arg(long, env = "LEEWARD_WAIT_TIMEOUT", value_name = "SECONDS")]
-    #[arg(default_value_t = 3600, value_parser = clap::value_parser!(u64).range(0..=604_800))]
+    /// With --wait, stop waiting after this time
+    #[arg(long, env = "LEEWARD_WAIT_TIMEOUT", value_name = "TIME")]
+    #[arg(default_value_t = 3600, value_parser = seconds_in(0..=604_800))]
     pub wait_timeout: u64,
 }
 

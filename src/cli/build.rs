@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use clap::{Args, ValueEnum};
 use serde::Serialize;
 
+use super::duration::seconds_in;
 use crate::builder::BuilderChoice;
 use crate::kustomize::restrict::Restrictor;
 use crate::state::BuildOptions;
@@ -41,9 +42,9 @@ pub struct BuilderArgs {
     #[arg(long, env = "LEEWARD_BUILDER", value_enum, default_value_t = BuilderChoice::Auto)]
     pub builder: BuilderChoice,
 
-    /// Timeout in seconds for each external call (kustomize, Kubernetes API, forge)
-    #[arg(long, env = "LEEWARD_TIMEOUT", value_name = "SECONDS")]
-    #[arg(default_value_t = 60, value_parser = clap::value_parser!(u64).range(1..=86_400))]
+    /// Time limit for each external call (kustomize, Kubernetes API, forge)
+    #[arg(long, env = "LEEWARD_TIMEOUT", value_name = "DURATION")]
+    #[arg(default_value_t = 60, value_parser = seconds_in(1..=86_400))]
     pub timeout: u64,
 }
 

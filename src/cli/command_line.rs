@@ -9,11 +9,12 @@ use clap::builder::BoolishValueParser;
 use clap::{Arg, ArgAction, ArgMatches, Command, CommandFactory as _, FromArgMatches as _};
 use jiff::Timestamp;
 
+use super::duration::seconds_in;
 use super::flag_rules::is_on_command_line;
 use super::help::{self, CommandGroups as _};
 use super::parse::attach_cluster_names;
 use super::shared_variables::ignore_values_of_other_commands;
-use super::{Cli, CliCommand, Color, DrillArgs, Format};
+use super::{Cli, CliCommand, Color, DrillArgs, Format, TypedCommand};
 
 const BACKUPS: &str = "backups";
 const PREVIEW: &str = "preview";
@@ -28,7 +29,7 @@ const FAIL_ON_RISK_HELP: &str = "Exit with 3 if a warning is about backups or de
 
 #[derive(Debug)]
 pub enum CommandLine {
-    Drill(Box<DrillArgs>, GlobalFlags),
+    Drill(Box<DrillArgs>, GlobalFlags, TypedCommand),
     Other(Cli, AddedFlags),
 }
 
@@ -41,6 +42,7 @@ pub struct AddedFlags {
     pub delete_script: Option<Vec<String>>,
     /// `--fail-on-risk` of `preview`.
     pub fail_on_risk: bool,
+    pub typed: TypedCommand,
 }
 
 impl AddedFlags {
@@ -48,9 +50,9 @@ impl AddedFlags {
         let timeout = Arg::new("timeout")
             .long("timeout")
             .env("LEEWARD_TIMEOUT")
-            .value_name("SECONDS")
-            .value_parser(clap::value_parser!(u64).range(1..=86_400))
-            .help("Timeout in seconds for each external call [default: 60]")
+            .value_name("DURATION")
+            .value_parser(seconds_in(1..=86_400))
+            .help("Time limit for each external call [default: 60]")
             .help_heading("Backups")
             .hide_short_help(true)
             .hide_env(true)
@@ -97,7 +99,7 @@ impl AddedFlags {
         Self {
             backups_timeout: seconds.copied().map(Duration::from_secs),
             delete_script: given_up.map(|names| names.cloned().collect()),
-            fail_on_risk: false,
+            ..Self::default()
         }
     }
 }
@@ -132,9 +134,14 @@ impl CommandLine {
 
     pub(super) fn parse_with(program: Command, args: &[OsString]) -> Result<Self, clap::Error> {
         let matches = program.clone().try_get_matches_from(args)?;
+        let typed = TypedCommand::from_matches(&program, &matches);
         let Some(matches) = matches.subcommand_matches(DRILL) else {
             let cli = Cli::from_matches(program, args, &matches)?;
-            return Ok(Self::Other(cli, AddedFlags::from_matches(&matches)));
+            let added = AddedFlags {
+                typed,
+                ..AddedFlags::from_matches(&matches)
+            };
+            return Ok(Self::Other(cli, added));
         };
 
         let mut flags = GlobalFlags::from_matches(matches);
@@ -144,12 +151,13 @@ impl CommandLine {
         Ok(Self::Drill(
             Box::new(DrillArgs::from_arg_matches(matches)?),
             flags,
+            typed,
         ))
     }
 
     pub fn flags(&self) -> GlobalFlags {
         match self {
-            Self::Drill(_, flags) => *flags,
+            Self::Drill(_, flags, _) => *flags,
             Self::Other(cli, _) => GlobalFlags::from_cli(cli),
         }
     }
@@ -157,8 +165,14 @@ impl CommandLine {
     /// Returns whether the command shows what it waits for, instead of its latest request.
     pub fn reports_own_progress(&self) -> bool {
         match self {
-            Self::Drill(args, _) => args.wait,
+            Self::Drill(args, ..) => args.wait,
             Self::Other(cli, _) => matches!(cli.command, CliCommand::Verify(_)),
+        }
+    }
+
+    pub fn typed(&self) -> &TypedCommand {
+        match self {
+            Self::Drill(.., typed) | Self::Other(_, AddedFlags { typed, .. }) => typed,
         }
     }
 
@@ -171,7 +185,7 @@ impl CommandLine {
 
     pub fn repo_and_base(&self) -> (&Path, Option<&str>) {
         match self {
-            Self::Drill(args, _) => (&args.repo, args.base.as_deref()),
+            Self::Drill(args, ..) => (&args.repo, args.base.as_deref()),
             Self::Other(cli, _) => cli.command.repo_and_base(),
         }
     }

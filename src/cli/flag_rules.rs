@@ -183,6 +183,70 @@ const REQUIREMENTS: &[FlagRequirement] = &[
 /// The required parts of the definition of a new storage, on S3 or on volumes.
 const NEW_STORAGE_FLAGS: [&str; 4] = ["bucket", "credentials_secret", "endpoint", "size"];
 
+/// In a command, the first flag has no effect together with the second. Released command lines may
+/// have both, so that is only a warning.
+const UNUSED_WITH: &[(&str, &str, &str)] = &[
+    ("advance", "wait", "dry_run"),
+    ("check", "read_secrets", "git_only"),
+    ("preview", "secrets", "git_only"),
+    ("preview", "controller", "git_only"),
+];
+
+/// Like [`UNUSED_WITH`], for a flag that has no effect without the second.
+const UNUSED_WITHOUT: &[(&str, &str, &str)] = &[("advance", "wait_timeout", "wait")];
+
+/// Returns a sentence for each flag on the command line that has no effect because of other flags.
+pub(super) fn describe_unused_flags(command: &str, matches: &ArgMatches) -> Vec<String> {
+    let mut sentences = Vec::new();
+    for (rules, is_other_set, preposition) in [
+        (UNUSED_WITH, true, "with"),
+        (UNUSED_WITHOUT, false, "without"),
+    ] {
+        for (_, flag, other) in rules.iter().filter(|(name, ..)| *name == command) {
+            if is_on_command_line(matches, flag) && is_set(matches, other) == is_other_set {
+                let (flag, other) = (long_name(flag), long_name(other));
+                sentences.push(format!("`{flag}` has no effect {preposition} `{other}`"));
+            }
+        }
+    }
+    sentences
+}
+
+/// Returns whether `flag` conflicts with one for which `has_flag` holds. Both get names with dashes.
+pub(super) fn excludes(command: &str, flag: &str, has_flag: impl Fn(&str) -> bool) -> bool {
+    conflicts(command).iter().any(|(first, second)| {
+        let (first, second) = (long_name(first), long_name(second));
+        (first == flag && has_flag(&second)) || (second == flag && has_flag(&first))
+    })
+}
+
+/// Returns whether `flag` may be added to a command. The arguments are those of [`excludes`].
+pub(super) fn allows(command: &str, flag: &str, has_flag: impl Fn(&str) -> bool) -> bool {
+    let mut requirements = REQUIREMENTS.iter().filter(|rule| {
+        rule.commands.contains(&command) && rule.flags.iter().any(|id| long_name(id) == flag)
+    });
+    requirements.all(|rule| rule.needs.iter().any(|id| has_flag(&long_name(id))))
+        && !excludes(command, flag, has_flag)
+}
+
+/// Returns the ids of all flags that those on the command line require, and that are not set.
+pub(super) fn list_missing_flags(command: &str, matches: &ArgMatches) -> Vec<&'static str> {
+    let mut missing: Vec<&str> = Vec::new();
+    loop {
+        let is_violated = |rule: &&FlagRequirement| {
+            let is_wanted = |id: &&str| is_on_command_line(matches, id) || missing.contains(id);
+            let is_present = |id: &&str| is_set(matches, id) || missing.contains(id);
+            rule.commands.contains(&command)
+                && rule.flags.iter().any(is_wanted)
+                && !rule.needs.iter().any(is_present)
+        };
+        match REQUIREMENTS.iter().find(is_violated) {
+            Some(rule) => missing.push(rule.needs[0]),
+            None => return missing,
+        }
+    }
+}
+
 /// Checks the rules of a command. Returns the first flag whose variable has to be ignored to
 /// satisfy them.
 ///
@@ -287,7 +351,9 @@ pub(super) fn is_set(matches: &ArgMatches, flag: &str) -> bool {
     let is_false = matches
         .try_get_one::<bool>(flag)
         .is_ok_and(|value| value == Some(&false));
-    let is_no_dry_run = flag == "dry_run" && matches.get_one(flag) == Some(&super::DryRunArg::None);
+    let is_no_dry_run = matches
+        .try_get_one(flag)
+        .is_ok_and(|value| value == Some(&super::DryRunArg::None));
     is_given && !is_false && !is_no_dry_run
 }
 

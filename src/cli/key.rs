@@ -8,6 +8,7 @@ use clap::Args;
 use clap::builder::{BoolishValueParser, OsStringValueParser, TypedValueParser as _};
 use serde::Serialize;
 
+use super::duration::seconds_in;
 use crate::forge::ForgeKind;
 
 /// Arguments of `key`.
@@ -123,9 +124,9 @@ pub struct KeyArgs {
     )]
     pub ca_file: Option<PathBuf>,
 
-    /// Time limit in seconds for the test of the key, and for each change
-    #[arg(long, env = "LEEWARD_TIMEOUT", value_name = "SECONDS")]
-    #[arg(help_heading = "Storage", default_value_t = 30, value_parser = clap::value_parser!(u64).range(1..=3_600))]
+    /// Time limit for the test of the key, and for each change
+    #[arg(long, env = "LEEWARD_TIMEOUT", value_name = "DURATION")]
+    #[arg(help_heading = "Storage", default_value_t = 30, value_parser = seconds_in(1..=3_600))]
     pub timeout: u64,
 
     /// Kubeconfig context of the clusters, repeatable

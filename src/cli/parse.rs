@@ -3,20 +3,21 @@
 
 use std::ffi::OsString;
 
-use clap::error::ErrorKind;
+use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{ArgMatches, Command, CommandFactory as _, FromArgMatches as _};
 
 use super::flag_rules::{
-    find_on_command_line, find_variable_to_ignore, is_on_command_line, is_set, long_name,
-    missing_flag_error,
+    find_on_command_line, find_variable_to_ignore, is_on_command_line, is_set, list_missing_flags,
+    long_name, missing_flag_error,
 };
 use super::settings::has_secrets_flag;
 use super::shared_variables::{ignore_values_of_other_commands, ignore_variable};
 use super::{
     ApiServerArgs, Cli, CliCommand, DiagnoseArgs, Format, PlanArgs, ProposeArgs, RecoveryArgs,
-    renamed_flags,
+    TypedCommand, renamed_flags, repair_rules,
 };
 use crate::model::incident::Stage;
+use crate::suggestion::{Arguments, placeholder};
 
 /// The flags that select a Kubernetes API server.
 const SERVER_FLAGS: &[&str] = &["context", "kubeconfig"];
@@ -75,21 +76,23 @@ impl Cli {
         Self::from_matches(program, args, &matches)
     }
 
-    /// Completes the parsing of `args`, for which `program` has returned `matches`.
+    /// Completes the parsing of `args`, for which `program` has returned `all_matches`.
     pub(super) fn from_matches(
         mut program: Command,
         args: &[OsString],
-        matches: &ArgMatches,
+        all_matches: &ArgMatches,
     ) -> Result<Self, clap::Error> {
         let mut cli =
-            Self::from_arg_matches(matches).map_err(|error| error.format(&mut program))?;
-        let Some((name, matches)) = matches.subcommand() else {
+            Self::from_arg_matches(all_matches).map_err(|error| error.format(&mut program))?;
+        let Some((name, matches)) = all_matches.subcommand() else {
             return Ok(cli);
         };
 
         // An environment variable may have to give way, for example to a conflicting flag.
-        let overridden_flag = find_variable_to_ignore(name, matches)
-            .map_err(|error| add_usage(error, &mut program, name))?;
+        let overridden_flag = find_variable_to_ignore(name, matches).map_err(|error| {
+            let error = add_corrected_command(error, &program, all_matches);
+            add_usage(error, &mut program, name)
+        })?;
         if let Some(flag) = overridden_flag {
             // Parse again without that variable, so that the flag gets its default value.
             let program =
@@ -108,6 +111,43 @@ impl Cli {
         }
         Ok(cli)
     }
+}
+
+/// Adds the command that was probably meant to an error about a missing flag. clap does not print it.
+fn add_corrected_command(
+    mut error: clap::Error,
+    program: &Command,
+    all_matches: &ArgMatches,
+) -> clap::Error {
+    let Some((name, matches)) = all_matches.subcommand() else {
+        return error;
+    };
+    let missing_flags = || {
+        let command = program.find_subcommand(name)?;
+        let mut flags = None;
+        for id in list_missing_flags(name, matches) {
+            let arg = command.get_arguments().find(|arg| arg.get_id() == id)?;
+            let others: Arguments = flags.unwrap_or_default();
+            flags = Some(match arg.get_value_names() {
+                Some([value]) if arg.get_action().takes_values() => {
+                    others.flag(&long_name(id), placeholder(value.as_str()))
+                }
+                _ => others.switch(&long_name(id)),
+            });
+        }
+        flags
+    };
+
+    if error.kind() == ErrorKind::MissingRequiredArgument
+        && let Some(correction) =
+            repair_rules::find_correction(name, matches).or_else(missing_flags)
+        && let Some(command) =
+            TypedCommand::from_matches(program, all_matches).corrected(&correction)
+    {
+        let line = ContextValue::String(command.to_string());
+        error.insert(ContextKind::SuggestedCommand, line);
+    }
+    error
 }
 
 fn add_usage(error: clap::Error, program: &mut Command, command_name: &str) -> clap::Error {

@@ -4,6 +4,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use super::duration::seconds_in;
 use clap::Args;
 use clap::builder::BoolishValueParser;
 use serde::Serialize;
@@ -52,8 +53,8 @@ pub struct ProbeArgs {
     /// --as-target]
     ///
     /// The remote bases of a database get the same time before that, and all others a tenth of it.
-    #[arg(long, env = "LEEWARD_TIMEOUT", value_name = "SECONDS")]
-    #[arg(value_parser = clap::value_parser!(u64).range(1..=3_600))]
+    #[arg(long, env = "LEEWARD_TIMEOUT", value_name = "DURATION")]
+    #[arg(value_parser = seconds_in(1..=3_600))]
     pub timeout: Option<u64>,
 
     /// Accept any certificate, if --probe has a URL

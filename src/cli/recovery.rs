@@ -177,7 +177,7 @@ pub struct SelectionArgs {
     )]
     pub exclude: Vec<String>,
 
-    /// The storage to repair, or to move backups away from
+    /// The failed storage: the `storageName` of a schedule
     /// [default: that of the diagnosis or of the open incident, else the only one in use]
     #[arg(long, env = "LEEWARD_STORAGE", value_name = "NAME")]
     pub storage: Option<String>,
@@ -314,7 +314,8 @@ pub struct IncidentArgs {
     #[arg(long, env = "LEEWARD_REASON", value_name = "TEXT")]
     pub reason: Option<String>,
 
-    /// Output of `diagnose --format json`. Its cause and evidence go into Git
+    /// Output of `diagnose --format json`, or `live` to diagnose the clusters now. Its cause and
+    /// evidence go into Git
     #[arg(long, env = "LEEWARD_DIAGNOSIS", value_name = "FILE")]
     pub diagnosis: Option<PathBuf>,
 

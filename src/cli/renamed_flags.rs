@@ -6,7 +6,7 @@
 use clap::ArgMatches;
 use serde_json::Value;
 
-use super::flag_rules::{is_from_variable, is_on_command_line};
+use super::flag_rules::{is_from_variable, is_on_command_line, long_name};
 use super::{CliCommand, DryRunArg, VerifySecretsArg};
 
 /// Returns the argument ids of the new and the older name of each renamed flag.
@@ -19,6 +19,15 @@ fn renamed_flags(command: &str) -> &'static [(&'static str, &'static str)] {
         "verify" => &[("wait_timeout", "timeout"), ("test_storage", "storage")],
         _ => &[],
     }
+}
+
+/// Returns the older names of the flags for which `is_given` holds.
+pub(super) fn older_names(command: &str, is_given: impl Fn(&str) -> bool) -> Vec<String> {
+    let flags = renamed_flags(command).iter();
+    flags
+        .filter(|(new, _)| is_given(&long_name(new)))
+        .map(|(_, older)| long_name(older))
+        .collect()
 }
 
 /// Returns a flag whose variable is overridden under the flag's other name. The command line takes

@@ -12,6 +12,7 @@ use clap::error::ErrorKind;
 use super::flag_rules::{find_on_command_line, is_on_command_line, is_set, long_name};
 use crate::model::incident::Action;
 use crate::model::setting::Setting;
+use crate::suggestion::{Arguments, Flag};
 
 const SHARED_FLAGS: &[&str] = &["endpoint", "region", "ca_secret"];
 /// The flags that only the other actions use.
@@ -62,6 +63,20 @@ fn has_target(matches: &ArgMatches) -> bool {
     ["to", "bucket", "size", "credentials_secret"]
         .iter()
         .any(|flag| is_set(matches, flag))
+}
+
+/// Returns how to correct a command line that has flags of a repair, but does not ask for one.
+pub(super) fn find_correction(command: &str, matches: &ArgMatches) -> Option<Arguments> {
+    if !matches!(command, "plan" | "propose") || is_repair(command, matches) {
+        return None;
+    }
+    find_on_command_line(matches, &repair_flags())?;
+
+    if !is_set(matches, "action") && !has_target(matches) {
+        return Some(Flag::ACTION.with(Action::Repair.as_str()));
+    }
+    let names = repair_flags().into_iter().map(long_name);
+    Some(names.fold(Arguments::new(), |flags, name| flags.omit(&name)))
 }
 
 /// Returns a flag whose variable is meant for another action.

@@ -12,7 +12,7 @@ use crate::redact;
 use crate::suggestion::{Arguments, Subcommand, placeholder};
 
 /// Building the definition of the command line takes longer than most of a run, so it is done once.
-static PROGRAM: LazyLock<clap::Command> = LazyLock::new(Cli::command);
+pub(super) static PROGRAM: LazyLock<clap::Command> = LazyLock::new(Cli::command);
 
 /// Returns the flags in `args` that `subcommand` also accepts, without default values and with
 /// secrets redacted.

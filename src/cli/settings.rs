@@ -5,6 +5,7 @@ use clap::ArgMatches;
 use clap::parser::ValueSource;
 
 use super::{Cli, CliCommand, RecoveryArgs, VerifySecretsArg};
+use crate::forge::ForgeKind;
 use crate::state::settings::Settings;
 
 impl Cli {
@@ -94,6 +95,18 @@ impl CliCommand {
                 | Self::Completions { .. }
                 | Self::Man
         )
+    }
+
+    /// Returns the value of `--forge`.
+    pub(crate) fn forge(&self) -> Option<ForgeKind> {
+        match self {
+            Self::Advance(args) => args.pull.forge,
+            Self::Propose(args) => args.pull.forge,
+            Self::Preview(args) => args.comment.forge,
+            Self::Status(args) | Self::Overview(args) => args.forge.forge,
+            Self::Withdraw(args) => args.forge,
+            _ => None,
+        }
     }
 
     /// Returns the value of `--remote`.

@@ -11,6 +11,7 @@ use clap::builder::BoolishValueParser;
 
 use super::ApiServerArgs;
 use super::build::{BuilderArgs, LoadRestrictor};
+use super::duration::seconds_in;
 use super::help::describe_context;
 use crate::forge;
 
@@ -144,6 +145,7 @@ pub struct ClockArgs {
 
     /// Value of `binlog_expire_logs_seconds` on the server [default: from `spec.pxc.configuration`,
     /// else `MySQL`'s own]
-    #[arg(long, env = "LEEWARD_BINLOG_EXPIRE_SECONDS", value_name = "SECONDS")]
+    #[arg(long, env = "LEEWARD_BINLOG_EXPIRE_SECONDS", value_name = "DURATION")]
+    #[arg(value_parser = seconds_in(0..=u64::MAX))]
     pub binlog_expire_seconds: Option<u64>,
 }

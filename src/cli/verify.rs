@@ -11,6 +11,7 @@ use serde::Serialize;
 
 use super::ApiServerArgs;
 use super::build::LoadRestrictor;
+use super::duration::seconds_in;
 use super::publish::{CommentArgs, PipelineArgs};
 use crate::builder::BuilderChoice;
 use crate::model::incident::Stage;
@@ -181,16 +182,16 @@ pub struct BackupArgs {
 #[command(next_help_heading = "Waiting")]
 pub struct WaitArgs {
     /// The older name of --wait-timeout
-    #[arg(long, env = "LEEWARD_TIMEOUT", value_name = "SECONDS")]
-    #[arg(default_value_t = 1800, value_parser = clap::value_parser!(u64).range(0..=604_800))]
+    #[arg(long, env = "LEEWARD_TIMEOUT", value_name = "DURATION")]
+    #[arg(default_value_t = 1800, value_parser = seconds_in(0..=604_800))]
     #[arg(hide = true)]
     pub timeout: u64,
 
-    /// Stop waiting after this many seconds; 0 checks only once [default: 1800]
+    /// Stop waiting after this time; 0 checks only once [default: 1800]
     ///
     /// The limit applies to all clusters together. --timeout does the same.
-    #[arg(long, env = "LEEWARD_WAIT_TIMEOUT", value_name = "SECONDS")]
-    #[arg(value_parser = clap::value_parser!(u64).range(0..=604_800))]
+    #[arg(long, env = "LEEWARD_WAIT_TIMEOUT", value_name = "TIME")]
+    #[arg(value_parser = seconds_in(0..=604_800))]
     #[serde(skip)]
     #[doc(hidden)]
     pub wait_timeout: Option<u64>,

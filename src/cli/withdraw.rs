@@ -5,6 +5,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 
+use super::duration::seconds_in;
 use crate::forge;
 use crate::model::incident::Stage;
 
@@ -37,8 +38,8 @@ pub struct WithdrawArgs {
     #[arg(long, env = "LEEWARD_FORGE")]
     pub forge: Option<forge::ForgeKind>,
 
-    /// Timeout in seconds for each call of git and of the forge
-    #[arg(long, env = "LEEWARD_TIMEOUT", value_name = "SECONDS")]
-    #[arg(default_value_t = 60, value_parser = clap::value_parser!(u64).range(1..=86_400))]
+    /// Time limit for each call of git and of the forge
+    #[arg(long, env = "LEEWARD_TIMEOUT", value_name = "DURATION")]
+    #[arg(default_value_t = 60, value_parser = seconds_in(1..=86_400))]
     pub timeout: u64,
 }

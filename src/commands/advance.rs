@@ -5,18 +5,23 @@ use std::time::Duration;
 use jiff::Timestamp;
 
 use super::monitoring::{Job, Monitoring};
+use super::session::Session;
 use super::{CommandOutput, adapt_hint_to};
+use crate::advance::AdvanceState;
 use crate::cli::{AdvanceArgs, Format};
 use crate::errors::{error_messages, to_failure};
 use crate::failure::{hint_of, kind_of};
 use crate::git::Signing;
+use crate::next::by_hand;
 use crate::pushgateway::Metrics;
 use crate::report::{AdvanceOutcome, AdvanceReport, failure_json_with_report};
 use crate::state::RepositoryOptions;
+use crate::suggestion::{Hint, Subcommand};
 use crate::workflow::advance::{self, AdvanceRequest};
 
 pub(super) fn run(
     args: &AdvanceArgs,
+    session: &Session<'_>,
     format: Format,
     now: Timestamp,
     monitoring: Option<Monitoring<'_>>,
@@ -44,11 +49,20 @@ pub(super) fn run(
         monitoring.push(&job, &metrics);
     }
 
-    let (outcome, error) = result?;
+    let (mut outcome, error) = result?;
+    if format.is_text() {
+        complete_key_hints(&mut outcome.report, session);
+    }
     let output = match &error {
         Some(error) if format == Format::Json => {
             CommandOutput::success(to_failure_json(args, error, &outcome))
         }
+        // Without `--wait`, a scheduler starts the next run.
+        None if args.mode.wait => add_next_run(
+            CommandOutput::from_report(&outcome, format),
+            &outcome.report,
+            session,
+        ),
         _ => CommandOutput::from_report(&outcome, format),
     };
     Ok(CommandOutput {
@@ -57,6 +71,28 @@ pub(super) fn run(
         is_failure_in_text: format != Format::Json,
         ..output
     })
+}
+
+/// Gives the site of this run to the command that disables an old key.
+fn complete_key_hints(report: &mut AdvanceReport, session: &Session<'_>) {
+    let clusters = report.clusters.iter_mut();
+    for hint in clusters.flat_map(|cluster| &mut cluster.progress.hints) {
+        if matches!(hint, Hint::Command(command) if command.is_leeward(Subcommand::Key)) {
+            session.complete_hint(hint);
+        }
+    }
+}
+
+/// Ends the text with the command that continues after whatever this run waits for.
+fn add_next_run(
+    output: CommandOutput,
+    report: &AdvanceReport,
+    session: &Session<'_>,
+) -> CommandOutput {
+    let results = report.clusters.iter().map(|cluster| &cluster.progress);
+    let steps = session.complete_steps(Vec::from_iter(by_hand::step_after_advance(results)));
+    // Beyond waiting, the report itself says what comes first.
+    output.with_steps(&steps, report.state > AdvanceState::Waiting)
 }
 
 fn to_failure_json(args: &AdvanceArgs, error: &anyhow::Error, outcome: &AdvanceOutcome) -> String {

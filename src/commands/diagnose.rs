@@ -7,17 +7,21 @@ use std::time::Duration;
 use jiff::Timestamp;
 
 use super::CommandOutput;
+use super::diagnosed_recovery::complete_recoveries;
+use super::session::Session;
 use crate::cli::{DiagnoseArgs, Format, ProbeArgs, repeat_flags};
 use crate::kubernetes::KubeOptions;
+use crate::next::by_hand::UserStep;
 use crate::state::credentials_file::CredentialsFile;
 use crate::state::{RepositoryOptions, Workspace};
-use crate::suggestion::Subcommand;
+use crate::suggestion::{Hint, Subcommand};
 use crate::workflow::diagnose::{
     self, AllOutcome, DiagnoseRequest, DiagnosisOptions, DiagnosisSubject, ProbeOptions, ProbeScope,
 };
 
 pub(super) fn run(
     args: &DiagnoseArgs,
+    session: &Session<'_>,
     format: Format,
     now: Timestamp,
 ) -> anyhow::Result<CommandOutput> {
@@ -37,15 +41,23 @@ pub(super) fn run(
         }
     }
 
-    let outcome = match &request.options.live {
-        Some(access) if request.selects_all_clusters() => {
-            diagnose::run_all(&workspace, &request, access, now)?
-        }
-        _ => AllOutcome::One(Box::new(diagnose::run(&workspace, &request, now)?)),
-    };
+    let mut outcome = diagnose::run(&workspace, &request, now)?;
+    if format.is_text() {
+        complete_recoveries(&mut outcome, &request, &workspace, session);
+    }
     Ok(match outcome {
-        AllOutcome::One(one) => {
-            CommandOutput::from_outcome(&one.report, format, one.failure, one.notes)
+        AllOutcome::One(mut one) => {
+            // The same command can only find something new after the user has removed the cause.
+            let is_repetition = |next: &mut Hint| format.is_text() && session.is_repeated_by(next);
+            let steps = match one.report.next.take_if(is_repetition) {
+                Some(Hint::Command(command)) => vec![UserStep::RunLater(*command)],
+                _ => Vec::new(),
+            };
+            let output = CommandOutput {
+                is_failure_in_text: format.is_text(),
+                ..CommandOutput::from_outcome(&one.report, format, one.failure, one.notes)
+            };
+            output.with_steps(&steps, false)
         }
         AllOutcome::Several {
             report,

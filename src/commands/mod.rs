@@ -12,9 +12,12 @@ mod complete;
 mod context;
 mod demo;
 mod diagnose;
+mod diagnosed_recovery;
 mod drill;
+mod error_advice;
 mod init;
 mod key;
+mod live_diagnosis;
 mod monitoring;
 mod outputs;
 mod plan;
@@ -22,8 +25,10 @@ mod preview;
 mod propose;
 mod rbac;
 mod recovery;
+mod recovery_output;
 mod reference;
 mod repair;
+mod session;
 mod status;
 mod verify;
 mod withdraw;
@@ -31,6 +36,8 @@ mod withdraw;
 pub use complete::complete;
 #[doc(hidden)]
 pub use drill::run_drill;
+#[doc(hidden)]
+pub use error_advice::ErrorAdvice;
 
 use clap::ValueEnum as _;
 use std::path::Path;
@@ -48,6 +55,7 @@ use crate::state::settings::Settings;
 use crate::state::{BuildOptions, RepositoryOptions, Workspace};
 use crate::suggestion::Hint;
 use monitoring::Monitoring;
+use session::Session;
 
 /// Separates the screens of a long output. An interactive terminal waits for Enter there.
 pub const SCREEN_END: char = '\u{c}';
@@ -156,26 +164,29 @@ pub fn run_as(
     let format = GlobalFlags::from_cli(cli).report_format();
     let show_note = |note: &str| Console::new(cli.color).note(&escaped(note));
     let monitoring = Monitoring::from_environment(&show_note);
+    let session = &Session::new(&added.typed, to_options(&cli.command), cli.command.forge());
     match &cli.command {
-        CliCommand::Advance(args) => advance::run(args, format, now, monitoring, show_progress),
+        CliCommand::Advance(args) => {
+            advance::run(args, session, format, now, monitoring, show_progress)
+        }
         CliCommand::Check(args) => check::run(args, format, now, monitoring),
         CliCommand::Init(args) => init::run(args, program, format, &Console::new(cli.color)),
         CliCommand::Rbac(args) => rbac::run(args),
         CliCommand::Demo(args) => demo::run(args, program, format, now),
         CliCommand::Build(args) => build::run(args),
-        CliCommand::Diagnose(args) => diagnose::run(args, format, now),
-        CliCommand::Plan(args) => plan::run(args, format, now),
-        CliCommand::Propose(args) => propose::run(args, format, now),
-        CliCommand::Preview(args) => preview::run(args, added, format, now),
-        CliCommand::Status(args) => status::run(args, format, now),
+        CliCommand::Diagnose(args) => diagnose::run(args, session, format, now),
+        CliCommand::Plan(args) => plan::run(args, session, format, now),
+        CliCommand::Propose(args) => propose::run(args, session, format, now),
+        CliCommand::Preview(args) => preview::run(args, added, session, format, now),
+        CliCommand::Status(args) => status::run(args, session, format, now),
         CliCommand::Backups(args) => backups::run(args, added, format, now),
         CliCommand::Key(args) => key::run(args, format, now),
         CliCommand::Verify(args) => verify::run(args, format, now, show_progress),
-        CliCommand::Withdraw(args) => withdraw::run(args, format),
+        CliCommand::Withdraw(args) => withdraw::run(args, session, format),
         CliCommand::Schema { of } => reference::schema(*of),
         CliCommand::Completions { shell } => Ok(CommandOutput::success(complete::script(*shell)?)),
         CliCommand::Man => reference::man(),
-        CliCommand::Overview(args) => status::run_overview(args, format, now),
+        CliCommand::Overview(args) => status::run_overview(args, session, format, now),
     }
 }
 
@@ -229,17 +240,21 @@ fn check_format(
 
 /// Fills in the unset flags of `cli` from the `leeward.yaml` of the base revision.
 pub fn apply_settings(cli: &mut Cli) {
-    let (repo, base) = cli.command.repo_and_base();
-    let options = RepositoryOptions {
-        path: repo.to_owned(),
-        base: base.map(str::to_owned),
-    };
+    let options = to_options(&cli.command);
     let workspace = Workspace::new(&options, BuildOptions::default());
     if cli.command.uses_settings()
         && let Ok(repository) = workspace.repository()
     {
-        let settings = Settings::read(repository, base, cli.command.remote());
+        let settings = Settings::read(repository, options.base.as_deref(), cli.command.remote());
         cli.apply_settings(settings);
+    }
+}
+
+fn to_options(command: &CliCommand) -> RepositoryOptions {
+    let (repo, base) = command.repo_and_base();
+    RepositoryOptions {
+        path: repo.to_owned(),
+        base: base.map(str::to_owned),
     }
 }
 
@@ -258,8 +273,7 @@ pub fn adapt_hint(command: &CliCommand, hint: &Hint) -> Option<Hint> {
 }
 
 /// Like [`adapt_hint`], for the command `name` with its `--repo` and `--base`.
-#[doc(hidden)]
-pub fn adapt_hint_to(name: &str, (repo, base): (&Path, Option<&str>), hint: &Hint) -> Option<Hint> {
+fn adapt_hint_to(name: &str, (repo, base): (&Path, Option<&str>), hint: &Hint) -> Option<Hint> {
     if let Hint::Flags(flags) = hint {
         let first_flag = flags.flag_names().next()?.strip_prefix("--");
         let program = CommandLine::command();

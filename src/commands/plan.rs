@@ -3,19 +3,26 @@
 use jiff::Timestamp;
 
 use super::CommandOutput;
-use super::recovery::{open_workspace, to_output, to_recovery_request, update_selection};
+use super::recovery::{check_typed_flags, open_workspace, to_recovery_request, update_selection};
+use super::recovery_output::to_output;
+use super::session::Session;
 use crate::cli::{Format, PlanArgs};
 use crate::suggestion::{Arguments, Flag};
 use crate::workflow::plan::{self, PlanRequest};
 
 pub(super) fn run(
     args: &PlanArgs,
+    session: &Session<'_>,
     format: Format,
     now: Timestamp,
 ) -> anyhow::Result<CommandOutput> {
     let workspace = open_workspace(&args.recovery)?;
 
-    let mut recovery = to_recovery_request(&args.recovery)?;
+    let mut notes = Vec::new();
+    let mut recovery = to_recovery_request(&args.recovery, now, &mut notes)?;
+    if !args.manual {
+        check_typed_flags(&workspace, session, recovery.incident.stage)?;
+    }
     update_selection(&workspace, &mut recovery.selection);
     if args.direct {
         // Suggested `plan` commands repeat these flags. `propose` does not accept them.
@@ -34,5 +41,7 @@ pub(super) fn run(
         direct_script: args.direct,
         controller_context: args.controller_context.clone(),
     };
-    Ok(to_output(plan::execute(&workspace, request, now)?, format))
+    let mut outcome = plan::execute(&workspace, request, now)?;
+    outcome.notes.extend(notes);
+    Ok(to_output(outcome, session, format))
 }

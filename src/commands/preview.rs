@@ -9,6 +9,7 @@ use jiff::Timestamp;
 use super::CommandOutput;
 use super::comment::CommentStep;
 use super::outputs::{self, StepOutputs, StepResult};
+use super::session::Session;
 use crate::cli::{AddedFlags, DryRunArg, Format, PreviewArgs, SecretsArg};
 use crate::report::Report as _;
 use crate::state::{RepositoryOptions, Workspace};
@@ -17,25 +18,29 @@ use crate::workflow::shared::comments::{PullSearch, ScopedReport};
 
 /// The names of the values that later steps of a CI pipeline can read.
 const PIPELINE_OUTPUTS: [&str; 2] = ["pull-request-number", "operation"];
+/// The exit code of a preview in which something changes.
+const CHANGES_FOUND: u8 = 1;
 /// GitHub limits the summary of a step to 1 MiB.
 const MAX_SUMMARY_BYTES: usize = 1_000_000;
 
 pub(super) fn run(
     args: &PreviewArgs,
     added: &AddedFlags,
+    session: &Session<'_>,
     format: Format,
     now: Timestamp,
 ) -> anyhow::Result<CommandOutput> {
     outputs::finish_step(
         &args.pipeline,
         &PIPELINE_OUTPUTS,
-        preview_and_comment(args, added, format, now),
+        preview_and_comment(args, added, session, format, now),
     )
 }
 
 fn preview_and_comment(
     args: &PreviewArgs,
     added: &AddedFlags,
+    session: &Session<'_>,
     format: Format,
     now: Timestamp,
 ) -> StepResult {
@@ -56,6 +61,13 @@ fn preview_and_comment(
         notes: outcome.notes,
         ..CommandOutput::from_report(&report, format)
     };
+    if output.failure.is_none() && exit_code == CHANGES_FOUND && !args.comment.comment {
+        // The name can start with a remote.
+        let name = &report.head.name;
+        let branch = &name[name.rfind("leeward/").unwrap_or_default()..];
+        let steps = session.complete_steps(session.steps_for_branch(branch, None));
+        output = output.with_steps(&steps, false);
+    }
 
     // A long report is split into several comments. The job summary has room for only the first.
     let summary = report

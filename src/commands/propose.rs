@@ -4,11 +4,14 @@ use jiff::Timestamp;
 
 use super::CommandOutput;
 use super::outputs::{self, StepOutputs};
-use super::recovery::{open_workspace, to_output, to_recovery_request, update_selection};
+use super::recovery::{check_typed_flags, open_workspace, to_recovery_request, update_selection};
+use super::recovery_output::to_output;
+use super::session::Session;
 use crate::cli::{Format, ProposeArgs};
 use crate::git::Signing;
 use crate::report::{PlanReport, Report as _};
 use crate::workflow::propose::{self, ProposeRequest, PullRequestOptions, PushOptions};
+use crate::workflow::recovery::RecoveryRequest;
 
 /// The names of the values that later steps of a CI pipeline can read.
 const PIPELINE_OUTPUTS: [&str; 5] = [
@@ -23,32 +26,36 @@ const MAX_SUMMARY_BYTES: usize = 1_000_000;
 
 pub(super) fn run(
     args: &ProposeArgs,
+    session: &Session<'_>,
     format: Format,
     now: Timestamp,
 ) -> anyhow::Result<CommandOutput> {
     outputs::finish_step(
         &args.pipeline,
         &PIPELINE_OUTPUTS,
-        run_workflow(args, format, now),
+        run_workflow(args, session, format, now),
     )
 }
 
 fn run_workflow(
     args: &ProposeArgs,
+    session: &Session<'_>,
     format: Format,
     now: Timestamp,
 ) -> anyhow::Result<(CommandOutput, StepOutputs)> {
     let workspace = open_workspace(&args.recovery)?;
-    let mut request = to_request(args)?;
+    let mut notes = Vec::new();
+    let mut request = to_request(args, to_recovery_request(&args.recovery, now, &mut notes)?);
+    check_typed_flags(&workspace, session, request.recovery.incident.stage)?;
     update_selection(&workspace, &mut request.recovery.selection);
-    let outcome = propose::execute(&workspace, request, now)?;
+    let mut outcome = propose::execute(&workspace, request, now)?;
+    outcome.notes.extend(notes);
 
     let pipeline_outputs = step_outputs(&outcome.report);
-    Ok((to_output(outcome, format), pipeline_outputs))
+    Ok((to_output(outcome, session, format), pipeline_outputs))
 }
 
-fn to_request(args: &ProposeArgs) -> anyhow::Result<ProposeRequest> {
-    let recovery = to_recovery_request(&args.recovery)?;
+fn to_request(args: &ProposeArgs, recovery: RecoveryRequest) -> ProposeRequest {
     let signing = if args.sign {
         Signing::Always
     } else if args.no_sign {
@@ -72,11 +79,11 @@ fn to_request(args: &ProposeArgs) -> anyhow::Result<ProposeRequest> {
         live_files: args.pull.live.clone(),
     });
 
-    Ok(ProposeRequest {
+    ProposeRequest {
         recovery,
         signing,
         push,
-    })
+    }
 }
 
 fn step_outputs(report: &PlanReport) -> StepOutputs {

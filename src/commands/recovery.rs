@@ -1,34 +1,44 @@
-//! Converts the flags that `plan` and `propose` share into a request, and the outcome into output.
+//! Converts the flags that `plan` and `propose` share into a request.
 
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
+use jiff::Timestamp;
 
-use super::CommandOutput;
+use super::live_diagnosis::{LIVE_DIAGNOSIS, diagnose_for_recovery};
 use super::repair::parse_repair;
-use crate::cli::{Activation, Format, IncidentArgs, RecoveryArgs, TargetArgs, repeat_flags};
+use super::session::Session;
+use crate::cli::{Activation, IncidentArgs, RecoveryArgs, TargetArgs, repeat_flags};
+use crate::errors::to_failure;
 use crate::failure::Failure;
-use crate::model::incident::Action;
+use crate::model::incident::{Action, Stage};
 use crate::model::name::{IncidentId, parse_object_name};
 use crate::model::target::{SecretKeyRef, Target};
 use crate::model::target_entry::{CaEntry, TargetEntry, TargetSyntax, TargetType};
 use crate::model::version::Version;
 use crate::plan::StorageScope;
+use crate::plan::selection::{may_contradict_incident, refuse_contradiction};
 use crate::redact::sanitize_line;
 use crate::render::overlay::ActivationMethod;
-use crate::report::parse_verdicts;
+use crate::report::{DiagnosisFilter, parse_verdicts};
 use crate::state::config::ConfigFile;
+use crate::state::incidents::Incidents;
 use crate::state::{RepositoryOptions, Workspace};
 use crate::suggestion::{Arguments, Subcommand, SuggestedCommand, placeholder};
 use crate::workflow::recovery::{
-    IncidentOptions, KeyOptions, MissingOption, RecoveryFlags, RecoveryOutcome, RecoveryRequest,
-    SavedDiagnosis, SavedVerdict, SelectionOptions, TargetOptions,
+    IncidentOptions, KeyOptions, MissingOption, RecoveryFlags, RecoveryRequest, SavedDiagnosis,
+    SavedVerdict, SelectionOptions, TargetOptions,
 };
 use crate::workflow::shared::output_files::MAX_VERDICT_BYTES;
 use crate::{files, redact};
 
 /// Validates the flags and reads the files that they name.
-pub(super) fn to_recovery_request(args: &RecoveryArgs) -> anyhow::Result<RecoveryRequest> {
+/// Adds a note to `notes` if `--diagnosis live` finds nothing.
+pub(super) fn to_recovery_request(
+    args: &RecoveryArgs,
+    now: Timestamp,
+    notes: &mut Vec<String>,
+) -> anyhow::Result<RecoveryRequest> {
     let RecoveryArgs {
         repository,
         selection,
@@ -42,11 +52,21 @@ pub(super) fn to_recovery_request(args: &RecoveryArgs) -> anyhow::Result<Recover
         IncidentId::parse(id)?;
     }
 
-    let diagnosis = incident
-        .diagnosis
-        .as_deref()
-        .map(|path| read_diagnosis_file(path, args))
-        .transpose()?;
+    let diagnosis = match incident.diagnosis.as_deref() {
+        // Only the plan is urgent, so a failed diagnosis does not stop it.
+        Some(path) if path == Path::new(LIVE_DIAGNOSIS) && !path.exists() => {
+            diagnose_for_recovery(args, to_filter(args), now)
+                .inspect_err(|error| {
+                    notes.push(format!(
+                        "no diagnosis is recorded: {}",
+                        to_failure(error).message
+                    ));
+                })
+                .ok()
+        }
+        Some(path) => Some(read_diagnosis_file(path, args)?),
+        None => None,
+    };
     let repair = parse_repair(args, diagnosis.as_ref())?;
     let is_repair = repair.is_some();
     let inline_target = if is_repair {
@@ -127,17 +147,20 @@ fn read_diagnosis_file(path: &Path, args: &RecoveryArgs) -> anyhow::Result<Saved
     /// A list has about 10 KiB for each cluster.
     const MAX_BYTES: u64 = 64 << 20;
 
+    files::read_text(path, MAX_BYTES, SavedDiagnosis::source_command())
+        .and_then(|text| SavedDiagnosis::parse_for(&text, to_filter(args)))
+        .with_context(|| format!("failed to read diagnosis `{}`", path.display()))
+}
+
+fn to_filter(args: &RecoveryArgs) -> DiagnosisFilter<'_> {
     let target = &args.target;
     let has_destination = target.to.is_some() || target.bucket.is_some() || target.size.is_some();
-    let filter = crate::report::DiagnosisFilter {
+    DiagnosisFilter {
         action: (args.incident.action).or(has_destination.then_some(Action::Failover)),
         clusters: &args.selection.cluster,
         excluded: &args.selection.exclude,
         storage: args.selection.storage.as_deref(),
-    };
-    files::read_text(path, MAX_BYTES, SavedDiagnosis::source_command())
-        .and_then(|text| SavedDiagnosis::parse_for(&text, filter))
-        .with_context(|| format!("failed to read diagnosis `{}`", path.display()))
+    }
 }
 
 fn read_verdict_files(paths: &[PathBuf]) -> anyhow::Result<Vec<SavedVerdict>> {
@@ -264,17 +287,19 @@ impl RecoveryArgs {
     }
 }
 
-pub(super) fn to_output(outcome: RecoveryOutcome, format: Format) -> CommandOutput {
-    let RecoveryOutcome {
-        report,
-        failure,
-        notes,
-    } = outcome;
-    let is_refused = report.clusters.iter().any(|cluster| cluster.is_refused);
-    CommandOutput {
-        is_failure_in_text: is_refused && matches!(format, Format::Text | Format::Details),
-        ..CommandOutput::from_outcome(&report, format, failure, notes)
+/// Refuses typed flags that contradict the incident which a later stage continues.
+pub(super) fn check_typed_flags(
+    workspace: &Workspace,
+    session: &Session<'_>,
+    stage: Stage,
+) -> anyhow::Result<()> {
+    let typed = session.typed_flags();
+    if may_contradict_incident(typed, stage)
+        && let Ok(base) = workspace.base()
+    {
+        refuse_contradiction(typed, stage, &Incidents::read(base, None)?.all())?;
     }
+    Ok(())
 }
 
 /// Replaces the former ids of clusters in `--cluster` and `--exclude`.

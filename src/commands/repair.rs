@@ -7,6 +7,7 @@ use crate::failure::{Failure, usage};
 use crate::model::incident::{Action, Stage};
 use crate::model::repair::RepairSettings;
 use crate::model::setting::{Setting, SuggestedSetting};
+use crate::suggestion::{Flag, Hint};
 use crate::workflow::recovery::{RepairOptions, SavedDiagnosis};
 
 /// Returns `None` unless the flags or the diagnosis ask for a repair.
@@ -38,7 +39,7 @@ pub(super) fn parse_repair(
     if incident.stage != Stage::Protect {
         if !options.settings.is_empty() {
             let message = format!("stage {} changes no setting", incident.stage.as_str());
-            return Err(usage(message).hint("leave out --stage").into());
+            return Err(usage(message).hint(Hint::omit(Flag::STAGE)).into());
         }
     } else if let Some(suggested) = suggested {
         add_suggested(&mut options, suggested)?;
@@ -110,7 +111,7 @@ fn refuse_flags_of_other_actions(target: &TargetArgs) -> Result<(), Failure> {
         let message = format!(
             "a repair keeps the backups where they are: with `{flag}`, it would leave the existing ones behind. That takes `--action move` or a failover"
         );
-        return Err(usage(message).hint(format!("leave out {flag}")));
+        return Err(usage(message).hint(Hint::omit(flag)));
     }
 
     if let Some(flag) = first_given(&[
@@ -118,7 +119,7 @@ fn refuse_flags_of_other_actions(target: &TargetArgs) -> Result<(), Failure> {
         ("--key-expires", target.key_expires.is_some()),
     ]) {
         let message = format!("a repair keeps the keys: `{flag}` belongs to `--action rotate`");
-        return Err(usage(message).hint(format!("leave out {flag}")));
+        return Err(usage(message).hint(Hint::omit(flag)));
     }
 
     match first_given(&[
@@ -126,8 +127,9 @@ fn refuse_flags_of_other_actions(target: &TargetArgs) -> Result<(), Failure> {
         ("--storage-class", target.storage_class.is_some()),
         ("--retention", target.retention.is_some()),
     ]) {
-        Some(flag) => Err(usage("a repair changes no schedule and adds no storage")
-            .hint(format!("leave out {flag}"))),
+        Some(flag) => {
+            Err(usage("a repair changes no schedule and adds no storage").hint(Hint::omit(flag)))
+        }
         None => Ok(()),
     }
 }

@@ -7,12 +7,16 @@ use std::time::Duration;
 use jiff::Timestamp;
 
 use super::CommandOutput;
+use super::session::Session;
 use crate::cli::{Format, StatusArgs};
 use crate::diagnose::clock::BucketRules;
+use crate::failure::Failure;
 use crate::model::binlog::BinlogExpiry;
-use crate::report;
+use crate::next::by_hand::{self, UserStep};
+use crate::report::{self, StatusReport};
 use crate::state::credentials_file::CredentialsFile;
 use crate::state::{RepositoryOptions, Workspace};
+use crate::suggestion::Hint;
 use crate::workflow::status::{
     KeyOptions, OverviewOutcome, PullRequestLookup, StatusOutcome, StatusRequest, read_overview,
     read_status,
@@ -20,6 +24,7 @@ use crate::workflow::status::{
 
 pub(super) fn run(
     args: &StatusArgs,
+    session: &Session<'_>,
     format: Format,
     now: Timestamp,
 ) -> anyhow::Result<CommandOutput> {
@@ -34,26 +39,73 @@ pub(super) fn run(
     if request.keys.has_keys() && request.access.is_none() {
         notes.push("no backup was checked: that also needs `--context NAME`".to_owned());
     }
-    Ok(CommandOutput::from_outcome(&report, format, failure, notes))
+    Ok(to_output(report, session, format, failure, notes))
+}
+
+fn to_output(
+    mut report: StatusReport,
+    session: &Session<'_>,
+    format: Format,
+    failure: Option<Failure>,
+    notes: Vec<String>,
+) -> CommandOutput {
+    let mut steps = Vec::new();
+    if format.is_text() {
+        steps = session.complete_steps(choose_steps(&report, session));
+        if !steps.is_empty() {
+            // `advance` does not repair an overlay or a build.
+            let entries = report.incidents.iter();
+            let broken = entries.filter(|entry| !entry.is_on_track());
+            let repairs: Vec<&Hint> = broken.filter_map(|entry| entry.next.as_ref()).collect();
+            report
+                .next_commands
+                .retain(|command| repairs.contains(&command));
+        }
+        for command in &mut report.next_commands {
+            session.complete_hint(command);
+        }
+    }
+
+    let output = CommandOutput::from_outcome(&report, format, failure, notes);
+    output.with_steps(&steps, !report.next_commands.is_empty())
+}
+
+/// Returns the steps that replace the single commands of the incidents that are on track.
+fn choose_steps(report: &StatusReport, session: &Session<'_>) -> Vec<UserStep> {
+    if !session.can_advance() {
+        return Vec::new();
+    }
+
+    let mut steps = Vec::new();
+    for entry in report.incidents.iter().filter(|entry| entry.is_on_track()) {
+        let own_steps = match entry.proposed.as_ref().filter(|open| !open.is_abandoned) {
+            Some(open) => session.steps_for_branch(&open.branch, open.pull_request.as_ref()),
+            None => vec![UserStep::Run(by_hand::advance())],
+        };
+        // A step that several incidents share comes after the other steps of all of them.
+        steps.retain(|step| !own_steps.contains(step));
+        steps.extend(own_steps);
+    }
+    steps
 }
 
 pub(super) fn run_overview(
     args: &StatusArgs,
+    session: &Session<'_>,
     format: Format,
     now: Timestamp,
 ) -> anyhow::Result<CommandOutput> {
     // The overview exists only as text, so other formats get the report of `status`.
     if matches!(format, Format::Json | Format::Markdown) {
-        return run(args, format, now);
+        return run(args, session, format, now);
     }
 
     let request = to_request(args);
     let workspace = Workspace::new(&request.repository, args.builder.to_options());
     Ok(match read_overview(&workspace, request, now) {
-        OverviewOutcome::Incidents { report, notes } => CommandOutput {
-            notes,
-            ..CommandOutput::from_report(&report, format)
-        },
+        OverviewOutcome::Incidents { report, notes } => {
+            to_output(report, session, format, None, notes)
+        }
         OverviewOutcome::Summary(summary) => {
             CommandOutput::success(report::render_overview(&summary))
         }

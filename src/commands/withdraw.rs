@@ -3,13 +3,19 @@
 use std::time::Duration;
 
 use super::CommandOutput;
+use super::session::Session;
 use crate::cli::{Format, WithdrawArgs};
 use crate::model::name::IncidentId;
+use crate::next::by_hand;
 use crate::state::RepositoryOptions;
-use crate::suggestion::{Subcommand, SuggestedCommand};
+use crate::suggestion::{Hint, Subcommand, SuggestedCommand};
 use crate::workflow::withdraw::{WithdrawOutcome, WithdrawRequest, withdraw};
 
-pub(super) fn run(args: &WithdrawArgs, format: Format) -> anyhow::Result<CommandOutput> {
+pub(super) fn run(
+    args: &WithdrawArgs,
+    session: &Session<'_>,
+    format: Format,
+) -> anyhow::Result<CommandOutput> {
     let list_incidents = SuggestedCommand::leeward(Subcommand::Status);
     let request = WithdrawRequest {
         repository: RepositoryOptions {
@@ -25,9 +31,18 @@ pub(super) fn run(args: &WithdrawArgs, format: Format) -> anyhow::Result<Command
     };
 
     let WithdrawOutcome {
-        report,
+        mut report,
         failure,
         notes,
     } = withdraw(&request)?;
+    if let Some(next) = report.next.as_mut().filter(|_| format.is_text()) {
+        if let Hint::Command(command) = next
+            && command.is_leeward(Subcommand::Plan)
+            && !session.has_targets()
+        {
+            **command = command.clone().append(&by_hand::new_bucket_flags());
+        }
+        session.complete_hint(next);
+    }
     Ok(CommandOutput::from_outcome(&report, format, failure, notes))
 }

@@ -11,7 +11,7 @@ use crate::failure::{Failure, external, refused};
 use crate::http_client::is_loopback;
 use crate::model::git_address::GitAddress;
 use crate::model::percent;
-use crate::suggestion::{SuggestedCommand, placeholder};
+use crate::suggestion::{ArgumentValue, Flag, Hint, SuggestedCommand, placeholder};
 
 /// A project on a forge.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -99,6 +99,22 @@ impl Project {
         }
     }
 
+    /// Returns the type of a self-hosted forge whose token is set, for a suggested `--forge`.
+    ///
+    /// A variable does not say which host it is for. Using this type without the flag would send the
+    /// token to the host of any repository that the user has cloned.
+    pub(crate) fn guess_kind(environment: &ForgeEnvironment) -> Option<ForgeKind> {
+        let variables = [
+            ("GITEA_TOKEN", ForgeKind::Gitea),
+            ("FORGEJO_TOKEN", ForgeKind::Gitea),
+            ("GITLAB_TOKEN", ForgeKind::GitLab),
+        ];
+        variables
+            .into_iter()
+            .find(|(variable, _)| environment.token(variable).is_some())
+            .map(|(_, kind)| kind)
+    }
+
     /// Returns whether the `forge` of `leeward.yaml` describes the host of `remote`.
     ///
     /// Every clone has the setting, also that of a mirror on another forge, which must not receive
@@ -183,24 +199,12 @@ fn remote_host(remote: &str) -> Option<String> {
     origin.host_str().map(str::to_owned)
 }
 
-/// A token variable does not say which host it is for, so it only improves the hint. Inferring the
-/// kind from it would send the token to the host of any repository that the user has cloned.
 fn unknown_kind_error(host: &str, environment: &ForgeEnvironment) -> Failure {
-    let likely_kind = [
-        ("GITEA_TOKEN", "gitea"),
-        ("FORGEJO_TOKEN", "gitea"),
-        ("GITLAB_TOKEN", "gitlab"),
-    ]
-    .into_iter()
-    .find(|(variable, _)| environment.token(variable).is_some())
-    .map_or("FORGE", |(_, kind)| kind);
-
+    let likely_kind = Project::guess_kind(environment).map(ForgeKind::flag_value);
     external(format!(
-        "the type of the forge `{host}` is not known: github, gitlab or gitea"
+        "the type of the forge `{host}` is not known: name github, gitlab or gitea, with a flag or as `forge` in leeward.yaml"
     ))
-    .hint(format!(
-        "`forge: {likely_kind}` in leeward.yaml, or --forge {likely_kind}"
-    ))
+    .hint(Hint::flag(Flag::FORGE, ArgumentValue::known_or(likely_kind, "FORGE")))
 }
 
 fn set_url_hint() -> SuggestedCommand {

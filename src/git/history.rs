@@ -211,18 +211,54 @@ impl Repository {
             return Ok(true);
         };
 
+        match self.recorded_base(newest)? {
+            Some(id) => self.history_contains(base, id),
+            None => Ok(true),
+        }
+    }
+
+    /// Returns the branch from which a proposal was planned, if that is not `default_base`.
+    pub(crate) fn find_other_base(
+        &self,
+        proposal: &Commit,
+        default_base: &Commit,
+    ) -> anyhow::Result<Option<String>> {
+        let Some(recorded) = self.recorded_base(proposal.oid()?)? else {
+            return Ok(None);
+        };
+        if self.history_contains(default_base.oid()?, recorded)? {
+            return Ok(None);
+        }
+
+        for prefix in ["refs/remotes/", "refs/heads/"] {
+            let mut branches = Vec::new();
+            for reference in self.reference_names(&format!("{prefix}*"))? {
+                if !reference.contains("/leeward/")
+                    && !reference.ends_with("/HEAD")
+                    && self
+                        .history_contains(self.base(Some(&reference))?.commit.oid()?, recorded)?
+                {
+                    branches.push(reference[prefix.len()..].to_owned());
+                }
+            }
+            // Among several branches, only the user knows the base.
+            if !branches.is_empty() {
+                return Ok(branches.pop().filter(|_| branches.is_empty()));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Returns the commit in the [`BASE_TRAILER`] of a commit, if this clone has it.
+    fn recorded_base(&self, commit: Oid) -> anyhow::Result<Option<Oid>> {
         let message =
-            String::from_utf8_lossy(self.read_commit(newest)?.message_bytes()).into_owned();
+            String::from_utf8_lossy(self.read_commit(commit)?.message_bytes()).into_owned();
         let trailers = git2::message_trailers_strs(&message).map_err(git_error)?;
-        let recorded_base = trailers
+        let recorded = trailers
             .iter()
             .find(|(key, _)| *key == BASE_TRAILER)
-            .map(|(_, value)| Oid::from_str(value.trim()));
-
-        match recorded_base {
-            Some(Ok(id)) if self.raw.find_commit(id).is_ok() => self.history_contains(base, id),
-            _ => Ok(true),
-        }
+            .and_then(|(_, value)| Oid::from_str(value.trim()).ok());
+        Ok(recorded.filter(|id| self.raw.find_commit(*id).is_ok()))
     }
 
     /// Returns the commits that are reachable from `tip` but not from any of `excluded`, newest

@@ -73,7 +73,7 @@ pub(super) fn explain(status: &Status, message_suffix: &str, label: &RequestLabe
     };
 
     let mut hint = format!("grant verb `{verb}` on `{resource}`{scope}");
-    if is_generated_preview_account(user) && verb == "get" && resource != "secrets" {
+    if is_generated_account(user, "leeward-preview") && verb == "get" && resource != "secrets" {
         let script = SuggestedCommand::leeward(Subcommand::Rbac)
             .switch(Flag::SCRIPT)
             .flag(Flag::ACCOUNT, "preview")
@@ -81,6 +81,9 @@ pub(super) fn explain(status: &Status, message_suffix: &str, label: &RequestLabe
         hint = format!(
             "if the object is new, review its branch and run `{script} | sh`; otherwise {hint}"
         );
+    } else if is_generated_account(user, "leeward-advance") {
+        let script = SuggestedCommand::leeward(Subcommand::Rbac).switch(Flag::SCRIPT);
+        hint = format!("{script} | sh");
     }
 
     RequestError::new(
@@ -90,9 +93,9 @@ pub(super) fn explain(status: &Status, message_suffix: &str, label: &RequestLabe
     .hint(hint)
 }
 
-/// Returns whether `leeward rbac` derives the rights of this user from the objects in Git.
-fn is_generated_preview_account(user: &str) -> bool {
-    user.starts_with("system:serviceaccount:leeward") && user.ends_with(":leeward-preview")
+/// Returns whether `user` is the service account `name`, whose rights `leeward rbac` derives from Git.
+fn is_generated_account(user: &str, name: &str) -> bool {
+    user.starts_with("system:serviceaccount:leeward") && user.rsplit(':').next() == Some(name)
 }
 
 /// The name comes from the server, so it is shown only if it looks like one.

@@ -9,18 +9,21 @@ use crate::errors::to_external_failure;
 use crate::failure::{Failure, refused};
 use crate::forge::{self, Marker, PullRequestAction, PullRequestOutcome, PullRequestState};
 use crate::git::{Base, BranchDeletion, Remote, Repository};
-use crate::lifecycle::{self, BackupEvidence, IncidentState, Rollout, Undo};
+use crate::lifecycle::{self, BackupEvidence, FailbackCondition, IncidentState, Rollout, Undo};
 use crate::model::git_address::GitAddress;
 use crate::model::incident::{Incident, Stage};
 use crate::model::name::{IncidentId, closest_name};
 use crate::plan::new_incident_command;
 use crate::redact;
 use crate::report::{RemoteRemoval, Removal, WithdrawalReport};
-use crate::state::incidents::{IncidentBranches, IncidentStages, Incidents, branch_name};
+use crate::state::incidents::{
+    IncidentBranches, IncidentStages, Incidents, branch_name, incident_id_of,
+};
 use crate::state::{RepositoryOptions, Workspace};
 use crate::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand};
 use crate::workflow::shared::forges::{connect, detect_project, pull_request_result};
 
+#[derive(Clone)]
 pub(crate) struct WithdrawRequest {
     pub(crate) repository: RepositoryOptions,
     pub(crate) incident: IncidentId,
@@ -45,6 +48,11 @@ pub(crate) fn withdraw(request: &WithdrawRequest) -> anyhow::Result<WithdrawOutc
     let workspace = Workspace::with_timeout(&request.repository, request.timeout);
     let repository = workspace.repository()?;
     let remote = fetch_remote(repository, request)?;
+    if let Some(base) = find_other_base(&workspace, request)? {
+        let mut request = request.clone();
+        request.repository.base = Some(base);
+        return withdraw(&request);
+    }
     let base = workspace.base()?;
 
     // An unreadable branch is no error here, because deleting it fails later and names the commit
@@ -63,6 +71,27 @@ pub(crate) fn withdraw(request: &WithdrawRequest) -> anyhow::Result<WithdrawOutc
         stages,
     }
     .run()
+}
+
+/// Returns the base that a branch of the incident records, unless that is the default or the request names one.
+fn find_other_base(
+    workspace: &Workspace,
+    request: &WithdrawRequest,
+) -> anyhow::Result<Option<String>> {
+    if request.repository.base.is_some() {
+        return Ok(None);
+    }
+
+    let repository = workspace.repository()?;
+    let branches = repository.leeward_branches()?;
+    let id = request.incident.as_str();
+    match branches
+        .iter()
+        .find(|(name, _)| incident_id_of(name) == Some(id))
+    {
+        Some((_, tip)) => repository.find_other_base(tip, &workspace.base()?.revision.commit),
+        None => Ok(None),
+    }
 }
 
 /// Returns the requested incident. If that has nothing to withdraw, returns the buffer or failover
@@ -247,6 +276,21 @@ impl Withdrawal<'_> {
 
         let state = IncidentState::new(incident, incident.pitr.was_enabled);
         match lifecycle::undo(state, Rollout::Merged(BackupEvidence::Unknown)) {
+            // `propose` refuses that failback until a backup has succeeded on the original storage.
+            Undo::Failback(FailbackCondition::BackupOnOriginalStorage)
+                if self.stages.incident_to_undo == incident.id
+                    && incident.writes_to_target()
+                    && let Some(storage) = incident.original_storages().first() =>
+            {
+                let test_backup = self
+                    .command_for_incident(Subcommand::Verify)
+                    .switch(Flag::TEST_BACKUP)
+                    .flag(Flag::TEST_STORAGE, storage);
+                refused(format!(
+                    "{message}: only a failback takes it back, once a backup has succeeded on `{storage}`"
+                ))
+                .hint(test_backup)
+            }
             Undo::Failback(_) => {
                 let id = &self.stages.incident_to_undo;
                 let mut failback = SuggestedCommand::leeward(Subcommand::Propose)

@@ -3,7 +3,7 @@
 use crate::support::repo::{Run, TestRepo};
 
 impl TestRepo {
-    /// Asserts the exit code and all of stderr, in which `@` replaces the temporary directory. Also
+    /// Asserts the exit code and all of the error, in which `@` replaces the temporary directory. Also
     /// asserts that stdout is empty, that `--format json` reports the same error, and that the
     /// repository is unchanged.
     #[track_caller]
@@ -23,7 +23,7 @@ impl TestRepo {
         let before = self.snapshot();
 
         let text = self.leeward_through(wrapper, args, &[]);
-        assert_eq!(self.mask_temp_dir(&text.stderr), stderr);
+        assert_eq!(self.mask_temp_dir(text.error_text()), stderr);
         assert_eq!(text.code, code);
         assert_eq!(text.stdout, "");
 
@@ -61,5 +61,5 @@ fn assert_same_error(text: &Run, json: &Run) {
     if !failure["hint"].is_null() {
         lines.push(format!("hint: {}\n", failure["hint"].as_str().unwrap()));
     }
-    assert_eq!(lines.concat(), text.stderr);
+    assert_eq!(lines.concat(), text.error_text());
 }

@@ -72,6 +72,13 @@ impl Run {
         assert!(self.code == 0 && self.stderr.is_empty(), "{self:#?}");
     }
 
+    /// Returns stderr without the `Next:` line, which repeats the command with the flags of the hint.
+    /// `suggestions` checks that line.
+    pub(crate) fn error_text(&self) -> &str {
+        let end = self.stderr.rfind("\nNext: ");
+        end.map_or(&self.stderr, |end| &self.stderr[..=end])
+    }
+
     /// Parses stdout as JSON.
     #[track_caller]
     pub(crate) fn json(&self) -> Value {

@@ -19,9 +19,13 @@ const GROUPS: [(&str, &[&str]); 4] = [
 ];
 
 const WHERE_TO_START: &str = "\
-Start with `leeward demo`, then run `leeward init` in your GitOps repository.
-If backups are failing now, run `leeward advance`. Without any setup,
-`leeward diagnose --context NAME` finds the cause.
+If backups fail now, run `leeward diagnose --context NAME` in a clone of your
+GitOps repository, and then each command after `Next:`. That needs no set-up.
+A recovery is an overlay: a Kustomize patch that you merge by pull request.
+It selects a new key, a second storage, or a buffer: volumes in the cluster.";
+
+const FURTHER_HELP: &str = "\
+`leeward demo` shows a whole outage, and `leeward init` sets up scheduled jobs.
 Add -h to a command for its usual flags and examples, or --help for all flags.";
 
 /// An extension trait, because clap's derive attributes can only call methods.
@@ -41,13 +45,14 @@ impl CommandGroups for Command {
         });
         let sections = [
             "{about}",
+            WHERE_TO_START,
             "{usage-heading} {usage}",
             &groups.join("\n\n"),
             &format!("{header}Options:{header:#}\n{{options}}{{after-help}}"),
         ];
 
         self.help_template(sections.join("\n\n"))
-            .after_help(WHERE_TO_START)
+            .after_help(FURTHER_HELP)
     }
 }
 

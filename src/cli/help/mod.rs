@@ -1,4 +1,4 @@
-//! Lays out the help pages. `-h` shows the main flags of a command and two examples, and `--help`
+//! Lays out the help pages. `-h` shows the main flags of a command and examples, and `--help`
 //! shows all flags under headings.
 
 mod groups;
@@ -79,9 +79,11 @@ fn shorten(arg: Arg) -> Arg {
 
 fn format_examples(command: &Command, help: &ShortHelp) -> String {
     let header = command.get_styles().get_header();
-    let examples = help
+    let examples: Vec<String> = help
         .examples
-        .map(|(description, line)| format!("  # {description}\n  {line}"));
+        .iter()
+        .map(|(description, line)| format!("  # {description}\n  {line}"))
+        .collect();
 
     format!("{header}Examples:{header:#}\n{}", examples.join("\n"))
 }

@@ -7,14 +7,14 @@ pub(super) struct ShortHelp {
     /// The argument ids of the main flags, in display order.
     pub(super) flags: &'static [&'static str],
     /// Pairs of a description and a command line.
-    pub(super) examples: [(&'static str, &'static str); 2],
+    pub(super) examples: &'static [(&'static str, &'static str)],
 }
 
 pub(super) const SHORT_HELP: [ShortHelp; 19] = [
     ShortHelp {
         command: "advance",
         flags: &["dry_run", "wait", "context", "read_secrets"],
-        examples: [
+        examples: &[
             (
                 "Show what the next run would do",
                 "leeward advance --dry-run",
@@ -34,7 +34,7 @@ pub(super) const SHORT_HELP: [ShortHelp; 19] = [
             "write_probe",
             "git_only",
         ],
-        examples: [
+        examples: &[
             (
                 "Check every cluster, without writing anything",
                 "leeward check",
@@ -48,7 +48,7 @@ pub(super) const SHORT_HELP: [ShortHelp; 19] = [
     ShortHelp {
         command: "drill",
         flags: &["wait", "dry_run", "cluster", "context"],
-        examples: [
+        examples: &[
             (
                 "Print the manifests of the next drill",
                 "leeward drill --dry-run",
@@ -59,7 +59,7 @@ pub(super) const SHORT_HELP: [ShortHelp; 19] = [
     ShortHelp {
         command: "init",
         flags: &["ci", "release_url", "cronjob", "context"],
-        examples: [
+        examples: &[
             ("Draft leeward.yaml", "leeward init"),
             (
                 "Also write a pipeline for GitHub Actions",
@@ -70,7 +70,7 @@ pub(super) const SHORT_HELP: [ShortHelp; 19] = [
     ShortHelp {
         command: "rbac",
         flags: &["script", "context", "account"],
-        examples: [
+        examples: &[
             (
                 "Print the manifests for one site",
                 "leeward rbac --context prod-a",
@@ -84,7 +84,7 @@ pub(super) const SHORT_HELP: [ShortHelp; 19] = [
     ShortHelp {
         command: "demo",
         flags: &["dir"],
-        examples: [
+        examples: &[
             ("Follow an outage from start to end", "leeward demo"),
             (
                 "Show more of each step, and keep the files in a folder of your choice",
@@ -95,7 +95,7 @@ pub(super) const SHORT_HELP: [ShortHelp; 19] = [
     ShortHelp {
         command: "diagnose",
         flags: &["context", "cluster", "probe", "read_secrets"],
-        examples: [
+        examples: &[
             (
                 "Diagnose every cluster of a site",
                 "leeward diagnose --context prod-a",
@@ -106,7 +106,7 @@ pub(super) const SHORT_HELP: [ShortHelp; 19] = [
     ShortHelp {
         command: "plan",
         flags: &["storage", "to", "cluster", "incident", "stage"],
-        examples: [
+        examples: &[
             (
                 "Plan a failover to a target in leeward.yaml",
                 "leeward plan --storage minio-a --to minio-b",
@@ -119,22 +119,26 @@ pub(super) const SHORT_HELP: [ShortHelp; 19] = [
     },
     ShortHelp {
         command: "propose",
-        flags: &["storage", "to", "incident", "stage", "pr"],
-        examples: [
+        flags: &["storage", "context", "pr"],
+        examples: &[
             (
-                "Open a pull request that moves the backups",
-                "leeward propose --storage minio-a --to minio-b --pr",
+                "Send the backups to volumes (a buffer), each large enough for one backup",
+                "leeward propose --storage minio-a --size 100Gi --pr",
             ),
             (
-                "After a backup has succeeded, turn point-in-time recovery on again",
-                "leeward propose --stage resume --context prod-a --pr",
+                "Send them to a bucket on a second server, whose key is in a Secret",
+                "leeward propose --storage minio-a --endpoint https://s3.example:9000 \\\n    --bucket pxc-dr --region us-east-1 --credentials-secret dr-key --pr",
+            ),
+            (
+                "Keep the storage, and use the new key in another Secret",
+                "leeward propose --storage minio-a --action rotate \\\n    --credentials-secret new-key --pr",
             ),
         ],
     },
     ShortHelp {
         command: "preview",
         flags: &["head", "context", "git_only", "server_dry_run", "comment"],
-        examples: [
+        examples: &[
             (
                 "Compare the checked-out branch with the live cluster",
                 "leeward preview --context prod-a",
@@ -154,7 +158,7 @@ pub(super) const SHORT_HELP: [ShortHelp; 19] = [
             "read_secrets",
             "wait_timeout",
         ],
-        examples: [
+        examples: &[
             (
                 "Start a backup, wait for it, and check it in the bucket",
                 "leeward verify --context prod-a --test-backup --read-secrets",
@@ -168,7 +172,7 @@ pub(super) const SHORT_HELP: [ShortHelp; 19] = [
     ShortHelp {
         command: "status",
         flags: &["context", "incident", "cluster", "show_pr"],
-        examples: [
+        examples: &[
             ("List the open incidents", "leeward status"),
             (
                 "Add the state of the clusters and the pull requests",
@@ -179,7 +183,7 @@ pub(super) const SHORT_HELP: [ShortHelp; 19] = [
     ShortHelp {
         command: "withdraw",
         flags: &["stage", "remote"],
-        examples: [
+        examples: &[
             (
                 "Withdraw the open proposal of an incident that `leeward status` lists",
                 "leeward withdraw minio-a-1122",
@@ -200,7 +204,7 @@ pub(super) const SHORT_HELP: [ShortHelp; 19] = [
             "url",
             "copy_to",
         ],
-        examples: [
+        examples: &[
             (
                 "List the backups of a site",
                 "leeward backups --context prod-a",
@@ -214,7 +218,7 @@ pub(super) const SHORT_HELP: [ShortHelp; 19] = [
     ShortHelp {
         command: "key",
         flags: &["storage", "to", "credentials", "read_secrets", "revoke"],
-        examples: [
+        examples: &[
             (
                 "Test a new key; to create it on MinIO, add --admin-credentials FILE",
                 "leeward key --storage minio-a --credentials ../new.env --read-secrets",
@@ -228,7 +232,7 @@ pub(super) const SHORT_HELP: [ShortHelp; 19] = [
     ShortHelp {
         command: "build",
         flags: &["base", "builder"],
-        examples: [
+        examples: &[
             ("Build a folder", "leeward build clusters/prod-a/pxc"),
             (
                 "Build it as it is on a branch",
@@ -239,7 +243,7 @@ pub(super) const SHORT_HELP: [ShortHelp; 19] = [
     ShortHelp {
         command: "schema",
         flags: &[],
-        examples: [
+        examples: &[
             (
                 "Save the schema of leeward.yaml for an editor",
                 "leeward schema > leeward.schema.json",
@@ -253,7 +257,7 @@ pub(super) const SHORT_HELP: [ShortHelp; 19] = [
     ShortHelp {
         command: "completions",
         flags: &[],
-        examples: [
+        examples: &[
             (
                 "Add this line to ~/.bashrc",
                 "source <(leeward completions bash)",
@@ -267,7 +271,7 @@ pub(super) const SHORT_HELP: [ShortHelp; 19] = [
     ShortHelp {
         command: "man",
         flags: &[],
-        examples: [
+        examples: &[
             ("Read the manual page", "leeward man | man -l -"),
             ("Save it to a file", "leeward man > leeward.1"),
         ],
@@ -287,8 +291,9 @@ mod tests {
             // `... | source`.
             let leeward = &line[line.find("leeward").expect("an example names the program")..];
             let words: Vec<&str> = leeward
-                .split([' ', ')'])
-                .take_while(|word| !["", "|", ">"].contains(word))
+                .split([' ', ')', '\\', '\n'])
+                .filter(|word| !word.is_empty())
+                .take_while(|word| !["|", ">"].contains(word))
                 .collect();
             let parsed = parse_without_variables(&words);
 

@@ -72,23 +72,23 @@ fn detects_the_project_from_the_remote_url() {
         ),
         (
             "http://[::1]:3000/o/r.git",
-            "! the type of the forge `[::1]` is not known: github, gitlab or gitea",
+            "! the type of the forge `[::1]` is not known: name github, gitlab or gitea, with a flag or as `forge` in leeward.yaml",
         ),
         (
             "git@[fd00::1]:o/r.git",
-            "! the type of the forge `[fd00::1]` is not known: github, gitlab or gitea",
+            "! the type of the forge `[fd00::1]` is not known: name github, gitlab or gitea, with a flag or as `forge` in leeward.yaml",
         ),
         (
             "ssh://git@git.acme.example/o/r.git",
-            "! the type of the forge `git.acme.example` is not known: github, gitlab or gitea",
+            "! the type of the forge `git.acme.example` is not known: name github, gitlab or gitea, with a flag or as `forge` in leeward.yaml",
         ),
         (
             "https://bitbucket.example/scm/p/r.git",
-            "! the type of the forge `bitbucket.example` is not known: github, gitlab or gitea",
+            "! the type of the forge `bitbucket.example` is not known: name github, gitlab or gitea, with a flag or as `forge` in leeward.yaml",
         ),
         (
             "https://dev.azure.com/o/p/_git/r",
-            "! the type of the forge `dev.azure.com` is not known: github, gitlab or gitea",
+            "! the type of the forge `dev.azure.com` is not known: name github, gitlab or gitea, with a flag or as `forge` in leeward.yaml",
         ),
         (
             "https://github.com/o",

@@ -1,6 +1,7 @@
 //! The clusters that a commit declares, with their targets and merged incidents.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use anyhow::Context as _;
 
@@ -35,6 +36,20 @@ pub(crate) struct ClusterSet {
 }
 
 impl Deployment {
+    /// Returns the checked-out branch, if it is at another commit and declares a cluster. It only
+    /// improves a hint, so a branch that cannot be read counts as one without clusters.
+    pub(crate) fn checked_out_branch_with_clusters(&self) -> Option<String> {
+        let head = self.repository().ok()?.head(None).ok()?;
+        if head.commit == self.revision.commit {
+            return None;
+        }
+
+        let name = head.name.clone();
+        let checked_out = Self::new(Arc::clone(&self.repository), head, self.builder.fork());
+        let has_clusters = !checked_out.clusters().ok()?.clusters.is_empty();
+        has_clusters.then_some(name)
+    }
+
     /// Returns the clusters of all roots. A root that does not build is no error, and is listed in
     /// [`ClusterSet::broken_roots`].
     pub(crate) fn clusters(&self) -> anyhow::Result<&ClusterSet> {
@@ -234,9 +249,9 @@ pub fn select_one_cluster<'a>(
         .map(|cluster| cluster.id.to_string())
         .collect();
     let ids: Vec<&str> = ids.iter().map(String::as_str).collect();
-    // Suggesting one of several matches could direct a change to a healthy site.
+    // Suggesting one of several matches, or an unrelated name, could direct a change to a healthy cluster.
     let suggested = match name {
-        Some(name) if is_unknown => closest_cluster_name(name, &ids).or(Some(ids[0])),
+        Some(name) if is_unknown => closest_cluster_name(name, &ids),
         Some(_) => None,
         None => Some(ids[0]),
     };

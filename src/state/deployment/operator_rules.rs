@@ -1,9 +1,24 @@
 //! Chooses the rules of the operator version that runs a cluster.
 
+use super::Deployment;
 use crate::failure::Failure;
 use crate::model::cluster::Cluster;
 use crate::model::config::Config;
 use crate::model::version::{Version, VersionRules};
+
+impl Deployment {
+    /// Like [`resolve_operator_rules`], but the operator that this commit deploys takes precedence over
+    /// `config`, which can be outdated.
+    pub(crate) fn operator_rules(
+        &self,
+        requested: Option<Version>,
+        config: &Config,
+        cluster: &Cluster,
+    ) -> Result<VersionRules, Failure> {
+        let version = requested.or_else(|| self.deployed_operator_version(&cluster.id.root));
+        resolve_operator_rules(version, config, cluster)
+    }
+}
 
 /// Returns the operator's behaviour for a cluster, or refuses an invalid or unsupported version.
 ///

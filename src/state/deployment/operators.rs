@@ -23,17 +23,21 @@ impl Deployment {
     /// Returns the version in the operator's manifest, or else in `leeward.yaml`. If neither can be
     /// read, the version is unknown.
     pub(crate) fn operator_version(&self, cluster: &ClusterId) -> Option<Version> {
-        self.declared_operator(&cluster.root)
-            .unwrap_or_default()
-            .version()
-            .or_else(|| {
-                let configured = &self.config().ok()?.cluster(cluster)?.operator_version;
-                RestoreVersions::parse(configured.as_deref(), "").operator
-            })
+        self.deployed_operator_version(&cluster.root).or_else(|| {
+            let configured = &self.config().ok()?.cluster(cluster)?.operator_version;
+            RestoreVersions::parse(configured.as_deref(), "").operator
+        })
+    }
+
+    pub(super) fn deployed_operator_version(&self, root: &RepoPath) -> Option<Version> {
+        self.declared_operator(root).unwrap_or_default().version()
     }
 
     fn find_operators(&self) -> anyhow::Result<DeclaredOperators> {
         let operator_roots = self.find_operator_roots()?;
+        if operator_roots.is_empty() {
+            return Ok(DeclaredOperators::new());
+        }
         let inventory = self.inventory_including(&operator_roots)?;
 
         let mut operators = DeclaredOperators::new();

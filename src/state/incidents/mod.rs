@@ -29,7 +29,7 @@ mod stages;
 use super::Deployment;
 use crate::discovery::IncidentFile;
 use crate::git::{Base, Repository};
-use crate::model::incident::FoundIncident;
+use crate::model::incident::{FoundIncident, Incident};
 
 pub(crate) use bounds::overlay_digest;
 pub use bounds::{BackupBounds, find_backup_bounds};
@@ -60,6 +60,13 @@ pub(crate) struct Incidents<'a> {
 }
 
 impl<'a> Incidents<'a> {
+    /// Returns the merged incidents, and then the proposed ones.
+    pub(crate) fn all(&self) -> Vec<&Incident> {
+        let merged = self.parsed.iter().map(|found| &found.incident);
+        let proposed = self.branches.open.iter().map(|(_, incident)| incident);
+        merged.chain(proposed).collect()
+    }
+
     /// Reads the branches as they are now, because a fetch or a push moves them.
     ///
     /// # Errors

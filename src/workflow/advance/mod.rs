@@ -186,14 +186,13 @@ fn run_rounds(
     Ok(outcome)
 }
 
-/// Returns an event that a later run can observe, unless a person has to act first.
+/// Returns an event that a later run can observe soon, unless a person has to act first.
 fn awaited_event(report: &AdvanceReport) -> Option<&str> {
     if report.awaits_person() {
         return None;
     }
-    (report.clusters.iter())
-        .filter_map(|cluster| cluster.progress.waiting_for.as_deref())
-        .find(|event| *event != proposals::END_OF_RETENTION)
+    let mut clusters = report.clusters.iter();
+    clusters.find_map(|cluster| cluster.progress.imminent_event())
 }
 
 /// Fetches the base with its whole history. Returns a workspace for it, and its name.

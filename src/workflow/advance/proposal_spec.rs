@@ -62,6 +62,7 @@ impl ProposalSpec<'_> {
             .append(&flags.clusters)
             .append(&flags.stage)
             .switch(Flag::PR)
+            .append(&snapshot.forge_flags())
     }
 
     /// Returns the command that prints the same change as a script, which needs neither Git nor the forge.

@@ -15,10 +15,6 @@ use crate::suggestion::SuggestedCommand;
 use crate::workflow::recovery::RecoveryOutcome;
 use crate::workflow::shared::new_plan::announce_new_plan;
 
-/// The event that ends the wait of a cleanup. It can be years away, so `--wait` does not wait for it.
-pub(super) const END_OF_RETENTION: &str =
-    "the end of the retention for the backups from the outage";
-
 /// Takes the step of each task whose next stage is due, with one pull request for each incident and
 /// stage.
 pub(super) fn propose_all(
@@ -175,7 +171,7 @@ pub(super) fn report_refusal(findings: &[Finding], command: &SuggestedCommand) -
     // Only time has to pass, and the backups work meanwhile.
     if !messages.is_empty() && refusals().all(|finding| finding.id == ids::RESTORE_POINTS_KEPT) {
         return Progress::new(Reason::Backup, messages.join("; "))
-            .waiting_for(END_OF_RETENTION)
+            .waiting_for(Progress::END_OF_RETENTION)
             .hints(hints);
     }
     Progress::new(Reason::Refused, messages.join("; ")).hints(hints)

@@ -172,6 +172,7 @@ impl Commands for Subject<'_> {
             .append(&self.snapshot.access_flags())
             .flag(Flag::STORAGE, storage)
             .switch(Flag::PR)
+            .append(&self.snapshot.forge_flags())
     }
 
     fn replace_key(&self, storage: &str, excluded: &[&ClusterId]) -> SuggestedCommand {

@@ -1,6 +1,7 @@
 //! The commands with which a person takes or inspects a single step.
 
 use super::snapshot::Snapshot;
+use crate::forge::ForgeKind;
 use crate::kubernetes::KubeOptions;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::incident::{Incident, Stage};
@@ -10,7 +11,11 @@ use crate::workflow::keys::has_same_key_source;
 
 impl Snapshot<'_> {
     pub(super) fn command(&self, subcommand: Subcommand) -> SuggestedCommand {
-        (self.request.repository).apply_to(SuggestedCommand::leeward(subcommand))
+        let command = (self.request.repository).apply_to(SuggestedCommand::leeward(subcommand));
+        match subcommand {
+            Subcommand::Advance | Subcommand::Withdraw => command.append(&self.forge_flags()),
+            _ => command,
+        }
     }
 
     pub(super) fn diagnose_command(&self, cluster: &Cluster) -> SuggestedCommand {
@@ -52,6 +57,7 @@ impl Snapshot<'_> {
             .flag(Flag::CREDENTIALS, placeholder("FILE"))
             .append(&self.access_flags())
             .switch(Flag::PR)
+            .append(&self.forge_flags())
     }
 
     /// Returns the flags that select `storage` in each cluster where it has the same server and
@@ -99,10 +105,18 @@ impl Snapshot<'_> {
         flags.switch_if(Flag::READ_SECRETS, self.needs_secrets_flag())
     }
 
+    /// Returns the flags that let a command reach the forge of this run.
+    pub(super) fn forge_flags(&self) -> Arguments {
+        Flag::FORGE
+            .with_each(self.request.forge.map(ForgeKind::flag_value))
+            .optional_flag(Flag::REMOTE, self.request.remote.as_ref())
+    }
+
     fn invocation(&self, access: &KubeOptions) -> Invocation<'_> {
         Invocation {
             access: access.to_flags(),
             opens_pull_request: true,
+            forge: self.forge_flags(),
             ..self.request.repository.invocation(FlagOrder::Standard)
         }
     }

@@ -20,7 +20,6 @@ use crate::readiness::{
     judge_spelling_with_crds,
 };
 use crate::report::{ClusterIdentity, ClusterReadiness, FindingReport, IncidentSummary};
-use crate::state::deployment::resolve_operator_rules;
 use crate::state::sites::{ClusterStorages, Connection, LiveCluster, access_for};
 use crate::state::{Sites, Workspace};
 use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand};
@@ -136,11 +135,10 @@ impl<'a> Checker<'a> {
         let config = &self.rehearsal.config;
         let mut live = self.connect(rehearsed);
 
-        let rules_for = |operator| resolve_operator_rules(operator, config, cluster).ok();
-        let configured =
-            rules_for(None).and_then(|rules| RestoreVersions::from_rules(rules).operator);
-        let mut operator = Operator::from_git(self, &cluster.id, configured);
-        let rules = rules_for(operator.version);
+        let deployment = self.workspace.deployment(&self.rehearsal.base);
+        let rules = deployment.operator_rules(None, config, cluster).ok();
+        let version = rules.and_then(|rules| RestoreVersions::from_rules(rules).operator);
+        let mut operator = Operator::from_git(self, &cluster.id, version);
         let mut restore = match &mut live {
             Ok(live) => restore::check_live(self, live, rules),
             Err(obstacle) => {

@@ -35,11 +35,11 @@ pub(super) struct Operator {
 }
 
 impl Operator {
-    /// Takes the version from the operator's own manifest, because `configured` can be outdated.
+    /// Adds the CRDs that Git deploys to the `version` that it declares.
     pub(super) fn from_git(
         checker: &Checker<'_>,
         id: &ClusterId,
-        configured: Option<Version>,
+        version: Option<Version>,
     ) -> Self {
         let mut read_errors = Vec::new();
         let deployment = checker.workspace.deployment(&checker.rehearsal.base);
@@ -60,7 +60,7 @@ impl Operator {
             .iter()
             .map(|other| &other.cluster.id);
         Self {
-            version: declared.version().or(configured),
+            version,
             crds: declared.crds,
             has_namesake: others.any(|other| {
                 other.name == id.name

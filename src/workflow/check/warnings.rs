@@ -4,7 +4,7 @@ use super::cluster::Checker;
 use crate::model::finding::Finding;
 use crate::readiness::{
     ProvenRecovery, warn_ambiguous_target, warn_drift, warn_excluded_from_flux,
-    warn_failing_backups,
+    warn_failing_backups, warn_target_on_own_server,
 };
 use crate::state::sites::LiveCluster;
 use crate::suggestion::Subcommand;
@@ -25,6 +25,12 @@ pub(super) fn collect(
 
     warnings.extend(warn_ambiguous_target(
         &checker.rehearsal.config,
+        &rehearsed.outages,
+    ));
+
+    warnings.extend(warn_target_on_own_server(
+        &checker.rehearsal.config,
+        &rehearsed.cluster,
         &rehearsed.outages,
     ));
 

@@ -11,12 +11,13 @@ use super::{
 use crate::diagnose::clock::{self, ClockFacts};
 use crate::diagnose::{
     Decision, Diagnosis, Evidence, Intent, NextStep, Observed, SettingsEvidence,
-    decide_with_versions,
+    decide_with_versions, is_probe,
 };
 use crate::integrity::RestoreVersions;
 use crate::model::cluster::Cluster;
 use crate::next::diagnose::CLUSTER_PLACEHOLDER;
 use crate::report::{ClockReport, DiagnosisReport};
+use crate::s3::{S3Location, TlsTrust};
 use crate::state::Workspace;
 use crate::suggestion::{Arguments, Flag, Subcommand, SuggestedCommand};
 
@@ -69,7 +70,8 @@ impl Adviser<'_> {
         }
         let intent = Intent {
             has_target: subject.target.is_some(),
-            is_target_test: options.probe.as_target,
+            is_target_test: options.probe.as_target
+                || is_about_other_server(options, diagnosis, evidence),
         };
         let may_use_git = git_use == GitUse::Everything && !may_be_namesake;
         let versions = if may_use_git && !diagnosis.leading_suspect.matching_bugs().is_empty() {
@@ -132,6 +134,33 @@ impl Adviser<'_> {
 
         (report, action_flags)
     }
+}
+
+/// Returns whether the cause comes only from the probe of a server that the live cluster does not use.
+/// A loopback address may be a port forward to one that it uses.
+fn is_about_other_server(
+    options: &DiagnosisOptions,
+    diagnosis: &Diagnosis,
+    evidence: &Evidence,
+) -> bool {
+    let (Some(url), Some(observed)) = (options.probe.url(), &evidence.observed) else {
+        return false;
+    };
+    let (Ok(location), Some(spec)) = (
+        S3Location::parse(url, &options.probe.region, TlsTrust::System),
+        &observed.backup_spec,
+    ) else {
+        return false;
+    };
+
+    let mut storages = spec.storages.values();
+    let authority = location.endpoint.authority();
+    let is_own_server = location.is_loopback()
+        || storages.any(|storage| storage.is_on_server_at(authority, Some(&observed.namespace)));
+    let citations = &diagnosis.leading_suspect.citations;
+    !is_own_server
+        && !citations.is_empty()
+        && citations.iter().all(|citation| is_probe(&citation.source))
 }
 
 fn known_clusters(subject: &DiagnosisSubject) -> Vec<String> {

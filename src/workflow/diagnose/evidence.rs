@@ -77,7 +77,7 @@ pub(super) fn collect(
     let mut identity_note = None;
     let mut cluster_access = None;
     let mut connected = match (&cluster, &options.live) {
-        (None, Some(access)) => Some(
+        (None, Some(access)) if has_files || !probes_only_url(options, subject) => Some(
             shared
                 .workspace
                 .connect_to_cluster(&subject.clusters, access)?,
@@ -170,6 +170,11 @@ pub(super) fn collect(
         context,
         has_files,
     })
+}
+
+/// Returns whether the run is about a URL alone. The API server then only forwards a port.
+fn probes_only_url(options: &DiagnosisOptions, subject: &DiagnosisSubject) -> bool {
+    options.probe.url().is_some() && (subject.clusters.is_empty() || options.probe.as_target)
 }
 
 /// The evidence that was collected before the probes.

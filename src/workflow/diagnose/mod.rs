@@ -47,7 +47,7 @@ use crate::state::sites::ConnectedCluster;
 use crate::suggestion::{Arguments, Flag, Hint, placeholder};
 use adviser::{Adviser, GitUse};
 
-pub(crate) use all::{AllOutcome, run_all};
+pub(crate) use all::AllOutcome;
 pub(crate) use declared_cluster::ClusterDiagnosis;
 pub(crate) use options::{DiagnosisOptions, DiagnosisSubject, ProbeOptions, ProbeScope};
 pub(crate) use request::DiagnoseRequest;
@@ -79,13 +79,20 @@ impl DiagnoseOutcome {
     }
 }
 
-/// Diagnoses one cluster, or the logs and probes of the request.
+/// Diagnoses every live cluster, or else the cluster, the logs and the probes that the request names.
 pub(crate) fn run(
     workspace: &Workspace,
     request: &DiagnoseRequest,
     now: Timestamp,
-) -> anyhow::Result<DiagnoseOutcome> {
-    run_for_one(workspace, request, None, now)
+) -> anyhow::Result<AllOutcome> {
+    match &request.options.live {
+        Some(access) if request.selects_all_clusters() => {
+            all::run_all(workspace, request, access, now)
+        }
+        _ => Ok(AllOutcome::One(Box::new(run_for_one(
+            workspace, request, None, now,
+        )?))),
+    }
 }
 
 /// Diagnoses a cluster on its own, and warns about the clusters that its recovery leaves out.
@@ -171,7 +178,8 @@ fn check_request(request: &DiagnoseRequest) -> Result<(), Failure> {
         return Err(usage("`--as-target` needs the URL of a storage").hint(hint));
     }
     if !request.has_evidence() {
-        return Err(usage("there is no evidence").hint(diagnose_log_file()));
+        let message = "there is no evidence: name a site with `--context`, or a log with `--log`";
+        return Err(usage(message).hint(Hint::flag(Flag::CONTEXT, placeholder("NAME"))));
     }
     Ok(())
 }

@@ -5,6 +5,7 @@ use super::{DiagnosisOptions, DiagnosisSubject, ProbeScope};
 use crate::model::cluster::Cluster;
 use crate::next::diagnose::{DiagnoseRun, ProbeChoices};
 use crate::next::{FlagOrder, Invocation};
+use crate::s3::{S3Location, TlsTrust};
 
 /// Only a diagnosis of a live cluster leads straight to a pull options. A log may belong to another
 /// repository than the one in the working directory.
@@ -45,6 +46,10 @@ pub(super) fn summarize<'a>(
         probe: ProbeChoices {
             is_enabled: probe.scope != ProbeScope::Off,
             url: probe.url(),
+            is_of_service: probe.url().is_some_and(|url| {
+                let location = S3Location::parse(url, &probe.region, TlsTrust::System);
+                location.is_ok_and(|location| location.endpoint.service_port().is_some())
+            }),
             writes: probe.writes,
             has_keys: !probe.credentials.is_empty() || options.reads_secrets,
             named_credentials: files

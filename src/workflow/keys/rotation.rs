@@ -74,7 +74,7 @@ impl Rotation<'_> {
                 "no schedule or binlog collector uses `{}`",
                 context.scope.name
             );
-            return Err(refused(message).hint("leave out --pr"));
+            return Err(refused(message).hint(Hint::omit(Flag::PR)));
         }
         Ok(())
     }

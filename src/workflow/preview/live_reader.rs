@@ -122,7 +122,7 @@ impl LiveReader {
                 .options
                 .operator_version
                 .clone()
-                .or_else(|| declared_operator_version(&changed)),
+                .or_else(|| declared_cr_version(&changed)),
             merge_target,
         };
 
@@ -526,7 +526,7 @@ fn secret_reading(access: SecretAccess) -> anyhow::Result<SecretReading> {
     })
 }
 
-fn declared_operator_version(changed: &[ChangedRoot]) -> Option<String> {
+fn declared_cr_version(changed: &[ChangedRoot]) -> Option<String> {
     changed
         .iter()
         .flat_map(|change| change.built.after.iter().chain(&change.built.before))

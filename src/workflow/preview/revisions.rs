@@ -96,9 +96,11 @@ pub(super) fn resolve_revisions(
             "`{}` has no changes that `{}` does not have",
             head.name, base_tip.name
         );
-        return Err(refused(message)
-            .hint(Hint::flag(Flag::HEAD, placeholder("BRANCH")))
-            .into());
+        let branch = match repository.leeward_branches()?.as_slice() {
+            [(only, tip)] if !repository.is_ancestor(tip, &base_tip.commit)? => only.into(),
+            _ => placeholder("BRANCH"),
+        };
+        return Err(refused(message).hint(Hint::flag(Flag::HEAD, branch)).into());
     }
 
     let mut revisions = Revisions::direct(base_tip.clone(), head);

@@ -83,7 +83,8 @@ pub(crate) fn run(request: &RbacRequest) -> anyhow::Result<RbacOutput> {
     let repository = SetupSubject::with_config(&workspace, &request.repository, config)?;
     let config = repository.config.clone().unwrap_or_default();
     repository.require_cluster(&config, &request.repository)?;
-    let mut sites = group_by_site(&repository.clusters, &config, request.context.as_deref());
+    let assumed_context = request.context.as_deref().or_else(|| only_context(&config));
+    let mut sites = group_by_site(&repository.clusters, &config, assumed_context);
     select_sites(&mut sites, request)?;
 
     let has_advance = request.accounts.contains(&Account::Advance);
@@ -99,7 +100,12 @@ pub(crate) fn run(request: &RbacRequest) -> anyhow::Result<RbacOutput> {
     }
     let covers_all_clusters = notes.is_empty();
     notes.extend(config_note);
-    notes.extend(describe_config_gaps(request, &repository.clusters, &config));
+    notes.extend(describe_config_gaps(
+        request,
+        assumed_context,
+        &repository.clusters,
+        &config,
+    ));
 
     let previewed = if request.accounts.contains(&Account::Preview) {
         previewed_objects(&repository, &config, &sites, &mut notes)?
@@ -348,12 +354,20 @@ pub(super) fn group_by_site<'a>(
 fn describe_missing_contexts(clusters: &[&Cluster]) -> String {
     let names: Vec<String> = clusters.iter().map(|found| found.id.to_string()).collect();
     let names = abbreviate_list(&names);
-    format!("left out, because it has no context: {names}")
+    let remedy = context_hint(&clusters[0].id);
+    format!("left out, because it has no context: {names}; {remedy}")
+}
+
+/// With a single site, its jobs also watch the clusters that `leeward.yaml` does not list.
+fn only_context(config: &Config) -> Option<&str> {
+    let mut contexts = config.list_contexts();
+    contexts.pop_first().filter(|_| contexts.is_empty())
 }
 
 /// Describes the settings that the roles depend on, and that `leeward.yaml` lacks.
 fn describe_config_gaps(
     request: &RbacRequest,
+    assumed_context: Option<&str>,
     clusters: &[Cluster],
     config: &Config,
 ) -> Vec<String> {
@@ -363,7 +377,7 @@ fn describe_config_gaps(
         .filter(|cluster| config.context(&cluster.id).is_none())
         .map(|cluster| cluster.id.to_string())
         .collect();
-    if let Some(context) = &request.context
+    if let Some(context) = assumed_context
         && config.has_contexts()
         && !without_context.is_empty()
     {
@@ -406,7 +420,7 @@ fn select_sites(sites: &mut Sites<'_>, request: &RbacRequest) -> Result<(), Fail
             let failure = usage(
                 "the script stores one kubeconfig for all sites, so it cannot cover only one",
             );
-            return Err(failure.hint("leave out --context"));
+            return Err(failure.hint(Hint::omit(Flag::CONTEXT)));
         }
         Some(selected) => {
             sites.retain(|context, _| *context == Some(selected));

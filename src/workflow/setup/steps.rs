@@ -274,7 +274,7 @@ impl SetupState<'_> {
         let mut sentences = vec![format!("In leeward.yaml, {}.", join_with_and(&edits))];
         if self.lacks_context() {
             sentences.push(
-                "A context is found by itself only if the cluster already runs there.".to_owned(),
+                "`init` finds a context only when it drafts the file, and only if the cluster already runs there.".to_owned(),
             );
         }
         if needs_target {

@@ -13,6 +13,7 @@ use crate::forge::{
 use crate::git::{Remote, Repository};
 use crate::report::PullRequestResult;
 use crate::state::settings::Settings;
+use crate::suggestion::{Arguments, Flag};
 
 /// Returns the remote's project on its forge. `kind` overrides the detected type of forge.
 pub(crate) fn detect_project(
@@ -46,6 +47,19 @@ pub(crate) fn is_on_forge(repository: &Repository) -> bool {
         let kind = Settings::read(repository, None, None).forge;
         Project::detect(&url, kind, &ForgeEnvironment::read()).is_ok()
     })
+}
+
+/// Returns the flags that a suggested command needs to reach the forge of the default remote, or `None`
+/// if nothing shows that the remote has one. Sends no request.
+pub(crate) fn find_forge_flags(repository: &Repository) -> Option<Arguments> {
+    if is_on_forge(repository) {
+        return Some(Arguments::new());
+    }
+
+    let environment = ForgeEnvironment::read();
+    let kind = Project::guess_kind(&environment)?;
+    Project::detect(&repository.remote_url().ok()??, Some(kind), &environment).ok()?;
+    Some(Flag::FORGE.with(kind.flag_value()))
 }
 
 /// Returns the name that reports use for the state of a pull request.

@@ -172,7 +172,7 @@ fn ensure_incident_exists(records: &[IncidentRecord], id: &str) -> Result<(), Fa
         match closest_name(id, known.iter().copied()).or(known.first().copied()) {
             Some(similar) => refused(format!("{message} (known: `{}`)", known.join("`, `")))
                 .hint(Hint::flag(Flag::INCIDENT, similar)),
-            None => refused(message).hint("leave out --incident"),
+            None => refused(message).hint(Hint::omit(Flag::INCIDENT)),
         },
     )
 }

@@ -15,12 +15,13 @@ use crate::git::{Base, Repository};
 use crate::lifecycle::{first_in_chain, has_resume_stage};
 use crate::model::backup::{BackupSpec, Schedule};
 use crate::model::binlog::BinlogExpiry;
+use crate::model::finding::Finding;
 use crate::model::incident::{Action, Incident, Stage};
 use crate::model::repair::RepairSettings;
 use crate::next::status::{IncidentProgress, StageEvidence, StatusRow, list_commands};
 use crate::next::{FlagOrder, Invocation, Step};
 use crate::redact;
-use crate::report::{ClockReport, IncidentStatus, LiveStatus};
+use crate::report::{ClockReport, IncidentGitState, IncidentStatus, LiveStatus};
 use crate::state::incidents::{
     IncidentRecord, IncidentsByCluster, branch_name, file_history_command, find_backup_bounds,
 };
@@ -42,10 +43,12 @@ pub(super) struct StatusSources<'a> {
 }
 
 impl StatusSources<'_> {
-    /// Returns the entry for the report, and the input for [`Self::list_next_commands`].
+    /// Returns the entry for the report, and the input for [`Self::list_next_commands`]. Adds a warning
+    /// that `findings` does not have yet.
     pub(super) fn incident_status<'r>(
         &'r self,
         record: &'r IncidentRecord,
+        findings: &mut Vec<Finding>,
     ) -> anyhow::Result<(IncidentStatus, StatusRow<'r>)> {
         let (live, evidence) = self.live_status(record)?.unzip();
         let mut status = IncidentStatus {
@@ -57,6 +60,10 @@ impl StatusSources<'_> {
         let mut step = None;
         if let Some(progress) = self.progress(record, &status, evidence.unwrap_or_default()) {
             status.set_next(&progress, &self.invocation(progress.incident));
+            if record.state == IncidentGitState::InBase {
+                let warning = progress.warn_paused_pitr();
+                findings.extend(warning.filter(|warning| !findings.contains(warning)));
+            }
             step = progress
                 .next_step()
                 .filter(|_| status.waiting_for.is_none());

@@ -7,6 +7,7 @@
 //! If one part cannot be read, the report still has the others, and a failure is returned beside
 //! it.
 
+mod clone_state;
 mod drift;
 mod effect;
 mod filter;
@@ -112,6 +113,12 @@ pub(crate) fn read_status(
         live.check_backups(workspace.sites(), &records, &roots, &request.keys, now)?;
     }
     findings.extend(live.config_warning.clone());
+    for mut finding in clone_state::check_clone(workspace.repository()?, &records, &pull_requests) {
+        finding.hint = finding
+            .hint
+            .map(|hint| request.repository.apply_to_hint(hint));
+        findings.push(finding);
+    }
 
     let failure = review::most_severe([failure, live.failure()]);
 
@@ -129,7 +136,7 @@ pub(crate) fn read_status(
 
     let (incidents, rows): (Vec<_>, Vec<_>) = records
         .iter()
-        .map(|record| sources.incident_status(record))
+        .map(|record| sources.incident_status(record, &mut findings))
         .collect::<anyhow::Result<_>>()?;
     let next_commands = sources.list_next_commands(&rows);
     let report = StatusReport {

@@ -57,17 +57,13 @@ fn try_read_overview(
     now: Timestamp,
 ) -> anyhow::Result<OverviewOutcome> {
     let StatusOutcome {
-        mut report,
+        report,
         failure,
         mut notes,
     } = read_status(workspace, request, now)?;
-    // With contexts, `advance` and `diagnose` cover all clusters without flags.
+    // With contexts, `diagnose` covers all clusters without flags.
     let has_contexts = workspace.has_configured_contexts();
     if !report.incidents.is_empty() {
-        if has_contexts {
-            let advance = SuggestedCommand::leeward(Subcommand::Advance);
-            (report.next_commands).insert(0, request.repository.apply_to(advance).into());
-        }
         if let Some(failure) = failure {
             notes.insert(0, failure.message);
         }
@@ -181,7 +177,7 @@ fn to_read_error(error: &anyhow::Error) -> OverviewError {
     let hint = hint_of(error).map(|hint| match hint {
         // A hint of bare flags makes no sense without a subcommand, so attach them to `status`.
         Hint::Flags(flags) => SuggestedCommand::leeward(Subcommand::Status)
-            .append(flags)
+            .replace_flags(flags)
             .into(),
         other => other.clone(),
     });

@@ -14,7 +14,7 @@ use crate::model::path::RepoPath;
 use crate::model::version::Version;
 use crate::preview::{self, RootChange};
 use crate::state::Deployment;
-use crate::state::deployment::{apply_flux_changes, read_clusters, resolve_operator_rules};
+use crate::state::deployment::{apply_flux_changes, read_clusters};
 use crate::suggestion::{Flag, Hint, placeholder};
 use crate::verify::DesiredCluster;
 
@@ -52,7 +52,8 @@ pub(super) fn build_desired_cluster(
         .as_deref()
         .map(Version::parse)
         .transpose()?;
-    let rules = resolve_operator_rules(operator_version, config, &cluster)
+    let rules = deployment
+        .operator_rules(operator_version, config, &cluster)
         .with_context(|| format!("failed to read `{}`", cluster.id.namespaced_name()))?;
 
     // The comparison with the live cluster reuses `preview`, which expects a change. Give it one

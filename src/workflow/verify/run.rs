@@ -13,7 +13,8 @@ use super::{VerifyRequest, stored_backup};
 use crate::failure::Failure;
 use crate::model::incident::IncidentCluster;
 use crate::state::Workspace;
-use crate::workflow::shared::forges::is_on_forge;
+use crate::suggestion::Arguments;
+use crate::workflow::shared::forges::find_forge_flags;
 use crate::workflow::shared::integrity::CheckOptions;
 use crate::workflow::shared::output_files;
 
@@ -24,7 +25,8 @@ pub(super) struct FinishedRun {
     pub(super) clusters: Vec<FinishedCluster>,
     /// The last state of Git.
     pub(super) git: Arc<ProposalState>,
-    pub(super) is_on_forge: bool,
+    /// `None` if no pull request can be opened.
+    pub(super) forge_flags: Option<Arguments>,
     pub(super) notes: Vec<String>,
 }
 
@@ -41,7 +43,7 @@ pub(super) fn run(
     check_selection: impl FnOnce(&[IncidentCluster]) -> Result<(), Failure>,
     on_progress: &dyn Fn(&str),
 ) -> anyhow::Result<FinishedRun> {
-    let is_on_forge = is_on_forge(workspace.repository()?);
+    let forge_flags = find_forge_flags(workspace.repository()?);
     let keys = stored_backup::keys_from_secrets(&request.poll).with_files(
         request.credentials_file.as_deref(),
         request.ca_file.as_deref(),
@@ -78,13 +80,13 @@ pub(super) fn run(
         });
 
     let reader = reader.into_inner().unwrap_or_else(PoisonError::into_inner);
-    Ok(collect_results(reader, results, is_on_forge))
+    Ok(collect_results(reader, results, forge_flags))
 }
 
 fn collect_results(
     reader: ProposalWatcher<'_>,
     results: Vec<anyhow::Result<PolledCluster>>,
-    is_on_forge: bool,
+    forge_flags: Option<Arguments>,
 ) -> FinishedRun {
     let mut notes = Vec::from_iter(reader.fetch_note);
     for polled in results.iter().filter_map(|result| result.as_ref().ok()) {
@@ -104,7 +106,7 @@ fn collect_results(
             .map(|(recorded, result)| FinishedCluster { recorded, result })
             .collect(),
         git: reader.state,
-        is_on_forge,
+        forge_flags,
         notes,
     }
 }

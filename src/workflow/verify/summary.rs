@@ -19,6 +19,11 @@ pub(super) fn summarize<'a>(
     let query = &request.proposal;
     let storage = request.poll.storage.as_deref();
     let results = polled.iter().map(|polled| cluster_result(polled, storage));
+    let forge_flags = if request.rerun_flags.has_flag(Flag::FORGE) {
+        Some(request.rerun_flags.clone().only(&[Flag::FORGE]))
+    } else {
+        run.forge_flags.clone()
+    };
 
     VerifyRun {
         invocation: Invocation {
@@ -27,8 +32,8 @@ pub(super) fn summarize<'a>(
             verify_flags: request.rerun_flags.clone(),
             propose_flags: Flag::OPERATOR_VERSION
                 .with_each(&request.poll.overrides.operator_version),
-            opens_pull_request: run.is_on_forge || request.rerun_flags.has_flag(Flag::FORGE),
-            forge: request.rerun_flags.clone().only(&[Flag::FORGE]),
+            opens_pull_request: forge_flags.is_some(),
+            forge: forge_flags.unwrap_or_default(),
             ..query.repository.invocation(FlagOrder::Standard)
         },
         incident: &run.incident_id,

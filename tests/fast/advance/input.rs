@@ -256,11 +256,10 @@ fn the_overview_suggests_the_commands_for_all_clusters() {
     let overview = world.run(&[]).success().stdout;
     assert!(overview.contains("  leeward diagnose\n"), "{overview}");
 
-    // The commands for single steps stay, because `advance` needs a forge.
     world.advance();
     let overview = world.run(&[]).success().stdout;
     assert!(
-        overview.contains("Next:\n  leeward advance\n  leeward preview "),
+        overview.ends_with("\nNext: leeward advance --wait\n"),
         "{overview}"
     );
 }

@@ -96,7 +96,7 @@ fn a_refused_cleanup_prints_the_commands_that_unblock_it() {
     let hint = format!("hint: leeward {PRINT_SCRIPT}\n");
     assert!(run.code == REFUSED && run.stderr.contains(&hint), "{run:?}");
     assert!(
-        one_line(&run.stdout).contains("Nothing has to stay"),
+        one_line(&run.stdout).contains("All of that can be deleted now"),
         "{run:?}"
     );
 

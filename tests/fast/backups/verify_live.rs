@@ -502,7 +502,10 @@ fn without_keys_no_secret_or_storage_is_read() {
     let run = fixture.verify(&[]);
 
     assert_eq!(run.code, REFUSED);
-    assert!(run.stderr.ends_with("hint: --read-secrets\n"), "{run:?}");
+    assert!(
+        run.error_text().ends_with("hint: --read-secrets\n"),
+        "{run:?}"
+    );
     let requests = fixture.eu.api.requests();
     assert!(
         requests
@@ -567,7 +570,10 @@ fn a_mistyped_storage_is_refused() {
     let run = Fixture::new().verify(&["--read-secrets", "--storage", "olt"]);
 
     assert_eq!(run.code, REFUSED);
-    assert!(run.stderr.ends_with("hint: --storage old\n"), "{run:?}");
+    assert!(
+        run.error_text().ends_with("hint: --storage old\n"),
+        "{run:?}"
+    );
 }
 
 #[test]

@@ -368,12 +368,8 @@ fn an_unsupported_format_or_timeout_is_a_usage_error() {
             args[0]
         );
         assert_eq!(
-            run,
-            Run {
-                code: USAGE,
-                stdout: String::new(),
-                stderr: expected
-            }
+            (run.code, run.stdout.as_str(), run.error_text()),
+            (USAGE, "", expected.as_str())
         );
     }
 

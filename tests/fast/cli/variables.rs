@@ -146,7 +146,11 @@ fn git_only_overrides_the_variable_for_the_context() {
 
     for command in ["check", "preview"] {
         let expected = repo.leeward(&[command, "--git-only"]);
-        assert_eq!(repo.leeward_with_env(&[command], &variables), expected);
+        let run = repo.leeward_with_env(&[command], &variables);
+        assert_eq!(
+            (run.code, &run.stdout, run.error_text()),
+            (expected.code, &expected.stdout, expected.error_text())
+        );
     }
 }
 

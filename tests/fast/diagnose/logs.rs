@@ -32,7 +32,10 @@ fn the_report_shows_the_cause_the_log_line_and_the_next_command() {
       to do     rotate: if `endpointUrl` names the server that issued the key, first make a new key with
                 `leeward key` and put it into the Secret; until its Secret has one that works, old
                 backups can be neither restored nor deleted
-    Next: leeward plan --cluster pxc/cluster1 --storage minio-a --action rotate
+    Next:
+      leeward plan --cluster pxc/cluster1 --storage minio-a --action rotate --reason AccessKeyUnknown
+    Or, if the new key is in another Secret:
+      leeward plan --cluster pxc/cluster1 --storage minio-a --reason AccessKeyUnknown --action rotate --credentials-secret SECRET
     "#);
 
     let markdown = repo.leeward(&["diagnose", "--log", "pod.log", "--format", "markdown"]);
@@ -50,6 +53,8 @@ fn the_report_shows_the_cause_the_log_line_and_the_next_command() {
                 `leeward key` and put it into the Secret; until its Secret has one that works, old
                 backups can be neither restored nor deleted
     Next: leeward plan --storage STORAGE --action rotate
+    Or, if the new key is in another Secret:
+      leeward plan --storage STORAGE --action rotate --credentials-secret SECRET
     ```
 
     <details><summary>Details</summary>
@@ -66,6 +71,8 @@ fn the_report_shows_the_cause_the_log_line_and_the_next_command() {
                 `leeward key` and put it into the Secret; until its Secret has one that works, old
                 backups can be neither restored nor deleted
     Next: leeward plan --storage STORAGE --action rotate
+    Or, if the new key is in another Secret:
+      leeward plan --storage STORAGE --action rotate --credentials-secret SECRET
     ```
 
     </details>
@@ -116,7 +123,7 @@ fn stdin_can_be_combined_with_files_but_only_once() {
     let run = run_with_stdin(&repo, &["diagnose", "--log", "-", "--log", "-"], b"");
     let expected = "error: stdin is given twice\nhint: --log -\n";
     assert_eq!(
-        (run.code, run.stdout.as_str(), run.stderr.as_str()),
+        (run.code, run.stdout.as_str(), run.error_text()),
         (REFUSED, "", expected)
     );
 }
@@ -177,7 +184,7 @@ fn a_missing_compressed_or_unreadable_log_is_refused() {
     ] {
         let run = repo.leeward(&["diagnose", "--log", file]);
         assert_eq!(
-            (run.code, run.stdout.as_str(), run.stderr.as_str()),
+            (run.code, run.stdout.as_str(), run.error_text()),
             (REFUSED, "", expected)
         );
     }
@@ -186,8 +193,8 @@ fn a_missing_compressed_or_unreadable_log_is_refused() {
 #[test]
 fn a_run_without_evidence_is_a_usage_error() {
     let run = TestRepo::empty().leeward(&["diagnose"]);
-    let expected = "error: there is no evidence\nhint: leeward diagnose --log FILE\n";
-    assert_eq!((run.code, run.stderr.as_str()), (USAGE, expected));
+    let expected = "error: there is no evidence: name a site with `--context`, or a log with `--log`\nhint: --context NAME\n";
+    assert_eq!((run.code, run.error_text()), (USAGE, expected));
 }
 
 #[test]

@@ -315,7 +315,7 @@ fn a_probe_needs_a_key_and_a_valid_url() {
 
     let run = repo.leeward(&["diagnose", "--probe", "minio:9000/pxc-a"]);
     let expected = "error: the place to probe has no scheme, such as `https://`\nhint: --probe https://HOST:PORT/BUCKET\n";
-    assert_eq!((run.code, run.stderr.as_str()), (REFUSED, expected));
+    assert_eq!((run.code, run.error_text()), (REFUSED, expected));
 
     let run = repo.leeward(&["diagnose", "--log", "x", "--region", "r"]);
     assert!(

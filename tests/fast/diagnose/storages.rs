@@ -233,7 +233,7 @@ fn an_invalid_selection_is_refused() {
         (
             &["--cluster", "db", "--no-probe"],
             USAGE,
-            "error: there is no evidence\nhint: leeward diagnose --log FILE\n",
+            "error: there is no evidence: name a site with `--context`, or a log with `--log`\nhint: --context NAME\n",
         ),
         // Any message will do here.
         (&["--cluster", "db", "--base", "nowhere"], REFUSED, ""),

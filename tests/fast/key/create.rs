@@ -186,7 +186,7 @@ fn a_deleted_key_is_not_created_again() {
     let run = run_key(&other, &[]);
 
     assert!(
-        run.code == REFUSED && run.stderr.ends_with("hint: rm ../new.env\n"),
+        run.code == REFUSED && run.error_text().ends_with("hint: rm ../new.env\n"),
         "{run:?}"
     );
     assert_eq!(storage.count_requests(starts_with(CREATE_KEY)), 0);
@@ -257,7 +257,7 @@ fn a_key_file_in_the_work_tree_must_be_ignored_by_git() {
     let run = repo.leeward_with_env(&file_in_repo, &ADMIN_VARIABLES);
     let hint = format!("hint: --credentials {}\n", key_file(&repo).display());
     assert!(
-        run.code == REFUSED && run.stderr.ends_with(&hint),
+        run.code == REFUSED && run.error_text().ends_with(&hint),
         "{run:?}"
     );
     assert!(!repo.path().join("new.env").exists());
@@ -274,7 +274,10 @@ fn creating_a_key_needs_admin_credentials() {
     let (repo, _) = repo_with_minio(None);
     let run = repo.leeward(&["key", "--credentials", "../new.env", "--storage", "minio-a"]);
     assert!(
-        run.code == REFUSED && run.stderr.ends_with("hint: --admin-credentials FILE\n"),
+        run.code == REFUSED
+            && run
+                .error_text()
+                .ends_with("hint: --admin-credentials FILE\n"),
         "{run:?}"
     );
 }

@@ -67,7 +67,7 @@ fn refuses_a_tree_without_a_cluster() {
     repo.assert_refuses(
         &FAILOVER,
         REFUSED,
-        "error: no `PerconaXtraDBCluster` in any root of the base\n\
+        "error: no `PerconaXtraDBCluster` in any root of `main`\n\
          hint: leeward plan --storage minio-a --to minio-b --cluster pxc-a/cluster1 --context NAME\n",
     );
 }

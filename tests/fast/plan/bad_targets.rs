@@ -47,7 +47,7 @@ fn refuses_a_missing_or_unknown_storage_and_an_unknown_or_failed_target() {
         ),
     ] {
         let run = repo.leeward(&plan_for_cluster(&flags));
-        assert_eq!((run.stderr.as_str(), run.code), (stderr, REFUSED));
+        assert_eq!((run.error_text(), run.code), (stderr, REFUSED));
         assert!(
             run.stdout.starts_with(
                 "Refused, nothing was changed: fail over backups of pxc-a/cluster1 from"

@@ -85,7 +85,7 @@ fn lists_reverted_drift_together_with_the_proposed_changes() {
         ],
     );
 
-    assert_eq!((run.code, run.stderr.as_str()), (FOUND, ""));
+    assert_eq!((run.code, run.error_text()), (FOUND, ""));
 
     let report = run.json();
     let root = &report["roots"][0];
@@ -260,7 +260,7 @@ fn refuses_revisions_that_are_missing_or_the_same() {
     ] {
         let run = preview(&repo, args);
         assert_eq!(
-            (run.code, run.stdout.as_str(), run.stderr.as_str()),
+            (run.code, run.stdout.as_str(), run.error_text()),
             (REFUSED, "", expected),
             "{args:?}"
         );
@@ -275,7 +275,7 @@ fn a_checked_out_branch_needs_an_explicit_base_without_a_remote() {
     let run = preview(&repo, &[]);
     let expected = "error: `mine` is both the base and the head: without a remote, the base is the checked-out branch\nhint: --base main\n";
     assert_eq!(
-        (run.code, run.stdout.as_str(), run.stderr.as_str()),
+        (run.code, run.stdout.as_str(), run.error_text()),
         (REFUSED, "", expected)
     );
     assert_eq!(preview(&repo, &["--base", "main"]).code, FOUND);
@@ -486,7 +486,7 @@ fn refuses_live_files_that_hold_no_objects() {
 
     let run = repo.leeward(&["preview", "--head", BRANCH, "--live", "../nowhere"]);
     let expected = "error: failed to read live objects from `../nowhere`\ncaused by: no such file\nhint: --live PATH\n";
-    assert_eq!((run.code, run.stderr.as_str()), (REFUSED, expected));
+    assert_eq!((run.code, run.error_text()), (REFUSED, expected));
 }
 
 #[test]
@@ -502,7 +502,7 @@ fn refuses_a_missing_kubeconfig() {
 
     let expected = "error: failed to read kubeconfig `/nowhere/config`\ncaused by: no such file\nhint: --kubeconfig FILE\n";
     assert_eq!(
-        (run.code, run.stdout.as_str(), run.stderr.as_str()),
+        (run.code, run.stdout.as_str(), run.error_text()),
         (REFUSED, "", expected)
     );
 }
@@ -568,5 +568,5 @@ fn live_files_conflict_with_cluster_flags_but_not_with_their_variables() {
     ];
 
     let run = repo.leeward_with_env(&args, &[("LEEWARD_CONTEXT", "a")]);
-    assert_eq!((run.code, run.stderr.as_str()), (FOUND, ""));
+    assert_eq!((run.code, run.error_text()), (FOUND, ""));
 }

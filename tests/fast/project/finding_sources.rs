@@ -40,6 +40,7 @@ const ABOUT_READING: &[&str] = &[
     "workflow/recovery/report.rs",
     "workflow/setup/contexts.rs",
     "workflow/shared/broken_roots.rs",
+    "workflow/status/clone_state.rs",
     "workflow/status/review.rs",
 ];
 

@@ -63,15 +63,20 @@ fn the_top_level_help_lists_each_command_once() {
 }
 
 #[test]
-fn the_short_help_of_each_command_fits_a_screen_and_has_two_examples() {
+fn the_short_help_of_each_command_fits_a_screen_and_has_examples() {
     for command in CommandLine::command().get_subcommands() {
         let text = leeward(&[command.get_name(), "-h"]);
         assert!(text.lines().count() <= 24, "{text}");
         assert!(text.lines().all(|line| line.len() <= 80), "{text}");
 
-        // Each example is a comment and a command. A command that wraps could not be pasted.
+        // Each example is a comment and a command. A command that wraps without a backslash could
+        // not be pasted.
         let (_, examples) = text.split_once("\nExamples:\n").unwrap();
-        assert_eq!(examples.lines().count(), 4, "{text}");
+        let examples = examples.replace("\\\n", "");
+        let comments = examples.lines().filter(|line| line.starts_with("  # "));
+        let count = comments.count();
+        assert!(count >= 2, "{text}");
+        assert_eq!(examples.lines().count(), 2 * count, "{text}");
     }
 }
 

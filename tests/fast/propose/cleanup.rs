@@ -299,7 +299,7 @@ fn cleanup_of_a_second_failover_also_ends_the_first() {
         assert!(
             refused.code == REFUSED
                 && refused
-                    .stderr
+                    .error_text()
                     .ends_with("hint: --incident minio-b-daily-1122\n"),
             "{refused:?}"
         );

@@ -55,7 +55,7 @@ fn a_proposal_for_one_cluster_does_not_drop_another_from_the_branch() {
     let second = propose_for("pxc-b/cluster1");
     assert_eq!(second.code, REFUSED);
     assert_eq!(
-        second.stderr,
+        second.error_text(),
         "error: branch `leeward/minio-a-1122/protect` also recovers `clusters/prod-a/pxc:pxc-a/cluster1`, which this run would remove\nhint: --cluster clusters/prod-b/pxc:pxc-b/cluster1 --cluster clusters/prod-a/pxc:pxc-a/cluster1\n"
     );
     assert_eq!(repo.rev_parse("leeward/minio-a-1122/protect"), before);

@@ -45,9 +45,9 @@ fn pushes_the_branch_and_writes_nothing_the_second_time() {
     first.assert_clean_exit();
     let commit = remote_tip(&repo, BRANCH);
     assert!(
-        first
-            .stdout
-            .ends_with(&format!("\nNext: leeward preview --head {BRANCH}\n")),
+        first.stdout.ends_with(
+            "\nNext: leeward verify --incident minio-a-1122 --stage protect --test-backup --fetch\n"
+        ),
         "{first:?}"
     );
     assert!(first.stdout.starts_with(&format!(
@@ -91,12 +91,13 @@ fn a_shallow_clone_must_be_deepened_to_continue_a_branch() {
     );
 
     repo.git(&["-C", clone, "fetch", "-q", "--unshallow"]);
-    let run = propose(&repo, &flags);
+    let run = propose(&repo, &[&flags[..], &["--format", "json"]].concat());
     run.assert_clean_exit();
     // The clone has no local branch, so the next command names the remote-tracking one.
+    let next = run.json()["next"].as_str().unwrap().to_owned();
     assert!(
-        run.stdout.ends_with(&format!(" --head origin/{BRANCH}\n")),
-        "{run:?}"
+        next.ends_with(&format!(" --head origin/{BRANCH}")),
+        "{next}"
     );
 }
 
@@ -220,11 +221,7 @@ fn refuses_to_publish_unpushed_commits_of_the_base() {
     let refused = propose(&repo, &["--push", "--base", "HEAD"]);
     let stderr = "error: `HEAD` is not on `origin`; pushing would publish it too\nhint: --base origin/main\n";
     assert_eq!(
-        (
-            refused.code,
-            refused.stdout.as_str(),
-            refused.stderr.as_str()
-        ),
+        (refused.code, refused.stdout.as_str(), refused.error_text()),
         (REFUSED, "", stderr)
     );
     assert_eq!(remote_tip(&repo, BRANCH), "");

@@ -132,8 +132,8 @@ fn details_show_the_cluster_state_its_backups_and_missed_runs() {
       live      cluster ready
                 Backup cron-2 on `minio-b-daily`: Failed 2026-11-24 00:00 UTC
                 Backup cron-1 on `minio-b-daily`: Succeeded 2026-11-23 00:00 UTC
-      clock     act before: 2026-12-23 00:04 UTC: after that, nodes may purge binlogs that no storage
-                has; their changes are then lost until the next full backup
+      clock     deadline: from 2026-12-23 00:04 UTC, the database may purge binlogs that were not
+                uploaded. You could then not restore to the times that they cover
                 at risk now: the changes of the last 3 d 8 h. The operator reports a restore point at
                 2026-11-23 00:04 UTC (end of `cron-1`)
                 not checked: whether that restore works: `leeward backups --verify --read-secrets`
@@ -154,6 +154,8 @@ fn details_show_the_cluster_state_its_backups_and_missed_runs() {
       note      stage protect is merged, but the cluster does not have it. To find out why
                 hint: leeward verify --incident minio-a-1122 --context prod-a --kubeconfig ../kubeconfig
       next      leeward propose --incident minio-a-1122 --stage resume --confirmed-backup cron-1 --context prod-a --kubeconfig ../kubeconfig
+      warning   pitr-gap: incident `minio-a-1122` keeps point-in-time recovery off until its next stage
+                is merged
     ");
 }
 

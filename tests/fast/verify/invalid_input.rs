@@ -11,7 +11,7 @@ use crate::support::repo::Run;
 fn assert_refused(fixture: &IncidentFixture, flags: &[&str], code: i32, stderr: &str) {
     let run = fixture.verify(flags);
     assert_eq!(
-        (run.code, run.stderr.as_str()),
+        (run.code, run.error_text()),
         (code, stderr),
         "{flags:?}: {}",
         run.stdout
@@ -27,7 +27,7 @@ fn an_unknown_incident_or_stage_is_refused() {
     let invalid_id = "error: incident id `Not An Id` is not a DNS label of at most 24 characters\nhint: --incident minio-a-1122\n";
     assert_refused(&fixture, &["--incident", "Not An Id"], REFUSED, invalid_id);
 
-    let stage_not_proposed = "error: incident `minio-a-1122` is at stage protect, and resume is not proposed\nhint: leeward propose --incident minio-a-1122 --stage resume\n";
+    let stage_not_proposed = "error: incident `minio-a-1122` is at stage protect, and resume is not proposed\nhint: leeward propose --incident minio-a-1122 --stage resume --kubeconfig ../kubeconfig\n";
     assert_refused(
         &fixture,
         &["--stage", "resume"],
@@ -39,7 +39,7 @@ fn an_unknown_incident_or_stage_is_refused() {
     fixture.repo.git(&["rm", "-rfq", "."]);
     fixture.repo.commit("nothing");
     fixture.repo.git(&["branch", "-q", "-D", PROTECT_BRANCH]);
-    let no_incident = "error: no incident is in the base or on a branch of leeward, as of the last fetch\nhint: leeward status --base empty\n";
+    let no_incident = "error: no incident is in the base or on a branch of leeward, as of the last fetch\nhint: leeward status --base empty --kubeconfig ../kubeconfig\n";
     assert_refused(&fixture, &["--base", "empty"], REFUSED, no_incident);
 }
 
@@ -173,7 +173,7 @@ fn a_missing_kubeconfig_or_context_is_refused() {
     let fixture = IncidentFixture::applied();
     let run = fixture.repo.leeward(&["verify", "--kubeconfig", "../none"]);
     let expected = "error: failed to read kubeconfig `../none`\ncaused by: no such file\nhint: --kubeconfig FILE\n";
-    assert_eq!((run.code, run.stderr.as_str()), (REFUSED, expected));
+    assert_eq!((run.code, run.error_text()), (REFUSED, expected));
 
     let context = fixture.verify(&["--context", "there"]);
     assert_eq!(context.code, REFUSED, "{context:?}");

@@ -65,7 +65,7 @@ Next: leeward verify --incident minio-a-1122 --kubeconfig ../kubeconfig --test-b
         (
             run.code,
             fixture.mask_commit_ids(&run.stdout).as_str(),
-            run.stderr.as_str()
+            run.error_text()
         ),
         (EXTERNAL, expected, "")
     );
@@ -164,7 +164,7 @@ fn a_reverted_incident_is_suggested_if_none_is_open() {
     let run = fixture.verify(&["--timeout", "0"]);
     let expected = "error: no incident is in the base or on a branch of leeward; these were merged and removed again: `minio-a-1122`\nhint: --incident minio-a-1122\n";
     assert_eq!(
-        (run.code, run.stdout.as_str(), run.stderr.as_str()),
+        (run.code, run.stdout.as_str(), run.error_text()),
         (REFUSED, "", expected)
     );
 }
@@ -185,7 +185,7 @@ fn an_empty_incident_file_is_an_error_and_not_a_revert() {
     ] {
         let run = fixture.verify(flags);
         assert_eq!(
-            (run.code, run.stdout.as_str(), run.stderr.as_str()),
+            (run.code, run.stdout.as_str(), run.error_text()),
             (REFUSED, "", expected.as_str()),
             "{flags:?}"
         );
@@ -226,7 +226,7 @@ fn the_incident_that_supersedes_another_is_verified() {
     let run = fixture.verify(&["--timeout", "0", "--incident", "minio-a-1122"]);
     let expected = "error: incident `minio-a-1122` is superseded: `minio-b-daily-1123` moved the backups again\nhint: --incident minio-b-daily-1123\n";
     assert_eq!(
-        (run.code, run.stdout.as_str(), run.stderr.as_str()),
+        (run.code, run.stdout.as_str(), run.error_text()),
         (REFUSED, "", expected)
     );
 }

@@ -250,8 +250,8 @@ fn a_merged_stage_cannot_be_withdrawn_but_the_next_proposed_one_can() {
     let (repo, _) = repo_with_pushed_proposal();
     repo.git(&["merge", "-q", "--ff-only", BRANCH]);
     repo.git(&["push", "-q", "origin", "main"]);
-    let merged = "error: stage protect of `minio-a-1122` is merged into origin/main: only another proposal takes it back\n\
-                  hint: leeward propose --incident minio-a-1122 --stage failback\n";
+    let merged = "error: stage protect of `minio-a-1122` is merged into origin/main: only a failback takes it back, once a backup has succeeded on `minio-a`\n\
+                  hint: leeward verify --incident minio-a-1122 --test-backup --test-storage minio-a\n";
     assert_run(&repo.leeward(&WITHDRAW), REFUSED, "", merged);
 
     let resume = [

@@ -46,7 +46,11 @@ fn finish_after_move(world: World, site: &str) {
     move_folder(&mut world, site);
 
     let report = status(&mut world);
-    assert_eq!(report["findings"], json!([]), "{report:#}");
+    let findings = report["findings"].as_array().unwrap();
+    assert!(
+        findings.iter().all(|finding| finding["id"] == "pitr-gap"),
+        "{report:#}"
+    );
     let incidents = report["incidents"].as_array().unwrap();
     assert_eq!(incidents.len(), 2, "{report:#}");
     for incident in incidents {

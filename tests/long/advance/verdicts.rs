@@ -135,10 +135,8 @@ fn a_gap_in_the_binlogs_gets_a_limited_number_of_backups() {
     }
 }
 
-#[test_with::executable(kustomize || kubectl)]
-#[test]
-fn a_failed_restore_needs_a_person_if_it_leaves_the_cluster_paused() {
-    let mut world = World::healthy();
+/// Adds a failed Restore to both sites. Only that of `eu` has left its cluster paused.
+fn fail_restores(world: &World) {
     for site in &world.sites {
         site.api.put(json!({
             "apiVersion": "pxc.percona.com/v1",
@@ -151,8 +149,27 @@ fn a_failed_restore_needs_a_person_if_it_leaves_the_cluster_paused() {
     let mut paused = world.sites[0].cluster();
     paused["spec"]["pause"] = true.into();
     world.sites[0].api.put(paused);
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_failed_restore_needs_a_person_if_it_leaves_the_cluster_paused() {
+    let mut world = World::healthy();
+    fail_restores(&world);
 
     world.advance().assert_reasons(["diagnosis", "no-failure"]);
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_failed_restore_leads_to_a_diagnosis_during_an_incident_too() {
+    let mut world = World::failed_over();
+    fail_restores(&world);
+
+    let report = world.advance();
+
+    let hint = report.clusters()[0]["hints"][0].as_str().unwrap();
+    assert!(hint.starts_with("leeward diagnose "), "{hint}");
 }
 
 #[test_with::executable(kustomize || kubectl)]

@@ -42,7 +42,7 @@ fn run_with_inline_target(repo: &TestRepo, command: &str, flags: &[&str]) -> Run
 #[track_caller]
 fn assert_error_ends_with(run: &Run, end: &str) {
     let is_error = [USAGE, REFUSED, EXTERNAL].contains(&run.code);
-    assert!(is_error && run.stderr.ends_with(end), "{run:?}");
+    assert!(is_error && run.error_text().ends_with(end), "{run:?}");
 }
 
 #[test]

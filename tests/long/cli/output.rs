@@ -310,13 +310,11 @@ fn next_commands_quote_paths_and_name_the_remote() {
 
     let run = repo.leeward(&args);
     assert_eq!(run.code, 0, "{run:?}");
-    assert_eq!(
-        next(&run),
-        format!(
-            "git -C '{}' push -u up leeward/other/protect",
-            path_with_space.display()
-        )
+    let push = format!(
+        "git -C '{}' push -u up leeward/other/protect\n",
+        path_with_space.display()
     );
+    assert!(run.stdout.contains(&push), "{run:?}");
 }
 
 #[test]

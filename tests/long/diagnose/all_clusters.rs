@@ -66,7 +66,8 @@ fn one_command_recovers_the_clusters_of_all_sites() {
     let run = live.run("diagnose").success();
     insta::assert_snapshot!("outage", run.stdout.replace(&address, "STORAGE:PORT"));
 
-    let next = run.stdout.split("Next: ").nth(1).unwrap();
+    let (_, advice) = run.stdout.split_once("Next: ").unwrap();
+    let next = advice.lines().next().unwrap();
     live.sites
         .run_and_merge(&next.replace(" plan ", " propose "));
     for site in ["eu", "us"] {

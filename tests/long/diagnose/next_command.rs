@@ -17,7 +17,7 @@ fn next_command(run: &Run) -> &str {
         .stdout
         .split_once("Next:")
         .unwrap_or_else(|| panic!("{run:?}"));
-    command.trim()
+    command.trim().lines().next().unwrap()
 }
 
 #[test]
@@ -47,7 +47,7 @@ fn the_next_probe_repeats_the_url_and_flags() {
         )
     );
 
-    // After these errors, the suggestion is to repeat the same probe.
+    // After these errors, the suggestion is to repeat the same probe later.
     for (code, status) in [
         ("RequestTimeTooSkewed", 403),
         ("NoSuchBucket", 404),
@@ -65,10 +65,10 @@ fn the_next_probe_repeats_the_url_and_flags() {
         ];
 
         let run = repo.leeward(&[&["diagnose", "--probe", &url], &flags[..]].concat());
+        let (_, later) = run.stdout.split_once("\nLater:").expect(&run.stdout);
         assert_eq!(
-            next_command(&run),
+            later.trim(),
             format!("leeward diagnose --probe {url} {}", flags.join(" ")),
-            "{run:?}"
         );
     }
 }
@@ -85,7 +85,9 @@ fn the_suggested_plan_repeats_the_repo_flag() {
 
     assert_eq!(
         next_command(&run),
-        format!("leeward plan --cluster pxc/db --storage minio-a --to minio-b --repo {repo_path}")
+        format!(
+            "leeward plan --cluster pxc/db --storage minio-a --to minio-b --repo {repo_path} --reason EndpointUnreachable"
+        )
     );
     assert_eq!(
         repo.leeward(&next_command(&run).split(' ').skip(1).collect::<Vec<_>>())
@@ -128,7 +130,7 @@ fn an_unknown_name_gets_a_note_and_is_not_repeated() {
     assert_eq!((run.code, run.stderr.as_str()), (0, expected));
     assert_eq!(
         next_command(&run),
-        "leeward plan --cluster db --storage minio-a --to minio-b"
+        "leeward plan --cluster db --storage minio-a --to minio-b --reason EndpointUnreachable"
     );
 
     let run = diagnose(&["--repo", "/nonexist"]);

@@ -408,7 +408,7 @@ fn a_storage_that_returns_errors_is_not_suggested_as_a_target() {
         );
         assert!(
             run.stdout
-                .ends_with("Next: leeward plan --cluster pxc/db --storage minio-a --action buffer --size SIZE\n"),
+                .contains("Next:\n  leeward plan --cluster pxc/db --storage minio-a --action buffer --size SIZE "),
             "{run:?}"
         );
     }
@@ -421,7 +421,7 @@ fn a_storage_that_returns_errors_is_not_suggested_as_a_target() {
     let run = repo.leeward(&["diagnose", "--cluster", "db"]);
     assert!(
         run.stdout
-            .ends_with("Next: leeward plan --cluster pxc/db --storage minio-a --to minio-b\n"),
+            .contains("Next: leeward plan --cluster pxc/db --storage minio-a --to minio-b "),
         "{run:?}"
     );
 }

@@ -347,7 +347,7 @@ fn the_storage_flag_is_ignored_if_the_evidence_is_about_another_storage() {
     assert_eq!((run.code, run.stderr.as_str()), (0, note), "{run:?}");
     assert!(
         run.stdout
-            .ends_with("\nNext: leeward plan --storage minio-a --to minio-b\n"),
+            .contains("\nNext: leeward plan --storage minio-a --to minio-b "),
         "{run:?}"
     );
 

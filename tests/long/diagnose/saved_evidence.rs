@@ -163,7 +163,7 @@ fn saved_evidence_gives_an_identical_report_and_contains_no_secret() {
     let run = repo.leeward(&["diagnose", "--log", "pod.log", "--save", "bundle-text"]);
     let expected = "error: failed to save the evidence to `bundle-text`\ncaused by: the folder is not empty\nhint: --save DIR\n";
     assert_eq!(
-        (run.code, run.stdout.as_str(), run.stderr.as_str()),
+        (run.code, run.stdout.as_str(), run.error_text()),
         (REFUSED, "", expected)
     );
 }

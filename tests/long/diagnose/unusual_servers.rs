@@ -177,8 +177,8 @@ fn a_web_page_is_not_suggested_as_a_target() {
     let run = repo.leeward(&["diagnose", "--cluster", "db"]);
 
     assert!(
-        run.stdout.ends_with(
-            "Next: leeward plan --cluster pxc/db --storage minio-a --action buffer --size SIZE\n"
+        run.stdout.contains(
+            "Next:\n  leeward plan --cluster pxc/db --storage minio-a --action buffer --size SIZE "
         ),
         "{run:?}"
     );

@@ -239,7 +239,7 @@ fn the_timeout_flag_limits_the_wait_for_the_forge() {
     let expected = format!(
         "error: failed to comment on the pull request: failed to update the comments on pull request 1: `{host}` did not answer completely within 1 s\nhint: --timeout 120\n"
     );
-    assert_eq!((run.code, run.stderr), (EXTERNAL, expected));
+    assert_eq!((run.code, run.error_text()), (EXTERNAL, expected.as_str()));
     repo.forge.assert_no_writes();
 }
 
@@ -261,7 +261,7 @@ fn commenting_fails_without_an_open_pull_request() {
 
         assert_eq!(run.code, EXTERNAL, "{run:?}");
         let expected = "error: failed to comment on the pull request: there is no open pull request of `lonely`\nhint: --pull-request NUMBER\n";
-        assert_eq!(run.stderr, expected);
+        assert_eq!(run.error_text(), expected);
 
         repo.forge.assert_no_writes();
     }

@@ -30,9 +30,10 @@ fn opens_one_pull_request_and_writes_nothing_the_second_time() {
             last_line_with_prefix(&first, "opened"),
             format!("opened    https://forge/{}", created.number)
         );
-        assert_eq!(
-            last_line_with_prefix(&first, "Next"),
-            format!("Next: leeward preview --head {BRANCH}")
+        let next = last_line_with_prefix(&first, "Next");
+        assert!(
+            next.starts_with("Next: leeward advance --wait --forge "),
+            "{next}"
         );
         assert_eq!(created.title, "Fail over backups of 2 clusters to minio-b");
         assert_eq!(
@@ -176,8 +177,8 @@ fn refuses_a_base_other_than_the_target_of_the_open_pull_request() {
             "error: the open pull request {number} of `{BRANCH}` goes to `main`, not to `release`\nhint: --incident ID\n"
         );
         assert_eq!(
-            (run.code, run.stdout.as_str(), run.stderr),
-            (REFUSED, "", expected)
+            (run.code, run.stdout.as_str(), run.error_text()),
+            (REFUSED, "", expected.as_str())
         );
 
         // The pull request is also left unchanged if there is nothing to commit.
@@ -214,8 +215,8 @@ fn refuses_a_base_that_lacks_the_commit_that_the_branch_starts_from() {
             "error: failed to prepare `{BRANCH}`\ncaused by: branch `{BRANCH}` starts from a commit that the base does not have\nhint: --incident ID\n"
         );
         assert_eq!(
-            (run.code, run.stdout.as_str(), run.stderr),
-            (REFUSED, "", expected)
+            (run.code, run.stdout.as_str(), run.error_text()),
+            (REFUSED, "", expected.as_str())
         );
     }
 
@@ -364,8 +365,8 @@ fn waits_for_a_short_rate_limit_and_reports_a_long_one() {
 fn pushes_nothing_if_the_forge_type_is_unknown() {
     let repo = HostedRepo::new(ForgeKind::Gitea);
     let run = run_without_leak(&mut repo.local.leeward_command(&PROPOSE_PR));
-    let expected = "error: the type of the forge `127.0.0.1` is not known: github, gitlab or gitea\n\
-                    hint: `forge: gitea` in leeward.yaml, or --forge gitea\n";
-    assert_eq!((run.code, run.stderr.as_str()), (EXTERNAL, expected));
+    let expected = "error: the type of the forge `127.0.0.1` is not known: name github, gitlab or gitea, with a flag or as `forge` in leeward.yaml\n\
+                    hint: --forge gitea\n";
+    assert_eq!((run.code, run.error_text()), (EXTERNAL, expected));
     assert!(repo.forge.server.requests().is_empty());
 }

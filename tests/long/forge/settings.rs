@@ -59,7 +59,7 @@ fn a_pull_request_cannot_choose_the_forge() {
     ]);
 
     assert_eq!(run.code, EXTERNAL, "{run:?}");
-    assert!(run.stderr.contains("`forge: gitea`"), "{run:?}");
+    assert!(run.stderr.contains("hint: --forge gitea"), "{run:?}");
     assert!(repo.forge.server.requests().is_empty());
 }
 

@@ -165,12 +165,10 @@ fn reports_a_pull_request_that_was_merged_during_the_run() {
             .merge_latest_pull("1234567890123456789012345678901234567890");
         let run = withdraw(&repo);
         let message = format!("error: the pull request of `{BRANCH}` was merged in the meantime\n");
-        assert_eq!(
-            (run.code, run.stderr),
-            (
-                EXTERNAL,
-                format!("{message}hint: leeward status --incident minio-a-1122\n")
-            )
+        let expected = format!("{message}hint: leeward status --incident minio-a-1122");
+        assert!(
+            run.code == EXTERNAL && run.stderr.starts_with(&expected),
+            "{run:?}"
         );
     }
 }

@@ -99,7 +99,7 @@ fn unreadable_manifest_error(cause: &str) -> String {
     };
     let roots = left_out("prod-a") + &left_out("prod-b");
     format!(
-        "error: no `PerconaXtraDBCluster` in any root of the base that builds{roots}\nhint: correct `clusters/prod-a/pxc`\n"
+        "error: no `PerconaXtraDBCluster` in any root of `main` that builds{roots}\nhint: correct `clusters/prod-a/pxc`\n"
     )
 }
 

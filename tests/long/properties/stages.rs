@@ -494,7 +494,8 @@ fn a_storage_that_failed_before_needs_a_confirmed_backup() {
             "{run:?}"
         );
         assert!(
-            run.stderr.ends_with("hint: --confirmed-backup NAME\n"),
+            run.error_text()
+                .ends_with("hint: --confirmed-backup NAME\n"),
             "{run:?}"
         );
     }

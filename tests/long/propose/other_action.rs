@@ -80,7 +80,7 @@ fn a_named_action_does_not_ignore_a_new_storage() {
 
         assert_eq!(run.code, REFUSED, "{run:?}");
         assert!(
-            run.stderr.ends_with("hint: leave out --action\n"),
+            run.error_text().ends_with("hint: leave out --action\n"),
             "{run:?}"
         );
     }

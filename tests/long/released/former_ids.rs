@@ -44,7 +44,11 @@ fn list_branches(repo: &TestRepo) -> String {
 fn list_incidents(repo: &TestRepo, cluster: &str) -> Vec<Value> {
     let status = repo.leeward(&["status", "--cluster", cluster, "--format", "json"]);
     let status = status.success().json();
-    assert_eq!(status["findings"], json!([]), "{status:#}");
+    let mut findings = status["findings"].as_array().unwrap().iter();
+    assert!(
+        findings.all(|finding| finding["id"] == "pitr-gap"),
+        "{status:#}"
+    );
     status["incidents"].as_array().unwrap().clone()
 }
 

@@ -147,7 +147,7 @@ fn without_the_cluster_the_stage_after_verify_is_named() {
     let run = sites.repo.leeward(&[]).success();
 
     assert!(
-        unwrapped(&run).contains("if `verify` has passed, stage resume is next"),
+        unwrapped(&run).contains("stage resume is next. It needs a verified backup"),
         "{run:?}"
     );
 }

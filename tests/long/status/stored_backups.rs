@@ -199,7 +199,10 @@ fn a_key_file_is_refused_if_the_sites_use_different_servers() {
     let run = status(&stored, &["--credentials", "../keys.env"]);
 
     assert_eq!(run.code, REFUSED, "{run:?}");
-    assert!(run.stderr.ends_with("hint: --cluster CLUSTER\n"), "{run:?}");
+    assert!(
+        run.error_text().ends_with("hint: --cluster CLUSTER\n"),
+        "{run:?}"
+    );
     assert_eq!(stored.new.s3.request_lines(), Vec::<String>::new());
     status(
         &stored,

@@ -106,7 +106,7 @@ fn a_paused_cluster_or_a_running_restore_blocks_backups() {
     fixture
         .check("observed", &[])
         .assert_summary(expected)
-        .assert_hint("`spec.pause` in Git")
+        .assert_hint("if a Restore has failed, diagnose it first, because the data may be gone; otherwise set `spec.pause: false`")
         .assert_exit_code(FOUND);
 }
 

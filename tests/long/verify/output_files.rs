@@ -50,7 +50,7 @@ fn an_unusable_output_file_is_refused_before_any_request() {
         let expected = format!(
             "error: failed to write {content} `{file}`\ncaused by: {cause}\nhint: {flag} FILE\n"
         );
-        assert_eq!((run.code, run.stderr), (REFUSED, expected));
+        assert_eq!((run.code, run.error_text()), (REFUSED, expected.as_str()));
     };
 
     std::fs::write(folder.join("keep.yaml"), "mine: true\n").unwrap();
@@ -74,7 +74,7 @@ fn an_unusable_output_file_is_refused_before_any_request() {
 
     let both = fixture.verify(&["--verdict-out", "../one", "--restore-manifest", "../one"]);
     let expected = "error: failed to write restores `../one`\ncaused by: the verdict is written there too\nhint: --restore-manifest FILE\n";
-    assert_eq!((both.code, both.stderr.as_str()), (REFUSED, expected));
+    assert_eq!((both.code, both.error_text()), (REFUSED, expected));
     assert!(!fixture.api.received("GET"));
     assert_eq!(
         std::fs::read_to_string(folder.join("keep.yaml")).unwrap(),

@@ -99,7 +99,7 @@ fn takes_over_paused_binlogs_whose_new_storage_fails_too() {
 
     let message = "incident `two` builds on incident `one`, which therefore cannot change";
     assert_eq!(
-        (resume_first.code, resume_first.stderr),
+        (resume_first.code, resume_first.error_text().to_owned()),
         (REFUSED, format!("error: {message}\nhint: --incident two\n"))
     );
     let (_, built) = propose_and_merge(&repo, &resume_args("two"));

@@ -320,12 +320,8 @@ fn refuses_an_operator_whose_rules_are_not_known() {
             "error: failed to plan for `pxc/cluster1`\ncaused by: {unsupported} is not supported: leeward knows 1.10.0 to 1.20.0\nhint: {hint}\n"
         );
         assert_eq!(
-            run,
-            Run {
-                code: REFUSED,
-                stdout: String::new(),
-                stderr
-            }
+            (run.code, run.stdout.as_str(), run.error_text()),
+            (REFUSED, "", stderr.as_str())
         );
         assert_eq!(repo.snapshot(), before);
     }

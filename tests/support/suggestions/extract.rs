@@ -28,12 +28,10 @@ pub(super) struct Suggestion {
 pub(super) fn extract_suggestions(run: &Run) -> BTreeSet<Suggestion> {
     let mut collector = SuggestionCollector::default();
 
-    for hint in run
-        .stderr
-        .lines()
-        .filter_map(|line| line.strip_prefix("hint: "))
-    {
-        collector.add(SuggestionKind::ErrorHint, hint);
+    for line in run.stderr.lines() {
+        if let Some(hint) = line.strip_prefix("hint: ").or(line.strip_prefix("Next: ")) {
+            collector.add(SuggestionKind::ErrorHint, hint);
+        }
     }
     collector.scan_backticks(&run.stderr);
 
@@ -68,8 +66,9 @@ impl SuggestionCollector {
         for line in stdout.lines().map(str::trim) {
             if let Some(hint) = line.strip_prefix("hint: ") {
                 self.add(SuggestionKind::FindingHint, hint);
-            } else if let Some(command) =
-                line.strip_prefix("Next: ").or(line.strip_prefix("next  "))
+            } else if let Some(command) = ["Next: ", "Then: ", "Later: ", "next  "]
+                .iter()
+                .find_map(|label| line.strip_prefix(label))
             {
                 self.add(SuggestionKind::NextCommand, command.trim());
             } else if is_leeward_command(line) {
@@ -87,7 +86,7 @@ impl SuggestionCollector {
             };
             for command in commands
                 .lines()
-                .filter(|line| line.starts_with(indent))
+                .filter(|line| line.starts_with(indent) && line.starts_with(' '))
                 .map(str::trim)
                 .filter(|line| line.starts_with(char::is_alphabetic))
             {
@@ -106,7 +105,10 @@ impl SuggestionCollector {
                         ("hint", Some(text)) if value["kind"] == "Failure" => {
                             self.add(SuggestionKind::ErrorHint, text);
                         }
-                        ("hint", Some(text)) => self.add(SuggestionKind::FindingHint, text),
+                        ("hint", Some(text)) => {
+                            self.add(SuggestionKind::FindingHint, text);
+                            self.scan_backticks(text);
+                        }
                         // A `next` of one word is not a command line.
                         ("next", Some(text)) if text.contains(' ') => {
                             self.add(SuggestionKind::NextCommand, text);

@@ -27,7 +27,7 @@ use crate::support::json::merge_json;
 use crate::support::repo::{LEEWARD, Run};
 
 /// Flags that make leeward contact a cluster, a storage, a forge or a remote.
-const NETWORK_FLAGS: [&str; 14] = [
+const NETWORK_FLAGS: [&str; 15] = [
     "--context",
     "--kubeconfig",
     "--push",
@@ -42,6 +42,7 @@ const NETWORK_FLAGS: [&str; 14] = [
     "--read-secrets",
     "--release-url",
     "--url",
+    "--wait",
 ];
 
 /// Errors that mean that the test has no cluster or no commit, not that the suggestion is wrong.
@@ -113,10 +114,11 @@ impl OriginalRun<'_> {
             .is_some_and(|(first, _)| OTHER_PROGRAMS.contains(&first));
         let line = if text.starts_with("--") || text.starts_with("leave out --") {
             leeward_line(&apply_flag_hint(&self.args, text)?)
-        } else if text.contains("leeward ") || starts_with_program {
+        } else if (text.contains("leeward ") && !text.contains("`leeward ")) || starts_with_program
+        {
             text.to_owned()
         } else {
-            // Advice in prose cannot be checked.
+            // Of advice in prose, only the quoted commands can be checked. They are extracted too.
             return Ok(());
         };
 

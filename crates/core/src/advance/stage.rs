@@ -95,7 +95,7 @@ impl MergedStage<'_> {
         let message = format!("stage {} is applied", self.state.stage.as_str());
         StageStep::Stay(
             Progress::new(Reason::Backup, message)
-                .waiting_for("the next scheduled backup")
+                .waiting_for(Progress::NEXT_SCHEDULED_BACKUP)
                 .hint(self.test_backup_command()),
         )
     }

@@ -13,6 +13,7 @@ use crate::model::yaml;
 use crate::plan::{ClusterPlan, POD_FIELDS};
 use crate::redact::{Redactor, secret_values};
 use crate::render::patch::render_backup_patch;
+use crate::suggestion::{Flag, Hint};
 
 /// Returns the steps for one cluster. `current` is the cluster as the base has it, and `live` its
 /// metadata on the API server, if that was read.
@@ -76,7 +77,7 @@ fn json_patch(plan: &ClusterPlan, current: &Cluster, deployed: &Cluster) -> anyh
         let message = format!(
             "the new location `{location}` of `{name}` depends on the site, and kubectl fills in no variables"
         );
-        return Err(refused(message).hint("leave out --direct").into());
+        return Err(refused(message).hint(Hint::omit(Flag::DIRECT)).into());
     }
 
     let rendered = render_backup_patch(incident, &plan.changes_on_merge, deployed, &name)?;
@@ -99,7 +100,7 @@ fn json_patch(plan: &ClusterPlan, current: &Cluster, deployed: &Cluster) -> anyh
         let message = format!(
             "a value of the change of `{name}` may be a secret, which leeward does not print"
         );
-        return Err(refused(message).hint("leave out --direct").into());
+        return Err(refused(message).hint(Hint::omit(Flag::DIRECT)).into());
     }
 
     Ok(text)

@@ -5,7 +5,7 @@ use std::path::Path;
 use crate::failure::{Failure, refused};
 use crate::model::object::ObjectId;
 use crate::model::shell::kubectl_line;
-use crate::suggestion::quoted;
+use crate::suggestion::{Flag, Hint, quoted};
 
 /// The flags that select an API server.
 #[derive(Clone, Copy)]
@@ -29,7 +29,8 @@ impl Kubectl<'_> {
         words.extend(arguments);
 
         let refusal = || {
-            refused(format!("`{id}` cannot be named on a command line")).hint("leave out --direct")
+            refused(format!("`{id}` cannot be named on a command line"))
+                .hint(Hint::omit(Flag::DIRECT))
         };
         let mut line = kubectl_line(verb, id).ok_or_else(refusal)?;
         for word in words {

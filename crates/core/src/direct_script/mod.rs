@@ -105,7 +105,7 @@ pub fn check_changes_cluster(plan: &Plan) -> Result<(), Failure> {
 
     if stage == Stage::Cleanup || (stage == Stage::Failback && changes_no_cluster) {
         let message = format!("stage {} changes files, not the cluster", stage.as_str());
-        return Err(refused(message).hint("leave out --direct"));
+        return Err(refused(message).hint(Hint::omit(Flag::DIRECT)));
     }
 
     if changes_no_cluster {

@@ -123,7 +123,7 @@ impl<'a> Suspender<'a> {
                     "`{}` would undo the suspension, and the script cannot suspend it",
                     owner.display_name
                 );
-                return Err(refused(message).hint("leave out --direct"));
+                return Err(refused(message).hint(Hint::omit(Flag::DIRECT)));
             }
 
             let reconciler = self.parents.resolve(installation);
@@ -255,7 +255,7 @@ pub(super) fn check_single_site(
             "`{}` is deployed to several sites, and the script would change only one",
             root.path
         );
-        return Err(refused(message).hint("leave out --direct"));
+        return Err(refused(message).hint(Hint::omit(Flag::DIRECT)));
     }
 
     Ok(())

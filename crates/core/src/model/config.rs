@@ -321,7 +321,8 @@ impl Config {
     }
 
     /// Returns the shared targets and those of each cluster.
-    pub(crate) fn all_targets(&self) -> impl Iterator<Item = (&String, &TargetEntry)> {
+    #[doc(hidden)]
+    pub fn all_targets(&self) -> impl Iterator<Item = (&String, &TargetEntry)> {
         let own = self.clusters.values().flat_map(|entry| &entry.targets);
         self.targets.iter().chain(own)
     }

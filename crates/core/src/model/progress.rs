@@ -124,6 +124,19 @@ pub struct Progress {
 }
 
 impl Progress {
+    #[doc(hidden)]
+    pub const END_OF_RETENTION: &str = "the end of the retention for the backups from the outage";
+    pub(crate) const NEXT_SCHEDULED_BACKUP: &str = "the next scheduled backup";
+
+    /// Returns the awaited event, unless it needs a repair or can be days away.
+    #[doc(hidden)]
+    pub fn imminent_event(&self) -> Option<&str> {
+        let event = self.waiting_for.as_deref()?;
+        let is_distant = matches!(self.reason, Reason::OriginalStorage | Reason::OtherClusters)
+            || [Self::END_OF_RETENTION, Self::NEXT_SCHEDULED_BACKUP].contains(&event);
+        (!is_distant).then_some(event)
+    }
+
     pub fn new(reason: Reason, message: impl Into<String>) -> Self {
         Self {
             reason,

@@ -167,13 +167,18 @@ impl Setting {
         self.value_in(storage).as_deref() == Some(value)
     }
 
+    /// Returns the operator's default, if this setting is a number of seconds.
+    pub(crate) fn default_seconds(self) -> Option<u32> {
+        match self.definition().value_type {
+            ValueType::Seconds { default } => Some(default),
+            _ => None,
+        }
+    }
+
     /// Returns whether the binlog collector has `value`, in seconds, for this setting.
     pub fn is_set_in_pitr(self, spec: &BackupSpec, value: &str) -> bool {
         // The operator replaces zero by its default.
-        let default = match self.definition().value_type {
-            ValueType::Seconds { default } => f64::from(default),
-            _ => 60.0,
-        };
+        let default = self.default_seconds().map_or(60.0, f64::from);
         let seconds = spec.pitr.value[self.key()].as_f64();
         let seconds = seconds.filter(|seconds| *seconds > 0.0).unwrap_or(default);
         seconds.to_string() == value
@@ -246,9 +251,8 @@ fn parse_value(setting: Setting, text: &str) -> Result<String, Failure> {
             .map(|value| value.to_string())
             .map_err(|_| invalid("use true or false", "true")),
         ValueType::SecretKey => SecretKeyRef::parse(text).map(|_| text.to_owned()),
-        ValueType::Seconds { .. } => text
-            .parse::<u32>()
-            .ok()
+        ValueType::Seconds { .. } => super::duration::parse_seconds(text)
+            .and_then(|seconds| u32::try_from(seconds).ok())
             .filter(|seconds| *seconds > 0)
             .map(|seconds| seconds.to_string())
             .ok_or_else(|| invalid("use a whole number of seconds, at least 1", "3600")),

@@ -35,9 +35,12 @@ pub struct DiagnoseRun<'a> {
 
 /// The choices of the user for the probes of a run.
 #[derive(Default)]
+#[expect(clippy::struct_excessive_bools, reason = "the choices are independent")]
 pub struct ProbeChoices<'a> {
     pub is_enabled: bool,
     pub url: Option<&'a str>,
+    /// Whether `url` names a Kubernetes Service, which only a port forward may reach.
+    pub is_of_service: bool,
     pub writes: bool,
     pub has_keys: bool,
     /// The files with keys that name their storage, as (storage, path).

@@ -4,6 +4,7 @@
 //! [`Invocation::command`] converts a [`Step`] into a command that repeats the flags of the current
 //! run. [`crate::report`] adds the explanations.
 
+pub mod by_hand;
 mod command;
 pub mod diagnose;
 pub mod key;

@@ -55,6 +55,16 @@ pub fn check_added_schedules(
     backup.schedules.iter().filter(is_added).map(warn).collect()
 }
 
+/// Returns whether `storage` has a schedule that the incident has not moved, and can no longer move
+/// because its stage protect is over.
+#[doc(hidden)]
+pub fn needs_new_incident(incident: &Incident, backup: &BackupSpec, storage: &str) -> bool {
+    let mut schedules = backup.schedules_on(storage);
+    incident.stage == Stage::Resume
+        && incident.action.is_outage()
+        && schedules.any(|schedule| !was_moved_by(incident, schedule))
+}
+
 /// Warns while the binlogs that a failback has held back still go to the incident's storage.
 pub fn check_binlogs_away(incident: &Incident, backup: &BackupSpec) -> Option<Finding> {
     let storage = incident.binlogs_remain_on.as_deref()?;

@@ -41,12 +41,12 @@ impl ClusterPlan {
                 (hold.is_expected(), is_restore, hold.expiry())
             });
         let explanation = match last {
-            None => {
-                "Nothing has to stay, and the command prints the script for the deletion".to_owned()
-            }
+            None => "All of that can be deleted now: the command below prints a script for it"
+                .to_owned(),
             Some((backup, hold)) if hold.is_expected() => {
                 refusal.id = ids::RESTORE_POINTS_KEPT;
-                describe_wait(backup, hold)
+                refusal.message = describe_wait(backup, hold);
+                return;
             }
             Some((backup, hold)) => describe_obstacle(backup, hold, deletions),
         };
@@ -77,11 +77,13 @@ fn is_deletion_refusal(finding: &Finding) -> bool {
 /// Says until when the cleanup waits, and how to end that sooner.
 fn describe_wait(backup: &BackupObject, hold: &Hold) -> String {
     let name = &backup.meta.name;
-    let wait = if hold.expiry() == Some(Expiry::Never) {
-        format!("The cleanup waits until you give up `{name}`, because {hold}")
-    } else {
-        format!("The cleanup waits for `{name}`, because {hold}")
-    };
+    let storage = &backup.storage;
+    let mut wait = format!(
+        "it is too early for the cleanup: Backup `{name}` on `{storage}` has to stay, because {hold}"
+    );
+    if hold.expiry() == Some(Expiry::Never) {
+        wait.push_str(". It does not expire by itself");
+    }
     if matches!(hold, Hold::Restore(_)) {
         return format!(
             "{wait}. A failed Restore counts until a later one succeeds, or you delete it"
@@ -91,8 +93,7 @@ fn describe_wait(backup: &BackupObject, hold: &Hold) -> String {
         return wait;
     }
     format!(
-        "{wait}. The command lists what stays. To give all of that up now, add `--storage {} --delete-script {ALL_BACKUPS}`",
-        backup.storage
+        "{wait}. The command below lists the Backups that stay. To delete them early, add `--storage {storage} --delete-script {ALL_BACKUPS}` to it"
     )
 }
 

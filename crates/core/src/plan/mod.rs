@@ -51,6 +51,8 @@ pub use binlog_switch::{
 };
 pub use changes::{BackupChange, StorageRole};
 pub use compat::{LeftoverBinlogs, find_open_incident};
+#[doc(hidden)]
+pub use drift::needs_new_incident;
 pub use drift::{
     check_added_schedules, check_binlogs_away, check_inherited_schedules, find_returned_schedule,
 };

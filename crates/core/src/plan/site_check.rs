@@ -10,6 +10,7 @@ use jiff::Timestamp;
 use serde_json::Value;
 
 use super::ClusterPlan;
+use crate::failure::Failure;
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::finding::{Finding, ids};
 use crate::model::incident::{Action, Stage};
@@ -19,7 +20,7 @@ use crate::model::observed::{BackupObject, BackupState};
 use crate::model::version::Quirk;
 use crate::plan::destination::Destination;
 use crate::redact::Resolved;
-use crate::suggestion::{ArgumentValue, SuggestedCommand, placeholder};
+use crate::suggestion::{ArgumentValue, Flag, Hint, SuggestedCommand, placeholder};
 
 /// A Secret that backups need after the merge.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -112,6 +113,21 @@ impl ClusterPlan {
     pub fn note_failed_read(&mut self, subject: &str, reason: &str) {
         let message = format!("failed to read {subject}: {reason}");
         self.findings.push(Finding::note(ids::READ_FAILED, message));
+    }
+
+    /// Reports a kubeconfig that cannot be used. A context that it lacks is probably a typing error, so
+    /// that is a warning. A machine without any kubeconfig plans offline.
+    #[doc(hidden)]
+    pub fn report_unusable_access(&mut self, failure: Failure) {
+        let is_context_wrong =
+            matches!(&failure.hint, Some(Hint::Flags(flags)) if flags.has_flag(Flag::CONTEXT));
+        if !is_context_wrong {
+            return self.note_failed_read("the cluster", &failure.message);
+        }
+
+        let message = format!("the live cluster was not checked: {}", failure.message);
+        self.findings
+            .push(Finding::warn(ids::READ_FAILED, message).optional_hint(failure.hint));
     }
 
     pub fn check_site(&mut self, facts: &SiteFacts) {

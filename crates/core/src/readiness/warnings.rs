@@ -11,6 +11,7 @@ use crate::model::finding::{Finding, ids};
 use crate::model::name::abbreviate_list;
 use crate::model::observed::{BackupObject, ClusterState};
 use crate::model::symptoms::has_symptoms;
+use crate::model::target_entry::{TargetEntry, TargetType};
 use crate::plan::has_storages_of_git;
 use crate::preview::flux::find_exclusion;
 
@@ -18,6 +19,46 @@ use crate::preview::flux::find_exclusion;
 pub fn warn_ambiguous_target(config: &Config, outages: &[OutageRehearsal]) -> Option<Finding> {
     let choice = check_target_choice(config, outages)?;
     Some(Finding::warn(ids::TARGET_AMBIGUOUS, choice.message).optional_hint(choice.hint))
+}
+
+/// Warns if only volumes are left for an outage, because each S3 target is on the server that would fail.
+#[doc(hidden)]
+pub fn warn_target_on_own_server(
+    config: &Config,
+    cluster: &Cluster,
+    outages: &[OutageRehearsal],
+) -> Option<Finding> {
+    let is_s3 = |name: &str| {
+        let entry = config.target(&cluster.id, name);
+        entry.is_some_and(|entry| entry.r#type == TargetType::S3)
+    };
+    let has_s3_target = |storage: &str| {
+        let mut outages = outages.iter();
+        outages.any(|outage| outage.storage == storage && is_s3(&outage.target))
+    };
+
+    outages.iter().find_map(|outage| {
+        let storage = cluster.backup.storages.get(&outage.storage)?;
+        let is_on_its_server = |name: &&String| {
+            let entry = config.target(&cluster.id, name);
+            entry
+                .and_then(TargetEntry::canonical_endpoint)
+                .is_some_and(|endpoint| cluster.server_at(&endpoint) == cluster.server_of(storage))
+        };
+        let mut names = config.all_targets().map(|(name, _)| name);
+        let target = names.find(is_on_its_server)?;
+        // After a failover, the backups are on the target on purpose.
+        if has_s3_target(&storage.name) || *target == storage.name {
+            return None;
+        }
+
+        let message = format!(
+            "target `{target}` is on the same server as `{}`, so an outage would send the backups to volumes, without point-in-time recovery",
+            storage.name
+        );
+        let hint = "add a bucket on a second server to `targets` in leeward.yaml";
+        Some(Finding::warn(ids::TARGET_IS_FAILED_PLACE, message).hint(hint))
+    })
 }
 
 /// Warns if the live cluster is not the one that was rehearsed.

@@ -6,7 +6,7 @@ mod restorability;
 
 use std::collections::BTreeSet;
 
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -18,6 +18,8 @@ use crate::diagnose::clock::{
 pub use crate::model::duration::format_duration;
 
 const NO_BACKUP: &str = "all data: there is no usable backup";
+/// Only `--details` shows a deadline that is further away.
+const NEAR_DEADLINE: SignedDuration = SignedDuration::from_hours(7 * 24);
 
 /// The risk clock of a cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -44,7 +46,7 @@ pub(super) fn detail_lines(report: &ClockReport) -> Vec<String> {
     let clock = &report.clock;
     let mut entries: Vec<(&str, String)> = Vec::new();
     entries.extend(restorability::describe_defects(clock));
-    entries.extend(describe_deadline(clock).map(|text| ("act before", text)));
+    entries.extend(describe_deadline(clock).map(|text| ("deadline", text)));
     entries.extend(describe_risk(clock).map(|text| ("at risk now", text)));
     if let Some((text, hint)) = restorability::describe_unchecked(clock) {
         let hint = hint.map(|hint| format!(" ({hint})")).unwrap_or_default();
@@ -167,10 +169,9 @@ pub(super) fn write_summary<'a>(
             writer.rows("at risk", [format!("{prefix}{risk}")]);
         }
 
-        writer.rows(
-            "act by",
-            describe_deadline(&most_urgent.clock).map(|text| format!("{prefix}{text}")),
-        );
+        let deadline = describe_deadline(&most_urgent.clock);
+        let pressing = deadline.filter(|_| is_deadline_pressing(&most_urgent.clock));
+        writer.rows("deadline", pressing.map(|text| format!("{prefix}{text}")));
     }
 
     restorability::write_unchecked(writer, &distinct_clocks);
@@ -183,30 +184,40 @@ pub(super) fn write_summary<'a>(
     writer.rows(WARNING, warnings);
 }
 
-fn describe_deadline(clock: &RiskClock) -> Option<String> {
-    let deadline = clock.act_before.as_ref()?;
-    Some(format!(
-        "{}: {}",
-        format_time(deadline.at),
-        explain_deadline(deadline.reason, deadline.is_past)
-    ))
+/// Returns whether the deadline has passed, or is near and does not move. A distant date would suggest
+/// that there is time, while the changes since the last backup are at risk now.
+fn is_deadline_pressing(clock: &RiskClock) -> bool {
+    let Some(deadline) = &clock.act_before else {
+        return false;
+    };
+
+    // Each upload of binlogs postpones their purge.
+    let pitr = &clock.point_in_time;
+    let is_postponed = deadline.reason == FirstLoss::BinlogsPurged
+        && pitr.state == PitrState::RestorableUntil
+        && pitr.failed_storage.is_none()
+        && clock.overdue_binlogs.is_none();
+    let is_near = deadline.at.duration_since(clock.computed_at) <= NEAR_DEADLINE;
+    deadline.is_past || (is_near && !is_postponed)
 }
 
-fn explain_deadline(reason: FirstLoss, is_past: bool) -> &'static str {
-    match (reason, is_past) {
-        (FirstLoss::BinlogsPurged, false) => {
-            "after that, nodes may purge binlogs that no storage has; their changes are then lost until the next full backup"
-        }
-        (FirstLoss::BinlogsPurged, true) => {
-            "nodes may have purged binlogs that no storage has: take a full backup, no point in between can be restored"
-        }
-        (FirstLoss::NewestExpires, false) => {
-            "after that, the bucket's lifecycle rule deletes the newest good backup or its binlogs"
-        }
-        (FirstLoss::NewestExpires, true) => {
-            "the bucket's lifecycle rule may have deleted the newest good backup or its binlogs"
-        }
-    }
+fn describe_deadline(clock: &RiskClock) -> Option<String> {
+    let deadline = clock.act_before.as_ref()?;
+    let time = format_time(deadline.at);
+    Some(match (deadline.reason, deadline.is_past) {
+        (FirstLoss::BinlogsPurged, false) => format!(
+            "from {time}, the database may purge binlogs that were not uploaded. You could then not restore to the times that they cover"
+        ),
+        (FirstLoss::BinlogsPurged, true) => format!(
+            "since {time}, the database may have purged binlogs that were not uploaded. Take a full backup, because you cannot restore to the times that they covered"
+        ),
+        (FirstLoss::NewestExpires, false) => format!(
+            "from {time}, the bucket's lifecycle rule may delete the newest good backup or its binlogs"
+        ),
+        (FirstLoss::NewestExpires, true) => format!(
+            "since {time}, the bucket's lifecycle rule may have deleted the newest good backup or its binlogs"
+        ),
+    })
 }
 
 /// Describes the data that would be lost if the database failed now. Git alone cannot tell.

@@ -31,6 +31,7 @@ mod readiness;
 mod revision;
 mod status;
 mod styled;
+mod user_steps;
 mod verdict;
 mod withdrawal;
 mod writer;
@@ -86,6 +87,8 @@ pub use status::{
     PullRequestStatus, StatusReport,
 };
 pub use styled::{Style, StyledText};
+#[doc(hidden)]
+pub use user_steps::render_user_steps;
 pub use verdict::{
     CheckedBackup, ClusterVerdict, LaterCommand, NextAdvice, VerdictListReport, VerdictReport,
     VerifiedCluster, parse_verdict, parse_verdicts,

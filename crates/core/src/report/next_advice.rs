@@ -25,8 +25,9 @@ impl IncidentStatus {
 
 fn describe_note(note: Note<'_>, invocation: &Invocation<'_>) -> Advice {
     let if_verified = |next: &str| {
-        let message =
-            format!("if `verify` has passed, {next}. Git does not show that; --context NAME does");
+        let message = format!(
+            "{next}. It needs a verified backup, which `status` sees only with --context NAME"
+        );
         Advice::new(message, None)
     };
 
@@ -85,6 +86,10 @@ fn explain(run: &VerifyRun<'_>, decision: &AfterVerify<'_>) -> Option<String> {
         AfterVerify::VerifyOthers(others) => format!(
             "The next stage is proposed for all clusters at once. Not verified in this run: {}.",
             list_clusters(others.iter().copied())
+        ),
+        AfterVerify::AwaitOriginalStorage(ready) if run.invocation.opens_pull_request => format!(
+            "Repair {}. The next command then tests it, and proposes the failback.",
+            list_original_storages(ready)
         ),
         AfterVerify::AwaitOriginalStorage(ready) => format!(
             "Backups can return to {} only after it works again and a backup has succeeded there. \

@@ -198,6 +198,21 @@ impl TextWriter {
 
     /// Writes `Next:` with the commands, on the same line if there is only one and it fits.
     pub(super) fn next_commands<'a>(&mut self, commands: impl IntoIterator<Item = &'a Hint>) {
+        self.labelled_commands("Next", commands);
+    }
+
+    /// Writes something that only a person can do.
+    pub(super) fn task(&mut self, text: &str) {
+        self.output.push(Style::Hint, "To do");
+        self.line(&format!(": {text}"));
+    }
+
+    /// Like [`Self::next_commands`], with another label.
+    pub(super) fn labelled_commands<'a>(
+        &mut self,
+        label: &str,
+        commands: impl IntoIterator<Item = &'a Hint>,
+    ) {
         let commands: Vec<String> = commands
             .into_iter()
             .map(|hint| {
@@ -210,9 +225,9 @@ impl TextWriter {
             return;
         }
 
-        self.output.push(Style::Hint, "Next");
+        self.output.push(Style::Hint, label);
         match commands.as_slice() {
-            [only] if only.chars().count() + "Next: ".len() <= WIDTH => {
+            [only] if only.chars().count() + label.len() + ": ".len() <= WIDTH => {
                 self.line(&format!(": {only}"));
             }
             _ => {

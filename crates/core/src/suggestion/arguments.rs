@@ -109,14 +109,19 @@ impl<T: fmt::Display> From<T> for ArgumentValue {
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 enum Argument {
     Switch(String),
-    Flag { name: String, value: ArgumentValue },
+    Flag {
+        name: String,
+        value: ArgumentValue,
+    },
     Operand(ArgumentValue),
+    /// A flag to remove from the command that these arguments correct.
+    Omission(String),
 }
 
 impl Argument {
     fn flag_name(&self) -> Option<&str> {
         match self {
-            Self::Switch(name) | Self::Flag { name, .. } => Some(name),
+            Self::Switch(name) | Self::Flag { name, .. } | Self::Omission(name) => Some(name),
             Self::Operand(_) => None,
         }
     }
@@ -124,7 +129,7 @@ impl Argument {
     fn value(&self) -> Option<&ArgumentValue> {
         match self {
             Self::Flag { value, .. } | Self::Operand(value) => Some(value),
-            Self::Switch(_) => None,
+            Self::Switch(_) | Self::Omission(_) => None,
         }
     }
 }
@@ -171,6 +176,13 @@ impl Arguments {
 
     pub fn switch_if(self, name: &str, is_set: bool) -> Self {
         if is_set { self.switch(name) } else { self }
+    }
+
+    /// Adds a flag that [`SuggestedCommand::replace_flags`](super::SuggestedCommand::replace_flags) removes.
+    #[doc(hidden)]
+    pub fn omit(mut self, name: &str) -> Self {
+        self.0.push(Argument::Omission(name.to_owned()));
+        self
     }
 
     pub fn operand(mut self, value: impl Into<ArgumentValue>) -> Self {
@@ -230,7 +242,16 @@ impl Arguments {
     }
 
     pub fn has_flag(&self, name: &str) -> bool {
-        self.flag_names().any(|flag| flag == name)
+        self.0.iter().any(|argument| {
+            argument.flag_name() == Some(name) && !matches!(argument, Argument::Omission(_))
+        })
+    }
+
+    /// Returns the first value of a flag.
+    #[doc(hidden)]
+    pub fn value_of(&self, name: &str) -> Option<&str> {
+        let mut flags = self.0.iter().filter(|flag| flag.flag_name() == Some(name));
+        Some(&flags.find_map(Argument::value)?.text)
     }
 
     /// Returns the arguments as a program receives them.
@@ -239,6 +260,7 @@ impl Arguments {
         for argument in &self.0 {
             match argument {
                 Argument::Switch(name) => words.push(name.into()),
+                Argument::Omission(_) => {}
                 Argument::Operand(value) => words.push(value.clone()),
                 Argument::Flag { name, value } if value.looks_like_flag() => {
                     words.push(value.clone().with_prefix(&format!("{name}=")));
@@ -270,14 +292,22 @@ impl Arguments {
     pub(super) fn values_mut(&mut self) -> impl Iterator<Item = &mut ArgumentValue> {
         self.0.iter_mut().filter_map(|argument| match argument {
             Argument::Flag { value, .. } | Argument::Operand(value) => Some(value),
-            Argument::Switch(_) => None,
+            Argument::Switch(_) | Argument::Omission(_) => None,
         })
     }
 }
 
 impl fmt::Display for Arguments {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str(&shell_line(&self.words()))
+        let omitted: Vec<&str> = self
+            .flag_names()
+            .filter(|name| !self.has_flag(name))
+            .collect();
+        let words = self.words();
+        if words.is_empty() && !omitted.is_empty() {
+            return write!(formatter, "leave out {}", omitted.join(" and "));
+        }
+        formatter.write_str(&shell_line(&words))
     }
 }
 

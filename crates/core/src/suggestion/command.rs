@@ -251,15 +251,24 @@ impl SuggestedCommand {
     }
 
     /// Returns `None` for a command of another program.
-    pub(crate) fn subcommand(&self) -> Option<Subcommand> {
+    #[doc(hidden)]
+    pub fn subcommand(&self) -> Option<Subcommand> {
         match self.program {
             Program::Leeward(subcommand) => Some(subcommand),
             _ => None,
         }
     }
 
+    /// Returns another subcommand of leeward with the same arguments.
+    #[doc(hidden)]
+    pub fn with_subcommand(mut self, subcommand: Subcommand) -> Self {
+        self.program = Program::Leeward(subcommand);
+        self
+    }
+
     /// Returns whether the command cannot work without the user's repository.
-    pub(super) fn requires_repository(&self) -> bool {
+    #[doc(hidden)]
+    pub fn requires_repository(&self) -> bool {
         use Subcommand::{
             Advance, Check, Init, Key, Plan, Preview, Propose, Rbac, Status, Verify, Withdraw,
         };

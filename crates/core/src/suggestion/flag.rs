@@ -128,6 +128,8 @@ flags! {
     PUSH = "--push",
     PUSH_TO = "--push-to",
     READ_SECRETS = "--read-secrets",
+    #[doc(hidden)]
+    REASON = "--reason",
     RECONCILE = "--reconcile",
     REGION = "--region",
     RELEASE_URL = "--release-url",
@@ -146,6 +148,8 @@ flags! {
     SKIP_BUCKET_CHECK = "--skip-bucket-check",
     STAGE = "--stage",
     STORAGE = "--storage",
+    #[doc(hidden)]
+    STORAGE_CLASS = "--storage-class",
     TEST_BACKUP = "--test-backup",
     TEST_STORAGE = "--test-storage",
     TIMEOUT = "--timeout",

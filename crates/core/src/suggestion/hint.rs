@@ -33,6 +33,12 @@ impl Hint {
         Self::Flags(Arguments::new().switch(name))
     }
 
+    /// Suggests leaving out a flag.
+    #[doc(hidden)]
+    pub fn omit(name: &str) -> Self {
+        Self::Flags(Arguments::new().omit(name))
+    }
+
     /// Passes the `--repo` and `--base` of the current run on to a hint that needs the repository.
     #[must_use]
     pub fn in_repository(self, path: &Path, base: Option<&str>) -> Self {

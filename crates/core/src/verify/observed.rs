@@ -56,7 +56,9 @@ pub fn check_observed(input: &ObservedCheckInput<'_>) -> Check {
 
     if cluster.is_paused {
         let message = "the cluster is paused (`spec.pause`), so no backup runs";
-        return Check::failed(CheckName::Observed, message).hint("`spec.pause` in Git");
+        let hint = "if a Restore has failed, diagnose it first, because the data may be gone; \
+                    otherwise set `spec.pause: false`";
+        return Check::failed(CheckName::Observed, message).hint(hint);
     }
 
     let generations = describe_generations(cluster);

@@ -9,6 +9,8 @@ use jiff::Timestamp;
 
 use super::destination::{DestinationEvidence, test_destinations};
 use super::live_backups::LiveBackups;
+use crate::errors::to_failure;
+use crate::failure::Failure;
 use crate::kubernetes::{KubeClient, ListRequest, ListResult, ReadDetail, ReadRequest};
 use crate::model::backup::Storage;
 use crate::model::cluster::ClusterId;
@@ -55,10 +57,10 @@ pub(crate) fn check_sites(
     let mut access_error = None;
     for cluster in &mut plan.clusters {
         let observation = match &access_error {
-            Some(reason) => Err(String::clone(reason)),
+            Some(failure) => Err(Failure::clone(failure)),
             None => live
                 .observation(&cluster.cluster.id)
-                .map_err(|error| access_error.insert(format!("{error:#}")).clone()),
+                .map_err(|error| access_error.insert(to_failure(&error)).clone()),
         };
 
         match observation {
@@ -78,7 +80,7 @@ pub(crate) fn check_sites(
                     cluster.note_failed_read("the cluster", &reason.failure.message);
                 }
             },
-            Err(reason) => cluster.note_failed_read("the cluster", &reason),
+            Err(failure) => cluster.report_unusable_access(failure),
         }
         without_site.push(cluster);
     }

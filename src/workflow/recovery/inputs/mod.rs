@@ -34,7 +34,7 @@ use crate::plan::{
 };
 use crate::render::proof::produced_secrets;
 use crate::state::config::work_tree_config_with_target;
-use crate::state::deployment::resolve_operator_rules;
+use crate::suggestion::{Flag, Hint};
 use secrets::{find_renamed_secrets, secrets_in_other_namespaces};
 use target::resolve_target;
 use written_storages::read_written_storages;
@@ -150,7 +150,11 @@ pub(super) fn build_subject(
 
     Ok(PlanSubject {
         storage: selected_cluster.storage.clone(),
-        rules: resolve_operator_rules(state.request.operator_version, &state.config, &current)?,
+        rules: state.deployment.operator_rules(
+            state.request.operator_version,
+            &state.config,
+            &current,
+        )?,
         owners: root.owners().cloned().collect(),
         renamed_secrets,
         foreign_secrets: secrets_in_other_namespaces(&objects, current.id.namespace.as_deref()),
@@ -223,7 +227,7 @@ pub(crate) fn planner_request(
     let is_rotation = incident.action == Action::Rotate;
     if incident.action == Action::Move && request.target.retention.is_some() {
         return Err(usage("a move keeps the retention of each schedule")
-            .hint("leave out --retention")
+            .hint(Hint::omit(Flag::RETENTION))
             .into());
     }
 

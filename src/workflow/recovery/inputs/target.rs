@@ -74,7 +74,7 @@ fn find_target(
         {
             return Err(
                 usage("`--size` is for volumes, but `--to` names an S3 target")
-                    .hint("leave out --size")
+                    .hint(Hint::omit(Flag::SIZE))
                     .into(),
             );
         }
@@ -104,7 +104,7 @@ fn find_target(
     }))
 }
 
-/// Suggests a new incident if the action comes from the open one, and otherwise dropping `--action`.
+/// Suggests a new incident if the action comes from the open one, and otherwise dropping a flag.
 fn unsuitable_target_error(
     state: &PlanContext,
     this_incident: &ResolvedIncident,
@@ -144,8 +144,11 @@ fn unsuitable_target_error(
             ))
             .hint(command)
         }
+        _ if !is_configured && matches!(target, Target::Filesystem(_)) => {
+            to_failure(format!("a {action} cannot use volumes")).hint(Hint::omit(Flag::SIZE))
+        }
         _ => to_failure(format!("target `{name}` cannot be used for a {action}"))
-            .hint("leave out --action"),
+            .hint(Hint::omit(Flag::ACTION)),
     }
 }
 

@@ -228,11 +228,11 @@ fn commands_for<'a>(
 
 fn check_options(request: &RecoveryRequest, options: &ManualOptions) -> Result<(), Failure> {
     if options.has_output_folder {
-        return Err(usage("a change by hand has no files to write").hint("leave out --out"));
+        return Err(usage("a change by hand has no files to write").hint(Hint::omit(Flag::OUT)));
     }
     if !request.verdicts.is_empty() {
         let message = "a change by hand has no verdict: leeward reads the Backups from the cluster";
-        return Err(usage(message).hint("leave out --verdict"));
+        return Err(usage(message).hint(Hint::omit(Flag::VERDICT)));
     }
     Ok(())
 }

@@ -12,6 +12,7 @@ use crate::model::observed::Meta;
 use crate::plan::Plan;
 use crate::render::manual::{has_secret_in_patch, render_live_patch};
 use crate::report::ManualChange;
+use crate::suggestion::{Flag, Hint};
 use crate::workflow::recovery::direct::to_kubectl;
 
 /// Ends the text that the script prints.
@@ -44,7 +45,7 @@ pub(super) fn render(
             let message = format!(
                 "a value of the change of `{name}` may be a secret, which leeward does not print"
             );
-            return Err(refused(message).hint("leave out --direct"));
+            return Err(refused(message).hint(Hint::omit(Flag::DIRECT)));
         }
 
         let namespace = id.namespace.as_deref().unwrap_or_default();
@@ -63,7 +64,9 @@ pub(super) fn render(
         blocks.push(block);
     }
     if blocks.is_empty() {
-        return Err(refused("the live cluster already has this change").hint("leave out --direct"));
+        return Err(
+            refused("the live cluster already has this change").hint(Hint::omit(Flag::DIRECT))
+        );
     }
 
     let mut lines = render_blocks(&blocks);

@@ -19,7 +19,7 @@ use crate::model::incident::Stage;
 use crate::plan::selection::{Outage, resolve_storage_name};
 use crate::state::deployment::select_one_cluster;
 use crate::state::unread::UnreadSource;
-use crate::suggestion::Hint;
+use crate::suggestion::{Flag, Hint};
 use crate::workflow::recovery::base::PlanContext;
 
 /// A cluster to recover.
@@ -46,7 +46,8 @@ pub(crate) struct ClusterSelection {
 pub(crate) fn select_clusters(state: &PlanContext) -> anyhow::Result<ClusterSelection> {
     if state.clusters.is_empty() {
         let message = format!(
-            "no `PerconaXtraDBCluster` in any root of the base{}{}",
+            "no `PerconaXtraDBCluster` in any root of `{}`{}{}",
+            state.base.name,
             if state.unread.iter().any(UnreadSource::is_unbuilt) {
                 " that builds"
             } else {
@@ -61,7 +62,10 @@ pub(crate) fn select_clusters(state: &PlanContext) -> anyhow::Result<ClusterSele
                 .hint
                 .clone()
                 .unwrap_or_else(|| Hint::from(format!("correct `{name}`"))),
-            None => live_plan_command(state).into(),
+            None => match state.deployment.checked_out_branch_with_clusters() {
+                Some(branch) => Hint::flag(Flag::BASE, branch),
+                None => live_plan_command(state).into(),
+            },
         };
         return Err(refuse_unmanaged(state, |_| true)
             .unwrap_or_else(|| refused(message).hint(hint))
@@ -137,7 +141,7 @@ pub(crate) fn select_clusters(state: &PlanContext) -> anyhow::Result<ClusterSele
 }
 
 pub(crate) fn all_excluded_error() -> Failure {
-    refused("no cluster is left").hint("leave out --exclude")
+    refused("no cluster is left").hint(Hint::omit(Flag::EXCLUDE))
 }
 
 /// Leaves out the clusters whose folder has no kustomization to include the recovery's patch.

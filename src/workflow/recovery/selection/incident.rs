@@ -20,8 +20,8 @@ use crate::model::repair::RepairSettings;
 use crate::model::server_id::ServerId;
 use crate::model::target::Target;
 use crate::model::target_entry::TargetType;
-use crate::plan::generate_incident_id;
 use crate::plan::selection::describe_open_incidents;
+use crate::plan::{generate_incident_id, needs_new_incident};
 use crate::redact::sanitize_line;
 use crate::report::ClockReport;
 use crate::state::incidents::branch_name;
@@ -72,11 +72,11 @@ pub(crate) fn resolve_incident(
 
     // A storage that fails again after a failback starts a new incident, even if other clusters of
     // the old one have not failed back yet.
-    let failed_back_ids = find_failed_back_ids(state, selected);
+    let passed_ids = find_passed_ids(state, selected);
     let is_over = |incident: &Incident| {
-        let has_failed_back =
-            incident.stage == Stage::Failback || failed_back_ids.contains(incident.id.as_str());
-        has_failed_back && state.request.incident.stage == Stage::Protect
+        let has_passed =
+            incident.stage == Stage::Failback || passed_ids.contains(incident.id.as_str());
+        has_passed && state.request.incident.stage == Stage::Protect
     };
     let orphaned_ids = find_orphaned_ids(state, selected);
     let is_candidate = |incident: &&Incident| {
@@ -119,7 +119,7 @@ pub(crate) fn resolve_incident(
             incident.action.as_str(),
             action.as_str()
         );
-        return Err(refused(message).hint("leave out --incident").into());
+        return Err(refused(message).hint(Hint::omit(Flag::INCIDENT)).into());
     }
 
     refuse_dropping_clusters(state, &id, selected)?;
@@ -179,17 +179,24 @@ impl PlanContext<'_> {
     }
 }
 
-/// Returns the ids of the incidents whose failback is merged for one of the selected clusters.
-fn find_failed_back_ids<'a>(
-    state: &'a PlanContext,
-    selected: &[SelectedCluster],
-) -> BTreeSet<&'a str> {
-    selected
-        .iter()
-        .flat_map(|selected_cluster| state.incidents_of(&selected_cluster.id))
-        .filter(|merged| merged.incident.stage == Stage::Failback)
-        .map(|merged| merged.incident.id.as_str())
-        .collect()
+/// Returns the ids of the incidents that can no longer move the failed storage of a selected cluster:
+/// their failback is merged, or the storage has a schedule that was added after their stage protect.
+fn find_passed_ids<'a>(state: &'a PlanContext, selected: &[SelectedCluster]) -> BTreeSet<&'a str> {
+    let mut ids = BTreeSet::new();
+    for SelectedCluster { id, storage } in selected {
+        let Some(cluster) = state.cluster(id) else {
+            continue;
+        };
+        for merged in state.incidents_of(id) {
+            let incident = &merged.incident;
+            if incident.stage == Stage::Failback
+                || needs_new_incident(incident, &cluster.backup, storage)
+            {
+                ids.insert(incident.id.as_str());
+            }
+        }
+    }
+    ids
 }
 
 /// Returns the ids of the incidents that a selected cluster cannot join, because its root still has

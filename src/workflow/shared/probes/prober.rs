@@ -23,7 +23,7 @@ use crate::state::ProbeCache;
 use crate::state::sites::ClusterStorages;
 use crate::workflow::shared::integrity::StorageKeys;
 
-pub(crate) const SECRET_ACCESS_HINT: &str = "grant `get` on the Secrets of the storages and targets by name, or generate and apply the roles again";
+pub(crate) const SECRET_ACCESS_HINT: &str = "for the jobs, run `leeward rbac --script | sh`; for another account, grant `get` on the Secrets of the storages and targets by name";
 const IGNORED_TOKEN_HINT: &str =
     "use a key without `AWS_SESSION_TOKEN`, which backups ignore before `crVersion` 1.20.0";
 

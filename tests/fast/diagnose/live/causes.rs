@@ -377,8 +377,8 @@ fn of_two_failing_storages_the_latest_failure_is_reported_first() {
         "{text}"
     );
     assert!(
-        text.ends_with(
-            " leeward plan --cluster pxc/cluster1 --storage minio-b --action rotate --kubeconfig kubeconfig\n"
+        text.contains(
+            "Next:\n  leeward plan --cluster pxc/cluster1 --storage minio-b --action rotate --kubeconfig kubeconfig --diagnosis live\n"
         ),
         "{text}"
     );

@@ -153,9 +153,9 @@ fn an_unreachable_api_server_is_reported_once_and_gives_no_cause() {
         (
             without_namespace.code,
             without_namespace.stdout.as_str(),
-            without_namespace.stderr
+            without_namespace.error_text()
         ),
-        (EXTERNAL, "", expected)
+        (EXTERNAL, "", expected.as_str())
     );
 }
 
@@ -244,7 +244,7 @@ fn the_selection_must_name_one_existing_cluster_and_storage() {
     let expected =
         "error: there is no PerconaXtraDBCluster `pxc/cluster1`\nhint: --cluster NAMESPACE/NAME\n";
     assert_eq!(
-        (run.code, run.stdout.as_str(), run.stderr.as_str()),
+        (run.code, run.stdout.as_str(), run.error_text()),
         (REFUSED, "", expected)
     );
 
@@ -252,7 +252,7 @@ fn the_selection_must_name_one_existing_cluster_and_storage() {
     let run = diagnose_with_api(&api, &["--cluster", "root:other"]);
     let expected = "error: there is no cluster `other`; there are `pxc/cluster1`\nhint: --cluster NAMESPACE/NAME\n";
     assert_eq!(
-        (run.code, run.stdout.as_str(), run.stderr.as_str()),
+        (run.code, run.stdout.as_str(), run.error_text()),
         (REFUSED, "", expected)
     );
 
@@ -268,7 +268,7 @@ fn the_selection_must_name_one_existing_cluster_and_storage() {
 
     let run = diagnose_with_api(&api, &["--cluster", "a,b"]);
     assert_eq!(
-        (run.code, run.stderr.as_str()),
+        (run.code, run.error_text()),
         (
             REFUSED,
             "error: only one cluster can be diagnosed at a time\nhint: --cluster NAMESPACE/NAME\n"
@@ -278,7 +278,7 @@ fn the_selection_must_name_one_existing_cluster_and_storage() {
     let run = LiveCluster::during_outage().diagnose(&["--storage", "nas"]);
     let expected = "error: `pxc/cluster1` has no storage `nas`; it has `minio-a`, `minio-a-binlogs`, `minio-b`\nhint: --storage NAME\n";
     assert_eq!(
-        (run.code, run.stdout.as_str(), run.stderr.as_str()),
+        (run.code, run.stdout.as_str(), run.error_text()),
         (REFUSED, "", expected)
     );
 }

@@ -48,7 +48,12 @@ fn saved_evidence_gives_the_same_report_and_contains_no_secret() {
         let without_kubeconfig = (first.stdout.replace(" --kubeconfig kubeconfig", ""))
             .replace("]' --context here", "]' --context CONTEXT")
             .replace(",\n      \"--kubeconfig\",\n      \"kubeconfig\"", "");
-        assert_eq!(again.stdout, without_kubeconfig);
+        // Only a live cluster can be diagnosed again for the recovery.
+        let without_next = |text: &str| text.split("\nNext:").next().unwrap().to_owned();
+        assert_eq!(
+            without_next(&again.stdout),
+            without_next(&without_kubeconfig)
+        );
 
         let copy = format!("{format}-copy");
         let copied = run_leeward(
@@ -99,7 +104,7 @@ fn saved_objects_are_refused_if_invalid_missing_or_combined_with_a_cluster() {
         assert!(
             run.stderr
                 .starts_with("error: failed to read evidence `bundle`\ncaused by: ")
-                && run.stderr.ends_with("\nhint: --evidence DIR\n"),
+                && run.error_text().ends_with("\nhint: --evidence DIR\n"),
             "{run:?}"
         );
     };
@@ -190,7 +195,7 @@ fn an_api_server_without_clusters_is_refused() {
     let run = diagnose_with_api(&api, &[]);
 
     assert_eq!(
-        (run.code, run.stderr.as_str()),
+        (run.code, run.error_text()),
         (
             REFUSED,
             "error: there is no cluster\nhint: --cluster NAMESPACE/NAME\n"

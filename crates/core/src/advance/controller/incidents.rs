@@ -1,6 +1,7 @@
 //! Finds the next step of each open incident of a cluster, and judges its open pull request.
 
 use super::facts::is_outage;
+use super::verdict::Risk;
 use super::{
     Entry, Fact, Interrupt, NextStage, OpenIncident, Reconciler, Review, Step, Unchecked,
     Verification,
@@ -264,7 +265,7 @@ impl<'a> Reconciler<'a> {
             self.record_original_probes(open, verification);
         }
         let (next, summary) = match stage_step {
-            StageStep::Stay(progress) => return Ok(Step::Report(progress)),
+            StageStep::Stay(progress) => return Ok(Step::Report(self.blame_restore(progress))),
             StageStep::TakeTestBackup => return Ok(Step::TestStage(None)),
             StageStep::Proven { next, summary } => (next, summary),
         };
@@ -292,6 +293,19 @@ impl<'a> Reconciler<'a> {
             return Ok(Step::Declined(next.stage, rejection.clone()));
         }
         Ok(step)
+    }
+
+    /// Replaces a failed check of a stage if a failed Restore has left the cluster paused. Ending that
+    /// pause could start an empty database.
+    fn blame_restore(&self, progress: Progress) -> Progress {
+        let mut risks = self.risks.iter();
+        match risks.find(|risk| matches!(risk, Risk::RestoreFailed(_))) {
+            Some(risk) if progress.reason == Reason::Verification => {
+                Progress::new(progress.reason, risk.to_string())
+                    .hint(self.cluster.commands.diagnose())
+            }
+            _ => progress,
+        }
     }
 
     pub(super) fn incident_of(&self, entry: &Entry) -> Option<&'a OpenIncident> {

@@ -39,11 +39,13 @@ const OLDER_BACKUP: &str = "a new full backup replaces the damaged one; until th
 /// For a buffer, which keeps backups on persistent volumes until an S3 storage is available.
 const BUFFER: &str = "move backups to volumes, because no other S3 storage is known; point-in-time recovery stays off until \
     backups are on S3 again";
-const NO_TARGET: &str = "add an S3 target to `leeward.yaml`, or move the backups to volumes until there is one; point-in-time \
+const NO_TARGET: &str = "move the backups to a bucket on another server, or to volumes until you have one; point-in-time \
     recovery is off on volumes";
 const EXPIRED_CERTIFICATE: &str =
     "renew the storage's certificate, or move the backups to another storage until it is renewed";
 const UNUSABLE_TARGET: &str = "repair this storage, or choose another one";
+const UNTESTED_TARGET: &str =
+    "remove the obstacle that the probe names, and test the storage again";
 /// The logs blame a storage that leeward's own probe can use.
 const PROBE_SUCCEEDED: &str = "let one backup run and read its log: if it succeeds, the storage works again; if it fails, only the \
     cluster cannot use the storage";
@@ -309,6 +311,8 @@ fn decide_for_target(diagnosis: &Diagnosis) -> Decision {
     let mut advice = advice_for_weak_evidence(diagnosis).unwrap_or_else(|| leading.advice.clone());
     if advice.remedy == Remedy::Failover {
         advice = Advice::new(Remedy::FixWiring, UNUSABLE_TARGET);
+    } else if leading.cause == Cause::CannotTell {
+        advice = look_further(UNTESTED_TARGET);
     }
     Decision {
         repair: None,

@@ -1,7 +1,7 @@
 //! Fits a suggested setting to the cluster: fills in the value from the evidence, and drops a
 //! suggestion that the operator cannot follow or that is already in effect.
 
-use super::advice::Advice;
+use super::advice::{Advice, Check};
 use crate::diagnose::probe::results::{PROBE_LOG_NAME, probe_log_name};
 use crate::diagnose::settings::failing_storage::FailingStorage;
 use crate::diagnose::settings::settings_evidence::SettingsEvidence;
@@ -64,11 +64,19 @@ pub(super) fn fit_to_cluster(advice: &mut Advice, storage: &FailingStorage<'_>) 
         }
     }
 
-    let current = (storage.settings.as_ref()).and_then(|settings| settings.get(repair.field));
+    let default = repair
+        .field
+        .default_seconds()
+        .map(|seconds| seconds.to_string());
+    let current = (storage.settings.as_ref())
+        .and_then(|settings| settings.get(repair.field).or(default.as_deref()));
     if let (Some(current), Some(value)) = (current, &repair.value) {
         let field = repair.field.as_str();
         if is_limit_reached(repair.field, current, value) {
-            advice.text = format!("`{field}` is already {current}: raise it further");
+            advice.text = format!(
+                "`{field}` is already {current}, so test whether the storage still accepts a write. If that hangs too, move the backups to another storage with `leeward propose`. Otherwise raise the limit further"
+            );
+            advice.check = Some(Check::WriteProbe);
             repair.value = None;
         } else if current == value {
             advice.remedy = Remedy::LookFurther;
@@ -157,6 +165,24 @@ mod tests {
     fn suggestion(field: Setting, value: Option<&str>) -> Option<SuggestedSetting> {
         let value = value.map(str::to_owned);
         Some(SuggestedSetting { field, value })
+    }
+
+    #[test]
+    fn an_upload_that_exceeds_the_default_limit_calls_for_a_write_probe() {
+        let spec = BackupSpec::from_value(&json!({"storages": {"a": {"type": "s3", "s3": {}}}}));
+        let storage = FailingStorage {
+            settings: StorageSettings::from_spec(&spec.unwrap(), "a"),
+            ..FailingStorage::default()
+        };
+        let mut advice = Advice {
+            repair: suggestion(Setting::CollectorTimeout, Some("3600")),
+            ..Cause::S3Dialect.into()
+        };
+
+        fit_to_cluster(&mut advice, &storage);
+
+        assert_eq!(advice.check, Some(Check::WriteProbe));
+        assert_eq!(advice.repair, suggestion(Setting::CollectorTimeout, None));
     }
 
     #[test]

@@ -1,5 +1,7 @@
 //! Converts the step after a diagnosis into a command.
 
+use std::borrow::Cow;
+
 use super::Invocation;
 use crate::diagnose::{Cause, Check, Decision, Inspection, InspectionTarget, NextStep};
 use crate::integrity::OPERATOR_SELECTOR;
@@ -31,7 +33,7 @@ impl Invocation<'_> {
 impl DiagnoseRun<'_> {
     /// Returns the next command, or `None` if there is nothing to do.
     pub fn command(&self, decision: &Decision, cause: Cause) -> Option<SuggestedCommand> {
-        match &decision.next_step {
+        match &*self.next_step(decision) {
             NextStep::Recover(_) | NextStep::Repair(_) => {
                 let flags = Flag::CLUSTER
                     .with_each(self.cluster_values())
@@ -62,7 +64,7 @@ impl DiagnoseRun<'_> {
     /// step is no recovery.
     pub fn action_flags(&self, decision: &Decision) -> Option<Arguments> {
         let action = |action: Action| Flag::ACTION.with(action.as_str());
-        Some(match &decision.next_step {
+        Some(match &*self.next_step(decision) {
             NextStep::Recover(Action::Rotate) => action(Action::Rotate),
             NextStep::Recover(Action::Buffer) if self.target.is_none() => {
                 action(Action::Buffer).flag(Flag::SIZE, placeholder("SIZE"))
@@ -76,6 +78,16 @@ impl DiagnoseRun<'_> {
             }
             _ => return None,
         })
+    }
+
+    /// Skips a write probe that this run has made already, if a repair is left to try.
+    fn next_step<'d>(&self, decision: &'d Decision) -> Cow<'d, NextStep> {
+        match (&decision.next_step, &decision.repair) {
+            (NextStep::Collect(Check::WriteProbe), Some(repair)) if self.probe.writes => {
+                Cow::Owned(NextStep::Repair(repair.clone()))
+            }
+            (step, _) => Cow::Borrowed(step),
+        }
     }
 
     pub(in crate::next) fn diagnose_again(
@@ -119,7 +131,11 @@ impl DiagnoseRun<'_> {
     fn rerun(&self) -> SuggestedCommand {
         let url = self.probe.url;
         let source = if self.clusters.is_empty() {
-            Flag::PROBE.with(ArgumentValue::known_or(url, URL_PLACEHOLDER))
+            let site = (self.probe.is_of_service && !self.is_live).then(|| placeholder("NAME"));
+            Flag::PROBE
+                .with(ArgumentValue::known_or(url, URL_PLACEHOLDER))
+                .append(&self.invocation.access)
+                .optional_flag(Flag::CONTEXT, site)
         } else {
             let access = self.invocation.access.clone();
             access.optional_flag(Flag::PROBE, url)

@@ -123,6 +123,13 @@ impl<'a> Invocation<'a> {
         SuggestedCommand::leeward(subcommand).append(&flags.arrange(self.order))
     }
 
+    pub(super) fn advance_command(&self, reads_secrets: bool) -> SuggestedCommand {
+        self.in_repository(super::by_hand::advance())
+            .append(&self.access)
+            .switch_if(Flag::READ_SECRETS, reads_secrets)
+            .append(&self.forge)
+    }
+
     /// Passes the API server and the keys of this run on to the command of a finding.
     pub fn carry_into(&self, command: &mut SuggestedCommand, keys: Keys<'_>) {
         let secrets = Keys::without_files(keys.reads_secrets);

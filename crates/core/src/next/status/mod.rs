@@ -4,7 +4,8 @@ mod summary;
 
 use super::{BackupChoice, BackupProof, Keys, Proposal, Step, Verification};
 use crate::lifecycle::{self, BackupEvidence, IncidentState, NextStep, Rollout};
-use crate::model::incident::{Incident, Stage};
+use crate::model::finding::{Finding, ids};
+use crate::model::incident::{Action, Incident, Stage};
 pub use summary::{StatusRow, list_commands};
 
 /// Evidence of an incident's progress, from the Backups of the live cluster.
@@ -78,6 +79,21 @@ pub(crate) enum Note<'a> {
 }
 
 impl<'a> IncidentProgress<'a> {
+    /// Warns if the incident's stage keeps point-in-time recovery off. Call it only for a stage that is in
+    /// effect on the base.
+    #[doc(hidden)]
+    pub fn warn_paused_pitr(&self) -> Option<Finding> {
+        let end = match self.incident.action {
+            Action::Buffer => "the backups leave the volumes",
+            _ => "its next stage is merged",
+        };
+        let id = &self.incident.id;
+        let message = format!("incident `{id}` keeps point-in-time recovery off until {end}");
+        self.state
+            .is_pitr_paused
+            .then(|| Finding::warn(ids::PITR_GAP, message))
+    }
+
     /// Returns `None` if there is nothing to do.
     pub fn next_step(&self) -> Option<Step<'a>> {
         Some(match self.lifecycle_step() {

@@ -1,5 +1,6 @@
 //! Tests of the choice of the next step, and of its command.
 
+mod by_hand;
 mod command;
 mod diagnose;
 mod status;

@@ -11,6 +11,10 @@ impl VerifyRun<'_> {
         match decision {
             AfterVerify::Rerun(rerun) => self.rerun(*rerun),
             AfterVerify::VerifyOthers(others) => self.verify_whole_incident(others),
+            // `propose` would refuse the failback until a backup has succeeded on that storage.
+            AfterVerify::AwaitOriginalStorage(ready) if self.invocation.opens_pull_request => self
+                .with_access_to(ready)
+                .advance_command(self.keys.reads_secrets),
             AfterVerify::Propose(ready) | AfterVerify::AwaitOriginalStorage(ready) => {
                 self.propose(ready)
             }

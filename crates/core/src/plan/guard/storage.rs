@@ -260,7 +260,7 @@ fn check_region(context: &GuardContext) -> Option<Finding> {
         && region_from_url(target.endpoint.url()).is_none()
     {
         let message = format!(
-            "target `{}` has no region, so `{DEFAULT_REGION}` is written: only some servers take any",
+            "target `{}` has no region, so `{DEFAULT_REGION}` is written, which not every server accepts",
             target.name
         );
         return Some(

@@ -4,6 +4,7 @@
 mod action;
 mod diagnosed_subject;
 mod endpoint_usage;
+mod flags;
 mod left_behind;
 mod open_incidents;
 mod outage;
@@ -16,6 +17,7 @@ pub use diagnosed_subject::{ComparedCluster, DiagnosedSubject, Support, is_host_
 pub use endpoint_usage::{
     EndpointUsage, candidate_endpoints, storages_in_use, warn_assumed_storage,
 };
+pub use flags::{may_contradict_incident, refuse_contradiction, warn_unused_flags};
 pub use left_behind::{OldStorage, UnselectedCluster, list_unmanaged};
 pub use open_incidents::describe_open_incidents;
 #[doc(hidden)]

@@ -152,7 +152,16 @@ fn refuse_other_target(subject: &PlanSubject, draft: &BackupDraft) -> Result<(),
         merged.id, merged.destination.target
     );
     let storage = ArgumentValue::known_or(merged.destination.storages.first(), "NAME");
-    Err(Finding::refuse(ids::INCIDENT_MOVED, message).hint(Hint::flag(Flag::STORAGE, storage)))
+    let new_incident = Flag::STORAGE
+        .with(storage)
+        .flag(Flag::INCIDENT, unused_id_after(merged, subject));
+    Err(Finding::refuse(ids::INCIDENT_MOVED, message).hint(new_incident))
+}
+
+fn unused_id_after(merged: &Incident, subject: &PlanSubject) -> String {
+    let others = subject.other_incidents.iter();
+    let taken_ids = others.map(|incident| incident.id.as_str()).collect();
+    next_id(&merged.id, &taken_ids)
 }
 
 /// Refuses a second in-place rotation in a merged incident. The annotation that restarts the binlog
@@ -176,18 +185,13 @@ fn refuse_repeated_rotation(
         return Ok(());
     }
 
-    let taken_ids = subject
-        .other_incidents
-        .iter()
-        .map(|incident| incident.id.as_str())
-        .collect();
     let message = format!(
         "incident `{}` has already rotated the keys: another rotation needs a new incident",
         merged.id
     );
 
     Err(Finding::refuse(ids::ROTATION_DONE, message)
-        .hint(Hint::flag(Flag::INCIDENT, next_id(&merged.id, &taken_ids))))
+        .hint(Hint::flag(Flag::INCIDENT, unused_id_after(merged, subject))))
 }
 
 /// Returns the content of `incident.yaml` at stage `protect`.

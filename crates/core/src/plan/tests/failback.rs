@@ -242,8 +242,7 @@ fn cleanup_after_failback_says_what_it_waits_for() {
         let mut plan = case.plan();
         plan.explain_held_backups(&deletions, &["minio-b".to_owned()]);
         let refusal = plan.findings.remove(0);
-        let (_, explanation) = refusal.message.split_once(". ").unwrap();
-        (refusal.id, explanation.to_owned())
+        (refusal.id, refusal.message)
     };
     let retention = || {
         let until = Expiry::At("2026-11-25T00:00:00Z".parse().unwrap());
@@ -254,7 +253,7 @@ fn cleanup_after_failback_says_what_it_waits_for() {
         (
             [Ok(Release::Expired), Ok(Release::Failed)],
             "backups-held",
-            "Nothing has to stay",
+            "All of that can be deleted now",
         ),
         (
             [Ok(Release::Failed), Err(Hold::NoCompleteBackup)],
@@ -264,24 +263,24 @@ fn cleanup_after_failback_says_what_it_waits_for() {
         (
             [retention(), Err(Hold::NoCompleteBackup)],
             "restore-points-kept",
-            "The cleanup waits for `minio-b-0`, because the retention of \
-             `daily` keeps it until about 2026-11-25 00:00 UTC. The command lists what stays. To \
-             give all of that up now, add `--storage minio-b --delete-script all`",
+            "it is too early for the cleanup: Backup `minio-b-0` on `minio-b` has to stay, because the \
+             retention of `daily` keeps it until about 2026-11-25 00:00 UTC. The command below lists the \
+             Backups that stay. To delete them early, add `--storage minio-b --delete-script all` to it",
         ),
         (
             [Err(Hold::OnDemand), retention()],
             "restore-points-kept",
-            "The cleanup waits until you give up `minio-b-0`",
+            "It does not expire by itself",
         ),
         (
             [Err(Hold::Restore("r1".to_owned())), retention()],
             "restore-points-kept",
-            "The cleanup waits for `minio-b-0`, because Restore `r1`",
+            "`minio-b-0` on `minio-b` has to stay, because Restore `r1`",
         ),
     ] {
         let (actual_id, explanation) = explain(verdicts);
         assert_eq!(actual_id, id);
-        assert!(explanation.starts_with(expected), "{explanation}");
+        assert!(explanation.contains(expected), "{explanation}");
     }
 }
 

@@ -6,6 +6,7 @@ mod cleanup;
 mod cluster;
 mod failback;
 mod fixture;
+mod flags;
 mod ids;
 mod installations;
 mod integrity;

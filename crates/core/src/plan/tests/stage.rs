@@ -274,7 +274,7 @@ fn refuses_to_move_a_merged_incident_elsewhere() {
             "incident-moved",
             "refuse: incident `inc1` has already moved the backups to `minio-b`: another move \
              needs a new incident\n  \
-             hint: --storage minio-b",
+             hint: --storage minio-b --incident inc1-2",
         );
 }
 

@@ -200,8 +200,8 @@ fn warns_about_a_target_without_a_region() {
         .with_target("minio-b", target)
         .assert_findings(
             "region-missing",
-            "warn: target `minio-b` has no region, so `us-east-1` is written: only some \
-             servers take any\n  \
+            "warn: target `minio-b` has no region, so `us-east-1` is written, which not \
+             every server accepts\n  \
              hint: name the server's region with `--region`, or with `region` of the target",
         );
     PlanCase::failover().assert_findings("region-missing", "");

@@ -135,7 +135,7 @@ fn unknown_cluster_error(name: &str, clusters: &[ClusterId]) -> Failure {
     let full_ids: BTreeSet<String> = clusters.iter().map(ToString::to_string).collect();
     let full_ids: Vec<&str> = full_ids.iter().map(String::as_str).collect();
     let Some(nearest) = closest_cluster_name(name, &full_ids) else {
-        return refused("no root with a cluster changes").hint("leave out --cluster");
+        return refused("no root with a cluster changes").hint(Hint::omit(Flag::CLUSTER));
     };
 
     let short_names: BTreeSet<String> = clusters

@@ -53,11 +53,30 @@ fn a_cluster_without_a_backup_comes_before_the_nearest_deadline() {
 }
 
 #[test]
+fn the_summary_shows_a_deadline_only_if_it_is_near_and_does_not_move() {
+    let is_shown = |days: i64, failed_storage: Option<&str>| {
+        let mut report = clock();
+        let clock = &mut report.clock;
+        clock.point_in_time.failed_storage = failed_storage.map(str::to_owned);
+        clock.act_before.as_mut().unwrap().at =
+            clock.computed_at + SignedDuration::from_hours(24 * days);
+
+        let mut writer = TextWriter::default();
+        write_summary(&mut writer, [&report]);
+        writer.finish().to_string().contains("  deadline ")
+    };
+
+    assert!(is_shown(3, Some("minio-a")));
+    assert!(!is_shown(30, Some("minio-a")));
+    assert!(!is_shown(3, None), "each upload postpones it");
+}
+
+#[test]
 fn details_start_with_the_deadline_and_end_with_assumptions() {
     assert_eq!(
         detail_lines(&clock()),
         [
-            "act before: 2026-11-29 03:01 UTC: after that, nodes may purge binlogs that no storage has; their changes are then lost until the next full backup",
+            "deadline: from 2026-11-29 03:01 UTC, the database may purge binlogs that were not uploaded. You could then not restore to the times that they cover",
             "at risk now: the changes of the last 7 h 12 min. The operator reports a restore point at 2026-11-22 03:01 UTC (binlogs after `cron-a`)",
             "not checked: whether that restore works: `leeward backups --verify --read-secrets` checks it",
             "newest backup: 2026-11-21 03:07 UTC (`daily` on `minio-a`); the newest on another storage 2026-11-19 03:07 UTC (on `minio-b`)",
@@ -127,7 +146,7 @@ fn describes_passed_deadlines_gaps_and_disabled_expiry() {
     let deadline = clock.clock.act_before.as_mut().unwrap();
     deadline.is_past = true;
     assert!(
-        detail_lines(&clock)[0].contains("nodes may have purged binlogs"),
+        detail_lines(&clock)[0].contains("the database may have purged binlogs"),
         "{}",
         detail_lines(&clock)[0]
     );

@@ -13,6 +13,7 @@ use crate::redact::{Resolved, serialize_resolved};
 use crate::report::clock::{self, format_time};
 use crate::report::cluster_row::{ClusterRow, write_read_errors};
 use crate::report::phrases::{abbreviate_list, pluralize};
+use crate::report::user_steps::write_alternative;
 use crate::report::writer::{TextWriter, WARNING};
 use crate::report::{Report, StyledText, next_step};
 use crate::suggestion::Hint;
@@ -272,6 +273,13 @@ impl Report for DiagnosisList {
             self.write_own_commands(&mut writer);
         } else {
             writer.next_commands(self.recoveries.iter().flat_map(|recovery| &recovery.next));
+        }
+        if let [only] = self.recoveries.as_slice()
+            && let Some((_, report)) = self
+                .reports()
+                .find(|(_, report)| report.remedy.action().is_some())
+        {
+            write_alternative(&mut writer, report.remedy, only.next.as_ref());
         }
         writer.finish()
     }

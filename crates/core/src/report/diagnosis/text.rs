@@ -9,6 +9,7 @@ use crate::report::StyledText;
 use crate::report::clock::{self, ClockReport, format_time};
 use crate::report::finding::WHOLE_RUN;
 use crate::report::phrases::{abbreviate_list, pluralize, quote_names};
+use crate::report::user_steps::write_alternative;
 use crate::report::writer::{INDENT, TextWriter, WARNING};
 
 pub(super) fn render(report: &DiagnosisReport, with_details: bool) -> StyledText {
@@ -19,6 +20,7 @@ pub(super) fn render(report: &DiagnosisReport, with_details: bool) -> StyledText
     }
     write_cause_and_remedy(&mut writer, report, with_details);
     writer.next_commands(&report.next);
+    write_alternative(&mut writer, report.remedy, report.next.as_ref());
     writer.finish()
 }
 
@@ -49,7 +51,13 @@ pub(super) fn write_cause_and_remedy(
         "history",
         report.worked_before.as_ref().and_then(describe_history),
     );
-    writer.rows("target", report.target.as_ref().map(describe_target));
+    writer.rows(
+        "target",
+        report
+            .target
+            .as_ref()
+            .map(|target| describe_target(target, leading.cause)),
+    );
     writer.rows(
         "but",
         report.contradiction.iter().map(|found| &found.explanation),
@@ -261,12 +269,14 @@ fn describe_unknown_job(report: &DiagnosisReport) -> Option<&'static str> {
         .then_some("not shown by the text")
 }
 
-fn describe_target(target: &TargetVerdict) -> String {
+fn describe_target(target: &TargetVerdict, cause: Cause) -> String {
     if target.works {
         format!(
             "backups can move here; write `region: {}` into the storage",
             target.region
         )
+    } else if cause == Cause::CannotTell {
+        "not tested, so backups may or may not work here".to_owned()
     } else {
         "backups cannot move here".to_owned()
     }

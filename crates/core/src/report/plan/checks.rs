@@ -25,13 +25,15 @@ const QUOTED: [&str; 3] = [
     ids::TARGET_NOT_CHECKED,
 ];
 
+const UNTESTED_DESTINATIONS: &str = "destinations were not tested";
+
 /// Beyond this many messages with one id, they are only counted.
 const MAX_QUOTED: usize = 3;
 
-/// The ids of findings about skipped checks, each with its phrase.
+/// The ids of findings about skipped checks, each with the question that stays open.
 const SKIPPED: [(&str, &str); 11] = [
     (ids::SECRET_DECLARED, "whether the Secret exists"),
-    (ids::NOT_CHECKED, "running backups and restores"),
+    (ids::NOT_CHECKED, "whether a backup or restore is running"),
     (
         ids::BACKUP_NOT_CHECKED,
         "whether the named backup succeeded",
@@ -47,15 +49,15 @@ const SKIPPED: [(&str, &str); 11] = [
     ),
     (
         ids::SIDECAR_NOT_CHECKED,
-        "that the feature gate `XtrabackupSidecar` is off",
+        "whether the feature gate `XtrabackupSidecar` is off",
     ),
-    (ids::BUCKET_LIFECYCLE, "lifecycle rules of the bucket"),
+    (ids::BUCKET_LIFECYCLE, "whether the bucket expires backups"),
     (
         ids::CHARTS_NOT_BUILT,
-        "the build with the folder's `helmCharts`",
+        "whether the folder builds with its `helmCharts`",
     ),
-    (ids::CLUSTERS_UNREAD, "clusters of other folders"),
-    (ids::VERSION_ASSUMED, "the operator's version"),
+    (ids::CLUSTERS_UNREAD, "which clusters other folders have"),
+    (ids::VERSION_ASSUMED, "which operator version runs"),
 ];
 
 /// Returns whether a phrase of this module stands for the finding.
@@ -81,9 +83,24 @@ impl PlanReport {
     }
 
     pub(in crate::report) fn skipped_checks(&self) -> Vec<String> {
-        let mut phrases = self.quote_notes(ids::TARGET_NOT_CHECKED, "destinations");
+        let mut phrases = self.quote_notes(ids::TARGET_NOT_CHECKED, UNTESTED_DESTINATIONS);
         phrases.extend(self.find_phrases(&SKIPPED));
         phrases
+    }
+
+    /// Like [`Self::skipped_checks`], as sentences, and with the sources that are only assumed.
+    pub(super) fn describe_skipped_checks(&self) -> Vec<String> {
+        let mut sentences = self.quote_notes(ids::TARGET_NOT_CHECKED, UNTESTED_DESTINATIONS);
+
+        let mut questions = self.find_phrases(&SKIPPED);
+        questions.extend(self.unproven_sources());
+        let list = match questions.as_slice() {
+            [] => return sentences,
+            [only] => only.clone(),
+            [others @ .., last] => format!("{}, or {last}", others.join(", ")),
+        };
+        sentences.push(format!("it is not known {list}"));
+        sentences
     }
 
     /// Returns the messages of the notes with this id, or their number followed by `summary`.
@@ -109,7 +126,7 @@ impl PlanReport {
     }
 
     /// Returns a phrase for the assumed sources that no warning states.
-    pub(super) fn unproven_sources(&self) -> Option<String> {
+    fn unproven_sources(&self) -> Option<String> {
         let is_assumption = |finding: &Finding| {
             finding.level == Level::Note && ASSUMPTION_IDS.contains(&finding.id)
         };

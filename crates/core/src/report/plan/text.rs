@@ -127,7 +127,7 @@ fn write_notes_summary<'a>(
         if finding.id == ids::BUFFER_CAPACITY {
             capacities.insert(format!("for each cluster, {}", finding.message));
         }
-        if finding.id == ids::READ_FAILED {
+        if finding.id == ids::READ_FAILED && finding.level == Level::Note {
             read_failures.insert(&finding.message);
         }
         if finding.level == Level::Note || is_summarized(finding) {
@@ -137,10 +137,11 @@ fn write_notes_summary<'a>(
 
     writer.rows("space", capacities);
 
-    let mut skipped = report.skipped_checks();
-    skipped.extend(report.unproven_sources());
-    for (label, phrases) in [("checked", report.passed_checks()), ("unchecked", skipped)] {
-        writer.rows(label, (!phrases.is_empty()).then(|| phrases.join(", ")));
+    let passed = report.passed_checks();
+    writer.rows("checked", (!passed.is_empty()).then(|| passed.join(", ")));
+    // The checks of a refused plan would only distract from the refusal.
+    if !report.clusters.iter().all(|cluster| cluster.is_refused) {
+        writer.rows("unchecked", report.describe_skipped_checks());
     }
     writer.rows(
         "unchecked",

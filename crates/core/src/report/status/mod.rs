@@ -256,6 +256,15 @@ impl_as_str! { IncidentGitState:
 }
 
 impl IncidentStatus {
+    /// Returns whether the incident only needs its next merge or stage, and no repair in Git.
+    #[doc(hidden)]
+    pub fn is_on_track(&self) -> bool {
+        matches!(
+            self.git_state,
+            IncidentGitState::Proposed | IncidentGitState::InBase | IncidentGitState::Superseded
+        )
+    }
+
     /// Returns the stage and its state: `protect, edited by hand`.
     fn describe_stage(&self) -> String {
         let is_only_proposed = matches!(

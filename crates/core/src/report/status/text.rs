@@ -27,8 +27,9 @@ const MAX_COMMANDS: usize = 3;
 /// More clusters than this share a row of the table if they differ in nothing else.
 const MAX_SEPARATE_ROWS: usize = 5;
 
-const AHEAD_OF_GIT: &str =
-    "the cluster has the change and Git does not: merge it before you resume the controller";
+const AHEAD_OF_GIT: &str = "the cluster has the change and Git does not: if it is merged, run `git fetch`; otherwise merge it before you resume the controller";
+
+const NOT_FETCHED: &str = "`status` does not fetch, so it shows a merge only after `git fetch`";
 
 pub(super) fn render(report: &StatusReport, with_details: bool) -> StyledText {
     let mut writer = TextWriter::default();
@@ -119,6 +120,13 @@ fn write_summary(writer: &mut TextWriter, report: &StatusReport) {
         .filter_map(|entry| describe_old_backups(entry.live.as_ref()?));
     writer.unwrapped_rows("old", old_backup_rows.take(MAX_COMMANDS));
 
+    if report
+        .incidents
+        .iter()
+        .any(|entry| entry.proposed.is_some())
+    {
+        writer.rows("note", [NOT_FETCHED]);
+    }
     write_advice(writer, "note", &report.incidents, |entry| &entry.notes);
     write_advice(writer, "waiting", &report.incidents, |entry| {
         entry.waiting_for.as_slice()

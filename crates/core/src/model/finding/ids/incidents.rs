@@ -44,6 +44,11 @@ findings! {
         action: "Correct the setting that the message names before you fail back.",
     }
 
+    FLAG_UNUSED = "flag-unused" {
+        meaning: "A flag on the command line has no effect on this action or stage.",
+        action: "Leave it out, or choose the action or stage that you meant.",
+    }
+
     FORGE_NOT_READ = "forge-not-read" {
         meaning: "`advance --dry-run` has no access to the forge, so it does not know of open or \
             closed pull requests.",

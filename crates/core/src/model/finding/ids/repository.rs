@@ -18,6 +18,11 @@ findings! {
         action: "Install `helm`, and `kustomize` or `kubectl`, or read the preview of the pull request.",
     }
 
+    CLONE_INCOMPLETE = "clone-incomplete" {
+        meaning: "`status` reads only the clone, which lacks a merge or older history.",
+        action: "Run the `git fetch` in the hint.",
+    }
+
     CLUSTER_LEFT_BEHIND = "cluster-left-behind" {
         meaning: "A cluster outside the plan still backs up to the old endpoint, or may do so.",
         action: "Select it with `--cluster ROOT:NAMESPACE/NAME`, [name its values \

@@ -202,7 +202,7 @@ findings! {
     }
 
     TARGET_IS_FAILED_PLACE = "target-is-failed-place" {
-        meaning: "The target is on the failed endpoint.",
+        meaning: "The target is on the failed endpoint. `check` warns if that leaves only volumes.",
         action: "Choose another target.",
     }
 

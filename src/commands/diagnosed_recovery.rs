@@ -1,0 +1,118 @@
+//! Completes the recovery that the text of a diagnosis suggests, so that it works as printed.
+
+use super::live_diagnosis::LIVE_DIAGNOSIS;
+use super::session::Session;
+use crate::model::cluster::Cluster;
+use crate::model::incident::Action;
+use crate::state::Workspace;
+use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand, placeholder};
+use crate::workflow::diagnose::{AllOutcome, DiagnoseRequest};
+
+/// Where Git has the diagnosed clusters.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Source {
+    /// This includes a repository that cannot be read, which the suggested command then explains.
+    Kustomization,
+    /// A controller deploys a folder that has no kustomization yet.
+    PlainFolder,
+    Nowhere,
+}
+
+/// Makes each suggested recovery record the cause. A program passes the JSON to `--diagnosis` instead.
+pub(super) fn complete_recoveries(
+    outcome: &mut AllOutcome,
+    request: &DiagnoseRequest,
+    workspace: &Workspace,
+    session: &Session<'_>,
+) {
+    let complete = |command: &mut SuggestedCommand| {
+        let source = find_source(workspace, &request.options.subject.clusters);
+        *command = complete_live_recovery(command.clone(), source, session);
+    };
+
+    match outcome {
+        AllOutcome::One(one) => {
+            let report = &mut one.report;
+            let is_live = request.options.live.is_some() && report.site.is_some();
+            match find_recovery(report.next.as_mut()) {
+                Some(command) if is_live => complete(command),
+                // A log may belong to another repository, so its command stays a plan.
+                Some(command) => {
+                    let cause = report.leading_suspect.cause.name();
+                    *command = command.clone().flag(Flag::REASON, cause);
+                }
+                None => {}
+            }
+        }
+        AllOutcome::Several { report, .. } => {
+            let recoveries = report.recoveries.iter_mut();
+            recoveries
+                .filter_map(|recovery| find_recovery(recovery.next.as_mut()))
+                .for_each(complete);
+        }
+    }
+}
+
+fn find_recovery(next: Option<&mut Hint>) -> Option<&mut SuggestedCommand> {
+    match next? {
+        Hint::Command(command)
+            if command.is_leeward(Subcommand::Plan) || command.is_leeward(Subcommand::Propose) =>
+        {
+            Some(command)
+        }
+        _ => None,
+    }
+}
+
+fn find_source(workspace: &Workspace, names: &[String]) -> Source {
+    let Ok(base) = workspace.base() else {
+        return Source::Kustomization;
+    };
+    let Ok(clusters) = base.clusters() else {
+        return Source::Kustomization;
+    };
+
+    let is_in_plain_folder = |cluster: &&Cluster| {
+        let root = base.discovered_root(&cluster.id.root);
+        matches!(root, Ok(Some(root)) if root.kustomization.is_none() && root.owner.is_some())
+    };
+    let selected = clusters.select(names);
+    if selected.is_empty() && !names.is_empty() && clusters.broken_roots.is_empty() {
+        Source::Nowhere
+    } else if selected.iter().any(is_in_plain_folder) {
+        Source::PlainFolder
+    } else {
+        Source::Kustomization
+    }
+}
+
+fn complete_live_recovery(
+    command: SuggestedCommand,
+    source: Source,
+    session: &Session<'_>,
+) -> SuggestedCommand {
+    let command = if source == Source::Nowhere {
+        let lacks_target = command.has_flag(Flag::TO) && !session.has_targets();
+        let command = if lacks_target {
+            command
+                .without(&[Flag::TO])
+                .flag(Flag::ACTION, Action::Buffer.as_str())
+                .flag(Flag::SIZE, placeholder("SIZE"))
+        } else {
+            command
+        };
+        command
+            .with_subcommand(Subcommand::Plan)
+            .without(&[Flag::PR, Flag::FORGE])
+            .switch(Flag::MANUAL)
+    } else {
+        let command = command
+            .flag(Flag::DIAGNOSIS, LIVE_DIAGNOSIS)
+            .switch_if(Flag::CREATE_KUSTOMIZATION, source == Source::PlainFolder);
+        match session.forge_flags() {
+            Some(_) => command.with_subcommand(Subcommand::Propose),
+            None => command,
+        }
+    };
+    session.complete(command)
+}
