@@ -23,6 +23,7 @@ mod corpus_edit;
 mod demo;
 mod deployers;
 mod diagnose;
+mod follow;
 mod forge;
 mod fuzz;
 mod git;

@@ -14,6 +14,7 @@ pub(crate) mod drill;
 pub(crate) mod drill_records;
 pub(crate) mod exit_code;
 pub(crate) mod fields;
+pub(crate) mod follower;
 pub(crate) mod forge;
 pub(crate) mod git;
 pub(crate) mod git_adapter;
