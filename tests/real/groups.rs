@@ -256,6 +256,12 @@ const AUTOMATION_TESTS: &[RealTest] = &[
         [OPERATOR, ARGO_CD, MINIO, RCLONE]
     ),
     test!(
+        advance::by_hand::a_second_storage,
+        [OPERATOR, FLUX, MINIO, RCLONE]
+    ),
+    test!(advance::by_hand::a_buffer, [OPERATOR, FLUX, MINIO, RCLONE]),
+    test!(advance::by_hand::a_new_key, [OPERATOR, FLUX, MINIO]),
+    test!(
         advance::long::two_outages_leave_nothing_on_the_target,
         [OPERATOR, FLUX, MINIO, RCLONE]
     ),

@@ -23,7 +23,7 @@ use crate::testbed::wait::wait_until;
 use crate::testbed::{Testbed, program, pxc_objects};
 use crate::verify_failures::recovery::GitOpsController;
 
-const SECRET: &str = "minio-keys";
+pub(super) const SECRET: &str = "minio-keys";
 /// A folder in the bucket of A, whose name only Flux's Secret has.
 pub(super) const SECRET_FOLDER: &str = "canary-7";
 /// The content of Flux's Secret, for [`Variation::has_secret_domain`].
@@ -48,6 +48,8 @@ pub(super) struct Variation {
     pub(super) has_binlog_server: bool,
     /// Puts the forge, A and B on one domain. Git has [`SECRET_VARIABLES`] in the location of A.
     pub(super) has_secret_domain: bool,
+    /// Leaves `leeward.yaml` out.
+    pub(super) has_no_config: bool,
 }
 
 impl Variation {
@@ -285,6 +287,29 @@ impl<'a> TwoSiteEnv<'a> {
         std::fs::write(self.account_kubeconfig(), kubeconfig.to_string()).unwrap();
     }
 
+    /// Returns a kubeconfig whose user administers the namespace on `eu`, and may read what deploys it.
+    /// The failing clusters of other tests are hidden from this user.
+    pub(super) fn grant_namespace_rights(&self) -> PathBuf {
+        let namespace = &self.eu.pxc.namespace;
+        let account = format!("--serviceaccount {namespace}:dba");
+        let resources = "kustomizations.kustomize.toolkit.fluxcd.io,gitrepositories.source.toolkit.fluxcd.io,storageclasses";
+        let token = self.run_script(&format!(
+            "create() {{ kubectl --context eu -n {namespace} create \"$@\"; }}
+             create serviceaccount dba >&2 &&
+             create rolebinding dba --clusterrole cluster-admin {account} >&2 &&
+             create clusterrole {namespace} --verb get,list --resource {resources} >&2 &&
+             create clusterrolebinding {namespace} --clusterrole {namespace} {account} >&2 &&
+             create token dba --duration 2h"
+        ));
+
+        let text = std::fs::read_to_string(&self.kubeconfig).unwrap();
+        let mut kubeconfig: Value = serde_json::from_str(&text).unwrap();
+        kubeconfig["users"][0]["user"] = json!({"token": token.trim()});
+        kubeconfig["current-context"] = "".into();
+        std::fs::write(self.account_kubeconfig(), kubeconfig.to_string()).unwrap();
+        self.account_kubeconfig()
+    }
+
     pub(super) fn account_namespace(&self) -> String {
         format!("leeward-bot-{}", self.repository.name)
     }
@@ -379,6 +404,15 @@ impl<'a> TwoSiteEnv<'a> {
 
         let branch = pull["head"]["ref"].as_str().unwrap();
         branch.rsplit('/').next().unwrap().to_owned()
+    }
+
+    /// Commits on `main` what `script` changes, and waits until that is applied.
+    pub(super) fn commit_and_apply(&self, script: &str) {
+        self.run_script(&format!(
+            "git fetch -q origin && git reset -q --hard origin/main && {script} &&
+             git add --all && git commit -qm 'Change the settings' && git push -q origin HEAD:main"
+        ));
+        self.apply(&self.fetch_main());
     }
 
     pub(super) fn run_printed_deletions(&self, clusters: &[Value]) {
@@ -541,7 +575,9 @@ fn repository_files(
         config["clusters"][id] = json!({"context": site});
     }
 
-    files.insert("leeward.yaml".to_owned(), config.to_string());
+    if !variation.has_no_config {
+        files.insert("leeward.yaml".to_owned(), config.to_string());
+    }
     files
 }
 

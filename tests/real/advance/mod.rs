@@ -7,6 +7,7 @@
 //! status of the cluster and the Backups on site `us`, whose cluster has the same namespace and name
 //! but no point-in-time recovery. Each site has its own Flux, but one Argo CD on `us` deploys both.
 
+pub(crate) mod by_hand;
 mod cronjob;
 mod environment;
 pub(crate) mod inside_site;

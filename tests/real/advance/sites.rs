@@ -44,6 +44,11 @@ impl OperatorSite<'_> {
                     .then(|| started["status"].clone())
             });
 
+            if status["s3"].is_null() {
+                self.pxc.complete_backup(name);
+                continue;
+            }
+
             let server = find_server(&status["s3"], servers);
             if server.is_running() {
                 upload_backup(&status, server);

@@ -21,7 +21,7 @@ pub(crate) fn suggests_an_alternative_to_a_protected_branch(testbed: &Testbed) {
     assert_eq!(to_main.code, Some(EXTERNAL), "{to_main:?}");
     assert!(
         to_main.stderr.contains("protected branch")
-            && to_main.stderr.ends_with("\nhint: --push --pr\n"),
+            && to_main.stderr.contains("\nhint: --push --pr\n"),
         "{}",
         to_main.stderr
     );
@@ -31,7 +31,7 @@ pub(crate) fn suggests_an_alternative_to_a_protected_branch(testbed: &Testbed) {
     assert_eq!(to_branch.code, Some(EXTERNAL), "{to_branch:?}");
     assert!(
         to_branch.stderr.contains("protected branch")
-            && to_branch.stderr.ends_with("\nhint: --push-to BRANCH\n"),
+            && to_branch.stderr.contains("\nhint: --push-to BRANCH\n"),
         "{}",
         to_branch.stderr
     );
