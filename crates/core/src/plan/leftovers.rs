@@ -45,8 +45,8 @@ impl ClusterPlan {
                 .to_owned(),
             Some((backup, hold)) if hold.is_expected() => {
                 refusal.id = ids::RESTORE_POINTS_KEPT;
-                refusal.message = describe_wait(backup, hold);
-                return;
+                refusal.message = format!("it is too early for the cleanup: {}", refusal.message);
+                describe_wait(backup, hold)
             }
             Some((backup, hold)) => describe_obstacle(backup, hold, deletions),
         };
@@ -78,9 +78,7 @@ fn is_deletion_refusal(finding: &Finding) -> bool {
 fn describe_wait(backup: &BackupObject, hold: &Hold) -> String {
     let name = &backup.meta.name;
     let storage = &backup.storage;
-    let mut wait = format!(
-        "it is too early for the cleanup: Backup `{name}` on `{storage}` has to stay, because {hold}"
-    );
+    let mut wait = format!("Backup `{name}` on `{storage}` has to stay, because {hold}");
     if hold.expiry() == Some(Expiry::Never) {
         wait.push_str(". It does not expire by itself");
     }

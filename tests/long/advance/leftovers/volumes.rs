@@ -62,7 +62,7 @@ fn volumes_stay_without_a_newer_complete_backup() {
         objects.retain(|key, _| key.starts_with("eu/") || !key.contains("ibdata1"));
     });
     let [eu, _] = stored.cleanup_findings_of(["backups-held", "restore-points-kept"]);
-    assert_mentions(&eu["fact"], "Nothing has to stay");
+    assert_mentions(&eu["fact"], "All of that can be deleted now");
     assert_eq!(stored.report(LIST_BACKUPS)["deletions"], json!([]));
 
     let person = &stored.world.person;

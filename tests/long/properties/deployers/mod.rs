@@ -35,7 +35,7 @@ fn propose_following_hints(repo: &TestRepo) -> Option<Value> {
         assert!([USAGE, REFUSED].contains(&run.code), "{run:#?}");
         assert_eq!(repo.git(&["branch", "--list", "leeward/*"]), "");
         let (_, hint) = run
-            .stderr
+            .error_text()
             .split_once("hint: ")
             .expect("a refusal has a hint");
         if !hint.starts_with("--") {

@@ -263,7 +263,7 @@ fn cleanup_after_failback_says_what_it_waits_for() {
         (
             [retention(), Err(Hold::NoCompleteBackup)],
             "restore-points-kept",
-            "it is too early for the cleanup: Backup `minio-b-0` on `minio-b` has to stay, because the \
+            "Backup `minio-b-0` on `minio-b` has to stay, because the \
              retention of `daily` keeps it until about 2026-11-25 00:00 UTC. The command below lists the \
              Backups that stay. To delete them early, add `--storage minio-b --delete-script all` to it",
         ),
