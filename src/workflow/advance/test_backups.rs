@@ -14,7 +14,6 @@ use crate::kubernetes::CreateOutcome;
 use crate::model::incident::Stage;
 use crate::model::object::{BACKUP_KIND, ObjectId, PXC_GROUP};
 use crate::report::{AdvanceStep, StepKind, VerdictReport, abbreviate_list};
-use crate::state::deployment::resolve_operator_rules;
 use crate::suggestion::{Flag, Subcommand, SuggestedCommand};
 use crate::verify::{Outcome, ProofCriteria, TestBackup};
 use crate::workflow::verify::BackupSelection;
@@ -113,7 +112,10 @@ fn create(
             settings: &[],
         },
         storage: &backup.storage,
-        rules: resolve_operator_rules(None, snapshot.config(), cluster)?,
+        rules: snapshot
+            .workspace
+            .base()?
+            .operator_rules(None, snapshot.config(), cluster)?,
     };
 
     let (id, manifest) = test.manifest_after(&backup.name, &subject.expect_live().backups);
