@@ -77,7 +77,12 @@ fn find_source(workspace: &Workspace, names: &[String]) -> Source {
         matches!(root, Ok(Some(root)) if root.kustomization.is_none() && root.owner.is_some())
     };
     let selected = clusters.select(names);
-    if selected.is_empty() && !names.is_empty() && clusters.broken_roots.is_empty() {
+    // A source that cannot be read may have the cluster.
+    let is_all_read = || {
+        base.unread_sources()
+            .is_ok_and(|sources| sources.is_empty())
+    };
+    if selected.is_empty() && !names.is_empty() && is_all_read() {
         Source::Nowhere
     } else if selected.iter().any(is_in_plain_folder) {
         Source::PlainFolder
