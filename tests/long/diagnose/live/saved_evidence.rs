@@ -48,12 +48,12 @@ fn saved_evidence_gives_the_same_report_and_contains_no_secret() {
         let without_kubeconfig = (first.stdout.replace(" --kubeconfig kubeconfig", ""))
             .replace("]' --context here", "]' --context CONTEXT")
             .replace(",\n      \"--kubeconfig\",\n      \"kubeconfig\"", "");
-        // Only a live cluster can be diagnosed again for the recovery.
-        let without_next = |text: &str| text.split("\nNext:").next().unwrap().to_owned();
-        assert_eq!(
-            without_next(&again.stdout),
-            without_next(&without_kubeconfig)
-        );
+        // Only a live cluster can be diagnosed again, so the other command names the cause. The
+        // length of a command decides whether it gets a line of its own.
+        let expected =
+            without_kubeconfig.replace("--diagnosis live", "--reason EndpointUnreachable");
+        let unwrap_next = |text: &str| text.replace("Next:\n  ", "Next: ");
+        assert_eq!(unwrap_next(&again.stdout), unwrap_next(&expected));
 
         let copy = format!("{format}-copy");
         let copied = run_leeward(
