@@ -17,7 +17,7 @@ use crate::workflow::shared::forges::find_forge_flags;
 /// The flags that later stages need too, and that `advance` does not have.
 const SINGLE_STEP_FLAGS: [&Flag; 3] = [Flag::CONFIG, Flag::LOAD_RESTRICTOR, Flag::PUSH_TO];
 
-/// What one command line passes on to the next.
+/// The flags and the repository of a run, which the commands that it suggests inherit.
 pub(super) struct Session<'a> {
     typed: &'a TypedCommand,
     options: RepositoryOptions,

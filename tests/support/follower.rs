@@ -170,7 +170,7 @@ fn is_refusal(line: &str, run: &Run) -> bool {
         || (run.code != 0 && !line.starts_with("leeward "))
 }
 
-/// What a run tells the user.
+/// The commands and tasks in the output of a run.
 #[derive(Default)]
 struct Advice {
     commands: VecDeque<String>,

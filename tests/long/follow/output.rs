@@ -1,4 +1,4 @@
-//! What a user reads between the commands of a recovery by hand.
+//! Tests of the warnings and the suggested commands of a recovery by hand.
 
 use super::situation::{Night, Recovery, Setup};
 use super::{merge_first_stage, propose};

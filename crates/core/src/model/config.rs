@@ -205,6 +205,7 @@ pub struct ClusterEntry {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub context: Option<String>,
     /// The version of the operator that runs this cluster, which decides which backup fields exist.
+    /// If Git also deploys the operator, the version in its manifest applies.
     pub operator_version: Option<String>,
     /// Targets for this cluster only. They override top-level targets with the same name.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
