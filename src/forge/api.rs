@@ -179,6 +179,9 @@ pub(super) trait Api: Sync {
         )
     }
 
+    /// Cancels the merge that waits for checks or approvals. Succeeds if there is none.
+    fn cancel_auto_merge(&self, client: &ProjectClient, number: u64) -> Result<(), ApiError>;
+
     /// Returns whether anybody has approved the pull request or asked for changes.
     fn is_reviewed(&self, client: &ProjectClient, number: u64) -> Result<bool, ApiError> {
         let reviews = client.list(&format!("pulls/{number}/reviews"), &[])?;

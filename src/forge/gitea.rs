@@ -71,6 +71,18 @@ impl Api for Gitea {
         parse_gitea_pull(&response?)
     }
 
+    /// Gitea lets only an administrator of the repository cancel the merge of another user.
+    fn cancel_auto_merge(&self, client: &ProjectClient, number: u64) -> Result<(), ApiError> {
+        match client.send(
+            Method::DELETE,
+            &format!("pulls/{number}/merge"),
+            &Value::Null,
+        ) {
+            Err(error) if error.kind == ApiErrorKind::NotFound => Ok(()),
+            result => result,
+        }
+    }
+
     fn add_labels(
         &self,
         client: &ProjectClient,

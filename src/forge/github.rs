@@ -12,6 +12,11 @@ use crate::model::percent;
 /// GitHub marks a draft with a field instead of a title prefix.
 const NO_DRAFT_PREFIXES: &[&str] = &[];
 
+/// Leads from `/api/v3/` of GitHub Enterprise to `/api/graphql`, and from the root of `api.github.com`
+/// to `/graphql`.
+const GRAPHQL_PATH: &str = "/../graphql";
+const DISABLE_AUTO_MERGE: &str = "mutation($id: ID!) { disablePullRequestAutoMerge(input: {pullRequestId: $id}) { clientMutationId } }";
+
 pub(super) struct GitHub;
 
 impl Api for GitHub {
@@ -64,6 +69,23 @@ impl Api for GitHub {
             }
             response => parse_pull(&response?, NO_DRAFT_PREFIXES),
         }
+    }
+
+    /// Only the GraphQL API can do this. GitHub itself refuses a push to a branch in a merge queue.
+    fn cancel_auto_merge(&self, client: &ProjectClient, number: u64) -> Result<(), ApiError> {
+        let pull = client.get(&format!("pulls/{number}"))?;
+        if pull["auto_merge"].is_null() {
+            return Ok(());
+        }
+
+        let body = json!({"query": DISABLE_AUTO_MERGE, "variables": {"id": pull["node_id"]}});
+        let response = client.create(GRAPHQL_PATH, &body)?;
+        // GraphQL reports errors with the status 200.
+        if response["data"]["disablePullRequestAutoMerge"].is_null() {
+            let message = "GitHub has refused to disable auto-merge";
+            return Err(ApiError::new(ApiErrorKind::Rejected, message));
+        }
+        Ok(())
     }
 
     fn add_labels(

@@ -163,6 +163,21 @@ impl Api for GitLab {
             .map(drop)
     }
 
+    fn cancel_auto_merge(&self, client: &ProjectClient, number: u64) -> Result<(), ApiError> {
+        let path = format!("merge_requests/{number}");
+        if client.get(&path)?["merge_when_pipeline_succeeds"] != true {
+            return Ok(());
+        }
+
+        let cancel = format!("{path}/cancel_merge_when_pipeline_succeeds");
+        // A refusal can have the status 201 too.
+        if client.create(&cancel, &Value::Null)?["status"] == "error" {
+            let message = "GitLab has refused to cancel auto-merge";
+            return Err(ApiError::new(ApiErrorKind::Rejected, message));
+        }
+        Ok(())
+    }
+
     fn is_reviewed(&self, client: &ProjectClient, number: u64) -> Result<bool, ApiError> {
         let approvals = client.get(&format!("merge_requests/{number}/approvals"))?;
         let approvers = approvals["approved_by"].as_array();

@@ -296,27 +296,6 @@ impl Forge {
         None
     }
 
-    /// Requests the missing reviewers, except for the author. Returns a warning if that fails.
-    fn request_reviewers(&self, pull: &mut PullRequest, spec: &PullRequestSpec) -> Option<Failure> {
-        let mut reviewers = missing_names(&spec.reviewers, &pull.reviewers);
-        reviewers.retain(|name| !pull.author.name.eq_ignore_ascii_case(name));
-        if reviewers.is_empty() {
-            return None;
-        }
-
-        if let Err(mut error) = self.api().request_reviewers(&self.client, pull, &reviewers) {
-            // Here, 404 means an unknown reviewer, so the hint about token permissions would
-            // mislead.
-            if error.kind == ApiErrorKind::NotFound {
-                error.kind = ApiErrorKind::Rejected;
-            }
-            return Some(self.to_failure(error));
-        }
-
-        pull.reviewers.extend(reviewers);
-        None
-    }
-
     /// Adds the draft prefix to the title of a draft, on forges that use one.
     fn format_title(&self, title: &str, is_draft: bool) -> String {
         match self.project.kind.profile().draft_prefixes.first() {

@@ -215,7 +215,7 @@ impl PullRefresh<'_> {
 
         let mut commit = proposal.tip.clone();
         if needs_commit {
-            commit = match proposal.push(&plan, self.remote, snapshot.request.signing) {
+            commit = match proposal.push(&plan, self.remote, self.forge, snapshot.request.signing) {
                 Ok(Some(commit)) => commit,
                 Ok(None) => return Ok(PullState::Unknown),
                 Err(error) => return Ok(PullState::Blocked(to_failure(&error))),

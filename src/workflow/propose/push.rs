@@ -10,7 +10,7 @@ use super::PushOptions;
 use super::commit::{CommitMode, commit_recovery, proposal_branch};
 use crate::failure::{Failure, refused};
 use crate::git::{
-    PUSH_ATTEMPTS, PushCandidate, PushDestination, PushOutcome, Remote, Repository, Signing,
+    Commit, PUSH_ATTEMPTS, PushCandidate, PushDestination, PushOutcome, Remote, Repository, Signing,
 };
 use crate::report::ProposalReport;
 use crate::state::Workspace;
@@ -19,6 +19,7 @@ use crate::suggestion::Flag;
 use crate::workflow::recovery::{
     ProposedKey, Recovery, RecoveryRequest, failure_if_refused, plan_with_key,
 };
+use crate::workflow::shared::forges::{connect, detect_project};
 
 pub(super) struct PushResult {
     /// The recovery of the last attempt.
@@ -107,6 +108,9 @@ pub(super) fn push_recovery(
             let commit = committed
                 .as_ref()
                 .and_then(|committed| committed.commit.clone());
+            if let Some(commit) = &commit {
+                cancel_auto_merge(remote, push, branch, commit)?;
+            }
             last_attempt = Some((recovery, committed.map(|committed| committed.proposal)));
             Ok(commit.map(|commit| PushCandidate { commit, inputs }))
         },
@@ -132,6 +136,34 @@ pub(super) fn push_recovery(
         has_moved_branch,
         failure,
     })
+}
+
+/// Keeps `commit` from being merged unseen, if it changes a branch that has an open pull request.
+fn cancel_auto_merge(
+    remote: &Remote<'_>,
+    push: &PushOptions,
+    branch: &str,
+    commit: &Commit,
+) -> anyhow::Result<()> {
+    let Some(options) = &push.pull_request else {
+        return Ok(());
+    };
+    if remote
+        .published_tip(branch)?
+        .is_none_or(|tip| tip.id == commit.id)
+    {
+        return Ok(());
+    }
+    // Without a token, this is a plain push. The step that opens the pull request reports that.
+    let project = detect_project(remote, options.forge);
+    let Ok(forge) = project.and_then(|project| connect(project, push.timeout)) else {
+        return Ok(());
+    };
+
+    match forge.find_open_pull(branch)? {
+        Some(pull) => forge.cancel_auto_merge(pull.number),
+        None => Ok(()),
+    }
 }
 
 /// Returns `main` for `origin/main`, and `None` for a revision that is not a branch of the remote.

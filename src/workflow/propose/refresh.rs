@@ -199,6 +199,7 @@ impl OpenProposal<'_> {
         &self,
         plan: &NewPlan,
         remote: &Remote<'_>,
+        forge: &Forge,
         signing: Signing,
     ) -> anyhow::Result<Option<Commit>> {
         let prepared = self.prepare(plan)?;
@@ -211,6 +212,7 @@ impl OpenProposal<'_> {
                 .repository()?
                 .commit(prepared, &message, self.now, signing)?
         };
+        forge.cancel_auto_merge(self.pull.number)?;
         let is_pushed = remote.extend_branch(&self.pull.head, self.tip, &commit)?;
         Ok(is_pushed.then_some(commit))
     }

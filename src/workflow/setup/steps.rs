@@ -130,7 +130,7 @@ impl SetupState<'_> {
                 secrets.push(secret("LEEWARD_TOKEN", token.clone()));
             } else {
                 let description = format!(
-                    "{token}. Without it, allow Actions to create pull requests; those then start no checks"
+                    "{token}. Asking a team for a review also needs the organization's permission \"Members: read\". Without this secret, allow Actions to create pull requests; their checks then start only after an approval"
                 );
                 secrets.push(secret("LEEWARD_TOKEN", description));
             }

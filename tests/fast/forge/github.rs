@@ -37,6 +37,7 @@ fn the_first_run_sends_these_requests_in_order() {
             format!("POST {repo}/labels"),
             format!("POST {repo}/issues/101/labels"),
             format!("POST {repo}/pulls/101/requested_reviewers"),
+            format!("POST {repo}/pulls/101/requested_reviewers"),
             format!("GET {repo}/issues/101/comments"),
             format!("POST {repo}/issues/101/comments"),
             format!("GET {repo}/issues/101/comments"),
@@ -68,8 +69,9 @@ fn the_first_run_sends_these_requests_in_order() {
     assert_eq!(add_labels.json(), json!({"labels": ["leeward/protect"]}));
     assert_eq!(
         request_reviews.json(),
-        json!({"reviewers": ["ann"], "team_reviewers": ["dba"]})
+        json!({"reviewers": ["ann"], "team_reviewers": []})
     );
+    assert_eq!(fake.only_pull().reviewers, ["ann", "dba"]);
     assert_eq!(
         create_comment.json(),
         json!({"body": preview_parts(&["one"])[0]})

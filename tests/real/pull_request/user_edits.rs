@@ -240,3 +240,57 @@ pub(crate) fn refuses_to_resolve_a_conflict_between_user_commits(testbed: &Testb
     assert!(tip.starts_with(&user_commit), "{tip}");
     assert_eq!(list_pulls(testbed, &repository), before);
 }
+
+pub(crate) fn a_changed_plan_does_not_merge_through_an_earlier_auto_merge(testbed: &Testbed) {
+    let repository = create_repository(testbed.gitea(), "pull-auto-merge");
+    let post = |path: &str, body: &Value| {
+        let path = format!("{}{path}", repository.api_path());
+        wait_until(Duration::from_mins(1), || {
+            testbed.gitea().api("POST", &path, Some(body))
+        })
+        .unwrap();
+    };
+    let schedule_merge = || {
+        post(
+            "/pulls/1/merge",
+            &json!({"Do": "merge", "merge_when_checks_succeed": true}),
+        )
+    };
+    let pass_check = || {
+        let pulls = list_pulls(testbed, &repository);
+        let head = pulls[0]["head"].as_str().unwrap();
+        post(
+            &format!("/statuses/{head}"),
+            &json!({"context": "ci", "state": "success"}),
+        );
+    };
+    let wait_for_merge = |seconds| {
+        wait_until(Duration::from_secs(seconds), || {
+            let state = list_pulls(testbed, &repository)[0]["state"].clone();
+            (state == "closed").then_some(()).ok_or(state.to_string())
+        })
+    };
+
+    let rule = json!({"rule_name": "main", "enable_push": true, "enable_status_check": true, "status_check_contexts": ["ci"]});
+    post("/branch_protections", &rule);
+    propose(testbed, &repository, &[]);
+    schedule_merge();
+
+    let config = std::fs::read_to_string(repository.folder().join("leeward.yaml")).unwrap();
+    commit_as_user(
+        &repository,
+        "main",
+        "leeward.yaml",
+        &config.replace("pxc-dr", "another"),
+    );
+    let changed = propose(testbed, &repository, &[]);
+    assert_eq!(operation_and_state(&changed), ("updated", "open"));
+    std::thread::sleep(Duration::from_secs(3));
+    pass_check();
+    assert!(wait_for_merge(10).is_err());
+
+    // The same check merges it once a person has asked for that again.
+    schedule_merge();
+    pass_check();
+    wait_for_merge(60).unwrap();
+}

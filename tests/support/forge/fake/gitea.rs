@@ -46,6 +46,13 @@ pub(super) fn respond(state: &mut ForgeState, request: &Request) -> Response {
             )
         }
         ("POST", ["repos", "o", "r", "pulls"]) => create_pull(state, request),
+        ("DELETE", ["repos", "o", "r", "pulls", number, "merge"]) => {
+            if std::mem::take(&mut state.pull_mut(number).has_auto_merge) {
+                Response::new(204, "")
+            } else {
+                error_response(404, "not found")
+            }
+        }
         ("PATCH", ["repos", "o", "r", "pulls", number]) => update_pull(state, request, number),
         ("GET", ["repos", "o", "r", "pulls", number, "reviews"]) => {
             page_with_links(request, &state.pull_mut(number).reviews_json())

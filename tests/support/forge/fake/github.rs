@@ -10,6 +10,9 @@ use crate::support::forge::fake::state::{Comment, ForgeState, StoredPull};
 use crate::support::http::{Request, Response};
 
 pub(super) fn respond(state: &mut ForgeState, request: &Request) -> Response {
+    if request.path == "/api/graphql" {
+        return disable_auto_merge(state, request);
+    }
     let Some(path) = request.path.strip_prefix("/api/v3/") else {
         return state.reject_invalid(request, "path");
     };
@@ -28,6 +31,9 @@ pub(super) fn respond(state: &mut ForgeState, request: &Request) -> Response {
         }
         ("GET", ["repos", "o", "r", "pulls"]) => list_pulls(state, request),
         ("POST", ["repos", "o", "r", "pulls"]) => create_pull(state, request),
+        ("GET", ["repos", "o", "r", "pulls", number]) => {
+            json_response(200, &pull_json(state.pull_mut(number)))
+        }
         ("PATCH", ["repos", "o", "r", "pulls", number]) => update_pull(state, request, number),
         ("GET", ["repos", "o", "r", "pulls", number, "reviews"]) => {
             page_with_links(request, &state.pull_mut(number).reviews_json())
@@ -53,6 +59,24 @@ pub(super) fn respond(state: &mut ForgeState, request: &Request) -> Response {
         (_, ["repos", "o", "r", "issues", rest @ ..]) => handle_comments(state, request, rest),
         _ => state.reject_invalid(request, "no such endpoint"),
     }
+}
+
+fn disable_auto_merge(state: &mut ForgeState, request: &Request) -> Response {
+    let body: Value = serde_json::from_slice(&request.body).unwrap();
+    if !body["query"]
+        .as_str()
+        .unwrap()
+        .contains("disablePullRequestAutoMerge(")
+    {
+        return state.reject_invalid(request, "query");
+    }
+
+    let id = body["variables"]["id"].as_str().unwrap();
+    state.pull_mut(id.trim_start_matches("PR_")).has_auto_merge = false;
+    json_response(
+        200,
+        &json!({"data": {"disablePullRequestAutoMerge": {"clientMutationId": null}}}),
+    )
 }
 
 fn list_pulls(state: &mut ForgeState, request: &Request) -> Response {
@@ -152,6 +176,11 @@ fn request_reviewers(state: &mut ForgeState, request: &Request, number: &str) ->
         return error_response(422, "Reviews may only be requested from collaborators.");
     }
 
+    // The token of a job cannot read any team.
+    if body["team_reviewers"] == json!(["hidden"]) {
+        return error_response(422, "Could not resolve to a node with the global id.");
+    }
+
     let pull = state.pull_mut(number);
     let names = body["reviewers"]
         .as_array()
@@ -249,6 +278,8 @@ fn pull_json(pull: &StoredPull) -> Value {
         "body": pull.body,
         "state": if pull.is_open { "open" } else { "closed" },
         "draft": pull.is_draft,
+        "node_id": format!("PR_{}", pull.number),
+        "auto_merge": pull.has_auto_merge.then(|| json!({"merge_method": "merge"})),
         "merged_at": pull.merge_commit.as_ref().map(|_| "2026-11-22T10:00:00Z"),
         "merge_commit_sha": pull.merge_commit.clone(),
         "head": {"ref": pull.head, "label": format!("o:{}", pull.head), "repo": head_repo},

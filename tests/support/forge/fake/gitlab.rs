@@ -72,6 +72,22 @@ pub(super) fn respond(state: &mut ForgeState, request: &Request) -> Response {
             200,
             &json!({"approved_by": state.pull_mut(number).approvals_json()}),
         ),
+        ("GET", ["projects", "g%2Fs%2Fr", "merge_requests", number]) => json_response(
+            200,
+            &json!({"merge_when_pipeline_succeeds": state.pull_mut(number).has_auto_merge}),
+        ),
+        (
+            "POST",
+            [
+                ..,
+                "merge_requests",
+                number,
+                "cancel_merge_when_pipeline_succeeds",
+            ],
+        ) => {
+            state.pull_mut(number).has_auto_merge = false;
+            json_response(201, &json!({"status": "success"}))
+        }
         ("PUT", ["projects", "g%2Fs%2Fr", "merge_requests", number]) => {
             update_pull(state, request, number)
         }

@@ -8,6 +8,7 @@ use crate::support::http::{Request, Response};
 
 /// A pull request, or a merge request on GitLab.
 #[derive(Debug, Clone, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "the flags are independent")]
 pub(crate) struct StoredPull {
     pub(crate) number: u64,
     pub(crate) author: String,
@@ -26,6 +27,8 @@ pub(crate) struct StoredPull {
     pub(crate) created_at: Option<String>,
     pub(crate) is_open: bool,
     pub(crate) is_draft: bool,
+    /// Whether it merges by itself once its checks pass.
+    pub(crate) has_auto_merge: bool,
     /// Whether the source branch is in a fork.
     pub(crate) is_fork: bool,
 }

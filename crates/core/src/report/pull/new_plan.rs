@@ -10,7 +10,8 @@ pub fn new_plan_comment(name: &str, commit: &str, reason: &str) -> String {
     let explanation = format!("It was planned again, because {}", redact_lines(reason));
     format!(
         "{}\n> [!IMPORTANT]\n> **Review this pull request again.** {}\n\n\
-         An approval from before commit {} does not cover the new plan, even if it still allows the merge.\n",
+         An approval from before commit {} does not cover the new plan, even if it still allows the merge. \
+         If an automatic merge was scheduled, leeward has cancelled it.\n",
         part_marker(name, 1, 1),
         sentence(&explanation),
         code(commit)
