@@ -11,7 +11,7 @@ use crate::kubernetes::{KubeOptions, ReadRequest};
 use crate::model::cluster::{Cluster, ClusterId, NAMESPACE_HINT};
 use crate::model::config::Config;
 use crate::model::live::{ErrorReason, ReadResult, RequestError};
-use crate::model::observed::{BackupObject, ClusterState, NamespaceBackups};
+use crate::model::observed::{BackupObject, ClusterState, NamespaceBackups, UnprotectedRecords};
 use crate::model::placement::Placement;
 use crate::model::server_id::SiteId;
 use crate::parallel;
@@ -25,6 +25,13 @@ pub struct Observations {
     pub servers: Vec<String>,
     /// One entry for each requested cluster.
     pub clusters: BTreeMap<ClusterId, Observation>,
+}
+
+/// [`Observations`], and the records of earlier runs of `advance` on the Backups of each cluster.
+#[derive(Default)]
+pub(crate) struct RecordedObservations {
+    pub(crate) observations: Observations,
+    pub(crate) records: BTreeMap<ClusterId, UnprotectedRecords>,
 }
 
 /// The live state of one cluster.
@@ -116,6 +123,16 @@ impl Sites {
         ids: &BTreeSet<ClusterId>,
         flags: &KubeOptions,
     ) -> anyhow::Result<Observations> {
+        Ok(self.observe_with_records(fleet, ids, flags)?.observations)
+    }
+
+    /// Like [`Self::observe`], and also returns what `advance` has recorded.
+    pub(crate) fn observe_with_records(
+        &self,
+        fleet: &Fleet,
+        ids: &BTreeSet<ClusterId>,
+        flags: &KubeOptions,
+    ) -> anyhow::Result<RecordedObservations> {
         let mut by_context: BTreeMap<Option<String>, Vec<&ClusterId>> = BTreeMap::new();
         for id in ids {
             by_context
@@ -135,13 +152,14 @@ impl Sites {
             self.observe_site(fleet, context.as_deref(), ids, flags)
         });
 
-        let mut observations = Observations::default();
+        let mut all = RecordedObservations::default();
         for result in results {
             let site = result?;
-            observations.servers.extend(site.servers);
-            observations.clusters.extend(site.clusters);
+            all.observations.servers.extend(site.observations.servers);
+            all.observations.clusters.extend(site.observations.clusters);
+            all.records.extend(site.records);
         }
-        Ok(observations)
+        Ok(all)
     }
 
     fn observe_site(
@@ -150,7 +168,7 @@ impl Sites {
         context: Option<&str>,
         ids: &[&ClusterId],
         flags: &KubeOptions,
-    ) -> anyhow::Result<Observations> {
+    ) -> anyhow::Result<RecordedObservations> {
         // `is_explicit` means that `--context` or `--kubeconfig` is set.
         let is_selected_by_flags = flags.is_explicit() && flags.context.as_deref() == context;
         // A `--kubeconfig` without `--context` has to define every context in `leeward.yaml`.
@@ -158,6 +176,7 @@ impl Sites {
         let must_be_valid = is_selected_by_flags || has_only_kubeconfig;
 
         let mut observations = Observations::default();
+        let mut records = BTreeMap::new();
         match self.connect(&KubeOptions {
             context: context.map(str::to_owned),
             ..flags.clone()
@@ -172,7 +191,7 @@ impl Sites {
                     client,
                     is_selected_by_flags,
                 };
-                observations.clusters.extend(reader.read(ids));
+                observations.clusters.extend(reader.read(ids, &mut records));
             }
             Err(error) if must_be_valid => return Err(error),
             Err(error) => {
@@ -191,7 +210,10 @@ impl Sites {
             }
         }
 
-        Ok(observations)
+        Ok(RecordedObservations {
+            observations,
+            records,
+        })
     }
 }
 
@@ -204,7 +226,11 @@ struct SiteReader<'a> {
 }
 
 impl SiteReader<'_> {
-    fn read(&self, ids: &[&ClusterId]) -> Vec<(ClusterId, Observation)> {
+    fn read(
+        &self,
+        ids: &[&ClusterId],
+        records: &mut BTreeMap<ClusterId, UnprotectedRecords>,
+    ) -> Vec<(ClusterId, Observation)> {
         let names: BTreeSet<(&str, &str)> = ids
             .iter()
             .filter_map(|id| Some((id.namespace.as_deref()?, id.name.as_str())))
@@ -217,11 +243,14 @@ impl SiteReader<'_> {
         let (readings, lists) =
             read_with_backups(&self.client, &requests, namespaces, NamespaceBackups::parse);
 
-        let observe_one = |id: &ClusterId| {
+        let mut observe_one = |id: &ClusterId| {
             let Some(namespace) = id.namespace.as_deref() else {
                 let message = format!("Git does not say which namespace `{}` is in", id.name);
                 return Observation::unknown(refused(message).hint(NAMESPACE_HINT));
             };
+            if let Ok(backups) = &lists[namespace] {
+                records.insert(id.clone(), backups.unprotected_records(&id.name));
+            }
             self.interpret(
                 id,
                 &readings[&cluster_request(namespace, &id.name).id],

@@ -4,16 +4,18 @@
 //!
 //! 1. **Observe.** It fetches, and reads Git, the forge and the sites (`snapshot`, `subject`). `observer`
 //!    adds the probes, and each costly fact that the decision asks for (`verification`, `stored_data`,
-//!    `restores`, `targets`, `destinations`, `declined`).
+//!    `restores`, `workloads`, `targets`, `destinations`, `declined`).
 //! 2. **Decide.** [`crate::advance::controller::decide`] returns the verdict and the actions of each cluster, and
 //!    groups them into pull requests.
 //! 3. **Act.** It starts test backups (`test_backups`), opens pull requests (`new_incidents`,
 //!    `proposals`), keeps the open ones up to date (`holds`, `open_pulls`, `obsolete_pulls`), and deletes
-//!    merged branches (`merged_branches`) and unused keys (`server_keys`).
+//!    merged branches (`merged_branches`) and unused keys (`server_keys`). `deadlines` reports the clusters
+//!    that have been without protection for too long.
 //!
 //! Afterwards, `unmanaged` observes and decides for the live clusters that leeward cannot change. An
 //! error that concerns one cluster becomes its entry in the report, and does not stop the others.
 
+mod deadlines;
 mod declined;
 mod destinations;
 mod holds;
@@ -41,6 +43,7 @@ mod task;
 mod test_backups;
 mod unmanaged;
 mod verification;
+mod workloads;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -259,7 +262,7 @@ fn run_once(
     if let Some(error) = observer.forge_error.take() {
         return Ok((run_without_forge(request, now, &error)?, None));
     }
-    let mut tasks = task::list_tasks(&snapshot, &subjects, decisions, &mut log);
+    let (mut tasks, deadlines) = task::list_tasks(&snapshot, &subjects, decisions, &mut log);
 
     new_incidents::open_all(&observer, pulls.rescues, &mut tasks, &mut log);
     test_backups::start_all(&snapshot, &mut tasks, &mut log);
@@ -269,6 +272,7 @@ fn run_once(
     holds::update_comments(&snapshot, &tasks, &mut log);
     open_pulls::refresh_all(&snapshot, &remote, &mut tasks, &mut log);
     merged_branches::delete_all(&snapshot, &remote, &mut log);
+    let alarms = deadlines::enforce_all(&snapshot, &deadlines, &tasks, &mut log);
 
     let clusters: Vec<_> = (tasks.into_iter())
         .map(|task| task.into_report(&snapshot))
@@ -289,6 +293,8 @@ fn run_once(
     let awaited = awaited_event(&report)
         .filter(|_| started.elapsed() < request.wait)
         .map(str::to_owned);
+    // A missed deadline does not end the wait, because the recovery still makes progress.
+    report.clusters.extend(alarms);
     let probes = Arc::clone(&observer.probes);
     let mut is_incomplete = snapshot.is_site_incomplete;
     if awaited.is_none() {

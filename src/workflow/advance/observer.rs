@@ -8,7 +8,7 @@ use super::settled_specs::read_settled_specs;
 use super::snapshot::Snapshot;
 use super::subject::Subject;
 use super::task::report_error;
-use super::{destinations, probes, restores, stored_data, targets, verification};
+use super::{destinations, probes, restores, stored_data, targets, verification, workloads};
 use crate::advance::Reason;
 use crate::advance::controller::{
     Commands as _, Decision, Diagnosed, DiagnosisRef, Fact, ObservedCluster, PullRequests, Request,
@@ -84,6 +84,8 @@ impl<'a> Observer<'a> {
         let mut buckets = Vec::new();
         let mut settings = Vec::new();
         let mut restored = Vec::new();
+        let mut jobs = Vec::new();
+        let mut collectors = Vec::new();
         let mut queries = Vec::new();
         let mut branches = Vec::new();
 
@@ -95,6 +97,8 @@ impl<'a> Observer<'a> {
                 Fact::Diagnosis(storage) => diagnoses.push(DiagnosisRef { cluster, storage }),
                 Fact::StoredData(backup) => buckets.push((cluster, backup)),
                 Fact::Restores => restored.push(cluster),
+                Fact::FailedPods => jobs.push(cluster),
+                Fact::CollectorEndpoint => collectors.push(cluster),
                 Fact::SettledSpec => settings.push(cluster),
                 Fact::Targets(query) => queries.push((cluster, query)),
                 Fact::Destination(incident) => branches.push((cluster, incident)),
@@ -125,6 +129,8 @@ impl<'a> Observer<'a> {
 
         verification::verify_stages(self, stages);
         restores::list_restores(self, restored);
+        workloads::count_failed_pods(self, &jobs);
+        workloads::read_collector_endpoints(self, &collectors);
         self.diagnose(diagnoses);
         stored_data::read_buckets(self, &buckets);
         self.read_settled_specs(&settings);
@@ -170,7 +176,11 @@ impl<'a> Observer<'a> {
             self.diagnosed_servers.extend(endpoints);
 
             let diagnosed = match &report {
-                Ok(report) => Ok(Diagnosed::from_report(report, &subject.cluster.backup)),
+                Ok(report) => Ok(Diagnosed::from_report(
+                    report,
+                    &subject.cluster.backup,
+                    snapshot.may_write_probe(),
+                )),
                 Err(error) => Err(report_error(error, &subject.diagnose())),
             };
             let facts = &mut self.clusters[job.cluster].facts;

@@ -17,6 +17,7 @@ use crate::kubernetes::KubeOptions;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::config::Config;
 use crate::model::finding::{Finding, ids};
+use crate::model::observed::UnprotectedRecords;
 use crate::model::placement::Placement;
 use crate::report::FindingReport;
 use crate::state::incidents::{incident_id_of, read_removed_ids};
@@ -51,6 +52,7 @@ pub(super) struct Snapshot<'a> {
     /// The sources whose clusters only the sites can show.
     pub(super) unmanaged_sources: Vec<UnreadSource>,
     pub(super) observations: BTreeMap<ClusterId, Observation>,
+    pub(super) records: BTreeMap<ClusterId, UnprotectedRecords>,
     pub(super) placements: BTreeMap<ClusterId, Placement>,
     taken_ids: OnceCell<BTreeSet<String>>,
 }
@@ -103,10 +105,10 @@ impl<'a> Snapshot<'a> {
         };
         let ids = declared.clusters.iter().map(|cluster| &cluster.id);
         let ids: BTreeSet<ClusterId> = ids.filter(is_on_selected_site).cloned().collect();
-        let observations = workspace
+        let read = workspace
             .sites()
-            .observe(fleet, &ids, &request.access)?
-            .clusters;
+            .observe_with_records(fleet, &ids, &request.access)?;
+        let observations = read.observations.clusters;
 
         let place = |cluster: &Cluster| {
             let placement = match observations.get(&cluster.id) {
@@ -137,6 +139,7 @@ impl<'a> Snapshot<'a> {
             incidents: BTreeMap::new(),
             unmanaged_sources,
             observations,
+            records: read.records,
             placements,
             taken_ids: OnceCell::new(),
         };

@@ -7,7 +7,7 @@ use jiff::Timestamp;
 use super::observer::Observer;
 use crate::state::sites::ClusterStorages;
 
-use crate::advance::controller::StoredData;
+use crate::advance::controller::{Presence, StoredData};
 use crate::errors::to_failure;
 use crate::integrity::Unchecked;
 use crate::model::live::ErrorReason;
@@ -55,12 +55,13 @@ pub(super) fn read_buckets(observer: &mut Observer<'_>, requests: &[(usize, Opti
             let mut checker = BackupChecker::new(keys.clone(), CheckOptions::quick(clock.now()))
                 .until(Instant::now() + READ_LIMIT);
 
-            let is_backup_gone =
-                backup.map_or(Ok(false), |backup| checker.is_gone(storages, backup));
+            let presence = backup.map_or(Ok(Presence::Readable), |backup| {
+                checker.find(storages, backup)
+            });
             let binlog_problem =
                 find_missing_uploads(activity, &mut checker, storages, clock.now());
             Ok(StoredData {
-                is_backup_gone: is_backup_gone.map_err(|error| error.message),
+                backup: presence.map_err(|error| error.message),
                 binlog_problem: binlog_problem.map_err(|error| error.message),
             })
         },
@@ -68,7 +69,7 @@ pub(super) fn read_buckets(observer: &mut Observer<'_>, requests: &[(usize, Opti
 
     for ((index, _), result) in requests.iter().zip(results) {
         let stored = result.unwrap_or_else(|message: String| StoredData {
-            is_backup_gone: Err(message.clone()),
+            backup: Err(message.clone()),
             binlog_problem: Err(message),
         });
         observer.clusters[*index].facts.stored_data = Some(stored);

@@ -99,6 +99,7 @@ impl<'a> Subject<'a> {
                 backups: &live.backups,
                 spec: &live.spec,
                 intended: is_complete.then_some(&live.intended),
+                records: self.snapshot.records.get(id).filter(|_| is_managed),
             }),
             unread: self.describe_unread(),
             health: BTreeMap::new(),

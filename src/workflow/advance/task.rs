@@ -3,6 +3,7 @@
 use std::cell::LazyCell;
 
 use super::RunLog;
+use super::deadlines::Deadlines;
 use super::snapshot::Snapshot;
 use super::subject::Subject;
 use crate::advance::controller::{Decision, NewBackup, OpenIncident, ProbeRecord, Review, Step};
@@ -32,14 +33,15 @@ pub(super) struct Task<'a> {
 }
 
 /// Returns one task for each entry of the decisions, in their order. The last of a subject has
-/// the cluster's writes to Backups.
+/// the cluster's writes to Backups. Also returns the deadline of each cluster.
 pub(super) fn list_tasks<'a>(
     snapshot: &'a Snapshot<'a>,
     subjects: &'a [Subject<'a>],
     decisions: Vec<Decision>,
     log: &mut RunLog,
-) -> Vec<Task<'a>> {
+) -> (Vec<Task<'a>>, Deadlines<'a>) {
     let mut tasks = Vec::new();
+    let mut deadlines = Deadlines::new();
     for (subject, decision) in subjects.iter().zip(decisions) {
         let incidents = snapshot.incidents.get(&subject.cluster.id);
         let incidents = incidents.map_or(&[][..], Vec::as_slice);
@@ -53,22 +55,13 @@ pub(super) fn list_tasks<'a>(
         }
 
         for entry in decision.entries {
-            let is_read = subject.live.is_some();
             let incident = entry.incident.map(|index| &incidents[index]);
             let pull = incident.and_then(OpenIncident::pull_request);
-
             tasks.push(Task {
-                subject,
-                cluster: subject.cluster,
-                is_read,
                 incident,
-                step: entry.step,
                 review: entry.review,
-                direct_failover: None,
-                backup: None,
-                records: Vec::new(),
-                new_incident: None,
-                pull_request: pull.filter(|_| is_read).cloned(),
+                pull_request: pull.filter(|_| subject.live.is_some()).cloned(),
+                ..Task::new(subject, entry.step)
             });
         }
 
@@ -76,11 +69,29 @@ pub(super) fn list_tasks<'a>(
         last.backup = decision.backup;
         last.records = decision.records;
         log.add_unchecked(&subject.name, decision.unchecked);
+        deadlines.insert(&subject.cluster.id, decision.deadline);
     }
-    tasks
+    (tasks, deadlines)
 }
 
-impl Task<'_> {
+impl<'a> Task<'a> {
+    /// Returns a task that belongs to no incident.
+    pub(super) fn new(subject: &'a Subject<'a>, step: Step) -> Self {
+        Self {
+            subject,
+            cluster: subject.cluster,
+            is_read: subject.live.is_some(),
+            incident: None,
+            step,
+            review: None,
+            direct_failover: None,
+            backup: None,
+            records: Vec::new(),
+            new_incident: None,
+            pull_request: None,
+        }
+    }
+
     /// Records the result of a proposal.
     pub(super) fn finish(&mut self, progress: Progress, pull: Option<&PullRequestStatus>) {
         if self.is_read {

@@ -33,7 +33,7 @@ pub(super) fn start_all(snapshot: &Snapshot<'_>, tasks: &mut [Task<'_>], log: &m
                 let progress = Progress::new(Reason::DryRun, "a test backup is due");
                 task.step = Step::Report(progress.waiting_for("a run without --dry-run"));
             }
-        } else if let Err(error) = record_probes(snapshot, task) {
+        } else if let Err(error) = write_records(snapshot, task.subject, &task.records) {
             task.step = Step::Report(report_error(&error, &snapshot.command(Subcommand::Advance)));
             task.review = None;
         } else if let Some(backup) = backup {
@@ -124,13 +124,17 @@ fn create(
     Ok(matches!(outcome, CreateOutcome::Created(_)))
 }
 
-fn record_probes(snapshot: &Snapshot<'_>, task: &Task<'_>) -> anyhow::Result<()> {
-    let namespace = task.cluster.id.namespace.as_deref().unwrap_or_default();
+pub(super) fn write_records(
+    snapshot: &Snapshot<'_>,
+    subject: &Subject<'_>,
+    records: &[ProbeRecord],
+) -> anyhow::Result<()> {
+    let namespace = subject.cluster.id.namespace.as_deref().unwrap_or_default();
     for ProbeRecord {
         backup,
         annotation,
         times,
-    } in &task.records
+    } in records
     {
         let id = ObjectId::namespaced(PXC_GROUP, "v1", BACKUP_KIND, namespace, backup);
         let times: Vec<String> = times
@@ -138,10 +142,10 @@ fn record_probes(snapshot: &Snapshot<'_>, task: &Task<'_>) -> anyhow::Result<()>
             .map(|time| time.strftime("%Y-%m-%dT%H:%M:%SZ").to_string())
             .collect();
 
-        let client = snapshot.workspace.sites().connect(&task.subject.access)?;
+        let client = snapshot.workspace.sites().connect(&subject.access)?;
         if let Err(error) = client.annotate(&id, annotation, &times.join(",")) {
             let message = format!(
-                "the result of a probe could not be recorded on Backup `{backup}`: {}",
+                "the annotation `{annotation}` could not be written to Backup `{backup}`: {}",
                 error.message
             );
             return Err(external(message).optional_hint(error.hint).into());

@@ -17,7 +17,7 @@ use crate::model::server_id::SiteId;
 use crate::preview::restore::RestoreEvidence;
 use crate::readiness::{
     CheckKind, CheckResult, RestoreRehearsal, check_paused_binlogs, check_site_token,
-    judge_spelling_with_crds,
+    judge_spelling_with_crds, warn_missing_zone_files,
 };
 use crate::report::{ClusterIdentity, ClusterReadiness, FindingReport, IncidentSummary};
 use crate::state::sites::{ClusterStorages, Connection, LiveCluster, access_for};
@@ -175,6 +175,11 @@ impl<'a> Checker<'a> {
             rehearsed,
             live.as_ref().ok().map(|live| &live.cluster),
         ));
+
+        let backups = live.as_ref().map_or(&[][..], |live| &live.cluster.backups);
+        // Without another source, the operator is taken to have the version of the cluster.
+        let version = operator.version.or(rules.map(|rules| rules.operator));
+        warnings.extend(warn_missing_zone_files(&cluster.backup, version, backups));
 
         let mut results = restore.results;
         if let Some((problems, findings)) = self.rehearsal.folder_conflicts.get(&cluster.id) {

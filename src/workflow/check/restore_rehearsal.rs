@@ -3,9 +3,10 @@
 use super::cluster::{Checker, ReadCluster};
 use super::restore::{RestoreOutcome, create_backup_checker};
 use crate::kubernetes::{ReadDetail, ReadRequest};
+use crate::model::observed::RestoreObject;
 use crate::model::version::Version;
 use crate::preview::restore::{BucketEvidence, RestoreEvidence};
-use crate::readiness::RestoreRehearsal;
+use crate::readiness::{RestoreRehearsal, check_interrupted_restore};
 use crate::suggestion::Subcommand;
 
 /// Rehearses the Restore of the best backup in `outcome`, and adds the results to it.
@@ -26,6 +27,10 @@ pub(super) fn rehearse_live(
 
     live.client.restart_time_limit();
     evidence.restores = live.cluster.list_restores(&live.client);
+    let objects = evidence.restores.iter().flatten();
+    let restores: Vec<RestoreObject> = objects.map(RestoreObject::from_value).collect();
+    let interrupted =
+        check_interrupted_restore(&restores, &live.cluster.state, &live.cluster.backups);
 
     // Otherwise Secrets may not be read, or another check has reported what these reads would find.
     if let Some((backup, restorability)) = best
@@ -56,6 +61,7 @@ pub(super) fn rehearse_live(
     let diagnose = checker.command(Subcommand::Diagnose, &live.cluster);
     let results = results
         .into_iter()
+        .chain(interrupted)
         .map(|result| result.fallback_hint(diagnose.clone()));
     outcome.add((results.collect(), warnings));
 }

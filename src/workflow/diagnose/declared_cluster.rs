@@ -38,8 +38,11 @@ impl ClusterDiagnosis<'_> {
         now: Timestamp,
     ) -> anyhow::Result<DiagnosisReport> {
         let report = self.run_once(shared, now, false)?;
-        // Without the log of a failed pod, only a write shows a full disk or a quota.
-        if self.may_write && report.leading_suspect.cause == Cause::CannotTell {
+        // Without the log of a failed pod, only a write shows a full disk or a quota. It also tells a slow
+        // upload from a storage whose writes hang.
+        let is_undecided =
+            report.leading_suspect.cause == Cause::CannotTell || report.has_exhausted_time_limit();
+        if self.may_write && is_undecided {
             return self.run_once(shared, now, true);
         }
         Ok(report)

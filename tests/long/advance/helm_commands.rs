@@ -21,6 +21,7 @@ fn reconcile_asks_the_helm_release_to_sync() {
     world.start_outage();
     world.advance();
     world.merge(&world.only_open_pull());
+    world.sites[1].api.server.clear_requests();
 
     let verify = run(
         &mut world,

@@ -376,7 +376,8 @@ fn the_approver_learns_that_a_guard_refuses_the_change_now() {
     );
     advance_without_writes(&mut world, &[]);
 
-    world.sites[0].api.put(proof);
+    // The first run has started a replacement.
+    world.run_backups();
     world.advance();
     assert!(comments(&world).is_empty());
 }

@@ -458,7 +458,7 @@ fn a_stage_whose_collector_is_overdue_still_leaves_a_dead_target() {
     world.merge_and_apply();
     world.new.set_down(true);
     crash_collectors_of_ready_clusters(&world, &world.new.url());
-    world.pass_minutes(3 * 60);
+    world.pass_minutes(2 * 60);
     let_the_fault_last(&mut world);
 
     world.advance().assert_reasons(["verification"; 2]);

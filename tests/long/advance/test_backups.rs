@@ -56,7 +56,13 @@ fn a_test_backup_that_never_starts_needs_a_person() {
     world.advance().assert_reasons(["backup"; 2]);
 
     world.pass_minutes(31);
-    world.advance().assert_reasons(["verification"; 2]);
+    let report = world.advance();
+    report.assert_reasons(["diagnosis"; 2]);
+    assert!(
+        report.hints()[0].contains("component=operator"),
+        "{:#}",
+        report.0
+    );
     assert_eq!(world.sites[0].test_backups().len(), 1);
 }
 

@@ -148,7 +148,7 @@ fn refuses_a_broken_config() {
         REFUSED,
         "error: failed to read config `leeward.yaml`\n\
         caused by: unknown field `cluster`, expected one of `version`, `forge`, `context`, \
-        `reviewers`, `readSecrets`, `createKeys`, `failoverAfterMinutes`, `failbackAfterMinutes`, `loadRestrictor`, `targets`, `targetOrder`, `clusters`, `helmValues`, `deployedRoots`, `notClusters`, `notWatched`, `drill` at \
+        `reviewers`, `readSecrets`, `createKeys`, `failoverAfterMinutes`, `alarmAfterMinutes`, `failbackAfterMinutes`, `loadRestrictor`, `targets`, `targetOrder`, `clusters`, `helmValues`, `deployedRoots`, `notClusters`, `notWatched`, `drill` at \
         line 15 column 1\n\
         hint: clusters: …\n",
     );

@@ -4,7 +4,7 @@
 use jiff::Timestamp;
 use serde_json::Value;
 
-use super::{Attempts, Progress, Reason, is_stuck, refused_key};
+use super::{Attempts, Progress, Reason, refused_key};
 use crate::model::backup::BackupSpec;
 use crate::model::cluster::Cluster;
 use crate::model::incident::Stage;
@@ -13,7 +13,7 @@ use crate::model::object::ObjectId;
 use crate::model::observed::{BackupObject, BackupState, ClusterState};
 use crate::model::placement::Placement;
 use crate::model::server_id::SiteId;
-use crate::model::symptoms;
+use crate::model::symptoms::BackupClock;
 use crate::model::version::VersionRules;
 use crate::suggestion::SuggestedCommand;
 use crate::verify::{ProofCriteria, TestBackup};
@@ -26,7 +26,7 @@ pub fn has_failed_last_backup<'a>(
     backups: impl Iterator<Item = &'a BackupObject>,
     now: Timestamp,
 ) -> bool {
-    symptoms::has_failed_last_backup(backups, now)
+    BackupClock::without_queue(now).has_failed_last_backup(backups)
 }
 
 /// Returns whether the binlog collector may still hold the key that `storage` had before.
@@ -54,8 +54,9 @@ impl KeyTest<'_> {
                 .iter()
                 .filter(|backup| backup.storage == self.storage)
         };
-        let running =
-            on_storage().find(|backup| !backup.state.is_finished() && !is_stuck(backup, now));
+        let running = on_storage().find(|backup| {
+            !backup.state.is_finished() && !BackupClock::without_queue(now).is_stuck(backup)
+        });
         if let Some(backup) = running {
             let message = format!(
                 "the key works again, and `{}` is {}",

@@ -10,7 +10,7 @@ use super::test_backups::Attempts;
 use super::{Progress, Reason};
 use crate::model::duration::{format_duration, format_time};
 use crate::model::observed::{BackupObject, BackupState};
-use crate::model::symptoms::is_stuck;
+use crate::model::symptoms::BackupClock;
 use crate::suggestion::SuggestedCommand;
 
 /// How long the original storage has to work, unless `leeward.yaml` sets another period.
@@ -173,7 +173,7 @@ impl<'a> OriginalStorage<'a> {
                 "{name} responds again; `{}` on {} has not finished",
                 backup.meta.name, backup.storage
             );
-            if is_stuck(backup, now) {
+            if BackupClock::without_queue(now).is_stuck(backup) {
                 let progress = Progress::new(Reason::Verification, message);
                 return FailbackStep::Stay(progress.hint(self.test_backup.clone()));
             }

@@ -3,9 +3,9 @@
 use jiff::{SignedDuration, Timestamp};
 
 use crate::model::backup::BackupSpec;
-use crate::model::cron::Cron;
+use crate::model::cron::Timetable;
 use crate::model::observed::BackupObject;
-use crate::model::symptoms::is_in_progress;
+use crate::model::symptoms::BackupClock;
 
 const MIN_RUN_TIME: SignedDuration = SignedDuration::from_hours(1);
 
@@ -27,9 +27,10 @@ pub(super) fn find_hung_backup<'a>(
         .max()?;
     let (last_start, last_end) = periods.max()?;
 
+    let clock = BackupClock::new(spec, backups, now);
     let oldest = backups
         .iter()
-        .filter(|backup| is_in_progress(backup, now) && backup.meta.created_at > Some(last_start))
+        .filter(|backup| clock.is_in_progress(backup) && backup.meta.created_at > Some(last_start))
         .filter(|backup| spec.uses(&backup.storage))
         .min_by_key(|backup| backup.meta.created_at)?;
     // It may have waited for the previous one.
@@ -38,7 +39,8 @@ pub(super) fn find_hung_backup<'a>(
     let mut schedules = spec
         .schedules
         .iter()
-        .filter_map(|schedule| Cron::parse(&schedule.cron));
+        .filter_map(|schedule| Timetable::infer(schedule, spec, backups))
+        .map(|timetable| timetable.cron);
     let is_overtaken =
         schedules.any(|cron| cron.runs_after(since).nth(1).is_some_and(|due| due < now));
     let is_slow =

@@ -30,7 +30,6 @@ mod tests;
 pub use crate::model::progress::{AdvanceState, Progress, Protection, ProtectionState, Reason};
 pub use crate::model::symptoms::MAX_ROLLOUT_TIME;
 pub use crate::model::symptoms::has_symptoms;
-pub(crate) use crate::model::symptoms::is_stuck;
 pub use batch::should_wait_for_others;
 pub use compat::{KeyTest, Outage, SiteLocation, has_failed_last_backup, needs_collector_restart};
 pub use failback::{DEFAULT_STABLE_PERIOD, FailbackStep, OriginalStorage};

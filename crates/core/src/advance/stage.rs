@@ -9,7 +9,7 @@ use crate::lifecycle::{self, BackupEvidence, IncidentState, NextStep, Rollout};
 use crate::model::duration::{format_duration, format_time};
 use crate::model::incident::Stage;
 use crate::model::observed::BackupObject;
-use crate::model::symptoms::{MAX_ROLLOUT_TIME, is_stuck};
+use crate::model::symptoms::{BackupClock, MAX_ROLLOUT_TIME};
 use crate::suggestion::{Flag, Hint, SuggestedCommand};
 use crate::verify::{Check, CheckName, Outcome, Verdict};
 
@@ -103,7 +103,9 @@ impl MergedStage<'_> {
     fn retry(&self, check: &Check, now: Timestamp) -> StageStep {
         let running = (self.backups.iter())
             .find(|backup| self.is_replacement(backup) && !backup.state.is_finished());
-        if let Some(backup) = running.filter(|backup| !is_stuck(backup, now)) {
+        if let Some(backup) =
+            running.filter(|backup| !BackupClock::without_queue(now).is_stuck(backup))
+        {
             let message = format!("`{}` is {}", backup.meta.name, backup.state);
             return StageStep::Stay(Progress::new(Reason::Backup, message).waiting_for("a backup"));
         }
@@ -134,7 +136,9 @@ impl MergedStage<'_> {
 
         match (check.outcome, check.name) {
             (Outcome::Waiting, CheckName::Backup)
-                if self.backup.is_some_and(|backup| is_stuck(backup, now)) =>
+                if self
+                    .backup
+                    .is_some_and(|backup| BackupClock::without_queue(now).is_stuck(backup)) =>
             {
                 Progress::new(Reason::Verification, &check.message).hint(hint)
             }

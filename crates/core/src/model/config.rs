@@ -48,7 +48,7 @@ pub struct Config {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub context: Option<String>,
     /// The users who are asked to review pull requests, without `@`. `--reviewer` replaces the
-    /// list.
+    /// list. On GitHub, `ORG/TEAM` needs a token with the organization's permission "Members: read".
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub reviewers: Vec<String>,
     /// Lets leeward read the Secrets of storages, to check backups with their keys. It applies to
@@ -66,6 +66,10 @@ pub struct Config {
     /// `advance` responds. A failed Backup needs no wait. The default is 10, and 0 turns the wait off.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) failover_after_minutes: Option<u32>,
+    /// The number of minutes after which `advance` fails for a cluster that is not protected, whatever is
+    /// under way. The default is 180. The wait for an approval counts only if this field is set.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) alarm_after_minutes: Option<u32>,
     /// The number of minutes that the original storage has to work before `advance` proposes a
     /// failback. The default is 60.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -138,6 +138,12 @@ impl ErrorReason {
         matches!(self, Self::Unreachable | Self::TimedOut)
     }
 
+    /// Returns whether the server has responded with an error of its own, or has broken the connection.
+    #[doc(hidden)]
+    pub fn is_server_fault(self) -> bool {
+        matches!(self, Self::Unreachable | Self::CannotTell)
+    }
+
     /// Returns whether a required request failed, which makes the command fail.
     pub fn is_failure(self) -> bool {
         !matches!(

@@ -1,5 +1,6 @@
 //! The situation of one cluster after a run of `advance`.
 
+use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -187,6 +188,13 @@ pub struct Protection {
     pub state: ProtectionState,
     /// The evidence, for people.
     pub message: String,
+    /// Since when the cluster has not been protected, at the latest. Null if it is, or if the team has
+    /// chosen this state.
+    #[serde(default)]
+    pub since: Option<Timestamp>,
+    /// When the newest successful backup ended; null if there is none, or the cluster was not read.
+    #[serde(default)]
+    pub last_backup_at: Option<Timestamp>,
 }
 
 impl Protection {
@@ -194,6 +202,7 @@ impl Protection {
         Self {
             state,
             message: message.into(),
+            ..Self::default()
         }
     }
 }

@@ -38,11 +38,12 @@ pub use failover::{
 };
 pub use health::Health;
 pub use new_key::{KeyRehearsal, has_key_settings};
-pub use restore::check_uploads;
+pub(crate) use restore::AFTER_INTERRUPTED_RESTORE;
 pub use restore::{RestoreFacts, check_paused_binlogs};
+pub use restore::{check_interrupted_restore, check_uploads};
 pub use restore_rehearsal::{RestoreRehearsal, judge_spelling, judge_spelling_with_crds};
 pub use result::{CheckKind, CheckResult, Question, Readiness};
-pub(crate) use schedule::check_any_schedule;
+pub(crate) use schedule::{NextRun, ScheduleHistory, check_any_schedule};
 pub use schedule::{check_backup_age, check_schedules, missing_schedule};
 pub(crate) use shared_folders::FolderUser;
 pub use shared_folders::{FolderConflicts, SharedFolders};
@@ -62,5 +63,5 @@ pub use versions::{judge_versions, require_known_operator};
 pub use warnings::warn_target_on_own_server;
 pub use warnings::{
     warn_ambiguous_target, warn_damaged_backups, warn_drift, warn_excluded_from_flux,
-    warn_failing_backups,
+    warn_failing_backups, warn_missing_zone_files,
 };

@@ -7,7 +7,12 @@ use crate::integrity::{Completeness, Continuity, Restorability};
 use crate::model::backup::BackupSpec;
 use crate::model::finding::ids;
 use crate::model::incident::Incident;
+use crate::model::observed::{BackupObject, ClusterState, RestoreObject};
 use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand};
+
+/// The ways to end the problem of [`check_interrupted_restore`].
+pub(crate) const AFTER_INTERRUPTED_RESTORE: &str =
+    "restore the cluster again, or take a backup once you have checked its data";
 
 /// The live state of one cluster.
 pub struct RestoreFacts<'a> {
@@ -87,6 +92,19 @@ impl RestoreFacts<'_> {
         }
         check.ready(binlogs.describe())
     }
+}
+
+/// Returns a problem if a Restore has failed halfway, and no backup has followed it.
+#[doc(hidden)]
+pub fn check_interrupted_restore(
+    restores: &[RestoreObject],
+    cluster: &ClusterState,
+    backups: &[BackupObject],
+) -> Option<CheckResult> {
+    let restore = RestoreObject::find_interrupted(restores, cluster, backups)?;
+    let result =
+        CheckKind::Backup.not_ready("restore-interrupted", restore.describe_interruption());
+    Some(result.hint(AFTER_INTERRUPTED_RESTORE))
 }
 
 /// Returns a problem if the collector has stopped, or has not reached the newest `backup` in time.

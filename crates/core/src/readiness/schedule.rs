@@ -5,11 +5,11 @@ use jiff::Timestamp;
 use super::{CheckKind, CheckResult};
 use crate::diagnose::clock::BACKUP_CREATION_GRACE;
 use crate::model::backup::{BackupSpec, Schedule};
-use crate::model::cron::Cron;
+use crate::model::cron::{Cron, Timetable};
 use crate::model::duration::format_time;
 use crate::model::finding::{Finding, ids};
 use crate::model::observed::BackupObject;
-use crate::model::symptoms::is_in_progress;
+use crate::model::symptoms::BackupClock;
 use crate::model::version::VersionRules;
 use crate::plan::{check_cron, check_storage_references};
 
@@ -63,62 +63,163 @@ fn no_schedule_finding() -> Finding {
         .hint("add one to `backup.schedule`; Helm values also need `backup.enabled: true`")
 }
 
-/// Checks that no scheduled run has been missed since the last successful backup ended.
+/// Checks that no schedule has missed a run since the last successful backup on its storage ended.
 pub fn check_backup_age(
     spec: &BackupSpec,
     backups: &[BackupObject],
     is_paused: bool,
     now: Timestamp,
 ) -> CheckResult {
-    let Some(last_success) = last_success(backups) else {
+    if last_success(backups.iter()).is_none() {
         return CHECK.not_checked("there is no backup to compare with");
-    };
+    }
     if is_paused {
         return CHECK.not_checked("the cluster is paused, so no backup is due");
     }
-    check_runs_after(last_success, spec, backups, now)
+
+    let Some(run) = ScheduleHistory::new(spec, backups, now).find_most_urgent_run() else {
+        return CHECK.not_checked("leeward cannot compute the next run of any schedule");
+    };
+    let due = format_time(run.due);
+    match run.state {
+        RunState::Missed => CHECK.not_ready("backup-overdue", run.describe_miss()),
+        RunState::InProgress => {
+            CHECK.ready(format!("the backup that was due at {due} is in progress"))
+        }
+        RunState::Upcoming => CHECK.ready(format!("the next backup is due at {due}")),
+    }
 }
 
 /// Returns when the newest successful backup ended.
-pub(super) fn last_success(backups: &[BackupObject]) -> Option<Timestamp> {
+fn last_success<'a>(backups: impl Iterator<Item = &'a BackupObject>) -> Option<Timestamp> {
     backups
-        .iter()
         .filter(|backup| backup.is_restorable())
         .filter_map(BackupObject::ended_at)
         .max()
 }
 
-/// Checks that the first run after `start` is not overdue. No backup may have succeeded since.
-pub(super) fn check_runs_after(
-    start: Timestamp,
-    spec: &BackupSpec,
-    backups: &[BackupObject],
+/// The first run of a schedule after its last backup.
+#[derive(Clone, Copy)]
+pub(crate) struct NextRun<'a> {
+    pub(crate) schedule: &'a Schedule,
+    pub(crate) due: Timestamp,
+    state: RunState,
+}
+
+/// The most urgent state comes first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum RunState {
+    Missed,
+    InProgress,
+    Upcoming,
+}
+
+impl NextRun<'_> {
+    pub(crate) fn describe_miss(&self) -> String {
+        format!(
+            "no backup has succeeded on {} since schedule `{}` was due at {}",
+            self.schedule.storage,
+            self.schedule.name,
+            format_time(self.due)
+        )
+    }
+}
+
+/// Compares each schedule of a live cluster with the Backups on its own storage.
+pub(crate) struct ScheduleHistory<'a> {
+    spec: &'a BackupSpec,
+    backups: &'a [BackupObject],
+    /// The Backups that may satisfy a schedule.
+    counted: Vec<&'a BackupObject>,
+    /// Earlier runs are ignored.
+    start: Option<Timestamp>,
     now: Timestamp,
-) -> CheckResult {
-    let next_runs = spec.schedules.iter().filter_map(|schedule| {
-        let due = Cron::parse(&schedule.cron)?.runs_after(start).next()?;
-        Some((due, &schedule.name))
-    });
-    let Some((due, schedule)) = next_runs.min() else {
-        return CHECK.not_checked("leeward cannot compute the next run of any schedule");
-    };
+}
 
-    let deadline = due.saturating_add(BACKUP_CREATION_GRACE).unwrap_or(due);
-    let due = format_time(due);
-    if now <= deadline {
-        return CHECK.ready(format!("the next backup is due at {due}"));
+impl<'a> ScheduleHistory<'a> {
+    pub(crate) fn new(spec: &'a BackupSpec, backups: &'a [BackupObject], now: Timestamp) -> Self {
+        Self {
+            spec,
+            backups,
+            counted: backups.iter().collect(),
+            start: None,
+            now,
+        }
     }
 
-    // A Backup that was created later belongs to a later run, so this run was still missed.
-    let is_due_run = |backup: &BackupObject| {
-        is_in_progress(backup, now) && backup.meta.created_at <= Some(deadline)
-    };
-    if backups.iter().any(is_due_run) {
-        return CHECK.ready(format!("the backup that was due at {due} is in progress"));
+    /// Lets only some Backups satisfy a schedule.
+    pub(crate) fn counting(mut self, is_counted: impl Fn(&BackupObject) -> bool) -> Self {
+        self.counted.retain(|backup| is_counted(backup));
+        self
     }
 
-    let message = format!("no backup has succeeded since schedule `{schedule}` was due at {due}");
-    CHECK.not_ready("backup-overdue", message)
+    /// Ignores the runs up to `start`.
+    pub(crate) fn after(self, start: Option<Timestamp>) -> Self {
+        Self { start, ..self }
+    }
+
+    /// Returns the earliest run that has produced no backup, and is not about to.
+    pub(crate) fn find_missed_run(&self) -> Option<NextRun<'a>> {
+        self.find_most_urgent_run()
+            .filter(|run| run.state == RunState::Missed)
+    }
+
+    fn find_most_urgent_run(&self) -> Option<NextRun<'a>> {
+        let clock = BackupClock::new(self.spec, self.backups, self.now);
+        let schedules = self.spec.schedules.iter();
+        schedules
+            .filter_map(|schedule| self.find_next_run(schedule, clock))
+            .min_by_key(|run| (run.state, run.due))
+    }
+
+    fn find_next_run(&self, schedule: &'a Schedule, clock: BackupClock) -> Option<NextRun<'a>> {
+        let backups = self.list_backups_of(schedule);
+        let start = last_success(backups.iter().copied()).max(self.start)?;
+        let timetable = Timetable::infer(schedule, self.spec, self.backups)?;
+        let due = timetable.cron.runs_after(start).next()?;
+
+        // A Backup that was created later belongs to a later run, so this run was still missed.
+        let is_late = |time| timetable.is_overdue(due, BACKUP_CREATION_GRACE, time);
+        let is_of_run = |backup: &&BackupObject| {
+            clock.is_in_progress(backup) && !backup.meta.created_at.is_some_and(is_late)
+        };
+        let state = if !is_late(self.now) {
+            RunState::Upcoming
+        } else if backups.iter().any(is_of_run) {
+            RunState::InProgress
+        } else {
+            RunState::Missed
+        };
+        Some(NextRun {
+            schedule,
+            due,
+            state,
+        })
+    }
+
+    /// Returns the Backups that can satisfy a schedule: those on its storage, and those at a place that
+    /// no schedule uses, to which it may have written during an incident.
+    ///
+    /// Nothing shows since when a schedule without a backup on its storage has existed, so all Backups
+    /// count for it.
+    pub(crate) fn list_backups_of(&self, schedule: &Schedule) -> Vec<&'a BackupObject> {
+        let mut backups = self.counted.clone();
+        let is_own = |backup: &BackupObject| backup.is_on(&schedule.storage, self.spec);
+        let is_of_other_schedule = |backup: &BackupObject| {
+            backup.find_storage(self.spec).is_some_and(|storage| {
+                storage.name != schedule.storage
+                    && self.spec.schedules_on(&storage.name).next().is_some()
+            })
+        };
+
+        if backups
+            .iter()
+            .any(|backup| backup.is_restorable() && is_own(backup))
+        {
+            backups.retain(|backup| !is_of_other_schedule(backup));
+        }
+        backups
+    }
 }
 
 #[cfg(test)]
@@ -133,6 +234,40 @@ mod tests {
             "metadata": {"creationTimestamp": format!("2026-11-{created}:00Z")},
             "status": {"state": state},
         }))
+    }
+
+    #[test]
+    fn a_backup_on_the_storage_of_another_schedule_hides_no_missed_run() {
+        let spec = BackupSpec::from_value(&json!({
+            "storages": {"local": {}, "offsite": {}, "target": {}},
+            "schedule": [
+                {"name": "daily", "schedule": "0 3 * * *", "storageName": "local"},
+                {"name": "weekly", "schedule": "0 23 * * 5", "storageName": "offsite"},
+            ],
+        }))
+        .unwrap();
+        let on = |storage: &str, created| BackupObject {
+            storage: storage.to_owned(),
+            ..backup(created, "Succeeded")
+        };
+
+        // The 13th and the 20th are Fridays.
+        for (others, expected) in [
+            (vec![on("offsite", "13T23:00")], NotReady),
+            (vec![on("offsite", "20T23:00")], Ready),
+            (
+                vec![on("offsite", "13T23:00"), on("target", "20T23:00")],
+                Ready,
+            ),
+            (vec![], Ready),
+        ] {
+            let backups = [others, vec![on("local", "22T03:00")]].concat();
+            let now = "2026-11-22T12:00:00Z".parse().unwrap();
+
+            let result = check_backup_age(&spec, &backups, false, now);
+
+            assert_eq!(result.state, expected, "{result:?}");
+        }
     }
 
     #[test]

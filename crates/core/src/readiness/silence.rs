@@ -5,13 +5,12 @@ use std::collections::BTreeSet;
 
 use jiff::Timestamp;
 
-use super::Readiness;
-use super::schedule::{check_runs_after, last_success};
+use super::schedule::{NextRun, ScheduleHistory};
 use crate::integrity::{binlog_key_prefix, gtid_cache_key, last_collector_write};
 use crate::model::backup::{BackupSpec, PitrSpec, Storage};
 use crate::model::observed::{BackupObject, ClusterState};
 use crate::model::stored_object::StoredObject;
-use crate::model::symptoms::{MAX_ROLLOUT_TIME, is_in_progress};
+use crate::model::symptoms::{BackupClock, MAX_ROLLOUT_TIME};
 
 /// The name of a binlog starts with its time in seconds. Without the last four digits, it is the
 /// prefix of all binlogs in a period of this length.
@@ -28,22 +27,27 @@ pub struct ExpectedActivity<'a> {
     pub now: Timestamp,
 }
 
-impl ExpectedActivity<'_> {
+impl<'a> ExpectedActivity<'a> {
     /// Describes the first scheduled run that has produced no backup, unless one is in progress.
     pub fn find_missed_run(&self) -> Option<String> {
+        self.first_missed_run().map(|run| run.describe_miss())
+    }
+
+    pub(crate) fn first_missed_run(&self) -> Option<NextRun<'a>> {
+        let clock = BackupClock::new(self.spec, self.backups, self.now);
         let is_busy = self
             .backups
             .iter()
-            .any(|backup| is_in_progress(backup, self.now));
+            .any(|backup| clock.is_in_progress(backup));
         if self.cluster.is_paused || is_busy {
             return None;
         }
 
-        let start = last_success(self.backups)
-            .or(self.cluster.meta.created_at)
-            .max(self.merged_at)?;
-        let result = check_runs_after(start, self.spec, self.backups, self.now);
-        (result.state == Readiness::NotReady).then_some(result.message)
+        let has_backup = self.backups.iter().any(BackupObject::is_restorable);
+        let created_at = self.cluster.meta.created_at.filter(|_| !has_backup);
+        ScheduleHistory::new(self.spec, self.backups, self.now)
+            .after(created_at.max(self.merged_at))
+            .find_missed_run()
     }
 
     /// Returns the S3 storage that should be receiving binlogs, and the Backup that they continue.
@@ -60,7 +64,7 @@ impl ExpectedActivity<'_> {
         let newest = self
             .backups
             .iter()
-            .filter(|backup| backup.is_restorable())
+            .filter(|backup| backup.is_restorable() && !backup.has_moved(self.spec))
             .max_by_key(|backup| backup.ended_at())?;
         (storage.kind() == "s3").then_some((storage, newest))
     }

@@ -4,16 +4,22 @@ use jiff::Timestamp;
 
 use super::failover::{OutageRehearsal, check_target_choice};
 use crate::integrity::Restorability;
-use crate::model::backup::BackupSpec;
+use crate::model::backup::{BackupSpec, Schedule};
 use crate::model::cluster::Cluster;
 use crate::model::config::Config;
+use crate::model::cron::Cron;
 use crate::model::finding::{Finding, ids};
 use crate::model::name::abbreviate_list;
 use crate::model::observed::{BackupObject, ClusterState};
 use crate::model::symptoms::has_symptoms;
 use crate::model::target_entry::{TargetEntry, TargetType};
+use crate::model::version::Version;
 use crate::plan::has_storages_of_git;
 use crate::preview::flux::find_exclusion;
+use crate::redact::Resolved;
+
+/// The first minor version of the operator whose image has the files of the time zones.
+const FIRST_WITH_ZONE_FILES: u32 = 19;
 
 /// Repeats the problem of several targets, because programs may look for it among the findings.
 pub fn warn_ambiguous_target(config: &Config, outages: &[OutageRehearsal]) -> Option<Finding> {
@@ -92,6 +98,37 @@ pub fn warn_excluded_from_flux(state: &ClusterState) -> Option<Finding> {
     );
     let hint = "remove that annotation or label, unless a restore or a direct change is under way";
     Some(Finding::warn(ids::CONTROLLER_SUSPENDED, message).hint(hint))
+}
+
+/// Warns about each schedule with a time zone that the operator's image cannot look up, unless one of
+/// `backups` shows that it runs (docs/internals/operator.md 12.32).
+#[doc(hidden)]
+pub fn warn_missing_zone_files(
+    spec: &BackupSpec,
+    operator: Option<Version>,
+    backups: &[BackupObject],
+) -> Vec<Finding> {
+    let Some(operator) = operator.filter(|version| version.minor < FIRST_WITH_ZONE_FILES) else {
+        return Vec::new();
+    };
+
+    let warn = |schedule: &Schedule| {
+        let cron = Cron::parse(&schedule.cron)?;
+        let zone = cron.zone().filter(|zone| !matches!(*zone, "" | "UTC"))?;
+        let mut names = backups.iter().flat_map(|backup| &backup.schedule);
+        if names.any(|name| *name == schedule.name) {
+            return None;
+        }
+
+        let message = format!(
+            "schedule `{}` names the time zone `{}`, but the image of operator {operator} has no zone files, so it may never run",
+            schedule.name,
+            Resolved::new(zone)
+        );
+        let hint = "write the schedule in UTC, or upgrade the operator to 1.19.0 or newer";
+        Some(Finding::warn(ids::CRON_HAZARD, message).hint(hint))
+    };
+    spec.schedules.iter().filter_map(warn).collect()
 }
 
 /// Warns if `advance` would diagnose the cluster now.

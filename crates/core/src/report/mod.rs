@@ -75,7 +75,9 @@ pub use preview::{PreviewReport, PreviewSummary};
 pub use pull::new_plan_comment;
 pub use pull::{FollowUp, PullRequestBody, hold_comment};
 #[doc(hidden)]
-pub use pull::{SavedEvidence, failed_destination_comment, obstacle_comment, recovery_comment};
+pub use pull::{
+    SavedEvidence, failed_destination_comment, obstacle_comment, recovery_comment, reminder_comment,
+};
 pub use readiness::{
     BackupHistory, BackupSummary, ClusterIdentity, ClusterReadiness, DataState, IncidentSummary,
     ReadinessReport,

@@ -18,7 +18,9 @@ mod reason;
 pub use evidence::SavedEvidence;
 pub(super) use findings::describe_hint;
 pub use follow_up::FollowUp;
-pub use hold::{failed_destination_comment, hold_comment, obstacle_comment, recovery_comment};
+pub use hold::{
+    failed_destination_comment, hold_comment, obstacle_comment, recovery_comment, reminder_comment,
+};
 pub use new_plan::new_plan_comment;
 
 use std::collections::BTreeMap;

@@ -178,7 +178,7 @@ fn check_existing(backup: &BackupObject, pods: &BackupPods, now: Timestamp) -> C
     let age = backup
         .meta
         .created_at
-        .map(|created| format!(", since {}", format_elapsed(created, now)))
+        .map(|created| format!(", {} after its creation", format_elapsed(created, now)))
         .unwrap_or_default();
     let progress = describe_progress(backup, pods);
 
@@ -251,7 +251,7 @@ fn explain_failure(backup: &BackupObject, pods: &BackupPods) -> Check {
     )
 }
 
-/// Returns a phrase that follows the backup's name, such as `is Running, its pod runs`.
+/// Returns a phrase that follows the backup's name, such as `is Running in its first try`.
 pub fn describe_progress(backup: &BackupObject, pods: &BackupPods) -> String {
     let state = match backup.state {
         BackupState::New => "is not started yet".to_owned(),
@@ -266,7 +266,7 @@ pub fn describe_progress(backup: &BackupObject, pods: &BackupPods) -> String {
         .unwrap_or_default();
     let attempts = match (pods.failed_count, pods.running_count) {
         (0, 0) => String::new(),
-        (0, _) => ", its pod runs".to_owned(),
+        (0, _) => " in its first try".to_owned(),
         (1, 0) => format!(", 1 try{of_total} failed"),
         (1, _) => format!(", 1 try{of_total} failed, the next runs"),
         (failed, 0) => format!(", {failed} tries{of_total} failed"),
@@ -419,7 +419,10 @@ mod tests {
         ));
         assert_eq!(
             (outcome, message.as_str()),
-            (Outcome::Waiting, "`b1` is not started yet, since 5 min 0 s")
+            (
+                Outcome::Waiting,
+                "`b1` is not started yet, 5 min 0 s after its creation"
+            )
         );
     }
 
@@ -436,7 +439,7 @@ mod tests {
             unread(),
         ));
         let message =
-            "`b1` is Running, since 5 min 0 s; its pods were not read: user `ci` may not `list` `pods`".to_owned();
+            "`b1` is Running, 5 min 0 s after its creation; its pods were not read: user `ci` may not `list` `pods`".to_owned();
 
         assert_eq!(
             running,

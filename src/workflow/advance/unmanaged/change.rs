@@ -45,7 +45,9 @@ struct PlannedChange {
 impl ChangePlanner<'_> {
     pub(super) fn run(&self, log: &mut RunLog) -> (Progress, Option<ManualChange>) {
         let watched = self.watched;
-        let diagnosed = Diagnosed::from_report(self.report, &self.subject.cluster.backup);
+        let may_write = self.observer.snapshot.may_write_probe();
+        let diagnosed =
+            Diagnosed::from_report(self.report, &self.subject.cluster.backup, may_write);
         let mut progress = Progress::new(Reason::Diagnosis, diagnosed.describe_cause());
         // The planner would give this cluster the folder of its namesake.
         if watched.namesake.is_some() {

@@ -140,7 +140,15 @@ impl ParsedCluster<'_> {
                 snapshot.now,
             );
 
-        match decision.entries.remove(0).step {
+        let step = match (decision.entries.remove(0).step, decision.deadline.alarm) {
+            (Step::Report(progress), Some(alarm))
+                if progress.reason.state() <= AdvanceState::Waiting =>
+            {
+                Step::Report(alarm)
+            }
+            (step, _) => step,
+        };
+        match step {
             step if awaits_first_backup || step.reason() == Some(Reason::NoFailure) => {
                 self.report_no_failure(snapshot)
             }

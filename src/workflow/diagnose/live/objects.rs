@@ -185,7 +185,8 @@ fn read_dependent_objects(client: &KubeClient, snapshot: &mut ClusterSnapshot) {
         });
     }
 
-    if may_be_restoring(&observed) {
+    // After a failed replay of binlogs, the cluster is ready.
+    if observed.cluster.is_some() {
         queries.push(ListQuery {
             description: "restores",
             listing: ListRequest::in_namespace(PXC_GROUP, "v1", RESTORE_KIND, &snapshot.namespace),
@@ -291,14 +292,6 @@ fn storage_namespaces(observed: &Observed) -> BTreeSet<String> {
         .filter(|storage| storage.kind() == "s3")
         .filter_map(namespace)
         .collect()
-}
-
-/// Returns whether the cluster is in one of the states that a restore takes it through.
-fn may_be_restoring(observed: &Observed) -> bool {
-    observed.cluster.as_ref().is_some_and(|cluster| {
-        cluster.is_paused
-            || ["stopping", "paused", "initializing"].contains(&cluster.state.as_str())
-    })
 }
 
 /// Returns whether a backup may wait for a volume.

@@ -8,6 +8,7 @@ use jiff::Timestamp;
 
 use super::versions::{read_cr_version, read_format, read_replay_restriction};
 use super::{BinlogFolder, CheckOptions, InspectedBackup, StorageKeys};
+use crate::advance::controller::Presence;
 use crate::drill::BackupEvidence;
 use crate::integrity::{Completeness, Continuity, Restorability, RestoreVersions};
 use crate::model::backup::Storage;
@@ -17,6 +18,9 @@ use crate::preview::restore::BackupFormat;
 use crate::s3::{Bucket, TimeLimits};
 use crate::state::sites::ClusterStorages;
 use crate::verify::BackupDestination;
+
+/// The number of bytes whose download shows that a backup can be read.
+const SAMPLE_BYTES: usize = 1024;
 
 /// Use one checker for each cluster. Its caches know Secrets and storages by name only, and
 /// another site can have the same names.
@@ -158,15 +162,25 @@ impl BackupChecker {
         self.inspect_once(cluster, backup).restorability([])
     }
 
-    /// Returns whether the folder of a backup is empty, which takes a single short listing. The objects
-    /// beside that folder do not count, because `xbcloud delete` leaves the manifest.
-    pub(crate) fn is_gone(
+    /// Looks for a backup with one short listing of its folder, and reads the end of its manifest. The
+    /// manifest alone does not count, because `xbcloud delete` leaves it.
+    pub(crate) fn find(
         &mut self,
         cluster: ClusterStorages<'_>,
         backup: &BackupObject,
-    ) -> Result<bool, RequestError> {
+    ) -> Result<Presence, RequestError> {
         let (bucket, destination) = self.open_backup(cluster, backup)?;
-        Ok(!bucket.has_objects(&format!("{}/", destination.path))?)
+        if !bucket.has_objects(&format!("{}/", destination.path))? {
+            return Ok(Presence::Gone);
+        }
+
+        let manifest = format!("{}.md5", destination.path);
+        match bucket.read_tails(&[&manifest], SAMPLE_BYTES).remove(0) {
+            Err(error) if error.reason.is_server_fault() => Ok(Presence::Unreadable(error.message)),
+            // Only a full check can judge a backup without a manifest.
+            Err(error) if error.reason != ErrorReason::Absent => Err(error),
+            Ok(_) | Err(_) => Ok(Presence::Readable),
+        }
     }
 
     pub(crate) fn read_format(

@@ -1,13 +1,19 @@
-//! Fails the run for a risk that nothing under way will remove.
+//! Fails the run before the deadline, for a risk that nothing under way will remove.
 
-use super::verdict::Risk;
+use super::incidents::await_backup;
+use super::risk::Risk;
 use super::{Entry, OpenIncident, Reconciler, Step};
 use crate::advance::{AdvanceState, Progress, Reason};
-use crate::model::symptoms::is_in_progress;
+use crate::readiness::AFTER_INTERRUPTED_RESTORE;
 use crate::suggestion::Flag;
 
 impl Reconciler<'_> {
-    pub(super) fn report_unanswered_risk(&mut self) {
+    pub(super) fn raise_alarm(&mut self) {
+        if let Some(progress) = self.risks.iter().find_map(|risk| self.check_blocker(risk)) {
+            self.withhold_backups();
+            return self.add_alarm(progress);
+        }
+
         let mut reasons = self
             .decision
             .entries
@@ -33,6 +39,27 @@ impl Reconciler<'_> {
         }
     }
 
+    /// Reports a risk that rules out every test backup. After a failed restore, one would end the alarm
+    /// although nobody has looked at the data.
+    fn check_blocker(&self, risk: &Risk<'_>) -> Option<Progress> {
+        let diagnose = self.cluster.commands.diagnose();
+        let progress = Progress::new(Reason::Diagnosis, risk.to_string());
+        match risk {
+            Risk::RestoreFailed(_) => Some(progress.hint(diagnose).hint(AFTER_INTERRUPTED_RESTORE)),
+            Risk::OperatorSilent(_) => Some(progress.hint(self.operator_command())),
+            _ => None,
+        }
+    }
+
+    fn withhold_backups(&mut self) {
+        self.decision.backup = None;
+        for entry in &mut self.decision.entries {
+            if matches!(entry.step, Step::TestStage(_)) {
+                entry.step = await_backup();
+            }
+        }
+    }
+
     fn check_response(&self, risk: &Risk<'_>) -> Option<Progress> {
         let commands = self.cluster.commands;
         let is_due = match risk {
@@ -51,18 +78,9 @@ impl Reconciler<'_> {
             Risk::NewHistory(restore) if restore.is_finished() => {
                 !self.live.state.is_paused && !self.live.spec.schedules.is_empty()
             }
-            Risk::NewHistory(_) | Risk::BackupHung(_) | Risk::RestoreFailed(_) => true,
-            // Other rules have a deadline or a limit of attempts for each of these, or they are intended.
-            Risk::StorageFails(..)
-            | Risk::NoSchedule
-            | Risk::NoBackup
-            | Risk::NoWatchedBackup
-            | Risk::NoReachableBackup
-            | Risk::Overdue(_)
-            | Risk::Drift(_)
-            | Risk::Binlogs(_)
-            | Risk::BinlogGap(_)
-            | Risk::Damaged(_) => false,
+            Risk::NewHistory(_) | Risk::BackupHung(_) => true,
+            // The deadline applies to every risk.
+            _ => false,
         };
         (is_due && self.find_grace().is_none() && !self.is_recovery_under_way())
             .then(|| Progress::new(Reason::Diagnosis, risk.to_string()).hint(commands.diagnose()))
@@ -84,7 +102,7 @@ impl Reconciler<'_> {
                 .iter()
                 .any(|risk| matches!(risk, Risk::BackupHung(_)));
         self.decision.backup.is_some()
-            || (can_finish && backups.any(|backup| is_in_progress(backup, self.run.now)))
+            || (can_finish && backups.any(|backup| self.clock.is_in_progress(backup)))
             || self.decision.entries.iter().any(is_response)
     }
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 
-use super::Rejection;
+use super::{Deadline, Rejection};
 use crate::advance::{Progress, Protection, Reason};
 use crate::model::backup::Storage;
 use crate::model::finding::{Finding, Level, ids};
@@ -24,6 +24,7 @@ pub struct Decision {
     pub backup: Option<NewBackup>,
     pub records: Vec<ProbeRecord>,
     pub unchecked: Vec<Unchecked>,
+    pub deadline: Deadline,
 }
 
 pub struct Entry {

@@ -7,7 +7,6 @@ use crate::model::name::IncidentId;
 use crate::model::observed::BackupObject;
 use crate::model::schedule_name::find_incident_id;
 use crate::model::server_id::ServerId;
-use crate::model::symptoms::is_in_progress;
 use crate::readiness::Health;
 use crate::suggestion::{Flag, SuggestedCommand};
 
@@ -73,7 +72,7 @@ impl Reconciler<'_> {
         }
 
         let is_usable =
-            |backup: &&BackupObject| backup.is_restorable() || is_in_progress(backup, self.run.now);
+            |backup: &&BackupObject| backup.is_restorable() || self.clock.is_in_progress(backup);
         let backups = self.live.backups.iter().filter(is_usable);
         let newest = backups
             .filter(|backup| [original, destination].contains(&&backup.storage))

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use jiff::Timestamp;
 
 use super::fleet::{KnownOutage, OutageEvidence};
-use super::observed::{WRITE_FAULTS, needs_write_probe};
+use super::observed::needs_write_probe;
 use super::{OpenIncident, Reconciler};
 use crate::diagnose::Cause;
 use crate::lifecycle::Rollout;
@@ -70,9 +70,13 @@ impl<'a> Reconciler<'a> {
         let health = self.trusted_health(&storage.name);
         let (started_at, is_confirmed_by_probe, is_write_fault) = match outage.evidence {
             OutageEvidence::Diagnosis(_, diagnosed) => (
-                diagnosed.started_at,
+                // If only the binlog collector has failed, no Backup shows the beginning.
+                diagnosed.started_at.or_else(|| {
+                    let live = self.fleet.clusters[outage.cluster].live?;
+                    live.state.in_state_since(&["error"])
+                }),
                 diagnosed.is_confirmed_by_probe,
-                WRITE_FAULTS.contains(&diagnosed.cause),
+                diagnosed.is_write_fault(),
             ),
             OutageEvidence::Incident(OpenIncident { incident, .. }) => {
                 // A later incident has found the server working, and has chosen it as its target.
@@ -109,7 +113,7 @@ impl<'a> Reconciler<'a> {
 
         // A backup that has succeeded since shows that the server works for this cluster.
         let is_affected = match self.last_success_on(&self.cluster.server_of(storage)) {
-            Some(success) => started_at.is_some_and(|start| success <= start),
+            Some(success) => started_at.map_or(may_fail, |start| success <= start),
             None => may_fail,
         };
         match (&outage.evidence, health) {
@@ -146,6 +150,7 @@ impl<'a> Reconciler<'a> {
             .filter(|backup| {
                 backup.state == BackupState::Succeeded && names.contains(&backup.storage)
             })
+            .filter(|backup| !backup.has_moved(self.live.spec))
             .filter_map(|backup| backup.meta.created_at)
             .max()
     }

@@ -12,7 +12,7 @@ use crate::integrity::Restorability;
 use crate::model::backup::BackupSpec;
 use crate::model::finding::Finding;
 use crate::model::incident::{Action, Stage};
-use crate::model::observed::RestoreObject;
+use crate::model::observed::{BackupObject, RestoreObject};
 use crate::model::setting::SuggestedSetting;
 use crate::readiness::{OutageRehearsal, TargetCandidate};
 use crate::report::{DiagnosisReport, PullRequestStatus};
@@ -39,6 +39,9 @@ pub enum Fact {
     /// The newest successful Backup on a storage in use has this name.
     StoredData(Option<String>),
     Restores,
+    /// The Jobs of the Backups that are running.
+    FailedPods,
+    CollectorEndpoint,
     SettledSpec,
     ClosedRescues {
         storage: String,
@@ -58,7 +61,7 @@ impl Fact {
     pub(super) fn rank(&self) -> u8 {
         match self {
             Self::Verification(_) | Self::Restores => 0,
-            Self::StoredData(_) => 1,
+            Self::StoredData(_) | Self::FailedPods | Self::CollectorEndpoint => 1,
             Self::SettledSpec => 2,
             Self::Diagnosis(_) => 3,
             Self::ClosedRescues { .. } | Self::StageRejection { .. } => 4,
@@ -75,6 +78,10 @@ pub struct Facts {
     pub stored_data: Option<StoredData>,
     /// An `Err` explains why the Restores could not be listed.
     pub restores: Option<Result<Vec<RestoreObject>, String>>,
+    /// The number of failed pods, by the name of each running Backup whose Job could be read.
+    pub failed_pods: Option<BTreeMap<String, u32>>,
+    /// The URL in the Deployment of the binlog collector. The inner `None` is for an unknown one.
+    pub collector_endpoint: Option<Option<String>>,
     /// The settings that Git had before the time that a rollout may take. If those are the present
     /// ones, any others that it has had since. The inner `None` is for a cluster that it did not have.
     pub settled_spec: Option<Read<Option<BackupSpec>>>,
@@ -112,6 +119,7 @@ pub struct Verification {
 
 /// The parts of a diagnosis that a decision depends on.
 #[derive(Debug, Clone)]
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub struct Diagnosed {
     pub cause: Cause,
     pub confidence: Confidence,
@@ -126,14 +134,19 @@ pub struct Diagnosed {
     pub is_confirmed_by_probe: bool,
     /// Whether a probe could do what the logs show as failing.
     pub is_refuted_by_probe: bool,
+    /// Whether the logs show another fault than the probe.
+    pub is_disputed_by_logs: bool,
+    /// Whether uploads exceed a time limit that is generous already, and no test object was stored.
+    pub do_uploads_hang: bool,
     pub key: Option<KeyState>,
     pub advice: String,
     pub next: Option<Hint>,
 }
 
 impl Diagnosed {
-    /// `spec` is the cluster's backup settings in Git.
-    pub fn from_report(report: &DiagnosisReport, spec: &BackupSpec) -> Self {
+    /// `spec` is the cluster's backup settings in Git. `may_write` says whether the diagnosis was allowed
+    /// to write a test object.
+    pub fn from_report(report: &DiagnosisReport, spec: &BackupSpec, may_write: bool) -> Self {
         let cause = report.leading_suspect.cause;
         let storages = &report.subject.storages;
         let site = report.site.as_ref();
@@ -149,6 +162,14 @@ impl Diagnosed {
             .iter()
             .find(|probe| used.is_some() && probe.storage.as_ref() == used);
 
+        // The diagnosis tries a write if it may and an upload has timed out.
+        let is_write_tested = may_write && report.has_exhausted_time_limit() && probe.is_some();
+        let fails = |probe: &ProbeSummary| {
+            (probe.has_errors || probe.cause != Cause::Healthy)
+                && probe.storage.iter().any(|name| storages.contains(name))
+        };
+        let has_write_failed = is_write_tested && report.probes.iter().any(fails);
+
         Self {
             cause,
             confidence: report.leading_suspect.confidence,
@@ -160,9 +181,14 @@ impl Diagnosed {
             last_good_backup: site
                 .and_then(|site| Some(site.last_good_backup.as_ref()?.completed_at)),
             // A name that does not resolve here may do so on another site.
-            is_confirmed_by_probe: cause != Cause::DnsFailure && report.probes.iter().any(confirms),
+            is_confirmed_by_probe: has_write_failed
+                || (cause != Cause::DnsFailure && report.probes.iter().any(confirms)),
             is_refuted_by_probe: contradiction
                 .is_some_and(|found| found.kind == Mismatch::OnlyTheLogs),
+            is_disputed_by_logs: contradiction
+                .is_some_and(|found| found.kind == Mismatch::Different),
+            do_uploads_hang: report.has_exhausted_time_limit()
+                && (has_write_failed || !is_write_tested),
             key: probe.and_then(|probe| KeyState::find(report.remedy, probe, contradiction)),
             advice: report.advice.clone(),
             next: report.next.clone(),
@@ -175,14 +201,23 @@ impl Diagnosed {
         format!("{description} ({})", self.cause.name())
     }
 
+    /// Returns whether the storage can still be read, but takes no more data.
+    pub(super) fn is_write_fault(&self) -> bool {
+        WRITE_FAULTS.contains(&self.cause) || self.do_uploads_hang
+    }
+
     pub(super) fn rescue(&self) -> Rescue {
         let evidence = RescueEvidence {
-            remedy: self.remedy,
+            remedy: if self.do_uploads_hang {
+                Remedy::Failover
+            } else {
+                self.remedy
+            },
             confidence: self.confidence,
             repair: self.repair.as_ref(),
             track_record: self.track_record,
             // A server that is full has the right address, even if it has no backup of this cluster.
-            has_good_backup: self.last_good_backup.is_some() || WRITE_FAULTS.contains(&self.cause),
+            has_good_backup: self.last_good_backup.is_some() || self.is_write_fault(),
         };
 
         match evidence.decide() {
@@ -226,10 +261,25 @@ pub(super) fn is_bucket_fault(cause: Cause) -> bool {
 
 /// The result of listing a cluster's buckets. An `Err` explains why a listing was not possible.
 pub struct StoredData {
-    /// Whether the bucket has no data of the requested Backup.
-    pub is_backup_gone: Result<bool, String>,
+    /// The state of the requested Backup.
+    pub backup: Result<Presence, String>,
     /// The problem, if binlogs are expected and do not arrive.
     pub binlog_problem: Result<Option<String>, String>,
+}
+
+impl StoredData {
+    pub(super) fn is_backup_gone(&self) -> bool {
+        self.backup == Ok(Presence::Gone)
+    }
+}
+
+/// Whether a bucket returns the data of a backup.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Presence {
+    Readable,
+    /// The data is listed, but a download fails with this error.
+    Unreadable(String),
+    Gone,
 }
 
 /// A person's decision against a proposal.
@@ -289,6 +339,20 @@ impl<'a> Reconciler<'a> {
     pub(super) fn diagnosis(&self, storage: Option<String>) -> Result<&'a Diagnosed, Interrupt> {
         let known = self.cluster.facts.diagnoses.get(&storage);
         require(known, || Fact::Diagnosis(storage))
+    }
+
+    /// Returns how many attempts of an unfinished Backup have failed.
+    pub(super) fn count_failed_pods(&self, backup: &BackupObject) -> Result<u32, Fact> {
+        if !backup.has_active_job() {
+            return Ok(0);
+        }
+        let counts = self
+            .cluster
+            .facts
+            .failed_pods
+            .as_ref()
+            .ok_or(Fact::FailedPods)?;
+        Ok(counts.get(&backup.meta.name).copied().unwrap_or_default())
     }
 
     pub(super) fn settled_spec(&self) -> Result<Option<&'a BackupSpec>, Interrupt> {

@@ -10,17 +10,16 @@ use super::probe_backups::CATCH_UP_PURPOSE;
 use super::symptoms::Symptom;
 use super::way_out::FailedStorage;
 use super::{
-    Diagnosed, DiagnosisRef, IncidentPlan, Interrupt, NewIncident, ObservedCluster, Reconciler,
-    Step,
+    Diagnosed, DiagnosisRef, Fact, IncidentPlan, Interrupt, NewIncident, ObservedCluster,
+    Reconciler, Step,
 };
 use crate::advance::refused_key::needs_collector_restart;
 use crate::advance::{AdvanceState, KeyState, Progress, Reason, Rescue};
 use crate::diagnose::{Cause, Remedy};
-use crate::model::backup::Storage;
+use crate::model::backup::{Schedule, Storage};
 use crate::model::incident::Action;
 use crate::model::observed::{BackupObject, BackupState};
-use crate::model::symptoms::{find_failed_last_backup, has_failed_last_backup};
-use crate::readiness::Health;
+use crate::readiness::{Health, NextRun};
 use crate::suggestion::SuggestedCommand;
 
 impl<'a> Reconciler<'a> {
@@ -44,6 +43,13 @@ impl<'a> Reconciler<'a> {
             });
         }
 
+        // If this diagnosis finds an outage, the next pass takes the branch above.
+        if self.cluster.is_managed
+            && let Some(storage) = self.find_confirmed_fault()?
+        {
+            self.diagnosis(Some(storage.name.clone()))?;
+        }
+
         let symptom = match (self.find_symptom()?, exposure) {
             (Some(symptom), _) => symptom,
             (
@@ -61,6 +67,17 @@ impl<'a> Reconciler<'a> {
             }
             (None, _) => return Ok(None),
         };
+
+        // A missed run leaves no log, so a diagnosis could only repeat the doubtful probe.
+        if let Symptom::MissedRun(run) = &symptom
+            && let Health::CannotJudge(_) = self.trusted_health(&run.schedule.storage)
+        {
+            let catch_up = (!has_drift).then(|| self.replace_missed_run(run)).flatten();
+            return Ok(Some(Step::Report(catch_up.unwrap_or_else(|| {
+                Progress::new(Reason::Diagnosis, run.describe_miss()).hint(self.operator_command())
+            }))));
+        }
+
         let reference = DiagnosisRef {
             cluster: self.index,
             storage: symptom.storage().map(|storage| storage.name.clone()),
@@ -150,6 +167,13 @@ impl<'a> Reconciler<'a> {
             return Ok(None);
         }
 
+        // The log of such a collector says nothing about the present settings.
+        if self.is_settled()
+            && let Some(progress) = self.check_collector_address()?
+        {
+            return Ok(Some(Step::Report(progress)));
+        }
+
         let blamed = find_blamed_storage(self.cluster, diagnosed);
         // After a repair or rotation that has not helped, a person chooses the next attempt.
         let has_tried =
@@ -201,6 +225,35 @@ impl<'a> Reconciler<'a> {
         Ok(Some(Step::Report(self.explain(symptom, diagnosed))))
     }
 
+    /// Reports a failing binlog collector that lacks the address of its storage. The operator updates it
+    /// only while the cluster is ready (docs/internals/operator.md 5), so no backup can ever start.
+    fn check_collector_address(&self) -> Result<Option<Progress>, Fact> {
+        let spec = self.live.spec;
+        let storage = spec
+            .active_pitr_storage()
+            .and_then(|name| spec.storages.get(name));
+        let Some(storage) = storage.filter(|_| self.live.state.is_in_error()) else {
+            return Ok(None);
+        };
+        let known = self.cluster.facts.collector_endpoint.as_ref();
+        let Some(url) = known.ok_or(Fact::CollectorEndpoint)? else {
+            return Ok(None);
+        };
+        if storage
+            .string_field("endpointUrl")
+            .is_none_or(|declared| declared == url)
+        {
+            return Ok(None);
+        }
+
+        let message = format!(
+            "the binlog collector fails on an address that {} no longer has, and the operator does not update it while the cluster is in state `error`",
+            storage.name
+        );
+        let hint = "turn point-in-time recovery off (`pitr.enabled: false`), and on again once the cluster is ready";
+        Ok(Some(Progress::new(Reason::Diagnosis, message).hint(hint)))
+    }
+
     /// Replaces a failed or missed backup, unless the diagnosis shows a fault that would stop the next one.
     fn try_another_backup(
         &mut self,
@@ -209,13 +262,11 @@ impl<'a> Reconciler<'a> {
         is_over: bool,
     ) -> Option<Progress> {
         let may_pass = matches!(diagnosed.remedy, Remedy::Wait | Remedy::LookAtDatabase);
-        if let Symptom::MissedRun(problem, _) = symptom {
+        if let Symptom::MissedRun(run) = symptom {
             let has_no_cause = matches!(diagnosed.remedy, Remedy::Nothing | Remedy::LookFurther);
-            let storage = self
-                .choose_backup_storage()
-                .filter(|storage| self.may_retry(storage))?;
-            return ((is_over || may_pass || has_no_cause) && !self.has_broken_schedule())
-                .then(|| self.attempt_backup(CATCH_UP_PURPOSE, &storage.name, problem));
+            return (is_over || may_pass || has_no_cause)
+                .then(|| self.replace_missed_run(run))
+                .flatten();
         }
         if !is_over && !may_pass {
             // The new pod has a log, and a success ends the alarm.
@@ -246,40 +297,51 @@ impl<'a> Reconciler<'a> {
         (!self.follows_failure(failed)).then_some(progress)
     }
 
+    /// Starts a backup where the schedule writes, unless the schedule itself is broken.
+    fn replace_missed_run(&mut self, run: &NextRun<'_>) -> Option<Progress> {
+        let storage = self
+            .find_working_storage(&run.schedule.storage)
+            .filter(|storage| self.may_retry(storage) && !self.has_broken_schedule(run.schedule))?;
+        Some(self.attempt_backup(CATCH_UP_PURPOSE, &storage.name, &run.describe_miss()))
+    }
+
     fn find_backup_to_retry(&self) -> Option<&'a BackupObject> {
         let storages = self.cluster.scheduled_storages();
         storages
             .filter(|storage| self.may_retry(storage))
             .filter(|storage| !matches!(self.trusted_health(&storage.name), Health::Fails(_)))
             .find_map(|storage| {
-                let backups = self.live.backups.iter();
-                find_failed_last_backup(
-                    backups.filter(|backup| backup.storage == storage.name),
-                    self.run.now,
-                )
+                let backups = self.live.backups_on(&storage.name);
+                self.clock.find_failed_last_backup(backups)
             })
     }
 
     fn follows_failure(&self, failed: &BackupObject) -> bool {
-        let earlier = self.live.backups.iter().filter(|backup| {
-            backup.storage == failed.storage && backup.meta.created_at < failed.meta.created_at
-        });
-        has_failed_last_backup(earlier, self.run.now)
+        let backups = self.live.backups_on(&failed.storage);
+        let earlier = backups.filter(|backup| backup.meta.created_at < failed.meta.created_at);
+        self.clock.has_failed_last_backup(earlier)
     }
 
     /// Returns whether the schedule has missed its previous run too, or has never run, and nothing shows
     /// that the cluster was not ready.
-    fn has_broken_schedule(&self) -> bool {
-        let newest = self.newest_backup();
+    fn has_broken_schedule(&self, schedule: &Schedule) -> bool {
+        let backups = self
+            .schedule_history(self.run.now)
+            .list_backups_of(schedule);
+        let successes = backups
+            .iter()
+            .copied()
+            .filter(|backup| backup.is_restorable());
+        let newest = successes.max_by_key(|backup| backup.ended_at());
         let has_missed_before = newest.is_none_or(|backup| {
             let tested = backup.tested_change.as_ref();
             tested.is_some_and(|tested| tested.incident == CATCH_UP_PURPOSE)
         });
         // A run that has failed, or has gone to another storage, shows that the operator starts them.
         let created_at = newest.and_then(|backup| backup.meta.created_at);
-        let mut backups = self.live.backups.iter();
-        let has_run_since =
-            backups.any(|backup| backup.schedule.is_some() && backup.meta.created_at > created_at);
+        let has_run_since = backups
+            .iter()
+            .any(|backup| backup.schedule.is_some() && backup.meta.created_at > created_at);
 
         has_missed_before
             && !has_run_since
@@ -321,24 +383,21 @@ impl<'a> Reconciler<'a> {
         let cause = diagnosed.describe_cause();
         let mut message = format!("{cause}: {}", diagnosed.advice);
 
-        match (symptom, diagnosed.rescue()) {
-            (
-                Symptom::MissedRun(problem, inspect) | Symptom::MissingBinlogs(problem, inspect),
-                _,
-            ) if matches!(diagnosed.remedy, Remedy::Nothing | Remedy::LookFurther) => {
+        let silence = match symptom {
+            Symptom::MissedRun(run) => Some((run.describe_miss(), self.operator_command())),
+            Symptom::MissingBinlogs(problem, logs) => Some((problem.clone(), logs.clone())),
+            Symptom::Failure | Symptom::FailedTest(_) | Symptom::SharedFault(_) => None,
+        };
+        if let Some((problem, inspect)) = silence {
+            if matches!(diagnosed.remedy, Remedy::Nothing | Remedy::LookFurther) {
                 let message = format!("{problem}; the diagnosis finds no cause");
-                return Progress::new(Reason::Diagnosis, message).hint(inspect.clone());
+                return Progress::new(Reason::Diagnosis, message).hint(inspect);
             }
-            (Symptom::MissedRun(problem, _) | Symptom::MissingBinlogs(problem, _), _) => {
-                message = format!("{problem}; {message}");
-            }
-
-            (_, Rescue::NotNeeded) => {
-                let message =
-                    "the cluster or a backup has failed, but the diagnosis finds no fault now";
-                return Progress::new(Reason::Diagnosis, message).hint(commands.diagnose());
-            }
-            (_, Rescue::Wait | Rescue::Propose(_) | Rescue::AskPerson) => {}
+            message = format!("{problem}; {message}");
+        } else if diagnosed.rescue() == Rescue::NotNeeded {
+            let message =
+                "the cluster or a backup has failed, but the diagnosis finds no fault now";
+            return Progress::new(Reason::Diagnosis, message).hint(commands.diagnose());
         }
 
         // The commands that the diagnosis suggests need a cluster in Git.

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 
 use super::facts::{is_bucket_fault, is_outage};
-use super::observed::WRITE_FAULTS;
 use super::probe_backups::can_take_backup;
 use super::{Diagnosed, DiagnosisRef, ObservedCluster, OpenIncident};
 use crate::diagnose::{Cause, Confidence, TrackRecord};
@@ -15,7 +14,6 @@ use crate::model::cluster::ClusterId;
 use crate::model::incident::{Action, Stage};
 use crate::model::observed::BackupObject;
 use crate::model::server_id::{ServerId, SiteId};
-use crate::model::symptoms::has_failed_last_backup;
 use crate::readiness::{
     CheckKind, CheckResult, FolderConflicts, FolderUser, Health, SharedFolders,
 };
@@ -98,7 +96,7 @@ impl<'a> Fleet<'a> {
 
         // The clusters of other tools are read later, and must not change earlier decisions.
         for index in (0..clusters.len()).filter(|&index| clusters[index].is_managed) {
-            fleet.add_diagnoses(index);
+            fleet.add_diagnoses(index, now);
             fleet.add_doubts(index, now);
             for open in clusters[index].incidents {
                 fleet.add_incident(index, open);
@@ -145,11 +143,12 @@ impl<'a> Fleet<'a> {
         Some(&newest.destination.target)
     }
 
-    fn add_diagnoses(&mut self, index: usize) {
+    fn add_diagnoses(&mut self, index: usize, now: Timestamp) {
         let cluster = self.clusters[index];
         for (key, diagnosed) in &cluster.facts.diagnoses {
             if let Ok(diagnosed) = diagnosed
                 && let Some(storage) = find_blamed_storage(cluster, diagnosed)
+                && !(diagnosed.is_disputed_by_logs && is_retrying(cluster, storage, now))
                 && let Some(action) = find_outage_action(cluster, storage, diagnosed)
             {
                 let reference = DiagnosisRef {
@@ -195,12 +194,9 @@ impl<'a> Fleet<'a> {
             };
             let key = (Route::new(cluster, storage), cause.name());
             let doubt = self.doubts.entry(key).or_default();
-            let there = live
-                .backups
-                .iter()
-                .filter(|backup| backup.storage == storage.name);
+            let there = live.backups_on(&storage.name);
 
-            let has_failed_backup = has_failed_last_backup(there.clone(), now);
+            let has_failed_backup = live.clock(now).has_failed_last_backup(there.clone());
             doubt.has_failed_backup |= has_failed_backup;
             doubt.has_backup |= there.clone().next().is_some();
 
@@ -268,6 +264,17 @@ impl<'a> Fleet<'a> {
     }
 }
 
+/// Returns whether only the pods of a running Backup have failed on `storage`. Its Job may still succeed.
+fn is_retrying(cluster: &ObservedCluster<'_>, storage: &Storage, now: Timestamp) -> bool {
+    cluster.live.is_some_and(|live| {
+        let clock = live.clock(now);
+        let mut backups = live.backups_on(&storage.name);
+        !live.state.is_in_error()
+            && !clock.has_failed_last_backup(backups.clone())
+            && backups.any(|backup| clock.is_in_progress(backup))
+    })
+}
+
 /// Returns the failed probe that a Backup records, unless it also records a later one that has passed.
 fn find_lasting_failure(backup: &BackupObject) -> Option<Timestamp> {
     let last_passed_at = backup.storage_passed_at.iter().max();
@@ -315,7 +322,7 @@ fn find_outage_action(
     let is_volume_fault =
         storage.is_volume() && matches!(cause, Cause::BufferFull | Cause::VolumeUnschedulable);
     let is_target_unusable = cluster.incident_with_target(&storage.name).is_some()
-        && (is_down || is_volume_fault || WRITE_FAULTS.contains(&cause));
+        && (is_down || is_volume_fault || diagnosed.is_write_fault());
 
     // No scheduled backup can show that a storage for binlogs has worked, and its failure stops all
     // backups (docs/internals/operator.md 9). So only evidence of a mistake holds the failover back.

@@ -2,7 +2,7 @@
 
 use jiff::{RoundMode, SignedDuration, Timestamp, TimestampRound, Unit};
 
-use super::verdict::Risk;
+use super::risk::Risk;
 use super::{Reconciler, Step};
 use crate::advance::{MAX_ROLLOUT_TIME, Progress, Reason};
 use crate::lifecycle::Rollout;
@@ -132,6 +132,13 @@ impl Reconciler<'_> {
         let since = state
             .in_state_since(&["initializing", "stopping"])
             .max(state.meta.created_at.filter(|_| is_new));
+        // The operator adds no condition while it resizes the volumes.
+        let first_seen_at = self
+            .decision
+            .protection
+            .since
+            .filter(|_| state.state == "initializing");
+        let since = since.or(first_seen_at);
         self.grace_period(
             Reason::Rollout,
             "the cluster to become ready",

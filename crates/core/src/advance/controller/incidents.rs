@@ -1,7 +1,6 @@
 //! Finds the next step of each open incident of a cluster, and judges its open pull request.
 
 use super::facts::is_outage;
-use super::verdict::Risk;
 use super::{
     Entry, Fact, Interrupt, NextStage, OpenIncident, Reconciler, Review, Step, Unchecked,
     Verification,
@@ -11,7 +10,7 @@ use crate::lifecycle::{NextStep, Rollout};
 use crate::model::backup::Storage;
 use crate::model::finding::{Level, ids};
 use crate::model::incident::{Action, Incident, Stage};
-use crate::model::symptoms::has_failed_last_backup;
+use crate::model::observed::BackupObject;
 use crate::readiness::Health;
 use crate::report::PullRequestStatus;
 use crate::suggestion::{Flag, Subcommand};
@@ -249,12 +248,15 @@ impl<'a> Reconciler<'a> {
     /// Returns whether a schedule writes to `storages`, and their last backup is recent and has succeeded.
     /// The storage that a stage has left may have failed, so its backups do not count.
     fn can_await_schedule(&self, storages: &[String]) -> bool {
+        let is_there = |backup: &BackupObject| storages.contains(&backup.storage);
+        let there = self.live.backups.iter().filter(|backup| is_there(backup));
+        let history = self.schedule_history(self.run.now).counting(is_there);
+
         let mut scheduled = self.cluster.scheduled_storages();
-        let backups = self.live.backups.iter();
-        let there = backups.filter(|backup| storages.contains(&backup.storage));
         scheduled.any(|storage| storages.contains(&storage.name))
-            && !has_failed_last_backup(there, self.run.now)
-            && !self.is_overdue_on(|storage| storages.contains(storage))
+            && there.clone().any(BackupObject::is_restorable)
+            && !self.clock.has_failed_last_backup(there)
+            && history.find_missed_run().is_none()
     }
 
     fn continue_merged(&mut self, open: &'a OpenIncident) -> Result<Step, Interrupt> {
@@ -265,7 +267,7 @@ impl<'a> Reconciler<'a> {
             self.record_original_probes(open, verification);
         }
         let (next, summary) = match stage_step {
-            StageStep::Stay(progress) => return Ok(Step::Report(self.blame_restore(progress))),
+            StageStep::Stay(progress) => return Ok(Step::Report(progress)),
             StageStep::TakeTestBackup => return Ok(Step::TestStage(None)),
             StageStep::Proven { next, summary } => (next, summary),
         };
@@ -293,19 +295,6 @@ impl<'a> Reconciler<'a> {
             return Ok(Step::Declined(next.stage, rejection.clone()));
         }
         Ok(step)
-    }
-
-    /// Replaces a failed check of a stage if a failed Restore has left the cluster paused. Ending that
-    /// pause could start an empty database.
-    fn blame_restore(&self, progress: Progress) -> Progress {
-        let mut risks = self.risks.iter();
-        match risks.find(|risk| matches!(risk, Risk::RestoreFailed(_))) {
-            Some(risk) if progress.reason == Reason::Verification => {
-                Progress::new(progress.reason, risk.to_string())
-                    .hint(self.cluster.commands.diagnose())
-            }
-            _ => progress,
-        }
     }
 
     pub(super) fn incident_of(&self, entry: &Entry) -> Option<&'a OpenIncident> {
@@ -426,6 +415,6 @@ impl<'a> Reconciler<'a> {
     }
 }
 
-fn await_backup() -> Step {
+pub(super) fn await_backup() -> Step {
     Step::Report(Progress::new(Reason::Backup, "").waiting_for("a backup"))
 }

@@ -9,15 +9,18 @@
 //! 2. `incidents` and `original` find the next step of each open incident.
 //! 3. `failure` and `protection` may replace that step, because working backups come first. `way_out`
 //!    chooses where the backups of a failed storage go, and `open_rescue` watches until the merge.
-//! 4. `unanswered` fails the run for a risk that none of these steps will remove, and `direct_failover`
-//!    for a patched cluster without a backup.
+//! 4. `alarms` fails the run for a risk that none of these steps will remove, and `direct_failover` for a
+//!    patched cluster without a backup. `deadline` fails it for any risk that lasts too long.
 //!
 //! `fleet`, `exposure`, `batches` and `pull_requests` compare clusters.
 //!
 //! `docs/reference/advance.md` states the guarantees that hold in every state. `tests/advance_model`
 //! checks them.
 
+mod alarms;
 mod batches;
+mod coverage;
+mod deadline;
 mod decision;
 mod direct_failover;
 mod exposure;
@@ -32,23 +35,25 @@ mod original;
 mod probe_backups;
 mod protection;
 mod pull_requests;
+mod risk;
 mod symptoms;
-mod unanswered;
 mod verdict;
 mod way_out;
 
 use crate::advance::{AdvanceState, Progress, Protection, ProtectionState, Reason};
 use crate::lifecycle::Rollout;
+use crate::model::symptoms::BackupClock;
 use fleet::Fleet;
 use grace::GracePeriod;
-use verdict::Risk;
+use risk::Risk;
 
+pub use deadline::Deadline;
 pub use decision::{
     ChosenTarget, Decision, DiagnosisRef, Entry, IncidentPlan, NewBackup, NewIncident, NextStage,
     ProbeRecord, Review, Step, Unchecked,
 };
 pub use facts::{
-    Diagnosed, Fact, Facts, Read, Rejection, Request, StoredData, TargetQuery, Targets,
+    Diagnosed, Fact, Facts, Presence, Read, Rejection, Request, StoredData, TargetQuery, Targets,
     Verification, recommend_move,
 };
 pub use incidents::await_approval;
@@ -75,6 +80,7 @@ pub fn decide(
                 index,
                 cluster,
                 live,
+                clock: live.clock(run.now),
                 risks: Vec::new(),
                 cluster_grace: None,
                 decision: Decision::default(),
@@ -143,6 +149,7 @@ struct Reconciler<'a> {
     index: usize,
     cluster: &'a ObservedCluster<'a>,
     live: ClusterObjects<'a>,
+    clock: BackupClock,
     risks: Vec<Risk<'a>>,
     /// Set while the cluster need not be able to take a backup.
     cluster_grace: Option<GracePeriod>,
@@ -174,6 +181,7 @@ impl Interrupt {
 impl Reconciler<'_> {
     fn reconcile(mut self) -> Result<Decision, Fact> {
         self.judge_protection()?;
+        self.date_verdict();
         self.cluster_grace = self.find_cluster_grace();
 
         self.follow_incidents()?;
@@ -201,8 +209,9 @@ impl Reconciler<'_> {
         }
 
         self.limit_test_backups();
-        self.report_unanswered_risk();
+        self.raise_alarm();
         self.request_backup_after_direct_failover();
+        self.check_deadline()?;
         Ok(self.decision)
     }
 
@@ -234,6 +243,8 @@ impl Reconciler<'_> {
             (_, Some(drift)) => Ok(Some(Step::Report(drift))),
             (Some(step), None) => Ok(self.leave_buffer()?.or(Some(step))),
             (None, None) => match self.check_protection()? {
+                // The pull request stays under review while the backup runs.
+                Some(progress) if awaits_approval && progress.reason == Reason::Backup => Ok(None),
                 Some(progress) => Ok(Some(Step::Report(progress))),
                 None => self.leave_buffer(),
             },

@@ -12,10 +12,11 @@ use crate::model::backup::{BackupSpec, Storage};
 use crate::model::cluster::ClusterId;
 use crate::model::config::Config;
 use crate::model::incident::{Action, Incident, Stage};
-use crate::model::observed::{BackupObject, ClusterState};
+use crate::model::observed::{BackupObject, ClusterState, UnprotectedRecords};
 use crate::model::path::RepoPath;
 use crate::model::placement::Placement;
 use crate::model::server_id::ServerId;
+use crate::model::symptoms::BackupClock;
 use crate::readiness::Health;
 use crate::report::{ProposalStatus, PullRequestStatus};
 use crate::suggestion::{Arguments, Subcommand, SuggestedCommand};
@@ -25,6 +26,7 @@ pub(super) const WRITE_FAULTS: [Cause; 3] =
     [Cause::StorageFull, Cause::QuotaExceeded, Cause::QuorumLost];
 
 const DEFAULT_FAILOVER_MINUTES: u32 = 10;
+const DEFAULT_ALARM_MINUTES: u32 = 180;
 
 /// The settings of one run.
 pub struct Run<'a> {
@@ -40,6 +42,12 @@ impl Run<'_> {
     pub(super) fn failover_delay(&self) -> SignedDuration {
         let minutes = self.config.failover_after_minutes;
         SignedDuration::from_mins(minutes.unwrap_or(DEFAULT_FAILOVER_MINUTES).into())
+    }
+
+    /// Returns for how long a cluster may be without protection.
+    pub(super) fn alarm_delay(&self) -> SignedDuration {
+        let minutes = self.config.alarm_after_minutes;
+        SignedDuration::from_mins(minutes.unwrap_or(DEFAULT_ALARM_MINUTES).into())
     }
 
     /// Returns for how long an original storage has to work before its failback.
@@ -86,6 +94,8 @@ pub struct ClusterObjects<'a> {
     pub spec: &'a BackupSpec,
     /// The settings in Git with the site's variables. `None` if Git has only a part of them.
     pub intended: Option<&'a BackupSpec>,
+    /// `None` if no run records anything for this cluster.
+    pub records: Option<&'a UnprotectedRecords>,
 }
 
 impl<'a> ClusterObjects<'a> {
@@ -94,6 +104,19 @@ impl<'a> ClusterObjects<'a> {
         backups
             .filter(|backup| backup.is_restorable())
             .max_by_key(|backup| backup.ended_at())
+    }
+
+    /// Returns the Backups that name a storage, without those at an address that it no longer has.
+    pub(super) fn backups_on(
+        self,
+        storage: &str,
+    ) -> impl Iterator<Item = &'a BackupObject> + Clone {
+        let backups = self.backups.iter();
+        backups.filter(move |backup| backup.storage == storage && !backup.has_moved(self.spec))
+    }
+
+    pub(super) fn clock(self, now: Timestamp) -> BackupClock {
+        BackupClock::new(self.spec, self.backups, now)
     }
 }
 
@@ -140,8 +163,11 @@ impl<'a> ObservedCluster<'a> {
             storages.entry(name).or_default();
         }
 
-        if let Some(backup) = self.live.and_then(ClusterObjects::newest_backup) {
-            storages.entry(&backup.storage).or_default();
+        if let Some(live) = self.live
+            && let Some(backup) = live.newest_backup()
+            && let Some(storage) = backup.find_storage(live.spec)
+        {
+            storages.entry(&storage.name).or_default();
         }
 
         let is_watching = self
@@ -370,7 +396,8 @@ impl OpenIncident {
 }
 
 pub(super) fn needs_write_probe(incident: &Incident) -> bool {
-    WRITE_FAULTS
-        .iter()
-        .any(|cause| cause.name() == incident.cause.name)
+    // A timeout leads to a failover only if uploads hang.
+    let timeout = Some(Cause::ClientTimeout).filter(|_| incident.action.is_outage());
+    let mut causes = WRITE_FAULTS.into_iter().chain(timeout);
+    causes.any(|cause| cause.name() == incident.cause.name)
 }

@@ -2,7 +2,7 @@
 
 use super::fleet::OutageEvidence;
 use super::observed::needs_write_probe;
-use super::verdict::Risk;
+use super::risk::Risk;
 use super::{Interrupt, OpenIncident, Reconciler, Review, Step};
 use crate::advance::{AdvanceState, Progress, Reason};
 use crate::lifecycle::Rollout;

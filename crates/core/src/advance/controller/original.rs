@@ -6,11 +6,12 @@ use jiff::{SignedDuration, Timestamp};
 
 use super::fleet::Route;
 use super::{NextStage, OpenIncident, ProbeRecord, Reconciler, Step, Verification};
-use crate::advance::{FailbackStep, OriginalStorage, Progress, Reason, is_stuck};
+use crate::advance::{FailbackStep, OriginalStorage, Progress, Reason};
 use crate::diagnose::{Cause, Remedy};
 use crate::model::duration::format_time;
 use crate::model::incident::{Action, Incident, Stage};
 use crate::model::observed::{BackupObject, STORAGE_FAILED_ANNOTATION, STORAGE_PASSED_ANNOTATION};
+use crate::model::symptoms::BackupClock;
 use crate::readiness::Health;
 use crate::suggestion::{Flag, SuggestedCommand};
 
@@ -45,7 +46,9 @@ impl Original<'_> {
     pub(super) fn outcomes(&self, now: Timestamp) -> Vec<&BackupObject> {
         let backups = self.storage().new_backups();
         let mut outcomes: Vec<&BackupObject> = backups
-            .filter(|backup| backup.state.is_finished() || is_stuck(backup, now))
+            .filter(|backup| {
+                backup.state.is_finished() || BackupClock::without_queue(now).is_stuck(backup)
+            })
             .collect();
         outcomes.sort_by_key(|backup| std::cmp::Reverse(backup.meta.created_at));
         outcomes
@@ -203,7 +206,7 @@ impl<'a> Reconciler<'a> {
                 let mut event = format!("{name} to work again ({fault})");
                 if may_stay {
                     event = format!(
-                        "{event}, or a decision to stay on {}",
+                        "{event}, or a decision to stay on {} permanently",
                         incident.destination.target
                     );
                 }

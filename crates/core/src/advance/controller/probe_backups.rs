@@ -8,8 +8,8 @@ use jiff::{SignedDuration, Timestamp};
 
 use super::fleet::{Doubt, Route};
 use super::grace::GracePeriod;
-use super::verdict::Risk;
-use super::{NewBackup, ObservedCluster, ProbeRecord, Reconciler, Step};
+use super::risk::Risk;
+use super::{Fact, NewBackup, ObservedCluster, ProbeRecord, Reconciler, Step};
 use crate::advance::{Attempts, Progress, Reason};
 use crate::diagnose::Cause;
 use crate::model::backup::Storage;
@@ -18,7 +18,7 @@ use crate::model::new_key::fingerprint;
 use crate::model::observed::{
     BackupState, PROBE_PURPOSE, STORAGE_FAILED_ANNOTATION, STORAGE_PASSED_ANNOTATION,
 };
-use crate::model::symptoms::is_in_progress;
+use crate::model::symptoms::BackupClock;
 use crate::readiness::Health;
 
 /// The purpose of a backup that replaces a run which the schedule has skipped.
@@ -26,12 +26,15 @@ pub(super) const CATCH_UP_PURPOSE: &str = "missed";
 
 /// If no backup has settled a conclusive failure after this long, the probe alone is evidence enough.
 const MAX_DOUBT_TIME: SignedDuration = SignedDuration::from_hours(1);
+/// This many failed pods of one Backup confirm a failed probe. Its Job may retry for half an hour more.
+const CONFIRMING_PODS: u32 = 2;
 /// Keeps the name of a test backup within what old operators use for its Job.
 const DIGEST_CHARS: usize = 8;
 
 /// Returns whether a new Backup would start, and show something about the settings in Git.
 pub(super) fn can_take_backup(cluster: &ObservedCluster<'_>, now: Timestamp) -> bool {
     cluster.live.is_some_and(|live| {
+        let clock = live.clock(now);
         let mut scheduled = cluster.scheduled_storages();
         let mut restores = cluster.facts.restores.iter().flatten().flatten();
         cluster.is_managed
@@ -42,7 +45,7 @@ pub(super) fn can_take_backup(cluster: &ObservedCluster<'_>, now: Timestamp) -> 
             && !live
                 .backups
                 .iter()
-                .any(|backup| is_in_progress(backup, now))
+                .any(|backup| clock.is_in_progress(backup))
     })
 }
 
@@ -50,7 +53,7 @@ impl Doubt<'_> {
     /// Returns whether a probe backup can start, or has started only recently.
     fn awaits_test(&self, now: Timestamp) -> bool {
         let mut tests = self.tests.iter();
-        match tests.find(|test| is_in_progress(test, now)) {
+        match tests.find(|test| BackupClock::without_queue(now).is_in_progress(test)) {
             Some(test) => test
                 .meta
                 .created_at
@@ -118,6 +121,22 @@ impl<'a> Reconciler<'a> {
         })
     }
 
+    /// Returns a storage that has failed its probe beyond the grace period, and on which the pods of a
+    /// running Backup keep failing too.
+    pub(super) fn find_confirmed_fault(&self) -> Result<Option<&'a Storage>, Fact> {
+        for storage in self.cluster.scheduled_storages() {
+            if self.open_doubt(storage).is_none() || self.find_storage_grace(storage).is_some() {
+                continue;
+            }
+            for backup in self.live.backups_on(&storage.name) {
+                if self.count_failed_pods(backup)? >= CONFIRMING_PODS {
+                    return Ok(Some(storage));
+                }
+            }
+        }
+        Ok(None)
+    }
+
     /// Returns the doubt about a storage whose probe fails, unless a backup has settled it.
     fn open_doubt(&self, storage: &Storage) -> Option<&'a Doubt<'a>> {
         let doubt = self.doubt(storage, self.cluster.health(&storage.name).fault()?)?;
@@ -148,8 +167,7 @@ impl<'a> Reconciler<'a> {
         let mut records = Vec::new();
         for storage in self.cluster.scheduled_storages() {
             // Each cluster keeps a record, because any of them may be removed.
-            let backups = self.live.backups.iter();
-            let there = backups.filter(|backup| backup.storage == storage.name);
+            let there = self.live.backups_on(&storage.name);
             if let Some(doubt) = self.open_doubt(storage)
                 && doubt.failing_since.is_none()
                 && let Some(backup) = there.max_by_key(|backup| backup.meta.created_at)
@@ -209,7 +227,10 @@ impl<'a> Reconciler<'a> {
                 return Some(grace.to_progress(problem));
             }
 
-            let is_running = doubt.tests.iter().any(|test| is_in_progress(test, now));
+            let is_running = doubt
+                .tests
+                .iter()
+                .any(|test| BackupClock::without_queue(now).is_in_progress(test));
             let tester = doubt.tester.filter(|_| !is_running);
 
             // The test backup of an incident comes first, unless the probe is conclusive.
@@ -243,10 +264,12 @@ impl<'a> Reconciler<'a> {
         problem: &str,
     ) -> Progress {
         // A fault that spoils every test backup must not cause one after another.
-        let is_spoiled = self
-            .risks
-            .iter()
-            .any(|risk| matches!(risk, Risk::BackupLost(_) | Risk::BinlogGap(_)));
+        let is_spoiled = self.risks.iter().any(|risk| {
+            matches!(
+                risk,
+                Risk::BackupLost(_) | Risk::BackupUnreadable(..) | Risk::BinlogGap(_)
+            )
+        });
         let successes = self.live.backups.iter().filter(|backup| {
             backup.storage == storage
                 && backup.state == BackupState::Succeeded
@@ -269,7 +292,7 @@ impl<'a> Reconciler<'a> {
     /// Two full backups at once would double the load on the database.
     pub(super) fn await_running_backup(&self, problem: &str) -> Option<Progress> {
         let mut backups = self.live.backups.iter();
-        let running = backups.find(|backup| is_in_progress(backup, self.run.now))?;
+        let running = backups.find(|backup| self.clock.is_in_progress(backup))?;
         let message = format!("{problem}; `{}` is {}", running.meta.name, running.state);
         Some(Progress::new(Reason::Backup, message).waiting_for("a backup"))
     }

@@ -1,7 +1,7 @@
 //! Checks the conditions of a protected cluster that leave no failed object behind, and names those
 //! that could not be checked.
 
-use super::verdict::Risk;
+use super::risk::Risk;
 use super::{Fact, Interrupt, OpenIncident, Reconciler, Step, StoredData, Unchecked};
 use crate::advance::{AdvanceState, MAX_ROLLOUT_TIME, Progress, Reason};
 use crate::model::backup::{BackupSpec, Storage};
@@ -151,32 +151,23 @@ impl<'a> Reconciler<'a> {
     }
 
     /// Starts a backup if none protects new writes: after a restore, after a gap in the binlogs, and for a
-    /// cluster or storage whose schedule has not run yet.
+    /// schedule without a recent backup.
     pub(super) fn start_base_backup(&mut self) -> Option<Progress> {
-        let created_at = self.live.state.meta.created_at;
-        let is_established =
-            created_at.is_some_and(|time| self.run.now.duration_since(time) >= MAX_ROLLOUT_TIME);
-        let has_merged_stage = self.cluster.incidents.iter().any(OpenIncident::is_merged);
-
-        let (purpose, problem) = self.risks.iter().find_map(|risk| match risk {
-            Risk::NewHistory(restore) if restore.is_finished() => {
-                Some(("restored", risk.to_string()))
-            }
-            Risk::BinlogGap(_) => Some(("gap", risk.to_string())),
-            // A merged stage takes its own backup, and its report says more.
-            Risk::NoReachableBackup if has_merged_stage => None,
-            Risk::NoBackup | Risk::NoReachableBackup | Risk::NoWatchedBackup
-                if is_established && self.cluster.is_managed && self.is_settled() =>
-            {
-                Some(("first", risk.to_string()))
-            }
-            _ => None,
-        })?;
+        let (purpose, risk) = self
+            .risks
+            .iter()
+            .find_map(|risk| Some((self.find_purpose(risk)?, risk)))?;
+        let problem = risk.to_string();
         if let Some(progress) = self.await_running_backup(&problem) {
             return Some(progress);
         }
 
-        let storage = self.choose_backup_storage()?;
+        let storage = match risk {
+            Risk::NoBackupFor(storage) => self.find_working_storage(storage),
+            Risk::Overdue(run) => self.find_working_storage(&run.schedule.storage),
+            Risk::BackupUnreadable(backup, _) => self.find_working_storage(&backup.storage),
+            _ => self.choose_backup_storage(),
+        }?;
         if !self.cluster.is_managed {
             let command = self.backup_command(&storage.name);
             return Some(Progress::new(Reason::Diagnosis, problem).hint(command));
@@ -187,13 +178,64 @@ impl<'a> Reconciler<'a> {
             .then(|| self.attempt_backup(purpose, &storage.name, &problem))
     }
 
+    /// Returns the purpose of the backup that removes a risk, if one is due now.
+    fn find_purpose(&self, risk: &Risk<'_>) -> Option<&'static str> {
+        let created_at = self.live.state.meta.created_at;
+        let is_established =
+            created_at.is_some_and(|time| self.run.now.duration_since(time) >= MAX_ROLLOUT_TIME);
+        let may_start = is_established
+            && self.cluster.is_managed
+            && self.is_settled()
+            && !self.is_stage_awaiting_backup();
+
+        match risk {
+            Risk::NewHistory(restore) if restore.is_finished() => Some("restored"),
+            Risk::BinlogGap(_) => Some("gap"),
+            Risk::NoBackup | Risk::NoReachableBackup | Risk::NoBackupFor(_) if may_start => {
+                Some("first")
+            }
+            // A run that was missed before a merge gets no diagnosis, but still needs its backup.
+            Risk::Overdue(_) if may_start => {
+                let history = self.schedule_history(self.before_failover_delay());
+                history.find_missed_run().map(|_| "first")
+            }
+            // A server that is busy or restarts may return it again soon.
+            Risk::BackupUnreadable(..) if may_start => {
+                let since = self.decision.protection.since?;
+                (since <= self.before_failover_delay()).then_some("retry")
+            }
+            _ => None,
+        }
+    }
+
+    /// Returns whether a merged stage follows a Backup that has not ended. A concurrent run may have
+    /// created it after this one has listed the Backups.
+    fn is_stage_awaiting_backup(&self) -> bool {
+        let has_ended = |name: &String| {
+            let mut backups = self.live.backups.iter();
+            backups.any(|backup| backup.meta.name == *name && backup.state.is_finished())
+        };
+        let stages = self.cluster.facts.verifications.values().flatten();
+        !stages
+            .filter_map(|stage| stage.backup.as_ref())
+            .all(has_ended)
+    }
+
     /// Returns a storage of the schedules that does not fail. Binlogs cannot continue a backup on a
     /// volume, so those come last.
-    pub(super) fn choose_backup_storage(&self) -> Option<&'a Storage> {
+    fn choose_backup_storage(&self) -> Option<&'a Storage> {
         let storages = self.cluster.scheduled_storages();
         storages
-            .filter(|storage| !matches!(self.trusted_health(&storage.name), Health::Fails(_)))
+            .filter_map(|storage| self.find_working_storage(&storage.name))
             .min_by_key(|storage| storage.is_volume())
+    }
+
+    /// Returns the storage of this name, if Git has a schedule for it and it does not fail.
+    pub(super) fn find_working_storage(&self, name: &str) -> Option<&'a Storage> {
+        let mut storages = self.cluster.scheduled_storages();
+        storages
+            .find(|storage| storage.name == name)
+            .filter(|_| !matches!(self.trusted_health(name), Health::Fails(_)))
     }
 
     pub(super) fn find_lost_backup(&self) -> Option<&'a BackupObject> {
@@ -242,6 +284,7 @@ impl<'a> Reconciler<'a> {
         backups
             .filter(|backup| backup.is_restorable() && self.cluster.declared.uses(&backup.storage))
             .filter(|backup| self.cluster.health(&backup.storage).has_passed())
+            .filter(|backup| !backup.has_moved(self.live.spec))
             .max_by_key(|backup| backup.ended_at())
     }
 
@@ -270,11 +313,11 @@ impl<'a> Reconciler<'a> {
         };
 
         // Until a stage has its backup, the earlier data may need a key that no longer works.
-        if self.is_settled() && stored.is_backup_gone != Ok(true) {
+        if self.is_settled() && !stored.is_backup_gone() {
             if let Err(reason) = &stored.binlog_problem {
                 self.name_unchecked(Level::Warn, "the binlogs", reason);
             }
-            if let Err(reason) = &stored.is_backup_gone {
+            if let Err(reason) = &stored.backup {
                 self.name_unchecked(Level::Warn, "the newest backup", reason);
             }
         }

@@ -1,11 +1,13 @@
 //! Decides whether a cluster needs a diagnosis.
 
+use jiff::Timestamp;
+
 use super::{Interrupt, Reconciler};
 use crate::integrity::OPERATOR_SELECTOR;
 use crate::model::backup::Storage;
 use crate::model::observed::BackupState;
 use crate::model::symptoms::has_symptoms;
-use crate::readiness::ExpectedActivity;
+use crate::readiness::{ExpectedActivity, NextRun};
 use crate::suggestion::SuggestedCommand;
 
 /// The reason to diagnose a cluster.
@@ -15,8 +17,8 @@ pub(super) enum Symptom<'a> {
     /// A backup has failed on this storage, which the diagnosis would not choose by itself. It is
     /// usually a test backup.
     FailedTest(&'a Storage),
-    /// A scheduled run has created no Backup. The command shows the operator.
-    MissedRun(String, SuggestedCommand),
+    /// A scheduled run has created no Backup.
+    MissedRun(NextRun<'a>),
     /// Binlogs have stopped without an error. The command shows the collector.
     MissingBinlogs(String, SuggestedCommand),
     /// The probe of this storage fails, and so does the backup of another cluster, or no backup can test it.
@@ -40,8 +42,11 @@ impl<'a> Reconciler<'a> {
     }
 
     fn find_failure(&self) -> Option<Symptom<'a>> {
-        // A Backup that has finally failed needs no wait. One that is stuck may wait for the cluster.
-        let may_pass = self.cluster_grace.is_some() || self.has_just_recovered();
+        // A Backup that has finally failed needs no wait. One that is stuck may wait for the cluster or
+        // for the operator, and then says nothing about its storage.
+        let may_pass = self.cluster_grace.is_some()
+            || self.has_just_recovered()
+            || self.find_ignored_backup().is_some();
         if may_pass
             && self
                 .failed_backups()
@@ -76,6 +81,21 @@ impl<'a> Reconciler<'a> {
             .or(failure)
     }
 
+    /// Returns the time by which a symptom must have begun to count now.
+    pub(super) fn before_failover_delay(&self) -> Timestamp {
+        let now = self.run.now;
+        now.saturating_sub(self.run.failover_delay()).unwrap_or(now)
+    }
+
+    /// Returns the command that shows the operator, which may run in another namespace than the cluster.
+    pub(super) fn operator_command(&self) -> SuggestedCommand {
+        SuggestedCommand::kubectl("get")
+            .operand("pods")
+            .switch("--all-namespaces")
+            .flag("--selector", OPERATOR_SELECTOR)
+            .append(&self.cluster.commands.site_flags())
+    }
+
     pub(super) fn find_symptom(&self) -> Result<Option<Symptom<'a>>, Interrupt> {
         let failure = self.find_failure();
         if failure.is_some() || !self.is_settled() || self.live.state.is_paused {
@@ -96,25 +116,15 @@ impl<'a> Reconciler<'a> {
             spec: self.live.spec,
             backups: self.live.backups,
             merged_at: self.cluster.facts.merged_at(),
-            now: self
-                .run
-                .now
-                .saturating_sub(self.run.failover_delay())
-                .unwrap_or(self.run.now),
+            now: self.before_failover_delay(),
         };
-        if let Some(problem) = activity.find_missed_run() {
-            // The operator may run in another namespace than the cluster.
-            let pods = SuggestedCommand::kubectl("get")
-                .operand("pods")
-                .switch("--all-namespaces")
-                .flag("--selector", OPERATOR_SELECTOR);
-            return Ok(Some(Symptom::MissedRun(problem, pods.append(&site))));
+        if let Some(run) = activity.first_missed_run() {
+            return Ok(Some(Symptom::MissedRun(run)));
         }
 
         // Binlogs cannot continue a backup that is gone.
         let stored = self.stored_data()?;
-        let stored =
-            stored.filter(|stored| stored.is_backup_gone != Ok(true) && !self.has_just_recovered());
+        let stored = stored.filter(|stored| !stored.is_backup_gone() && !self.has_just_recovered());
         let problem = stored.and_then(|stored| stored.binlog_problem.clone().ok()?);
         Ok(problem.map(|problem| {
             let meta = &self.live.state.meta;

@@ -1,116 +1,23 @@
 //! Judges whether a cluster is protected, regardless of what its incidents and pull requests do.
 
-use std::fmt;
+use jiff::SignedDuration;
 
 use super::protection::describe_difference;
-use super::{Fact, Reconciler};
-use crate::advance::hung_backups::find_hung_backup;
+use super::risk::Risk;
+use super::{Fact, Presence, Reconciler};
 use crate::diagnose::Cause;
 use crate::integrity::Restorability;
 use crate::lifecycle::Rollout;
-use crate::model::backup::{BackupSpec, Storage};
+use crate::model::backup::BackupSpec;
 use crate::model::duration::format_time;
 use crate::model::finding::Level;
 use crate::model::incident::Incident;
 use crate::model::observed::{BackupObject, BackupState, RestoreObject};
 use crate::model::progress::{Protection, ProtectionState};
-use crate::model::symptoms::find_failed_last_backup;
-use crate::readiness::{CheckResult, Health, Readiness, check_backup_age, check_paused_binlogs};
+use crate::readiness::{Health, check_paused_binlogs};
 
-/// A condition of a protected cluster that does not hold.
-pub(super) enum Risk<'a> {
-    StorageFails(&'a Storage, Cause),
-    /// The cluster is in state `error`.
-    BackupsBlocked,
-    /// The newest Backup on a storage in use has failed or is stuck.
-    BackupFailed(&'a BackupObject),
-    BackupLost(&'a BackupObject),
-    /// The bucket of the newest backup does not exist.
-    BucketLost(&'a BackupObject),
-    /// The binlogs do not continue this Backup, which is the newest.
-    BinlogGap(&'a BackupObject),
-    BackupHung(&'a BackupObject),
-    /// The operator has left the cluster paused, and may have erased its data.
-    RestoreFailed(&'a RestoreObject),
-    /// No backup has succeeded since this Restore, which may still be running.
-    NewHistory(&'a RestoreObject),
-    NoSchedule,
-    NoBackup,
-    NoReachableBackup,
-    /// The recent backups are on a storage that is no longer in use, and has not passed a probe.
-    NoWatchedBackup,
-    Overdue(String),
-    Drift(String),
-    Binlogs(String),
-    /// `verify` has found the backup of a merged stage damaged.
-    Damaged(String),
-    /// Another cluster has written over the newest backup.
-    BackupOverwritten(&'a CheckResult),
-}
-
-impl fmt::Display for Risk<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::StorageFails(storage, cause) => {
-                write!(
-                    f,
-                    "{} fails its probe ({})",
-                    storage.name,
-                    cause.description_for("it")
-                )
-            }
-            Self::BackupsBlocked => {
-                f.write_str("the cluster is in state `error`, which blocks backups")
-            }
-            Self::BackupFailed(backup) | Self::BackupHung(backup) => {
-                write!(f, "Backup `{}` on {} ", backup.meta.name, backup.storage)?;
-                match (backup.state, backup.meta.created_at) {
-                    (BackupState::Failed, _) | (_, None) => f.write_str("has failed"),
-                    (state, Some(time)) => {
-                        write!(f, "is from {}, and still {state}", format_time(time))
-                    }
-                }
-            }
-            Self::BackupLost(backup) => write!(
-                f,
-                "the newest backup on {}, `{}`, is gone from its bucket",
-                backup.storage, backup.meta.name
-            ),
-            Self::NewHistory(restore) if restore.is_finished() => {
-                write!(
-                    f,
-                    "no backup has succeeded since Restore `{}`",
-                    restore.meta.name
-                )
-            }
-            Self::NewHistory(restore) => {
-                write!(f, "Restore `{}` has not finished", restore.meta.name)
-            }
-            Self::RestoreFailed(restore) => write!(
-                f,
-                "Restore `{}` has failed, and the cluster is still paused",
-                restore.meta.name
-            ),
-            Self::BinlogGap(backup) => {
-                write!(f, "the binlogs after `{}` have a gap", backup.meta.name)
-            }
-            Self::BucketLost(backup) => write!(
-                f,
-                "the newest backup, `{}`, is gone with its bucket",
-                backup.meta.name
-            ),
-            Self::NoWatchedBackup => f.write_str("the storages in use have no recent backup"),
-            Self::NoSchedule => f.write_str("the cluster has no backup schedule"),
-            Self::NoBackup => f.write_str("no backup has succeeded yet"),
-            Self::NoReachableBackup => f.write_str("all backups are on a storage that fails"),
-            Self::BackupOverwritten(problem) => f.write_str(&problem.message),
-            Self::Overdue(message)
-            | Self::Drift(message)
-            | Self::Binlogs(message)
-            | Self::Damaged(message) => f.write_str(message),
-        }
-    }
-}
+/// The operator starts a Backup within seconds. This allows for a restart or an upgrade of its pod.
+const MAX_OPERATOR_DELAY: SignedDuration = SignedDuration::from_mins(10);
 
 impl<'a> Reconciler<'a> {
     /// Sets the risks and the verdict.
@@ -153,13 +60,16 @@ impl<'a> Reconciler<'a> {
 
     /// Lists causes before their effects.
     fn list_risks(&self) -> Result<Vec<Risk<'a>>, Fact> {
-        let mut risks = Vec::from_iter(self.find_unprotected_restore().map(Risk::NewHistory));
+        let failed_restore =
+            RestoreObject::find_interrupted(self.restores(), self.live.state, self.live.backups);
+        let mut risks = Vec::from_iter(failed_restore.map(Risk::RestoreFailed));
+        risks.extend(self.find_unprotected_restore().map(Risk::NewHistory));
         if self.live.state.is_paused {
-            if risks.is_empty() {
-                risks.extend(self.find_failed_restore().map(Risk::RestoreFailed));
-            }
             return Ok(risks);
         }
+
+        let ignored = self.find_ignored_backup();
+        risks.extend(ignored.map(Risk::OperatorSilent));
 
         let mut faults = Vec::new();
         for storage in self
@@ -178,20 +88,31 @@ impl<'a> Reconciler<'a> {
         if self.live.state.is_in_error() {
             risks.push(Risk::BackupsBlocked);
         }
-        risks.extend(self.failed_backups().map(Risk::BackupFailed));
+        let failed = self
+            .failed_backups()
+            .filter(|backup| Some(*backup) != ignored);
+        risks.extend(failed.map(Risk::BackupFailed));
 
         let stored = self.stored_data()?;
-        if stored.is_some_and(|stored| stored.is_backup_gone == Ok(true)) {
-            risks.extend(self.newest_readable_backup().map(Risk::BackupLost));
+        if let Some(stored) = stored
+            && let Some(backup) = self.newest_readable_backup()
+        {
+            match &stored.backup {
+                Ok(Presence::Gone) => risks.push(Risk::BackupLost(backup)),
+                Ok(Presence::Unreadable(error)) => {
+                    risks.push(Risk::BackupUnreadable(backup, error));
+                }
+                Ok(Presence::Readable) | Err(_) => {}
+            }
         }
         risks.extend(self.find_backup_without_bucket().map(Risk::BucketLost));
         // Each of the risks above also explains a missing backup and missing binlogs.
         if risks.is_empty() {
-            risks.extend(self.check_newest_backup());
+            risks.extend(self.check_coverage());
             risks.extend(self.find_binlog_gap().map(Risk::BinlogGap));
             risks.extend(self.find_damage());
             let problem = stored.and_then(|stored| stored.binlog_problem.clone().ok()?);
-            risks.extend(problem.map(Risk::Binlogs));
+            risks.extend(problem.map(Risk::BinlogsMissing));
         }
         risks.extend(self.check_settings());
         let overwritten = self.fleet.find_overwritten_backup(self.cluster.id);
@@ -215,10 +136,9 @@ impl<'a> Reconciler<'a> {
             .values()
             .filter(|storage| spec.uses(&storage.name));
         storages.filter_map(move |storage| {
-            let backups = self.live.backups.iter();
-            let there = backups
-                .filter(|backup| backup.storage == storage.name && backup.meta.created_at >= since);
-            find_failed_last_backup(there, self.run.now)
+            let backups = self.live.backups_on(&storage.name);
+            let there = backups.filter(|backup| backup.meta.created_at >= since);
+            self.clock.find_failed_last_backup(there)
         })
     }
 
@@ -226,12 +146,45 @@ impl<'a> Reconciler<'a> {
         self.live.newest_backup()
     }
 
+    /// Returns no Restore if they could not be listed.
+    pub(super) fn restores(&self) -> &'a [RestoreObject] {
+        match &self.cluster.facts.restores {
+            Some(Ok(restores)) => restores,
+            Some(Err(_)) | None => &[],
+        }
+    }
+
+    /// Returns a Backup that the operator should have started, unless it has handled a later one.
+    pub(super) fn find_ignored_backup(&self) -> Option<&'a BackupObject> {
+        let state = self.live.state;
+        if !state.is_ready() || self.restores().iter().any(RestoreObject::is_running) {
+            return None;
+        }
+
+        let backups = self.live.backups.iter();
+        let handled = backups
+            .clone()
+            .filter(|backup| backup.state != BackupState::New);
+        let handled_until = handled.filter_map(|backup| backup.meta.created_at).max();
+        let oldest = backups
+            .filter(|backup| backup.state == BackupState::New)
+            .filter(|backup| backup.meta.deletion_requested_at.is_none())
+            .filter(|backup| backup.meta.created_at > handled_until)
+            .min_by_key(|backup| backup.meta.created_at)?;
+
+        let since = self
+            .clock
+            .turn_since(oldest)
+            .max(state.in_state_since(&["ready"]))?;
+        (self.run.now.duration_since(since) >= MAX_OPERATOR_DELAY).then_some(oldest)
+    }
+
     /// Returns the newest Restore that has not failed, unless a backup has followed it.
     pub(super) fn find_unprotected_restore(&self) -> Option<&'a RestoreObject> {
         // A Backup that was created during a restore waits for its end.
         let backed_up_at = self.newest_backup().and_then(BackupObject::ended_at);
         let since = backed_up_at.max(self.live.state.meta.created_at);
-        let restores = self.cluster.facts.restores.iter().flatten().flatten();
+        let restores = self.restores().iter();
         restores
             .filter(|restore| {
                 if restore.is_finished() {
@@ -255,14 +208,6 @@ impl<'a> Reconciler<'a> {
         .then_some(backup)
     }
 
-    fn find_failed_restore(&self) -> Option<&'a RestoreObject> {
-        let backed_up_at = self.newest_backup().and_then(BackupObject::ended_at);
-        let restores = self.cluster.facts.restores.iter().flatten().flatten();
-        restores
-            .max_by_key(|restore| restore.meta.created_at)
-            .filter(|restore| restore.state == "Failed" && restore.meta.created_at > backed_up_at)
-    }
-
     /// Returns the result of `verify` for the data of the newest backup.
     fn verified_data(&self) -> Option<&'a Restorability> {
         let name = &self.newest_backup()?.meta.name;
@@ -274,10 +219,7 @@ impl<'a> Reconciler<'a> {
     }
 
     fn find_damage(&self) -> Option<Risk<'a>> {
-        let damage = self.verified_data()?.damage()?;
-        Some(Risk::Damaged(format!(
-            "the newest backup is damaged: {damage}"
-        )))
+        self.verified_data()?.damage().map(Risk::Damaged)
     }
 
     fn find_binlog_gap(&self) -> Option<&'a BackupObject> {
@@ -288,67 +230,6 @@ impl<'a> Reconciler<'a> {
             .verified_data()
             .is_some_and(|data| data.binlog_break().is_some());
         (backup.pitr_ready == Some(false) || has_verified_gap).then_some(backup)
-    }
-
-    fn check_newest_backup(&self) -> Option<Risk<'a>> {
-        let is_reachable = |backup: &BackupObject| {
-            backup.is_restorable()
-                && !matches!(self.trusted_health(&backup.storage), Health::Fails(_))
-        };
-        if self.live.spec.schedules.is_empty() {
-            return Some(Risk::NoSchedule);
-        }
-        if self.newest_backup().is_none() {
-            return Some(Risk::NoBackup);
-        }
-        if !self.live.backups.iter().any(is_reachable) {
-            return Some(Risk::NoReachableBackup);
-        }
-
-        if let Some(backup) = find_hung_backup(self.live.spec, self.live.backups, self.run.now) {
-            return Some(Risk::BackupHung(backup));
-        }
-
-        let age = check_backup_age(self.live.spec, self.live.backups, false, self.run.now);
-        if age.state == Readiness::NotReady {
-            return Some(Risk::Overdue(age.message));
-        }
-        let is_watched = |name: &String| {
-            let spec = self.live.spec;
-            spec.uses(name)
-                || self.cluster.health(name).has_passed()
-                || spec.storages.get(name).is_some_and(Storage::is_volume)
-        };
-        (self.is_overdue_on(is_watched) || self.is_restored_after_backups_on(is_watched))
-            .then_some(Risk::NoWatchedBackup)
-    }
-
-    /// Returns whether no backup on some storages continues the history since the last restore.
-    fn is_restored_after_backups_on(&self, is_counted: impl Fn(&String) -> bool) -> bool {
-        let backups = self.live.backups.iter();
-        let backed_up_at = backups
-            .filter(|backup| backup.is_restorable() && is_counted(&backup.storage))
-            .filter_map(BackupObject::ended_at)
-            .max();
-        let since = backed_up_at.max(self.live.state.meta.created_at);
-        let mut restores = self.cluster.facts.restores.iter().flatten().flatten();
-        restores.any(|restore| restore.has_succeeded_since(since))
-    }
-
-    /// Returns whether the backups on some storages are older than the schedules promise.
-    pub(super) fn is_overdue_on(&self, is_counted: impl Fn(&String) -> bool) -> bool {
-        let backups = self.live.backups.iter();
-        let there: Vec<_> = backups
-            .filter(|backup| is_counted(&backup.storage))
-            .cloned()
-            .collect();
-        let age = check_backup_age(
-            self.live.spec,
-            &there,
-            self.live.state.is_paused,
-            self.run.now,
-        );
-        age.state == Readiness::NotReady
     }
 
     fn check_settings(&self) -> Option<Risk<'a>> {
@@ -367,7 +248,8 @@ impl<'a> Reconciler<'a> {
             .iter()
             .filter(|open| open.is_merged());
         let incidents: Vec<Incident> = merged.map(|open| open.incident.clone()).collect();
-        check_paused_binlogs(live, None, &incidents).map(|paused| Risk::Binlogs(paused.message))
+        check_paused_binlogs(live, None, &incidents)
+            .map(|paused| Risk::BinlogsPaused(paused.message))
     }
 
     /// Returns why a cluster without a known risk cannot be called protected.
@@ -381,7 +263,7 @@ impl<'a> Reconciler<'a> {
 
         let facts = &self.cluster.facts;
         let stored = facts.stored_data.as_ref();
-        let unread = if stored.is_some_and(|stored| stored.is_backup_gone.is_err()) {
+        let unread = if stored.is_some_and(|stored| stored.backup.is_err()) {
             "the newest backup"
         } else if stored.is_some_and(|stored| stored.binlog_problem.is_err()) {
             "the binlogs"

@@ -69,8 +69,9 @@ pub(super) static SIGNATURES: &[Signature] = &[
         .phrases("running deadline seconds exceeded|running deadline exceeded|didn't start running in")
         .advise_check(
             Check::Cluster,
-            "the backup's pod did not start within `runningDeadlineSeconds`; it sent no request to the storage. The \
-             pod's events show why: its image, its Secret, its volume or scheduling",
+            "the backup was still `Starting` after `runningDeadlineSeconds`. If the operator had suspended it while the \
+             cluster was not ready, raise that deadline above the duration of a backup. Otherwise its pod did not \
+             start, and the pod's events show why: its image, its Secret, its volume or scheduling",
         ),
     signature("deadline", Failed, OPERATOR_DOCS)
         .phrases("job was active longer than specified deadline")

@@ -104,10 +104,17 @@ pub fn assumptions(facts: &ClockFacts<'_>) -> Vec<String> {
         .backup
         .schedules
         .iter()
-        .filter_map(|schedule| Cron::parse(&schedule.cron))
+        .filter_map(|schedule| super::infer_cron(facts, schedule))
         .collect();
     let mut assumptions = Vec::new();
-    if crons.iter().any(|cron| cron.zone().is_none()) {
+    if crons
+        .iter()
+        .any(|cron| cron.zone().is_none() && !cron.is_in_utc())
+    {
+        assumptions.push(
+            "crons without a time zone keep the offset from UTC that their last Backups show",
+        );
+    } else if crons.iter().any(|cron| cron.zone().is_none()) {
         assumptions
             .push("the operator's container runs in UTC, and so do crons without a time zone");
     }

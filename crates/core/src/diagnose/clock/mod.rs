@@ -27,7 +27,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::integrity::CheckedBackups;
 use crate::model::backup::Schedule;
-use crate::model::cron::Cron;
+use crate::model::cron::{Cron, Timetable};
 use crate::redact::serialize_resolved;
 
 /// How much data is at risk and how much time is left to act. The field names are part of the JSON
@@ -201,7 +201,7 @@ fn schedule_clock(
     schedule: &Schedule,
     backups: &[SuccessfulBackup],
 ) -> ScheduleClock {
-    let cron = Cron::parse(&schedule.cron);
+    let cron = infer_cron(facts, schedule);
     let own_backups: Vec<&SuccessfulBackup> = backups
         .iter()
         .filter(|backup| backup.schedule.as_ref() == Some(&schedule.name))
@@ -225,6 +225,12 @@ fn schedule_clock(
         deletes_data,
         next_pruned_backup: next_pruned_backup(retention_count, &own_backups),
     }
+}
+
+/// Returns the expression of a schedule in the time zone of the operator.
+fn infer_cron(facts: &ClockFacts<'_>, schedule: &Schedule) -> Option<Cron> {
+    let backups = facts.backups().into_iter().flatten();
+    Timetable::infer(schedule, facts.backup, backups).map(|timetable| timetable.cron)
 }
 
 /// Returns the backup that retention deletes after one more successful run. `backups` is sorted
@@ -252,7 +258,7 @@ fn replaced_schedule_clock(
     backups: &[SuccessfulBackup],
 ) -> Option<ScheduleClock> {
     let original = &replaced.original;
-    let cron = Cron::parse(&original.cron)?;
+    let cron = infer_cron(facts, original)?;
     let missed = missed::count_missed_runs(facts, original, &cron, replaced.replaced_at)?;
     let replacement_succeeded = backups
         .iter()

@@ -158,7 +158,9 @@ proptest! {
         runs in runs(),
         minutes in 0_i64..2000,
     ) {
-        let spec = backup_spec(&[("daily", cron)], PITR_OFF);
+        // Backups at random times would suggest a time zone of the operator.
+        let zoned = if cron.contains("TZ=") { cron.to_owned() } else { format!("TZ=UTC {cron}") };
+        let spec = backup_spec(&[("daily", &zoned)], PITR_OFF);
         let backups = backup_objects(start, &runs);
         let now = time_after(start, minutes, 30);
 

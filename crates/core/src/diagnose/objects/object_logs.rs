@@ -306,20 +306,10 @@ impl Observed {
         Some(build_log(name, context, lines))
     }
 
-    /// Reports the Restore that has left the cluster paused.
+    /// Reports a Restore that has failed after the cluster was stopped.
     fn failed_restore_log(&self) -> Option<Log> {
-        self.cluster.as_ref().filter(|cluster| cluster.is_paused)?;
         let restore = self.failed_restore.as_ref()?;
         let meta = Meta::from_object(restore);
-        // A later backup shows that the cluster has run since.
-        if self
-            .backups
-            .iter()
-            .any(|backup| backup.completed_at > meta.created_at)
-        {
-            return None;
-        }
-
         let comments = restore["status"]["comments"].as_str().unwrap_or_default();
         let status = restore_status(
             Some(&self.namespace),

@@ -18,6 +18,7 @@ use crate::model::binlog::BinlogExpiry;
 use crate::model::live::RequestError;
 use crate::model::observed::{
     BackupObject, ClaimState, ClusterState, JobState, LeaseState, ObservedEvent, PodState,
+    RestoreObject,
 };
 use crate::redact::known_fields::visit_scalars;
 use crate::redact::{hide_in_object, redact_lines, redact_quoted};
@@ -64,7 +65,7 @@ pub struct ClusterSnapshot {
     pub claims: Vec<Value>,
     /// The Lease that keeps backups from running in parallel.
     pub lease: Option<Value>,
-    /// Restores of the namespace. They are read only while the cluster stops, is paused or starts.
+    /// Restores of the namespace.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub restores: Vec<Value>,
     /// The results for the Backups that were checked in their buckets.
@@ -122,7 +123,7 @@ pub struct Observed {
     pub lease: Option<LeaseState>,
     /// The name of an unfinished restore of the cluster.
     pub running_restore: Option<String>,
-    /// The newest Restore of the cluster, if it has failed.
+    /// The newest Restore of the cluster, if it has failed and the data may be incomplete.
     #[doc(hidden)]
     pub failed_restore: Option<Value>,
     /// The schedules with a due run for which no Backup was created.
@@ -214,6 +215,9 @@ impl Observed {
             ))
         });
 
+        let failed_restore = cluster
+            .as_ref()
+            .and_then(|cluster| find_failed_restore(snapshot, cluster, &backups));
         let mut observed = Self {
             read_at: snapshot.read_at,
             namespace: snapshot.namespace.clone(),
@@ -231,7 +235,7 @@ impl Observed {
             claims: snapshot.claims.iter().map(ClaimState::from_value).collect(),
             lease: snapshot.lease.as_ref().map(LeaseState::from_value),
             running_restore: find_running_restore(snapshot),
-            failed_restore: find_failed_restore(snapshot),
+            failed_restore,
             missed_runs: Vec::new(),
             failed_reads: snapshot.failed_reads.clone(),
         };
@@ -370,7 +374,19 @@ fn find_running_restore(snapshot: &ClusterSnapshot) -> Option<String> {
     restore["metadata"]["name"].as_str().map(str::to_owned)
 }
 
-fn find_failed_restore(snapshot: &ClusterSnapshot) -> Option<Value> {
+fn find_failed_restore(
+    snapshot: &ClusterSnapshot,
+    cluster: &ClusterState,
+    backups: &[BackupObject],
+) -> Option<Value> {
+    let restores: Vec<_> = snapshot
+        .restores
+        .iter()
+        .map(RestoreObject::from_value)
+        .collect();
+    RestoreObject::find_interrupted(&restores, cluster, backups)?;
+
+    // A later attempt may have failed its validation, which is then the failure to explain.
     snapshot
         .restores
         .iter()

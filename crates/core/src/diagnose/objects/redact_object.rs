@@ -33,7 +33,7 @@ const PATHS_BY_KIND: [(&str, &str); 8] = [
     ("PerconaXtraDBClusterBackup", "spec status"),
     (
         "PerconaXtraDBClusterRestore",
-        "spec/pxcCluster status/state status/comments",
+        "spec/pxcCluster status/state status/comments status/clusterSize",
     ),
     (
         "Job",

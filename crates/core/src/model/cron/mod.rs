@@ -6,6 +6,7 @@
 
 mod error;
 mod field;
+mod timetable;
 
 use jiff::civil::{Date, DateTime, date};
 use jiff::tz::{AmbiguousOffset, TimeZone};
@@ -14,6 +15,7 @@ use jiff::{Timestamp, ToSpan as _};
 use super::substitution::has_variable_or_placeholder;
 pub(crate) use error::CronError;
 use field::CronField;
+pub(crate) use timetable::Timetable;
 
 /// The "Predefined schedules" of robfig/cron v3.
 const PREDEFINED: [(&str, &str); 7] = [
@@ -64,7 +66,7 @@ pub struct Cron {
 
 impl Cron {
     /// Parses an expression, or returns `None` if it is invalid or has an unknown time zone. The
-    /// default zone is UTC, as in the operator's container.
+    /// default zone is UTC, as in an operator's container without `TZ`.
     pub fn parse(expression: &str) -> Option<Self> {
         Self::try_parse(expression).ok()
     }
@@ -103,6 +105,10 @@ impl Cron {
     /// Returns the time zone in the expression's prefix, if it has one.
     pub fn zone(&self) -> Option<&str> {
         self.zone.as_deref()
+    }
+
+    pub(crate) fn is_in_utc(&self) -> bool {
+        self.time_zone == TimeZone::UTC
     }
 
     /// Returns whether runs are due on a local date. If both day fields are restricted, matching

@@ -35,6 +35,9 @@ pub const STORAGE_FAILED_ANNOTATION: &str = "leeward/storage-failed-at";
 /// commas.
 #[doc(hidden)]
 pub const STORAGE_PASSED_ANNOTATION: &str = "leeward/storage-passed-at";
+/// The annotation with the time since which the Backup's cluster has not been protected.
+#[doc(hidden)]
+pub const UNPROTECTED_ANNOTATION: &str = "leeward/unprotected-since";
 
 #[derive(Debug, Clone, PartialEq)]
 pub struct BackupObject {
@@ -163,6 +166,33 @@ impl BackupObject {
         storage
     }
 
+    /// Returns the storage of the live settings that has the Backup's server and bucket now. The
+    /// storage that it names comes first.
+    pub(crate) fn find_storage<'a>(&self, live: &'a BackupSpec) -> Option<&'a Storage> {
+        let named = live.storages.get(&self.storage);
+        // Only the status of a Backup on S3 has an address.
+        if self.s3.is_null() || named.is_some_and(|storage| storage.value["s3"] == self.s3) {
+            return named;
+        }
+
+        let recorded = self.recorded_storage(live);
+        let endpoint = recorded.endpoint();
+        let mut storages = named.into_iter().chain(live.storages.values());
+        storages
+            .find(|storage| storage.bucket() == recorded.bucket() && storage.endpoint() == endpoint)
+    }
+
+    /// Returns whether the storage that the Backup names has another server or bucket by now.
+    pub(crate) fn has_moved(&self, live: &BackupSpec) -> bool {
+        live.storages.contains_key(&self.storage) && !self.is_on(&self.storage, live)
+    }
+
+    /// Returns whether the Backup is where the storage of this name writes now.
+    pub(crate) fn is_on(&self, storage: &str, live: &BackupSpec) -> bool {
+        self.find_storage(live)
+            .is_some_and(|found| found.name == storage)
+    }
+
     /// Returns the position of the finalizer that makes the operator delete the data with the
     /// object. Without `rules`, the finalizer of any operator version counts.
     pub fn data_finalizer(&self, rules: Option<&VersionRules>) -> Option<usize> {
@@ -253,6 +283,12 @@ impl BackupObject {
                 backup.latest_restorable_time = None;
             }
         }
+    }
+
+    /// Returns whether its Job is making attempts. Between two pods, the state can be `Starting`.
+    #[doc(hidden)]
+    pub fn has_active_job(&self) -> bool {
+        matches!(self.state, BackupState::Starting | BackupState::Running)
     }
 
     /// Returns the name of the Backup's Job, truncated as the operator does.
@@ -353,6 +389,27 @@ mod tests {
             ("s3://a/b", &json!("a"))
         );
         assert_eq!(backup.meta.finalizers, ["percona.com/delete-backup"]);
+    }
+
+    #[test]
+    fn a_backup_is_where_its_status_says() {
+        let s3 = |host: &str, bucket: &str| json!({"endpointUrl": format!("http://{host}:9000"), "bucket": bucket});
+        let live = BackupSpec::from_value(&json!({"storages": {
+            "a": {"type": "s3", "s3": s3("new", "pxc/full")},
+            "b": {"type": "s3", "s3": s3("other", "pxc")},
+        }}))
+        .unwrap();
+        let find_storage = |recorded: Value| {
+            let object = json!({"spec": {"storageName": "a"}, "status": {"s3": recorded}});
+            let storage = BackupObject::from_value(&object).find_storage(&live);
+            storage.map(|storage| storage.name.as_str())
+        };
+
+        assert_eq!(find_storage(s3("new", "pxc/earlier")), Some("a"));
+        assert_eq!(find_storage(Value::Null), Some("a"));
+        assert_eq!(find_storage(s3("other", "pxc")), Some("b"));
+        assert_eq!(find_storage(s3("old", "pxc/full")), None);
+        assert_eq!(find_storage(s3("new", "deleted")), None);
     }
 
     #[test]

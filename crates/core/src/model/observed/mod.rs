@@ -16,11 +16,11 @@ pub use backup::TestedChange;
 pub(crate) use backup::backup_job_name;
 pub use backup::{
     BackupObject, BackupState, CHANGE_LABEL, INCIDENT_LABEL, STORAGE_FAILED_ANNOTATION,
-    STORAGE_PASSED_ANNOTATION,
+    STORAGE_PASSED_ANNOTATION, UNPROTECTED_ANNOTATION,
 };
 pub use claim::ClaimState;
 pub use cluster::ClusterState;
-pub use namespace_backups::NamespaceBackups;
+pub use namespace_backups::{NamespaceBackups, UnprotectedRecords};
 pub use restore::RestoreObject;
 pub use workload::{ContainerState, JobState, LeaseState, ObservedEvent, PodState};
 

@@ -1,9 +1,12 @@
 //! A live `PerconaXtraDBClusterRestore`, called a Restore for short.
 
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
 use serde_json::Value;
 
-use super::{Meta, parse_time, string_or_empty};
+use super::{BackupObject, ClusterState, Meta, parse_time, string_or_empty};
+
+/// The operator stops the cluster within this time after the creation of a valid Restore.
+const MAX_VALIDATION_TIME: SignedDuration = SignedDuration::from_mins(10);
 
 #[doc(hidden)]
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -17,11 +20,18 @@ pub struct RestoreObject {
     pub completed_at: Option<Timestamp>,
     /// `spec`, which names the backup and the binlogs to read.
     pub spec: Value,
+    /// Whether the status shows that the operator has gone on from the validation to stop the cluster.
+    has_passed_validation: bool,
 }
 
 impl RestoreObject {
     pub fn from_value(object: &Value) -> Self {
+        // The operator saves the cluster's size just before it stops it, and runs its Jobs only
+        // afterwards (docs/internals/operator.md 9).
+        let status = &object["status"];
+        let has_failed_job = string_or_empty(&status["comments"]).contains("backoff limit");
         Self {
+            has_passed_validation: status["clusterSize"].is_number() || has_failed_job,
             meta: Meta::from_object(object),
             cluster: string_or_empty(&object["spec"]["pxcCluster"]),
             state: string_or_empty(&object["status"]["state"]),
@@ -46,8 +56,52 @@ impl RestoreObject {
         })
     }
 
+    /// Returns the newest Restore that has failed after it had stopped `cluster`, whose data may then be
+    /// erased or incomplete. It counts until a later backup or restore succeeds.
+    pub fn find_interrupted<'a>(
+        restores: &'a [Self],
+        cluster: &ClusterState,
+        backups: &[BackupObject],
+    ) -> Option<&'a Self> {
+        let successes = backups.iter().filter(|backup| backup.is_restorable());
+        let backed_up_at = successes.filter_map(|backup| backup.meta.created_at).max();
+        let since = backed_up_at.max(cluster.meta.created_at);
+
+        restores
+            .iter()
+            .filter(|restore| {
+                restore.cluster == cluster.meta.name && restore.meta.created_at >= since
+            })
+            .filter(|restore| restore.state != "Failed" || restore.has_stopped(cluster))
+            .max_by_key(|restore| restore.meta.created_at)
+            .filter(|restore| restore.state == "Failed")
+    }
+
+    fn has_stopped(&self, cluster: &ClusterState) -> bool {
+        // Earlier operators save no size.
+        let time_to_stop = self.meta.created_at.and_then(|created| {
+            let stopped_at = cluster.first_stop_since(created)?;
+            Some(stopped_at.duration_since(created))
+        });
+        self.has_passed_validation
+            || time_to_stop.map_or(cluster.is_paused, |time| time <= MAX_VALIDATION_TIME)
+    }
+
+    /// Describes the result of [`Self::find_interrupted`].
+    pub fn describe_interruption(&self) -> String {
+        format!(
+            "Restore `{}` failed after it had stopped the cluster, so the data may be incomplete",
+            self.meta.name
+        )
+    }
+
     pub fn is_finished(&self) -> bool {
         matches!(self.state.as_str(), "Succeeded" | "Failed")
+    }
+
+    /// Returns whether the operator has started it, and it has not ended.
+    pub(crate) fn is_running(&self) -> bool {
+        !self.state.is_empty() && !self.is_finished()
     }
 
     /// Returns when it succeeded, or when it was created if its status has no time.
@@ -93,6 +147,63 @@ mod tests {
             pending.collect::<Vec<_>>(),
             ["other-cluster", "failed", "running"]
         );
+    }
+
+    fn restore_at(hour: u8, status: &Value) -> RestoreObject {
+        RestoreObject::from_value(&json!({
+            "metadata": {"creationTimestamp": format!("2026-11-22T{hour}:00:00Z")},
+            "status": status,
+        }))
+    }
+
+    #[test]
+    fn a_restore_that_fails_its_validation_changes_nothing() {
+        let stop = |time: &str| json!({"status": {"conditions": [{"type": "stopping", "lastTransitionTime": time}]}});
+        let mut paused_later = stop("2026-11-22T15:00:00Z");
+        paused_later["spec"]["pause"] = true.into();
+        let invalid = json!({"state": "Failed", "comments": "failed to validate restore job"});
+        let failed_job =
+            json!({"state": "Failed", "comments": "Job has reached the specified backoff limit"});
+
+        for (status, cluster, expected) in [
+            (&invalid, json!({}), false),
+            (&invalid, stop("2026-11-22T15:00:00Z"), false),
+            (&invalid, stop("2026-11-22T12:00:10Z"), true),
+            (&invalid, json!({"spec": {"pause": true}}), true),
+            (&invalid, paused_later, false),
+            (&failed_job, json!({}), true),
+            (
+                &json!({"state": "Failed", "clusterSize": 3}),
+                json!({}),
+                true,
+            ),
+        ] {
+            let restores = [restore_at(12, status)];
+            let state = ClusterState::from_value(&cluster);
+            let found = RestoreObject::find_interrupted(&restores, &state, &[]);
+            assert_eq!(found.is_some(), expected, "{status}, {cluster}");
+        }
+    }
+
+    #[test]
+    fn only_a_later_backup_or_restore_settles_an_interrupted_one() {
+        let is_interrupted = |later_state: &str, backup_hour: u8| {
+            let restores = [
+                restore_at(12, &json!({"state": "Failed", "clusterSize": 3})),
+                restore_at(13, &json!({"state": later_state})),
+            ];
+            let backup = BackupObject::from_value(&json!({
+                "metadata": {"creationTimestamp": format!("2026-11-22T{backup_hour}:00:00Z")},
+                "status": {"state": "Succeeded"},
+            }));
+            let cluster = ClusterState::from_value(&json!({}));
+            RestoreObject::find_interrupted(&restores, &cluster, &[backup]).is_some()
+        };
+
+        assert!(is_interrupted("Failed", 11));
+        assert!(!is_interrupted("Failed", 14));
+        assert!(!is_interrupted("Restoring", 11));
+        assert!(!is_interrupted("Succeeded", 11));
     }
 
     #[test]

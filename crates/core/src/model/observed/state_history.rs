@@ -2,6 +2,7 @@
 //! (docs/internals/operator.md 12.26).
 
 use jiff::{SignedDuration, Timestamp};
+use serde_json::Value;
 
 use super::{ClusterState, parse_time};
 
@@ -18,13 +19,7 @@ impl ClusterState {
     /// Returns since when the cluster has been in one of `states`. Returns `None` if it is in another
     /// state, or if its conditions do not show the beginning.
     pub(crate) fn in_state_since(&self, states: &[&str]) -> Option<Timestamp> {
-        let conditions = self.value["status"]["conditions"].as_array()?;
-        let mut transitions = conditions.iter().rev().filter_map(|condition| {
-            let state = condition["type"].as_str()?;
-            let time = parse_time(&condition["lastTransitionTime"])?;
-            STATES.contains(&state).then_some((state, time))
-        });
-
+        let mut transitions = self.transitions().rev();
         let (newest, mut since) = transitions.next()?;
         if newest != self.state || !states.contains(&newest) {
             return None;
@@ -36,13 +31,42 @@ impl ClusterState {
                 return Some(since);
             }
         }
-        (conditions.len() < MAX_CONDITIONS).then_some(since)
+        (self.conditions().len() < MAX_CONDITIONS).then_some(since)
+    }
+
+    /// Returns when the last pause ended, including the pause during a restore.
+    pub(crate) fn resumed_at(&self) -> Option<Timestamp> {
+        let pairs = self.transitions().zip(self.transitions().skip(1));
+        let resumptions = pairs.filter(|((state, _), _)| *state == "paused");
+        resumptions.last().map(|(_, (_, time))| time)
+    }
+
+    /// Returns when the cluster first began to stop at or after `time`.
+    pub(super) fn first_stop_since(&self, time: Timestamp) -> Option<Timestamp> {
+        let mut transitions = self.transitions();
+        let stop = transitions
+            .find(|(state, start)| *start >= time && ["stopping", "paused"].contains(state));
+        stop.map(|(_, start)| start)
+    }
+
+    /// Returns each state with its beginning, oldest first.
+    fn transitions(&self) -> impl DoubleEndedIterator<Item = (&str, Timestamp)> {
+        self.conditions().iter().filter_map(|condition| {
+            let state = condition["type"].as_str()?;
+            let time = parse_time(&condition["lastTransitionTime"])?;
+            STATES.contains(&state).then_some((state, time))
+        })
+    }
+
+    fn conditions(&self) -> &[Value] {
+        let conditions = self.value["status"]["conditions"].as_array();
+        conditions.map_or(&[], Vec::as_slice)
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use serde_json::{Value, json};
+    use serde_json::json;
 
     use super::*;
 

@@ -3,9 +3,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use jiff::Timestamp;
+
 use super::{AdvanceReport, AdvanceStep, ClusterProgress, ClusterProtection, StepKind};
+use crate::model::duration::{format_duration, format_time};
 use crate::model::finding::{Level, ids};
-use crate::model::progress::{AdvanceState, ProtectionState, Reason};
+use crate::model::progress::{AdvanceState, Protection, ProtectionState, Reason};
 use crate::report::finding::WHOLE_RUN;
 use crate::report::phrases::{abbreviate_list, pluralize};
 use crate::report::writer::{TextWriter, WIDTH, wrapped};
@@ -30,7 +33,12 @@ pub(super) fn render(
     with_details: bool,
 ) -> StyledText {
     let mut writer = TextWriter::default();
-    write_verdicts(&mut writer, verdicts, with_details);
+    write_verdicts(
+        &mut writer,
+        verdicts,
+        report.read_at.parse().ok(),
+        with_details,
+    );
     for step in &report.steps {
         writer.sentence(&step.message);
     }
@@ -97,7 +105,12 @@ pub(super) fn render(
     writer.finish()
 }
 
-fn write_verdicts(writer: &mut TextWriter, verdicts: &[ClusterProtection], with_details: bool) {
+fn write_verdicts(
+    writer: &mut TextWriter,
+    verdicts: &[ClusterProtection],
+    now: Option<Timestamp>,
+    with_details: bool,
+) {
     for (state, heading) in [
         (ProtectionState::Unprotected, "Not protected:"),
         (ProtectionState::Unknown, "Protection unknown:"),
@@ -107,6 +120,7 @@ fn write_verdicts(writer: &mut TextWriter, verdicts: &[ClusterProtection], with_
             .iter()
             .filter(|cluster| cluster.verdict.state == state);
         let rows: Vec<Row<'_>> = clusters
+            .clone()
             .map(|cluster| (&cluster.name, &cluster.verdict.message))
             .collect();
         if rows.is_empty() {
@@ -119,8 +133,31 @@ fn write_verdicts(writer: &mut TextWriter, verdicts: &[ClusterProtection], with_
         } else {
             writer.line(heading);
             write_table(writer, &rows, !with_details);
+            let verdicts: Vec<&Protection> = clusters.map(|cluster| &cluster.verdict).collect();
+            if let Some(times) = now.and_then(|now| describe_times(&verdicts, now)) {
+                writer.line(&format!("  {times}"));
+            }
         }
     }
+}
+
+/// Describes the worst case among the clusters whose deadline runs. Times in their rows would keep equal
+/// rows from being merged.
+fn describe_times(verdicts: &[&Protection], now: Timestamp) -> Option<String> {
+    let timed = verdicts.iter().filter(|verdict| verdict.since.is_some());
+    let since = format_time(timed.clone().filter_map(|verdict| verdict.since).min()?);
+    // Without any backup, the time is only that of the cluster's creation.
+    let last_backup_at = timed
+        .clone()
+        .map(|verdict| verdict.last_backup_at)
+        .min()??;
+
+    let age = format_duration(now.duration_since(last_backup_at).as_secs());
+    Some(if timed.count() == 1 {
+        format!("Since {since}. The last backup is {age} old.")
+    } else {
+        format!("The first since {since}. The oldest of their last backups is {age} old.")
+    })
 }
 
 fn describe_idle(clusters: &[&ClusterProgress], verdicts: &[ClusterProtection]) -> String {
@@ -130,6 +167,11 @@ fn describe_idle(clusters: &[&ClusterProgress], verdicts: &[ClusterProtection]) 
         |cluster: &ClusterProtection| cluster.verdict.state == ProtectionState::Protected;
     let summary = if verdicts.iter().all(is_protected) {
         "Nothing to do."
+    } else if verdicts
+        .iter()
+        .any(|cluster| cluster.verdict.since.is_some())
+    {
+        "No step is due yet. A later run acts, or fails once this has lasted for `alarmAfterMinutes`."
     } else {
         "No step is due in this run."
     };

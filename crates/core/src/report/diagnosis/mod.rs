@@ -238,6 +238,14 @@ pub struct LogSummary {
 }
 
 impl DiagnosisReport {
+    /// Returns whether an upload has timed out, and the diagnosis knows no higher limit to suggest.
+    #[doc(hidden)]
+    pub fn has_exhausted_time_limit(&self) -> bool {
+        self.leading_suspect.cause == Cause::ClientTimeout
+            && (self.repair.as_ref())
+                .is_some_and(|repair| repair.field.is_of_collector() && repair.value.is_none())
+    }
+
     pub fn new(
         diagnosis: &Diagnosis,
         decision: &Decision,

@@ -65,6 +65,19 @@ pub fn recovery_comment(name: &str, with_backup: &[String], responding: &[String
     )
 }
 
+/// Returns the comment for a pull request whose `clusters` have been without protection for too long.
+#[doc(hidden)]
+pub fn reminder_comment(name: &str, clusters: &[String]) -> String {
+    let labels: Vec<String> = clusters.iter().map(|cluster| code(cluster)).collect();
+    format!(
+        "{}\n> [!WARNING]\n> **This pull request still awaits its review.** The backups of {} have been \
+         without protection beyond their deadline, and the recovery continues only after the merge.\n\n\
+         `leeward advance` posts this reminder once.\n",
+        part_marker(name, 1, 1),
+        name_clusters(&labels, usize::MAX)
+    )
+}
+
 /// Returns the comment for a pull request that leeward cannot bring up to date.
 #[doc(hidden)]
 pub fn obstacle_comment(name: &str, reason: &str) -> String {

@@ -1,0 +1,118 @@
+//! Acts on the deadline of each cluster: records its beginning, reminds the reviewers, and fails the run.
+
+use std::collections::BTreeMap;
+
+use jiff::{SignedDuration, Timestamp};
+
+use super::RunLog;
+use super::holds::find_open_pull;
+use super::snapshot::Snapshot;
+use super::task::Task;
+use super::test_backups::write_records;
+use crate::advance::controller::{Deadline, Step};
+use crate::advance::{AdvanceState, Reason};
+use crate::forge::{Forge, comment_name};
+use crate::model::cluster::ClusterId;
+use crate::model::finding::ids;
+use crate::model::incident::Stage;
+use crate::report::{ClusterProgress, reminder_comment};
+
+const COMMENT_KIND: &str = "reminder";
+
+/// The reviewers of a younger pull request have only just been notified.
+const MIN_WAIT_FOR_REMINDER: SignedDuration = SignedDuration::from_mins(30);
+
+pub(super) type Deadlines<'a> = BTreeMap<&'a ClusterId, Deadline>;
+
+/// Returns an entry for each cluster that has missed its deadline, unless a step fails the run for it.
+pub(super) fn enforce_all(
+    snapshot: &Snapshot<'_>,
+    deadlines: &Deadlines<'_>,
+    tasks: &[Task<'_>],
+    log: &mut RunLog,
+) -> Vec<ClusterProgress> {
+    if !snapshot.request.is_dry_run {
+        remind_reviewers(snapshot, deadlines, tasks, log);
+    }
+
+    let mut alarms = Vec::new();
+    for own in tasks.chunk_by(|first, second| first.cluster.id == second.cluster.id) {
+        let deadline = &deadlines[&own[0].cluster.id];
+        // A rescue must not depend on this record.
+        if !snapshot.request.is_dry_run
+            && let Err(error) = write_records(snapshot, own[0].subject, &deadline.records)
+        {
+            let error = error.context("`alarmAfterMinutes` may have no effect");
+            log.warn(ids::INTEGRITY_NOT_CHECKED, &error);
+        }
+        alarms.extend(report_alarm(snapshot, deadline, own));
+    }
+    alarms
+}
+
+/// `tasks` are those of one cluster.
+fn report_alarm(
+    snapshot: &Snapshot<'_>,
+    deadline: &Deadline,
+    tasks: &[Task<'_>],
+) -> Option<ClusterProgress> {
+    let mut alarm = deadline.alarm.clone()?;
+    let mut reasons = tasks.iter().filter_map(Task::reason);
+    if reasons.any(|reason| reason.state() > AdvanceState::Waiting) {
+        return None;
+    }
+
+    let mut approvals = tasks.iter().filter(|task| awaits_approval(task));
+    if let Some(pull) = approvals.find_map(|task| task.pull_request.as_ref()) {
+        alarm.hints = vec![format!("review and merge {}", pull.url).into()];
+    }
+    Some(Task::new(tasks[0].subject, Step::Report(alarm)).into_report(snapshot))
+}
+
+/// A cleanup does not count, because its merge protects nothing.
+fn awaits_approval(task: &Task<'_>) -> bool {
+    let is_cleanup =
+        find_open_pull(task).is_some_and(|(proposal, _)| proposal.stage == Stage::Cleanup);
+    task.reason() == Some(Reason::Approval) && !is_cleanup
+}
+
+fn remind_reviewers(
+    snapshot: &Snapshot<'_>,
+    deadlines: &Deadlines<'_>,
+    tasks: &[Task<'_>],
+    log: &mut RunLog,
+) {
+    let Some(forge) = &snapshot.forge else {
+        return;
+    };
+
+    let mut pulls: BTreeMap<u64, Vec<String>> = BTreeMap::new();
+    for task in tasks.iter().filter(|task| awaits_approval(task)) {
+        if deadlines[&task.cluster.id].has_passed
+            && let Some((proposal, pull)) = find_open_pull(task)
+            && let Ok(proposed_at) = proposal.committed_at.parse::<Timestamp>()
+            && snapshot.now.duration_since(proposed_at) >= MIN_WAIT_FOR_REMINDER
+        {
+            pulls
+                .entry(pull.number)
+                .or_default()
+                .push(task.subject.name.clone());
+        }
+    }
+
+    for (number, mut clusters) in pulls {
+        clusters.dedup();
+        if let Err(error) = remind_once(forge, number, &clusters) {
+            log.warn(ids::COMMENT_FAILED, &error);
+        }
+    }
+}
+
+/// The jobs of all sites share the comment, so the first one writes it.
+fn remind_once(forge: &Forge, number: u64, clusters: &[String]) -> anyhow::Result<()> {
+    let name = comment_name(COMMENT_KIND, "deadline");
+    if !forge.has_comment(number, &name)? {
+        forge.sync_comments(number, COMMENT_KIND, &[reminder_comment(&name, clusters)])?;
+    }
+    Ok(())
+}

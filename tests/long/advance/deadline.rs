@@ -1,0 +1,144 @@
+//! A cluster that stays without protection fails the run, whatever is under way.
+
+use serde_json::Value;
+
+use crate::support::advance::world::{Advance, World};
+
+const ANNOTATION: &str = "leeward/unprotected-since";
+
+fn open_failover(settings: &str) -> World {
+    let mut world = World::healthy_with(|repo| repo.append("leeward.yaml", settings));
+    world.start_outage();
+    world.advance().assert_reasons(["approval"; 2]);
+    world
+}
+
+fn count_reminders(world: &World) -> usize {
+    let comments = world.hosted.forge.state().comments;
+    let reminders = comments
+        .iter()
+        .filter(|comment| comment.body.contains("still awaits its review"));
+    reminders.count()
+}
+
+fn list_records(world: &World) -> Vec<Value> {
+    let backups = world.sites[0].backups().into_iter();
+    backups
+        .map(|backup| backup["metadata"]["annotations"][ANNOTATION].clone())
+        .filter(|time| time.as_str().is_some_and(|text| !text.is_empty()))
+        .collect()
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_failover_that_nobody_merges_fails_the_run_and_gets_one_reminder() {
+    let mut world = open_failover("alarmAfterMinutes: 120\n");
+    let since = world.now;
+
+    world.pass_minutes(119);
+    world.advance().assert_reasons(["approval"; 2]);
+    assert_eq!(count_reminders(&world), 0);
+
+    for _ in 0..2 {
+        world.pass_minutes(1);
+        let report = world.advance();
+        assert_eq!(
+            report.reasons(),
+            ["approval", "approval", "diagnosis", "diagnosis"]
+        );
+        assert_eq!(report.0["protection"][0]["since"], since.to_string());
+        assert_eq!(count_reminders(&world), 1);
+    }
+
+    let text = world.advance_text();
+    let number = world.only_open_pull().number;
+    for phrase in [
+        "the last backup is 2 h 5 min old",
+        &format!("review and merge https://forge/{number}"),
+    ] {
+        assert!(
+            text.split_whitespace()
+                .collect::<Vec<_>>()
+                .join(" ")
+                .contains(phrase),
+            "{text}"
+        );
+    }
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn without_the_setting_the_time_counts_from_the_merge() {
+    let mut world = open_failover("");
+    world.pass_minutes(600);
+    world.advance().assert_reasons(["approval"; 2]);
+    assert_eq!(count_reminders(&world), 1);
+
+    world.merge(&world.only_open_pull());
+
+    world.advance().assert_reasons(["rollout"; 2]);
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_missed_deadline_ends_neither_the_wait_nor_the_recovery() {
+    let mut world = open_failover("alarmAfterMinutes: 120\n");
+    world.pass_minutes(600);
+    world.merge(&world.only_open_pull());
+
+    let run = world.run(&[
+        "advance",
+        "--wait",
+        "--wait-timeout",
+        "5",
+        "--format",
+        "json",
+    ]);
+    assert_eq!(
+        Advance(run.json()).reasons(),
+        ["rollout", "rollout", "diagnosis", "diagnosis"]
+    );
+
+    world.apply();
+    world.advance().assert_reasons(["backup"; 2]);
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn an_unknown_verdict_has_the_same_deadline_and_a_protected_cluster_keeps_no_record() {
+    let mut world = World::healthy();
+    world.old.set_down(true);
+    world.advance();
+    assert_eq!(list_records(&world), [world.now.to_string()]);
+    world.old.set_down(false);
+    world.advance();
+    assert_eq!(list_records(&world), [Value::Null; 0]);
+
+    world.pass_minutes(60);
+    world.sites[0]
+        .api
+        .deny("list", "perconaxtradbclusterrestores");
+    for minutes in [0, 179] {
+        world.pass_minutes(minutes);
+        world.advance().assert_reasons(["no-failure"; 2]);
+    }
+    world.pass_minutes(1);
+    assert_eq!(
+        world.advance().reasons(),
+        ["no-failure", "no-failure", "diagnosis"]
+    );
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_pause_does_not_count() {
+    let mut world = World::healthy();
+    let mut paused = world.sites[0].cluster();
+    paused["spec"]["pause"] = true.into();
+    world.sites[0].api.put(paused);
+
+    for _ in 0..2 {
+        world.advance().assert_reasons(["no-failure"; 2]);
+        world.pass_minutes(200);
+    }
+}
