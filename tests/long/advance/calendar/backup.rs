@@ -21,6 +21,16 @@ pub(super) enum Mishap {
     LosesDonor,
 }
 
+/// Whether the operator can start a Backup.
+#[derive(Clone, Copy)]
+pub(super) enum Gate {
+    Open,
+    /// Another Backup holds the lock.
+    Locked,
+    NotReady,
+    NoOperator,
+}
+
 pub(super) struct BackupJob {
     pub(super) backup: Backup,
     /// The Backup, with the annotations that leeward has added.
@@ -50,6 +60,7 @@ impl BackupJob {
                 server: location.server,
                 creator,
                 state: BackupState::Waiting,
+                failed_pods: 0,
                 created_at: now,
                 ended_at: None,
                 restores_until: None,
@@ -73,16 +84,23 @@ impl BackupJob {
     pub(super) fn work(
         &mut self,
         storage: &Storage,
-        is_ready: bool,
+        gate: Gate,
         needed_minutes: i64,
         now: Timestamp,
     ) {
-        if self.backup.state == BackupState::Waiting {
-            if is_ready && self.mishap != Some(Mishap::NeverStarts) {
-                self.backup.state = BackupState::Running;
-            } else if self.is_past("startingDeadlineSeconds", now) {
-                self.end(BackupState::NeverStarted, now);
-            }
+        if matches!(
+            self.backup.state,
+            BackupState::Waiting | BackupState::Queued
+        ) {
+            self.backup.state = match gate {
+                Gate::NoOperator => return,
+                _ if self.is_past("startingDeadlineSeconds", now) => {
+                    return self.end(BackupState::NeverStarted, now);
+                }
+                Gate::Locked => BackupState::Queued,
+                Gate::Open if self.mishap != Some(Mishap::NeverStarts) => BackupState::Running,
+                Gate::Open | Gate::NotReady => BackupState::Waiting,
+            };
             return;
         }
 
@@ -102,7 +120,7 @@ impl BackupJob {
             self.upload(error, now);
             return;
         };
-        if is_ready {
+        if matches!(gate, Gate::Open | Gate::Locked) {
             self.end(result, now);
         }
     }
@@ -111,6 +129,8 @@ impl BackupJob {
         if let Some(log) = error {
             self.uploading_minutes = 0;
             self.failing_minutes += 1;
+            // The pause before a retry doubles from ten seconds to six minutes.
+            self.backup.failed_pods = self.failing_minutes.min(5 + self.failing_minutes / 6);
             self.failed_pod = Some((now, log));
         } else if self.mishap != Some(Mishap::NeverEnds) {
             self.uploading_minutes += 1;
@@ -134,14 +154,16 @@ impl BackupJob {
     pub(super) fn publish(&self, api: &FakeKubeApi) {
         let mut object = self.object.clone();
         let (state, job_failure) = match self.backup.state {
-            BackupState::Waiting => return api.put(object),
+            BackupState::Waiting | BackupState::Queued => return api.put(object),
             BackupState::NeverStarted => {
                 object["status"] =
                     json!({"state": "Failed", "error": "starting deadline seconds exceeded"});
                 return api.put(object);
             }
             BackupState::Running => ("Running", None),
-            BackupState::Stored | BackupState::Lost => ("Succeeded", None),
+            BackupState::Stored | BackupState::Lost | BackupState::Unreadable => {
+                ("Succeeded", None)
+            }
             BackupState::Stopped => ("Failed", Some("DeadlineExceeded")),
             BackupState::StorageFailed | BackupState::DatabaseFailed => {
                 ("Failed", Some("BackoffLimitExceeded"))
@@ -160,7 +182,7 @@ impl BackupJob {
         let mut job = backup_job(&self.backup.name, job_failure);
         job["metadata"]["creationTimestamp"] = json!(self.backup.created_at);
         job["spec"] = json!({"backoffLimit": 10, "activeDeadlineSeconds": self.object["spec"]["activeDeadlineSeconds"]});
-        job["status"]["failed"] = (self.failing_minutes * 11 / RETRY_MINUTES).into();
+        job["status"]["failed"] = self.backup.failed_pods.into();
         let mut objects = vec![job];
         if let Some((time, log)) = &self.failed_pod {
             let time = time.to_string();

@@ -8,8 +8,10 @@ use super::backup::USUAL_MINUTES;
 use super::minutes;
 use super::operator::LiveCluster;
 use super::repository::{Manifest, RETENTION, Setup, build};
-use super::storage::{ORIGINAL, Storages};
-use crate::advance::judge::truth::{Cluster, Destinations, Phase, Server, Truth};
+use super::storage::{ORIGINAL, REBUILT, Storages};
+use crate::advance::judge::truth::{
+    Cluster, Destinations, Phase, Schedule, Server, ServerName, Truth,
+};
 use crate::support::advance::world::World;
 
 /// The clusters are created shortly before their first nightly backup.
@@ -38,6 +40,8 @@ pub(super) struct Estate {
     pub(super) storages: Storages,
     pub(super) git: BTreeMap<String, Commit>,
     pub(super) live: BTreeMap<String, LiveCluster>,
+    /// The server that the manifests name, apart from any incident.
+    pub(super) home: ServerName,
     pub(super) flux_minutes: i64,
     pub(super) backup_minutes: i64,
     pub(super) access_fault: Option<AccessFault>,
@@ -62,6 +66,7 @@ impl Estate {
             storages,
             git: BTreeMap::new(),
             live: BTreeMap::new(),
+            home: ORIGINAL,
             flux_minutes: USUAL_FLUX_MINUTES,
             backup_minutes: USUAL_MINUTES,
             access_fault: None,
@@ -78,6 +83,18 @@ impl Estate {
         self.world.person.commit(message);
         self.world.push();
         self.read_git();
+    }
+
+    /// Points the storages of every cluster from their present server to another one.
+    pub(super) fn move_home(&mut self, server: ServerName) {
+        let [from, to] = [self.home, server].map(|name| &self.storages.get(name).endpoint);
+        for commit in self.git.values() {
+            let file = format!("{}/{}.yaml", commit.manifest.site, commit.manifest.name());
+            let person = &self.world.person;
+            person.write(&file, &person.read(&file).replace(from, to));
+        }
+        self.home = server;
+        self.commit("Change the address of the storage");
     }
 
     pub(super) fn read_git(&mut self) {
@@ -113,7 +130,7 @@ impl Estate {
             }
         }
         for cluster in self.live.values_mut() {
-            cluster.work(&self.storages, self.backup_minutes, now);
+            cluster.work(self.setup, &self.storages, self.backup_minutes, now);
         }
     }
 
@@ -127,6 +144,7 @@ impl Estate {
         Truth {
             now: self.world.now,
             reads_secrets: self.setup.reads_secrets,
+            counts_approval: self.setup.counts_approval,
             is_reachable: matches!(self.access_fault, None | Some(AccessFault::TokenExpired)),
             is_token_expired: self.access_fault == Some(AccessFault::TokenExpired),
             servers: servers.collect(),
@@ -143,17 +161,31 @@ impl Estate {
             site: commit.manifest.site,
             name: name.to_owned(),
             declared: Destinations {
-                backups: ORIGINAL,
-                binlogs: self.setup.binlogs,
+                backups: self.home,
+                binlogs: (self.setup.binlogs).map(|server| {
+                    if server == ORIGINAL {
+                        self.home
+                    } else {
+                        server
+                    }
+                }),
             },
             git: commit.manifest.destinations,
             live: commit.manifest.destinations,
             committed_at: commit.time,
             is_applied: commit.is_applied,
             has_incident: commit.manifest.has_incident,
+            former_server: [ORIGINAL, REBUILT]
+                .into_iter()
+                .find(|server| *server != self.home),
             phase: Phase::Initializing,
             restored_at: None,
-            due_at: None,
+            has_restore_failed: false,
+            is_operator_down: false,
+            schedules: vec![Schedule {
+                server: commit.manifest.destinations.backups,
+                due_at: None,
+            }],
             retention: RETENTION,
             backups: Vec::new(),
         };
@@ -164,7 +196,9 @@ impl Estate {
             }
             cluster.phase = live.phase;
             cluster.restored_at = live.restored_at(self.world.now);
-            cluster.due_at = live.due_at;
+            cluster.has_restore_failed = live.restores.last().is_some_and(|restore| restore.fails);
+            cluster.is_operator_down = live.is_operator_down;
+            cluster.schedules = live.list_schedules(&self.storages);
             cluster.backups = live.jobs.iter().map(|job| job.backup.clone()).collect();
         }
         cluster

@@ -1,10 +1,12 @@
 //! Runs the program once, as a scheduled job does.
 
+use std::collections::BTreeMap;
 use std::process::Command;
 
 use serde_json::Value;
 
 use super::estate::{AccessFault, Estate};
+use crate::advance::judge::run::Alarm;
 use crate::support::forge::fake::responses::error_response;
 use crate::support::forge::hosted_repo::run_without_leak;
 use crate::support::git_http;
@@ -17,7 +19,7 @@ pub(super) struct Output {
     /// Each printed command or instruction, with its cluster.
     pub(super) hints: Vec<(String, String)>,
     /// The error of a run that has ended without a report.
-    pub(super) error: String,
+    error: String,
     /// The report in short, for the log only.
     pub(super) summary: String,
     /// The deletion script that each hint of a failed run prints, with its cluster.
@@ -53,6 +55,35 @@ impl Output {
             scripts: Vec::new(),
             entries,
         }
+    }
+
+    /// Returns what the run prints about each cluster for which it fails.
+    pub(super) fn alarms<'a>(
+        &self,
+        clusters: impl Iterator<Item = &'a String>,
+    ) -> BTreeMap<String, Alarm> {
+        let mut alarms: BTreeMap<String, Alarm> = BTreeMap::new();
+        if !self.error.is_empty() && self.code != 0 {
+            for cluster in clusters {
+                alarms
+                    .entry(cluster.clone())
+                    .or_default()
+                    .advice
+                    .clone_from(&self.error);
+            }
+        }
+
+        let text = |value: &Value| value.as_str().unwrap().to_owned();
+        for entry in &self.entries {
+            if entry["state"] == "needs-person" || entry["state"] == "cannot-tell" {
+                let alarm = alarms.entry(text(&entry["cluster"])).or_default();
+                alarm.message.push_str(&text(&entry["message"]));
+                alarm
+                    .advice
+                    .extend(entry["hints"].as_array().unwrap().iter().map(text));
+            }
+        }
+        alarms
     }
 
     /// Returns whether every cluster that names a pull request waits for its approval.

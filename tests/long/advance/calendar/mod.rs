@@ -35,6 +35,7 @@ use crate::support::repo::{env_number, env_var};
 const DAYS_PER_SEED: i64 = 90;
 
 /// The scenes for the seeds 0 to 2: binlogs beside the backups, no binlogs, and binlogs on their own server.
+/// The operator of the last one runs in another time zone.
 const SAMPLE: [&[Scene]; 3] = [
     &[
         Scene::Restart,
@@ -44,6 +45,8 @@ const SAMPLE: [&[Scene]; 3] = [
         Scene::ClosedPullRequest,
         Scene::ExpiredCertificate,
         Scene::NewCluster,
+        Scene::NewAddress,
+        Scene::FailedReplay,
     ],
     &[
         Scene::SlowFlux,
@@ -55,11 +58,16 @@ const SAMPLE: [&[Scene]; 3] = [
         Scene::BackupNeverEnds,
         Scene::ErasedBucket,
         Scene::OutageAfterRestart,
+        Scene::DeadOperator,
+        Scene::UnreadableBackup,
     ],
     &[
         Scene::DeadBinlogServer,
         Scene::OutageWithSlowBackups,
         Scene::StalledFlux,
+        Scene::UnmergedFailover,
+        Scene::MissedOffsiteRun,
+        Scene::QueuedBackup,
     ],
 ];
 

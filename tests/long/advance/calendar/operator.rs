@@ -1,16 +1,17 @@
 //! A live cluster, and what the operator does with it in each minute.
 
+use std::collections::BTreeMap;
 use std::ops::Range;
 
 use jiff::Timestamp;
 use serde_json::{Value, json};
 
-use super::backup::{BackupJob, Mishap};
+use super::backup::{BackupJob, Gate, Mishap};
 use super::collector::Collector;
 use super::minutes;
-use super::repository::{Manifest, RETENTION};
-use super::storage::{BUCKET, Storages};
-use crate::advance::judge::truth::{Creator, Phase};
+use super::repository::{Manifest, RETENTION, Setup};
+use super::storage::{BUCKET, OFFSITE, Storages};
+use crate::advance::judge::truth::{BackupState, Creator, Phase, Schedule};
 use crate::support::kube_api::FakeKubeApi;
 use crate::support::stored_backup::{BackupFiles, binlog_between, gtid_cache};
 
@@ -21,14 +22,24 @@ const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 /// The operator keeps this many entries in `status.conditions`.
 const MAX_CONDITIONS: usize = 20;
 
+pub(super) struct Restore {
+    pub(super) period: Range<Timestamp>,
+    /// Whether the replay of the binlogs fails, after the backup has replaced the data.
+    pub(super) fails: bool,
+}
+
 pub(super) struct LiveCluster {
     pub(super) manifest: Manifest,
     pub(super) phase: Phase,
     pub(super) collector: Option<Collector>,
     pub(super) jobs: Vec<BackupJob>,
     pub(super) next_mishap: Option<Mishap>,
-    pub(super) restores: Vec<Range<Timestamp>>,
-    pub(super) due_at: Option<Timestamp>,
+    pub(super) restores: Vec<Restore>,
+    pub(super) is_operator_down: bool,
+    /// The schedule whose next run creates no Backup.
+    pub(super) skipped_schedule: Option<&'static str>,
+    /// When each cron expression was last due. An incident renames a schedule, but keeps its expression.
+    due_times: BTreeMap<String, Timestamp>,
     created_at: Timestamp,
     ready_at: Timestamp,
     /// Each value of `status.state`, and when it began.
@@ -44,7 +55,9 @@ impl LiveCluster {
             jobs: Vec::new(),
             next_mishap: None,
             restores: Vec::new(),
-            due_at: None,
+            is_operator_down: false,
+            skipped_schedule: None,
+            due_times: BTreeMap::new(),
             created_at: now,
             ready_at: now + minutes(ROLLOUT_MINUTES),
             states: vec![("initializing", now)],
@@ -61,24 +74,46 @@ impl LiveCluster {
     pub(super) fn restored_at(&self, now: Timestamp) -> Option<Timestamp> {
         self.restores
             .iter()
-            .map(|restore| restore.end)
+            .map(|restore| restore.period.end)
             .rfind(|end| *end <= now)
     }
 
-    pub(super) fn work(&mut self, storages: &Storages, backup_minutes: i64, now: Timestamp) {
+    pub(super) fn list_schedules(&self, storages: &Storages) -> Vec<Schedule> {
+        let describe = |schedule: &Value| Schedule {
+            server: storages
+                .locate(&self.manifest.object, &schedule["storageName"])
+                .server,
+            due_at: self
+                .due_times
+                .get(schedule["schedule"].as_str().unwrap())
+                .copied(),
+        };
+        self.manifest.schedules().iter().map(describe).collect()
+    }
+
+    pub(super) fn work(
+        &mut self,
+        setup: Setup,
+        storages: &Storages,
+        backup_minutes: i64,
+        now: Timestamp,
+    ) {
         self.run_collector(storages, now);
-        self.update_state(now);
-        self.run_schedules(storages, now);
+        if !self.is_operator_down {
+            self.update_state(now);
+        }
+        self.run_schedules(setup, storages, now);
 
         let (timeline, transaction) = self.position(now);
         let mut has_new_backup = false;
-        for job in self
-            .jobs
-            .iter_mut()
-            .filter(|job| job.backup.ended_at.is_none())
-        {
+        for index in 0..self.jobs.len() {
+            if self.jobs[index].backup.ended_at.is_some() {
+                continue;
+            }
+            let gate = self.gate();
+            let job = &mut self.jobs[index];
             let storage = storages.get(job.backup.server);
-            job.work(storage, self.phase == Phase::Ready, backup_minutes, now);
+            job.work(storage, gate, backup_minutes, now);
             if job.backup.has_succeeded() {
                 let files = BackupFiles::on_timeline(&timeline, transaction);
                 storage.store.put(BUCKET, files.objects(&job.path));
@@ -87,6 +122,29 @@ impl LiveCluster {
         }
         if has_new_backup {
             self.apply_retention(storages);
+        }
+        // People delete the backups of a schedule that they have removed.
+        if self
+            .manifest
+            .schedules()
+            .iter()
+            .all(|schedule| schedule["name"] != OFFSITE)
+        {
+            self.delete_backups(storages, |job| job.backup.server == OFFSITE);
+        }
+    }
+
+    fn gate(&self) -> Gate {
+        let is_serial = self.manifest.object["spec"]["backup"]["allowParallel"] == false;
+        let mut jobs = self.jobs.iter();
+        if self.is_operator_down {
+            Gate::NoOperator
+        } else if self.phase != Phase::Ready {
+            Gate::NotReady
+        } else if is_serial && jobs.any(|job| job.backup.state == BackupState::Running) {
+            Gate::Locked
+        } else {
+            Gate::Open
         }
     }
 
@@ -148,22 +206,30 @@ impl LiveCluster {
     }
 
     /// Runs the schedules, which are all daily and on the hour.
-    fn run_schedules(&mut self, storages: &Storages, now: Timestamp) {
+    fn run_schedules(&mut self, setup: Setup, storages: &Storages, now: Timestamp) {
+        let schedules = self.manifest.schedules();
+        self.due_times.retain(|cron, _| {
+            schedules
+                .iter()
+                .any(|schedule| schedule["schedule"] == *cron)
+        });
         if now.as_second() % 3600 != 0 {
             return;
         }
-        let cron = now.strftime("0 %-H * * *").to_string();
-        let schedules = self.manifest.object["spec"]["backup"]["schedule"]
-            .as_array()
-            .unwrap();
+        let local_time = now + minutes(setup.zone_hours * 60);
+        let cron = local_time.strftime("0 %-H * * *").to_string();
         let Some(schedule) = schedules
             .iter()
             .find(|schedule| schedule["schedule"] == cron)
         else {
             return;
         };
-        self.due_at = Some(now);
-        if self.phase != Phase::Ready {
+        self.due_times.insert(cron, now);
+        let is_skipped = self
+            .skipped_schedule
+            .take_if(|name| schedule["name"] == *name)
+            .is_some();
+        if self.phase != Phase::Ready || self.is_operator_down || is_skipped {
             return;
         }
 
@@ -225,6 +291,35 @@ impl LiveCluster {
     ) {
         for job in self.jobs.extract_if(.., |job| is_deleted(job)) {
             storages.get(job.backup.server).delete(&job.path);
+        }
+    }
+
+    pub(super) fn spoil_newest_backup(&mut self, storages: &Storages) {
+        let job = self
+            .jobs
+            .iter_mut()
+            .rfind(|job| job.backup.has_succeeded())
+            .unwrap();
+        job.backup.state = BackupState::Unreadable;
+        storages
+            .get(job.backup.server)
+            .unreadable
+            .lock()
+            .unwrap()
+            .push(job.path.clone());
+    }
+
+    pub(super) fn repair_backups(&mut self, storages: &Storages) {
+        for job in &mut self.jobs {
+            if job.backup.state == BackupState::Unreadable {
+                job.backup.state = BackupState::Stored;
+                storages
+                    .get(job.backup.server)
+                    .unreadable
+                    .lock()
+                    .unwrap()
+                    .clear();
+            }
         }
     }
 
@@ -306,12 +401,13 @@ impl LiveCluster {
                 "metadata": {
                     "name": format!("restore-{name}-{number}"),
                     "namespace": "shop",
-                    "creationTimestamp": restore.start,
+                    "creationTimestamp": restore.period.start,
                 },
                 "spec": {"pxcCluster": name, "backupName": "earlier"},
                 "status": {
                     "state": restore_state(restore, now),
-                    "completed": (restore.end <= now).then_some(restore.end),
+                    "completed": (restore.period.end <= now && !restore.fails).then_some(restore.period.end),
+                    "clusterSize": 3,
                 },
             }));
         }
@@ -324,12 +420,13 @@ impl LiveCluster {
     }
 }
 
-fn restore_state(restore: &Range<Timestamp>, now: Timestamp) -> &'static str {
-    if now >= restore.end {
-        "Succeeded"
-    } else if now >= restore.end - minutes(ROLLOUT_MINUTES) {
+fn restore_state(restore: &Restore, now: Timestamp) -> &'static str {
+    let period = &restore.period;
+    if now >= period.end {
+        if restore.fails { "Failed" } else { "Succeeded" }
+    } else if now >= period.end - minutes(ROLLOUT_MINUTES) {
         "Starting Cluster"
-    } else if now >= restore.start + minutes(5) {
+    } else if now >= period.start + minutes(5) {
         "Restoring"
     } else {
         "Stopping Cluster"

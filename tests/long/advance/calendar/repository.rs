@@ -17,10 +17,14 @@ pub(super) const RETENTION: usize = 2;
 pub(super) struct Setup {
     pub(super) binlogs: Option<ServerName>,
     pub(super) reads_secrets: bool,
+    /// Whether `leeward.yaml` has `alarmAfterMinutes`, which earlier releases refuse.
+    pub(super) counts_approval: bool,
+    /// The hours by which the operator's time zone is ahead of UTC.
+    pub(super) zone_hours: i64,
 }
 
 impl Setup {
-    /// Twelve consecutive seeds cover every setup.
+    /// Eight consecutive seeds have each value of each setting.
     pub(super) fn from_seed(seed: u64) -> Self {
         let binlogs = match seed % 3 {
             0 => Some(ORIGINAL),
@@ -30,6 +34,8 @@ impl Setup {
         Self {
             binlogs,
             reads_secrets: seed % 4 != 3,
+            counts_approval: seed % 8 < 4,
+            zone_hours: i64::from(seed % 5 == 2),
         }
     }
 
@@ -44,13 +50,16 @@ impl Setup {
                 "credentialsSecret": "keys",
             })
         };
-        let config = json!({
+        let mut config = json!({
             "version": 1,
             "forge": "gitea",
             "readSecrets": self.reads_secrets,
             "targets": {TARGET: target(TARGET), SPARE: target(SPARE)},
             "targetOrder": [TARGET, SPARE],
         });
+        if self.counts_approval {
+            config["alarmAfterMinutes"] = 180.into();
+        }
         repo.write(
             "leeward.yaml",
             &(serde_yaml::to_string(&config).unwrap() + "clusters:\n"),
@@ -59,24 +68,32 @@ impl Setup {
         std::fs::remove_dir_all(repo.path().join("base")).unwrap();
         for site in SITES {
             repo.write(&format!("{site}/kustomization.yaml"), "resources:\n");
-            self.add_cluster(repo, storages, site, "db");
+            self.add_cluster(repo, storages, ORIGINAL, site, "db");
         }
     }
 
-    /// Adds a cluster with a nightly backup. Those of `eu` have a second schedule.
-    pub(super) fn add_cluster(self, repo: &TestRepo, storages: &Storages, site: &str, name: &str) {
+    /// Returns a schedule that runs daily at `hour` UTC.
+    pub(super) fn schedule(self, name: &str, hour: i64, storage: &str) -> Value {
+        let cron = format!("0 {} * * *", hour + self.zone_hours);
+        json!({"name": name, "schedule": cron, "keep": RETENTION, "storageName": storage})
+    }
+
+    /// Adds a cluster with a nightly backup to `home`. Those of `eu` have a second schedule.
+    pub(super) fn add_cluster(
+        self,
+        repo: &TestRepo,
+        storages: &Storages,
+        home: ServerName,
+        site: &str,
+        name: &str,
+    ) {
         let storage = |server, folder| {
-            json!({"type": "s3", "s3": {
-                "endpointUrl": storages.get(server).endpoint,
-                "bucket": format!("{BUCKET}/{site}/{name}/{folder}"),
-                "region": "us-east-1",
-                "credentialsSecret": "keys",
-            }})
+            let server = if server == ORIGINAL { home } else { server };
+            storage_entry(storages, server, &format!("{site}/{name}/{folder}"))
         };
-        let schedule = |name, cron| json!({"name": name, "schedule": cron, "keep": RETENTION, "storageName": "old"});
-        let mut schedules = vec![schedule("nightly", "0 3 * * *")];
+        let mut schedules = vec![self.schedule("nightly", 3, "old")];
         if site == "eu" {
-            schedules.push(schedule("afternoon", "0 15 * * *"));
+            schedules.push(self.schedule("afternoon", 15, "old"));
         }
 
         let mut backup = json!({
@@ -111,6 +128,22 @@ impl Setup {
     }
 }
 
+pub(super) fn storage_entry(storages: &Storages, server: ServerName, folder: &str) -> Value {
+    json!({"type": "s3", "s3": {
+        "endpointUrl": storages.get(server).endpoint,
+        "bucket": format!("{BUCKET}/{folder}"),
+        "region": "us-east-1",
+        "credentialsSecret": "keys",
+    }})
+}
+
+/// Edits `spec.backup` in a manifest of the work tree.
+pub(super) fn edit_backup(repo: &TestRepo, file: &str, edit: impl FnOnce(&mut Value)) {
+    let mut cluster: Value = serde_yaml::from_str(&repo.read(file)).unwrap();
+    edit(&mut cluster["spec"]["backup"]);
+    repo.write(file, &serde_yaml::to_string(&cluster).unwrap());
+}
+
 /// A cluster as `kustomize` builds it.
 #[derive(Clone, PartialEq)]
 pub(super) struct Manifest {
@@ -122,6 +155,12 @@ pub(super) struct Manifest {
 }
 
 impl Manifest {
+    pub(super) fn schedules(&self) -> &[Value] {
+        self.object["spec"]["backup"]["schedule"]
+            .as_array()
+            .unwrap()
+    }
+
     pub(super) fn name(&self) -> &str {
         self.object["metadata"]["name"].as_str().unwrap()
     }

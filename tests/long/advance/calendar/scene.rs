@@ -2,7 +2,7 @@
 
 use super::backup::{Mishap, USUAL_MINUTES};
 use super::estate::{AccessFault, USUAL_FLUX_MINUTES};
-use super::storage::{BINLOGS, ORIGINAL, TARGET};
+use super::storage::{BINLOGS, ORIGINAL, REBUILT, TARGET};
 use super::team::Habit;
 use crate::advance::judge::truth::{Condition, ServerName};
 use crate::support::random::Random;
@@ -17,7 +17,19 @@ pub(super) enum Event {
     Upgrade,
     Restore {
         minutes: i64,
+        fails: bool,
     },
+    /// People edit the address of the storages in Git.
+    Address(ServerName),
+    OperatorDown(bool),
+    /// The newest backup can no longer be downloaded.
+    SpoilBackup,
+    RepairBackups,
+    /// Adds or removes a schedule that writes to another server.
+    OffsiteSchedule(bool),
+    SkipOffsiteRun,
+    AllowParallel(bool),
+    BackupByHand,
     AddCluster,
     BackupsTake {
         minutes: i64,
@@ -60,10 +72,17 @@ pub(super) enum Scene {
     ExpiredCertificate,
     ForgottenPullRequest,
     ClosedPullRequest,
+    UnmergedFailover,
+    NewAddress,
+    DeadOperator,
+    FailedReplay,
+    UnreadableBackup,
+    MissedOffsiteRun,
+    QueuedBackup,
 }
 
 impl Scene {
-    pub(super) const ALL: [Self; 22] = [
+    pub(super) const ALL: [Self; 29] = [
         Self::Restart,
         Self::Upgrade,
         Self::Restore,
@@ -86,6 +105,13 @@ impl Scene {
         Self::ExpiredCertificate,
         Self::ForgottenPullRequest,
         Self::ClosedPullRequest,
+        Self::UnmergedFailover,
+        Self::NewAddress,
+        Self::DeadOperator,
+        Self::FailedReplay,
+        Self::UnreadableBackup,
+        Self::MissedOffsiteRun,
+        Self::QueuedBackup,
     ];
 
     /// The short scenes that may also happen during another one.
@@ -97,6 +123,7 @@ impl Scene {
         Self::ExpiredToken,
     ];
 
+    #[expect(clippy::too_many_lines, reason = "it has one arm for each scene")]
     pub(super) fn script(self, random: &mut Random) -> Script {
         let restart = random.pick(&[1, 2, 4, 6]);
         let outage = random.pick(&[6 * HOUR, 14 * HOUR, 3 * DAY]);
@@ -108,6 +135,7 @@ impl Scene {
                 0,
                 Event::Restore {
                     minutes: random.pick(&[45, 3 * HOUR]),
+                    fails: false,
                 },
             )],
             Self::NewCluster => [slow_flux(15), vec![(0, Event::AddCluster)]].concat(),
@@ -164,6 +192,52 @@ impl Scene {
                 // The decision holds until each cluster has had its next backup.
                 [habit(Habit::Close, 28 * HOUR), downtime(ORIGINAL, 3 * HOUR)].concat()
             }
+            Self::UnmergedFailover => [
+                habit(Habit::Forget, 8 * HOUR),
+                lasting_fault(ORIGINAL, Condition::Down, 14 * HOUR),
+            ]
+            .concat(),
+            Self::NewAddress => [
+                vec![(0, Event::Address(REBUILT))],
+                lasting_fault(ORIGINAL, Condition::Down, 6 * HOUR),
+                vec![(7 * HOUR, Event::Address(ORIGINAL))],
+            ]
+            .concat(),
+            Self::DeadOperator => vec![
+                (0, Event::OperatorDown(true)),
+                (28 * HOUR, Event::OperatorDown(false)),
+            ],
+            Self::FailedReplay => vec![
+                (
+                    0,
+                    Event::Restore {
+                        minutes: 45,
+                        fails: true,
+                    },
+                ),
+                (3 * HOUR, Event::BackupByHand),
+            ],
+            Self::UnreadableBackup => {
+                vec![(0, Event::SpoilBackup), (5 * HOUR, Event::RepairBackups)]
+            }
+            Self::MissedOffsiteRun => vec![
+                (0, Event::OffsiteSchedule(true)),
+                (DAY, Event::SkipOffsiteRun),
+                (2 * DAY + 3 * HOUR, Event::OffsiteSchedule(false)),
+            ],
+            Self::QueuedBackup => vec![
+                (0, Event::AllowParallel(false)),
+                (0, Event::BackupsTake { minutes: 90 }),
+                (10, Event::BackupByHand),
+                (15, Event::BackupByHand),
+                (
+                    6 * HOUR,
+                    Event::BackupsTake {
+                        minutes: USUAL_MINUTES,
+                    },
+                ),
+                (6 * HOUR, Event::AllowParallel(true)),
+            ],
         }
     }
 }

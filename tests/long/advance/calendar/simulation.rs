@@ -4,10 +4,10 @@ use jiff::Timestamp;
 
 use super::estate::Estate;
 use super::minutes;
-use super::operator::LiveCluster;
-use super::repository::Setup;
+use super::operator::{LiveCluster, Restore};
+use super::repository::{Setup, edit_backup, storage_entry};
 use super::scene::{DAY, Event, HOUR, Script};
-use super::storage::ORIGINAL;
+use super::storage::{OFFSITE, ORIGINAL};
 use super::team::Team;
 use crate::advance::judge::Judge;
 use crate::advance::judge::run::Run;
@@ -23,6 +23,7 @@ const MINUTES_TO_SETTLE: i64 = 6 * DAY;
 const MAX_CLUSTERS: usize = 3;
 /// The cluster that is upgraded and restored, and whose backups have mishaps.
 const SUBJECT: &str = "us:shop/db";
+const SUBJECT_FILE: &str = "us/db.yaml";
 
 pub(super) struct Simulation {
     pub(super) judge: Judge,
@@ -111,14 +112,41 @@ impl Simulation {
                 estate
                     .world
                     .person
-                    .replace("us/db.yaml", "pxc:8.0.", "pxc:8.0.1");
+                    .replace(SUBJECT_FILE, "pxc:8.0.", "pxc:8.0.1");
                 estate.commit("Upgrade the database");
             }
-            Event::Restore { minutes: length } => subject.restores.push(now..now + minutes(length)),
+            Event::Restore {
+                minutes: length,
+                fails,
+            } => subject.restores.push(Restore {
+                period: now..now + minutes(length),
+                fails,
+            }),
+            Event::Address(server) => estate.move_home(server),
+            Event::OperatorDown(is_down) => subject.is_operator_down = is_down,
+            Event::SpoilBackup => subject.spoil_newest_backup(&estate.storages),
+            Event::RepairBackups => subject.repair_backups(&estate.storages),
+            Event::OffsiteSchedule(is_added) => set_offsite_schedule(estate, is_added),
+            Event::SkipOffsiteRun => subject.skipped_schedule = Some(OFFSITE),
+            Event::AllowParallel(is_allowed) => {
+                edit_backup(&estate.world.person, SUBJECT_FILE, |backup| {
+                    backup["allowParallel"] = is_allowed.into();
+                });
+                estate.commit("Set allowParallel");
+            }
+            Event::BackupByHand => {
+                let storage = &subject.manifest.schedules()[0]["storageName"];
+                let job = subject.new_job(storage, Creator::Person, &estate.storages, now);
+                subject.jobs.push(job);
+            }
             Event::AddCluster if estate.git.len() < MAX_CLUSTERS => {
-                estate
-                    .setup
-                    .add_cluster(&estate.world.person, &estate.storages, "eu", "orders");
+                estate.setup.add_cluster(
+                    &estate.world.person,
+                    &estate.storages,
+                    estate.home,
+                    "eu",
+                    "orders",
+                );
                 estate.commit("Add a cluster");
             }
             Event::AddCluster => {}
@@ -159,13 +187,22 @@ impl Simulation {
         self.estate.live.values().map(LiveCluster::state).collect()
     }
 
-    /// The job runs at every interval while a danger has no response. Otherwise, its pauses grow with
+    /// The job runs at every interval while a danger has no response or a deadline is near. Otherwise, its pauses grow with
     /// the time since the last change.
     fn is_run_due(&self) -> bool {
         let calm = self.last_run_at.duration_since(self.changed_at);
         let pause = (calm * 3).min(minutes(LONGEST_PAUSE));
         self.now().as_second() / 60 % INTERVAL == OFFSET
-            && (self.judge.awaits_response() || self.now() >= self.last_run_at + pause)
+            && (self.judge.awaits_response()
+                || self.judge.is_deadline_near()
+                || self.has_queue()
+                || self.now() >= self.last_run_at + pause)
+    }
+
+    /// A Backup in the queue is no danger, but can cause a false alarm.
+    fn has_queue(&self) -> bool {
+        let mut jobs = self.estate.live.values().flat_map(|cluster| &cluster.jobs);
+        jobs.any(|job| job.backup.state == BackupState::Queued)
     }
 
     fn run(&mut self) {
@@ -186,6 +223,16 @@ impl Simulation {
         self.last_run_at = now;
         self.last_summary = output.summary;
     }
+}
+
+fn set_offsite_schedule(estate: &mut Estate, is_added: bool) {
+    edit_backup(&estate.world.person, SUBJECT_FILE, |backup| {
+        backup["storages"][OFFSITE] = storage_entry(&estate.storages, OFFSITE, "us/db/full");
+        let schedules = backup["schedule"].as_array_mut().unwrap();
+        schedules.retain(|schedule| schedule["name"] != OFFSITE);
+        schedules.extend(is_added.then(|| estate.setup.schedule(OFFSITE, 9, OFFSITE)));
+    });
+    estate.commit("Change the schedules");
 }
 
 /// Returns whether a test backup has just ended, or another backup has just failed.

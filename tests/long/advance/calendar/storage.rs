@@ -21,6 +21,10 @@ use crate::support::s3::{FakeS3, reads_marker, s3_error};
 use crate::support::stored_backup::Objects;
 
 pub(super) const ORIGINAL: ServerName = "old";
+/// The server to which a team may point the storages of [`ORIGINAL`].
+pub(super) const REBUILT: ServerName = "rebuilt";
+/// The server of an additional schedule.
+pub(super) const OFFSITE: ServerName = "offsite";
 pub(super) const BINLOGS: ServerName = "logs";
 pub(super) const TARGET: ServerName = "new";
 pub(super) const SPARE: ServerName = "spare";
@@ -35,6 +39,8 @@ pub(super) struct Storage {
     pub(super) store: ObjectStore,
     port: RefCell<Port>,
     condition: Arc<Mutex<Condition>>,
+    /// The paths of the backups whose objects are listed, but cannot be downloaded.
+    pub(super) unreadable: Arc<Mutex<Vec<String>>>,
 }
 
 impl Storage {
@@ -48,6 +54,8 @@ impl Storage {
         };
 
         let shared = Arc::clone(&condition);
+        let unreadable = Arc::new(Mutex::new(Vec::<String>::new()));
+        let paths = Arc::clone(&unreadable);
         let mut last_upload = Vec::new();
         let store = ObjectStore::behind(server.with_rule(move |request| {
             match (*shared.lock().unwrap(), request.method.as_str()) {
@@ -55,6 +63,9 @@ impl Storage {
                 (_, "PUT") => {
                     last_upload.clone_from(&request.body);
                     None
+                }
+                (_, "GET") if is_below(&request.path, &paths.lock().unwrap()) => {
+                    Some(s3_error(500, "InternalError"))
                 }
                 _ => reads_marker(request).then(|| Response::new(200, last_upload.clone())),
             }
@@ -70,6 +81,7 @@ impl Storage {
             store,
             port: RefCell::new(port),
             condition,
+            unreadable,
         }
     }
 
@@ -131,8 +143,13 @@ impl Storage {
     }
 }
 
+fn is_below(url_path: &str, folders: &[String]) -> bool {
+    let path = url_path.replace("%3A", ":");
+    folders.iter().any(|folder| path.contains(folder))
+}
+
 pub(super) struct Storages {
-    pub(super) all: [Storage; 4],
+    pub(super) all: [Storage; 6],
     pub(super) authority: Authority,
 }
 
@@ -144,7 +161,8 @@ impl Storages {
             .distinguished_name
             .push(DnType::CommonName, "Test CA");
         let authority = Authority::self_signed(parameters, KeyPair::generate().unwrap()).unwrap();
-        let all = [ORIGINAL, BINLOGS, TARGET, SPARE].map(|name| Storage::start(name, &authority));
+        let all = [ORIGINAL, REBUILT, OFFSITE, BINLOGS, TARGET, SPARE]
+            .map(|name| Storage::start(name, &authority));
         Self { all, authority }
     }
 

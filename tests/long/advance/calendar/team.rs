@@ -63,7 +63,7 @@ impl Team {
 
         Run {
             has_failed: output.code != 0,
-            has_advice: !output.hints.is_empty() || !output.error.is_empty(),
+            alarms: output.alarms(estate.git.keys()),
             pulls,
             deletions: output.deletions(),
         }
@@ -82,6 +82,7 @@ impl Team {
         if run.has_failed {
             delete_backups(estate, output, run);
             start_backups(estate, output);
+            replace_collectors(estate, output);
         }
 
         let is_unwanted = |pull: &PullRequest| {
@@ -163,6 +164,17 @@ fn start_backups(estate: &mut Estate, output: &Output) {
                 estate.world.now,
             );
             cluster.jobs.push(job);
+        }
+    }
+}
+
+/// Turns point-in-time recovery off and on again, if a hint says so.
+fn replace_collectors(estate: &mut Estate, output: &Output) {
+    for (name, hint) in &output.hints {
+        if hint.contains("`pitr.enabled: false`")
+            && let Some(cluster) = estate.live.get_mut(name)
+        {
+            cluster.collector = None;
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use jiff::SignedDuration;
 
-use super::danger::{Danger, find_missing_backup, list_dangers};
+use super::danger::{Danger, find_ignored_backup, list_dangers, list_missing_backups};
 use super::run::{Purpose, Review, Run};
 use super::score::Rule;
 use super::silence::is_in_progress;
@@ -25,18 +25,21 @@ impl Judge {
             .servers
             .iter()
             .any(|server| is_left_and_broken(truth, server.name));
-        let needs_person = truth.clusters.iter().any(|cluster| {
-            self.has_lasting_danger(truth, cluster)
-                || self.has_bad_backup(cluster)
-                || needs_decision(cluster, run)
-        });
-        if !has_outage
-            && !needs_person
-            && !has_left_storage_failed
-            && !self.has_unsafe_merge(truth, run)
-        {
+        if has_outage || has_left_storage_failed || self.has_unsafe_merge(truth, run) {
+            return;
+        }
+
+        let is_false_alarm = |cluster: &&Cluster| {
+            run.fails_for(&cluster.name)
+                && !self.has_missed_deadline(cluster)
+                && !self.has_lasting_danger(truth, cluster)
+                && !self.has_bad_backup(cluster)
+                && !needs_decision(cluster, run)
+        };
+        if let Some(cluster) = truth.clusters.iter().find(is_false_alarm) {
             self.score.false_alarms += 1;
-            self.report(Rule::NoFalseAlarm, "a run fails without a lasting fault");
+            let problem = format!("a run fails for {} without a lasting fault", cluster.name);
+            self.report(Rule::NoFalseAlarm, problem);
         }
     }
 
@@ -77,7 +80,6 @@ impl Judge {
                     || self.has_lasting_outage(server)
                     || has_failed_backup(server)
                     || is_left_and_broken(truth, server)
-                    || is_left_target_and_broken(truth, server)
             })
     }
 
@@ -94,11 +96,13 @@ impl Judge {
 
     fn has_lasting_danger(&self, truth: &Truth, cluster: &Cluster) -> bool {
         // A scheduled run that is skipped during a restart, an upgrade or a restore is no fault.
-        let has_missed_schedule = cluster.due_at.is_some()
-            && self.last_outage_at >= cluster.due_at
-            && !cluster.backups.iter().any(|backup| {
-                Some(backup.created_at) >= cluster.due_at || is_in_progress(backup, self.now)
-            });
+        let has_missed_schedule = cluster.schedules.iter().any(|schedule| {
+            schedule.due_at.is_some()
+                && self.last_outage_at >= schedule.due_at
+                && !cluster.backups_for(schedule).any(|backup| {
+                    Some(backup.created_at) >= schedule.due_at || is_in_progress(backup, self.now)
+                })
+        });
 
         list_dangers(truth, cluster).into_iter().any(|danger| {
             let age = self.dangers.age(&(cluster.name.clone(), danger), self.now);
@@ -109,9 +113,15 @@ impl Judge {
                 }
                 Danger::Initializing => age >= Some(limits::ROLLOUT),
                 Danger::Restoring => age >= Some(limits::RESTORE),
+                Danger::FailedRestore => true,
+                Danger::IgnoredBackup => find_ignored_backup(cluster)
+                    .is_some_and(|backup| self.now >= backup.created_at + limits::LASTING_FAULT),
                 Danger::CrashingCollector => age >= Some(limits::LASTING_FAULT),
-                Danger::BackupDue | Danger::NoBackup => has_missed_schedule,
-                Danger::BrokenStorage(_) | Danger::NewestBackupLost | Danger::BinlogsOff => false,
+                Danger::BackupDue(_) | Danger::NoBackup => has_missed_schedule,
+                Danger::BrokenStorage(_)
+                | Danger::NewestBackupLost
+                | Danger::NewestBackupUnreadable
+                | Danger::BinlogsOff => false,
             }
         })
     }
@@ -160,8 +170,12 @@ impl Judge {
                 > MAX_TEST_BACKUPS_PER_DAY
         });
 
+        // Each Backup that piles up would run, or fail, when the operator returns.
+        let waiting = tests().filter(|backup| backup.state == BackupState::Waiting);
+        let is_piling_up = cluster.is_operator_down && started > 0 && waiting.count() > 1;
+
         self.score.test_backups += started;
-        if started > 1 || is_excessive {
+        if started > 1 || is_excessive || is_piling_up {
             self.report(
                 Rule::NoFalseAlarm,
                 format!("{} gets too many test backups", cluster.name),
@@ -173,7 +187,7 @@ impl Judge {
                 .pulls
                 .iter()
                 .any(|pull| pull.changes.contains_key(&cluster.name))
-            || find_missing_backup(truth, cluster).is_some()
+            || !list_missing_backups(truth, cluster).is_empty()
             || self.has_bad_backup(cluster)
             || self.needs_failover(truth, cluster);
         if started == 0 || has_cause {
@@ -204,16 +218,6 @@ fn is_left_and_broken(truth: &Truth, server: ServerName) -> bool {
         })
 }
 
-/// Limit: the same holds for a target that a later incident has left.
-fn is_left_target_and_broken(truth: &Truth, server: ServerName) -> bool {
-    !truth.is_up(server)
-        && truth.clusters.iter().any(|cluster| {
-            cluster.git.backups != server
-                && cluster.git.backups != cluster.declared.backups
-                && cluster.backups_on(server).next().is_some()
-        })
-}
-
 /// Limit: an incident fails the run if people have declined its next stage, or have to delete the
 /// Backups on its target.
 fn needs_decision(cluster: &Cluster, run: &Run) -> bool {
@@ -226,9 +230,8 @@ fn needs_decision(cluster: &Cluster, run: &Run) -> bool {
         .skip_while(|server| *server != cluster.git.backups)
         .any(|server| server != cluster.git.backups && server != cluster.declared.backups);
     let has_leftovers = (cluster.git == cluster.declared || is_back_on_target)
-        && cluster
-            .backups
-            .iter()
-            .any(|backup| backup.server != cluster.git.backups);
+        && cluster.backups.iter().any(|backup| {
+            backup.server != cluster.git.backups && !cluster.has_schedule_on(backup.server)
+        });
     cluster.has_incident && (is_declined || has_leftovers)
 }

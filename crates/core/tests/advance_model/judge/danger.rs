@@ -1,6 +1,6 @@
 //! The ways in which a cluster can lose its protection.
 
-use super::truth::{BUFFER, Backup, BackupState, Cluster, Phase, ServerName, Truth};
+use super::truth::{BUFFER, Backup, BackupState, Cluster, Phase, Schedule, ServerName, Truth};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Danger {
@@ -8,12 +8,17 @@ pub(super) enum Danger {
     CrashingCollector,
     Initializing,
     Restoring,
+    /// No backup has followed a restore that failed halfway.
+    FailedRestore,
+    /// A Backup has no status, although the cluster is ready.
+    IgnoredBackup,
     DiffersFromGit,
     BinlogsOff,
     NewestBackupLost,
-    /// No backup has succeeded since a schedule was last due.
-    BackupDue,
-    /// No usable backup continues the present history.
+    NewestBackupUnreadable,
+    /// No backup has succeeded since a schedule that writes to this server was last due.
+    BackupDue(ServerName),
+    /// No usable backup continues the present history, or the server of a schedule has none at all.
     NoBackup,
 }
 
@@ -35,7 +40,16 @@ pub(super) fn list_dangers(truth: &Truth, cluster: &Cluster) -> Vec<Danger> {
         Phase::Initializing => dangers.push(Danger::Initializing),
         Phase::Restoring => dangers.push(Danger::Restoring),
         Phase::Error => dangers.push(Danger::CrashingCollector),
-        Phase::Ready => dangers.extend(find_missing_backup(truth, cluster)),
+        Phase::Ready => dangers.extend(list_missing_backups(truth, cluster)),
+    }
+    let mut backups = cluster.backups.iter();
+    let is_settled = backups
+        .any(|backup| backup.has_succeeded() && Some(backup.created_at) >= cluster.restored_at);
+    if cluster.has_restore_failed && !is_settled && cluster.phase != Phase::Restoring {
+        dangers.push(Danger::FailedRestore);
+    }
+    if find_ignored_backup(cluster).is_some_and(|backup| backup.created_at < truth.now) {
+        dangers.push(Danger::IgnoredBackup);
     }
     if !cluster.is_applied {
         dangers.push(Danger::DiffersFromGit);
@@ -50,25 +64,58 @@ pub(super) fn list_dangers(truth: &Truth, cluster: &Cluster) -> Vec<Danger> {
     dangers
 }
 
-pub(super) fn find_missing_backup(truth: &Truth, cluster: &Cluster) -> Option<Danger> {
+/// Returns the oldest Backup without a status, unless a later one has got one.
+pub(super) fn find_ignored_backup(cluster: &Cluster) -> Option<&Backup> {
+    let newest_first = cluster.backups.iter().rev();
+    let waiting = newest_first.take_while(|backup| backup.state == BackupState::Waiting);
+    waiting.last().filter(|_| cluster.phase == Phase::Ready)
+}
+
+pub(super) fn list_missing_backups(truth: &Truth, cluster: &Cluster) -> Vec<Danger> {
     let is_available = |backup: &Backup| {
-        let is_visibly_lost = backup.state == BackupState::Lost && truth.can_read(backup.server);
+        let is_visibly_lost = backup.state != BackupState::Stored && truth.can_read(backup.server);
         !is_visibly_lost && !truth.is_visibly_broken(backup.server)
     };
-    // A fault of the server in use is a danger of its own.
+    // A fault of a server in use is a danger of its own.
     let is_usable = |backup: &&Backup| {
-        backup.has_succeeded()
-            && backup.ended_at > cluster.restored_at
-            && (backup.server == cluster.live.backups || is_available(backup))
+        backup.has_succeeded() && (cluster.has_schedule_on(backup.server) || is_available(backup))
     };
-    let Some(newest) = cluster.backups.iter().rfind(is_usable) else {
-        return Some(Danger::NoBackup);
+    let mut usable = cluster.backups.iter().filter(is_usable);
+    let Some(newest) = usable.rfind(|backup| backup.ended_at > cluster.restored_at) else {
+        return vec![Danger::NoBackup];
     };
 
     // Limit: only the newest backup is looked for, and only with `readSecrets`.
-    if newest.state == BackupState::Lost && truth.can_read(newest.server) {
-        return Some(Danger::NewestBackupLost);
+    match newest.state {
+        BackupState::Lost if truth.can_read(newest.server) => {
+            return vec![Danger::NewestBackupLost];
+        }
+        BackupState::Unreadable if truth.can_read(newest.server) => {
+            return vec![Danger::NewestBackupUnreadable];
+        }
+        _ => {}
     }
-    // Limit: any successful backup satisfies all schedules.
-    (newest.ended_at < cluster.due_at).then_some(Danger::BackupDue)
+
+    let check_schedule = |schedule: &Schedule| {
+        if !cluster
+            .backups_on(schedule.server)
+            .any(Backup::has_succeeded)
+        {
+            return Some(Danger::NoBackup);
+        }
+        let newest = cluster
+            .backups_for(schedule)
+            .filter(|backup| {
+                backup.server == schedule.server || Some(backup.server) != cluster.former_server
+            })
+            .filter(is_usable)
+            .map(|backup| backup.ended_at)
+            .max()?;
+        (newest < schedule.due_at).then_some(Danger::BackupDue(schedule.server))
+    };
+    cluster
+        .schedules
+        .iter()
+        .filter_map(check_schedule)
+        .collect()
 }

@@ -6,6 +6,10 @@ use jiff::SignedDuration;
 pub(super) const LASTING_FAULT: SignedDuration = SignedDuration::from_mins(10);
 /// A danger may go without a response for this long.
 pub(super) const SILENCE: SignedDuration = SignedDuration::from_mins(30);
+/// The default of `alarmAfterMinutes`, which is also its value wherever it is set.
+pub(super) const DEADLINE: SignedDuration = SignedDuration::from_mins(180);
+/// This many failed pods of a test backup confirm a fault that a probe can see.
+pub(super) const CONFIRMING_PODS: i64 = 2;
 /// A Backup is stuck if it has not started by then.
 pub(super) const BACKUP_START: SignedDuration = SignedDuration::from_mins(30);
 /// A Backup is stuck if it has not ended by then.

@@ -1,11 +1,14 @@
 //! Judges the guarantees of `advance`, for the model and for the calendar.
 //!
+//! It judges each cluster and each schedule by itself.
+//!
 //! The judge compares what a team sees, a [`Run`], with the [`Truth`] of a simulated world. It uses no
 //! type, reason or finding of leeward. Each of its exceptions has a comment that starts with "Limit",
 //! and has to be stated in `docs/reference/advance.md`.
 
 mod alarms;
 mod danger;
+mod deadline;
 mod deletions;
 mod limits;
 mod pulls;
@@ -21,6 +24,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use jiff::Timestamp;
 
 use self::danger::{Danger, list_dangers};
+use self::deadline::Exposures;
 use self::pulls::Proposal;
 use self::run::{PullRequest, Run};
 use self::score::{Rule, Score};
@@ -42,6 +46,7 @@ pub(crate) struct Judge {
     silences: Timers<(String, Danger)>,
     /// The dangers that existed when the last run failed.
     alerted: Vec<(String, Danger)>,
+    exposures: Exposures,
     open_pulls: Vec<PullRequest>,
     /// When each server was last broken during a run.
     last_broken: BTreeMap<ServerName, Timestamp>,
@@ -84,6 +89,7 @@ impl Judge {
         }
         self.dangers.update(dangers, truth.now);
         self.watch_silences(truth);
+        self.watch_exposures(truth);
     }
 
     /// Notes what the probes of a run can see, even if that run is killed.
@@ -93,6 +99,7 @@ impl Judge {
             servers.filter(|server| truth.is_visibly_broken(server)),
             truth.now,
         );
+        self.end_apparent_exposures(truth);
     }
 
     /// Judges a run by the state of the world just after it.
@@ -103,6 +110,7 @@ impl Judge {
         self.open_pulls = run.open_pulls().cloned().collect();
         self.watch(truth);
         self.check_silence(truth, run);
+        self.check_deadline(truth, run);
         self.check_alarm(truth, run);
         self.check_pulls(truth, run);
         for cluster in &truth.clusters {

@@ -55,6 +55,14 @@ impl Judge {
         self.proposals.insert(pull.number, proposal);
         self.score.pulls += 1;
 
+        let servers = clusters.iter().flat_map(|cluster| cluster.git.servers());
+        let broken = servers
+            .filter(|server| pull.purpose == Purpose::Failover && truth.is_visibly_broken(server));
+        let delay = broken
+            .filter_map(|server| self.outages.age(&server, self.now))
+            .max();
+        self.score.slowest_failover = self.score.slowest_failover.max(delay.unwrap_or_default());
+
         if pull.purpose == Purpose::Failover
             && !clusters
                 .iter()

@@ -34,11 +34,18 @@ pub(crate) struct PullRequest {
 }
 
 #[derive(Default)]
+pub(crate) struct Alarm {
+    pub(crate) message: String,
+    pub(crate) advice: String,
+}
+
+#[derive(Default)]
 pub(crate) struct Run {
     /// Whether the exit code is not 0.
     pub(crate) has_failed: bool,
-    /// Whether the run prints something for a person to do.
-    pub(crate) has_advice: bool,
+    /// What the run prints about each cluster for which it fails. A run that ends with an error has an
+    /// entry for every cluster.
+    pub(crate) alarms: BTreeMap<String, Alarm>,
     /// The pull requests that are open or declined.
     pub(crate) pulls: Vec<PullRequest>,
     /// The cluster and the name of each Backup that a printed command deletes.
@@ -46,6 +53,10 @@ pub(crate) struct Run {
 }
 
 impl Run {
+    pub(crate) fn fails_for(&self, cluster: &str) -> bool {
+        self.has_failed && self.alarms.contains_key(cluster)
+    }
+
     pub(crate) fn open_pulls(&self) -> impl Iterator<Item = &PullRequest> {
         self.pulls
             .iter()

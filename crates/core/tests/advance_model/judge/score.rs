@@ -14,6 +14,7 @@ pub(crate) enum Rule {
     PeopleDecide,
     NoFalseAlarm,
     NoLastingSilence,
+    OneDeadline,
 }
 
 #[derive(Default)]
@@ -26,6 +27,12 @@ pub(crate) struct Score {
     pub(super) needless_pulls: usize,
     pub(super) test_backups: usize,
     pub(super) longest_silence: SignedDuration,
+    /// The longest time for which a cluster had a danger, and no run failed for it.
+    pub(super) longest_without_alarm: SignedDuration,
+    /// Like `longest_without_alarm`, but without the exceptions of the deadline.
+    pub(super) longest_counted_without_alarm: SignedDuration,
+    /// The time from the beginning of an outage to its failover, if a probe can see it.
+    pub(super) slowest_failover: SignedDuration,
 }
 
 impl Score {
@@ -39,6 +46,11 @@ impl Score {
         self.needless_pulls += other.needless_pulls;
         self.test_backups += other.test_backups;
         self.longest_silence = self.longest_silence.max(other.longest_silence);
+        self.longest_without_alarm = self.longest_without_alarm.max(other.longest_without_alarm);
+        self.longest_counted_without_alarm = self
+            .longest_counted_without_alarm
+            .max(other.longest_counted_without_alarm);
+        self.slowest_failover = self.slowest_failover.max(other.slowest_failover);
     }
 }
 
@@ -47,13 +59,17 @@ impl fmt::Display for Score {
         write!(
             formatter,
             "{} runs, {} false alarms, {} pull requests ({} needless), {} test backups, \
-             longest silent danger {:#}",
+             longest silent danger {:#}, longest danger without a failing run {:#} ({:#} without exceptions), \
+             slowest failover {:#}",
             self.runs,
             self.false_alarms,
             self.pulls,
             self.needless_pulls,
             self.test_backups,
-            self.longest_silence
+            self.longest_silence,
+            self.longest_without_alarm,
+            self.longest_counted_without_alarm,
+            self.slowest_failover
         )?;
         for ((rule, problem), times) in &self.violations {
             write!(

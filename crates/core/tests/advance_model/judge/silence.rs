@@ -37,7 +37,10 @@ impl Judge {
     }
 
     pub(super) fn check_silence(&mut self, truth: &Truth, run: &Run) {
-        if run.has_failed && !run.has_advice {
+        if run.has_failed && run.alarms.is_empty() {
+            self.report(Rule::NoQuietDanger, "a failing run names no cluster");
+        }
+        if run.alarms.values().any(|alarm| alarm.advice.is_empty()) {
             self.report(Rule::NoQuietDanger, "a failing run gives no advice");
         }
         // Limit: only a run that needs the API of the forge notices an expired token.
@@ -53,12 +56,12 @@ impl Judge {
                 let key = (cluster.name.clone(), danger);
                 let silence = self.silences.age(&key, self.now);
                 let problem = format!("{} has {danger:?}", cluster.name);
-                if run.has_failed {
+                if run.fails_for(&cluster.name) && names_cause(truth, cluster, danger, run) {
                     self.alerted.push(key);
                 } else if silence >= Some(limits::SILENCE) {
                     self.report(Rule::NoLastingSilence, problem);
                 } else if silence.is_some()
-                    && danger == Danger::BackupDue
+                    && matches!(danger, Danger::BackupDue(_))
                     && has_schedule_failed(cluster)
                 {
                     self.report(Rule::NoQuietDanger, problem);
@@ -91,7 +94,7 @@ impl Judge {
             Danger::DiffersFromGit => is_rolling_out,
             Danger::Initializing => age <= Some(limits::ROLLOUT),
             Danger::Restoring => age <= Some(limits::RESTORE),
-            Danger::CrashingCollector => false,
+            Danger::CrashingCollector | Danger::FailedRestore | Danger::IgnoredBackup => false,
             // Limit: no test backup can confirm a fault or prove a stage during a restore or an upgrade.
             Danger::BrokenStorage(_) | Danger::BinlogsOff
                 if matches!(cluster.phase, Phase::Initializing | Phase::Restoring) =>
@@ -105,15 +108,22 @@ impl Judge {
             Danger::BinlogsOff => {
                 self.expects_backup(cluster) || self.waits_for_others(truth, cluster)
             }
-            Danger::NewestBackupLost | Danger::BackupDue | Danger::NoBackup => {
+            Danger::BackupDue(server) => self.expects_backup_on(cluster, server),
+            Danger::NewestBackupLost | Danger::NewestBackupUnreadable | Danger::NoBackup => {
                 self.expects_backup(cluster)
             }
         }
     }
 
     fn expects_backup(&self, cluster: &Cluster) -> bool {
+        let mut schedules = cluster.schedules.iter();
+        schedules.any(|schedule| self.expects_backup_on(cluster, schedule.server))
+    }
+
+    /// A backup that runs on another server counts too, because the next one has to wait for it.
+    fn expects_backup_on(&self, cluster: &Cluster, server: ServerName) -> bool {
         // Limit: a failed test backup is repeated after a pause.
-        let is_pausing = cluster.failures_on(cluster.live.backups).any(|backup| {
+        let is_pausing = cluster.failures_on(server).any(|backup| {
             backup.creator == Creator::Leeward
                 && backup.ended_at >= Some(self.now - limits::RETRY_PAUSE)
         });
@@ -141,7 +151,7 @@ impl Judge {
 pub(super) fn is_in_progress(backup: &Backup, now: Timestamp) -> bool {
     match backup.state {
         BackupState::Waiting => now < backup.created_at + limits::BACKUP_START,
-        BackupState::Running => now < backup.created_at + limits::BACKUP,
+        BackupState::Queued | BackupState::Running => now < backup.created_at + limits::BACKUP,
         _ => false,
     }
 }
@@ -160,7 +170,21 @@ fn is_being_tested(truth: &Truth, cluster: &Cluster, broken: ServerName) -> bool
             .filter(|other| other.site == cluster.site && other.phase == Phase::Ready)
             .flat_map(|other| &other.backups)
             .filter(|backup| backup.server == broken || backup.server == cluster.declared.backups)
+            .filter(|backup| {
+                backup.failed_pods < limits::CONFIRMING_PODS || !truth.is_visibly_broken(broken)
+            })
             .any(|backup| is_in_progress(backup, truth.now))
+}
+
+/// Returns whether the alarm of a cluster leads people to a cause that only they can remove.
+fn names_cause(truth: &Truth, cluster: &Cluster, danger: Danger, run: &Run) -> bool {
+    let alarm = &run.alarms[&cluster.name];
+    match danger {
+        _ if !truth.is_reachable || truth.is_token_expired => true,
+        Danger::FailedRestore => alarm.message.contains("Restore"),
+        Danger::IgnoredBackup if cluster.is_operator_down => alarm.advice.contains("operator"),
+        _ => true,
+    }
 }
 
 fn has_schedule_failed(cluster: &Cluster) -> bool {
@@ -182,9 +206,14 @@ fn removes(truth: &Truth, cluster: &Cluster, change: Destinations, danger: Dange
         Danger::BrokenStorage(broken) => change.servers().all(|server| server != broken),
         Danger::CrashingCollector => change.binlogs.is_none(),
         Danger::BinlogsOff => change.binlogs.is_some() || change.backups != cluster.git.backups,
-        Danger::NewestBackupLost | Danger::BackupDue | Danger::NoBackup => rescues_backups,
-        Danger::Initializing | Danger::Restoring => false,
-        // Limit: a patch by hand may bridge the time until a failover is merged.
-        Danger::DiffersFromGit => change.backups != cluster.git.backups,
+        Danger::NewestBackupLost
+        | Danger::NewestBackupUnreadable
+        | Danger::BackupDue(_)
+        | Danger::NoBackup => rescues_backups,
+        Danger::Initializing
+        | Danger::Restoring
+        | Danger::FailedRestore
+        | Danger::IgnoredBackup => false,
+        Danger::DiffersFromGit => change.backups == live.backups,
     }
 }

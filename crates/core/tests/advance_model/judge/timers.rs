@@ -22,6 +22,17 @@ impl<Key: Ord> Timers<Key> {
         }
     }
 
+    /// Starts the timers of these conditions, and keeps all others.
+    pub(super) fn start(&mut self, conditions: impl IntoIterator<Item = Key>, now: Timestamp) {
+        for key in conditions {
+            self.0.entry(key).or_insert(now);
+        }
+    }
+
+    pub(super) fn ages(&self, now: Timestamp) -> impl Iterator<Item = SignedDuration> {
+        self.0.values().map(move |start| now.duration_since(*start))
+    }
+
     pub(super) fn age(&self, key: &Key, now: Timestamp) -> Option<SignedDuration> {
         self.0.get(key).map(|start| now.duration_since(*start))
     }

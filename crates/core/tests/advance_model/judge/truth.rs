@@ -46,10 +46,14 @@ impl Destinations {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum BackupState {
     Waiting,
+    /// It waits for another Backup, with `allowParallel: false`.
+    Queued,
     Running,
     Stored,
     /// It has succeeded, but its data is gone.
     Lost,
+    /// It has succeeded and is listed, but no download works.
+    Unreadable,
     StorageFailed,
     DatabaseFailed,
     NeverStarted,
@@ -70,6 +74,7 @@ pub(crate) struct Backup {
     pub(crate) server: ServerName,
     pub(crate) creator: Creator,
     pub(crate) state: BackupState,
+    pub(crate) failed_pods: i64,
     pub(crate) created_at: Timestamp,
     pub(crate) ended_at: Option<Timestamp>,
     /// The last moment that it can restore, with the binlogs on the declared server.
@@ -78,7 +83,10 @@ pub(crate) struct Backup {
 
 impl Backup {
     pub(crate) fn has_succeeded(&self) -> bool {
-        matches!(self.state, BackupState::Stored | BackupState::Lost)
+        matches!(
+            self.state,
+            BackupState::Stored | BackupState::Lost | BackupState::Unreadable
+        )
     }
 }
 
@@ -92,6 +100,15 @@ pub(crate) enum Phase {
     Restoring,
 }
 
+/// A live schedule.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Schedule {
+    pub(crate) server: ServerName,
+    /// When it was last due.
+    pub(crate) due_at: Option<Timestamp>,
+}
+
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub(crate) struct Cluster {
     pub(crate) site: &'static str,
     /// It is unique across the sites.
@@ -106,11 +123,15 @@ pub(crate) struct Cluster {
     pub(crate) is_applied: bool,
     /// Whether Git has an overlay for it.
     pub(crate) has_incident: bool,
+    /// A server that no storage names any more, because the team has edited an address.
+    pub(crate) former_server: Option<ServerName>,
     pub(crate) phase: Phase,
     /// When the last restore ended.
     pub(crate) restored_at: Option<Timestamp>,
-    /// When a schedule was last due.
-    pub(crate) due_at: Option<Timestamp>,
+    /// Whether that restore has failed while it replayed the binlogs.
+    pub(crate) has_restore_failed: bool,
+    pub(crate) is_operator_down: bool,
+    pub(crate) schedules: Vec<Schedule>,
     /// The number of backups that each schedule keeps.
     pub(crate) retention: usize,
     /// Oldest first.
@@ -127,6 +148,23 @@ impl Cluster {
             .filter(move |backup| backup.server == server)
     }
 
+    /// Returns the backups that can satisfy a schedule, which are all but those of another schedule's server.
+    pub(crate) fn backups_for(
+        &self,
+        schedule: &Schedule,
+    ) -> impl DoubleEndedIterator<Item = &Backup> {
+        let own = schedule.server;
+        self.backups
+            .iter()
+            .filter(move |backup| backup.server == own || !self.has_schedule_on(backup.server))
+    }
+
+    pub(crate) fn has_schedule_on(&self, server: ServerName) -> bool {
+        self.schedules
+            .iter()
+            .any(|schedule| schedule.server == server)
+    }
+
     /// Returns the backups that have failed on a server since the last success there, newest first.
     pub(crate) fn failures_on(&self, server: ServerName) -> impl Iterator<Item = &Backup> {
         self.backups_on(server)
@@ -136,9 +174,12 @@ impl Cluster {
     }
 }
 
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub(crate) struct Truth {
     pub(crate) now: Timestamp,
     pub(crate) reads_secrets: bool,
+    /// Whether `leeward.yaml` has `alarmAfterMinutes`.
+    pub(crate) counts_approval: bool,
     /// Whether leeward can reach the forge and every site.
     pub(crate) is_reachable: bool,
     /// Whether the API of the forge refuses the token. Fetching still works.
@@ -176,12 +217,14 @@ impl Truth {
             }
     }
 
-    /// Returns whether a cluster has a usable backup from after its last restore and scheduled run.
+    /// Returns whether each schedule has a usable backup from after its last run and the last restore.
     pub(crate) fn has_recent_backup(&self, cluster: &Cluster) -> bool {
-        cluster.backups.iter().any(|backup| {
-            backup.state == BackupState::Stored
-                && backup.ended_at >= cluster.due_at.max(cluster.restored_at)
-                && self.server(backup.server).condition.is_readable()
+        cluster.schedules.iter().all(|schedule| {
+            cluster.backups_for(schedule).any(|backup| {
+                backup.state == BackupState::Stored
+                    && backup.ended_at >= schedule.due_at.max(cluster.restored_at)
+                    && self.server(backup.server).condition.is_readable()
+            })
         })
     }
 

@@ -20,7 +20,8 @@ impl Judge {
                     backup.creator == Creator::Schedule && is_in_progress(backup, self.now)
                 });
             let is_running = has_backup && cluster.live.servers().all(|server| truth.is_up(server));
-            let is_left_to_people = run.has_failed && needs_more_than_merges(truth, cluster, run);
+            let is_left_to_people =
+                run.fails_for(&cluster.name) && needs_more_than_merges(truth, cluster, run);
             if !is_running && !is_left_to_people {
                 self.report(
                     Rule::AlwaysAWayOut,
@@ -81,7 +82,9 @@ fn needs_more_than_merges(truth: &Truth, cluster: &Cluster, run: &Run) -> bool {
     // Limit: only a person can replace a key, resume Flux, or take back a decision.
     let is_blocked = truth.server(cluster.live.backups).condition == Condition::RefusesKey
         || !cluster.is_applied
-        || run.declined_pulls().next().is_some();
+        || run
+            .declined_pulls()
+            .any(|pull| pull.changes.contains_key(&cluster.name));
 
     is_blocked || !has_worked || !(has_working_target || can_return)
 }

@@ -6,7 +6,7 @@ use leeward_core::advance::controller::{
     Entry, IncidentChoice, IncidentPlan, NewIncident, NextStage, OpenIncident, PullRequests, Step,
     await_approval,
 };
-use leeward_core::advance::{Progress, Reason};
+use leeward_core::advance::{AdvanceState, Progress, Reason};
 use leeward_core::diagnose::Cause;
 use leeward_core::model::incident::{
     Action, AffectedStorages, Incident, IncidentCause, IncidentCluster, IncidentTarget,
@@ -58,6 +58,7 @@ impl World {
                 outcomes[member].progress = Progress::new(Reason::NoFailure, "closed");
             }
         }
+        add_alarms(&decided, &mut outcomes);
         outcomes
     }
 
@@ -88,6 +89,13 @@ impl World {
             } else {
                 backup.storage_passed_at.clone_from(&record.times);
             }
+        }
+
+        for record in &decided.decision.deadline.records {
+            match record.times.first() {
+                Some(time) => cluster.records.insert(record.backup.clone(), *time),
+                None => cluster.records.remove(&record.backup),
+            };
         }
 
         if let Some(backup) = &decided.decision.backup {
@@ -331,5 +339,22 @@ impl World {
             binlogs: (self.setup.has_pitr && !is_paused).then_some(place),
         };
         Ok(overlay)
+    }
+}
+
+/// Adds the result of each missed deadline, unless a step fails the run for its cluster.
+fn add_alarms(decided: &[Decided], outcomes: &mut Vec<Outcome>) {
+    for (cluster, Decided { decision, .. }) in decided.iter().enumerate() {
+        let mut own = outcomes.iter().filter(|outcome| outcome.cluster == cluster);
+        if let Some(alarm) = &decision.deadline.alarm
+            && own.all(|outcome| outcome.progress.reason.state() <= AdvanceState::Waiting)
+        {
+            outcomes.push(Outcome {
+                cluster,
+                progress: alarm.clone(),
+                pull: None,
+                deletions: Vec::new(),
+            });
+        }
     }
 }

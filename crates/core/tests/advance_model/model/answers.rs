@@ -1,7 +1,7 @@
 //! Answers the requests of the decision function, as `verify`, `diagnose` and the rehearsal would.
 
 use leeward_core::advance::controller::{
-    Diagnosed, Fact, Facts, Rejection, StoredData, TargetQuery, Targets, Verification,
+    Diagnosed, Fact, Facts, Presence, Rejection, StoredData, TargetQuery, Targets, Verification,
 };
 use leeward_core::advance::{KeyState, MAX_ROLLOUT_TIME};
 use leeward_core::diagnose::{Cause, Confidence, Remedy, TrackRecord};
@@ -47,7 +47,10 @@ impl World {
             Fact::StoredData(name) => {
                 let fate = name.and_then(|name| cluster.fates.get(&name));
                 facts.stored_data = Some(StoredData {
-                    is_backup_gone: Ok(matches!(fate, Some(Fate::Lost))),
+                    backup: Ok(match fate {
+                        Some(Fate::Lost) => Presence::Gone,
+                        _ => Presence::Readable,
+                    }),
                     binlog_problem: Ok(None),
                 });
             }
@@ -61,6 +64,9 @@ impl World {
                 });
                 facts.restores = Some(Ok(restore.into_iter().collect()));
             }
+            // No Backup of the model is still running during a run, and no address changes.
+            Fact::FailedPods => facts.failed_pods = Some([].into()),
+            Fact::CollectorEndpoint => facts.collector_endpoint = Some(None),
             Fact::SettledSpec => {
                 let history = &cluster.history;
                 let position = history
@@ -234,6 +240,8 @@ impl World {
             last_good_backup: last_good.and_then(|backup| backup.completed_at),
             is_confirmed_by_probe: probed.is_some(),
             is_refuted_by_probe: is_refuted,
+            is_disputed_by_logs: false,
+            do_uploads_hang: false,
             key: match cause {
                 Cause::AccessKeyUnknown if is_refuted => Some(KeyState::Replaced),
                 Cause::AccessKeyUnknown => probed.map(|_| KeyState::Refused),

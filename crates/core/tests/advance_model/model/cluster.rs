@@ -5,7 +5,9 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 use leeward_core::model::cluster::ClusterId;
 use leeward_core::model::incident::{Incident, Stage};
-use leeward_core::model::observed::{BackupObject, BackupState, Meta, TestedChange};
+use leeward_core::model::observed::{
+    BackupObject, BackupState, Meta, TestedChange, UnprotectedRecords,
+};
 use leeward_core::model::path::RepoPath;
 use serde_json::Value;
 
@@ -64,6 +66,7 @@ pub(crate) struct Cluster {
     pub(crate) due_at: Option<Timestamp>,
     pub(crate) restored_at: Option<Timestamp>,
     pub(crate) backups: Vec<BackupObject>,
+    pub(crate) records: UnprotectedRecords,
     pub(crate) fates: BTreeMap<String, Fate>,
     pub(crate) end_times: BTreeMap<String, Timestamp>,
 }
@@ -90,6 +93,7 @@ impl Cluster {
             due_at: None,
             restored_at: None,
             backups: Vec::new(),
+            records: UnprotectedRecords::new(),
             fates: BTreeMap::new(),
             end_times: BTreeMap::new(),
         }

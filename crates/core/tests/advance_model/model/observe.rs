@@ -136,6 +136,7 @@ impl World {
                 backups: &cluster.backups,
                 spec: cluster.live.spec(),
                 intended: Some(cluster.git().spec()),
+                records: Some(&cluster.records),
             }),
             unread: None,
             health: BTreeMap::new(),

@@ -8,7 +8,9 @@ use super::act::Outcome;
 use super::cluster::{Cluster, Fate, Settings};
 use super::world::{Place, Pull, PullState, RETENTION, World};
 use crate::judge::run::{PullRequest, Purpose, Review, Run};
-use crate::judge::truth::{self, Backup, BackupState, Creator, Destinations, Phase, Server, Truth};
+use crate::judge::truth::{
+    self, Backup, BackupState, Creator, Destinations, Phase, Schedule, Server, Truth,
+};
 
 impl World {
     pub(crate) fn truth(&self) -> Truth {
@@ -21,6 +23,7 @@ impl World {
         Truth {
             now: self.now,
             reads_secrets: self.setup.reads_secrets,
+            counts_approval: self.setup.counts_approval(),
             is_reachable: true,
             is_token_expired: false,
             servers: servers.into(),
@@ -29,10 +32,7 @@ impl World {
     }
 
     pub(crate) fn describe_run(&self, outcomes: &[Outcome]) -> Run {
-        let mut run = Run {
-            has_advice: true,
-            ..Run::default()
-        };
+        let mut run = Run::default();
         for outcome in outcomes {
             // These states decide the exit code.
             if matches!(
@@ -40,7 +40,14 @@ impl World {
                 AdvanceState::NeedsPerson | AdvanceState::CannotTell
             ) {
                 run.has_failed = true;
-                run.has_advice &= !outcome.progress.hints.is_empty();
+                let alarm = run
+                    .alarms
+                    .entry(self.clusters[outcome.cluster].full_name())
+                    .or_default();
+                alarm.message.push_str(&outcome.progress.message);
+                alarm
+                    .advice
+                    .extend(outcome.progress.hints.iter().map(ToString::to_string));
             }
             for backup in &outcome.deletions {
                 run.deletions
@@ -110,13 +117,19 @@ impl Cluster {
             committed_at: self.history.last().unwrap().0,
             is_applied: self.live == self.git(),
             has_incident: !self.overlays.is_empty(),
+            former_server: None,
             phase: if self.is_in_error {
                 Phase::Error
             } else {
                 Phase::Ready
             },
             restored_at: self.restored_at,
-            due_at: self.due_at,
+            has_restore_failed: false,
+            is_operator_down: false,
+            schedules: vec![Schedule {
+                server: self.live.backups.name(),
+                due_at: self.due_at,
+            }],
             retention: RETENTION,
             backups: self
                 .backups
@@ -137,12 +150,15 @@ impl Cluster {
                 (None, None) => Creator::Person,
             },
             state: match self.fate(backup) {
-                None => BackupState::Waiting,
+                // The operator of the model works only between two runs, and ends each Backup at once.
+                None if self.is_in_error => BackupState::Waiting,
+                None => BackupState::Running,
                 Some(Fate::Stored) => BackupState::Stored,
                 Some(Fate::Lost) => BackupState::Lost,
                 Some(Fate::NeverStarted) => BackupState::NeverStarted,
                 Some(Fate::Failed(_)) => BackupState::StorageFailed,
             },
+            failed_pods: 0,
             created_at: backup.meta.created_at.unwrap(),
             ended_at,
             restores_until: ended_at,

@@ -98,6 +98,11 @@ impl Setup {
         setups
     }
 
+    /// Half of the setups have `alarmAfterMinutes`.
+    pub(crate) fn counts_approval(self) -> bool {
+        self.reads_secrets != self.is_original_hidden
+    }
+
     pub(crate) fn original_settings(self) -> Settings {
         Settings {
             backups: Place::Old,
@@ -122,8 +127,11 @@ impl Setup {
             .map(|place| (place.name(), target(place)))
             .collect();
         let order: Vec<&str> = self.targets.iter().map(|place| place.name()).collect();
-        Config::parse(&json!({"version": 1, "targets": targets, "targetOrder": order}).to_string())
-            .unwrap()
+        let mut config = json!({"version": 1, "targets": targets, "targetOrder": order});
+        if self.counts_approval() {
+            config["alarmAfterMinutes"] = 180.into();
+        }
+        Config::parse(&config.to_string()).unwrap()
     }
 }
 
@@ -263,6 +271,12 @@ impl World {
                 backup.meta.finalizers = vec!["percona.com/delete-backup".to_owned()];
             }
             run_backups(cluster, self.conditions, time);
+        }
+        for Cluster {
+            records, backups, ..
+        } in &mut self.clusters
+        {
+            records.retain(|name, _| backups.iter().any(|backup| backup.meta.name == *name));
         }
         self.now = next_run;
         self.judge.watch(&self.truth());
