@@ -294,6 +294,14 @@ const AUTOMATION_TESTS: &[RealTest] = &[
         [OPERATOR, FLUX, MINIO]
     ),
     test!(
+        advance::operator_states::a_failed_replay_needs_a_person_until_a_backup_follows,
+        [OPERATOR, FLUX, MINIO]
+    ),
+    test!(
+        advance::operator_states::a_backup_that_waits_for_its_turn_is_not_stuck,
+        [OPERATOR, FLUX, MINIO]
+    ),
+    test!(
         advance::open_pull::keeps_a_pull_request_mergeable_and_deletes_its_branch,
         [OPERATOR, FLUX, MINIO]
     ),
@@ -378,6 +386,10 @@ const AUTOMATION_TESTS: &[RealTest] = &[
         [GITEA]
     ),
     test!(
+        pull_request::user_edits::a_changed_plan_does_not_merge_through_an_earlier_auto_merge,
+        [GITEA]
+    ),
+    test!(
         pull_request::permissions::suggests_an_alternative_to_a_protected_branch,
         [GITEA]
     ),
@@ -397,6 +409,11 @@ const AUTOMATION_TESTS: &[RealTest] = &[
     test!(
         pull_request::withdraw::closes_the_pull_request_unless_a_user_committed,
         [GITEA]
+    ),
+    // The last test with the operator, because it waits until the others have finished.
+    test!(
+        advance::operator_states::a_stopped_operator_is_named_and_its_time_zone_is_followed,
+        [OPERATOR, FLUX, MINIO]
     ),
 ];
 

@@ -13,6 +13,7 @@ mod environment;
 pub(crate) mod inside_site;
 pub(crate) mod long;
 pub(crate) mod open_pull;
+pub(crate) mod operator_states;
 pub(crate) mod pipeline;
 mod pod;
 pub(crate) mod printed;

@@ -12,7 +12,7 @@ use crate::testbed::s3_server::S3Server;
 use crate::verify_failures::recovery::GitOpsController;
 
 /// A name under `.invalid` never resolves.
-const POD_ONLY_HOST: &str = "minio.storage.invalid";
+pub(super) const POD_ONLY_HOST: &str = "minio.storage.invalid";
 
 pub(crate) fn keeps_the_history_if_the_original_returns_empty_and_fails_again(testbed: &Testbed) {
     let variation = Variation {

@@ -254,7 +254,7 @@ pub(crate) fn a_changed_plan_does_not_merge_through_an_earlier_auto_merge(testbe
         post(
             "/pulls/1/merge",
             &json!({"Do": "merge", "merge_when_checks_succeed": true}),
-        )
+        );
     };
     let pass_check = || {
         let pulls = list_pulls(testbed, &repository);

@@ -14,6 +14,7 @@ use std::sync::atomic::{AtomicU16, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 use std::time::Duration;
 
+use rustix::process::Signal;
 use serde_json::{Value, json};
 
 use crate::testbed::http_client::check_health;
@@ -34,6 +35,7 @@ const OPERATOR_NAMESPACE: &str = "pxc-operator";
 /// The operator also listens on all interfaces on other ports, so it runs only in a private network
 /// namespace.
 const HEALTH_PORT: u16 = 8081;
+const UTC: &str = "UTC";
 /// The name of the `PerconaXtraDBCluster` in each namespace.
 pub(crate) const CLUSTER: &str = "db";
 /// The image in the operator's own Pod object.
@@ -85,7 +87,7 @@ impl RunningOperator {
         }
 
         create_operator_pod(&kubernetes)?;
-        let operator = Mutex::new(start_operator(&sandbox, &kubernetes, "pxc-operator")?);
+        let operator = Mutex::new(start_operator(&sandbox, &kubernetes, "pxc-operator", UTC)?);
         Ok(Self {
             process: operator,
             nodes,
@@ -157,10 +159,25 @@ impl RunningOperator {
         })
     }
 
+    /// Kills the operator. The caller has to hold [`Self::lock_exclusively`].
+    pub(crate) fn stop(&self) -> Result<(), String> {
+        self.process.lock().unwrap().signal(Signal::KILL)?;
+        self.wait_for_exit(START_TIMEOUT).map(drop)
+    }
+
     /// Restarts the operator after a crash.
     pub(crate) fn restart(&self) -> Result<(), String> {
-        *self.process.lock().unwrap() =
-            start_operator(&self.sandbox, &self.kubernetes, "pxc-operator-restarted")?;
+        self.restart_in_zone(UTC)
+    }
+
+    /// Like [`Self::restart`], with a value for `TZ`.
+    pub(crate) fn restart_in_zone(&self, zone: &str) -> Result<(), String> {
+        *self.process.lock().unwrap() = start_operator(
+            &self.sandbox,
+            &self.kubernetes,
+            "pxc-operator-restarted",
+            zone,
+        )?;
         Ok(())
     }
 
@@ -226,9 +243,11 @@ fn start_operator(
     sandbox: &Arc<Sandbox>,
     kubernetes: &ControlPlane,
     log_name: &'static str,
+    zone: &str,
 ) -> Result<ServerProcess, String> {
-    let mut operator =
-        ServerProcess::start(sandbox, log_name, operator_command(sandbox, kubernetes)?)?;
+    let mut command = operator_command(sandbox, kubernetes)?;
+    command.env("TZ", zone);
+    let mut operator = ServerProcess::start(sandbox, log_name, command)?;
     operator.wait_until_ready(START_TIMEOUT, || check_health(HEALTH_PORT, "/readyz"))?;
     Ok(operator)
 }
