@@ -1,11 +1,12 @@
 //! Reads the Jobs of running Backups, and the Deployment of the binlog collector.
-//!
-//! An object that cannot be read gives no evidence. The decision then waits for the Backup's own state.
+
+use std::collections::BTreeMap;
 
 use serde_json::Value;
 
 use super::observer::Observer;
 use super::subject::Subject;
+use crate::errors::to_failure;
 use crate::kubernetes::{ReadDetail, ReadRequest};
 use crate::model::live::ReadResult;
 use crate::model::object::ObjectId;
@@ -18,15 +19,16 @@ use crate::state::sites::LiveCluster;
 pub(super) fn count_failed_pods(observer: &mut Observer<'_>, clusters: &[usize]) {
     let sites = observer.snapshot.workspace.sites();
     let results = parallel::map(&list_live(observer, clusters), |live| {
-        let backups = live.backups.iter();
-        let running = backups.filter(|backup| backup.has_active_job());
-        let counts = running.filter_map(|backup| {
+        let mut counts = BTreeMap::new();
+        for backup in live.backups.iter().filter(|backup| backup.has_active_job()) {
             let id =
                 ObjectId::namespaced("batch", "v1", "Job", &live.namespace, &backup.job_name());
-            let job = JobState::from_value(&read_object(sites, live, id)?);
-            Some((backup.meta.name.clone(), job.failed_pod_count))
-        });
-        counts.collect()
+            if let Some(job) = read_object(sites, live, id)? {
+                let count = JobState::from_value(&job).failed_pod_count;
+                counts.insert(backup.meta.name.clone(), count);
+            }
+        }
+        Ok(counts)
     });
 
     for (&index, counts) in clusters.iter().zip(results) {
@@ -40,11 +42,7 @@ pub(super) fn read_collector_endpoints(observer: &mut Observer<'_>, clusters: &[
         let name = format!("{}-pitr", live.name);
         let id = ObjectId::namespaced("apps", "v1", "Deployment", &live.namespace, &name);
         let deployment = read_object(sites, live, id)?;
-
-        let variables = deployment.pointer("/spec/template/spec/containers/0/env")?;
-        let mut variables = variables.as_array()?.iter();
-        let endpoint = variables.find(|variable| variable["name"] == "ENDPOINT")?;
-        endpoint["value"].as_str().map(str::to_owned)
+        Ok(deployment.as_ref().and_then(find_endpoint))
     });
 
     for (&index, endpoint) in clusters.iter().zip(results) {
@@ -52,19 +50,31 @@ pub(super) fn read_collector_endpoints(observer: &mut Observer<'_>, clusters: &[
     }
 }
 
+fn find_endpoint(deployment: &Value) -> Option<String> {
+    let variables = deployment.pointer("/spec/template/spec/containers/0/env")?;
+    let mut variables = variables.as_array()?.iter();
+    let endpoint = variables.find(|variable| variable["name"] == "ENDPOINT")?;
+    endpoint["value"].as_str().map(str::to_owned)
+}
+
 fn list_live<'a>(observer: &Observer<'a>, clusters: &[usize]) -> Vec<&'a LiveCluster> {
     let subjects = clusters.iter().map(|&index| observer.subjects[index]);
     subjects.map(Subject::expect_live).collect()
 }
 
-fn read_object(sites: &Sites, live: &LiveCluster, id: ObjectId) -> Option<Value> {
+/// Returns `None` if the object does not exist, and the reason if it cannot be read.
+fn read_object(sites: &Sites, live: &LiveCluster, id: ObjectId) -> Result<Option<Value>, String> {
     let request = ReadRequest {
         id,
         detail: ReadDetail::Whole,
     };
-    let client = sites.connect(&live.access).ok()?;
-    match client.read(&[request]).into_values().next()? {
-        ReadResult::Found(object) => Some(object),
-        ReadResult::Absent(_) | ReadResult::Unread(_) => None,
+    let client = sites
+        .connect(&live.access)
+        .map_err(|error| to_failure(&error).message)?;
+    let result = client.read(&[request]).into_values().next();
+    match result.expect("each request has a result") {
+        ReadResult::Found(object) => Ok(Some(object)),
+        ReadResult::Absent(_) => Ok(None),
+        ReadResult::Unread(error) => Err(error.message),
     }
 }

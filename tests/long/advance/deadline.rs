@@ -142,3 +142,25 @@ fn a_pause_does_not_count() {
         world.pass_minutes(200);
     }
 }
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_running_backup_is_an_exception_only_if_its_job_can_be_read() {
+    let mut world = World::without_backups(|_| {});
+    world.pass_minutes(61);
+    world.advance().assert_reasons(["backup"; 2]);
+    for site in &world.sites {
+        site.start_backups();
+    }
+    world.pass_minutes(180);
+    world.advance().assert_reasons(["backup"; 2]);
+
+    for verb in ["get", "list"] {
+        world.sites[0].api.deny(verb, "jobs");
+    }
+    let report = world.advance();
+
+    assert_eq!(report.reasons(), ["backup", "backup", "diagnosis"]);
+    let warnings = report.warnings().join("\n");
+    assert!(warnings.contains("the Jobs of the running"), "{warnings}");
+}

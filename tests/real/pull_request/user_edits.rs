@@ -285,6 +285,8 @@ pub(crate) fn a_changed_plan_does_not_merge_through_an_earlier_auto_merge(testbe
     );
     let changed = propose(testbed, &repository, &[]);
     assert_eq!(operation_and_state(&changed), ("updated", "open"));
+    // Gitea processes a push in the background, and its API does not show when that has ended. A check
+    // that passes earlier could fail to merge for that reason alone.
     std::thread::sleep(Duration::from_secs(3));
     pass_check();
     assert!(wait_for_merge(10).is_err());

@@ -57,7 +57,7 @@ impl Output {
         }
     }
 
-    /// Returns what the run prints about each cluster for which it fails.
+    /// Returns the message and the advice for each cluster that makes the run fail.
     pub(super) fn alarms<'a>(
         &self,
         clusters: impl Iterator<Item = &'a String>,

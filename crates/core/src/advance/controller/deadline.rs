@@ -192,7 +192,7 @@ impl Reconciler<'_> {
             if is_active
                 && self.clock.is_in_progress(backup)
                 && is_first_attempt(&backup.storage)
-                && self.count_failed_pods(backup)? == 0
+                && self.count_failed_pods(backup)? == Some(0)
             {
                 return Ok(true);
             }

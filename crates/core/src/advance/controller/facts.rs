@@ -10,7 +10,7 @@ use crate::advance::{KeyState, Progress, Rescue, RescueEvidence};
 use crate::diagnose::{Cause, Confidence, Mismatch, ProbeSummary, Remedy, TrackRecord};
 use crate::integrity::Restorability;
 use crate::model::backup::BackupSpec;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, Level};
 use crate::model::incident::{Action, Stage};
 use crate::model::observed::{BackupObject, RestoreObject};
 use crate::model::setting::SuggestedSetting;
@@ -78,10 +78,12 @@ pub struct Facts {
     pub stored_data: Option<StoredData>,
     /// An `Err` explains why the Restores could not be listed.
     pub restores: Option<Result<Vec<RestoreObject>, String>>,
-    /// The number of failed pods, by the name of each running Backup whose Job could be read.
-    pub failed_pods: Option<BTreeMap<String, u32>>,
-    /// The URL in the Deployment of the binlog collector. The inner `None` is for an unknown one.
-    pub collector_endpoint: Option<Option<String>>,
+    /// The number of failed pods, by the name of each running Backup that has a Job. An `Err` explains
+    /// why a Job could not be read.
+    pub failed_pods: Option<Result<BTreeMap<String, u32>, String>>,
+    /// The URL in the Deployment of the binlog collector, if it has one. An `Err` explains why the
+    /// Deployment could not be read.
+    pub collector_endpoint: Option<Result<Option<String>, String>>,
     /// The settings that Git had before the time that a rollout may take. If those are the present
     /// ones, any others that it has had since. The inner `None` is for a cluster that it did not have.
     pub settled_spec: Option<Read<Option<BackupSpec>>>,
@@ -341,18 +343,25 @@ impl<'a> Reconciler<'a> {
         require(known, || Fact::Diagnosis(storage))
     }
 
-    /// Returns how many attempts of an unfinished Backup have failed.
-    pub(super) fn count_failed_pods(&self, backup: &BackupObject) -> Result<u32, Fact> {
+    /// Returns how many attempts of an unfinished Backup have failed, or `None` if that is unknown.
+    pub(super) fn count_failed_pods(&self, backup: &BackupObject) -> Result<Option<u32>, Fact> {
         if !backup.has_active_job() {
-            return Ok(0);
+            return Ok(Some(0));
         }
-        let counts = self
-            .cluster
-            .facts
-            .failed_pods
-            .as_ref()
-            .ok_or(Fact::FailedPods)?;
-        Ok(counts.get(&backup.meta.name).copied().unwrap_or_default())
+        let known = self.cluster.facts.failed_pods.as_ref();
+        let counts = known.ok_or(Fact::FailedPods)?.as_ref().ok();
+        Ok(counts.map(|counts| counts.get(&backup.meta.name).copied().unwrap_or_default()))
+    }
+
+    /// Warns about the Jobs and the Deployment that a rule has asked for, and that could not be read.
+    pub(super) fn name_unread_workloads(&mut self) {
+        let facts = &self.cluster.facts;
+        if let Some(Err(reason)) = &facts.failed_pods {
+            self.name_unchecked(Level::Warn, "the Jobs of the running Backups", reason);
+        }
+        if let Some(Err(reason)) = &facts.collector_endpoint {
+            self.name_unchecked(Level::Warn, "the address of the binlog collector", reason);
+        }
     }
 
     pub(super) fn settled_spec(&self) -> Result<Option<&'a BackupSpec>, Interrupt> {

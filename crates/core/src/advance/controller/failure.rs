@@ -236,7 +236,7 @@ impl<'a> Reconciler<'a> {
             return Ok(None);
         };
         let known = self.cluster.facts.collector_endpoint.as_ref();
-        let Some(url) = known.ok_or(Fact::CollectorEndpoint)? else {
+        let Ok(Some(url)) = known.ok_or(Fact::CollectorEndpoint)? else {
             return Ok(None);
         };
         if storage

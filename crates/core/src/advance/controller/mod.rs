@@ -212,6 +212,7 @@ impl Reconciler<'_> {
         self.raise_alarm();
         self.request_backup_after_direct_failover();
         self.check_deadline()?;
+        self.name_unread_workloads();
         Ok(self.decision)
     }
 

@@ -129,7 +129,7 @@ impl<'a> Reconciler<'a> {
                 continue;
             }
             for backup in self.live.backups_on(&storage.name) {
-                if self.count_failed_pods(backup)? >= CONFIRMING_PODS {
+                if self.count_failed_pods(backup)? >= Some(CONFIRMING_PODS) {
                     return Ok(Some(storage));
                 }
             }

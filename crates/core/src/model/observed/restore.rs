@@ -27,7 +27,8 @@ pub struct RestoreObject {
 impl RestoreObject {
     pub fn from_value(object: &Value) -> Self {
         // The operator saves the cluster's size just before it stops it, and runs its Jobs only
-        // afterwards (docs/internals/operator.md 9).
+        // afterwards (docs/internals/operator.md 9). Earlier operators save no size, but copy the message
+        // that Kubernetes gives a failed Job.
         let status = &object["status"];
         let has_failed_job = string_or_empty(&status["comments"]).contains("backoff limit");
         Self {

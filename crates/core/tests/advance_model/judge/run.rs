@@ -43,8 +43,8 @@ pub(crate) struct Alarm {
 pub(crate) struct Run {
     /// Whether the exit code is not 0.
     pub(crate) has_failed: bool,
-    /// What the run prints about each cluster for which it fails. A run that ends with an error has an
-    /// entry for every cluster.
+    /// The message and the advice for each cluster that makes the run fail, by the cluster's name. If the
+    /// run ends with an error, every cluster has an entry.
     pub(crate) alarms: BTreeMap<String, Alarm>,
     /// The pull requests that are open or declined.
     pub(crate) pulls: Vec<PullRequest>,

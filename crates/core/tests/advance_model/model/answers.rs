@@ -65,8 +65,8 @@ impl World {
                 facts.restores = Some(Ok(restore.into_iter().collect()));
             }
             // No Backup of the model is still running during a run, and no address changes.
-            Fact::FailedPods => facts.failed_pods = Some([].into()),
-            Fact::CollectorEndpoint => facts.collector_endpoint = Some(None),
+            Fact::FailedPods => facts.failed_pods = Some(Ok([].into())),
+            Fact::CollectorEndpoint => facts.collector_endpoint = Some(Ok(None)),
             Fact::SettledSpec => {
                 let history = &cluster.history;
                 let position = history
