@@ -1,6 +1,7 @@
 //! A cluster that stays without protection fails the run, whatever is under way.
 
-use serde_json::Value;
+use jiff::SignedDuration;
+use serde_json::{Value, json};
 
 use crate::support::advance::world::{Advance, World};
 
@@ -146,8 +147,18 @@ fn a_pause_does_not_count() {
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn a_running_backup_is_an_exception_only_if_its_job_can_be_read() {
-    let mut world = World::without_backups(|_| {});
-    world.pass_minutes(61);
+    let mut world = World::healthy();
+    world.pass_minutes(10);
+    for site in &world.sites {
+        site.api.put(json!({
+            "apiVersion": "pxc.percona.com/v1",
+            "kind": "PerconaXtraDBClusterRestore",
+            "metadata": {"name": "undo", "namespace": "shop", "creationTimestamp": world.now.to_string()},
+            "spec": {"pxcCluster": "db"},
+            "status": {"state": "Succeeded"},
+        }));
+    }
+    world.pass_minutes(10);
     world.advance().assert_reasons(["backup"; 2]);
     for site in &world.sites {
         site.start_backups();
@@ -161,6 +172,27 @@ fn a_running_backup_is_an_exception_only_if_its_job_can_be_read() {
     let report = world.advance();
 
     assert_eq!(report.reasons(), ["backup", "backup", "diagnosis"]);
-    let warnings = report.warnings().join("\n");
-    assert!(warnings.contains("the Jobs of the running"), "{warnings}");
+    assert_eq!(report.warnings(), ["integrity-not-checked"]);
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn the_time_does_not_begin_before_a_schedule_was_added() {
+    let mut world = World::healthy();
+    world.pass_minutes(600);
+    let earlier = world.now - SignedDuration::from_hours(5);
+
+    let mut cluster = world.sites[0].cluster();
+    let schedules = &mut cluster["spec"]["backup"]["schedule"];
+    let mut added = schedules[0].clone();
+    added["name"] = "added".into();
+    added["schedule"] = earlier.strftime("%M %H * * *").to_string().into();
+    schedules.as_array_mut().unwrap().push(added);
+    // An upgrade keeps a backup from replacing the run that seems missed.
+    cluster["status"]["state"] = "initializing".into();
+    cluster["status"]["conditions"] = json!([]);
+    world.sites[0].api.put(cluster);
+
+    world.advance().assert_reasons(["rollout", "no-failure"]);
+    assert_eq!(list_records(&world), [world.now.to_string()]);
 }

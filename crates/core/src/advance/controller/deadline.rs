@@ -106,7 +106,7 @@ impl Reconciler<'_> {
         let shown = self.risks.iter().filter_map(|risk| match risk {
             Risk::NewHistory(restore) => restore.meta.created_at,
             Risk::BackupsBlocked => state.in_state_since(&["error"]),
-            Risk::Overdue(run) => Some(run.due),
+            // The time of a missed run proves nothing, because the schedule may be newer than that.
             _ => None,
         });
         // Such a cluster may have had no Backup that could hold a record.
