@@ -1,5 +1,4 @@
-//! Serves bare repositories over Git's smart HTTP protocol by running `git http-backend` as a CGI
-//! program.
+//! Serves bare repositories over Git's smart HTTP protocol by running Git's own server programs.
 
 use std::path::Path;
 
@@ -18,6 +17,45 @@ pub(crate) fn is_push(request: &Request) -> bool {
 
 /// Responds to a request for one of the repositories below `root`. Anyone may read and write.
 pub(crate) fn serve(root: &Path, request: &Request) -> Response {
+    let response = serve_fetch(root, request).unwrap_or_else(|| run_backend(root, request));
+    // Git silently repeats a request that fails on a reused connection, which would hide an
+    // injected failure.
+    response.with_header("connection", "close")
+}
+
+/// Responds to an ordinary request of a fetch, with one process where `git http-backend` needs three.
+/// Returns `None` for any other request.
+fn serve_fetch(root: &Path, request: &Request) -> Option<Response> {
+    if request.header("git-protocol") != Some("version=2")
+        || request.header("content-encoding").is_some()
+    {
+        return None;
+    }
+
+    let mut upload_pack = git::command(root);
+    upload_pack
+        .args(["upload-pack", "--stateless-rpc"])
+        .env("GIT_PROTOCOL", "version=2");
+    let (repository, kind) = if request.parameter("service") == Some("git-upload-pack") {
+        upload_pack.arg("--advertise-refs");
+        (request.path.strip_suffix("/info/refs")?, "advertisement")
+    } else {
+        (request.path.strip_suffix("/git-upload-pack")?, "result")
+    };
+    upload_pack.arg(repository.trim_start_matches('/'));
+
+    let output = git::output_with_input(&mut upload_pack, &request.body);
+    output.status.success().then(|| Response::Complete {
+        status: 200,
+        headers: vec![(
+            "content-type".to_owned(),
+            format!("application/x-git-upload-pack-{kind}"),
+        )],
+        body: output.stdout,
+    })
+}
+
+fn run_backend(root: &Path, request: &Request) -> Response {
     let header = |name| request.header(name).unwrap_or_default();
     let mut backend = git::command(root);
     backend
@@ -60,14 +98,11 @@ pub(crate) fn serve(root: &Path, request: &Request) -> Response {
         }
     }
 
-    // Git silently repeats a request that fails on a reused connection, which would hide an
-    // injected failure.
     Response::Complete {
         status,
         headers,
         body: output.stdout[body_start..].to_vec(),
     }
-    .with_header("connection", "close")
 }
 
 /// Returns an empty error response. Status 401 makes git look for credentials.
