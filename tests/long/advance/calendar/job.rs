@@ -20,6 +20,8 @@ pub(super) struct Output {
     pub(super) hints: Vec<(String, String)>,
     /// The error of a run that has ended without a report.
     error: String,
+    /// The advice for a forge that cannot be read, which a report gives once for all clusters.
+    forge_hint: String,
     /// The report in short, for the log only.
     pub(super) summary: String,
     /// The deletion script that each hint of a failed run prints, with its cluster.
@@ -47,7 +49,11 @@ impl Output {
         if entries.is_empty() {
             lines.push(format!("    {}", run.stderr.trim_end()));
         }
+
+        let mut findings = report["findings"].as_array().into_iter().flatten();
+        let forge_finding = findings.find(|finding| finding["id"] == "forge-not-read");
         Self {
+            forge_hint: forge_finding.map_or_else(String::new, |finding| text(&finding["hint"])),
             code: run.code,
             hints,
             error: run.stderr,
@@ -81,6 +87,9 @@ impl Output {
                 alarm
                     .advice
                     .extend(entry["hints"].as_array().unwrap().iter().map(text));
+                if entry["reason"] == "request-failed" {
+                    alarm.advice.push_str(&self.forge_hint);
+                }
             }
         }
         alarms
@@ -95,6 +104,15 @@ impl Output {
             .filter(|entry| entry["pull_request"]["number"] == number)
             .peekable();
         own.peek().is_some() && own.all(|entry| entry["waiting_for"] == request)
+    }
+
+    /// Returns whether only commands with `--read-secrets` print deletions.
+    pub(super) fn has_keys_for_deletions(&self) -> bool {
+        let mut hints = self.hints.iter().map(|(_, hint)| hint);
+        !hints.any(|hint| {
+            (hint.contains("--delete-script") && !hint.contains("--read-secrets"))
+                || hint.contains("kubectl delete ")
+        })
     }
 
     /// Returns each word of the steps that delete Backups, with its cluster. Earlier builds print them

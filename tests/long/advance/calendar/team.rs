@@ -66,6 +66,7 @@ impl Team {
             alarms: output.alarms(estate.git.keys()),
             pulls,
             deletions: output.deletions(),
+            has_keys_for_deletions: output.has_keys_for_deletions(),
         }
     }
 

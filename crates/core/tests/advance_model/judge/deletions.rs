@@ -16,10 +16,15 @@ impl Judge {
                     .contains(&(cluster.name.clone(), backup.name.clone()))
             });
 
+        let can_check = |backup: &Backup| {
+            (truth.reads_secrets || run.has_keys_for_deletions)
+                && truth.can_read_with_keys(backup.server)
+        };
+
         for backup in deleted {
             let has_replacement = kept
                 .iter()
-                .any(|other| other.created_at > backup.created_at && truth.can_read(other.server));
+                .any(|other| other.created_at > backup.created_at && can_check(other));
             let successors = cluster.backups.iter().filter(|other| {
                 other.creator == Creator::Schedule
                     && other.has_succeeded()

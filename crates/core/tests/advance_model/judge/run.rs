@@ -50,6 +50,8 @@ pub(crate) struct Run {
     pub(crate) pulls: Vec<PullRequest>,
     /// The cluster and the name of each Backup that a printed command deletes.
     pub(crate) deletions: Vec<(String, String)>,
+    /// Whether the deletions come from commands with `--read-secrets`, which need no such setting.
+    pub(crate) has_keys_for_deletions: bool,
 }
 
 impl Run {

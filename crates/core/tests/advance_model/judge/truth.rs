@@ -202,8 +202,13 @@ impl Truth {
 
     /// Returns whether leeward can look into the buckets of a server.
     pub(crate) fn can_read(&self, name: ServerName) -> bool {
+        self.reads_secrets && self.can_read_with_keys(name)
+    }
+
+    /// Returns whether a command with `--read-secrets` can look into the buckets of a server.
+    pub(crate) fn can_read_with_keys(&self, name: ServerName) -> bool {
         let server = self.server(name);
-        self.reads_secrets && !server.is_hidden && server.condition.is_readable()
+        !server.is_hidden && server.condition.is_readable()
     }
 
     /// Returns whether a probe that only reads can see the fault of a server.
