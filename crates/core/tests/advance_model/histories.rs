@@ -556,3 +556,38 @@ fn a_needless_failover_is_closed_instead_of_getting_another_target() {
         ],
     );
 }
+
+#[test]
+fn the_probe_backup_of_another_cluster_is_an_exception_to_the_deadline() {
+    let setup = Setup {
+        targets: &[Buffer],
+        has_pitr: true,
+        reads_secrets: false,
+        is_original_hidden: true,
+    };
+    check(
+        setup,
+        &[
+            &[Storage(Old, RefusesKey), Run, AddCluster, Restart(Old)],
+            &[Run; 9],
+        ],
+    );
+}
+
+#[test]
+fn the_test_backup_of_a_stage_is_no_exception_after_a_failed_backup() {
+    let setup = Setup {
+        targets: &[New],
+        has_pitr: true,
+        reads_secrets: false,
+        is_original_hidden: true,
+    };
+    check(
+        setup,
+        &[
+            &[Storage(Old, Down)],
+            &[Run; 6],
+            &[Storage(New, Down), Run, Run, Patch, Run],
+        ],
+    );
+}

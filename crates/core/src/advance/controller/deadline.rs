@@ -176,12 +176,16 @@ impl Reconciler<'_> {
         };
         let is_first_test = |entry: &Entry| match &entry.step {
             Step::TestStage(Some(storage)) => is_first_attempt(storage),
-            Step::TestStage(None) => self.failed_backups().next().is_none(),
+            Step::TestStage(None) => {
+                let mut storages = self.cluster.scheduled_storages();
+                storages.all(|storage| is_first_attempt(&storage.name))
+            }
             _ => false,
         };
         let mut starting = self.decision.backup.iter();
         if starting.any(|backup| is_first_attempt(&backup.storage))
             || self.decision.entries.iter().any(is_first_test)
+            || (self.risks.is_empty() && self.awaits_probe_backup())
         {
             return Ok(true);
         }
@@ -218,7 +222,10 @@ impl Reconciler<'_> {
             stored.backup != Ok(Presence::Readable) || stored.binlog_problem.is_err()
         });
 
-        if self.risks.is_empty() && matches!(facts.restores, Some(Err(_))) {
+        let restore = self.find_unprotected_restore();
+        if restore.is_some_and(|restore| restore.state.is_empty()) {
+            self.operator_command().into()
+        } else if self.risks.is_empty() && matches!(facts.restores, Some(Err(_))) {
             "allow the account to list the Restores in the cluster's namespace".into()
         } else if has_unread_data {
             commands.list_backups().switch(Flag::VERIFY).into()

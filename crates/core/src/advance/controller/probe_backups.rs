@@ -151,6 +151,14 @@ impl<'a> Reconciler<'a> {
         })
     }
 
+    /// Returns whether a probe backup of any cluster is about to settle the doubt about a storage.
+    pub(super) fn awaits_probe_backup(&self) -> bool {
+        let doubt = self
+            .find_doubted_storage()
+            .and_then(|storage| self.open_doubt(storage));
+        doubt.is_some_and(|doubt| doubt.awaits_test(self.run.now))
+    }
+
     /// Without a Backup that can record the beginning, a failure gets no grace period.
     pub(super) fn find_storage_grace(&self, storage: &Storage) -> Option<GracePeriod> {
         let doubt = self.open_doubt(storage)?;

@@ -1,6 +1,6 @@
 //! One deadline: a cluster that has had dangers for three hours fails the run, whatever is under way.
 
-use jiff::SignedDuration;
+use jiff::{SignedDuration, Timestamp};
 
 use super::danger::list_dangers;
 use super::run::{Purpose, Run};
@@ -13,8 +13,8 @@ use super::{Judge, limits};
 /// For how long each cluster has been without protection.
 #[derive(Default)]
 pub(super) struct Exposures {
-    /// The time that counts towards the deadline.
-    counted: Timers<String>,
+    /// The time that counts towards the deadline. It starts again with each restore of a cluster.
+    counted: Timers<(String, Option<Timestamp>)>,
     /// The time since the last failing run, with the exceptions of the deadline.
     without_alarm: Timers<String>,
     /// The time as it appears from run to run.
@@ -46,7 +46,7 @@ impl Judge {
             if cluster.phase != Phase::Restoring
                 && (truth.counts_approval || !self.awaits_approval(cluster))
             {
-                counted.push(cluster.name.clone());
+                counted.push((cluster.name.clone(), cluster.restored_at));
             }
         }
 
@@ -84,7 +84,8 @@ impl Judge {
             .cloned()
             .collect();
         for cluster in &truth.clusters {
-            let age = self.exposures.counted.age(&cluster.name, self.now);
+            let key = (cluster.name.clone(), cluster.restored_at);
+            let age = self.exposures.counted.age(&key, self.now);
             let age = age.unwrap_or(SignedDuration::ZERO);
             if run.fails_for(&cluster.name) || self.has_first_attempt(cluster) {
                 continue;

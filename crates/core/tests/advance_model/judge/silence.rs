@@ -214,6 +214,7 @@ fn removes(truth: &Truth, cluster: &Cluster, change: Destinations, danger: Dange
         | Danger::Restoring
         | Danger::FailedRestore
         | Danger::IgnoredBackup => false,
-        Danger::DiffersFromGit => change.backups == live.backups,
+        // Limit: a patch by hand may bridge the time until a failover is merged.
+        Danger::DiffersFromGit => change.backups != cluster.git.backups,
     }
 }

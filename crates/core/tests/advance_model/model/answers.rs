@@ -89,11 +89,10 @@ impl World {
                 let mut pulls = self.pulls.iter();
                 let newest =
                     pulls.rposition(|pull| pull.incident == incident && pull.stage == stage);
-                let rejected = newest.filter(|&number| {
-                    matches!(
-                        self.pulls[number].state,
-                        PullState::Closed(_) | PullState::Reverted(_)
-                    )
+                let rejected = newest.filter(|&number| match self.pulls[number].state {
+                    PullState::Closed(_) => true,
+                    PullState::Reverted(_) => self.pulls[number].changes.contains_key(&index),
+                    PullState::Open | PullState::Merged => false,
                 });
                 let rejection = rejected.map(|number| Rejection {
                     incident: incident.clone(),
