@@ -294,8 +294,10 @@ fn live_risk_clock(
         return Vec::new();
     };
 
-    let are_backups_failing = live.failure_period.is_some();
-    let failed_storages = if are_backups_failing {
+    let period = live.failure_period.as_ref();
+    let failed_storages = if period
+        .is_some_and(|period| period.may_concern_storage(diagnosis.leading_suspect.cause))
+    {
         live.storages.as_slice()
     } else {
         &[]

@@ -73,7 +73,7 @@ fn a_failed_replay_fails_both_jobs_until_a_backup_follows() {
     }));
     let is_reported_by_check = |world: &mut World| {
         let check = world.run(&["check", "--format", "json"]);
-        check.stdout.contains("restore-interrupted")
+        check.stdout.contains("restore-incomplete")
     };
 
     world.advance().assert_reasons(["diagnosis", "no-failure"]);
@@ -82,7 +82,8 @@ fn a_failed_replay_fails_both_jobs_until_a_backup_follows() {
     let diagnosis = world.run(&["diagnose", "--cluster", "eu:shop/db", "--context", "eu"]);
     assert_eq!(diagnosis.code, 4, "{diagnosis:?}");
     assert!(
-        diagnosis.stdout.contains("job/pitr-job-undo-db"),
+        diagnosis.stdout.contains("job/pitr-job-undo-db")
+            && diagnosis.stdout.contains("restore-incomplete"),
         "{diagnosis:?}"
     );
 
@@ -115,7 +116,9 @@ fn a_resize_without_a_condition_gets_the_time_of_an_upgrade() {
     world.now = "2026-11-23T03:20:00Z".parse().unwrap();
 
     assert_eq!(world.advance().reasons()[0], "rollout");
-    world.pass_minutes(45);
+    world.pass_minutes(59);
+    assert_eq!(world.advance().reasons()[0], "rollout");
+    world.pass_minutes(1);
     assert_eq!(world.advance().reasons()[0], "diagnosis");
 }
 
@@ -132,4 +135,22 @@ fn check_warns_about_a_time_zone_that_an_old_operator_cannot_look_up() {
 
         assert_eq!(check.stdout.contains("cron-hazard"), expected, "{check:?}");
     }
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_new_cluster_gets_a_backup_at_once_after_its_address_is_edited() {
+    let mut world = World::healthy();
+    let (old, new) = (world.old.url(), world.new.url());
+    world.person.replace(MANIFEST, &old, &new);
+    world.person.commit("Replace the server");
+    world.push();
+    world.apply();
+    for site in &world.sites {
+        let mut cluster = site.cluster();
+        cluster["metadata"]["creationTimestamp"] = world.now.to_string().into();
+        site.api.put(cluster);
+    }
+
+    world.advance().assert_reasons(["backup"; 2]);
 }

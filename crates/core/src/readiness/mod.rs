@@ -38,7 +38,6 @@ pub use failover::{
 };
 pub use health::Health;
 pub use new_key::{KeyRehearsal, has_key_settings};
-pub(crate) use restore::AFTER_INTERRUPTED_RESTORE;
 pub use restore::{RestoreFacts, check_paused_binlogs};
 pub use restore::{check_interrupted_restore, check_uploads};
 pub use restore_rehearsal::{RestoreRehearsal, judge_spelling, judge_spelling_with_crds};

@@ -10,10 +10,6 @@ use crate::model::incident::Incident;
 use crate::model::observed::{BackupObject, ClusterState, RestoreObject};
 use crate::suggestion::{Flag, Hint, Subcommand, SuggestedCommand};
 
-/// The ways to end the problem of [`check_interrupted_restore`].
-pub(crate) const AFTER_INTERRUPTED_RESTORE: &str =
-    "restore the cluster again, or take a backup once you have checked its data";
-
 /// The live state of one cluster.
 pub struct RestoreFacts<'a> {
     pub spec: &'a BackupSpec,
@@ -103,8 +99,8 @@ pub fn check_interrupted_restore(
 ) -> Option<CheckResult> {
     let restore = RestoreObject::find_interrupted(restores, cluster, backups)?;
     let result =
-        CheckKind::Backup.not_ready("restore-interrupted", restore.describe_interruption());
-    Some(result.hint(AFTER_INTERRUPTED_RESTORE))
+        CheckKind::Backup.not_ready(ids::RESTORE_INCOMPLETE, restore.describe_interruption());
+    Some(result.hint(RestoreObject::INTERRUPTION_HINT))
 }
 
 /// Returns a problem if the collector has stopped, or has not reached the newest `backup` in time.

@@ -152,7 +152,8 @@ fn merge_by_error(failures: Vec<FailedRead>) -> Vec<FailedRead> {
     for mut group in groups.into_values() {
         let mut first = group.remove(0);
         if !group.is_empty() {
-            first.label = format!("{}, and {} more logs", first.label, group.len());
+            let noun = if group.len() == 1 { "log" } else { "logs" };
+            first.label = format!("{}, and {} more {noun}", first.label, group.len());
         }
         merged.push(first);
     }

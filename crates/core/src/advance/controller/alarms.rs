@@ -4,7 +4,7 @@ use super::incidents::await_backup;
 use super::risk::Risk;
 use super::{Entry, OpenIncident, Reconciler, Step};
 use crate::advance::{AdvanceState, Progress, Reason};
-use crate::readiness::AFTER_INTERRUPTED_RESTORE;
+use crate::model::observed::RestoreObject;
 use crate::suggestion::Flag;
 
 impl Reconciler<'_> {
@@ -45,7 +45,11 @@ impl Reconciler<'_> {
         let diagnose = self.cluster.commands.diagnose();
         let progress = Progress::new(Reason::Diagnosis, risk.to_string());
         match risk {
-            Risk::RestoreFailed(_) => Some(progress.hint(diagnose).hint(AFTER_INTERRUPTED_RESTORE)),
+            Risk::RestoreFailed(_) => Some(
+                progress
+                    .hint(diagnose)
+                    .hint(RestoreObject::INTERRUPTION_HINT),
+            ),
             Risk::OperatorSilent(_) => Some(progress.hint(self.operator_command())),
             _ => None,
         }

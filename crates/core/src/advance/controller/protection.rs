@@ -181,8 +181,11 @@ impl<'a> Reconciler<'a> {
     /// Returns the purpose of the backup that removes a risk, if one is due now.
     fn find_purpose(&self, risk: &Risk<'_>) -> Option<&'static str> {
         let created_at = self.live.state.meta.created_at;
-        let is_established =
-            created_at.is_some_and(|time| self.run.now.duration_since(time) >= MAX_ROLLOUT_TIME);
+        // A new cluster gets time for its first backups, but not for those that it has lost since.
+        let mut backups = self.live.backups.iter();
+        let is_established = created_at
+            .is_some_and(|time| self.run.now.duration_since(time) >= MAX_ROLLOUT_TIME)
+            || backups.any(|backup| backup.is_restorable() && backup.has_moved(self.live.spec));
         let may_start = is_established
             && self.cluster.is_managed
             && self.is_settled()

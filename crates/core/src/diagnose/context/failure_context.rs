@@ -61,6 +61,19 @@ pub struct FailurePeriod {
     pub missed_count: u32,
 }
 
+impl FailurePeriod {
+    /// Returns whether failures with this `cause` put the storage in doubt. Backups that have only not
+    /// started or not ended, for no known reason, say nothing about it.
+    #[doc(hidden)]
+    pub fn may_concern_storage(&self, cause: Cause) -> bool {
+        match cause.side() {
+            Side::Storage | Side::Cluster => true,
+            Side::Database => false,
+            Side::None => self.failed_count > 0,
+        }
+    }
+}
+
 /// The last successful backup at a location.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "GoodBackup")]
@@ -259,4 +272,27 @@ fn ruled_out_components(
     }
 
     components
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_waiting_backup_or_a_failed_database_does_not_put_the_storage_in_doubt() {
+        for (cause, failed_count, expected) in [
+            (Cause::EndpointUnreachable, 0, true),
+            (Cause::CannotTell, 1, true),
+            (Cause::CannotTell, 0, false),
+            (Cause::DatabaseSide, 1, false),
+        ] {
+            let period = FailurePeriod {
+                started_at: Timestamp::UNIX_EPOCH,
+                failed_count,
+                stuck_count: 1,
+                missed_count: 0,
+            };
+            assert_eq!(period.may_concern_storage(cause), expected, "{cause:?}");
+        }
+    }
 }

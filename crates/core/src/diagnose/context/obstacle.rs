@@ -13,7 +13,9 @@ use crate::diagnose::weigh::suspect::Suspect;
 use crate::model::cause::Cause;
 use crate::model::duration::format_duration;
 use crate::model::finding::{Finding, ids};
-use crate::model::observed::{BackupObject, BackupState, ContainerState, JobState, LeaseState};
+use crate::model::observed::{
+    BackupObject, BackupState, ContainerState, JobState, LeaseState, RestoreObject,
+};
 use crate::redact::{Resolved, redact_quoted};
 use crate::suggestion::{Flag, Subcommand, SuggestedCommand, placeholder};
 
@@ -255,6 +257,13 @@ fn check_readiness(observed: &Observed) -> Option<Finding> {
         return Some(
             Finding::warn(ids::PAUSED, "the cluster is paused: no backup runs")
                 .hint("spec.pause: false"),
+        );
+    }
+
+    if let Some(restore) = &observed.failed_restore {
+        let message = RestoreObject::from_value(restore).describe_interruption();
+        return Some(
+            Finding::warn(ids::RESTORE_INCOMPLETE, message).hint(RestoreObject::INTERRUPTION_HINT),
         );
     }
 

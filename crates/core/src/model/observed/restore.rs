@@ -25,6 +25,10 @@ pub struct RestoreObject {
 }
 
 impl RestoreObject {
+    /// What to do about the result of [`Self::find_interrupted`].
+    pub(crate) const INTERRUPTION_HINT: &str =
+        "restore the cluster again, or take a backup once you have checked its data and its size";
+
     pub fn from_value(object: &Value) -> Self {
         // The operator saves the cluster's size just before it stops it, and runs its Jobs only
         // afterwards (docs/internals/operator.md 9). Earlier operators save no size, but copy the message

@@ -143,8 +143,8 @@ impl Review<'_> {
         if let Some(name) = other {
             self.refuse(
                 ids::RESTORE_UNFINISHED,
-                format!("Restore `{name}` of the same cluster has not ended, so the operator fails one of the two"),
-                "run one Restore at a time, and delete one that hangs",
+                format!("Restore `{name}` of the same cluster has not ended, so the operator would fail it or a new one"),
+                "wait for that Restore to end, or delete it if it hangs",
             );
         }
     }

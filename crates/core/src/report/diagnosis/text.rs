@@ -302,7 +302,11 @@ fn describe_failure_start(site: &SiteReport) -> Option<String> {
 
     let counts = [
         (period.failed_count, "backup failed", "backups failed"),
-        (period.stuck_count, "does not finish", "do not finish"),
+        (
+            period.stuck_count,
+            "backup does not finish",
+            "backups do not finish",
+        ),
         (
             period.missed_count as usize,
             "run did not start",

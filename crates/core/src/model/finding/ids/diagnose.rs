@@ -76,6 +76,13 @@ findings! {
         action: "Use the log of a newer backup.",
     }
 
+    #[doc(hidden)]
+    RESTORE_INCOMPLETE = "restore-incomplete" {
+        meaning: "A Restore has failed after it had stopped the cluster, and no backup has followed. \
+            The data may be incomplete, and the cluster may have been left with one node and no proxy.",
+        action: "Restore the cluster again, or take a backup once you have checked its data and its size.",
+    }
+
     RESTORE_RUNNING = "restore-running" {
         meaning: "A restore has stopped the cluster, so no backup runs.",
         action: "Wait; the operator resumes the cluster.",
