@@ -591,3 +591,61 @@ fn the_test_backup_of_a_stage_is_no_exception_after_a_failed_backup() {
         ],
     );
 }
+
+#[test]
+fn the_first_backup_of_a_new_cluster_does_not_restart_its_deadline() {
+    let setup = Setup {
+        targets: &[New, Spare, Buffer],
+        has_pitr: true,
+        reads_secrets: true,
+        is_original_hidden: false,
+    };
+    check(
+        setup,
+        &[
+            &[Storage(Old, Down), AddCluster, Run, Run],
+            &[Storage(Old, Up), Run, Storage(New, Down), Run, Run, Run],
+            &[Storage(Old, Down), Run, UnattendedRun, Run],
+        ],
+    );
+}
+
+#[test]
+fn a_cluster_tries_the_storage_itself_after_a_revert() {
+    let setup = Setup {
+        targets: &[New],
+        has_pitr: false,
+        reads_secrets: false,
+        is_original_hidden: true,
+    };
+    check(
+        setup,
+        &[
+            &[Storage(Old, Down), Run, AddCluster],
+            &[Run; 9],
+            &[Storage(Old, Up)],
+            &[Run; 6],
+            &[Revert],
+        ],
+    );
+}
+
+#[test]
+fn a_storage_that_a_patched_cluster_does_not_use_gets_its_grace_period() {
+    let setup = Setup {
+        targets: &[New, Spare, Buffer],
+        has_pitr: true,
+        reads_secrets: false,
+        is_original_hidden: false,
+    };
+    check(
+        setup,
+        &[
+            &[Storage(Old, Full)],
+            &[Run; 9],
+            &[Patch, Run, Run, Storage(New, Full)],
+            &[Run; 4],
+            &[Storage(New, Up), Run, Run, Restart(New)],
+        ],
+    );
+}

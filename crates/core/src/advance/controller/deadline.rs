@@ -106,6 +106,7 @@ impl Reconciler<'_> {
         let shown = self.risks.iter().filter_map(|risk| match risk {
             Risk::NewHistory(restore) => restore.meta.created_at,
             Risk::BackupsBlocked => state.in_state_since(&["error"]),
+            Risk::BinlogsPaused(_) => self.cluster.facts.merged_at(),
             // The time of a missed run proves nothing, because the schedule may be newer than that.
             _ => None,
         });

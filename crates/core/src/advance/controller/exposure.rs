@@ -112,14 +112,22 @@ impl<'a> Reconciler<'a> {
         }
 
         // A backup that has succeeded since shows that the server works for this cluster.
-        let is_affected = match self.last_success_on(&self.cluster.server_of(storage)) {
+        let last_success = self.last_success_on(&self.cluster.server_of(storage));
+        let is_affected = match last_success {
             Some(success) => started_at.map_or(may_fail, |start| success <= start),
             None => may_fail,
         };
+        // People who revert a failover may have repaired the server.
+        let is_reverted = self.cluster.incidents.iter().any(|open| {
+            open.rollout == Rollout::Reverted && last_success < open.incident.opening_time()
+        });
         match (&outage.evidence, health) {
             _ if !is_affected => None,
-            (OutageEvidence::Diagnosis(..), _) | (_, Health::Fails(_)) => Some(Reach::Certain),
-            (OutageEvidence::Incident(_), _) => may_fail.then_some(Reach::Possible),
+            (OutageEvidence::Diagnosis(..), _) if !is_reverted => Some(Reach::Certain),
+            // A storage to which only Git sends backups can have its grace period.
+            (OutageEvidence::Incident(_), _) if !self.live.spec.uses(&storage.name) => None,
+            (_, Health::Fails(_)) => Some(Reach::Certain),
+            _ => may_fail.then_some(Reach::Possible),
         }
     }
 

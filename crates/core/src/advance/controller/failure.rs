@@ -30,7 +30,9 @@ impl<'a> Reconciler<'a> {
     ) -> Result<Option<Step>, Interrupt> {
         let exposure = self.find_exposure();
         if let Some(Exposure {
-            storage, outage, ..
+            storage,
+            outage,
+            reach: Reach::Certain,
         }) = exposure
             && let OutageEvidence::Diagnosis(reference, diagnosed) = &outage.evidence
             && self.cluster.is_managed
