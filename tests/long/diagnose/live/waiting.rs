@@ -34,7 +34,7 @@ fn a_new_backup_waits_for_the_cluster_the_lock_or_the_operator() {
         &live,
         &[
             "`other-uid` to release the backup lock",
-            "`startingDeadlineSeconds` ends it at 2026-11-22 11:00 UTC",
+            "`startingDeadlineSeconds` sets its deadline to 2026-11-22 11:00 UTC",
         ],
     );
 

@@ -291,7 +291,7 @@ fn describe_deadline(
     let end = start.and_then(|start| start.checked_add(SignedDuration::from_secs(seconds)).ok());
 
     Some(match end {
-        Some(end) => format!("; `{field}` ends it at {}", format_time(end)),
+        Some(end) => format!("; `{field}` sets its deadline to {}", format_time(end)),
         None => format!("; `{field}` ends it after {seconds} s"),
     })
 }
