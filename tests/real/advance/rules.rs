@@ -172,7 +172,8 @@ pub(crate) fn drives_a_dead_binlog_server_to_cleanup(testbed: &Testbed) {
 
     // The test backup is in the new folder of the binlogs, which is no reason for a warning.
     for finding in advance_to_cleanup(&mut env, "after", |_| {}) {
-        assert_ne!(finding["id"], "binlog-folder-not-empty");
+        assert_ne!(finding["id"], "binlog-folder-not-empty", "{finding}");
+        assert_ne!(finding["id"], "binlogs-left", "{finding}");
     }
     assert_eq!(env.storage_b.objects(BUCKET, "").unwrap(), objects_before);
     assert_schedules_succeed(&env, "last");
