@@ -3,7 +3,7 @@
 #
 # The `go` in PATH (1.21 or later) downloads that toolchain. Without one, `micromamba` first installs Go into the cache.
 set -eu
-toolchain=go1.27.3
+toolchain=go1.27.5
 
 if ! go=$(command -v go); then
     prefix=${XDG_CACHE_HOME:-$HOME/.cache}/leeward-testbed/go

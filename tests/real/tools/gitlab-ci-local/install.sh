@@ -15,7 +15,7 @@ if [ ! -e "$prefix/.complete" ]; then
 
     started=$(date +%s)
     rm -rf "$prefix"
-    micromamba create --yes --quiet --prefix "$prefix" --override-channels --channel conda-forge nodejs=24.16.0 rsync=3.4.4 >&2
+    micromamba create --yes --quiet --prefix "$prefix" --override-channels --channel conda-forge nodejs=26.10.0 rsync=3.4.4 >&2
     PATH=$PATH:$prefix/bin npm install --prefix "$prefix" --global --ignore-scripts --no-audit --no-fund "gitlab-ci-local@$version" >&2
     touch "$prefix/.complete"
     echo "installed gitlab-ci-local in $(($(date +%s) - started)) s" >&2

@@ -1,6 +1,6 @@
 module leeward.test/kustomize
 
-go 1.24.0
+go 1.27.0
 
 require (
 	k8s.io/kube-openapi v0.0.0-20241212222426-2c72e554b1e7

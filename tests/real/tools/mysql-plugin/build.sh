@@ -15,7 +15,8 @@ if [ ! -f "$plugin" ]; then
     [ "$find_only" = no ] || exit 1
 
     mkdir -p "$cache"
-    cc -std=c11 -Wall -Wextra -Werror -O1 -shared -fPIC -o "$plugin.new.$$" "$source" >&2
+    # `c2x` selects C23 also with the GCC of Debian 12, which the workflows use.
+    cc -std=c2x -Wall -Wextra -Werror -O1 -shared -fPIC -o "$plugin.new.$$" "$source" >&2
     mv "$plugin.new.$$" "$plugin"
 fi
 echo "$plugin"
