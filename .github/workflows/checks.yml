@@ -46,7 +46,7 @@ jobs:
     timeout-minutes: 90
     container:
       # The package test fails if leeward is built with a newer glibc than that of Debian 12.
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       # The tests create namespaces and mounts, and need a process that reaps orphans.
       options: --privileged --init
     steps:

@@ -43,7 +43,7 @@ jobs:
       contents: read
     container:
       # A build on Debian 12 runs with the glibc that docs/guides/install.md promises. The image's programs come from it too.
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       # The test of the image creates namespaces and mounts.
       options: --privileged
     steps:
@@ -91,8 +91,8 @@ jobs:
           persist-credentials: false
       - name: Install tools
         run: |
-          rustup toolchain install 1.95 --profile minimal
-          rustup default 1.95
+          rustup toolchain install 1.100 --profile minimal
+          rustup default 1.100
           brew install coreutils fish gnu-tar help2man kubernetes-cli
           for formula in coreutils gnu-tar; do
             echo "$(brew --prefix "$formula")/libexec/gnubin" >>"$GITHUB_PATH"
@@ -120,8 +120,8 @@ jobs:
           persist-credentials: false
       - name: Install Rust
         run: |
-          rustup toolchain install 1.95 --profile minimal
-          rustup default 1.95
+          rustup toolchain install 1.100 --profile minimal
+          rustup default 1.100
       - run: packaging/test-cargo
 
   publish:

@@ -34,8 +34,7 @@ pub(super) fn find_difference(
         let from_program = program.get(index);
         let id = from_builtin
             .or(from_program)
-            .map(|built| built.object.id.to_string())
-            .unwrap_or_default();
+            .map_or_default(|built| built.object.id.to_string());
 
         match (from_builtin, from_program) {
             (Some(from_builtin), Some(from_program)) if from_builtin.text == from_program.text => {}

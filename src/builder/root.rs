@@ -174,7 +174,7 @@ impl Builder {
         let added = self
             .fork_for_same_commit()
             .build_resources(files, root, settings, &[]);
-        let added = added.map(|added| added.objects).unwrap_or_default();
+        let added = added.map_or_default(|added| added.objects);
         retain_objects(built, |object| {
             added.iter().all(|added| added.object.id != object.id)
         })

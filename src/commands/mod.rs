@@ -232,8 +232,7 @@ fn check_format(
     };
     let format = format
         .to_possible_value()
-        .map(|value| value.get_name().to_owned())
-        .unwrap_or_default();
+        .map_or_default(|value| value.get_name().to_owned());
     let message = format!("`{name}` has only {formats}, so `--format {format}` does not work");
     Err(usage(message).hint(Hint::flag("--format", "text")))
 }

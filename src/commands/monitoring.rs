@@ -67,8 +67,7 @@ impl<'a> Monitoring<'a> {
         let remote_url = workspace.repository()?.named_remote_url(job.remote)?;
         let repository = remote_url
             .and_then(|url| GitAddress::parse(&url))
-            .map(|address| format!("{}/{}", address.host, address.path))
-            .unwrap_or_default();
+            .map_or_default(|address| format!("{}/{}", address.host, address.path));
         // The jobs of one pipeline name the same base as `main` and as `origin/main`.
         let base = job.repository.base.as_deref().unwrap_or_default();
         let base = base.strip_prefix("origin/").unwrap_or(base);

@@ -60,10 +60,7 @@ fn write_files(
     let mut values = Vec::new();
     for name in names {
         let entry = outputs.values.iter().find(|(set_name, _)| set_name == name);
-        values.push((
-            *name,
-            entry.map(|(_, value)| one_line(value)).unwrap_or_default(),
-        ));
+        values.push((*name, entry.map_or_default(|(_, value)| one_line(value))));
     }
 
     values.push(("exit-meaning", exit_meaning(exit_code, &outputs).to_owned()));
@@ -159,9 +156,7 @@ fn format_annotations(result: &StepResult) -> String {
 }
 
 fn format_annotation(severity: &str, title: &str, message: &str, hint: Option<&str>) -> String {
-    let hint = hint
-        .map(|hint| format!("\nhint: {}", report::escaped(hint)))
-        .unwrap_or_default();
+    let hint = hint.map_or_default(|hint| format!("\nhint: {}", report::escaped(hint)));
     let text = escape_command_data(&format!("{}{hint}", report::escaped(message)));
     format!(
         "::{severity} title={}::{text}\n",

@@ -106,7 +106,7 @@ fn step_outputs(report: &PlanReport) -> StepOutputs {
     let url = pull
         .map(|pull| &pull.url)
         .or(proposal.and_then(|proposal| proposal.compare_url.as_ref()));
-    let link = url.map(|url| format!("\n<{url}>\n")).unwrap_or_default();
+    let link = url.map_or_default(|url| format!("\n<{url}>\n"));
     let cluster_findings = report.clusters.iter().flat_map(|cluster| &cluster.findings);
 
     StepOutputs {

@@ -176,9 +176,7 @@ pub(super) fn plan_content_edit(
 fn render_section(body: &str, marker: &Marker, digests: &Digests) -> String {
     let name = &marker.name;
     let body = body.trim_matches('\n');
-    let plan = (digests.plan.as_ref())
-        .map(|plan| format!(" plan={plan}"))
-        .unwrap_or_default();
+    let plan = (digests.plan.as_ref()).map_or_default(|plan| format!(" plan={plan}"));
     let end = format!(
         "{} title={} text={} asked={}{plan} -->",
         closing_prefix(marker),

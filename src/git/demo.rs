@@ -21,9 +21,10 @@ impl Repository {
         now: jiff::Timestamp,
     ) -> anyhow::Result<()> {
         let context = || format!("failed to create a repository in `{}`", dir.display());
-        let repository =
-            git2::Repository::init_opts(dir, RepositoryInitOptions::new().initial_head("main"))
-                .with_context(context)?;
+        let repository = RepositoryInitOptions::new()
+            .initial_head("main")
+            .and_then(|options| git2::Repository::init_opts(dir, options))
+            .with_context(context)?;
         let mut config = repository.config().with_context(context)?;
         config.set_str("user.name", name).with_context(context)?;
         config.set_str("user.email", email).with_context(context)?;

@@ -1,8 +1,8 @@
 //! Finds and opens the repository that contains a folder.
 //!
 //! Bare repositories, linked work trees, detached heads and shallow clones are supported. Partial
-//! clones, reftable and SHA-256 are refused with a command that converts them, because libgit2
-//! cannot read them completely.
+//! clones, reftable and SHA-256 are refused with a command that converts them. libgit2 cannot fetch
+//! the missing objects of a partial clone, and leeward is not tested with the other two formats.
 
 use std::cell::RefCell;
 use std::path::{Path, PathBuf};

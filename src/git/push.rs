@@ -78,7 +78,7 @@ impl Remote<'_> {
 
         let name = format!("refs/heads/{branch}");
         // An empty id means "must not exist" in the lease, and "delete" in the refspec.
-        let id_or_empty = |id: Option<Oid>| id.map(|id| id.to_string()).unwrap_or_default();
+        let id_or_empty = |id: Option<Oid>| id.map_or_default(|id| id.to_string());
         let lease = format!("--force-with-lease={name}:{}", id_or_empty(expected));
         let refspec = format!("{}:{name}", id_or_empty(commit));
         let result = self.program.run_remote(&[
@@ -192,8 +192,7 @@ impl Remote<'_> {
             PushOutcome::Moved { to } => {
                 let now = to
                     .as_ref()
-                    .map(|to| format!(" (now at `{to:.7}`)"))
-                    .unwrap_or_default();
+                    .map_or_default(|to| format!(" (now at `{to:.7}`)"));
                 let message = format!(
                     "gave up: `{branch}` on `{remote}` kept changing{now}; nothing was overwritten"
                 );

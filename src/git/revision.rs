@@ -28,10 +28,7 @@ impl Commit {
     }
 
     pub(super) fn from_raw(raw: &git2::Commit<'_>) -> Self {
-        let summary = raw
-            .summary_bytes()
-            .map(String::from_utf8_lossy)
-            .unwrap_or_default();
+        let summary = raw.summary_bytes().map_or_default(String::from_utf8_lossy);
         Self {
             id: raw.id().to_string(),
             summary: summary.into_owned(),

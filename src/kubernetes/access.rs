@@ -228,9 +228,7 @@ pub(super) fn connect(options: &KubeOptions, runtime: &Runtime) -> anyhow::Resul
 
     let server = format!(
         "{scheme}://{host}{}",
-        uri.port_u16()
-            .map(|port| format!(":{port}"))
-            .unwrap_or_default()
+        uri.port_u16().map_or_default(|port| format!(":{port}"))
     );
 
     // `Transport` handles read timeouts and retries.
@@ -382,9 +380,7 @@ fn build_client(
         // `kube` panics if the plugin returns a token that is not a valid header value.
         Err(RecvTimeoutError::Disconnected) => Err(config_error::invalid_header_value().into()),
         Err(RecvTimeoutError::Timeout) => {
-            let plugin_name = plugin
-                .map(|plugin| format!("`{plugin}` "))
-                .unwrap_or_default();
+            let plugin_name = plugin.map_or_default(|plugin| format!("`{plugin}` "));
             let message = format!(
                 "credential plugin {plugin_name}gave no credentials within {} s",
                 options.time_limit.as_secs_f64()

@@ -19,8 +19,7 @@ pub(super) fn from_kubeconfig_error(error: &KubeconfigError) -> Failure {
         KubeconfigError::Parse(error) => {
             let line = error
                 .location()
-                .map(|position| format!("line {}: ", position.line()))
-                .unwrap_or_default();
+                .map_or_default(|position| format!("line {}: ", position.line()));
             refused(format!("{line}this is not a kubeconfig"))
                 .hint(view_config().flag(Flag::KUBECONFIG, placeholder("FILE")))
         }

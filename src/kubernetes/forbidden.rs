@@ -133,8 +133,7 @@ fn explain_other_denial(
     let scope = label
         .namespace
         .as_ref()
-        .map(|namespace| format!(" in namespace `{namespace}`"))
-        .unwrap_or_default();
+        .map_or_default(|namespace| format!(" in namespace `{namespace}`"));
     RequestError::new(
         ErrorReason::Forbidden,
         format!("`{verb}` of `{resource}`{scope} is forbidden{message_suffix}"),

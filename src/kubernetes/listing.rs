@@ -259,7 +259,7 @@ pub(super) fn parse_page(
         value["kind"] == format!("{kind}List").as_str() && value["apiVersion"] == group_version;
     // Mutable indexing would panic if the response is not an object. An empty list may have
     // `items: null`.
-    let items = match value.get_mut("items").map(Value::take).unwrap_or_default() {
+    let items = match value.get_mut("items").map_or_default(Value::take) {
         Value::Array(items) if is_list => items,
         Value::Null if is_list => Vec::new(),
         _ => return Err(not_a_list(kind)),

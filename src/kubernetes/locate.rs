@@ -188,9 +188,8 @@ pub(super) fn collection_path(id: &ObjectId, plural: &str, namespace: Option<&st
     } else {
         format!("/apis/{}", encode_segment(&id.group))
     };
-    let namespace_path = namespace
-        .map(|name| format!("/namespaces/{}", encode_segment(name)))
-        .unwrap_or_default();
+    let namespace_path =
+        namespace.map_or_default(|name| format!("/namespaces/{}", encode_segment(name)));
 
     format!(
         "{group_path}/{}{namespace_path}/{}",

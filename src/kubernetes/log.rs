@@ -58,8 +58,7 @@ impl LogRequest {
         };
         let tail = self
             .tail_lines
-            .map(|lines| format!("&tailLines={lines}"))
-            .unwrap_or_default();
+            .map_or_default(|lines| format!("&tailLines={lines}"));
         let path = format!(
             "{path}?container={}{previous}{tail}",
             encode_segment(container)
@@ -151,9 +150,8 @@ fn to_error(response: &RawResponse, request: &LogRequest) -> RequestError {
                 .ok()
                 .as_ref()
                 .and_then(response::parse_status);
-            let server_message = status
-                .map(|status| response::message_suffix(&status, &label))
-                .unwrap_or_default();
+            let server_message =
+                status.map_or_default(|status| response::message_suffix(&status, &label));
             no_log(format!("there is no log yet{server_message}"))
         }
         ApiResponse::Error(error) => error,

@@ -148,9 +148,7 @@ pub(super) fn from_status(status: &Status, label: &RequestLabel) -> RequestError
 }
 
 fn to_error(response: &RawResponse, status: Option<&Status>, label: &RequestLabel) -> RequestError {
-    let suffix = status
-        .map(|status| message_suffix(status, label))
-        .unwrap_or_default();
+    let suffix = status.map_or_default(|status| message_suffix(status, label));
     match (response.code, status) {
         (401, _) => RequestError::new(
             ErrorReason::Unauthorized,
@@ -171,8 +169,7 @@ fn to_error(response: &RawResponse, status: Option<&Status>, label: &RequestLabe
         (429, _) => {
             let wait = response
                 .retry_after
-                .map(|wait| format!(" and asks for {} s", wait.as_secs()))
-                .unwrap_or_default();
+                .map_or_default(|wait| format!(" and asks for {} s", wait.as_secs()));
             RequestError::new(
                 ErrorReason::CannotTell,
                 format!("the API server is throttling requests (429){wait}"),

@@ -12,8 +12,6 @@
 //!
 //! `LEEWARD_BENCH=PROGRAM cargo test --bench build -- NAME` measures another build of leeward.
 
-#![expect(clippy::print_stdout, reason = "a benchmark prints its results")]
-
 #[path = "../support/data.rs"]
 #[expect(dead_code, reason = "the benchmark uses only a part of this module")]
 mod data;

@@ -17,13 +17,6 @@
 //! With `LEEWARD_BENCH_INPUTS=FOLDER`, the run only saves repositories, see [`inputs`].
 //! `LEEWARD_BENCH_CLUSTERS=N` limits the size of `advance` and `helm-root`, for a quick check.
 
-#![expect(
-    clippy::print_stdout,
-    clippy::unwrap_used,
-    clippy::panic,
-    reason = "a benchmark prints its results and panics on errors"
-)]
-
 mod advance;
 mod check;
 mod cleanup;

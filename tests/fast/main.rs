@@ -4,12 +4,6 @@
 //! `cargo test` runs them, and must end within five minutes on two cores. Further cases belong in
 //! `tests/long`. `cargo test --test fast plan::` runs the tests of one folder.
 
-#![expect(
-    clippy::unwrap_used,
-    clippy::panic,
-    reason = "test helpers panic on failure, as tests do"
-)]
-
 mod advance;
 mod backups;
 mod build;

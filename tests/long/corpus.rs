@@ -4,8 +4,6 @@
 //! `cargo test --release --test long corpus:: -- --include-ignored --nocapture` prints the totals. If
 //! `LEEWARD_CORPUS_DIFF` names a folder, both outputs of each differing build are saved there.
 
-#![expect(clippy::print_stdout, reason = "the tests print their totals")]
-
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};

@@ -7,12 +7,6 @@
 //! `cargo test --test long plan::` runs the tests of one folder. A test that generates its input
 //! runs a few fixed seeds, and its module names the environment variables for a longer run.
 
-#![expect(
-    clippy::unwrap_used,
-    clippy::panic,
-    reason = "a panic in a helper fails the test"
-)]
-
 mod advance;
 mod backups;
 mod build;

@@ -4,11 +4,6 @@
 //! test. A test with a missing requirement is ignored. With `--include-ignored`, which CI passes,
 //! it fails instead, unless the requirement is optional.
 
-#![expect(
-    clippy::print_stdout,
-    reason = "the run reports durations and memory usage"
-)]
-
 use std::collections::BTreeSet;
 use std::process::ExitCode;
 use std::sync::Arc;

@@ -5,12 +5,6 @@
 //! `cargo test` leaves them out. To add a test, write a function that takes a `&Testbed` and list it
 //! in [`groups`].
 
-#![expect(
-    clippy::unwrap_used,
-    clippy::panic,
-    reason = "test helpers fail by panicking"
-)]
-
 mod accounts;
 mod advance;
 mod argocd_recovery;

@@ -128,8 +128,7 @@ fn read_data(object: &Object, field: &str) -> StringMap {
             Arc::from(if value.is_null() { "" } else { value.text() }),
         )
     };
-    map.map(|map| map.entries.iter().map(entry).collect())
-        .unwrap_or_default()
+    map.map_or_default(|map| map.entries.iter().map(entry).collect())
 }
 
 /// Sets `field` to the old entries in `merged` plus the object's own entries, which win.

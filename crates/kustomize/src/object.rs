@@ -170,8 +170,7 @@ impl Object {
             .and_then(Node::as_map);
         let entry =
             |(key, value): &(Scalar, Node)| (Arc::clone(&key.value), Arc::from(value.text()));
-        map.map(|map| map.entries.iter().map(entry).collect())
-            .unwrap_or_default()
+        map.map_or_default(|map| map.entries.iter().map(entry).collect())
     }
 
     /// Replaces a map in `metadata`; every value becomes a string, and an empty set removes the
@@ -197,8 +196,7 @@ impl Object {
     /// Returns the items of a comma-separated annotation.
     pub(super) fn annotation_list(&self, key: &str) -> Vec<&str> {
         self.annotation(key)
-            .map(|text| text.split(',').collect())
-            .unwrap_or_default()
+            .map_or_default(|text| text.split(',').collect())
     }
 
     /// Returns the previous ids, oldest first, followed by the current id.

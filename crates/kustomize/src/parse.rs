@@ -5,6 +5,7 @@
 //! both the nesting depth and the growth through aliases.
 
 use std::borrow::Cow;
+use std::cmp::Ordering;
 use std::collections::{HashMap, HashSet};
 
 use saphyr_parser::{Event, Parser, ScalarStyle, ScanError, Tag as YamlTag};
@@ -163,11 +164,10 @@ fn try_parse(
                     ));
                 }
 
-                // saphyr adds a line break to a block scalar at the end of a file that lacks one.
-                // go-yaml does not.
                 let is_block = matches!(style, ScalarStyle::Literal | ScalarStyle::Folded);
                 if is_block && end >= chars.len() && !text.ends_with('\n') {
-                    value = value.strip_suffix('\n').unwrap_or(&value).to_owned().into();
+                    let source: String = chars[start..].iter().collect();
+                    value = without_added_line_break(&value, &source)?.to_owned().into();
                 }
 
                 budget.take(1 + string_cost(&value))?;
@@ -203,6 +203,46 @@ fn try_parse(
     }
 
     Ok(Ok(builder.root))
+}
+
+/// Returns the value of a block scalar at the end of a file that lacks its final line break.
+///
+/// saphyr reads the end of the file as a line break, and go-yaml does not. `source` is the text of
+/// the scalar from its `|` or `>`.
+fn without_added_line_break<'a>(value: &'a str, source: &str) -> Result<&'a str> {
+    let indentation = |line: &str| line.len() - line.trim_start_matches(' ').len();
+    let has_text = |line: &&str| indentation(line) < line.len();
+
+    let (header, body) = source.split_once('\n').unwrap_or((source, ""));
+    let first_lines = body
+        .lines()
+        .find(has_text)
+        .zip(value.lines().find(has_text));
+    let Some((written, parsed)) = first_lines else {
+        return match value {
+            "" => Ok(value),
+            _ => Err(unsupported(
+                "a blank block scalar without a final line break",
+            )),
+        };
+    };
+
+    let block_indentation = indentation(written).saturating_sub(indentation(parsed));
+    let last_line = body.rsplit('\n').next().unwrap_or_default();
+    let is_added = match last_line.len().cmp(&block_indentation) {
+        Ordering::Greater => true,
+        // The last line is empty, and only the indicator `+` keeps empty lines.
+        Ordering::Equal => header
+            .split_whitespace()
+            .next()
+            .is_some_and(|indicators| indicators.contains('+')),
+        Ordering::Less => false,
+    };
+
+    Ok(value
+        .strip_suffix('\n')
+        .filter(|_| is_added)
+        .unwrap_or(value))
 }
 
 /// Whether a collection starts with a bracket, after any anchor and tag.
@@ -440,6 +480,40 @@ mod tests {
         assert_eq!(read("a: {b\n : 1}"), refused);
         assert_eq!(read("a: {\"b\" # x\n : 1}"), refused);
         assert_eq!(read("a: {b :\n 1, c: [d,\n e], 'f' : {g: h}\n}"), Ok(()));
+    }
+
+    /// The expected values are those of `kustomize build`.
+    #[test]
+    fn the_end_of_the_file_is_no_line_break_in_a_block_scalar() {
+        let limits = Limits::default();
+        for (text, expected) in [
+            ("|\n  a", "a"),
+            ("|\n  a\n ", "a\n"),
+            ("|\n  a\n  ", "a\n"),
+            ("|\n  a\n   ", "a\n "),
+            ("| # +\n  a\n  ", "a\n"),
+            ("|+\n  a\n\n ", "a\n\n"),
+            ("|+\n  a\n\n  ", "a\n\n"),
+            ("|-\n  a\n  ", "a"),
+            ("|1\n  a\n  ", " a\n "),
+            (">\n  a\n  b\n  ", "a b\n"),
+            ("|", ""),
+        ] {
+            let parsed = document(
+                &format!("key: {text}"),
+                Dialect::V3,
+                DuplicateKeys::Reject,
+                &NodeBudget::new(&limits),
+            );
+
+            let Ok(Some(Node::Map(map))) = parsed else {
+                panic!("{text:?} is not parsed as a mapping");
+            };
+            let Node::Scalar(scalar) = &map.entries[0].1 else {
+                panic!("{text:?} is not parsed as a scalar");
+            };
+            assert_eq!(&*scalar.value, expected, "{text:?}");
+        }
     }
 
     #[test]

@@ -300,10 +300,7 @@ mod tests {
             assert!(
                 parsed.is_ok(),
                 "{line}: {}",
-                parsed
-                    .err()
-                    .map(|error| error.to_string())
-                    .unwrap_or_default()
+                parsed.err().map_or_default(|error| error.to_string())
             );
         }
     }

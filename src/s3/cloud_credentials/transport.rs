@@ -65,8 +65,7 @@ impl Transport {
         self.record((!status.is_success()).then(|| {
             let code = ERROR_CODE
                 .captures(response.body())
-                .map(|found| format!(" ({})", String::from_utf8_lossy(&found[1])))
-                .unwrap_or_default();
+                .map_or_default(|found| format!(" ({})", String::from_utf8_lossy(&found[1])));
             external(format!("`{server}` answered {status}{code}"))
         }));
         HttpResponse::try_from(response.map(|body| without_empty_user(&body)))

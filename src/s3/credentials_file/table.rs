@@ -6,8 +6,9 @@ use super::profile::{Profile, UNCLEAR};
 
 /// Returns one profile per row after the header, which is the first row that names both keys.
 pub(super) fn parse_csv(text: &str) -> Vec<Profile> {
-    [b',', b';', b'\t', b'|']
-        .into_iter()
+    b",;\t|"
+        .iter()
+        .copied()
         .find_map(|delimiter| parse_with_delimiter(text, delimiter))
         .unwrap_or_default()
 }

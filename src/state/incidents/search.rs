@@ -462,25 +462,18 @@ fn merge_suffix(history: &OverlayHistory<'_>) -> anyhow::Result<String> {
         return Ok(String::new());
     };
 
-    let since = commit
-        .map(|commit| format!(" since {}", commit.short_id()))
-        .unwrap_or_default();
-    let merged_by = merge
-        .map(|merge| format!(", merged by {}", merge.short_id()))
-        .unwrap_or_default();
+    let since = commit.map_or_default(|commit| format!(" since {}", commit.short_id()));
+    let merged_by = merge.map_or_default(|merge| format!(", merged by {}", merge.short_id()));
     Ok(since + &merged_by)
 }
 
 fn removal_suffix(history: &OverlayHistory<'_>) -> anyhow::Result<String> {
     let removal = history.find_removal()?;
-    Ok(removal
-        .map(|commit| format!("; {} removed it", describe_commit(&commit)))
-        .unwrap_or_default())
+    Ok(removal.map_or_default(|commit| format!("; {} removed it", describe_commit(&commit))))
 }
 
 fn staleness_suffix(branch: &ProposedBranch) -> String {
     branch
         .stale_for
-        .map(|age| format!(" and unchanged for {}", format_duration(age.as_secs())))
-        .unwrap_or_default()
+        .map_or_default(|age| format!(" and unchanged for {}", format_duration(age.as_secs())))
 }

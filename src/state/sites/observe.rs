@@ -301,8 +301,7 @@ impl SiteReader<'_> {
             (_, Ok(in_namespace)) => {
                 let version = state
                     .as_ref()
-                    .map(|live| live.cr_version.as_str())
-                    .unwrap_or_default();
+                    .map_or_default(|live| live.cr_version.as_str());
                 Ok(in_namespace.of_cluster(&id.name, version))
             }
         };

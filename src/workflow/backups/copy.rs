@@ -97,9 +97,7 @@ pub(super) fn plan_copies(
         namespace: namespace.to_owned(),
         context: live.client.context().unwrap_or_default().to_owned(),
         restore_folder: format!("restores/{namespace}/{cluster_name}/{own_subfolder}"),
-        kubeconfig: kubeconfig
-            .map(|file| file.to_string_lossy().into_owned())
-            .unwrap_or_default(),
+        kubeconfig: kubeconfig.map_or_default(|file| file.to_string_lossy().into_owned()),
         skip_messages: Vec::new(),
         remotes: vec![remote],
         backups: Vec::new(),
@@ -131,8 +129,7 @@ pub(super) fn plan_copies(
             .script
             .skip_messages
             .first()
-            .map(|reason| format!(": {reason}"))
-            .unwrap_or_default();
+            .map_or_default(|reason| format!(": {reason}"));
 
         return Err(refused(format!(
             "there is nothing to copy to `{target_name}`{reason}"

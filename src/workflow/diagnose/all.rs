@@ -150,9 +150,7 @@ fn suggest_recoveries(
 
     let invocation = invocation(&request.options, shared.is_on_forge);
     let complete = declared.filter(|declared| declared.broken_roots.is_empty());
-    let endpoints = complete
-        .map(|declared| index_servers(declared, &placed, &mut keys))
-        .unwrap_or_default();
+    let endpoints = complete.map_or_default(|declared| index_servers(declared, &placed, &mut keys));
     let groups = group_recoveries(&needs, &endpoints).into_iter();
     groups
         .map(|group| SuggestedRecovery {

@@ -15,8 +15,7 @@ impl KeyContext<'_> {
         // The commands run in the top folder of the repository.
         let key_file = self
             .key_file
-            .map(|file| file.canonicalize().unwrap_or_else(|_| file.to_owned()))
-            .unwrap_or_default();
+            .map_or_default(|file| file.canonicalize().unwrap_or_else(|_| file.to_owned()));
         let kubeconfig = self
             .settings
             .kubeconfig

@@ -19,8 +19,7 @@ impl KeyContext<'_> {
             endpoint: self.scope.server().endpoint.resolved_url().to_string(),
             file: self
                 .key_file
-                .map(|file| file.display().to_string())
-                .unwrap_or_default(),
+                .map_or_default(|file| file.display().to_string()),
             clusters: self
                 .scope
                 .clusters

@@ -167,7 +167,7 @@ impl LiveReader {
             preview_among(built, controller, &live, &options, &shared)
         });
         let document = live.openapi_documents.get(&format!("{PXC_GROUP}/v1"));
-        let crds = document.map(Crds::from_openapi).unwrap_or_default();
+        let crds = document.map_or_default(Crds::from_openapi);
         for (root, change) in roots.iter_mut().zip(&changed) {
             preview::add_release_previews(root, &change.releases, &live, &shared);
             add_handover_warnings(root, change);

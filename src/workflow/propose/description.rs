@@ -29,9 +29,7 @@ impl Description<'_> {
             follow_up: &pull_request_follow_up(self.recovery, self.request, self.forge_flag),
         };
         let comment = self.evidence.and_then(SavedEvidence::to_comment);
-        let ending = comment
-            .map(|comment| format!("\n{comment}\n"))
-            .unwrap_or_default();
+        let ending = comment.map_or_default(|comment| format!("\n{comment}\n"));
         body.render(max_bytes.saturating_sub(ending.len())) + &ending
     }
 }

@@ -14,8 +14,7 @@ pub(super) fn commit_message(recovery: &Recovery, request: &RecoveryRequest) -> 
         .collect();
 
     let creator = (recovery.key_creator.as_ref())
-        .map(|digest| format!("Leeward-Key-Creator: {digest}\n"))
-        .unwrap_or_default();
+        .map_or_default(|digest| format!("Leeward-Key-Creator: {digest}\n"));
 
     format!(
         "{subject}\n\n\

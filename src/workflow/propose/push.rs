@@ -179,9 +179,7 @@ fn plan_inputs(
     recovery: &Recovery,
 ) -> anyhow::Result<BTreeMap<String, String>> {
     let tree = repository.tree(&recovery.base.commit)?;
-    let config = config_text(&tree)?
-        .map(|(_, text)| text)
-        .unwrap_or_default();
+    let config = config_text(&tree)?.map_or_default(|(_, text)| text);
     Ok([
         ("leeward.yaml".to_owned(), config),
         (Flag::STORAGE.to_string(), recovery.storage.clone()),

@@ -198,8 +198,7 @@ fn build_cluster_report(
         failed_storages: plan
             .incident
             .as_ref()
-            .map(|incident| incident.affected.storages.clone())
-            .unwrap_or_default(),
+            .map_or_default(|incident| incident.affected.storages.clone()),
         changes: plan
             .changes_on_merge
             .iter()
@@ -299,8 +298,7 @@ pub fn failure_if_refused(recovery: &Recovery, request: &RecoveryRequest) -> Opt
 
     let reason = finding
         .as_ref()
-        .map(|finding| format!("{}: {}", finding.id, finding.message))
-        .unwrap_or_default();
+        .map_or_default(|finding| format!("{}: {}", finding.id, finding.message));
     let message = format!(
         "the recovery of {} is refused: {reason}",
         report::abbreviate_list(&refused_names)

@@ -151,22 +151,14 @@ impl StatusSources<'_> {
             } else {
                 1
             },
-            cause: redact::redact_url_credentials(
-                &incident.map(describe_cause).unwrap_or_default(),
-            ),
+            cause: redact::redact_url_credentials(&incident.map_or_default(describe_cause)),
             opened_at: incident.map(|incident| incident.opened_at.clone()),
             age_seconds: opened_at
                 .map(|opened_at| self.now.duration_since(opened_at).as_secs().max(0)),
-            failed_storages: incident
-                .map(|incident| incident.affected.storages.clone())
-                .unwrap_or_default(),
-            endpoint: incident
-                .map(|incident| incident.affected.endpoint.clone())
-                .unwrap_or_default(),
-            target: incident
-                .map(|incident| incident.destination.target.clone())
-                .unwrap_or_default(),
-            settings: incident.map(repaired_fields).unwrap_or_default(),
+            failed_storages: incident.map_or_default(|incident| incident.affected.storages.clone()),
+            endpoint: incident.map_or_default(|incident| incident.affected.endpoint.clone()),
+            target: incident.map_or_default(|incident| incident.destination.target.clone()),
+            settings: incident.map_or_default(repaired_fields),
             proposed: record
                 .proposed
                 .as_ref()
@@ -262,8 +254,7 @@ impl StatusSources<'_> {
             bucket_rules: self.request.bucket_rules,
             replaced_schedules: record
                 .merged_at
-                .map(|time| self.replaced_schedules(incident, &spec, time))
-                .unwrap_or_default(),
+                .map_or_default(|time| self.replaced_schedules(incident, &spec, time)),
             is_paused: cluster.is_paused,
             live: live_backups,
             checked_backups: self.live.checked_backups(&cluster.id),

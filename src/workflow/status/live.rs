@@ -138,8 +138,7 @@ impl LiveClusters {
     pub(super) fn checked_backups(&self, id: &ClusterId) -> CheckedBackups {
         self.buckets
             .get(id)
-            .map(|results| results.backups.clone())
-            .unwrap_or_default()
+            .map_or_default(|results| results.backups.clone())
     }
 
     pub(super) fn expirations(&self, id: &ClusterId) -> Option<&Expirations> {

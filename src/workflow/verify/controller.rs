@@ -104,10 +104,7 @@ pub(super) fn request_sync(
         notes.push(match reader.client.annotate(id, annotation, &value) {
             Ok(()) => format!("`{id}` was asked to sync now"),
             Err(error) => {
-                let hint = error
-                    .hint
-                    .map(|hint| format!(" ({hint})"))
-                    .unwrap_or_default();
+                let hint = error.hint.map_or_default(|hint| format!(" ({hint})"));
                 format!(
                     "`{id}` could not be asked to sync now: {}{hint}",
                     error.message

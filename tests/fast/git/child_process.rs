@@ -118,7 +118,7 @@ fn result_line(repo: &Path, job: fn(&Repository) -> anyhow::Result<String>) -> S
     let result = Repository::open(repo).and_then(|repository| job(&repository));
     let result = result.map_err(|error| ChildError {
         kind: kind_of(&error).as_str().to_owned(),
-        hint: hint_of(&error).map(ToString::to_string).unwrap_or_default(),
+        hint: hint_of(&error).map_or_default(ToString::to_string),
         message: format!("{error:#}"),
     });
     // The newline ends the line on which the test harness has printed the test's name.

@@ -51,7 +51,7 @@ fn a_broken_kubeconfig_never_falls_back_to_another_source() {
             Err(error) => {
                 println!(
                     "{RESULT_PREFIX}{error:#} | {}",
-                    hint_of(&error).map(ToString::to_string).unwrap_or_default()
+                    hint_of(&error).map_or_default(ToString::to_string)
                 );
             }
         }

@@ -4,7 +4,6 @@
 #[path = "../../../build.rs"]
 #[expect(
     dead_code,
-    clippy::print_stdout,
     reason = "only Cargo calls its `main`, and reads its output"
 )]
 mod build_script;

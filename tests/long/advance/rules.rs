@@ -215,12 +215,12 @@ fn a_target_that_dies_during_the_review_is_replaced_or_holds_the_merge() {
     world.new.set_down(true);
     world.spare.set_down(true);
     world.advance().assert_reasons(["storage-failed-again"; 2]);
-    assert!(
+    assert_eq!(
         comments(&world)
             .iter()
             .filter(|body| body.contains("Do not merge"))
-            .count()
-            == 2
+            .count(),
+        2
     );
 
     world.spare.set_down(false);

@@ -301,8 +301,7 @@ fn strategic_merge_patch(random: &mut Random, objects: &[GeneratedObject]) -> St
     let object = &objects[random.below(objects.len())];
     let namespace = object
         .namespace
-        .map(|namespace| format!("  namespace: {namespace}\n"))
-        .unwrap_or_default();
+        .map_or_default(|namespace| format!("  namespace: {namespace}\n"));
     let name = if random.one_in(30) {
         "renamed"
     } else {

@@ -8,8 +8,6 @@
 //! `LEEWARD_FUZZ_SEED` sets the first seed, `LEEWARD_FUZZ_MUTATE=1` damages one file of each case,
 //! and `LEEWARD_FUZZ_REFUSALS=1` lists the errors of kustomize.
 
-#![expect(clippy::print_stdout, reason = "the test prints its totals")]
-
 mod case;
 mod features;
 mod objects;

@@ -143,7 +143,7 @@ fn assert_refused(repo: &TestRepo, reason: &str) {
             && selected.stderr.contains("\nhint: "),
         "{reason}: {selected:?}"
     );
-    assert!(repo.snapshot() == before);
+    assert_eq!(repo.snapshot(), before);
 
     assert_finding(&run_json(repo, PROTECT), "cluster-left-out", reason);
     assert_eq!(

@@ -53,9 +53,7 @@ pub(crate) fn generate_cluster(
         "apiVersion: pxc.percona.com/v1\nkind: PerconaXtraDBCluster\nmetadata:\n  name: {name}\n{}spec:\n  \
          crVersion: {version}\n  pxc:\n    size: 3\n    image: pxc:8.0\n  haproxy:\n    size: 2\n  backup:\n    \
          image: backup:8.0\n",
-        namespace
-            .map(|namespace| format!("  namespace: {namespace}\n"))
-            .unwrap_or_default()
+        namespace.map_or_default(|namespace| format!("  namespace: {namespace}\n"))
     );
 
     if random.one_in(3) {

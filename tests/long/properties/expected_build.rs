@@ -226,10 +226,7 @@ fn check_pitr(expected: &ExpectedRecovery, before: &Value, after: &Value) {
 }
 
 fn schedules(backup: &Value) -> &[Value] {
-    backup["schedule"]
-        .as_array()
-        .map(Vec::as_slice)
-        .unwrap_or_default()
+    backup["schedule"].as_array().map_or_default(Vec::as_slice)
 }
 
 fn is_on_failed_endpoint(backup: &Value, name: &Value) -> bool {

@@ -14,11 +14,6 @@
 //! Example:
 //! `LEEWARD_LAWS_CASES=200 cargo test --release --test long properties::generated -- --nocapture`.
 
-#![expect(
-    clippy::print_stdout,
-    reason = "the tests print their seeds and totals"
-)]
-
 mod case;
 mod cluster;
 mod deployers;

@@ -340,7 +340,7 @@ fn run_incident(seed: u64) {
                 run.code == REFUSED && run.stderr.contains("cannot tell what is applied"),
                 "{run:?}"
             );
-            assert!(repo.snapshot() == before);
+            assert_eq!(repo.snapshot(), before);
         } else {
             let expected = ExpectedRecovery {
                 incident: INCIDENT,

@@ -54,9 +54,7 @@ fn cluster_manifest(name: &str) -> String {
 }
 
 fn flux_kustomization(name: &str, path: Option<&str>, source: &str) -> String {
-    let path = path
-        .map(|path| format!("path: ./{path}, "))
-        .unwrap_or_default();
+    let path = path.map_or_default(|path| format!("path: ./{path}, "));
     format!(
         "apiVersion: kustomize.toolkit.fluxcd.io/v1\nkind: Kustomization\nmetadata: {{name: {name}, namespace: flux-system}}\n\
          spec: {{interval: 10m, {path}prune: true, sourceRef: {{kind: GitRepository, name: {source}}}}}\n"

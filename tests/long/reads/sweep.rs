@@ -73,10 +73,6 @@ fn backups_verify() {
     sweep(&["backups", "--verify"], false);
 }
 
-#[expect(
-    clippy::print_stdout,
-    reason = "a long run shows its results as they come"
-)]
 fn sweep(args: &[&str], has_outage: bool) {
     let setting = |name| env_var(name).map(|value| value.into_string().unwrap());
     let mut random =

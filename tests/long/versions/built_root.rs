@@ -99,8 +99,7 @@ pub(crate) fn destination(storage: &Value) -> Option<String> {
     let s3 = storage.get("s3")?;
     let prefix = s3["prefix"]
         .as_str()
-        .map(|prefix| format!("/{prefix}"))
-        .unwrap_or_default();
+        .map_or_default(|prefix| format!("/{prefix}"));
     Some(format!(
         "{}/{}{prefix}",
         text(&s3["endpointUrl"]),

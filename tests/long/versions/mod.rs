@@ -5,8 +5,6 @@
 //! cluster and the embedded schemas. Only the comparisons with upstream samples and CRDs need
 //! optional test data.
 
-#![expect(clippy::print_stderr, reason = "the tests print how much they checked")]
-
 mod built_root;
 mod embedded_fields;
 mod existing_storage;

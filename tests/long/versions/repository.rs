@@ -175,8 +175,7 @@ impl RepoSpec {
     fn render_config(&self) -> String {
         let operator = self
             .operator
-            .map(|version| format!("    operatorVersion: {version}\n"))
-            .unwrap_or_default();
+            .map_or_default(|version| format!("    operatorVersion: {version}\n"));
         let ca = if self.has_ca {
             "    ca: {secret: minio-b-ca, key: ca.crt}\n"
         } else {

@@ -79,7 +79,6 @@ fn stop_storage(env: &mut TwoSiteEnv<'_>) {
 }
 
 /// Follows the proposal of the recovery that `flags` choose, and prints the commands.
-#[expect(clippy::print_stdout, reason = "the commands are a measurement")]
 fn follow<'a>(env: TwoSiteEnv<'a>, flags: &str, stages: &[&str]) -> TwoSiteEnv<'a> {
     let first = format!(
         "leeward propose --context eu --cluster eu:{}/{CLUSTER} --storage minio-a {flags} --pr --forge gitea",

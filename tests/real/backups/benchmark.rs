@@ -181,7 +181,6 @@ impl Benchmark<'_> {
 }
 
 /// Runs both commands in turns, and prints their times relative to `baseline`.
-#[expect(clippy::print_stdout, reason = "the report of a benchmark")]
 pub(crate) fn compare(title: &str, runs: usize, baseline: TimedCommand, measured: TimedCommand) {
     let mut commands = [baseline, measured];
     for _ in 0..runs {

@@ -8,7 +8,6 @@ use crate::testbed::flux::ApplyResults;
 
 /// Prints the totals, and each scenario with an inexact prediction. A full run prints all
 /// scenarios.
-#[expect(clippy::print_stdout, reason = "the docs quote these figures")]
 pub(crate) fn print(
     controller: ControllerMode,
     scenarios: &[FidelityScenario],
@@ -93,7 +92,6 @@ fn format_comparison(comparison: &ObjectComparison) -> String {
 
 /// Prints the scenarios in which `argocd app diff` failed, or in which it or leeward was wrong
 /// about whether anything changes.
-#[expect(clippy::print_stdout, reason = "the docs quote these figures")]
 fn print_argocd_disagreements(
     name: &str,
     scenarios: &[FidelityScenario],

@@ -70,7 +70,6 @@ pub(crate) fn release_binary() -> Option<PathBuf> {
 }
 
 /// Measures one number of clusters and prints the timings.
-#[expect(clippy::print_stdout, reason = "the report of a benchmark")]
 fn measure(env: &PreviewEnv, leeward: &Path, clusters: usize, runs: usize) {
     let workload = Workload::deploy(env, leeward, clusters);
     let mut commands = [

@@ -9,7 +9,6 @@ use crate::testbed::Testbed;
 
 const DEFAULT_COMMITS: usize = 20;
 
-#[expect(clippy::print_stdout, reason = "the scores are the result of the run")]
 pub(crate) fn previews_miss_and_invent_nothing(testbed: &Testbed) {
     let program = variable("LEEWARD_REPLAY_PROGRAM");
     let count = variable("LEEWARD_REPLAY_COMMITS").map_or(DEFAULT_COMMITS, |count| {

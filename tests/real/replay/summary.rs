@@ -1,7 +1,5 @@
 //! Prints the result of each commit, and the totals.
 
-#![expect(clippy::print_stdout, reason = "the scores are the result of the run")]
-
 use std::cmp::Reverse;
 
 use super::commits::Commit;

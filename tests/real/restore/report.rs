@@ -195,10 +195,6 @@ impl RestoreEnv<'_> {
         self.assert_restores(&stopping_at(manifest, time), expected);
     }
 
-    #[expect(
-        clippy::print_stdout,
-        reason = "the run reports the result of each restore"
-    )]
     pub(super) fn print_result(&self, manifest: &Value, rows: &Rows) {
         let spec = &manifest["spec"];
         let backup = spec["backupName"].as_str().unwrap_or("a copy");

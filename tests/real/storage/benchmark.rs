@@ -268,7 +268,6 @@ fn find_command<'a>(commands: &'a [TimedCommand], name: &str) -> &'a TimedComman
 }
 
 /// Prints the timings, each relative to the runbook.
-#[expect(clippy::print_stdout, reason = "the report of a benchmark")]
 fn print_timings(commands: &[TimedCommand], runs: usize) {
     println!("a diagnosis, {runs} runs in turns");
     let (_, runbook_median) = find_command(commands, RUNBOOK).min_and_median();

@@ -113,10 +113,6 @@ impl<'a> StorageCase<'a> {
 
     /// Runs `diagnose` and asserts the cause, the recommended action, the suggested command and the
     /// run time.
-    #[expect(
-        clippy::print_stdout,
-        reason = "the run lists each failure with its diagnosis"
-    )]
     pub(crate) fn assert_diagnosis(self, cause: &str, action: &str) -> DiagnoseResult {
         let result = self.run();
         let text = |field: &str| result.json[field].as_str().unwrap_or(ABSENT).to_owned();

@@ -45,10 +45,6 @@ pub(crate) fn garage_matches_the_documented_table(testbed: &Testbed) {
 }
 
 /// Starts and probes a server, prints its table row, and asserts that the page contains that row.
-#[expect(
-    clippy::print_stdout,
-    reason = "the printed row is used to update the page"
-)]
 fn check_row(
     testbed: &Testbed,
     name: &'static str,

@@ -24,10 +24,8 @@ pub(crate) fn request(
     authorization: Option<&str>,
     body: Option<&Value>,
 ) -> Result<ClientResponse, String> {
-    let body = body.map(Value::to_string).unwrap_or_default();
-    let credentials = authorization
-        .map(|value| format!("Authorization: {value}\r\n"))
-        .unwrap_or_default();
+    let body = body.map_or_default(Value::to_string);
+    let credentials = authorization.map_or_default(|value| format!("Authorization: {value}\r\n"));
     let head = format!("{method} {path} HTTP/1.0\r\nHost: 127.0.0.1:{port}\r\n{credentials}");
     let text = format!(
         "{head}Content-Type: application/json\r\nContent-Length: {}\r\n\r\n{body}",

@@ -114,8 +114,7 @@ impl ControlPlane {
             let log = self
                 .manager
                 .as_ref()
-                .map(ServerProcess::log_tail)
-                .unwrap_or_default();
+                .map_or_default(ServerProcess::log_tail);
             format!("{error}\n{log}")
         })
     }

@@ -200,19 +200,12 @@ impl Testbed {
 
     /// Returns the name and the memory in MiB of each shared process.
     pub(crate) fn memory_usage(&self) -> Vec<(&'static str, u64)> {
-        let mut usage = if_running(&self.kubernetes)
-            .map(|kubernetes| kubernetes.memory_usage())
-            .unwrap_or_default();
+        let mut usage =
+            if_running(&self.kubernetes).map_or_default(|kubernetes| kubernetes.memory_usage());
         usage.extend(
-            if_running(&self.preview_env)
-                .map(|env| env.kubernetes.memory_usage())
-                .unwrap_or_default(),
+            if_running(&self.preview_env).map_or_default(|env| env.kubernetes.memory_usage()),
         );
-        usage.extend(
-            if_running(&self.operator)
-                .map(RunningOperator::memory_usage)
-                .unwrap_or_default(),
-        );
+        usage.extend(if_running(&self.operator).map_or_default(RunningOperator::memory_usage));
         usage.extend(
             if_running(&self.operator_argo)
                 .into_iter()
@@ -257,10 +250,6 @@ impl Drop for Testbed {
 
 /// Returns a component, and starts it on first use. If the start failed, every test that uses the
 /// component fails.
-#[expect(
-    clippy::print_stdout,
-    reason = "the run reports how long each start took"
-)]
 fn get_or_start<'a, T>(
     name: &str,
     slot: &'a OnceLock<Result<T, String>>,

@@ -200,9 +200,8 @@ impl Drop for ServerProcess {
 
 /// Returns the complete lines within the last [`LOG_TAIL_BYTES`] of a file.
 fn read_tail(path: &Path) -> String {
-    let text = std::fs::read(path)
-        .map(|bytes| String::from_utf8_lossy(&bytes).into_owned())
-        .unwrap_or_default();
+    let text =
+        std::fs::read(path).map_or_default(|bytes| String::from_utf8_lossy(&bytes).into_owned());
     let cut = text.len().saturating_sub(LOG_TAIL_BYTES);
 
     match text.bytes().skip(cut).position(|byte| byte == b'\n') {

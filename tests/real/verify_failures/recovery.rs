@@ -333,8 +333,7 @@ impl VerifyResult {
     pub(crate) fn check(&self, name: &str) -> (&str, &str) {
         let checks = self.report["checks"]
             .as_array()
-            .map(Vec::as_slice)
-            .unwrap_or_default();
+            .map_or_default(Vec::as_slice);
         let check = checks.iter().find(|check| check["name"] == name);
         let text = |field: &str| {
             check

@@ -89,7 +89,7 @@ impl ClusterChange {
                 .collect()
         };
 
-        let before = self.before.as_ref().map(list_writers).unwrap_or_default();
+        let before = self.before.as_ref().map_or_default(list_writers);
         !list_writers(after).is_subset(&before)
     }
 

@@ -41,9 +41,7 @@ impl Neighbours {
 
     fn warnings_of(&self, cluster: Option<&Cluster>) -> Vec<Finding> {
         let entry = cluster.and_then(|cluster| self.conflicts.get(&self.find(cluster)?.id));
-        entry
-            .map(|(_, warnings)| warnings.clone())
-            .unwrap_or_default()
+        entry.map_or_default(|(_, warnings)| warnings.clone())
     }
 }
 

@@ -128,9 +128,7 @@ impl InputCollector<'_> {
         }
 
         let Some(file) = kustomization::find_in_folder(self.files, folder)? else {
-            let referrer = referrer
-                .map(|file| format!(" (in `{file}`)"))
-                .unwrap_or_default();
+            let referrer = referrer.map_or_default(|file| format!(" (in `{file}`)"));
             return Err(
                 refused(format!("folder `{folder}` has no kustomization{referrer}")).into(),
             );

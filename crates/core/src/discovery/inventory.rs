@@ -49,10 +49,7 @@ impl Inventory {
 
     /// Returns the known installations of a root.
     pub fn installations(&self, root: &RepoPath) -> &[Installation] {
-        self.installations
-            .get(root)
-            .map(Vec::as_slice)
-            .unwrap_or_default()
+        self.installations.get(root).map_or_default(Vec::as_slice)
     }
 
     /// Returns whether two roots are known to be deployed to a common site.

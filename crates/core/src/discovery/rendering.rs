@@ -216,8 +216,7 @@ impl<'a> ResourceIndex<'a> {
     fn files_in(&self, resource: &RepoPath) -> std::slice::Iter<'_, RepoPath> {
         self.files_by_resource
             .get(resource)
-            .map(|files| files.iter())
-            .unwrap_or_default()
+            .map_or_default(|files| files.iter())
     }
 
     /// Returns whether the controller picks up `resource` from a folder without a kustomization.

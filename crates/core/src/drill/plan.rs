@@ -79,8 +79,7 @@ impl DrillPlan {
         let gtids = evidence
             .transactions
             .as_ref()
-            .map(GtidSet::to_text)
-            .unwrap_or_default();
+            .map_or_default(GtidSet::to_text);
         if gtids.is_empty() {
             limitations.push("no transactions were compared, because leeward cannot read a GTID set in the backup".to_owned());
         }

@@ -77,7 +77,7 @@ pub(super) struct IdentityEvidence<'a> {
 impl<'a> IdentityEvidence<'a> {
     pub(super) fn new(facts: ServerFacts<'a>) -> Self {
         let spec = facts.cluster.backup().ok();
-        let locations = spec.as_ref().map(locations).unwrap_or_default();
+        let locations = spec.as_ref().map_or_default(locations);
         Self {
             facts,
             spec,

@@ -122,7 +122,7 @@ impl DeliveryPlanner<'_> {
             return KubeContext::Unknown;
         }
 
-        let deployments = self.found_in.get(id).map(Vec::as_slice).unwrap_or_default();
+        let deployments = self.found_in.get(id).map_or_default(Vec::as_slice);
         if let [context] = deployments {
             return context.map_or(KubeContext::Current, KubeContext::Named);
         }

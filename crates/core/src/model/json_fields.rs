@@ -4,7 +4,7 @@ use serde_json::Value;
 
 /// Returns the elements of a list, or nothing for any other value.
 pub(crate) fn items(value: &Value) -> &[Value] {
-    value.as_array().map(Vec::as_slice).unwrap_or_default()
+    value.as_array().map_or_default(Vec::as_slice)
 }
 
 /// Returns the strings in a list.

@@ -134,8 +134,7 @@ fn switch_secret(
             .backup
             .storages
             .get(name)
-            .map(Storage::kind)
-            .unwrap_or_default()
+            .map_or_default(Storage::kind)
     };
 
     for name in &affected.storages {

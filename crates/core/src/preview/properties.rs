@@ -68,7 +68,7 @@ pub(crate) fn with_spec_edit(
         .as_array_mut()
         .unwrap()
         .push(entry);
-    assert!(live != before);
+    assert_ne!(live, before);
     live
 }
 

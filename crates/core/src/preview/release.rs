@@ -155,7 +155,7 @@ impl ReleaseChange {
 
     fn origins(&self, live: &LiveData) -> Origins {
         let object = find_read_result(live, &self.id).and_then(ReadResult::found);
-        let mut origins = object.map(Origins::for_release).unwrap_or_default();
+        let mut origins = object.map_or_default(Origins::for_release);
         for side in self.before.iter().chain(&self.after) {
             origins.add_prediction(&side.object.value, side.unread_values.clone());
         }

@@ -54,8 +54,7 @@ impl From<ClusterPlan> for ProvenRecovery {
         let secret_count = plan.required_secrets(Stage::Protect).len();
         let destination = plan
             .incident
-            .map(|incident| incident.destination)
-            .unwrap_or_default();
+            .map_or_default(|incident| incident.destination);
         let names = destination
             .storages
             .iter()

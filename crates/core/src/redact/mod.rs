@@ -212,12 +212,11 @@ impl Redactor {
                     return String::new();
                 };
 
-                // A block scalar keeps its lines and their indentation. Others become one line.
-                let indent = before.rsplit('\n').next().unwrap_or_default();
                 let redacted = match style {
-                    ScalarStyle::Literal | ScalarStyle::Folded => redacted
-                        .trim_end()
-                        .replace('\n', &format!("\n{}", " ".repeat(indent.chars().count()))),
+                    ScalarStyle::Literal | ScalarStyle::Folded => {
+                        replace_block_content(source_text, &redacted)
+                    }
+                    // Other scalars become one line.
                     _ => redacted.escape_debug().to_string(),
                 };
                 let trailing_space = &source_text[source_text.trim_end().len()..];
@@ -273,4 +272,15 @@ fn is_invisible(c: char) -> bool {
     c.is_whitespace()
         || c.is_control()
         || matches!(c, '\u{200b}'..='\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2060}'..='\u{2069}' | '\u{feff}')
+}
+
+/// Returns the block scalar `source` with the same header and indentation, but another `content`.
+fn replace_block_content(source: &str, content: &str) -> String {
+    let (header, body) = source.split_once('\n').unwrap_or((source, ""));
+    let first_line = body.lines().find(|line| !line.trim().is_empty());
+    let indentation = first_line.map_or(0, |line| line.len() - line.trim_start_matches(' ').len());
+
+    let line_break = format!("\n{}", " ".repeat(indentation));
+    let content = content.trim_end().replace('\n', &line_break);
+    format!("{header}{line_break}{content}")
 }

@@ -102,8 +102,7 @@ fn follow_schedules(document: &Value, operations: &[Value], backup: &str) -> Vec
     let schedules = document.pointer(&format!("{backup}/schedule"));
     let schedules = schedules
         .and_then(Value::as_array)
-        .map(Vec::as_slice)
-        .unwrap_or_default();
+        .map_or_default(Vec::as_slice);
     let follow = |operation: &Value| {
         let mut operation = operation.clone();
         if let Some((index, field)) = split(&operation) {

@@ -124,10 +124,7 @@ impl MergePatch {
         if let Some(settings) = json_pointer::get_or_create(&mut patch, rest) {
             settings.clone_from(&self.0);
         }
-        let target = expanded
-            .pointer_mut(parent)
-            .map(Value::take)
-            .unwrap_or_default();
+        let target = expanded.pointer_mut(parent).map_or_default(Value::take);
         collect_operations(&patch, &target, parent, &mut operations);
 
         if location.is_text {

@@ -161,7 +161,7 @@ pub fn render_script_with(
         "accounts": accounts.collect::<Vec<_>>(),
         "has_advance": has_advance,
         "sites": sites,
-        "token_days": options.token_days.map(|days| days.to_string()).unwrap_or_default(),
+        "token_days": options.token_days.map_or_default(|days| days.to_string()),
         "min_token_days": MIN_TOKEN_DAYS,
         "environment": options.environment,
         "is_pipeline": true,

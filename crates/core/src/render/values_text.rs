@@ -106,8 +106,7 @@ pub(super) fn replace_operations(
             .unwrap_or_default()
             .lines()
             .position(has_secret))
-        .map(|index| format!(" in its line {}", index + 1))
-        .unwrap_or_default();
+        .map_or_default(|index| format!(" in its line {}", index + 1));
         return Err(cannot_edit(&format!(
             "has a password or key{position}, which a patch would have to repeat"
         )));

@@ -49,7 +49,7 @@ pub(super) fn detail_lines(report: &ClockReport) -> Vec<String> {
     entries.extend(describe_deadline(clock).map(|text| ("deadline", text)));
     entries.extend(describe_risk(clock).map(|text| ("at risk now", text)));
     if let Some((text, hint)) = restorability::describe_unchecked(clock) {
-        let hint = hint.map(|hint| format!(" ({hint})")).unwrap_or_default();
+        let hint = hint.map_or_default(|hint| format!(" ({hint})"));
         entries.push(("not checked", text + &hint));
     }
     entries.extend(describe_newest_backup(clock).map(|text| ("newest backup", text)));
@@ -276,9 +276,7 @@ fn describe_risk(clock: &RiskClock) -> Option<String> {
 fn describe_newest_backup(clock: &RiskClock) -> Option<String> {
     let describe_backup = |backup: &SuccessfulBackup| {
         let schedule = backup.schedule.as_deref().filter(|name| !name.is_empty());
-        let schedule = schedule
-            .map(|name| format!("`{name}` "))
-            .unwrap_or_default();
+        let schedule = schedule.map_or_default(|name| format!("`{name}` "));
         format!(
             "{} ({schedule}on `{}`)",
             format_time(backup.completed_at),
@@ -308,8 +306,7 @@ fn describe_pitr(clock: &RiskClock) -> String {
     let failed_storage_note = pitr
         .failed_storage
         .as_ref()
-        .map(|name| format!(", into `{name}`, which failed"))
-        .unwrap_or_default();
+        .map_or_default(|name| format!(", into `{name}`, which failed"));
     let reach = match (pitr.state, pitr.restorable_until, &pitr.backup_before_gap) {
         (PitrState::Off, ..) => "off".to_owned(),
         (PitrState::RestorableUntil, Some(until), _) if pitr.is_checked => {
@@ -333,9 +330,7 @@ fn describe_pitr(clock: &RiskClock) -> String {
 fn describe_missed_runs(schedule: &ScheduleClock) -> Option<String> {
     let missed = schedule.missed_runs.as_ref()?;
     let describe_runs = |count: u32, singular: &str, plural: &str, first: Option<Timestamp>| {
-        let since = first
-            .map(|first| format!(" (first {})", format_time(first)))
-            .unwrap_or_default();
+        let since = first.map_or_default(|first| format!(" (first {})", format_time(first)));
         (count > 0).then(|| pluralize(count, singular, plural) + &since)
     };
     let failed = describe_runs(

@@ -335,7 +335,7 @@ impl SuggestedCommand {
 
     /// Returns the values that the user has to fill in, including those of the input command.
     pub fn placeholders(&self) -> Vec<String> {
-        let mut placeholders = self.input().map(Self::placeholders).unwrap_or_default();
+        let mut placeholders = self.input().map_or_default(Self::placeholders);
         placeholders.extend(self.arguments.placeholders());
         placeholders
     }
@@ -380,7 +380,7 @@ impl SuggestedCommand {
 
     /// Returns the variables that the command and its input read.
     pub(crate) fn shell_variables(&self) -> BTreeSet<String> {
-        let mut variables = self.input().map(Self::shell_variables).unwrap_or_default();
+        let mut variables = self.input().map_or_default(Self::shell_variables);
         variables.extend(self.arguments.shell_variables());
         variables
     }

@@ -259,14 +259,12 @@ impl<'a> ArgoApplication<'a> {
             Check::waiting(CheckName::Applied, message).hint(Hint::switch(Flag::RECONCILE))
         };
         let compared = display_revision(self.compared_revision());
-        let error_suffix = condition(self.object, "ComparisonError")
-            .map(|error| {
-                format!(
-                    "; ComparisonError: {}",
-                    object_status::quote_message(error.message)
-                )
-            })
-            .unwrap_or_default();
+        let error_suffix = condition(self.object, "ComparisonError").map_or_default(|error| {
+            format!(
+                "; ComparisonError: {}",
+                object_status::quote_message(error.message)
+            )
+        });
 
         if is_syncing {
             return waiting(format!(

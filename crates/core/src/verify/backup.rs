@@ -135,9 +135,7 @@ fn no_backup_yet(storages: &[String], since: Option<Timestamp>, now: Timestamp) 
         }
         _ => "",
     };
-    let time_suffix = since
-        .map(|since| format!(" at {since}{skew_note}"))
-        .unwrap_or_default();
+    let time_suffix = since.map_or_default(|since| format!(" at {since}{skew_note}"));
     let message = format!(
         "no backup was made on `{}` since the change{time_suffix}",
         storages.join("`, `")
@@ -178,8 +176,7 @@ fn check_existing(backup: &BackupObject, pods: &BackupPods, now: Timestamp) -> C
     let age = backup
         .meta
         .created_at
-        .map(|created| format!(", {} after its creation", format_elapsed(created, now)))
-        .unwrap_or_default();
+        .map_or_default(|created| format!(", {} after its creation", format_elapsed(created, now)));
     let progress = describe_progress(backup, pods);
 
     match pods.failing.first() {
@@ -262,8 +259,7 @@ pub fn describe_progress(backup: &BackupObject, pods: &BackupPods) -> String {
     // For example " of 11": the first try and ten retries.
     let of_total = pods
         .backoff_limit
-        .map(|retries| format!(" of {}", retries + 1))
-        .unwrap_or_default();
+        .map_or_default(|retries| format!(" of {}", retries + 1));
     let attempts = match (pods.failed_count, pods.running_count) {
         (0, 0) => String::new(),
         (0, _) => " in its first try".to_owned(),
@@ -279,17 +275,15 @@ pub fn describe_progress(backup: &BackupObject, pods: &BackupPods) -> String {
 /// Returns how long a backup took: ` in 4 min 12 s`.
 fn duration_suffix(backup: &BackupObject) -> String {
     let times = backup.meta.created_at.zip(backup.completed_at);
-    times
-        .map(|(created, completed)| format!(" in {}", format_elapsed(created, completed)))
-        .unwrap_or_default()
+    times.map_or_default(|(created, completed)| {
+        format!(" in {}", format_elapsed(created, completed))
+    })
 }
 
 /// Names the time after which Kubernetes stops the Job, if the Backup sets one.
 fn deadline_suffix(backup: &BackupObject) -> String {
     let seconds = backup.spec["activeDeadlineSeconds"].as_i64();
-    seconds
-        .map(|seconds| format!(" (time limit: {})", format_duration(seconds)))
-        .unwrap_or_default()
+    seconds.map_or_default(|seconds| format!(" (time limit: {})", format_duration(seconds)))
 }
 
 fn format_elapsed(from: Timestamp, to: Timestamp) -> String {

@@ -44,9 +44,7 @@ impl VerdictClaim<'_> {
                 .checks
                 .iter()
                 .find(|check| check.name == name && check.outcome != Outcome::Passed);
-            check
-                .map(|check| sanitize_line(&check.message))
-                .unwrap_or_default()
+            check.map_or_default(|check| sanitize_line(&check.message))
         };
 
         match find_blocking_check(&checks) {

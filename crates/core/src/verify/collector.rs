@@ -214,9 +214,7 @@ fn outdated_setting(deployment: &Value, storage: &Storage) -> Option<String> {
         .flatten();
     let env_field = |name: &str, pointer: &str| {
         let found = variables.clone().find(|variable| variable["name"] == name);
-        found
-            .map(|variable| text_at(variable, pointer))
-            .unwrap_or_default()
+        found.map_or_default(|variable| text_at(variable, pointer))
     };
 
     let live_secret = env_field("ACCESS_KEY_ID", SECRET_NAME_POINTER);

@@ -58,7 +58,7 @@ impl ExpectedChange<'_> {
             stage: self.stage,
             namespace: &self.desired.namespace,
             criteria: self.proof_criteria(),
-            storage: storage.map(String::as_str).unwrap_or_default(),
+            storage: storage.map_or_default(String::as_str),
             rules: self.desired.rules,
         }
     }

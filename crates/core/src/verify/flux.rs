@@ -39,8 +39,7 @@ impl FluxKustomization<'_> {
     pub fn commits(&self) -> Vec<String> {
         let fetched_revision = self
             .source
-            .map(|source| text_at(source, "/status/artifact/revision"))
-            .unwrap_or_default();
+            .map_or_default(|source| text_at(source, "/status/artifact/revision"));
         let revisions = [
             self.applied_revision(),
             text_at(self.object, "/status/lastAttemptedRevision"),
@@ -142,9 +141,8 @@ impl FluxKustomization<'_> {
         );
 
         let not_ready = ready.filter(|ready| ready.status == "False");
-        let later_error = not_ready
-            .map(|ready| format!(", then {}", describe_condition(ready)))
-            .unwrap_or_default();
+        let later_error =
+            not_ready.map_or_default(|ready| format!(", then {}", describe_condition(ready)));
         Check::passed(CheckName::Applied, message + &later_error)
     }
 
@@ -193,9 +191,7 @@ impl FluxKustomization<'_> {
         let message = format!(
             "{}: {progress}{}",
             self.name(),
-            reason
-                .map(|reason| format!("; {reason}"))
-                .unwrap_or_default()
+            reason.map_or_default(|reason| format!("; {reason}"))
         );
 
         Check::waiting(CheckName::Applied, message).hint(Hint::switch(Flag::RECONCILE))
@@ -231,8 +227,7 @@ impl FluxKustomization<'_> {
         let not_ready = condition(source, "Ready").filter(|ready| ready.status == "False");
         let reason = not_ready
             .as_ref()
-            .map(|not_ready| format!("; {}", describe_condition(not_ready)))
-            .unwrap_or_default();
+            .map_or_default(|not_ready| format!("; {}", describe_condition(not_ready)));
         let fetched = if revision.is_empty() {
             "nothing yet".to_owned()
         } else {

@@ -106,8 +106,7 @@ fn describe_field(field: &DriftedField) -> String {
     let by = field
         .changed_by
         .as_ref()
-        .map(|by| format!(" ({by})"))
-        .unwrap_or_default();
+        .map_or_default(|by| format!(" ({by})"));
     format!("`{}`{by}", field.path)
 }
 

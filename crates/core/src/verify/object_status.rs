@@ -53,8 +53,7 @@ pub(super) fn time_at(value: &Value, pointer: &str) -> Option<Timestamp> {
 
 /// Returns a text such as ` at 10:14:07`, or an empty string.
 pub(super) fn time_suffix(time: Option<Timestamp>) -> String {
-    time.map(|time| format!(" at {}", time.strftime("%H:%M:%S")))
-        .unwrap_or_default()
+    time.map_or_default(|time| format!(" at {}", time.strftime("%H:%M:%S")))
 }
 
 /// An entry of `status.conditions`.

@@ -47,8 +47,7 @@ fn build_restore(
     } = candidate;
     let completed = backup
         .completed_at
-        .map(|time| format!(", finished at {time}"))
-        .unwrap_or_default();
+        .map_or_default(|time| format!(", finished at {time}"));
     let is_on_new_storage = incident.destination.storages.contains(&backup.storage);
 
     RestoreManifest {
@@ -61,8 +60,7 @@ fn build_restore(
         ),
         backup: backup.meta.name.clone(),
         binlog_storage: (restorability.pitr_source().ok())
-            .map(|binlogs| binlogs.storage.clone())
-            .unwrap_or_default(),
+            .map_or_default(|binlogs| binlogs.storage.clone()),
         binlog_note: restorability.describe_pitr(),
     }
 }

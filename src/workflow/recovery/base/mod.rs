@@ -121,8 +121,7 @@ impl PlanContext<'_> {
     pub(crate) fn clusters_of(&self, root: &RepoPath) -> &[Cluster] {
         self.roots
             .get(root)
-            .map(|root| &self.clusters[root.cluster_range.clone()])
-            .unwrap_or_default()
+            .map_or_default(|root| &self.clusters[root.cluster_range.clone()])
     }
 
     pub(crate) fn cluster(&self, id: &ClusterId) -> Option<&Cluster> {

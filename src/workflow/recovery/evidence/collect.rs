@@ -74,8 +74,7 @@ pub(crate) fn attach_backup_proofs(
                     let advice = reason
                         .hint
                         .as_ref()
-                        .map(|hint| format!(" ({hint})"))
-                        .unwrap_or_default();
+                        .map_or_default(|hint| format!(" ({hint})"));
                     BackupProof::Refuted {
                         message: format!(
                             "the cluster's Backups were not read: {}{advice}",

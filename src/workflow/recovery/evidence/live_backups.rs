@@ -276,8 +276,7 @@ fn record_backups(subject: &mut PlanSubject, backups: &[BackupObject]) {
     let failed_storages = subject
         .incident_in_base
         .as_ref()
-        .map(|incident| incident.affected.storages.as_slice())
-        .unwrap_or_default();
+        .map_or_default(|incident| incident.affected.storages.as_slice());
 
     for backup in backups {
         if backup.meta.deletion_requested_at.is_some() && failed_storages.contains(&backup.storage)

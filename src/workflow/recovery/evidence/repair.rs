@@ -32,7 +32,7 @@ pub(crate) fn attach_repair_facts(
     if incident.stage == Stage::Failback {
         for subject in subjects.iter_mut() {
             let cluster = live.find_cluster(&subject.current.id)?;
-            subject.repair.readiness = cluster.map(live_readiness).unwrap_or_default();
+            subject.repair.readiness = cluster.map_or_default(live_readiness);
         }
     }
     if incident.action != Action::Repair

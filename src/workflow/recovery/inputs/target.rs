@@ -43,7 +43,7 @@ pub(super) fn resolve_target(
     if !chosen.can_use(&target, &cluster.backup) {
         return Err(unsuitable_target_error(state, this_incident, &target).into());
     }
-    Ok(Some(target).filter(|_| !this_incident.action.is_in_place()))
+    Ok((!this_incident.action.is_in_place()).then_some(target))
 }
 
 /// Returns the target that the request names or implies.

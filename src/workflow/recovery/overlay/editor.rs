@@ -70,26 +70,24 @@ impl RootEditor<'_> {
                 .objects
                 .iter()
                 .find(|item| item.object.id == source.object);
-            found
-                .map(|item| {
-                    let mut secrets = secret_values(&item.object.value);
-                    let Some(yaml) = source.predicted_yaml(&item.object) else {
-                        return (item.text.clone(), secrets);
-                    };
+            found.map_or_default(|item| {
+                let mut secrets = secret_values(&item.object.value);
+                let Some(yaml) = source.predicted_yaml(&item.object) else {
+                    return (item.text.clone(), secrets);
+                };
 
-                    // The report has no Helm values, only the predicted cluster. Masking a password
-                    // such as `shop` in the name `shop-pxc-db` would reveal it.
-                    let id = plan.cluster.id.to_string();
-                    secrets.retain(|secret| !id.contains(secret));
-                    secrets.extend(
-                        source
-                            .cluster_object(&item.object)
-                            .iter()
-                            .flat_map(|cluster| secret_values(&cluster.value)),
-                    );
-                    (yaml, secrets)
-                })
-                .unwrap_or_default()
+                // The report has no Helm values, only the predicted cluster. Masking a password
+                // such as `shop` in the name `shop-pxc-db` would reveal it.
+                let id = plan.cluster.id.to_string();
+                secrets.retain(|secret| !id.contains(secret));
+                secrets.extend(
+                    source
+                        .cluster_object(&item.object)
+                        .iter()
+                        .flat_map(|cluster| secret_values(&cluster.value)),
+                );
+                (yaml, secrets)
+            })
         };
 
         let (yaml_before, mut secrets) = find_yaml_and_secrets(&self.root.in_base.built);

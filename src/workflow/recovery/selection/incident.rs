@@ -149,7 +149,7 @@ pub(crate) fn resolve_incident(
     };
     let is_merged = is_stage_merged(state, &id, selected);
     let cause = resolve_cause(state.request, continued, is_merged);
-    let clock = diagnosis.map(SavedDiagnosis::clock).unwrap_or_default();
+    let clock = diagnosis.map_or_default(SavedDiagnosis::clock);
 
     Ok(ResolvedIncident {
         id,
@@ -256,9 +256,7 @@ fn resolve_cause(
     continued: Option<&Incident>,
     is_stage_merged: bool,
 ) -> IncidentCause {
-    let recorded = continued
-        .map(|incident| incident.cause.clone())
-        .unwrap_or_default();
+    let recorded = continued.map_or_default(|incident| incident.cause.clone());
     let diagnosed = request
         .diagnosis
         .as_ref()

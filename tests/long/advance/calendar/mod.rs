@@ -8,8 +8,6 @@
 //! | `LEEWARD_CALENDAR_SCENES` | the scenes that it plays instead, such as `Restart,Restore` |
 //! | `LEEWARD_CALENDAR_PROGRAM` | the absolute path of another build to judge |
 
-#![expect(clippy::print_stdout, reason = "a failed test shows its history")]
-
 mod backup;
 mod collector;
 mod estate;

@@ -50,8 +50,7 @@ pub(crate) fn binlogs_go_to_s3(case: &MergedStage) -> Result<(), String> {
     let storage_type = |name: &str| {
         storages
             .get(name)
-            .map(|storage| text(&storage["type"]))
-            .unwrap_or_default()
+            .map_or_default(|storage| text(&storage["type"]))
     };
     let Some(binlogs) = case.after.binlog_storage() else {
         return Ok(());

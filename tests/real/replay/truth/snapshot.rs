@@ -94,7 +94,6 @@ impl<'a> Snapshot<'a> {
         Deployment::new(String::new(), path, finder.finish(), recipe)
     }
 
-    #[expect(clippy::print_stdout, reason = "the run reports gaps in its truth")]
     fn generated_deployments(&self, site: &Declarations, set: &Value) -> Vec<Deployment> {
         let owner = ObjectId::of(set).to_string();
         let applications = self.expander.applications(self, site, set);

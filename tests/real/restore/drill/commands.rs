@@ -75,7 +75,6 @@ impl DrillReport {
     }
 
     #[track_caller]
-    #[expect(clippy::print_stdout, reason = "the run reports each diagnosis")]
     pub(super) fn assert_cause(&self, context: &str, cause: &str, fault: &str) -> &str {
         let failure = &self.record(context)["last_attempt"]["failure"];
         println!("drill: {failure}");

@@ -96,7 +96,6 @@ impl<'a> Storages<'a> {
         }
     }
 
-    #[expect(clippy::print_stdout, reason = "the table of outcomes")]
     fn compare(&self, case: &Case) -> Result<(), String> {
         let mut pxc = self.deploy(case);
         let replays = pxc.manifest["spec"]["backup"]["pitr"]["enabled"] == true;

@@ -397,7 +397,7 @@ impl OpenIncident {
 
 pub(super) fn needs_write_probe(incident: &Incident) -> bool {
     // A timeout leads to a failover only if uploads hang.
-    let timeout = Some(Cause::ClientTimeout).filter(|_| incident.action.is_outage());
+    let timeout = incident.action.is_outage().then_some(Cause::ClientTimeout);
     let mut causes = WRITE_FAULTS.into_iter().chain(timeout);
     causes.any(|cause| cause.name() == incident.cause.name)
 }

@@ -355,8 +355,7 @@ impl<'a> DeletionReview<'a> {
         let replaced_at = self.replaced_at(backup).filter(|_| backup.is_restorable());
         replaced_at
             .and_then(|time| possible_period(backup, self.result_of(backup), time))
-            .map(|period| subtract(period, covered))
-            .unwrap_or_default()
+            .map_or_default(|period| subtract(period, covered))
     }
 
     fn periods_of(self, backups: impl Iterator<Item = &'a BackupObject>) -> Vec<Period> {

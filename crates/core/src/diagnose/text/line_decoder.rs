@@ -118,7 +118,9 @@ impl LineDecoder {
 
         let mut units: Vec<u16> = self
             .undecoded
-            .chunks_exact(2)
+            .as_chunks::<2>()
+            .0
+            .iter()
             .map(|pair| decode_unit([pair[0], pair[1]]))
             .collect();
 

@@ -176,7 +176,7 @@ fn other_host_notes(logs: &[&Log], hosts: &StorageHosts) -> Vec<String> {
             Relevance::Storage => continue,
             Relevance::Service(service) if service == &MINIO_DEPENDENCY => continue,
             Relevance::Service(service) => {
-                let host = host.map(|host| format!(" at `{host}`")).unwrap_or_default();
+                let host = host.map_or_default(|host| format!(" at `{host}`"));
                 format!("{}{host}, which is not a backup storage", service.name)
             }
             Relevance::Unidentified => "a server that is not known to be a storage".to_owned(),

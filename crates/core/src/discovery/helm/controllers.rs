@@ -279,9 +279,7 @@ fn describe_build<'a>(
         .map(|(file, text)| (file, text.as_str()))
         .collect();
 
-    let entry_point = sync_spec
-        .map(|sync_spec| sync_spec.site.entry_point.clone())
-        .unwrap_or_default();
+    let entry_point = sync_spec.map_or_default(|sync_spec| sync_spec.site.entry_point.clone());
     ReleaseBuild {
         files,
         patches,

@@ -228,9 +228,7 @@ impl<'a> HelmReleaseReader<'a> {
         let config_map =
             object.filter(|object| is_values_file && object.value.get("sops").is_none());
         let Some(bytes) = config_map.and_then(|object| read_entry(object, key)) else {
-            let location = defining_file
-                .map(|file| format!(" in `{file}`"))
-                .unwrap_or_default();
+            let location = defining_file.map_or_default(|file| format!(" in `{file}`"));
             return Ok(ValuesLayer::unread(format!(
                 "{} `{}`{location}",
                 reference.kind, reference.name

@@ -311,7 +311,7 @@ impl Candidate<'_> {
 
         let with_backup = below.iter().filter(|layer| self.sets_backup(layer));
         OtherLayers {
-            umbrella: umbrella.map(chart_part).unwrap_or_default(),
+            umbrella: umbrella.map_or_default(chart_part),
             lower: merge_layers(lower.iter().filter_map(|layer| layer.values.pointer(key))),
             higher,
             outside_chart,

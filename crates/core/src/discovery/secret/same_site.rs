@@ -162,8 +162,7 @@ impl SiteMap {
             let entry_points = unit
                 .owner
                 .as_ref()
-                .map(|owner| self.find_entry_points(owner))
-                .unwrap_or_default();
+                .map_or_default(|owner| self.find_entry_points(owner));
             return self.relate_root(cluster, &unit.path, &entry_points);
         }
 

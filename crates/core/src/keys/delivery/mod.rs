@@ -91,8 +91,7 @@ impl Delivery {
         let namespace = self
             .namespace
             .as_ref()
-            .map(|name| format!("{name}/"))
-            .unwrap_or_default();
+            .map_or_default(|name| format!("{name}/"));
         let site = match &self.context {
             Some(context) => format!(" in context {context}"),
             None if self.commands.is_empty() => format!(" of {}", self.root),
@@ -101,13 +100,11 @@ impl Delivery {
         let file = self
             .file
             .as_ref()
-            .map(|file| format!(", {file}"))
-            .unwrap_or_default();
+            .map_or_default(|file| format!(", {file}"));
         let note = self
             .note
             .as_ref()
-            .map(|note| format!(": {note}"))
-            .unwrap_or_default();
+            .map_or_default(|note| format!(": {note}"));
 
         format!(
             "{namespace}{}{site} ({}{file}){note}",
@@ -376,9 +373,7 @@ impl DeliveryRequest<'_> {
         namespace: Option<&str>,
         flags: &str,
     ) -> Result<String, String> {
-        let namespace = namespace
-            .map(|name| format!(" -n {}", quoted(name)))
-            .unwrap_or_default();
+        let namespace = namespace.map_or_default(|name| format!(" -n {}", quoted(name)));
         Ok(format!(
             "{} && grep -E '^({})=' {} | kubectl{flags} create secret generic {}{namespace} --from-env-file=/dev/stdin --dry-run=client -o yaml",
             self.check_key_file(),

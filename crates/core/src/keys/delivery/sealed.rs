@@ -128,9 +128,8 @@ fn seal(
         flags.extend(["--scope", scope].map(str::to_owned));
     }
 
-    let certificate_flag = certificate
-        .map(|file| format!(" --cert {}", quote_path(file)))
-        .unwrap_or_default();
+    let certificate_flag =
+        certificate.map_or_default(|file| format!(" --cert {}", quote_path(file)));
     let output_flag = match output {
         Output::Print => String::new(),
         Output::MergeInto(file) => format!(" --merge-into {}", quote_path(file)),

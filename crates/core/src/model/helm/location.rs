@@ -79,9 +79,6 @@ impl ValuesLocation {
         let pointer = format!("{}{}", self.pointer, self.key);
         let mut expanded = self.expand(document)?;
 
-        Ok(expanded
-            .pointer_mut(&pointer)
-            .map(Value::take)
-            .unwrap_or_default())
+        Ok(expanded.pointer_mut(&pointer).map_or_default(Value::take))
     }
 }

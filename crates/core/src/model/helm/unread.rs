@@ -18,8 +18,7 @@ impl UnreadValues {
     /// Returns an empty value for a cluster that has a manifest.
     pub(crate) fn from_source(source: &BackupSource) -> Self {
         (source.release().zip(source.document()))
-            .map(|(release, document)| Self::from_release(release, document))
-            .unwrap_or_default()
+            .map_or_default(|(release, document)| Self::from_release(release, document))
     }
 
     /// `document` has the values that leeward writes to.

@@ -79,9 +79,8 @@ pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
 fn fill_template(context: &GuardContext, template: &str) -> String {
     let rules = context.subject.rules;
     let subject = context.subject;
-    let overlong_storage = find_overlong_storage(context)
-        .map(|storage| storage.name.as_str())
-        .unwrap_or_default();
+    let overlong_storage =
+        find_overlong_storage(context).map_or_default(|storage| storage.name.as_str());
     template
         .replace("{operator}", &rules.operator.to_string())
         .replace("{cr_version}", &rules.cr_version.to_string())

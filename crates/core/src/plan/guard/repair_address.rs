@@ -177,7 +177,7 @@ impl AddressChange<'_> {
             return Finding::warn(ids::SAME_SERVER_NOT_CHECKED, message);
         }
 
-        let reason = error.map(|error| format!(" ({error})")).unwrap_or_default();
+        let reason = error.map_or_default(|error| format!(" ({error})"));
         let message = format!(
             "whether `{new}` has the backups of `{old}` was not checked{reason}: on another server, they would be left behind"
         );

@@ -105,7 +105,7 @@ pub(super) fn check(plans: &[ClusterPlan], others: &[Cluster]) -> Vec<PlanFindin
             sharers.push(ClusterWriters {
                 cluster_index: cluster,
                 is_repaired: plans.get(cluster).is_some_and(is_repair),
-                before: previous.map(Vec::as_slice).unwrap_or_default(),
+                before: previous.map_or_default(Vec::as_slice),
                 after: writers,
             });
         }

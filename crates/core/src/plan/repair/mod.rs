@@ -39,13 +39,11 @@ pub(super) fn repair_settings(
     let mut settings = subject
         .incident_in_base
         .as_ref()
-        .map(|merged| merged.settings.clone())
-        .unwrap_or_default();
+        .map_or_default(|merged| merged.settings.clone());
     let mut concerned = subject
         .incident_in_base
         .as_ref()
-        .map(|merged| merged.affected.storages.clone())
-        .unwrap_or_default();
+        .map_or_default(|merged| merged.affected.storages.clone());
 
     for (field, value) in subject.repair.settings.iter() {
         refuse_inapplicable(subject, affected, field)?;

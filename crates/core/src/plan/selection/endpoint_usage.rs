@@ -32,7 +32,7 @@ impl EndpointUsage {
             .rev()
             .max_by_key(|(_, count)| **count);
         Outage {
-            storage: busiest.map(|(name, _)| name.clone()).unwrap_or_default(),
+            storage: busiest.map_or_default(|(name, _)| name.clone()),
             servers: BTreeSet::from([self.server.clone()]),
         }
     }

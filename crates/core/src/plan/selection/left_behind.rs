@@ -161,7 +161,10 @@ impl<'a> OldStorage<'a> {
 
     fn usage_by_unselected(&self, unselected: &UnselectedCluster<'_>) -> Option<Usage> {
         // The instances of a cluster run on several sites or in several namespaces.
-        let placed = Some(unselected.cluster).filter(|_| unselected.instances.is_empty());
+        let placed = unselected
+            .instances
+            .is_empty()
+            .then_some(unselected.cluster);
 
         let of_instances = unselected.instances.iter().map(|instance| &instance.backup);
         let usage = of_instances

@@ -94,8 +94,7 @@ fn suitable_targets(
         if let Some(entries) = entries {
             let description = entries
                 .first()
-                .map(|entry| describe_target(entry))
-                .unwrap_or_default();
+                .map_or_default(|entry| describe_target(entry));
             targets.push(RankedTarget {
                 name: name.clone(),
                 description,

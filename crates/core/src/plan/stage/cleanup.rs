@@ -58,8 +58,7 @@ pub(super) fn desired_state(
     let endpoint = current
         .storages
         .get(&subject.storage)
-        .map(Storage::endpoint)
-        .unwrap_or_default();
+        .map_or_default(Storage::endpoint);
     let affected = AffectedSet {
         storages: unused.clone(),
         endpoint,
@@ -357,9 +356,7 @@ fn kept_storages_finding(
     let volumes: Vec<BackupVolume> = held()
         .filter_map(|backup| BackupVolume::from_backup(backup, &subject.current.backup))
         .collect();
-    let volumes = describe_volumes(&volumes)
-        .map(|volumes| format!(", and {volumes}"))
-        .unwrap_or_default();
+    let volumes = describe_volumes(&volumes).map_or_default(|volumes| format!(", and {volumes}"));
     let message = format!("{subject_and_verb} the {noun} `{names}`{volumes}");
 
     let held_storages: BTreeSet<&String> = held().map(|backup| &backup.storage).collect();

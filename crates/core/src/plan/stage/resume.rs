@@ -319,8 +319,7 @@ fn refuse_wrong_binlog_storage(merged: &Incident, cluster: &Cluster) -> Result<(
     let endpoint = current
         .storages
         .get(pitr_storage)
-        .map(Storage::endpoint)
-        .unwrap_or_default();
+        .map_or_default(Storage::endpoint);
     if cluster.server_at(&endpoint) == cluster.server_at(&merged.affected.endpoint) {
         let message = format!(
             "point-in-time recovery would go to `{pitr_storage}` on `{}`, the failed endpoint",

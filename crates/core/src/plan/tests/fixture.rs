@@ -239,8 +239,7 @@ impl PlanCase {
         let lines = findings.map(|finding| {
             let hint = finding
                 .hint
-                .map(|hint| format!("\n  hint: {hint}"))
-                .unwrap_or_default();
+                .map_or_default(|hint| format!("\n  hint: {hint}"));
             format!("{}: {}{hint}", finding.level.as_str(), finding.message)
         });
 

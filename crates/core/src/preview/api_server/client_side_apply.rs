@@ -57,7 +57,7 @@ pub(crate) fn three_way_merge(
 /// Merges lists by key, and removes the items that were sent last time but not now.
 fn merge_items(last_sent: &Value, sent: &[Value], live: &[Value], node: &SchemaNode) -> Vec<Value> {
     let merge = &node.client_merge;
-    let last_sent = last_sent.as_array().map(Vec::as_slice).unwrap_or_default();
+    let last_sent = last_sent.as_array().map_or_default(Vec::as_slice);
     let in_last_sent = index_by_key(last_sent, merge);
     let in_sent = index_by_key(sent, merge);
     let is_dropped = |item: &Value| {

@@ -232,10 +232,7 @@ fn parse_manager(entry: &Value) -> FieldManager {
             Some(_) => Endpoint::OtherSubresource,
         },
         time: text("time").map(str::to_owned),
-        fields: entry
-            .get("fieldsV1")
-            .map(FieldSet::parse)
-            .unwrap_or_default(),
+        fields: entry.get("fieldsV1").map_or_default(FieldSet::parse),
     }
 }
 

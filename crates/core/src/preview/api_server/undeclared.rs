@@ -25,9 +25,7 @@ use crate::suggestion::{SuggestedCommand, placeholder};
 /// Returns the undeclared fields of `sent`, the manifest that the controller sends to the API
 /// server. A field that the live object has counts as declared.
 fn undeclared_fields(sent: &Value, live: Option<&Value>, schema: &KindSchema) -> Vec<String> {
-    let in_live = live
-        .map(|live| schema.undeclared_fields(live))
-        .unwrap_or_default();
+    let in_live = live.map_or_default(|live| schema.undeclared_fields(live));
     schema
         .undeclared_fields(sent)
         .into_iter()

@@ -77,8 +77,7 @@ fn prepare_for_flux(
     let unresolved = settings
         .substitution
         .as_ref()
-        .map(|substitution| substitution.apply(value))
-        .unwrap_or_default();
+        .map_or_default(|substitution| substitution.apply(value));
     let unsure = unresolved
         .into_iter()
         .map(|field| UnsureField {

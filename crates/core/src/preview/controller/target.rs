@@ -36,8 +36,8 @@ impl DeployTarget {
 
     /// Reads the folders from the owner's manifests before and after the change.
     pub(crate) fn set_folders(&mut self, before: Option<&Value>, after: Option<&Value>) {
-        self.base_folders = before.map(source_folders).unwrap_or_default();
-        self.head_folders = after.map(source_folders).unwrap_or_default();
+        self.base_folders = before.map_or_default(source_folders);
+        self.head_folders = after.map_or_default(source_folders);
     }
 
     /// Returns whether the owner deploys the root before the change, but not after it.

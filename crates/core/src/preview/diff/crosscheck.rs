@@ -72,8 +72,7 @@ impl Crosscheck<'_> {
                 let removed = change
                     .before
                     .as_ref()
-                    .map(|before| removed_items(before, in_git, node))
-                    .unwrap_or_default();
+                    .map_or_default(|before| removed_items(before, in_git, node));
                 is_subset(in_git, predicted, node)
                     && !removed
                         .iter()

@@ -107,8 +107,7 @@ fn check_object(
     let unset: Vec<&UnresolvedField> = unresolved.iter().filter(|field| field.is_unset).collect();
     if let Some(first) = unset.first() {
         let old = (previous.zip(pair.before))
-            .map(|(previous, before)| previous.apply(&mut before.clone()))
-            .unwrap_or_default();
+            .map_or_default(|(previous, before)| previous.apply(&mut before.clone()));
         let old_reasons: BTreeSet<&String> = old.iter().map(|field| &field.reason).collect();
         let (field, level) = match unset
             .iter()

@@ -93,8 +93,7 @@ pub(crate) fn predict(input: &ApplyInput<'_>) -> Prediction {
 pub(crate) fn predict_without_managers(input: &ApplyInput<'_>, sent: &Value) -> Prediction {
     let owned = input
         .before
-        .map(|before| FieldSet::from_value(before, &input.schema.root))
-        .unwrap_or_default();
+        .map_or_default(|before| FieldSet::from_value(before, &input.schema.root));
     let value = simulate_server_side_apply(
         input,
         sent,

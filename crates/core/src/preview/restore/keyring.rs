@@ -12,8 +12,8 @@ impl Review<'_> {
     pub(super) fn check_keyring(&mut self, cluster: &Value) {
         // The manifest of a declared cluster may have only some of its fields.
         let declared = self.restore.declared_cluster.as_ref();
-        let keyring = Keyring::from_cluster(cluster)
-            .max(declared.map(|cluster| cluster.keyring).unwrap_or_default());
+        let keyring =
+            Keyring::from_cluster(cluster).max(declared.map_or_default(|cluster| cluster.keyring));
         let has_exported_keys = self
             .evidence
             .bucket

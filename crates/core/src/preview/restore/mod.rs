@@ -153,8 +153,7 @@ impl PendingRestore {
             (Some(name), Some(backup)) => {
                 let time = backup
                     .completed_at
-                    .map(|time| format!(" from {time}"))
-                    .unwrap_or_default();
+                    .map_or_default(|time| format!(" from {time}"));
                 format!("Backup `{name}` of cluster `{}`{time}", backup.cluster)
             }
             (Some(name), None) => format!("Backup `{name}`"),

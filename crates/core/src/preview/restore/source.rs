@@ -83,8 +83,7 @@ impl PendingRestore {
     pub fn secret_ids(&self, live: &LiveData) -> Vec<ObjectId> {
         let binlogs = self
             .binlog_storage(live)
-            .map(|storage| storage.value)
-            .unwrap_or_default();
+            .map_or_default(|storage| storage.value);
         let mut names = BTreeSet::new();
         for settings in [self.backup_status(live), &binlogs] {
             for pointer in [

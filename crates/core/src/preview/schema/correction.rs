@@ -231,6 +231,5 @@ fn describe_completion(block: &str, settings: &Value) -> String {
     REQUIRED_FIELDS
         .into_iter()
         .find(|(name, required, _)| *name == block && settings[required].is_null())
-        .map(|(.., words)| format!(", and add {words} there"))
-        .unwrap_or_default()
+        .map_or_default(|(.., words)| format!(", and add {words} there"))
 }

@@ -197,10 +197,7 @@ mod tests {
             .map(|finding| {
                 (
                     finding.level,
-                    finding
-                        .hint
-                        .map(|hint| hint.to_string())
-                        .unwrap_or_default(),
+                    finding.hint.map_or_default(|hint| hint.to_string()),
                 )
             })
             .collect()

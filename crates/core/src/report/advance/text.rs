@@ -186,8 +186,7 @@ fn describe_idle(clusters: &[&ClusterProgress], verdicts: &[ClusterProtection]) 
 fn needs_heading(waiting: &[&ClusterProgress], last_step: Option<&AdvanceStep>) -> bool {
     let explained = last_step
         .filter(|step| step.kind != StepKind::BranchDeletion)
-        .map(|step| BTreeSet::from_iter(&step.clusters))
-        .unwrap_or_default();
+        .map_or_default(|step| BTreeSet::from_iter(&step.clusters));
     waiting
         .iter()
         .any(|row| !row.progress.message.is_empty() && !explained.contains(&row.cluster))

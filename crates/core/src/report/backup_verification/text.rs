@@ -257,8 +257,7 @@ fn describe_range(range: &RestorableRange) -> String {
         .map(|name| format!("`{name}`"))
         .collect();
     let binlogs = (range.binlog_storage.as_ref())
-        .map(|storage| format!(" with the binlogs on `{storage}`"))
-        .unwrap_or_default();
+        .map_or_default(|storage| format!(" with the binlogs on `{storage}`"));
 
     format!("{period} UTC: {}{binlogs}", abbreviate_list(&names))
 }

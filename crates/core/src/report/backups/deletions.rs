@@ -82,8 +82,7 @@ impl DeletionsReport {
         };
         let lost = plan
             .describe_lost_restore_points()
-            .map(|times| format!("; restore points lost: {times}"))
-            .unwrap_or_default();
+            .map_or_default(|times| format!("; restore points lost: {times}"));
 
         let deletion = DeletionReport {
             backups: released

@@ -191,8 +191,7 @@ impl StorageSummary {
         if expiring_count > 0 {
             let last_day = self
                 .estimated_deletion
-                .map(|time| format!(", the last about {}", format_day(time)))
-                .unwrap_or_default();
+                .map_or_default(|time| format!(", the last about {}", format_day(time)));
             parts.push(pluralize(expiring_count, "expires", "expire") + &last_day);
         }
 

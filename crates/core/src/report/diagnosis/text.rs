@@ -242,8 +242,7 @@ pub(super) fn write_pending_deletions(writer: &mut TextWriter, site: &SiteReport
 fn headline(suspect: &SuspectReport) -> String {
     let job = suspect
         .job
-        .map(|job| format!(" in the {}", job.as_str()))
-        .unwrap_or_default();
+        .map_or_default(|job| format!(" in the {}", job.as_str()));
     let sentence = format!(
         "{}{job}: {}",
         suspect.cause.name(),
@@ -348,9 +347,8 @@ fn describe_location(report: &DiagnosisReport) -> Option<String> {
         return Some(from_logs).filter(|from_logs| !from_logs.is_empty());
     };
 
-    let endpoint = configured_endpoint
-        .map(|endpoint| format!(": {}", Resolved::new(endpoint)))
-        .unwrap_or_default();
+    let endpoint =
+        configured_endpoint.map_or_default(|endpoint| format!(": {}", Resolved::new(endpoint)));
     let log_details = if from_logs.is_empty() {
         String::new()
     } else {
@@ -400,8 +398,7 @@ fn describe_probe(probe: &ProbeSummary) -> String {
     let name = probe
         .storage
         .as_ref()
-        .map(|name| format!("`{name}`: "))
-        .unwrap_or_default();
+        .map_or_default(|name| format!("`{name}`: "));
     let verdict = match probe.cause {
         Cause::Healthy => "nothing wrong",
         Cause::CannotTell if probe.has_errors || probe.proxy_failed => "not clear",

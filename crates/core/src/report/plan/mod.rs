@@ -135,8 +135,7 @@ impl PullRequestResult {
             (operation, _) => operation,
         };
         let merge_note = (self.merged_as.as_deref())
-            .map(|commit| format!(" as {}", abbreviate_commit(commit)))
-            .unwrap_or_default();
+            .map_or_default(|commit| format!(" as {}", abbreviate_commit(commit)));
 
         format!("{outcome:<9} {}{merge_note}", self.url)
     }

@@ -78,8 +78,7 @@ fn manager_suffix(change: &FieldChange) -> String {
     change
         .changed_by
         .as_ref()
-        .map(|manager| format!(" ({manager})"))
-        .unwrap_or_default()
+        .map_or_default(|manager| format!(" ({manager})"))
 }
 
 pub(super) fn to_yaml(value: &Value) -> String {

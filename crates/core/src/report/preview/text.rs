@@ -52,8 +52,7 @@ fn write_details(writer: &mut TextWriter, report: &PreviewReport) {
         let owner = root
             .owner
             .as_ref()
-            .map(|owner| format!(", {owner}"))
-            .unwrap_or_default();
+            .map_or_default(|owner| format!(", {owner}"));
         writer.rows("root", [format!("{}{owner}", root.path)]);
     }
 
@@ -88,8 +87,7 @@ fn write_root(writer: &mut TextWriter, root: &RootPreview, with_heading: bool) {
         let owner = root
             .owner
             .as_ref()
-            .map(|owner| format!(", {owner}"))
-            .unwrap_or_default();
+            .map_or_default(|owner| format!(", {owner}"));
         writer.line("");
 
         writer.sentence(&format!(

@@ -224,8 +224,7 @@ fn write_table(writer: &mut TextWriter, entries: &[IncidentStatus]) {
 fn write_details(writer: &mut TextWriter, entry: &IncidentStatus) {
     let cluster_suffix = entry
         .cluster_name()
-        .map(|cluster| format!(" of {cluster}"))
-        .unwrap_or_default();
+        .map_or_default(|cluster| format!(" of {cluster}"));
     writer.line("");
     writer.line(&format!("{}{cluster_suffix}", entry.incident));
     writer.rows("state", [&entry.state_description]);
@@ -281,7 +280,7 @@ fn describe_live_state(live: &LiveStatus) -> Vec<String> {
         .as_ref()
         .map(|state| format!("cluster {state}{reconciliation_note}"));
     let backup = |backup: &super::LiveBackup| {
-        let created = backup.created.map(clock::format_time).unwrap_or_default();
+        let created = backup.created.map_or_default(clock::format_time);
         format!(
             "Backup {} on `{}`: {} {created}",
             backup.name, backup.storage, backup.state

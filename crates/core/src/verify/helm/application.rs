@@ -81,8 +81,7 @@ impl<'a> ChartApplication<'a> {
         }
 
         let error = condition(argo.object, "ComparisonError")
-            .map(|error| format!("; ComparisonError: {}", quote_message(error.message)))
-            .unwrap_or_default();
+            .map_or_default(|error| format!("; ComparisonError: {}", quote_message(error.message)));
         if Application(argo.object).is_automated() || !is_compared {
             waiting(format!("{name} has not synced the new values yet{error}"))
         } else {

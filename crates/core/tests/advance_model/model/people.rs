@@ -51,7 +51,7 @@ impl World {
             }
             overlays.extend((pull.stage != Stage::Cleanup).then_some(change));
             cluster.before_merge =
-                Some((cluster.overlays.clone(), number)).filter(|_| pull.stage != Stage::Cleanup);
+                (pull.stage != Stage::Cleanup).then(|| (cluster.overlays.clone(), number));
             cluster.commit(overlays, now);
         }
         self.close_outdated_pulls();

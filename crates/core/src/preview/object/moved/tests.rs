@@ -258,9 +258,7 @@ fn dependent_kustomization_runs_second() {
     let from_source = |name: &str, depends_on: Option<&str>| {
         let mut owner = owner(ApplyMethod::Flux, name);
         owner["spec"]["sourceRef"] = json!({"kind": "GitRepository", "name": "fleet"});
-        owner["spec"]["dependsOn"] = depends_on
-            .map(|name| json!([{"name": name}]))
-            .unwrap_or_default();
+        owner["spec"]["dependsOn"] = depends_on.map_or_default(|name| json!([{"name": name}]));
         owner
     };
 
