@@ -45,3 +45,8 @@ reproducible_tar() {
     tar --create --file=- --format=gnu --sort=name --mtime="@$SOURCE_DATE_EPOCH" \
         --owner=0 --group=0 --numeric-owner --directory="$1" "${@:2}"
 }
+
+# Prints the folder of Debian's shared libraries. The packages use these, even if the loader prefers those of another compiler.
+debian_library_folder() {
+    echo "/lib/$(dpkg-architecture --query DEB_BUILD_MULTIARCH)"
+}
