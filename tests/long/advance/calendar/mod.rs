@@ -134,7 +134,8 @@ fn play_days(seed: u64, days: i64) -> Score {
         let other = random.pick(&Scene::INTERRUPTIONS);
         if random.one_in(3) && other != scene {
             title = format!("{title} with {other:?}");
-            script.extend(delay(random.pick(&[0, 15, HOUR]), other.script(random)));
+            let start = scene.earliest_start_of(other) + random.pick(&[0, 15, HOUR]);
+            script.extend(delay(start, other.script(random)));
         }
         let quiet_days = random.pick(&[0, 1, 2]);
         calendar.play(&title, delay(quiet_days * DAY, script));

@@ -10,6 +10,8 @@ use crate::support::random::Random;
 pub(super) const HOUR: i64 = 60;
 pub(super) const DAY: i64 = 24 * HOUR;
 
+const OPERATOR_DOWNTIME: i64 = 28 * HOUR;
+
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) enum Event {
     Storage(ServerName, Condition),
@@ -123,6 +125,15 @@ impl Scene {
         Self::ExpiredToken,
     ];
 
+    /// Returns the minute of this scene from which `other` can interrupt it.
+    pub(super) fn earliest_start_of(self, other: Self) -> i64 {
+        match (self, other) {
+            // It is the operator that runs a Restore.
+            (Self::DeadOperator, Self::Restore) => OPERATOR_DOWNTIME,
+            _ => 0,
+        }
+    }
+
     #[expect(clippy::too_many_lines, reason = "it has one arm for each scene")]
     pub(super) fn script(self, random: &mut Random) -> Script {
         let restart = random.pick(&[1, 2, 4, 6]);
@@ -205,7 +216,7 @@ impl Scene {
             .concat(),
             Self::DeadOperator => vec![
                 (0, Event::OperatorDown(true)),
-                (28 * HOUR, Event::OperatorDown(false)),
+                (OPERATOR_DOWNTIME, Event::OperatorDown(false)),
             ],
             Self::FailedReplay => vec![
                 (
