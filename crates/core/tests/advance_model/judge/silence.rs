@@ -136,8 +136,12 @@ impl Judge {
 
     /// Limit: clusters wait for each other, to resume their binlogs in one pull request.
     fn waits_for_others(&self, truth: &Truth, cluster: &Cluster) -> bool {
-        let proof = cluster
-            .backups_on(cluster.live.backups)
+        // If only the storage of the binlogs has failed, the proof is on its target.
+        let is_proof = |backup: &&Backup| {
+            backup.server == cluster.live.backups || truth.server(backup.server).is_target
+        };
+        let mut backups = cluster.backups.iter().filter(is_proof);
+        let proof = backups
             .find(|backup| backup.has_succeeded() && backup.created_at >= cluster.committed_at);
         proof.is_some_and(|backup| backup.ended_at >= Some(self.now - limits::SHARED_RESUME))
             && truth
