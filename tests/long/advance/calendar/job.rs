@@ -132,7 +132,17 @@ impl Output {
 }
 
 impl Estate {
+    /// Runs `advance` as the job does.
     pub(super) fn run_advance(&mut self) -> Output {
+        self.run_command("leeward advance --format json")
+    }
+
+    /// Runs `advance` as a person does who may read Secrets, even if the job may not.
+    pub(super) fn run_advance_with_secrets(&mut self) -> Output {
+        self.run_command("leeward advance --read-secrets --format json")
+    }
+
+    fn run_command(&mut self, command: &str) -> Output {
         self.prepare_servers();
         let now = self.world.now;
 
@@ -152,7 +162,7 @@ impl Estate {
             )
         };
 
-        let mut output = Output::parse(run("leeward advance --format json"));
+        let mut output = Output::parse(run(command));
         for (cluster, hint) in &output.hints {
             if output.code != 0 && hint.contains("--delete-script") {
                 output.scripts.push((cluster.clone(), run(hint).stdout));

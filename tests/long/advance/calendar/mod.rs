@@ -23,7 +23,7 @@ mod team;
 use jiff::SignedDuration;
 
 use self::repository::Setup;
-use self::scene::{DAY, HOUR, Scene, Script, delay};
+use self::scene::{DAY, Event, HOUR, Scene, Script, delay};
 use self::simulation::{OFFSET, Simulation};
 use crate::advance::judge::score::Score;
 use crate::support::random::Random;
@@ -77,6 +77,23 @@ fn a_sample_of_scenes_breaks_no_rule() {
         total.add(play_scenes(seed, scenes));
     }
     assert_no_violation(&total);
+}
+
+/// The restore holds up the other clusters, and makes the GTID cache stale. The job of this seed may
+/// not read Secrets, so it cannot see that the cache is gone.
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_restore_while_the_binlog_server_is_dead_breaks_no_rule() {
+    let mut calendar = Calendar::start(23);
+    let mut script = Scene::DeadBinlogServer.script(&mut calendar.random);
+    let restore = Event::Restore {
+        minutes: 3 * HOUR,
+        fails: false,
+    };
+    script.push((0, restore));
+
+    calendar.play("DeadBinlogServer with Restore", script);
+    assert_no_violation(&calendar.score);
 }
 
 #[test]

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use super::estate::Estate;
 use super::job::Output;
 use super::repository::build;
+use super::storage::BUCKET;
 use crate::advance::judge::run::{PullRequest, Purpose, Review, Run};
 use crate::advance::judge::truth::{BackupState, Creator, Destinations};
 use crate::support::forge::fake::state::StoredPull;
@@ -84,6 +85,7 @@ impl Team {
             delete_backups(estate, output, run);
             start_backups(estate, output);
             replace_collectors(estate, output);
+            delete_gtid_caches(estate, output, run);
         }
 
         let is_unwanted = |pull: &PullRequest| {
@@ -176,6 +178,28 @@ fn replace_collectors(estate: &mut Estate, output: &Output) {
             && let Some(cluster) = estate.live.get_mut(name)
         {
             cluster.collector = None;
+        }
+    }
+}
+
+/// Runs the printed deletion of a stale GTID cache. If the message asks for it, people then repeat the
+/// run with `--read-secrets`.
+fn delete_gtid_caches(estate: &mut Estate, output: &Output, run: &Run) {
+    let command = format!("rclone deletefile :s3:{BUCKET}/");
+    for (name, hint) in &output.hints {
+        let Some(arguments) = hint.strip_prefix(&command) else {
+            continue;
+        };
+        let words: Vec<&str> = arguments.split(' ').collect();
+        let mut storages = estate.storages.all.iter();
+        let storage = storages.find(|storage| words.contains(&storage.endpoint.as_str()));
+        storage
+            .expect("the command names a server")
+            .delete(words[0]);
+
+        if run.alarms[name].message.contains("`--read-secrets`") {
+            let repeated = estate.run_advance_with_secrets();
+            println!("people run with --read-secrets\n{}", repeated.summary);
         }
     }
 }
