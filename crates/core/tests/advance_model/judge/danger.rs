@@ -80,8 +80,15 @@ pub(super) fn list_missing_backups(truth: &Truth, cluster: &Cluster) -> Vec<Dang
     let is_usable = |backup: &&Backup| {
         backup.has_succeeded() && (cluster.has_schedule_on(backup.server) || is_available(backup))
     };
-    let mut usable = cluster.backups.iter().filter(is_usable);
-    let Some(newest) = usable.rfind(|backup| backup.ended_at > cluster.restored_at) else {
+    let usable = cluster.backups.iter().filter(is_usable);
+    let since_restore: Vec<&Backup> = usable
+        .filter(|backup| backup.ended_at > cluster.restored_at)
+        .collect();
+    let is_at_present_address = |backup: &&Backup| {
+        cluster.has_schedule_on(backup.server) || Some(backup.server) != cluster.former_server
+    };
+    let has_backup = since_restore.iter().any(is_at_present_address);
+    let Some(newest) = since_restore.last().filter(|_| has_backup) else {
         return vec![Danger::NoBackup];
     };
 
