@@ -162,8 +162,10 @@ fn is_ready(pod: &Value) -> bool {
 
 fn container_port(pod: &Value, target_port: &Value) -> Option<u16> {
     let number = if target_port.is_string() {
-        let mut ports =
-            items(&pod["spec"]["containers"]).flat_map(|container| items(&container["ports"]));
+        let sidecars = items(&pod["spec"]["initContainers"])
+            .filter(|container| container["restartPolicy"] == "Always");
+        let containers = items(&pod["spec"]["containers"]).chain(sidecars);
+        let mut ports = containers.flat_map(|container| items(&container["ports"]));
         &ports.find(|port| port["name"] == *target_port)?["containerPort"]
     } else {
         target_port
@@ -297,5 +299,19 @@ mod tests {
         ] {
             assert!(!selector(spec).unwrap_err().is_outage());
         }
+    }
+
+    #[test]
+    fn a_named_port_can_belong_to_a_sidecar() {
+        let port = |restart_policy: Option<&str>| {
+            let container = json!({"restartPolicy": restart_policy, "ports": [{"name": "api", "containerPort": 8443}]});
+            container_port(
+                &json!({"spec": {"initContainers": [container]}}),
+                &json!("api"),
+            )
+        };
+
+        assert_eq!(port(Some("Always")), Some(8443));
+        assert_eq!(port(None), None);
     }
 }
