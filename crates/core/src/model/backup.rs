@@ -124,7 +124,21 @@ impl BackupSpec {
     }
 }
 
+/// Returns the `type` of a schedule or of a Backup's `spec`, unless it is a full backup. Operators up to
+/// 1.20 have no such field.
+pub(crate) fn unknown_backup_type(fields: &Value) -> Option<&str> {
+    fields["type"]
+        .as_str()
+        .filter(|name| !matches!(*name, "" | "full"))
+}
+
 impl Schedule {
+    /// Returns the `type` of a schedule that takes no full backups. Its backups may build on the others
+    /// of its storage.
+    pub(crate) fn unknown_type(&self) -> Option<&str> {
+        unknown_backup_type(&self.value)
+    }
+
     /// Returns the number of successful backups to keep (`None` for all), and whether pruning also
     /// deletes their data. `retention` takes precedence over the older `keep`.
     pub fn retention(&self) -> (Option<u64>, bool) {

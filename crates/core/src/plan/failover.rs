@@ -17,7 +17,7 @@ use super::binlogs::BinlogDestination;
 use super::desired::BackupDraft;
 use super::request::{PlanSubject, StageRequest};
 use super::{retention, schedule_name};
-use crate::model::backup::{Schedule, Storage};
+use crate::model::backup::{BackupSpec, Schedule, Storage};
 use crate::model::cluster::Cluster;
 use crate::model::cron;
 use crate::model::finding::{Finding, ids};
@@ -60,7 +60,8 @@ pub(super) fn move_to_target(
     let needs_separate_storages = cluster_target.supports_subfolders()
         && can_any_coincide(&affected_schedules, subject, target.name());
     for schedule in &affected_schedules {
-        let original_name = schedule_name::original_name(&schedule.name, &subject.other_incidents);
+        let owner = find_storage_owner(schedule, backup);
+        let original_name = schedule_name::original_name(&owner.name, &subject.other_incidents);
         let dedicated_to = if needs_separate_storages {
             Some(original_name)
         } else {
@@ -106,6 +107,20 @@ fn refuse_same_server(
 
     Err(Finding::refuse(ids::TARGET_IS_FAILED_PLACE, message)
         .hint("choose a target on another endpoint"))
+}
+
+/// Returns the schedule after which the new storage of `schedule` is named. The schedules of a storage
+/// stay together if one of them may build on the backups of another.
+fn find_storage_owner<'a>(schedule: &'a Schedule, backup: &'a BackupSpec) -> &'a Schedule {
+    let neighbours: Vec<&Schedule> = backup.schedules_on(&schedule.storage).collect();
+    if neighbours
+        .iter()
+        .any(|other| other.unknown_type().is_some())
+    {
+        neighbours[0]
+    } else {
+        schedule
+    }
 }
 
 /// Returns whether one of `schedules` can start in the same minute as another one, or as a schedule

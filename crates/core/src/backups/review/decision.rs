@@ -67,6 +67,8 @@ pub enum Hold {
     ProbeRecord,
     /// The Backup of this name stays, and has the same objects.
     SharedData(String),
+    /// It has this type, which leeward does not know, or may be the base of such a backup.
+    UnknownType(String),
     NoNewerBackup,
     /// No newer backup is known to be complete in its bucket.
     NoCompleteBackup,
@@ -136,14 +138,18 @@ impl Hold {
 
     /// Returns whether a person can lift the hold by naming the Backup.
     pub fn can_be_lifted(&self) -> bool {
-        self.expiry().is_some() || matches!(self, Self::Incident(_) | Self::ProbeRecord)
+        match self {
+            Self::UnknownType(_) => false,
+            Self::Incident(_) | Self::ProbeRecord => true,
+            _ => self.expiry().is_some(),
+        }
     }
 
     /// Returns the end of a hold that follows from a promise to keep backups.
     pub fn expiry(&self) -> Option<Expiry> {
         match self {
             Self::Retention(_, expiry) | Self::RestorePoints(expiry) => Some(*expiry),
-            Self::OnDemand | Self::UnknownSchedule(_) => Some(Expiry::Never),
+            Self::OnDemand | Self::UnknownSchedule(_) | Self::UnknownType(_) => Some(Expiry::Never),
             _ => None,
         }
     }
@@ -165,6 +171,9 @@ impl Hold {
             Self::Incident(_) => "an incident is still open",
             Self::ProbeRecord => "a test backup records that the pods can use its storage",
             Self::SharedData(_) => "a Backup that stays has the same objects",
+            Self::UnknownType(_) => {
+                "a backup of a type that leeward does not know may need the others"
+            }
             Self::NoNewerBackup => {
                 "the cluster has no newer successful backup on another storage, so take one first"
             }
@@ -206,6 +215,11 @@ impl fmt::Display for Hold {
                 "it records that the pods can use a server whose probe fails"
             ),
             Self::SharedData(name) => write!(formatter, "Backup `{name}` has the same objects"),
+            Self::UnknownType(name) => write!(
+                formatter,
+                "its storage has backups of the type `{}`, and leeward does not know which others they need",
+                name.escape_debug()
+            ),
             Self::NoNewerBackup => write!(formatter, "no newer backup can replace it yet"),
             Self::NoCompleteBackup => write!(
                 formatter,

@@ -16,7 +16,7 @@ use super::BackupData;
 use super::restore_points::{Period, merge, possible_period, proven_periods, subtract};
 use crate::failure::{Failure, refused, usage};
 use crate::integrity::{CheckedBackup, Restorability};
-use crate::model::backup::{BackupSpec, Storage};
+use crate::model::backup::{BackupSpec, Schedule, Storage, unknown_backup_type};
 use crate::model::name::parse_object_name;
 use crate::model::observed::{BackupObject, RestoreObject};
 use crate::suggestion::{Flag, Hint, placeholder};
@@ -172,7 +172,7 @@ impl<'a> DeletionReview<'a> {
         ))
     }
 
-    fn judge(self, backup: &BackupObject) -> Verdict {
+    fn judge(self, backup: &'a BackupObject) -> Verdict {
         if backup.meta.deletion_requested_at.is_some() {
             return Err(Hold::BeingDeleted);
         }
@@ -181,6 +181,10 @@ impl<'a> DeletionReview<'a> {
         }
         if let Some(name) = self.find_restore(backup) {
             return Err(Hold::Restore(name));
+        }
+
+        if let Some(name) = self.find_unknown_type(backup) {
+            return Err(Hold::UnknownType(name.to_owned()));
         }
 
         let is_given_up = self.is_given_up(backup);
@@ -203,6 +207,23 @@ impl<'a> DeletionReview<'a> {
             Err(hold) if is_given_up => Ok(Release::GivenUp(hold)),
             other => other,
         }
+    }
+
+    /// Returns the unknown type of a Backup, or of one that may build on it. The operator deletes the
+    /// incremental backups together with their base, which is on the same storage.
+    fn find_unknown_type(self, backup: &'a BackupObject) -> Option<&'a str> {
+        let mut backups = self
+            .backups
+            .iter()
+            .filter(|other| other.storage == backup.storage);
+        let of_dependent = backups
+            .find_map(|other| unknown_backup_type(&other.spec))
+            .or_else(|| {
+                self.spec
+                    .schedules_on(&backup.storage)
+                    .find_map(Schedule::unknown_type)
+            });
+        unknown_backup_type(&backup.spec).or(of_dependent.filter(|_| backup.is_restorable()))
     }
 
     fn is_given_up(self, backup: &BackupObject) -> bool {

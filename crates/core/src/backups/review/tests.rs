@@ -386,3 +386,31 @@ fn a_long_list_of_times_is_named_by_its_bounds() {
         "5 times from 2026-11-01 03:00 UTC to 2026-11-05 03:00 UTC"
     );
 }
+
+#[test]
+fn nobody_can_give_up_a_backup_of_an_unknown_type_or_its_base() {
+    let held = || Err(Hold::UnknownType("incremental".to_owned()));
+    let mut case = Case::new()
+        .backup("new", 21, &complete())
+        .backup("new", 22, &complete())
+        .edit_backup(|backup| backup.spec["type"] = "incremental".into())
+        .three_days_later();
+    assert_eq!(verdicts(&case), [held(), held()]);
+
+    case.given_up = vec!["new-21".to_owned(), "new-22".to_owned()];
+    assert_eq!(verdicts(&case), [held(), held()]);
+}
+
+#[test]
+fn a_test_backup_stays_if_a_schedule_of_an_unknown_type_may_build_on_it() {
+    let mut case = Case::new()
+        .test_backup("old", 22, &complete())
+        .three_days_later();
+    assert!(verdict(&case).is_ok());
+
+    case.schedules[1]["type"] = "incremental".into();
+    assert_eq!(
+        verdict(&case),
+        Err(Hold::UnknownType("incremental".to_owned()))
+    );
+}

@@ -21,6 +21,7 @@ const NAME_PREFIX_LENGTH: usize = 16;
 
 pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
     let mut findings = check_new_backup_names(context);
+    findings.extend(check_unknown_types(context));
     let schedules = context.desired.backup.schedules.iter();
     findings.extend(schedules.filter_map(|schedule| check_cron(schedule, context.subject.rules)));
     if context.request.stage == Stage::Protect {
@@ -48,6 +49,43 @@ fn moved_schedules<'a>(context: &'a GuardContext) -> impl Iterator<Item = &'a Sc
         .schedules
         .iter()
         .filter(move |schedule| is_moving && context.desired.affected.contains(&schedule.storage))
+}
+
+/// Refuses to move a schedule of an unknown type, unless all schedules of its storage move to one S3
+/// storage. An incremental backup needs its base there, and not every type works on a volume.
+fn check_unknown_types(context: &GuardContext) -> Vec<Finding> {
+    let desired = &context.desired.backup;
+    let before = &context.subject.without_overlay.backup.schedules;
+    // A plan renames and moves schedules, but keeps their order.
+    let moves = || before.iter().zip(&desired.schedules);
+
+    let mut findings = Vec::new();
+    for (old, new) in moves().filter(|(old, new)| old.storage != new.storage) {
+        let Some(name) = old.unknown_type() else {
+            continue;
+        };
+        let is_s3 = desired
+            .storages
+            .get(&new.storage)
+            .is_some_and(|storage| storage.kind() == "s3");
+        let stay_together = moves()
+            .filter(|(other, _)| other.storage == old.storage)
+            .all(|(_, other)| other.storage == new.storage);
+        if is_s3 && stay_together {
+            continue;
+        }
+
+        let message = format!(
+            "schedule `{}` has the type `{}`, which leeward does not know, so it moves only to S3, and only with all \
+             schedules of `{}`",
+            old.name,
+            name.escape_debug(),
+            old.storage
+        );
+        let hint = "choose a target on S3, or make the schedule take full backups first";
+        findings.push(Finding::refuse(ids::SCHEDULE_TYPE_UNKNOWN, message).hint(hint));
+    }
+    findings
 }
 
 /// Refuses a collision of backup names only if the plan adds one.

@@ -310,3 +310,29 @@ fn shortened_names_fit_and_stay_distinct() {
     assert_ne!(schedules[0].name, schedules[1].name);
     assert_ne!(schedules[0].storage, schedules[1].storage);
 }
+
+const WITH_INCREMENTS: &str = "schedule: [{name: weekly, schedule: 0 3 * * 0, storageName: minio-a}, \
+     {name: hourly, schedule: 0 * * * *, storageName: minio-a, type: incremental}]";
+
+#[test]
+fn a_schedule_of_an_unknown_type_stays_with_the_others_of_its_storage() {
+    let case = PlanCase::failover().patch_manifest(WITH_INCREMENTS);
+    case.assert_findings("schedule-type-unknown", "");
+
+    let storages = case.plan().incident.unwrap().destination.storages;
+    assert_eq!(storages, ["minio-b-weekly"]);
+}
+
+#[test]
+fn refuses_to_move_a_schedule_of_an_unknown_type_to_volumes() {
+    PlanCase::buffer().patch_manifest(WITH_INCREMENTS).assert_findings(
+        "schedule-type-unknown",
+        "refuse: schedule `hourly` has the type `incremental`, which leeward does not know, so it moves only to S3, and \
+         only with all schedules of `minio-a`\n  hint: choose a target on S3, or make the schedule take full backups first",
+    );
+
+    let full = WITH_INCREMENTS.replace("incremental", "full");
+    PlanCase::buffer()
+        .patch_manifest(&full)
+        .assert_findings("schedule-type-unknown", "");
+}

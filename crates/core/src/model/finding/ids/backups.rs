@@ -141,6 +141,12 @@ findings! {
         action: "Choose another `--incident`.",
     }
 
+    SCHEDULE_TYPE_UNKNOWN = "schedule-type-unknown" {
+        meaning: "A schedule has a `type` other than `full`. Its backups may need S3, and the other \
+            backups of its storage.",
+        action: "Move all schedules of that storage to a target on S3.",
+    }
+
     SCHEDULES_OVERRIDDEN = "schedules-overridden" {
         meaning: "A patch or a higher layer of Helm values replaces all schedules, so edits of the \
             original list have no effect.",
