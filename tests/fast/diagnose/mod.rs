@@ -2,6 +2,7 @@
 //! and cluster objects.
 
 mod corpus;
+mod healthy_logs;
 mod live;
 mod logs;
 mod peers;

@@ -130,11 +130,23 @@ fn the_score_on_other_reports_does_not_fall() {
     assert!(score.right >= 23 && score.harmful == 0, "{score:?}");
 }
 
-/// Each row of `expect.tsv` has a number, the starts of the right values of `calls_for`, and the harmful values.
 #[test_with::path(../shared/data/recent-reports)]
 #[test]
 fn recent_reports_get_no_harmful_advice_and_no_wrong_certainty() {
-    let folder = data::folder("recent-reports");
+    assert_eq!(list_harmless_misses("recent-reports"), ["115", "117"]);
+}
+
+#[test_with::path(../shared/data/latest-reports)]
+#[test]
+fn the_latest_reports_get_the_right_advice() {
+    assert_eq!(list_harmless_misses("latest-reports"), [""; 0]);
+}
+
+/// Returns the numbers of the reports with wrong advice, and fails if that is harmful or confident.
+///
+/// Each row of `expect.tsv` has a number, the starts of the right values of `calls_for`, and the harmful values.
+fn list_harmless_misses(name: &str) -> Vec<String> {
+    let folder = data::folder(name);
     let repo = TestRepo::empty();
     let logs = files_below(&folder);
     let table = std::fs::read_to_string(folder.join("expect.tsv")).unwrap();
@@ -168,8 +180,8 @@ fn recent_reports_get_no_harmful_advice_and_no_wrong_certainty() {
         if !right.split(' ').any(|start| remedy.starts_with(start)) {
             assert_eq!(report["confidence"], "possible", "{report:#}");
             assert_ne!(report["evidence"], Value::Array(Vec::new()), "{report:#}");
-            misses.push(number);
+            misses.push(number.to_owned());
         }
     }
-    assert_eq!(misses, ["115", "117"]);
+    misses
 }

@@ -6,6 +6,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use rustix::process::Signal;
 use serde_json::Value;
 
 use super::container::PitrContainer;
@@ -86,6 +87,15 @@ impl Collector {
     /// Returns whether the collector has found a gap that the operator has not seen yet.
     pub(super) fn has_gap_file(&self) -> bool {
         self.container.tmp_folder().join("gap-detected").exists()
+    }
+
+    /// Kills the collector, which [`Self::supervise`] then restarts.
+    pub(super) fn kill(&self) {
+        self.process.signal(Signal::KILL).unwrap();
+    }
+
+    pub(super) fn log(&self) -> &str {
+        &self.log
     }
 
     pub(super) fn log_tail(&self) -> String {

@@ -12,6 +12,7 @@ pub(crate) mod drill;
 mod environment;
 pub(crate) mod expired_binlogs;
 pub(crate) mod failover;
+pub(crate) mod healthy_logs;
 mod history;
 mod jobs;
 mod kubelet;

@@ -50,6 +50,7 @@ pub use objects::observed::{
 pub use parse::Peer;
 pub use parse::{Client, ErrorFields, Step};
 pub use probe::comparison::{Contradiction, Mismatch, ProbeSummary};
+pub(crate) use probe::results::probe_notes;
 pub use probe::results::{PROBE_LOG_NAME, error_lines, is_probe, probe_log_name, scan_probe};
 pub use remedy::advice::{Advice, Check};
 #[doc(hidden)]

@@ -61,8 +61,9 @@ pub(super) static SIGNATURES: &[Signature] = &[
     cause("unschedulable", VolumeUnschedulable, Certain, OPERATOR_DOCS).phrases(
         "failedscheduling|provisioningfailed|unbound immediate persistentvolumeclaims|no persistent volumes available|\
          available persistent volumes to bind|volume node affinity conflict|failedattachvolume|multi-attach error|\
-         failedbinding|failed to provision volume|nodes are available:|storageclass.storage.k8s.io|pod has unbound",
-    ),
+         failedbinding|failed to provision volume|nodes are available:|pod has unbound",
+    )
+    .topics("storageclass.storage.k8s.io"),
     cause("mount", VolumeUnschedulable, Likely, LIBRARIES)
         .phrases("failedmount|unable to attach or mount volumes|mountvolume.setup failed")
         .without("configmap \""),
@@ -151,7 +152,8 @@ pub(super) static SIGNATURES: &[Signature] = &[
              settings, usually from the storage's labels, `resources` or `volume`: change it there, or upgrade the operator",
         ),
     cause("pod-security", ClusterWiring, Certain, LIBRARIES)
-        .phrases("violates podsecurity|security context constraint|has runasnonroot")
+        .phrases("violates podsecurity|has runasnonroot")
+        .topics("security context constraint")
         .advise(
             FixWiring,
             "the namespace's security policy rejects the pod. In the storage's `containerSecurityContext`, set \
@@ -180,9 +182,9 @@ pub(super) static SIGNATURES: &[Signature] = &[
         ),
     cause("missing-program", ClusterWiring, Likely, BUG_REPORTS)
         .phrases(
-            "command not found|executable file not found|.sh: no such file|unbound variable|unknown option|unknown variable|\
-             unknown argument",
+            "command not found|executable file not found|.sh: no such file|unbound variable|unknown option|unknown argument",
         )
+        .topics("unknown variable")
         .without("access_key")
         .advise(FixWiring, ADVICE_MISSING_PROGRAM),
     cause("missing-program", ClusterWiring, Likely, BUG_REPORTS)

@@ -1,5 +1,6 @@
 //! Errors of the database, of Galera and of `xtrabackup`.
 
+use super::operator::BACKUP_ENDED;
 use crate::diagnose::classify::signature::Specificity::General;
 use crate::diagnose::classify::signature::source::{BUG_REPORTS, LIBRARIES, OPERATOR_DOCS};
 use crate::diagnose::classify::signature::{Signature, cause};
@@ -46,7 +47,8 @@ pub(super) static SIGNATURES: &[Signature] = &[
              backup, because point-in-time recovery cannot pass that binlog",
         ),
     cause("binlog-functions", DatabaseSide, Certain, BUG_REPORTS)
-        .phrases("binlog_utils_udf|_by_binlog does not exist|install component")
+        .phrases("_by_binlog does not exist")
+        .topics("binlog_utils_udf|install component")
         .advise(
             LookAtDatabase,
             "the binlog collector cannot use the database's binlog UDF plugin or component, so it uploads no binlogs. \
@@ -111,14 +113,14 @@ pub(super) static SIGNATURES: &[Signature] = &[
         "a data file is corrupt. Find the table with `CHECK TABLE` and rebuild it, or let the node copy its data from a \
          healthy one. Keep the older backups",
     ),
-    cause("xtrabackup", DatabaseSide, Certain, LIBRARIES).phrases("-read-only option").advise(
+    cause("xtrabackup", DatabaseSide, Certain, LIBRARIES).topics("-read-only option").advise(
         LookAtDatabase,
         "the database is read-only, as a replica is, and refuses a write. Remove the option that writes, such as `--history`, \
          or run the job on the primary",
     ),
     cause("xtrabackup", DatabaseSide, Certain, LIBRARIES).phrases("innodb: operating system error|failed to execute query"),
     cause("keyring", DatabaseSide, Likely, BUG_REPORTS)
-        .phrases("keyring_vault|component_keyring|keyring plugin|keyring component")
+        .topics("keyring_vault|component_keyring|keyring plugin|keyring component")
         .with("could not connect|curl|failed|cannot|unable")
         // With a URL, the host identifies the service.
         .without("://")
@@ -127,6 +129,8 @@ pub(super) static SIGNATURES: &[Signature] = &[
             "the database or `xtrabackup` cannot use its keyring. Check Vault, its token and the cluster's `vaultSecretName`",
         ),
     cause("gap", DatabaseSide, Possible, OPERATOR_DOCS)
+        .at_any_level()
+        .until(&[BACKUP_ENDED])
         .phrases("gap detected in|couldn't find the binlog that contains gtid set")
         .advise(
             TakeBackup,

@@ -1,6 +1,7 @@
 //! Distinctive errors that bugs cause. For the operator, `compatibility/bugs.yaml` adds the versions
 //! and the workaround to the advice.
 
+use super::operator::COLLECTOR_RESPONDS;
 use crate::diagnose::classify::signature::source::{BUG_REPORTS, OPERATOR_CODE};
 use crate::diagnose::classify::signature::{Signature, cause};
 use crate::diagnose::parse::Client;
@@ -29,6 +30,7 @@ pub(super) static SIGNATURES: &[Signature] = &[
              the Restore or the cluster",
         ),
     cause("operator-exec", ClusterWiring, Likely, BUG_REPORTS)
+        .until(&[COLLECTOR_RESPONDS])
         .phrases("check binlog gaps in pod")
         .advise(
             FixWiring,

@@ -21,7 +21,8 @@ mod unknown;
 use self::signature::Signature;
 use super::parse::{ParsedLine, Peer};
 pub(super) use cluster::SECRET_NEWLINE_SIGNATURE;
-pub(super) use operator::{LOCK_SIGNATURE, SCHEDULE_SIGNATURE, WAITING_STATES};
+pub(super) use operator::{BACKUP_ENDED, BACKUP_STARTED, LOCK_SIGNATURE, SCHEDULE_SIGNATURE};
+pub(super) use s3::UPLOAD_SIGNATURE;
 
 static ALL_TABLES: [&[Signature]; 12] = [
     restore::SIGNATURES,
@@ -44,7 +45,7 @@ pub(super) fn classify(line: &ParsedLine) -> Option<&'static Signature> {
     if line.is_command && line.response.is_none() {
         return script::NORMAL_LINES
             .iter()
-            .find(|signature| signature.pattern.matches(line));
+            .find(|signature| signature.matches(line));
     }
 
     let for_peer: &[&[Signature]] = match line.peer {
@@ -83,13 +84,13 @@ pub(super) fn classify(line: &ParsedLine) -> Option<&'static Signature> {
     .chain(without_reason)
     .copied()
     .flatten()
-    .find(|signature| signature.pattern.matches(line))
+    .find(|signature| signature.matches(line))
     .or_else(|| unknown::classify(line))
 }
 
 /// Returns the signature of a line that shows nothing but its job.
 pub(super) fn classify_job_marker(line: &ParsedLine) -> Option<&'static Signature> {
-    Some(&status::JOB_MARKER).filter(|marker| marker.pattern.matches(line))
+    Some(&status::JOB_MARKER).filter(|marker| marker.matches(line))
 }
 
 /// Returns whether lines with this signature point to a bug, whichever job wrote them.

@@ -1,6 +1,6 @@
 //! The states in which the operator holds a backup back, as its log and a Backup's status name them.
 
-use crate::diagnose::classify::signature::LineMeaning::{Failed, WaitEnded};
+use crate::diagnose::classify::signature::LineMeaning::{Failed, Progress};
 use crate::diagnose::classify::signature::source::{OPERATOR_CODE, OPERATOR_DOCS};
 use crate::diagnose::classify::signature::{Signature, cause, signature};
 use crate::diagnose::parse::Client;
@@ -9,28 +9,38 @@ use crate::model::cause::Cause::{BackupWaiting, ClusterWiring, DatabaseSide};
 use crate::model::cause::Confidence::{Certain, Likely, Possible};
 use crate::model::cause::Remedy::{FixWiring, LookAtDatabase, Wait};
 
-/// The ids of the states that end when the operator starts or resumes a backup.
-pub(in crate::diagnose) const WAITING_STATES: [&str; 3] =
-    ["not-ready", "suspended", LOCK_SIGNATURE];
+pub(in crate::diagnose) const BACKUP_STARTED: &str = "proceeds";
+pub(in crate::diagnose) const BACKUP_ENDED: &str = "backup-ended";
+pub(super) const COLLECTOR_RESPONDS: &str = "collector-responds";
+const BACKUP_PROCEEDS: &[&str] = &[BACKUP_STARTED, BACKUP_ENDED];
+/// The operator does each of these only while the database runs.
+pub(super) const DATABASE_RUNS: &[&str] = &[BACKUP_STARTED, BACKUP_ENDED, COLLECTOR_RESPONDS];
 pub(in crate::diagnose) const LOCK_SIGNATURE: &str = "waits-for-lock";
 /// The id of a line that is normal once, and a fault if it repeats.
 pub(in crate::diagnose) const SCHEDULE_SIGNATURE: &str = "schedule-removed";
 
 pub(super) static SIGNATURES: &[Signature] = &[
-    signature("proceeds", WaitEnded, OPERATOR_CODE)
-        .phrases("resuming backup job|created a new backup job|backup succeeded")
+    signature(BACKUP_STARTED, Progress, OPERATOR_CODE)
+        .phrases("resuming backup job|created a new backup job")
         .client(Client::Operator),
+    signature(BACKUP_ENDED, Progress, OPERATOR_CODE).phrases("backup succeeded").client(Client::Operator),
+    signature(COLLECTOR_RESPONDS, Progress, OPERATOR_CODE).phrases("updated pitr timelines"),
     cause("not-ready", DatabaseSide, Certain, OPERATOR_CODE)
+        .at_any_level()
+        .until(BACKUP_PROCEEDS)
         .phrases(
-            "cluster is not ready|scheduled backup is not created|no ready pxc|\
+            "cluster is not ready for backup|scheduled backup is not created|no ready pxc|\
              must be true to run backup on cluster with status",
         )
+        .topics("cluster is not ready")
         .advise(
             LookAtDatabase,
             "the operator starts no backup until the cluster is `ready`. Find the pod that is not ready: a database node, a \
              proxy or the binlog collector. `unsafeFlags.backupIfUnhealthy` allows a backup from one ready node",
         ),
     cause("suspended", DatabaseSide, Likely, OPERATOR_CODE)
+        .at_any_level()
+        .until(BACKUP_PROCEEDS)
         .phrases("suspending backup job|suspended deadline seconds exceeded|didn't resume in suspendeddeadline")
         .advise(
             LookAtDatabase,
@@ -38,6 +48,7 @@ pub(super) static SIGNATURES: &[Signature] = &[
              `suspendedDeadlineSeconds`. Find out why the node restarts; the backup's load may fail its probes",
         ),
     cause(SCHEDULE_SIGNATURE, ClusterWiring, Likely, OPERATOR_CODE)
+        .at_any_level()
         .phrases("deleting outdated backup job")
         .advise(
             FixWiring,
@@ -45,6 +56,8 @@ pub(super) static SIGNATURES: &[Signature] = &[
              name in another namespace, and for two tools that write different schedules",
         ),
     cause(LOCK_SIGNATURE, BackupWaiting, Possible, OPERATOR_CODE)
+        .at_any_level()
+        .until(BACKUP_PROCEEDS)
         .phrases("another backup is holding the lock|backup already running|backup is already running")
         .advise(
             Wait,
@@ -52,6 +65,7 @@ pub(super) static SIGNATURES: &[Signature] = &[
              and then delete it",
         ),
     cause("waits-for-restore", BackupWaiting, Likely, OPERATOR_CODE)
+        .at_any_level()
         .phrases("concurrent restore job|concurent restore job")
         .advise(
             Wait,

@@ -1,6 +1,7 @@
 //! Errors of the operator's restore controller, the restore Job and the recoverer, which replays
 //! binlogs.
 
+use super::operator::DATABASE_RUNS;
 use crate::diagnose::classify::signature::LineMeaning::Failed;
 use crate::diagnose::classify::signature::Specificity::Closing;
 use crate::diagnose::classify::signature::source::{BUG_REPORTS, LIBRARIES, OPERATOR_CODE};
@@ -66,7 +67,7 @@ pub(super) static SIGNATURES: &[Signature] = &[
             "the operator accepts only a `pitr.date` up to the Backup's `status.latestRestorableTime`. Choose an earlier date \
              in UTC or a newer Backup, or restore through `backupSource`",
         ),
-    cause("outdated-crd", ClusterWiring, Likely, BUG_REPORTS).phrases("unknown field \"status.").advise(
+    cause("outdated-crd", ClusterWiring, Likely, BUG_REPORTS).at_any_level().phrases("unknown field \"status.").advise(
         FixWiring,
         "the CRDs are older than the operator, so the API server drops what the operator records; `helm upgrade` does not \
          update them. Apply `deploy/crd.yaml` of the operator's version. After a restore, also set the cluster's sizes again",
@@ -97,6 +98,7 @@ pub(super) static SIGNATURES: &[Signature] = &[
              node's log: it does not get ready if the system passwords differ from those in the backup",
         ),
     signature("restore-unfinished", Failed, OPERATOR_CODE)
+        .until(DATABASE_RUNS)
         .phrases("waiting for cluster to start")
         .specificity(Closing)
         .advise_check(

@@ -9,6 +9,7 @@
 //! - `codes` and `statuses` compare the parsed error code and HTTP status.
 //! - `keywords` searches only the message of a response, so it can use common words like `quota`.
 //! - `phrases` searches the whole line, even one without a response, so it needs distinctive text.
+//! - `topics` searches only a line that reports an error, so it can use names that healthy logs have too.
 //!
 //! The line must also meet *all* conditions that the row sets:
 //!
@@ -17,7 +18,7 @@
 //!
 //! `|` separates alternatives. Codes are case-sensitive, and all other texts are in lower case.
 
-use crate::diagnose::classify::signature::LineMeaning::ConnectionBroke;
+use crate::diagnose::classify::signature::LineMeaning::{ConnectionBroke, Progress};
 use crate::diagnose::classify::signature::Specificity::General;
 use crate::diagnose::classify::signature::source::{
     BUG_REPORTS, LIBRARIES, OPERATOR_DOCS, S3_ERRORS,
@@ -31,9 +32,12 @@ use crate::model::cause::Cause::{
     ServerError, ServerStarting, StorageFull, Throttled, TlsPlainHttp, TokenExpired,
 };
 use crate::model::cause::Confidence::{Certain, Likely, Possible};
-use crate::model::cause::Remedy::{FixPolicy, FixWiring, Wait};
+use crate::model::cause::Remedy::{Failover, FixPolicy, FixWiring, Wait};
 use crate::model::setting::Setting;
 
+/// The id of an upload whose signature is rejected.
+pub(in crate::diagnose) const UPLOAD_SIGNATURE: &str = "signature-of-write";
+const SERVER_STARTED: &str = "server-started";
 const SIGNATURE_MISMATCH: &str = "signature mismatch|invalid signature|signature validation failed";
 const CHECKSUM_WORDS: &str = "checksum|content-md5|sha256|crc32|crc64|aws-chunked|chunked encoding|chunked transfer|trailer|streaming-";
 const HTML_TAGS: &str = "<html|<title|<center|<!doctype|<h1";
@@ -63,17 +67,24 @@ pub(super) static SIGNATURES: &[Signature] = &[
     // Backblaze calls a quota a cap.
     cause("quota", QuotaExceeded, Certain, S3_ERRORS)
         .keywords("quota")
-        .phrases("quotaexceeded|bucket quota|quota exceeded|quota is reached|cap exceeded|storage limit"),
+        .phrases("quotaexceeded|quota exceeded|quota is reached|cap exceeded")
+        .topics("bucket quota|storage limit"),
     cause("quorum", QuorumLost, Certain, S3_ERRORS)
         .codes("SlowDownRead|SlowDownWrite")
         .phrases(
-            "is unreadable|is unwritable|read quorum|write quorum|readquorum|writequorum|reach quorum|\
+            "is unreadable|is unwritable|quorum lost|insufficientreadquorum|insufficientwritequorum|\
              insufficient number of drives|insufficient number of disks",
-        ),
+        )
+        .topics("read quorum|write quorum|readquorum|writequorum|reach quorum"),
+    signature(SERVER_STARTED, Progress, LIBRARIES).phrases("sub-systems initialized successfully"),
     cause("starting", ServerStarting, Certain, S3_ERRORS)
+        .at_any_level()
+        .until(&[SERVER_STARTED])
         .phrases("notinitialized|not initialized|sub-systems to be initialized")
         .with("server|iam|bucket|sub-system|try again"),
     cause("server-log", ServerStarting, Likely, LIBRARIES)
+        .at_any_level()
+        .until(&[SERVER_STARTED])
         .phrases("waiting for a minimum of|waiting for all other servers to be online"),
     cause("skewed", ClockSkew, Certain, S3_ERRORS)
         .codes("RequestTimeTooSkewed|RequestInTheFuture|RequestExpired")
@@ -106,8 +117,13 @@ pub(super) static SIGNATURES: &[Signature] = &[
              `s3.forcePathStyle`, and pass `--s3-bucket-lookup=dns` or `=path` to xbcloud",
         ),
     cause("plain-http", TlsPlainHttp, Certain, S3_ERRORS).keywords("plain-text request|does not support http."),
-    // `OtherBytes` is leeward's own error code. The write probe reports it if its test object is
-    // read back with different content.
+    // These are leeward's own error codes. The write probe reports them if its test object is read back
+    // with different content, or not at all.
+    cause("probe-not-read-back", ServerError, Likely, LIBRARIES).phrases("(notreadback)").advise(
+        Failover,
+        "the server accepts uploads, but does not return them, so a backup can report success and be lost. Check the \
+         free space and the disks of the server: a full Garage without `data_fsync` behaves like this",
+    ),
     cause("probe-other-bytes", S3Dialect, Likely, LIBRARIES).phrases("(otherbytes)"),
     // Keys.
     cause("unknown-key", AccessKeyUnknown, Certain, S3_ERRORS)
@@ -116,13 +132,13 @@ pub(super) static SIGNATURES: &[Signature] = &[
         .keywords("access key id|access key is|access key has|credentials are not valid"),
     cause("unknown-key", AccessKeyUnknown, Likely, S3_ERRORS).keywords("the key '").with("is not valid"),
     cause("no-credentials", SecretMissing, Likely, S3_ERRORS).keywords("anonymous|no awsaccesskey").phrases("anonymous users cannot"),
-    cause("signature-of-write", S3Dialect, Likely, BUG_REPORTS)
+    cause(UPLOAD_SIGNATURE, S3Dialect, Likely, BUG_REPORTS)
         .codes("SignatureDoesNotMatch")
         .step(Step::Upload)
         .with("invalid argument")
         .advise(FixWiring, ADVICE_CHECKSUM),
     // Every backup lists or looks for its bucket before it writes, with the same key.
-    cause("signature-of-write", RequestRefused, Likely, BUG_REPORTS)
+    cause(UPLOAD_SIGNATURE, RequestRefused, Likely, BUG_REPORTS)
         .codes("SignatureDoesNotMatch|AuthenticationFailed")
         .phrases(SIGNATURE_MISMATCH)
         .step(Step::Upload)
@@ -261,7 +277,8 @@ pub(super) static SIGNATURES: &[Signature] = &[
         .codes("BadDigest|InvalidDigest|XAmzContentSHA256Mismatch|XAmzContentChecksumMismatch|MissingContentLength")
         .statuses(&[411])
         .keywords(CHECKSUM_WORDS)
-        .phrases("x-amz-content-sha256 must be|aws-chunked|unsigned-payload-trailer|unsupported header 'x-amz-checksum")
+        .phrases("x-amz-content-sha256 must be|unsupported header 'x-amz-checksum")
+        .topics("aws-chunked|unsigned-payload-trailer")
         .advise(FixWiring, ADVICE_CHECKSUM),
     cause("header", RequestRefused, Certain, S3_ERRORS).codes("AccessControlListNotSupported").advise(FixWiring, ADVICE_HEADER),
     cause("dialect", S3Dialect, Certain, BUG_REPORTS)

@@ -1,6 +1,7 @@
 //! The lines that frame a backup's log: normal output, and the lines that report a failure without
 //! its reason.
 
+use super::operator::COLLECTOR_RESPONDS;
 use crate::diagnose::classify::signature::LineMeaning::{
     BinlogStarted, Connected, Failed, FalseAlarm, ManualCommand, ScriptCommand, ServerHeader,
     Succeeded, UploadAbandoned,
@@ -48,6 +49,10 @@ pub(super) static NORMAL_LINES: &[Signature] = &[
     // The collector and the scripts ask for objects that need not exist.
     signature("expected", FalseAlarm, OPERATOR_DOCS)
         .phrases("warning: cache file|object does not exist|keyring_vault.conf: no such file|error: context canceled"),
+    // The collector logs this whenever it changes to a node that it has not read before.
+    signature("expected", FalseAlarm, OPERATOR_CODE).phrases("invalidate cache: failed to find cache for"),
+    // MySQL logs this in every container without `CAP_SYS_NICE`.
+    signature("expected", FalseAlarm, LIBRARIES).phrases("mbind: operation not permitted"),
     // The operator retries after a conflicting update.
     signature("expected", FalseAlarm, OPERATOR_CODE).phrases("the object has been modified"),
     signature("first-consumer", FalseAlarm, OPERATOR_CODE)
@@ -184,6 +189,7 @@ pub(super) static SUMMARIES: &[Signature] = &[
             "this backup ran inside a database pod, and the log of that pod's container `xtrabackup` has the cause",
         ),
     signature("collector-gone", Failed, OPERATOR_CODE)
+        .until(&[COLLECTOR_RESPONDS])
         .phrases("no binlog collector pods|exec binlog collector pod")
         .specificity(Closing)
         .advise_check(

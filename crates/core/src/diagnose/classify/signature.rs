@@ -1,7 +1,7 @@
 //! A signature is a class of log lines: how to recognize it in a parsed line, what it means, and
 //! what to do about it. The signatures are in [`crate::diagnose::classify`].
 
-use crate::diagnose::parse::{Client, ParsedLine, Step};
+use crate::diagnose::parse::{Client, ParsedLine, Severity, Step};
 use crate::diagnose::remedy::advice::Check;
 use crate::diagnose::text::line_text::contains_any;
 use crate::model::cause::{Cause, Confidence, Remedy};
@@ -25,8 +25,8 @@ pub enum LineMeaning {
     UnresolvedBucketHost,
     /// xbcloud has reached the storage, after trying several forms of its address.
     Connected,
-    /// The operator has started or resumed a backup, so it no longer waits.
-    WaitEnded,
+    /// A program has made progress, which ends the faults that name this signature in `ended_by`.
+    Progress,
     /// A probe confirmed a level of access.
     Proves(AccessLevel),
     /// A probe used the user's own keys, which may not be those of the storage.
@@ -98,6 +98,10 @@ pub struct Signature {
     pub source: &'static str,
     pub(crate) specificity: Specificity,
     pub(crate) pattern: Pattern,
+    /// Whether the cause is a state that its program logs at level `INFO`.
+    is_state: bool,
+    /// The ids of the signatures whose later lines show that the fault is over.
+    pub(crate) ended_by: &'static [&'static str],
     /// Replaces the usual advice for the cause.
     pub(crate) advice: Option<SignatureAdvice>,
 }
@@ -112,16 +116,18 @@ pub(crate) struct SignatureAdvice {
     pub(crate) check: Option<Check>,
 }
 
-/// A line matches if it has one of the `codes`, `statuses`, `keywords` or `phrases`, and meets all
-/// other conditions. `|` separates alternatives, and everything but codes is in lower case.
+/// A line matches if it has one of the `codes`, `statuses`, `keywords`, `phrases` or `topics`, and meets
+/// all other conditions. `|` separates alternatives, and everything but codes is in lower case.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Pattern {
     codes: &'static str,
     statuses: &'static [u16],
     /// Words in the message of a response.
     pub(crate) keywords: &'static str,
-    /// Phrases anywhere in the line.
+    /// Phrases anywhere in the line. For a cause, each has to name a failure by itself.
     pub(crate) phrases: &'static str,
+    /// Phrases that healthy logs have too. They count only in a line that reports an error.
+    pub(crate) topics: &'static str,
     /// If not empty, the line must also contain one of these.
     pub(crate) required: &'static str,
     /// The line must contain none of these.
@@ -131,7 +137,7 @@ pub(crate) struct Pattern {
 }
 
 impl Pattern {
-    pub(super) fn matches(&self, line: &ParsedLine) -> bool {
+    fn matches(&self, line: &ParsedLine) -> bool {
         let fields = &line.fields;
         let is_listed = |code: &str| self.codes.split('|').any(|listed| listed == code);
         let has_keyword = |message: &str| contains_any(message, self.keywords);
@@ -140,7 +146,9 @@ impl Pattern {
                 .status
                 .is_some_and(|status| self.statuses.contains(&status))
             || line.response.as_deref().is_some_and(has_keyword)
-            || contains_any(&line.text, self.phrases);
+            || contains_any(&line.text, self.phrases)
+            || ((line.is_error() || line.response.is_some())
+                && contains_any(&line.text, self.topics));
 
         is_recognized
             && self.step.is_none_or(|step| fields.step == Some(step))
@@ -178,16 +186,40 @@ pub(crate) const fn signature(
             statuses: &[],
             keywords: "",
             phrases: "",
+            topics: "",
             required: "",
             excluded: "",
             step: None,
             client: None,
         },
+        is_state: false,
+        ended_by: &[],
         advice: None,
     }
 }
 
 impl Signature {
+    /// Returns whether the line belongs to this class. A line at level `INFO` or lower has no cause,
+    /// unless it names a state or quotes an error.
+    pub(super) fn matches(&self, line: &ParsedLine) -> bool {
+        let names_cause = matches!(
+            self.meaning,
+            LineMeaning::Cause(..) | LineMeaning::ConnectionBroke
+        );
+        let is_routine = line.severity == Severity::Routine && line.response.is_none();
+        (!names_cause || !is_routine || self.is_state) && self.pattern.matches(line)
+    }
+
+    pub(crate) const fn at_any_level(mut self) -> Self {
+        self.is_state = true;
+        self
+    }
+
+    pub(crate) const fn until(mut self, ids: &'static [&'static str]) -> Self {
+        self.ended_by = ids;
+        self
+    }
+
     pub(crate) const fn codes(mut self, codes: &'static str) -> Self {
         self.pattern.codes = codes;
         self
@@ -205,6 +237,11 @@ impl Signature {
 
     pub(crate) const fn phrases(mut self, phrases: &'static str) -> Self {
         self.pattern.phrases = phrases;
+        self
+    }
+
+    pub(crate) const fn topics(mut self, topics: &'static str) -> Self {
+        self.pattern.topics = topics;
         self
     }
 

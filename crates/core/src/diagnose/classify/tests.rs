@@ -13,6 +13,7 @@ fn phrases_are_lower_case_and_advice_has_no_full_stop() {
         let phrases = [
             pattern.keywords,
             pattern.phrases,
+            pattern.topics,
             pattern.required,
             pattern.excluded,
         ];

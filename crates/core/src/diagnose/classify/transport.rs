@@ -64,16 +64,18 @@ pub(super) static SIGNATURES: &[Signature] = &[
         .phrases("certificate has expired|certificate expired|certificate_expired|invalid peer certificate: expired"),
     cause("other-name", TlsNameMismatch, Certain, OPERATOR_DOCS)
         .phrases(
-            "certificate is valid for|ip sans|hostname mismatch|ip address mismatch|certificate is not valid for|\
+            "x509: certificate is valid for|ip sans|hostname mismatch|ip address mismatch|certificate is not valid for|\
              doesn't match|no alternative certificate subject name|not valid for name|notvalidforname|\
              legacy common name field|does not match target host|not valid for any names",
         )
+        .topics("certificate is valid for")
         .with("certificate|hostname|ssl"),
     cause("unknown-ca", TlsUnknownCa, Certain, OPERATOR_DOCS).phrases(
         "signed by unknown authority|unable to get local issuer certificate|unable to get issuer certificate|\
-         self signed certificate|self-signed certificate|unable to verify the first certificate|\
+         problem: self signed|problem: self-signed|unable to verify the first certificate|\
          certificate is not trusted|unknownissuer|causedasendentity|unable to find valid certification path",
-    ),
+    )
+    .topics("self signed certificate|self-signed certificate"),
     // A server aborts the handshake if it has no certificate for the name. R2 and proxies do so for
     // `bucket.host`.
     cause("unrecognised-name", TlsNameMismatch, Likely, BUG_REPORTS)
@@ -102,8 +104,9 @@ pub(super) static SIGNATURES: &[Signature] = &[
         .phrases(
             "certificate_verify_failed|certificate verify failed|ssl peer certificate or ssh remote key was not ok|\
              ssl validation failed|peer certificate cannot be authenticated|failed to verify certificate|\
-             ssl certificate problem|x509: ",
+             ssl certificate problem|x509: certificate",
         )
+        .topics("x509: ")
         .specificity(General),
     // xbcloud prints `Operation failed` during an upload, after its connection check has succeeded.
     signature("ssl-broke", ConnectionBroke, BUG_REPORTS)

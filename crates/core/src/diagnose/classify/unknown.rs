@@ -1,5 +1,6 @@
 //! Classifies an error that matches no row of the tables, by its parsed parts alone.
 
+use super::operator::DATABASE_RUNS;
 use crate::diagnose::classify::signature::LineMeaning::Failed;
 use crate::diagnose::classify::signature::Specificity::General;
 use crate::diagnose::classify::signature::source::{
@@ -39,7 +40,7 @@ static EMPTY_RESPONSE: Signature = cause("refused", RequestRefused, Possible, S3
 static UNKNOWN_RESPONSE: Signature =
     cause("refused", RequestRefused, Possible, S3_ERRORS).specificity(General);
 
-static DATABASE_NETWORK: Signature = cause("database-network", DatabaseSide, Certain, BUG_REPORTS).advise(
+static DATABASE_NETWORK: Signature = cause("database-network", DatabaseSide, Certain, BUG_REPORTS).until(DATABASE_RUNS).advise(
     LookAtDatabase,
     "a database node or its sidecar cannot be reached. Check its pod, its Service, its TLS certificates and the \
      network policies; the storage is not involved",
@@ -87,14 +88,14 @@ pub(super) fn classify(line: &ParsedLine) -> Option<&'static Signature> {
             (Some(400), None) => return Some(&BAD_REQUEST),
             (Some(_), _) | (None, Some(_)) => return Some(&REFUSED_REQUEST),
             (None, None) if message.is_empty() => return Some(&EMPTY_RESPONSE),
-            (None, None) if line.is_error => return Some(&UNKNOWN_RESPONSE),
+            (None, None) if line.is_error() => return Some(&UNKNOWN_RESPONSE),
             (None, None) => {}
         }
     }
 
     let is_query = fields.step == Some(Step::QueryDatabase);
     Some(match line.peer {
-        _ if !line.is_error => return None,
+        _ if !line.is_error() => return None,
         Peer::Database if contains_any(&line.text, NETWORK_ERRORS) => &DATABASE_NETWORK,
         Peer::Database if is_query => &DATABASE_QUERY,
         Peer::Database => &DATABASE_ERROR,

@@ -23,7 +23,7 @@ pub use client::Client;
 pub(super) use job::{JOB_MARKERS, detect_job};
 pub use peer::Peer;
 pub(super) use peer::{is_database_host, is_named_like_a_storage};
-pub(super) use severity::ERROR_MARKERS;
+pub(super) use severity::{ERROR_MARKERS, Severity};
 use step::FailedStep;
 pub use step::Step;
 
@@ -63,8 +63,7 @@ pub(super) struct ParsedLine {
     /// If the line quotes an HTTP response, its message in lower case. Unlike `text`, it lacks the
     /// names of buckets and objects that clients print before it.
     pub(super) response: Option<String>,
-    /// Whether the line reports a failure, by its log level or its wording.
-    pub(super) is_error: bool,
+    pub(super) severity: Severity,
     /// Whether the line is a command that a script printed before it ran it.
     pub(super) is_command: bool,
     /// Whether the binlog collector wrote the line, which may quote another client's error.
@@ -72,6 +71,11 @@ pub(super) struct ParsedLine {
 }
 
 impl ParsedLine {
+    /// Returns whether the line reports a failure, by its log level or its wording.
+    pub(super) fn is_error(&self) -> bool {
+        self.severity == Severity::Error
+    }
+
     pub(super) fn parse(line: &str) -> Self {
         let original = without_names(&strip_metadata(without_stack_trace(line)));
         let original = names::replace_names(&original);
@@ -103,7 +107,7 @@ impl ParsedLine {
 
         Self {
             is_command: severity::is_traced_command(&original),
-            is_error: severity::is_error(&original, &text),
+            severity: severity::rate(&original, &text),
             is_from_collector: client::is_collector_line(&original, &text),
             fields,
             peer,

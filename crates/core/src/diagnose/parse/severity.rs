@@ -6,20 +6,19 @@ use regex::Regex;
 
 use crate::diagnose::text::line_text::regex;
 
-/// Every line for which [`is_error`] holds contains one of these, in some case.
+/// Every line with [`Severity::Error`] contains one of these, in some case.
 pub(in crate::diagnose) const ERROR_MARKERS: &str = "erro|fata|panic|failed|failure|exception|unable to|cannot |can't |could not|\
      couldn't|denied|refused|timed out|command not found|segmentation fault|no such file";
 
 /// garbd logs the output of the backup script at its own level.
 const SCRIPT_PREFIX: &str = "[SST script]";
 
-/// The log levels of zap, logrus, logfmt, MySQL, Galera, mc and the backup scripts. The first group
-/// matches the levels that mean failure.
+/// The log levels of zap, logrus, logfmt, MySQL, Galera, mc and the backup scripts.
 static LOG_LEVEL: LazyLock<Regex> = LazyLock::new(|| {
     regex(concat!(
-        r#"(\b(?:ERROR|ERRO|FATAL|FATA|PANIC)\b|level"?[=:] ?"?(?:error|fatal|panic))"#,
-        r#"|\b(?:INFO|INF|DEBUG|WARN|WARNING|NOTICE)\b|\[(?:Note|Warning|System)\]|Warning: "#,
-        r#"|level"?[=:] ?"?(?:info|debug|warn)"#,
+        r#"(?<error>\b(?:ERROR|ERRO|FATAL|FATA|PANIC)\b|level"?[=:] ?"?(?:error|fatal|panic))"#,
+        r#"|(?<routine>\b(?:INFO|INF|DEBUG|NOTICE)\b|\[(?:Note|System)\]|level"?[=:] ?"?(?:info|debug))"#,
+        r#"|\b(?:WARN|WARNING)\b|\[Warning\]|Warning: |level"?[=:] ?"?warn"#,
     ))
 });
 static ERROR_FIELD: LazyLock<Regex> = LazyLock::new(|| regex(r#""error": ?"[^"]"#));
@@ -31,15 +30,30 @@ static FAILURE_WORDING: LazyLock<Regex> = LazyLock::new(|| {
     ))
 });
 
-/// Returns whether a line reports a failure. `lowercase` is the same line in lower case.
-pub(super) fn is_error(line: &str, lowercase: &str) -> bool {
-    let start = message_start(line);
+/// What a line says about itself, by its log level or else by its wording.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(in crate::diagnose) enum Severity {
+    Error,
+    /// A warning, or a line with neither a level nor the wording of a failure.
+    Unclear,
+    /// The level is `INFO` or lower.
+    Routine,
+}
+
+/// `lowercase` is the same line in lower case.
+pub(super) fn rate(line: &str, lowercase: &str) -> Severity {
     // The operator logs some errors at level `INFO`.
-    ERROR_FIELD.is_match(line)
-        || match LOG_LEVEL.captures(&line[start..]) {
-            Some(level) => level.get(1).is_some(),
-            None => FAILURE_WORDING.is_match(&lowercase[start..]),
-        }
+    if ERROR_FIELD.is_match(line) {
+        return Severity::Error;
+    }
+
+    let start = message_start(line);
+    match LOG_LEVEL.captures(&line[start..]) {
+        Some(level) if level.name("error").is_some() => Severity::Error,
+        Some(level) if level.name("routine").is_some() => Severity::Routine,
+        None if FAILURE_WORDING.is_match(&lowercase[start..]) => Severity::Error,
+        Some(_) | None => Severity::Unclear,
+    }
 }
 
 /// Returns whether `set -x` printed the line.

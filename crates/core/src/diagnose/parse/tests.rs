@@ -141,7 +141,7 @@ fn the_log_level_outranks_the_wording() {
         (r#"INFO failed to delete {"error": "something new"}"#, true),
         ("0 errors", false),
     ] {
-        assert_eq!(ParsedLine::parse(line).is_error, is_error, "{line}");
+        assert_eq!(ParsedLine::parse(line).is_error(), is_error, "{line}");
     }
 }
 

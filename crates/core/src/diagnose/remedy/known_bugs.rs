@@ -6,7 +6,7 @@ use crate::compatibility::{KnownBug, known_bugs};
 use crate::diagnose::classify::is_bug_signature;
 use crate::diagnose::{Decision, Suspect};
 use crate::integrity::RestoreVersions;
-use crate::model::cause::{Confidence, Remedy};
+use crate::model::cause::{Cause, Confidence, Remedy};
 
 const MAX_BUGS: usize = 2;
 
@@ -14,6 +14,10 @@ impl Suspect {
     /// Returns the bugs whose symptom the evidence shows, in any version.
     #[doc(hidden)]
     pub fn matching_bugs(&self) -> Vec<&'static KnownBug> {
+        if self.cause == Cause::Healthy {
+            return Vec::new();
+        }
+
         let lines = self
             .citations
             .iter()

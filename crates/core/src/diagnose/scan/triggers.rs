@@ -46,7 +46,14 @@ static JOB_PHRASES: LazyLock<AhoCorasick> =
 static KNOWN_PHRASES: LazyLock<AhoCorasick> = LazyLock::new(|| {
     let patterns = signatures().map(|signature| &signature.pattern);
     let phrases = patterns
-        .flat_map(|pattern| [pattern.phrases, pattern.required, pattern.excluded])
+        .flat_map(|pattern| {
+            [
+                pattern.phrases,
+                pattern.topics,
+                pattern.required,
+                pattern.excluded,
+            ]
+        })
         .chain(SERVICES.iter().map(|service| service.phrases))
         .flat_map(|phrases| phrases.split_terminator('|'))
         .map(str::to_owned);
@@ -133,7 +140,8 @@ fn all_phrases() -> impl Iterator<Item = String> {
 fn specific_phrases() -> impl Iterator<Item = String> {
     signatures()
         .filter(|signature| signature.is_evidence())
-        .flat_map(|signature| signature.pattern.phrases.split_terminator('|'))
+        .flat_map(|signature| [signature.pattern.phrases, signature.pattern.topics])
+        .flat_map(|phrases| phrases.split_terminator('|'))
         .map(str::to_owned)
         .chain(response_phrases())
 }

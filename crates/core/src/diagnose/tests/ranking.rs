@@ -585,7 +585,7 @@ fn an_idle_round_of_the_collector_resolves_its_earlier_error() {
     let error = "2026/11/22 03:00:01 ERROR: new collector: Head \"https://minio/b/\": dial tcp: connection refused\n";
     assert_eq!(leading_suspect(&[error]).cause, Cause::EndpointUnreachable);
     let log = format!("{error}2026/11/22 03:05:00 no binlogs to upload\n");
-    assert_eq!(leading_suspect(&[&log]).cause, Cause::CannotTell);
+    assert_eq!(leading_suspect(&[&log]).cause, Cause::Healthy);
 }
 
 #[test]

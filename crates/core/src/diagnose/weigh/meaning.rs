@@ -14,7 +14,7 @@ use super::chronology::SUPERSEDE_AFTER;
 use super::peer::{max_confidence_in_peer, relevance};
 use super::server_log::is_from_server;
 use crate::diagnose::classify::signature::{LineMeaning, Specificity};
-use crate::diagnose::classify::{SCHEDULE_SIGNATURE, WAITING_STATES};
+use crate::diagnose::classify::{SCHEDULE_SIGNATURE, UPLOAD_SIGNATURE};
 use crate::diagnose::evidence::{Log, LogOrigin, MatchedLine, MatchedLines};
 use crate::diagnose::parse::{Client, Step};
 use crate::diagnose::probe::results::{is_probe, max_confidence};
@@ -64,6 +64,8 @@ pub(super) fn interpret(
         _ if matched.signature.id == SCHEDULE_SIGNATURE && !is_repeated_for_one_name(matched) => {
             return None;
         }
+        // The other requests show the cause, and the upload adds nothing to it.
+        _ if matched.signature.id == UPLOAD_SIGNATURE && has_rejected_read(log) => return None,
         LineMeaning::Cause(cause, confidence) => adjust_for_log(log, matched, cause, confidence),
         // xbcloud tries `bucket.host` first. It is only a DNS failure if path-style access fails
         // too.
@@ -103,6 +105,15 @@ pub(super) fn interpret(
         confidence,
         relevance,
     })
+}
+
+/// Returns whether the server has rejected the signature of a request that is no upload.
+fn has_rejected_read(log: &Log) -> bool {
+    let mut meanings = log
+        .sightings
+        .iter()
+        .map(|matched| matched.signature.meaning);
+    meanings.any(|meaning| matches!(meaning, LineMeaning::Cause(Cause::SecretKeyWrong, _)))
 }
 
 /// Returns whether the operator logs a line again and again for the same object, whose name is the
@@ -305,6 +316,14 @@ pub(crate) fn resolution(log: &Log, matched: &MatchedLines, cause: Cause) -> Res
             .iter()
             .filter(move |other| other.signature.meaning == meaning)
     };
+    let has_ended = matches_of(LineMeaning::Progress).any(|other| {
+        matched.signature.ended_by.contains(&other.signature.id)
+            && other.last_position > matched.last_position
+    });
+    if has_ended {
+        return Resolution::Resolved;
+    }
+
     // One entry for each success. `None` if its order relative to the error is unknown.
     let success_is_later: Vec<Option<bool>> = matches_of(LineMeaning::Succeeded)
         .map(|other| is_later(other, matched))
@@ -344,11 +363,7 @@ pub(crate) fn resolution(log: &Log, matched: &MatchedLines, cause: Cause) -> Res
             other.writer_pod == matched.writer_pod && other.last_position > matched.last_position
         });
 
-    let has_stopped_waiting = WAITING_STATES.contains(&matched.signature.id)
-        && matches_of(LineMeaning::WaitEnded)
-            .any(|other| other.last_position > matched.last_position);
-
-    if has_succeeded || has_connected || has_stopped_waiting || (uploads_resumed && is_same_pod) {
+    if has_succeeded || has_connected || (uploads_resumed && is_same_pod) {
         Resolution::Resolved
     } else if is_order_unknown {
         Resolution::Unknown

@@ -9,7 +9,8 @@ use std::cmp::Reverse;
 use super::chronology::is_user_supplied;
 use super::meaning::{Resolution, collector_fails, has_earlier_upload, resolution};
 use super::suspect::{Citation, MAX_CITATIONS, Suspect};
-use crate::diagnose::classify::signature::{LineMeaning, Specificity};
+use crate::diagnose::classify::signature::{LineMeaning, Signature, Specificity};
+use crate::diagnose::classify::{BACKUP_ENDED, BACKUP_STARTED};
 use crate::diagnose::evidence::{Log, LogOrigin, MatchedLines};
 use crate::diagnose::parse::detect_job;
 use crate::diagnose::probe::results::{includes_write, is_probe, is_unused_storage_probe};
@@ -27,11 +28,7 @@ pub(super) fn healthy_or_unknown(
     resolved: &[Suspect],
     has_unordered_error: bool,
 ) -> Suspect {
-    let successful_logs: Vec<&Log> = logs
-        .iter()
-        .copied()
-        .filter(|log| ends_in_success(log))
-        .collect();
+    let successful_logs: Vec<&Log> = logs.iter().copied().filter(|log| ends_well(log)).collect();
     let has_real_backup = successful_logs.iter().any(|log| !is_probe(&log.name));
 
     // Without a real backup, every probe of a storage in use must have succeeded.
@@ -56,8 +53,10 @@ pub(super) fn healthy_or_unknown(
     };
 
     let (cause, cited) = if is_healthy {
-        let is_success =
-            |matched: &MatchedLines| matched.signature.meaning == LineMeaning::Succeeded;
+        let is_success = |matched: &MatchedLines| {
+            matched.signature.meaning == LineMeaning::Succeeded
+                || matched.signature.id == BACKUP_ENDED
+        };
         (Cause::Healthy, newest_first(logs, is_success))
     } else {
         (Cause::CannotTell, failures_without_cause(logs))
@@ -91,7 +90,14 @@ pub(super) fn healthy_or_unknown(
             .find_map(|(_, matched)| matched.status.clone())
             .unwrap_or_default();
     }
-    if !is_healthy && !suspect.has_unknown_error {
+    let has_only_binlogs = is_healthy && cited.is_empty();
+    if has_only_binlogs {
+        suspect.job = Some(Job::Collector);
+        suspect.is_from_outside = false;
+        "the collector uploads its binlogs. Its log says nothing about full backups"
+            .clone_into(&mut suspect.advice.text);
+    }
+    if has_only_binlogs || (!is_healthy && !suspect.has_unknown_error) {
         quote_last_lines(&mut suspect, logs);
     }
     suspect
@@ -287,7 +293,47 @@ fn is_failure(matched: &MatchedLines) -> bool {
 
 /// Returns whether a backup or the binlog collector is still failing at the end of `log`.
 fn ends_in_failure(log: &Log) -> bool {
-    (last_failure(log).is_some() && !ends_in_success(log)) || collector_fails(log)
+    (last_failure(log).is_some() && !ends_well(log)) || collector_fails(log)
+}
+
+fn ends_well(log: &Log) -> bool {
+    ends_in_success(log) || has_finished_its_work(log)
+}
+
+/// Returns whether the user's log of a collector or an operator has finished all work that it has
+/// begun, and has overcome each failure. In a live cluster, the Backups show that instead.
+fn has_finished_its_work(log: &Log) -> bool {
+    let last_of = |is_wanted: &dyn Fn(&Signature) -> bool| {
+        let groups = log
+            .sightings
+            .iter()
+            .filter(|matched| is_wanted(matched.signature));
+        groups.map(|matched| matched.last_position).max()
+    };
+    // Each pair has the positions of the last start and of the last end.
+    let work = [
+        (
+            last_of(&|signature| signature.meaning == LineMeaning::BinlogStarted),
+            log.last_binlog_upload,
+        ),
+        (
+            last_of(&|signature| signature.id == BACKUP_STARTED),
+            last_of(&|signature| signature.id == BACKUP_ENDED),
+        ),
+    ];
+    let is_ongoing = |matched: &MatchedLines| {
+        is_failure(matched)
+            && matched.is_relevant_error()
+            && resolution(log, matched, Cause::CannotTell) != Resolution::Resolved
+    };
+    let is_from_backup_pod = log.last_chunk_upload.is_some() || has_start_of_backup(log);
+
+    is_user_supplied(log)
+        && !is_from_backup_pod
+        && log.partly_read_until.is_none()
+        && work.iter().any(|(_, end)| end.is_some())
+        && work.iter().all(|(start, end)| start <= end)
+        && !log.sightings.iter().any(is_ongoing)
 }
 
 /// Returns whether `log` reports a success with no failure after it.
