@@ -65,7 +65,7 @@ pub(super) async fn fetch(
 }
 
 impl CertificateInfo {
-    fn from_der(der: &[u8]) -> Option<Self> {
+    pub(super) fn from_der(der: &[u8]) -> Option<Self> {
         let signed = CertificateInner::<Raw>::from_der(der).ok()?;
         // The part that is "to be signed" has all fields except the signature.
         let certificate = signed.tbs_certificate();
@@ -220,7 +220,7 @@ fn sanitize(text: &str) -> String {
 
 /// Returns whether a name in a certificate covers `host`. A leading `*.` matches one label.
 fn matches_host(name: &str, host: &str) -> bool {
-    let host = host.trim_matches(['[', ']']);
+    let host = host.trim_matches(['[', ']']).trim_end_matches('.');
     match name.strip_prefix("*.") {
         Some(rest) => host
             .split_once('.')

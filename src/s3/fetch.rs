@@ -256,7 +256,7 @@ impl Attempt<'_> {
         let error = route
             .explain_response(*kind, &parsed)
             .and_then(|cause| route.error(ErrorReason::Unreachable, &cause))
-            .unwrap_or_else(|| refusal_error(read_kind, status, parsed.code.as_deref()));
+            .unwrap_or_else(|| refusal_error(read_kind, &parsed));
         let kind = match status {
             429 | 503 => FailureKind::Throttled {
                 retry_after: parse_retry_after(&response),

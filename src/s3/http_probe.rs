@@ -7,6 +7,7 @@ use std::time::Instant;
 
 use futures_util::future::{join, join_all};
 use jiff::Timestamp;
+use reqwest::Url;
 
 use super::certificate::{self, CertificateInfo};
 use super::client::Client;
@@ -68,7 +69,8 @@ pub(super) async fn run(
 
         if probe.is_new_target && exchanges.iter().all(Exchange::is_ok) {
             let object_key = signer.object_key(&format!("{name}-parts"));
-            for exchange in multipart::run(&client, &signer, &object_key, deadline).await {
+            let upload = multipart::run(&client, &signer, &object_key, deadline, recorder).await;
+            for exchange in upload {
                 recorder.add_exchange(&exchange, location);
                 exchanges.push(exchange);
             }
@@ -178,11 +180,9 @@ fn record_certificate(
         .log
         .push_finding(ProbeFinding::Context, &certificate.describe());
     if matches!(location.trust, TlsTrust::UnreadBundle { .. }) {
-        let (host, _) = location
-            .endpoint
-            .authority()
-            .rsplit_once(':')
-            .unwrap_or_default();
+        // The endpoint shortens the name of a Service, but a client verifies it as it is written.
+        let url = Url::parse(location.endpoint.url()).ok();
+        let host = url.as_ref().and_then(Url::host_str).unwrap_or_default();
         for problem in certificate.problems(host, now) {
             recorder
                 .log
@@ -368,5 +368,35 @@ mod tests {
         assert!(!is_not_s3(&[ServerKind::NotS3, ServerKind::S3]));
         assert!(!is_not_s3(&[ServerKind::Unknown]));
         assert!(!is_not_s3(&[]));
+    }
+
+    #[test]
+    fn a_certificate_is_compared_with_the_host_as_it_is_written() {
+        let names = ["store.tenant.svc.cluster.local".to_owned()];
+        let issued = rcgen::generate_simple_self_signed(names).unwrap();
+        let certificate = CertificateInfo::from_der(issued.cert.der()).unwrap();
+
+        for (host, is_valid) in [
+            ("store.tenant.svc.cluster.local", true),
+            ("store.tenant.svc", false),
+        ] {
+            let trust = TlsTrust::UnreadBundle {
+                secret: "ca".to_owned(),
+                key: "ca.crt".to_owned(),
+            };
+            let location =
+                S3Location::from_url("--probe", &format!("https://{host}/pxc"), None, trust)
+                    .unwrap();
+            let mut recorder = ProbeRecorder::default();
+
+            let now = "2027-01-01T00:00:00Z".parse().unwrap();
+            record_certificate(&location, Some(&certificate), now, &mut recorder);
+
+            let has_problem = recorder
+                .log
+                .lines()
+                .any(|(line, _)| line.starts_with("tls: "));
+            assert_eq!(has_problem, !is_valid, "{host}");
+        }
     }
 }

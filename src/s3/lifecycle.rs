@@ -1,16 +1,18 @@
-//! Reads the rules by which a bucket deletes the current versions of its objects.
+//! Reads the rules by which a bucket deletes or archives the current versions of its objects.
 
 use std::time::Instant;
 
-use jiff::civil::Date;
+use jiff::Timestamp;
+use jiff::tz::TimeZone;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
 use super::bucket::Bucket;
+use super::list_page::ARCHIVE_CLASSES;
 use super::refusal::{ReadKind, refusal_error};
 use super::send::send_and_read;
 use super::xml::has_element;
-use crate::integrity::{Expiration, ExpirationRule};
+use crate::integrity::{Expiration, ExpirationRule, LifecycleAction};
 use crate::model::live::{ErrorReason, RequestError};
 
 /// Enough for the 1,000 rules that a bucket may have.
@@ -30,25 +32,46 @@ struct Rule {
     prefix: Option<String>,
     #[serde(default)]
     filter: Filter,
-    expiration: Option<ExpirationAction>,
+    expiration: Option<Action>,
+    #[serde(rename = "Transition", default)]
+    transitions: Vec<Action>,
 }
 
-/// Leaves out the conditions on sizes, because the loss of any chunk ruins a backup.
 #[derive(Default, Deserialize)]
 #[serde(rename_all = "PascalCase")]
 struct Filter {
     prefix: Option<String>,
     #[serde(rename = "Tag", default)]
     tags: Vec<IgnoredAny>,
+    object_size_greater_than: Option<u64>,
+    object_size_less_than: Option<u64>,
     and: Option<Box<Self>>,
 }
 
 #[derive(Deserialize)]
 #[serde(rename_all = "PascalCase")]
-struct ExpirationAction {
+struct Action {
     days: Option<u32>,
     /// Midnight in UTC.
     date: Option<String>,
+    storage_class: Option<String>,
+}
+
+impl Action {
+    /// Returns `None` if the action has no time, as if it only removes delete markers.
+    fn start(&self) -> Result<Option<Expiration>, jiff::Error> {
+        let Some(time) = &self.date else {
+            return Ok(self.days.map(Expiration::AfterDays));
+        };
+        Ok(Some(Expiration::On(
+            time.parse::<Timestamp>()?.to_zoned(TimeZone::UTC).date(),
+        )))
+    }
+
+    fn is_archiving(&self) -> bool {
+        let class = self.storage_class.as_deref();
+        class.is_some_and(|class| ARCHIVE_CLASSES.contains(&class))
+    }
 }
 
 impl Bucket {
@@ -88,7 +111,7 @@ impl Bucket {
                 )
             }),
             (404, Some("NoSuchLifecycleConfiguration")) => Ok(Vec::new()),
-            (status, code) => Err(refusal_error(ReadKind::Lifecycle, status, code)),
+            _ => Err(refusal_error(ReadKind::Lifecycle, response)),
         }
     }
 }
@@ -102,34 +125,34 @@ fn parse_rules(xml: &str) -> Option<Vec<ExpirationRule>> {
     let configuration: Configuration = quick_xml::de::from_str(xml).ok()?;
     let mut rules = Vec::new();
     for rule in configuration.rules {
-        let expiration = match rule.expiration {
-            _ if rule.status != "Enabled" => continue,
-            Some(ExpirationAction {
-                date: Some(time), ..
-            }) => {
-                let (date, _) = time.split_once('T')?;
-                Expiration::On(date.parse::<Date>().ok()?)
-            }
-            // Some servers write 0 for a rule that only removes delete markers.
-            Some(ExpirationAction {
-                days: Some(days @ 1..),
-                ..
-            }) => Expiration::AfterDays(days),
-            _ => continue,
-        };
-        let filter = match rule.filter.and {
-            Some(conditions) => *conditions,
-            None => rule.filter,
-        };
-        rules.push(ExpirationRule {
-            prefix: filter
-                .prefix
-                .filter(|prefix| !prefix.is_empty())
-                .or(rule.prefix)
-                .unwrap_or_default(),
-            has_tags: !filter.tags.is_empty(),
-            expiration,
-        });
+        if rule.status != "Enabled" {
+            continue;
+        }
+        let filter = rule.filter.and.as_deref().unwrap_or(&rule.filter);
+        let prefix = filter.prefix.as_ref().filter(|prefix| !prefix.is_empty());
+        let prefix = prefix.or(rule.prefix.as_ref());
+
+        let deletions = rule.expiration.iter();
+        let archivals = rule.transitions.iter().filter(|step| step.is_archiving());
+        let steps = deletions
+            .map(|step| (step, LifecycleAction::Delete))
+            .chain(archivals.map(|step| (step, LifecycleAction::Archive)));
+        for (step, action) in steps {
+            let expiration = match step.start().ok()? {
+                // Some servers write 0 for a rule that only removes delete markers.
+                Some(Expiration::AfterDays(0)) if action == LifecycleAction::Delete => continue,
+                Some(expiration) => expiration,
+                None => continue,
+            };
+            rules.push(ExpirationRule {
+                prefix: prefix.cloned().unwrap_or_default(),
+                has_tags: !filter.tags.is_empty(),
+                larger_than: filter.object_size_greater_than.filter(|size| *size > 0),
+                smaller_than: filter.object_size_less_than.filter(|size| *size > 0),
+                action,
+                expiration,
+            });
+        }
     }
     Some(rules)
 }
@@ -216,5 +239,28 @@ mod tests {
         ] {
             assert_eq!(parse_rules(xml), None, "{xml}");
         }
+    }
+
+    #[test]
+    fn reads_sizes_and_the_transitions_to_an_archive() {
+        let transition = |class| {
+            format!("<Transition><Days>0</Days><StorageClass>{class}</StorageClass></Transition>")
+        };
+        let xml = format!(
+            "<LifecycleConfiguration><Rule><Status>Enabled</Status><Filter><And><ObjectSizeGreaterThan>5</ObjectSizeGreaterThan>\
+             <ObjectSizeLessThan>9</ObjectSizeLessThan></And></Filter>{}{}</Rule></LifecycleConfiguration>",
+            transition("GLACIER_IR"),
+            transition("DEEP_ARCHIVE")
+        );
+
+        let expected = ExpirationRule {
+            prefix: String::new(),
+            has_tags: false,
+            larger_than: Some(5),
+            smaller_than: Some(9),
+            action: LifecycleAction::Archive,
+            expiration: Expiration::AfterDays(0),
+        };
+        assert_eq!(parse_rules(&xml), Some(vec![expected]));
     }
 }

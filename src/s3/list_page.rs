@@ -9,7 +9,7 @@ use super::xml::XmlReader;
 use crate::model::stored_object::{Md5Digest, StoredObject};
 
 /// An object in one of these storage classes cannot be read until it is restored from the archive.
-const ARCHIVE_CLASSES: [&str; 2] = ["GLACIER", "DEEP_ARCHIVE"];
+pub(super) const ARCHIVE_CLASSES: [&str; 2] = ["GLACIER", "DEEP_ARCHIVE"];
 
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct ObjectPage {

@@ -36,6 +36,7 @@ mod send;
 mod sign;
 mod stalled;
 mod tls;
+mod versions;
 mod write_probe;
 mod xml;
 

@@ -5,10 +5,12 @@
 
 use std::time::Instant;
 
+use super::ProbeRecorder;
 use super::client::Client;
 use super::exchange::Exchange;
 use super::request::RequestSigner;
 use super::send::send;
+use super::write_probe::delete_object;
 
 const PART_BYTES: usize = 1024 * 1024;
 
@@ -18,6 +20,7 @@ pub(super) async fn run(
     signer: &RequestSigner,
     key: &str,
     deadline: Instant,
+    recorder: &mut ProbeRecorder,
 ) -> Vec<Exchange> {
     let mut exchanges = vec![send(client, signer.list_v1(), deadline).await];
 
@@ -45,20 +48,17 @@ pub(super) async fn run(
         .and_then(|response| response.etag.clone());
     exchanges.push(part);
 
-    let mut is_complete = false;
     if let Some(etag) = etag {
         let request = signer.complete_upload(key, &upload_id, &etag);
         let completion = send(client, request, deadline).await;
-        is_complete = completion.is_ok();
-        exchanges.push(completion);
+        exchanges.push(completion.clone());
+        if completion.is_ok() {
+            exchanges
+                .push(delete_object(client, signer, key, &completion, deadline, recorder).await);
+            return exchanges;
+        }
     }
 
-    let cleanup = if is_complete {
-        signer.delete(key)
-    } else {
-        signer.abort_upload(key, &upload_id)
-    };
-    exchanges.push(send(client, cleanup, deadline).await);
-
+    exchanges.push(send(client, signer.abort_upload(key, &upload_id), deadline).await);
     exchanges
 }

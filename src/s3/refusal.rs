@@ -1,7 +1,16 @@
-//! Turns the refusal of a read into an error whose reason and hint follow the S3 error code
+//! Turns the refusal of a read into an error that quotes the server, and whose hint follows the cause
 //! (docs/internals/conventions.md 5.2).
 
+use super::request_kind::RequestKind;
+use super::response::S3Response;
+use crate::diagnose::{Cause, diagnose_probe};
 use crate::model::live::{ErrorReason, RequestError};
+use crate::model::probe::ProbeLog;
+use crate::model::probe_result::{RequestOutcome, RequestResult};
+use crate::redact::redact_quoted;
+
+/// Garage has no policies, and reports a missing right with these words.
+const GARAGE_DENIAL: &str = "not allowed for this key";
 
 /// The codes that blame the keys themselves, whoever sends them.
 pub(super) const KEY_ERROR_CODES: [&str; 5] = [
@@ -19,48 +28,141 @@ pub(super) enum ReadKind {
     Lifecycle,
 }
 
-pub(super) fn refusal_error(kind: ReadKind, status: u16, code: Option<&str>) -> RequestError {
+pub(super) fn refusal_error(kind: ReadKind, response: &S3Response) -> RequestError {
     let (action, permission) = match kind {
         ReadKind::List => ("refuses to list the objects", "s3:ListBucket"),
         ReadKind::Get => ("does not return an object", "s3:GetObject"),
         ReadKind::Lifecycle => ("does not return the rules", "s3:GetLifecycleConfiguration"),
     };
-    let code = code.unwrap_or("without an S3 error code");
-    let error =
-        |reason| RequestError::new(reason, format!("the storage {action} ({status} {code})"));
+    let status = response.status;
+    let code = response
+        .code
+        .as_deref()
+        .unwrap_or("without an S3 error code");
+    // A response without a code may be the whole error page of a proxy.
+    let quote = if response.code.is_none() || response.message.is_empty() {
+        String::new()
+    } else {
+        format!(": {}", redact_quoted(&response.message))
+    };
+    let error = |reason| {
+        RequestError::new(
+            reason,
+            format!("the storage {action} ({status} {code}{quote})"),
+        )
+    };
 
     match (status, code) {
-        _ if KEY_ERROR_CODES.contains(&code) => {
-            error(ErrorReason::Unauthorized).hint("use a key that this storage accepts")
-        }
-        (_, "RequestTimeTooSkewed") => error(ErrorReason::CannotTell)
-            .hint("correct the clock of this machine or of the storage"),
-        (_, "NoSuchBucket") => error(ErrorReason::Absent).hint("check the name of the bucket"),
-        (_, "InvalidObjectState") => error(ErrorReason::CannotTell).hint(
+        (_, "NoSuchBucket") => return error(ErrorReason::Absent).hint("check the name of the bucket"),
+        (_, "InvalidObjectState") => return error(ErrorReason::CannotTell).hint(
             "restore the archived objects, and exclude the folder from the bucket's lifecycle transitions",
         ),
-        (_, "NoSuchKey") if kind == ReadKind::List => error(ErrorReason::CannotTell)
+        (_, "NoSuchKey") if kind == ReadKind::List => return error(ErrorReason::CannotTell)
             .hint("if the host name starts with the bucket, move the bucket to the start of the path"),
-        (403, _) => error(ErrorReason::Forbidden)
-            .hint(format!("allow `{permission}` on the bucket and its prefix")),
-        (404, _) if kind == ReadKind::Get => error(ErrorReason::Absent),
-        _ => error(ErrorReason::CannotTell),
+        (404, _) if kind == ReadKind::Get => return error(ErrorReason::Absent),
+        (400 | 401 | 403, _) => {}
+        _ => return error(ErrorReason::CannotTell),
     }
+
+    match find_cause(response) {
+        Cause::AccessKeyUnknown | Cause::SecretKeyWrong | Cause::TokenExpired
+            if response.code.is_some() =>
+        {
+            error(ErrorReason::Unauthorized).hint("use a key that this storage accepts")
+        }
+        Cause::ClockSkew => error(ErrorReason::CannotTell)
+            .hint("correct the clock of this machine or of the storage"),
+        Cause::RegionMismatch => {
+            error(ErrorReason::CannotTell).hint("use the region that the server expects")
+        }
+        _ if status != 403 => error(ErrorReason::CannotTell),
+        _ if response.message.contains(GARAGE_DENIAL) => error(ErrorReason::Forbidden)
+            .hint("let the key read the bucket, with `garage bucket allow`"),
+        _ => error(ErrorReason::Forbidden)
+            .hint(format!("allow `{permission}` on the bucket and its prefix")),
+    }
+}
+
+/// Asks `diagnose`, because the code alone does not tell the cause: Garage reports a wrong key as
+/// `AccessDenied`.
+fn find_cause(response: &S3Response) -> Cause {
+    let mut log = ProbeLog::default();
+    log.add_result(&RequestResult {
+        label: RequestKind::List.log_label(),
+        endpoint: "",
+        outcome: RequestOutcome::S3Error {
+            operation: RequestKind::List.operation(),
+            status: response.status,
+            code: response.code.as_deref(),
+            message: &response.message,
+        },
+    });
+    diagnose_probe(&log).cause
 }
 
 #[cfg(test)]
 mod tests {
+    use reqwest::header::HeaderMap;
+
     use super::*;
+    use crate::redact::Redactor;
+
+    fn refuse(status: u16, code: &str, message: &str) -> RequestError {
+        let body = format!("<Error><Code>{code}</Code><Message>{message}</Message></Error>");
+        let response = S3Response::parse(
+            RequestKind::List,
+            status,
+            &HeaderMap::new(),
+            body.as_bytes(),
+            &Redactor::default(),
+        );
+        refusal_error(ReadKind::List, &response)
+    }
 
     #[test]
-    fn only_a_denied_permission_suggests_a_policy() {
-        let suggests_policy = |code| {
-            let hint = refusal_error(ReadKind::List, 403, Some(code)).hint_text();
-            hint.unwrap().contains("s3:ListBucket")
-        };
+    fn the_hint_follows_the_cause_and_the_server() {
+        for (status, code, message, hint) in [
+            (403, "AccessDenied", "Access Denied.", "s3:ListBucket"),
+            (
+                403,
+                "AccessDenied",
+                "Forbidden: Operation is not allowed for this key.",
+                "garage bucket allow",
+            ),
+            (
+                403,
+                "AccessDenied",
+                "Forbidden: No such key: GK1",
+                "use a key",
+            ),
+            (
+                403,
+                "AccessDenied",
+                "Forbidden: Invalid signature",
+                "use a key",
+            ),
+            (403, "RequestTimeTooSkewed", "", "clock"),
+            (
+                400,
+                "AuthorizationHeaderMalformed",
+                "unexpected scope: x",
+                "region",
+            ),
+        ] {
+            let error = refuse(status, code, message);
+            assert!(error.hint_text().unwrap().contains(hint), "{error:?}");
+            assert!(error.message.contains(message), "{error:?}");
+        }
+    }
 
-        assert!(suggests_policy("AccessDenied"));
-        assert!(!suggests_policy("SignatureDoesNotMatch"));
-        assert!(!suggests_policy("RequestTimeTooSkewed"));
+    #[test]
+    fn each_code_that_blames_the_key_is_unauthorized() {
+        for code in KEY_ERROR_CODES {
+            assert_eq!(
+                refuse(403, code, "").reason,
+                ErrorReason::Unauthorized,
+                "{code}"
+            );
+        }
     }
 }

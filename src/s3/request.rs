@@ -206,6 +206,19 @@ impl RequestSigner {
         ))
     }
 
+    pub(super) fn list_versions(&self, prefix: &str) -> S3Request {
+        let mut url = self.bucket_url(self.dialect());
+        url.set_query(Some(&canonical_query(&[
+            ("prefix", prefix),
+            ("versions", ""),
+        ])));
+        self.sign(S3Request::unsigned(
+            RequestKind::ListVersions,
+            Method::GET,
+            url,
+        ))
+    }
+
     /// Requests a page of a listing. `cursor` comes from the previous page.
     pub(super) fn list(&self, query: ListQuery<'_>, cursor: Option<&Cursor>) -> S3Request {
         let mut dialect = self.dialect();

@@ -21,6 +21,7 @@ pub(super) enum RequestKind {
     AbortUpload,
     CreateBucket,
     Lifecycle,
+    ListVersions,
     /// A call to MinIO's admin API.
     Admin,
 }
@@ -65,6 +66,7 @@ impl RequestKind {
             ),
             Self::CreateBucket => ("bucket, made", "CreateBucket", Some("bucket")),
             Self::Lifecycle => ("lifecycle rules", "GetBucketLifecycleConfiguration", None),
+            Self::ListVersions => ("versions", "ListObjectVersions", None),
             Self::Admin => ("admin API", "", Some("admin API")),
         };
 

@@ -91,7 +91,9 @@ impl S3Response {
             server_kind: identify_server(status, headers, &body),
         };
         match kind {
-            RequestKind::Put => response.version = header("x-amz-version-id"),
+            RequestKind::Put | RequestKind::CompleteUpload => {
+                response.version = header("x-amz-version-id")
+            }
             RequestKind::UploadPart => response.etag = header("etag"),
             RequestKind::CreateUpload if status < 300 => {
                 response.upload_id = element_text(&body, "UploadId");

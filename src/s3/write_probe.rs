@@ -7,6 +7,7 @@ use std::time::Instant;
 use super::client::Client;
 use super::exchange::Exchange;
 use super::request::RequestSigner;
+use super::response::S3Response;
 use super::send::{send, send_and_read, time_left};
 use super::{ProbeRecorder, S3Location};
 use crate::model::probe::ProbeFinding;
@@ -16,6 +17,8 @@ const BODY: &str = "Written by `leeward diagnose --write-probe`, which removes i
 const MARKER_BYTES: usize = 1024 * 1024;
 /// leeward's own error code for an object that is read back with different content.
 const MISMATCH_CODE: &str = "OtherBytes";
+/// leeward's own error code for an object that the server has accepted, but does not return.
+const UNREADABLE_CODE: &str = "NotReadBack";
 /// One third of the remaining time is reserved for deleting the marker.
 const CLEANUP_TIME_DIVISOR: u32 = 3;
 
@@ -32,55 +35,35 @@ pub(super) async fn run(
     let reserve = time_left(deadline) / CLEANUP_TIME_DIVISOR;
     let write_deadline = deadline.checked_sub(reserve).unwrap_or(deadline);
 
-    let mut body = BODY.as_bytes().to_vec();
-    body.resize(MARKER_BYTES, b' ');
+    let body = new_marker();
     let put = send(client, signer.put(key, body.clone()), write_deadline).await;
+    recorder.add_exchange(&put, location);
     if put.is_refusal() {
         // Nothing was written, so there is nothing to read or delete.
-        recorder.add_exchange(&put, location);
         return vec![put];
     }
 
-    let is_written = put.is_ok();
-    let has_response = put.response.is_ok();
-    // A bucket without active versioning may report the version `null`.
-    let version = put
-        .response
-        .as_ref()
-        .ok()
-        .and_then(|put| put.version.clone())
-        .filter(|version| version != "null");
-
-    let mut exchanges = vec![put];
-
-    if has_response {
+    let mut exchanges = vec![put.clone()];
+    if put.response.is_ok() {
         // Read one extra byte, to notice an object that is longer than the marker.
-        let (get, content) =
+        let (mut get, content) =
             send_and_read(client, signer.get(key), write_deadline, MARKER_BYTES + 1).await;
-        exchanges.push(if is_written {
-            check_content(get, &content, &body)
-        } else {
-            get
-        });
+        if put.is_ok() {
+            get = check_content(get, &content, &body);
+            get = check_readable(get, &put, recorder);
+        }
+        recorder.add_exchange(&get, location);
+        exchanges.push(get);
     }
 
-    let (deletion, remaining_version) =
-        delete_marker(client, signer, key, version.as_deref(), deadline).await;
-    for exchange in exchanges.iter().chain([&deletion]) {
-        recorder.add_exchange(exchange, location);
-    }
-
+    let deletion = delete_object(client, signer, key, &put, deadline, recorder).await;
+    recorder.add_exchange(&deletion, location);
     if !deletion.is_ok() {
         record_leftover(
             recorder,
             &format!("the test object `{key}` is left behind, or may be"),
         );
-    } else if let Some(version) = remaining_version {
-        record_leftover(
-            recorder,
-            &format!("version `{version}` of the test object `{key}` is left behind"),
-        );
-    } else if !is_written {
+    } else if !put.is_ok() {
         // A write that timed out may still complete after the deletion.
         record_leftover(
             recorder,
@@ -90,6 +73,35 @@ pub(super) async fn run(
 
     exchanges.push(deletion);
     exchanges
+}
+
+/// Returns new content for the marker. A server that stores equal blocks once, as Garage does, would
+/// return constant content without having written it.
+fn new_marker() -> Vec<u8> {
+    let mut body = BODY.as_bytes().to_vec();
+    body.resize(MARKER_BYTES, 0);
+    getrandom::fill(&mut body[BODY.len()..]).expect("the operating system provides random bytes");
+    body
+}
+
+/// Reports a `GetObject` that finds nothing or breaks off as the loss of the object that `put` has
+/// written. The server has just answered, so it is not unreachable.
+fn check_readable(get: Exchange, put: &Exchange, recorder: &mut ProbeRecorder) -> Exchange {
+    let failure = match &get.response {
+        _ if get.proxy_failure.is_some() => return get,
+        Ok(response) if response.status == 404 => "status 404",
+        Ok(_) => return get,
+        Err(error) => error,
+    };
+    let context = format!("the read of the test object has ended with: {failure}");
+    recorder.log.push_finding(ProbeFinding::Context, &context);
+
+    let response = put.response.clone().map(|accepted| S3Response {
+        code: Some(UNREADABLE_CODE.to_owned()),
+        message: "the server has accepted the object, but does not return it".to_owned(),
+        ..accepted
+    });
+    Exchange { response, ..get }
 }
 
 /// Turns a successful `GetObject` into an error if the content differs. Backups would be corrupted
@@ -119,25 +131,36 @@ fn check_content(mut get: Exchange, read: &[u8], written: &[u8]) -> Exchange {
     get
 }
 
-/// Deletes the marker. Returns the exchange and, in a versioned bucket, the version that could not
-/// be deleted.
+/// Deletes the test object that `write` has created, together with its version.
 ///
-/// Backups do not need permission to delete versions, so a refusal falls back to a plain delete and
-/// is not an error.
-async fn delete_marker<'a>(
+/// An object lock or a policy may protect versions. Backups do not delete versions either, so a
+/// refusal falls back to a plain delete, and is only noted.
+pub(super) async fn delete_object(
     client: &Client,
     signer: &RequestSigner,
     key: &str,
-    version: Option<&'a str>,
+    write: &Exchange,
     deadline: Instant,
-) -> (Exchange, Option<&'a str>) {
+    recorder: &mut ProbeRecorder,
+) -> Exchange {
+    let response = write.response.as_ref().ok();
+    // A bucket without active versioning may report the version `null`.
+    let version = response
+        .and_then(|response| response.version.as_deref())
+        .filter(|version| *version != "null");
+
     if let Some(version) = version {
         let deletion = send(client, signer.delete_version(key, version), deadline).await;
         if !deletion.is_refusal() {
-            return (deletion, None);
+            return deletion;
         }
+
+        let note = format!(
+            "an object lock or a policy keeps version `{version}` of the test object `{key}`"
+        );
+        recorder.log.push_finding(ProbeFinding::Note, &note);
     }
-    (send(client, signer.delete(key), deadline).await, version)
+    send(client, signer.delete(key), deadline).await
 }
 
 fn record_leftover(recorder: &mut ProbeRecorder, message: &str) {

@@ -382,7 +382,7 @@ fn an_undeletable_version_of_the_test_object_is_not_a_fault() {
 
     let output = one_line(&run.stdout);
     assert!(
-        output.contains("removal ok; version `v1` of the test object `c1/leeward-probe-"),
+        output.contains("or a policy keeps version `v1` of the test object `c1/leeward-probe-"),
         "{run:?}"
     );
 }

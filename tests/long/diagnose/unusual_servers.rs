@@ -134,6 +134,35 @@ fn the_list_error_explains_a_bare_404_and_prevents_the_write_probe() {
     }
 }
 
+fn probe_with_write(storage: &FakeS3) -> Run {
+    let arguments = ["diagnose", "--probe", &storage.probe_url(), "--write-probe"];
+    TestRepo::empty().leeward_with_env(&arguments, &KEY_VARIABLES)
+}
+
+#[test]
+fn a_test_object_that_is_accepted_but_not_returned_is_a_fault_of_the_server() {
+    for response in [s3_error(404, "NoSuchKey"), Response::Raw(Vec::new())] {
+        let run = probe_with_write(&FakeS3::start().on(reads_marker, response));
+
+        assert!(run.stdout.starts_with("ServerError: "), "{run:?}");
+        assert!(
+            one_line(&run.stdout).contains("accepts uploads, but does not return them"),
+            "{run:?}"
+        );
+    }
+}
+
+#[test]
+fn a_rejected_upload_suggests_a_proxy_only_if_the_reads_have_passed() {
+    let rejection = || s3_error(403, "SignatureDoesNotMatch");
+
+    let run = probe_with_write(&FakeS3::start().on(starts_with("PUT"), rejection()));
+    assert!(run.stdout.starts_with("RequestRefused: "), "{run:?}");
+
+    let run = probe_with_write(&FakeS3::start().on(is_signed, rejection()));
+    assert!(run.stdout.starts_with("SecretKeyWrong: "), "{run:?}");
+}
+
 #[test]
 fn a_test_object_that_is_read_back_corrupted_is_reported() {
     // The test object (the marker) has 1 MiB and starts with `Written by`.

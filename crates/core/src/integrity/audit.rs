@@ -104,6 +104,12 @@ impl<'a> Audit<'a> {
             doubt: None,
         };
 
+        if backup.data.has_unknown_layout() {
+            let message =
+                "its objects are not chunks of xbcloud, and leeward knows no other layout";
+            audit.doubt = Some(Unchecked::new(ErrorReason::NotModelled, message));
+            return Ok(audit);
+        }
         if backup.data.files.is_empty() {
             let message = if backup.data.manifest.is_some() {
                 "its folder has no data: either the data was lost, or `xbcloud delete` removed the \
@@ -519,5 +525,26 @@ mod tests {
 
         let finished = audit_chunks(&[payload_size, end_size]);
         assert!(!has_damage(&finished, DamageKind::UnfinishedFile));
+    }
+
+    #[test]
+    fn data_without_chunks_is_not_checked_and_an_empty_folder_is_damaged() {
+        let audit_object = |key: &str, size| {
+            let objects = [StoredObject {
+                key: key.to_owned(),
+                size,
+                etag: None,
+                modified_at: None,
+            }];
+            let backup = StoredBackup::from_listing("full", &objects);
+            let audit = Audit::new(&backup, Depth::Deep, |_, _| Ok(Vec::new()));
+            audit.unwrap().finish(Vec::new())
+        };
+
+        assert!(matches!(
+            audit_object("full/ibdata1", 100),
+            Completeness::NotChecked(_)
+        ));
+        assert!(has_damage(&audit_object("full/", 0), DamageKind::NoData));
     }
 }

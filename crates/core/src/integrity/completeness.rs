@@ -74,7 +74,54 @@ pub enum DamageKind {
     CorruptChunk,
 }
 
+/// Whether a bucket still has the deleted objects of a backup, as versions behind delete markers.
+#[doc(hidden)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum DeletedObjects {
+    /// It has at least one.
+    Kept,
+    Gone,
+    /// Its versions were not listed, or not all of them.
+    Unknown,
+}
+
+/// Separates the example of a [`Damage`] from a remark on all damage of the backup.
+const REMARK_SEPARATOR: &str = ". ";
+
 impl Completeness {
+    /// If objects are missing, calls `find` and adds where they may still be.
+    #[doc(hidden)]
+    pub fn locate_missing_objects(&mut self, find: impl FnOnce() -> DeletedObjects) {
+        let Self::Damaged { damage } = self else {
+            return;
+        };
+        let is_missing = |damage: &Damage| {
+            !matches!(
+                damage.kind,
+                DamageKind::InvalidManifest | DamageKind::UnlistedChunk | DamageKind::CorruptChunk
+            )
+        };
+        if !damage.iter().any(is_missing) {
+            return;
+        }
+
+        let remark = match find() {
+            DeletedObjects::Gone => return,
+            DeletedObjects::Kept => {
+                "The bucket has versioning, and still has deleted objects of this backup"
+            }
+            DeletedObjects::Unknown => {
+                "If the bucket has versioning, it may still have the missing objects"
+            }
+        };
+        if let Some(last) = damage.last_mut() {
+            last.example = format!(
+                "{}{REMARK_SEPARATOR}{remark}: to get them back, remove their delete markers, as `mc undo` does",
+                last.example
+            );
+        }
+    }
+
     /// Returns the result for a backup whose objects could not be listed.
     pub fn from_listing_error(error: RequestError) -> Self {
         if error.reason != ErrorReason::Absent {
@@ -119,7 +166,49 @@ impl fmt::Display for BackupContents {
 pub(super) fn describe_damage(damage: &[Damage]) -> String {
     let describe = |damage: &Damage| match damage.count.saturating_sub(1) {
         0 => damage.example.clone(),
-        others => format!("{} (and {others} more)", damage.example),
+        others => {
+            let text = &damage.example;
+            let (example, remark) =
+                text.split_at(text.rfind(REMARK_SEPARATOR).unwrap_or(text.len()));
+            format!("{example} (and {others} more){remark}")
+        }
     };
     damage.iter().map(describe).collect::<Vec<_>>().join("; ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn describe(kind: DamageKind, deleted: DeletedObjects) -> String {
+        let damage = vec![Damage {
+            kind,
+            count: 3,
+            example: "a chunk is bad".to_owned(),
+        }];
+        let mut data = Completeness::Damaged { damage };
+        data.locate_missing_objects(|| deleted);
+        data.to_string()
+    }
+
+    #[test]
+    fn only_missing_objects_are_looked_for_among_the_versions() {
+        let plain = "damaged: a chunk is bad (and 2 more)";
+        assert_eq!(
+            describe(DamageKind::CorruptChunk, DeletedObjects::Kept),
+            plain
+        );
+        assert_eq!(
+            describe(DamageKind::MissingChunk, DeletedObjects::Gone),
+            plain
+        );
+
+        for (deleted, start) in [
+            (DeletedObjects::Kept, "The bucket has"),
+            (DeletedObjects::Unknown, "If the bucket has"),
+        ] {
+            let text = describe(DamageKind::MissingChunk, deleted);
+            assert!(text.starts_with(&format!("{plain}. {start}")), "{text}");
+        }
+    }
 }

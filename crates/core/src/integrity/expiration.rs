@@ -11,14 +11,48 @@ use jiff::{Span, Timestamp};
 
 use crate::model::live::{ErrorReason, RequestError};
 
-/// An enabled rule that deletes the current versions of objects.
+/// Every backup has a chunk above this size, and one below [`SMALLEST_CHUNK_BYTES`].
+const LARGE_CHUNK_BYTES: u64 = 1 << 20;
+/// An end-of-file chunk has only a header and the name of its file.
+const SMALLEST_CHUNK_BYTES: u64 = 128;
+/// xbcloud sends each chunk in one request, which S3 limits to this size.
+const MAX_CHUNK_BYTES: u64 = 5 << 30;
+
+/// An enabled rule that deletes or archives the current versions of objects.
 #[doc(hidden)]
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ExpirationRule {
     pub prefix: String,
     /// Whether it applies only to objects with certain tags.
     pub has_tags: bool,
+    /// The limits for the sizes of its objects, in bytes.
+    pub larger_than: Option<u64>,
+    pub smaller_than: Option<u64>,
+    pub action: LifecycleAction,
     pub expiration: Expiration,
+}
+
+#[doc(hidden)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum LifecycleAction {
+    Delete,
+    /// Moves objects to a storage class from which they cannot be read until they are retrieved.
+    Archive,
+}
+
+impl ExpirationRule {
+    /// Returns whether the rule takes an object of each backup under its prefix, which is enough to
+    /// ruin the backup. Returns `None` if that depends on tags or sizes that leeward does not read.
+    fn takes_every_backup(&self) -> Option<bool> {
+        match (self.larger_than, self.smaller_than) {
+            (Some(MAX_CHUNK_BYTES..), _) => Some(false),
+            _ if self.has_tags => None,
+            (None | Some(..LARGE_CHUNK_BYTES), None) | (None, Some(SMALLEST_CHUNK_BYTES..)) => {
+                Some(true)
+            }
+            _ => None,
+        }
+    }
 }
 
 #[doc(hidden)]
@@ -34,8 +68,9 @@ pub enum Expiration {
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ObjectLifetime {
     expirations: Vec<Expiration>,
-    /// Whether a rule for objects with certain tags may delete them earlier.
-    depends_on_tags: bool,
+    archivals: Vec<Expiration>,
+    /// Whether a rule for objects with certain tags or sizes may take them earlier.
+    is_uncertain: bool,
 }
 
 /// The lifetimes of a cluster's data, or the reasons why they are unknown.
@@ -49,37 +84,39 @@ pub struct Expirations {
 }
 
 impl ObjectLifetime {
-    /// Selects the rules that can delete any object whose key starts with `key_prefix`.
+    /// Selects the rules that can take any object whose key starts with `key_prefix`.
     pub fn new(rules: &[ExpirationRule], key_prefix: &str) -> Self {
-        let (by_tags, certain): (Vec<&ExpirationRule>, Vec<&ExpirationRule>) = rules
-            .iter()
-            .filter(|rule| {
-                key_prefix.starts_with(&rule.prefix) || rule.prefix.starts_with(key_prefix)
-            })
-            .partition(|rule| rule.has_tags);
-        Self {
-            expirations: certain.iter().map(|rule| rule.expiration).collect(),
-            depends_on_tags: !by_tags.is_empty(),
+        let mut lifetime = Self::default();
+        for rule in rules {
+            if !key_prefix.starts_with(&rule.prefix) && !rule.prefix.starts_with(key_prefix) {
+                continue;
+            }
+            match (rule.takes_every_backup(), rule.action) {
+                (Some(true), LifecycleAction::Delete) => lifetime.expirations.push(rule.expiration),
+                (Some(true), LifecycleAction::Archive) => lifetime.archivals.push(rule.expiration),
+                (Some(false), _) => {}
+                (None, _) => lifetime.is_uncertain = true,
+            }
         }
+        lifetime
     }
 
     /// Returns the reason why an object may be deleted before its [`Self::expiry`].
     fn uncertainty(&self) -> Option<RequestError> {
-        let message = "a rule selects objects by their tags, which leeward does not read";
-        self.depends_on_tags
+        let message =
+            "a rule selects objects by their tags or sizes, which leeward does not compare";
+        self.is_uncertain
             .then(|| RequestError::new(ErrorReason::NotModelled, message))
     }
 
     /// Returns the whole days that an object lasts, or `None` if no rule deletes it.
     pub fn days(&self, written: Timestamp) -> Option<u32> {
-        let days = self.expirations.iter().map(|expiration| match *expiration {
-            Expiration::AfterDays(days) => days,
-            Expiration::On(date) => {
-                let days_between = (date - utc_date(written)).get_days() - 1;
-                u32::try_from(days_between).unwrap_or(0)
-            }
-        });
-        days.min()
+        days_until_first(&self.expirations, written)
+    }
+
+    /// Returns the earliest time at which an object is archived.
+    pub(crate) fn archived_at(&self, written: Timestamp) -> Option<Timestamp> {
+        expiry_after_days(days_until_first(&self.archivals, written)?, written)
     }
 
     /// Returns the earliest time at which an object is deleted.
@@ -107,6 +144,17 @@ impl Expirations {
     }
 }
 
+fn days_until_first(expirations: &[Expiration], written: Timestamp) -> Option<u32> {
+    let days = expirations.iter().map(|expiration| match *expiration {
+        Expiration::AfterDays(days) => days,
+        Expiration::On(date) => {
+            let days_between = (date - utc_date(written)).get_days() - 1;
+            u32::try_from(days_between).unwrap_or(0)
+        }
+    });
+    days.min()
+}
+
 /// Lifecycle rules count whole UTC days, excluding the day on which the object was written
 /// (docs/internals/conventions.md 5.4).
 pub(crate) fn expiry_after_days(days: u32, written: Timestamp) -> Option<Timestamp> {
@@ -127,6 +175,9 @@ mod tests {
         ExpirationRule {
             prefix: prefix.to_owned(),
             has_tags: false,
+            larger_than: None,
+            smaller_than: None,
+            action: LifecycleAction::Delete,
             expiration,
         }
     }
@@ -190,6 +241,28 @@ mod tests {
 
             assert_eq!(expiry(&rules).as_deref(), expected_expiry, "{rules:?}");
             assert_eq!(expirations.errors().count(), error_count, "{rules:?}");
+        }
+    }
+
+    #[test]
+    fn a_size_filter_counts_only_if_it_takes_a_chunk_of_every_backup() {
+        for (larger_than, smaller_than, expected) in [
+            (Some(128 << 10), None, Some(true)),
+            (None, Some(1 << 10), Some(true)),
+            (Some(5 << 30), None, Some(false)),
+            (Some(100 << 20), None, None),
+            (Some(1 << 10), Some(2 << 10), None),
+        ] {
+            let sized = ExpirationRule {
+                larger_than,
+                smaller_than,
+                ..rule("", Expiration::AfterDays(1))
+            };
+
+            let lifetime = ObjectLifetime::new(&[sized], "db");
+            let is_deleted = !lifetime.expirations.is_empty();
+            let actual = lifetime.uncertainty().is_none().then_some(is_deleted);
+            assert_eq!(actual, expected, "{larger_than:?} {smaller_than:?}");
         }
     }
 }

@@ -186,6 +186,11 @@ impl<'a> Upload<'a> {
         }
     }
 
+    /// Returns whether the folder has data, but no chunk.
+    pub(super) fn has_unknown_layout(&self) -> bool {
+        self.files.is_empty() && self.bytes > 0
+    }
+
     pub(super) fn chunks(&self) -> impl Iterator<Item = &Chunk<'a>> {
         self.files.values().flatten()
     }

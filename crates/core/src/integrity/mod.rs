@@ -48,10 +48,10 @@ pub use binlog::{
 };
 pub use checked_backups::{CheckedBackup, CheckedBackups, LocatedGap};
 pub use chunk::{ChunkVerifier, VerifiedChunk};
-pub use completeness::{BackupContents, Completeness, Damage, DamageKind};
+pub use completeness::{BackupContents, Completeness, Damage, DamageKind, DeletedObjects};
 pub use continuity::{Continuity, Gap, Replay};
 pub(crate) use expiration::expiry_after_days;
-pub use expiration::{Expiration, ExpirationRule, Expirations, ObjectLifetime};
+pub use expiration::{Expiration, ExpirationRule, Expirations, LifecycleAction, ObjectLifetime};
 pub use folder::{FolderContents, cluster_in_name, enclosing_backup};
 pub use gtid::GtidSet;
 pub use layout::{StoredBackup, backup_start_time};

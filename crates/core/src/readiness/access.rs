@@ -1,7 +1,9 @@
 //! Judges the probe of a storage by the cause that `diagnose` finds in it.
 
 use super::{CheckKind, CheckResult};
-use crate::diagnose::{Cause, PROBE_LOG_NAME, Remedy, Side, Suspect, diagnose_probe, scan_probe};
+use crate::diagnose::{
+    Cause, PROBE_LOG_NAME, Remedy, Side, Suspect, diagnose_probe, probe_notes, scan_probe,
+};
 use crate::model::backup::Storage;
 use crate::model::probe::{ProbeFinding, ProbeLog};
 use crate::model::service;
@@ -90,7 +92,9 @@ pub fn check_write(name: &str, log: &ProbeLog) -> Option<CheckResult> {
         );
     }
     if log.contains(ProbeFinding::WritesWork) {
-        return Some(check.ready(format!("`{name}` stored and deleted a test object")));
+        let mut parts = vec![format!("`{name}` stored and deleted a test object")];
+        parts.extend(probe_notes(&[scan_probe(PROBE_LOG_NAME, log)]));
+        return Some(check.ready(parts.join("; ")));
     }
 
     log.contains(ProbeFinding::ReadsWork).then(|| {
@@ -113,7 +117,7 @@ fn suggest_fix(suspect: &Suspect, storage: &Storage) -> String {
         (Cause::TlsUnknownCa, _) => {
             "put the server's CA into the Secret that `ca` of the target, or `s3.caBundle` of the storage, names"
         }
-        (_, Remedy::Failover) => {
+        (cause, Remedy::Failover) if cause != Cause::ServerError => {
             "start the server or correct its address; if it works, check that no firewall or NetworkPolicy blocks this machine or pod"
         }
         _ => &suspect.advice.text,

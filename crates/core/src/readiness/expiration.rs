@@ -54,6 +54,9 @@ impl ExpirationFacts<'_> {
                 self.binlog_lifetime(),
                 newest,
             ));
+
+            findings.extend(self.warn_archived(&format!("`{name}`"), of_backup, newest));
+            findings.extend(self.warn_archived(&binlogs, self.binlog_lifetime(), newest));
         }
         let oldest = backups.first();
         findings.extend(oldest.and_then(|backup| self.warn_outliving_backup(*backup)));
@@ -128,12 +131,7 @@ impl ExpirationFacts<'_> {
         let lifetime = self.binlog_lifetime()?;
         let expiry = lifetime.expiry(backup.started_at)?;
         let name = &backup.object.meta.name;
-        let deleted_at = self
-            .expirations
-            .of_backup(name)
-            .and_then(|own| own.expiry(backup.started_at));
-        let end = deleted_at.into_iter().chain(self.pruned_at(backup)).min();
-        if end.is_some_and(|end| end <= expiry) {
+        if !self.is_kept_after(backup, expiry) {
             return None;
         }
 
@@ -144,6 +142,33 @@ impl ExpirationFacts<'_> {
         );
         let hint = "to restore any point since the oldest backup, let the rule keep binlogs as long as backups";
         Some(Finding::warn(ids::BUCKET_LIFECYCLE, message).hint(hint))
+    }
+
+    /// Warns if data that was written with the `newest` backup is archived while that backup is kept.
+    fn warn_archived(
+        &self,
+        data: &str,
+        lifetime: Option<&ObjectLifetime>,
+        newest: DatedBackup<'_>,
+    ) -> Option<Finding> {
+        let time = lifetime?.archived_at(newest.started_at)?;
+        let message = format!(
+            "a lifecycle rule archives {data} from {} on; a restore then fails until you have retrieved every object, \
+             which takes hours",
+            format_time(time)
+        );
+        let hint =
+            "exclude the folder from the rule, or use a storage class that can be read at once";
+        self.is_kept_after(newest, time)
+            .then(|| Finding::warn(ids::BUCKET_LIFECYCLE, message).hint(hint))
+    }
+
+    /// Returns whether neither a rule nor retention has deleted a backup by `time`.
+    fn is_kept_after(&self, backup: DatedBackup<'_>, time: Timestamp) -> bool {
+        let lifetime = self.expirations.of_backup(&backup.object.meta.name);
+        let deleted_at = lifetime.and_then(|own| own.expiry(backup.started_at));
+        let end = deleted_at.into_iter().chain(self.pruned_at(backup)).min();
+        end.is_none_or(|end| end > time)
     }
 
     /// Returns when retention deletes a Backup if every run succeeds, or `None` if it never does.
@@ -170,7 +195,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::integrity::{Expiration, ExpirationRule};
+    use crate::integrity::{Expiration, ExpirationRule, LifecycleAction};
     use crate::model::finding::Level;
     use crate::model::live::RequestError;
     use crate::readiness::Readiness::{self, NotReady, Ready};
@@ -179,9 +204,16 @@ mod tests {
     const WEEKLY: &str = "0 3 * * 0";
 
     fn after(days: Option<u32>) -> ObjectLifetime {
+        with_rule(LifecycleAction::Delete, days)
+    }
+
+    fn with_rule(action: LifecycleAction, days: Option<u32>) -> ObjectLifetime {
         let rule = days.map(|days| ExpirationRule {
             prefix: String::new(),
             has_tags: false,
+            larger_than: None,
+            smaller_than: None,
+            action,
             expiration: Expiration::AfterDays(days),
         });
         ObjectLifetime::new(rule.as_slice(), "db")
@@ -260,5 +292,21 @@ mod tests {
             judge(WEEKLY, denied(), denied()),
             (vec![], vec![Level::Note])
         );
+    }
+
+    #[test]
+    fn warns_if_a_backup_or_its_binlogs_are_archived_while_it_is_kept() {
+        let archived = |days| Ok(with_rule(LifecycleAction::Archive, Some(days)));
+        let untouched = || Ok(after(None));
+
+        assert_eq!(
+            judge(DAILY, archived(0), untouched()),
+            (vec![], vec![Level::Warn])
+        );
+        assert_eq!(
+            judge(DAILY, untouched(), archived(3)),
+            (vec![], vec![Level::Warn])
+        );
+        assert_eq!(judge(DAILY, archived(30), archived(30)), (vec![], vec![]));
     }
 }

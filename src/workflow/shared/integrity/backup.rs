@@ -73,6 +73,8 @@ impl InspectedBackup {
             .unwrap_or_else(|error| Completeness::NotChecked(error.into()))
         };
 
+        data.locate_missing_objects(|| bucket.find_deleted_objects(path));
+
         let started_at = start_time(path, succeeded);
         let mut known_end = succeeded.and_then(|backup| backup.completed_at);
         if known_end.is_none() {
