@@ -32,7 +32,8 @@ const LINTERS: Requirement =
 const MINIO: Requirement = Requirement::Programs(&["minio", "mc"]);
 const VERSITYGW: Requirement = Requirement::Programs(&["versitygw", "mc"]);
 const SEAWEEDFS: Requirement = Requirement::Programs(&["weed", "mc"]);
-const GARAGE: Requirement = Requirement::UserProgram("garage");
+const GARAGE: Requirement = Requirement::Programs(&["garage", "mc"]);
+const CEPH: Requirement = Requirement::Programs(&["with-ceph", "mc"]);
 const KUSTOMIZE: Requirement = Requirement::Programs(&["kustomize"]);
 const HELM: Requirement = Requirement::Programs(&["helm"]);
 const PROMTOOL: Requirement = Requirement::Programs(&["promtool"]);
@@ -210,6 +211,7 @@ const CI_TESTS: &[RealTest] = &[
         storage::space::write_probe_detects_a_full_disk,
         [MINIO, MOUNTS]
     ),
+    test!(backups::the_manual_recovers_a_deleted_backup, [MINIO]),
     test!(
         backups::finds_damage_and_raises_no_false_alarm,
         [MINIO, VERSITYGW]
@@ -707,6 +709,10 @@ const REHEARSALS_TESTS: &[RealTest] = &[test!(
 /// Restored rows after each kind of incident.
 const RESTORES_TESTS: &[RealTest] = &[
     test!(
+        restore::healthy_logs::have_no_cause_through_restarts_and_a_restore,
+        [OPERATOR, FLUX, MINIO, MYSQL]
+    ),
+    test!(
         restore::expired_binlogs::counts_the_gap_of_a_late_resume,
         [OPERATOR, FLUX, MINIO, MYSQL]
     ),
@@ -879,7 +885,17 @@ const STORAGES_TESTS: &[RealTest] = &[
     test!(stores::minio_matches_the_documented_table, [MINIO]),
     test!(stores::versitygw_matches_the_documented_table, [VERSITYGW]),
     test!(stores::seaweedfs_matches_the_documented_table, [SEAWEEDFS]),
-    test!(stores::garage_matches_the_documented_table, [GARAGE, MC]),
+    test!(stores::garage_matches_the_documented_table, [GARAGE]),
+    test!(stores::ceph_matches_the_documented_table, [CEPH]),
+    test!(
+        stores::faults::seaweedfs_gets_the_right_causes,
+        [SEAWEEDFS, MOUNTS]
+    ),
+    test!(
+        stores::faults::garage_gets_the_right_causes,
+        [GARAGE, MOUNTS]
+    ),
+    test!(stores::faults::ceph_gets_the_right_causes, [CEPH, MOUNTS]),
 ];
 
 /// Tests with real pods. Each starts its own node.

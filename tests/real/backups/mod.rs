@@ -39,6 +39,49 @@ pub(crate) fn finds_damage_and_raises_no_false_alarm(testbed: &Testbed) {
     Store::start_encrypted(testbed).check(false);
 }
 
+pub(crate) fn the_manual_recovers_a_deleted_backup(testbed: &Testbed) {
+    let store = Store::start(testbed, "backups-versions", S3Options::default());
+    let mc = |line: &str| {
+        store
+            .server
+            .mc(&line.split(' ').collect::<Vec<_>>())
+            .unwrap()
+    };
+    let describe_damage = || {
+        let cluster = store.verify(&[], FOUND);
+        cluster["backups"][0]["restorability"]["data"]["damage"].to_string()
+    };
+    let delete_data = || mc(&format!("rm --recursive --force it/{BUCKET}/{NEW}/"));
+
+    store.upload(&BackupFiles::new(100).objects(NEW));
+    delete_data();
+    assert!(!describe_damage().contains("versioning"));
+
+    mc(&format!("version enable it/{BUCKET}"));
+    store.upload(&BackupFiles::new(100).objects(NEW));
+    delete_data();
+    assert!(describe_damage().contains("The bucket has versioning"));
+
+    let manual = include_str!("../../../docs/reference/restorability.md");
+    let command = manual
+        .lines()
+        .find_map(|line| line.strip_prefix("mc undo "));
+    let arguments = command
+        .unwrap()
+        .replace("ALIAS/BUCKET/BACKUP", &format!("it/{BUCKET}/{NEW}"));
+    mc(&format!("undo {arguments}"));
+    store.verify(&["--deep"], SUCCESS);
+
+    // A second run finds nothing to undo, and must not remove a version.
+    let mut second_run = store.server.client(ROOT_USER, ROOT_SECRET).unwrap();
+    second_run
+        .arg("undo")
+        .args(arguments.split(' '))
+        .output()
+        .unwrap();
+    store.verify(&["--deep"], SUCCESS);
+}
+
 /// MinIO is both the storage and the token service.
 pub(crate) fn reads_with_an_assumed_role(testbed: &Testbed) {
     let store = Store::start(testbed, "backups-role", S3Options::default());

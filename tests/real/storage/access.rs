@@ -158,8 +158,14 @@ pub(crate) fn write_probe_leaves_no_version_unless_objects_are_locked(testbed: &
         .s3("bucket", &json!("pxc-locked/c1"))
         .assert_diagnosis("Healthy", "nothing");
     assert!(
-        result.summary().contains("` of the test object `")
-            && result.summary().contains("` is left behind"),
+        result
+            .log
+            .contains("an object lock or a policy keeps version `"),
+        "{}",
+        result.log
+    );
+    assert!(
+        !result.summary().contains("left behind"),
         "{}",
         result.summary()
     );

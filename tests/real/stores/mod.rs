@@ -4,6 +4,7 @@
 //! The test of `SeaweedFS` is slow, because writing the second object of a new bucket takes 15
 //! seconds.
 
+pub(crate) mod faults;
 mod probe;
 mod version;
 
@@ -42,6 +43,10 @@ pub(crate) fn seaweedfs_matches_the_documented_table(testbed: &Testbed) {
 
 pub(crate) fn garage_matches_the_documented_table(testbed: &Testbed) {
     check_row(testbed, "Garage", S3Software::Garage, &[]);
+}
+
+pub(crate) fn ceph_matches_the_documented_table(testbed: &Testbed) {
+    check_row(testbed, "Ceph", S3Software::Ceph, &[]);
 }
 
 /// Starts and probes a server, prints its table row, and asserts that the page contains that row.

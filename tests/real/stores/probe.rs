@@ -4,11 +4,14 @@
 use serde_json::{Value, json};
 
 use crate::testbed::Testbed;
-use crate::testbed::s3_server::{ROOT_SECRET, ROOT_USER, S3Server};
+use crate::testbed::s3_server::S3Server;
+use crate::testbed::s3_software::Key;
 use crate::testbed::sandbox::unique_number;
 
-const BUCKET: &str = "pxc";
+pub(super) const BUCKET: &str = "pxc";
 const MISSING_BUCKET: &str = "pxc-missing";
+pub(super) const UNKNOWN_ACCESS_KEY: &str = "GK00000000000000000000ffff";
+pub(super) const WRONG_SECRET_KEY: &str = "wrong-on-loopback-1";
 /// The operations that only the binlog collector needs.
 const BINLOG_OPERATIONS: [&str; 3] = [
     "CreateMultipartUpload",
@@ -31,7 +34,7 @@ impl StoreCapabilities {
     /// it.
     pub(super) fn measure(testbed: &Testbed, name: &str, server: &S3Server) -> Self {
         server.create_bucket(BUCKET).unwrap();
-        let valid_key = [ROOT_USER, ROOT_SECRET];
+        let valid_key = server.root_key();
         let probe = |bucket: &str, credentials, region| {
             diagnose_target(
                 testbed,
@@ -59,24 +62,31 @@ impl StoreCapabilities {
         let region = if enforces_region { "its own" } else { "any" };
 
         let accepts = describe_accepted(&probe(BUCKET, valid_key, Some(&recommended_for_aws)));
-        for (bucket, credentials, cause) in [
-            (MISSING_BUCKET, valid_key, "BucketMissing"),
-            // SeaweedFS creates a bucket on the first write. This repeat shows that the first probe
-            // did not write.
-            (MISSING_BUCKET, valid_key, "BucketMissing"),
-            (BUCKET, ["nobody-here", ROOT_SECRET], "AccessKeyUnknown"),
-            (BUCKET, [ROOT_USER, "wrong-on-loopback-1"], "SecretKeyWrong"),
+        // SeaweedFS creates a bucket on the first write. The repeat shows that the first probe did not write.
+        for _ in 0..2 {
+            let report = probe(MISSING_BUCKET, valid_key, Some(&recommended_for_aws));
+            assert_refused(name, &report, "BucketMissing");
+        }
+        let [key, secret] = valid_key;
+        for (credentials, cause) in [
+            ([UNKNOWN_ACCESS_KEY, secret], "AccessKeyUnknown"),
+            ([key, WRONG_SECRET_KEY], "SecretKeyWrong"),
         ] {
-            let report = probe(bucket, credentials, Some(&recommended_for_aws));
-            assert_eq!(
-                (&report["cause"], &report["target"]["works"]),
-                (&json!(cause), &json!(false)),
-                "{name}: {report:#}"
-            );
+            let report = probe(BUCKET, credentials, Some(&recommended_for_aws));
+            assert_refused(name, &report, cause);
         }
 
         Self { accepts, region }
     }
+}
+
+#[track_caller]
+pub(super) fn assert_refused(name: &str, report: &Value, cause: &str) {
+    assert_eq!(
+        (&report["cause"], &report["target"]["works"]),
+        (&json!(cause), &json!(false)),
+        "{name}: {report:#}"
+    );
 }
 
 fn describe_accepted(report: &Value) -> String {
@@ -92,34 +102,32 @@ fn describe_accepted(report: &Value) -> String {
     }
 }
 
-/// Runs `diagnose --as-target` with an access key and a secret key, and returns the JSON report.
-fn diagnose_target(
+/// Runs `diagnose --as-target`, and returns the JSON report.
+pub(super) fn diagnose_target(
     testbed: &Testbed,
     url: &str,
-    credentials: [&str; 2],
+    key: Key,
     region: Option<&str>,
 ) -> Value {
-    let [key, secret] = credentials;
+    let mut arguments = vec!["diagnose", "--probe", url, "--as-target"];
+    arguments.extend(region.iter().flat_map(|region| ["--region", region]));
+    run_with_key(testbed, &arguments, key)
+}
+
+/// Runs leeward with a key from a file, and returns the JSON report.
+pub(super) fn run_with_key(testbed: &Testbed, arguments: &[&str], [key, secret]: Key) -> Value {
     let folder = testbed.folder(&format!("stores-{}", unique_number()));
     std::fs::write(
         folder.join("keys.env"),
         format!("AWS_ACCESS_KEY_ID={key}\nAWS_SECRET_ACCESS_KEY={secret}\n"),
     )
     .unwrap();
-    let mut leeward = testbed.command(env!("CARGO_BIN_EXE_leeward"));
-    leeward.current_dir(folder).args([
-        "diagnose",
-        "--probe",
-        url,
-        "--as-target",
-        "--credentials",
-        "keys.env",
-    ]);
 
+    let mut leeward = testbed.leeward(&folder);
     leeward
-        .args(["--format", "json"])
-        .args(region.iter().flat_map(|region| ["--region", region]));
+        .args(arguments)
+        .args(["--credentials", "keys.env", "--format", "json"]);
     let output = leeward.output().unwrap();
     serde_json::from_slice(&output.stdout)
-        .unwrap_or_else(|error| panic!("{url}: {error}: {output:?}"))
+        .unwrap_or_else(|error| panic!("{arguments:?}: {error}: {output:?}"))
 }

@@ -11,10 +11,10 @@ const MODULE: &str = "mod.github.com/[a-z/]+.v[0-9][^[:space:]]*";
 /// prints.
 pub(super) fn detect_version(testbed: &Testbed, software: S3Software) -> String {
     let path = program::path(software.program()).unwrap();
-    let version_arg = if software == S3Software::Seaweed {
-        "version"
-    } else {
-        "--version"
+    let arguments: &[&str] = match software {
+        S3Software::Seaweed => &["version"],
+        S3Software::Ceph => &["radosgw", "--version"],
+        _ => &["--version"],
     };
     // Search the binary as text, and print only the matches in the first matching line.
     let module = testbed
@@ -26,7 +26,7 @@ pub(super) fn detect_version(testbed: &Testbed, software: S3Software) -> String 
 
     let printed = testbed
         .command(&path.display().to_string())
-        .arg(version_arg)
+        .args(arguments)
         .output()
         .unwrap();
 

@@ -2,7 +2,7 @@
 //!
 //! All operations use MinIO's client `mc`, in which the server has the alias `it`.
 
-use std::io::Write as _;
+use std::io::{Read as _, Write as _};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::Arc;
@@ -13,8 +13,8 @@ use serde_json::Value;
 use crate::support::stored_backup::Objects;
 use crate::testbed::certificate::CertificateAndKey;
 use crate::testbed::http_client::check_health;
-use crate::testbed::process::{ServerProcess, program_command};
-use crate::testbed::s3_software::S3Software;
+use crate::testbed::process::{ServerProcess, clean_command, program_command, run_checked};
+use crate::testbed::s3_software::{Key, S3Software};
 use crate::testbed::sandbox::{Sandbox, free_port};
 use crate::testbed::wait::wait_until;
 
@@ -111,6 +111,10 @@ impl S3Server {
             check_health(self.port, "/minio/health/live")
         } else if is_minio && self.endpoint().starts_with("http://127.0.0.1:") {
             check_health(self.port, "/minio/health/cluster")
+        } else if self.options.software == S3Software::Garage
+            && !self.drive(1).join("ready").exists()
+        {
+            Err("its keys do not have their rights yet".to_owned())
         } else {
             // Only MinIO has these endpoints, and `check_health` supports neither TLS nor other addresses.
             self.mc(&["ls", "it"]).map(drop)
@@ -167,6 +171,31 @@ impl S3Server {
             Some(host) => self.endpoint().replace(self.address(), host),
             None => self.endpoint(),
         }
+    }
+
+    pub(crate) fn root_key(&self) -> Key {
+        self.options.software.root_key()
+    }
+
+    /// Takes all free space from a server other than MinIO. It needs [`Drives::Small`].
+    pub(crate) fn fill(&self) {
+        if self.options.software == S3Software::Ceph {
+            let mut ceph = program_command(&self.sandbox, "with-ceph").unwrap();
+            ceph.env("CEPH_CONF", self.drive(1).join("ceph.conf"));
+            run_checked(ceph.args(["ceph", "osd", "set-full-ratio", "0.0000001"]));
+            return;
+        }
+
+        // The filesystem is mounted only in the server's namespace.
+        let process = self.process.as_ref().unwrap().id();
+        let path = format!(
+            "/proc/{process}/root{}/data/filler",
+            self.drive(1).display()
+        );
+        let mut filler = std::fs::File::create(path).unwrap();
+        let error =
+            std::io::copy(&mut std::io::repeat(0).take(128 << 20), &mut filler).unwrap_err();
+        assert_eq!(error.kind(), std::io::ErrorKind::StorageFull);
     }
 
     pub(crate) fn port(&self) -> u16 {
@@ -293,7 +322,8 @@ impl S3Server {
 
     /// Like [`Self::mc`], with `input` on stdin.
     fn mc_with_input(&self, args: &[&str], input: &[u8]) -> Result<String, String> {
-        let mut mc = self.client(ROOT_USER, ROOT_SECRET)?;
+        let [key, secret] = self.root_key();
+        let mut mc = self.client(key, secret)?;
         mc.args(args)
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
@@ -337,20 +367,11 @@ impl S3Server {
                     .software
                     .server_command(&self.sandbox, self.port, &self.drive(1))?;
             other.envs(environment);
-            return Ok(other);
+            return Ok(self.limit_drive(other, &self.drive(1).join("data")));
         }
 
         let minio = program_command(&self.sandbox, "minio")?;
-        let mut server = if self.options.drives == Drives::Small {
-            let mut small = crate::testbed::process::clean_command(&self.sandbox, "unshare");
-            small
-                .args(["-m", "sh", "-c", SMALL_DRIVE_WRAPPER, "sh"])
-                .arg(minio.get_program())
-                .env("DRIVE", self.drive(1));
-            small
-        } else {
-            minio
-        };
+        let mut server = self.limit_drive(minio, &self.drive(1));
 
         let address = format!("{}:{}", self.address(), self.port);
         server
@@ -388,6 +409,26 @@ impl S3Server {
         };
 
         Ok(server)
+    }
+
+    /// Gives the server a small filesystem at `folder`, if its options ask for one.
+    fn limit_drive(&self, server: Command, folder: &Path) -> Command {
+        if self.options.drives != Drives::Small {
+            return server;
+        }
+
+        let mut limited = clean_command(&self.sandbox, "unshare");
+        limited
+            .args(["-m", "sh", "-c", SMALL_DRIVE_WRAPPER, "sh"])
+            .arg(server.get_program())
+            .args(server.get_args())
+            .envs(
+                server
+                    .get_envs()
+                    .filter_map(|(name, value)| Some((name, value?))),
+            )
+            .env("DRIVE", folder);
+        limited
     }
 
     /// Writes the TLS certificate and key, if any, and returns their folder.

@@ -3,13 +3,28 @@
 //!
 //! Each one runs as a single node with one data folder, and listens only on 127.0.0.1.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
+
+use serde_json::json;
 
 use crate::testbed::process::{clean_command, program_command};
 use crate::testbed::s3_server::{ROOT_SECRET, ROOT_USER};
 use crate::testbed::sandbox::{Sandbox, free_port};
 
+/// An access key and its secret key.
+pub(crate) type Key = [&'static str; 2];
+
+/// Garage accepts only keys of this form.
+const SCRIPT_ROOT_KEY: Key = [
+    "GK000000000000000000000001",
+    "5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e",
+];
+/// May only read the bucket `pxc`, on `SeaweedFS`, Garage and Ceph.
+pub(crate) const READER_KEY: Key = [
+    "GK000000000000000000000002",
+    "6f6f6f6f6f6f6f6f6f6f6f6f6f6f6f6f6f6f6f6f6f6f6f6f6f6f6f6f6f6f6f6f",
+];
 /// The default region of the servers that enforce one.
 const REGION: &str = "us-east-1";
 /// The other ports of `SeaweedFS`. Their defaults are fixed (plus 10,000 for gRPC), so each gets a
@@ -38,6 +53,8 @@ pub(crate) enum S3Software {
     Seaweed,
     /// Accepts requests for one region only.
     Garage,
+    /// Keeps its objects in memory.
+    Ceph,
 }
 
 impl S3Software {
@@ -47,10 +64,18 @@ impl S3Software {
             Self::Versity => "versitygw",
             Self::Seaweed => "weed",
             Self::Garage => "garage",
+            Self::Ceph => "with-ceph",
         }
     }
 
-    /// Returns the command for a server that listens on `port` and stores its objects in `folder`.
+    pub(crate) fn root_key(self) -> Key {
+        match self {
+            Self::Garage | Self::Ceph => SCRIPT_ROOT_KEY,
+            Self::Minio | Self::Versity | Self::Seaweed => [ROOT_USER, ROOT_SECRET],
+        }
+    }
+
+    /// Returns the command for a server that listens on `port` and stores its objects in `folder/data`.
     pub(crate) fn server_command(
         self,
         sandbox: &Sandbox,
@@ -58,11 +83,24 @@ impl S3Software {
         folder: &Path,
     ) -> Result<Command, String> {
         let program = program_command(sandbox, self.program())?;
+        let data = folder.join("data");
+        std::fs::create_dir_all(&data).map_err(|error| error.to_string())?;
+        let ports = [port.to_string(), free_port().to_string()];
+
         match self {
             Self::Minio => Err("MinIO is started with its drives".to_owned()),
-            Self::Versity => Ok(versity_command(program, port, folder)),
+            Self::Versity => Ok(versity_command(program, port, &data)),
             Self::Seaweed => Ok(seaweed_command(sandbox, &program, port, folder)),
-            Self::Garage => garage_command(program, port, folder),
+            Self::Garage => {
+                let mut server = script_command(clean_command(sandbox, "sh"), "garage");
+                server.arg(program.get_program()).arg(folder).args(ports);
+                Ok(server)
+            }
+            Self::Ceph => {
+                let mut server = script_command(program, "ceph");
+                server.arg(folder).args(ports);
+                Ok(server)
+            }
         }
     }
 }
@@ -85,8 +123,8 @@ fn seaweed_command(sandbox: &Sandbox, program: &Command, port: u16, folder: &Pat
         .arg(program.get_program())
         .args(["-logtostderr", "server", "-filer", "-s3"]);
     server
-        .env("AWS_ACCESS_KEY_ID", ROOT_USER)
-        .env("AWS_SECRET_ACCESS_KEY", ROOT_SECRET);
+        .arg("-s3.config")
+        .arg(write_seaweed_identities(folder));
     server.args([
         "-ip=127.0.0.1",
         "-ip.bind=127.0.0.1",
@@ -104,28 +142,36 @@ fn seaweed_command(sandbox: &Sandbox, program: &Command, port: u16, folder: &Pat
     server
         .arg(format!("-s3.port={port}"))
         .arg("-dir")
-        .arg(folder)
+        .arg(folder.join("data"))
         .env("PORTS", ports.join(" "));
     server
 }
 
-fn garage_command(mut server: Command, port: u16, folder: &Path) -> Result<Command, String> {
-    let file = folder.join("garage.toml");
-    let data_dir = folder.display();
-    let secret = "5e".repeat(32);
-    let text = format!(
-        "metadata_dir = '{data_dir}/meta'\ndata_dir = '{data_dir}/data'\nreplication_factor = 1\nrpc_secret = '{secret}'\n\
-         rpc_bind_addr = '127.0.0.1:{}'\n[s3_api]\napi_bind_addr = '127.0.0.1:{port}'\ns3_region = '{REGION}'\n",
-        free_port()
-    );
-    std::fs::write(&file, text).map_err(|error| format!("{}: {error}", file.display()))?;
-    server
-        .env("GARAGE_DEFAULT_ACCESS_KEY", ROOT_USER)
-        .env("GARAGE_DEFAULT_SECRET_KEY", ROOT_SECRET);
-    server
-        .arg("-c")
-        .arg(file)
-        .args(["server", "--single-node", "--default-access-key"]);
+/// Returns the command that runs a script of the folder `scripts`, through `launcher`.
+fn script_command(mut launcher: Command, name: &str) -> Command {
+    let [root_key, root_secret] = SCRIPT_ROOT_KEY;
+    let [reader_key, reader_secret] = READER_KEY;
+    launcher
+        .arg(
+            Path::new(env!("CARGO_MANIFEST_DIR"))
+                .join("tests/real/testbed/scripts")
+                .join(name),
+        )
+        .env("ROOT_KEY", root_key)
+        .env("ROOT_SECRET", root_secret)
+        .env("READER_KEY", reader_key)
+        .env("READER_SECRET", reader_secret);
+    launcher
+}
 
-    Ok(server)
+fn write_seaweed_identities(folder: &Path) -> PathBuf {
+    let identity = |[key, secret]: Key, actions: &[&str]| json!({"name": key, "credentials": [{"accessKey": key, "secretKey": secret}], "actions": actions});
+    let identities = [
+        identity([ROOT_USER, ROOT_SECRET], &["Admin"]),
+        identity(READER_KEY, &["Read", "List"]),
+    ];
+
+    let file = folder.join("identities.json");
+    std::fs::write(&file, json!({"identities": identities}).to_string()).unwrap();
+    file
 }

@@ -30,6 +30,7 @@ case $name in
     pxc-operator-manifests) exec "$tools/pxc-operator/manifests.sh" "$find_only" ;;
     gitlab-ci-local) exec "$tools/gitlab-ci-local/install.sh" "$find_only" ;;
     binlog_utils_udf.so) exec "$tools/mysql-plugin/build.sh" "$find_only" ;;
+    with-ceph) exec "$tools/ceph/install.sh" "$find_only" ;;
 esac
 
 # The versions are fixed, so that a new package cannot change a test result.
@@ -49,6 +50,7 @@ case $name in
     sops) package=go-sops=3.13.1 ;;
     age-keygen) package=age=1.3.1 ;;
     weed) package=seaweedfs=4.18 ;;
+    garage) package=garage=2.2.0 ;;
     shellcheck) package=shellcheck=0.11.0 ;;
     act) package=act=0.2.87 ;;
     actionlint) package=actionlint=1.7.12 ;;
@@ -62,7 +64,7 @@ esac
 
 case $name in
     # These have no pinned build.
-    aws | shellcheck | act | actionlint | check-jsonschema | flux | helm | weed | mysqld | mysql | kubelet | kube-proxy | coredns) ;;
+    aws | shellcheck | act | actionlint | check-jsonschema | flux | helm | weed | garage | mysqld | mysql | kubelet | kube-proxy | coredns) ;;
     *) [ "${LEEWARD_TESTBED_PINNED-}" != 1 ] || package='' ;;
 esac
 
