@@ -1,14 +1,12 @@
 //! Turns the refusal of a read into an error that quotes the server, and whose hint follows the cause
 //! (docs/internals/conventions.md 5.2).
 
-use super::request_kind::RequestKind;
 use super::response::S3Response;
-use crate::diagnose::{Cause, diagnose_probe};
 use crate::model::live::{ErrorReason, RequestError};
-use crate::model::probe::ProbeLog;
-use crate::model::probe_result::{RequestOutcome, RequestResult};
 use crate::redact::redact_quoted;
 
+/// Garage reports an unknown key and a wrong secret key as `AccessDenied`, with these messages.
+const GARAGE_KEY_ERRORS: [&str; 2] = ["Forbidden: No such key", "Forbidden: Invalid signature"];
 /// Garage has no policies, and reports a missing right with these words.
 const GARAGE_DENIAL: &str = "not allowed for this key";
 
@@ -52,52 +50,29 @@ pub(super) fn refusal_error(kind: ReadKind, response: &S3Response) -> RequestErr
         )
     };
 
+    let says = |words: &str| response.message.contains(words);
     match (status, code) {
-        (_, "NoSuchBucket") => return error(ErrorReason::Absent).hint("check the name of the bucket"),
-        (_, "InvalidObjectState") => return error(ErrorReason::CannotTell).hint(
-            "restore the archived objects, and exclude the folder from the bucket's lifecycle transitions",
-        ),
-        (_, "NoSuchKey") if kind == ReadKind::List => return error(ErrorReason::CannotTell)
-            .hint("if the host name starts with the bucket, move the bucket to the start of the path"),
-        (404, _) if kind == ReadKind::Get => return error(ErrorReason::Absent),
-        (400 | 401 | 403, _) => {}
-        _ => return error(ErrorReason::CannotTell),
-    }
-
-    match find_cause(response) {
-        Cause::AccessKeyUnknown | Cause::SecretKeyWrong | Cause::TokenExpired
-            if response.code.is_some() =>
-        {
+        _ if KEY_ERROR_CODES.contains(&code) || GARAGE_KEY_ERRORS.into_iter().any(says) => {
             error(ErrorReason::Unauthorized).hint("use a key that this storage accepts")
         }
-        Cause::ClockSkew => error(ErrorReason::CannotTell)
+        (_, "RequestTimeTooSkewed") => error(ErrorReason::CannotTell)
             .hint("correct the clock of this machine or of the storage"),
-        Cause::RegionMismatch => {
+        (_, "AuthorizationHeaderMalformed") => {
             error(ErrorReason::CannotTell).hint("use the region that the server expects")
         }
-        _ if status != 403 => error(ErrorReason::CannotTell),
-        _ if response.message.contains(GARAGE_DENIAL) => error(ErrorReason::Forbidden)
+        (_, "NoSuchBucket") => error(ErrorReason::Absent).hint("check the name of the bucket"),
+        (_, "InvalidObjectState") => error(ErrorReason::CannotTell).hint(
+            "restore the archived objects, and exclude the folder from the bucket's lifecycle transitions",
+        ),
+        (_, "NoSuchKey") if kind == ReadKind::List => error(ErrorReason::CannotTell)
+            .hint("if the host name starts with the bucket, move the bucket to the start of the path"),
+        (403, _) if says(GARAGE_DENIAL) => error(ErrorReason::Forbidden)
             .hint("let the key read the bucket, with `garage bucket allow`"),
-        _ => error(ErrorReason::Forbidden)
+        (403, _) => error(ErrorReason::Forbidden)
             .hint(format!("allow `{permission}` on the bucket and its prefix")),
+        (404, _) if kind == ReadKind::Get => error(ErrorReason::Absent),
+        _ => error(ErrorReason::CannotTell),
     }
-}
-
-/// Asks `diagnose`, because the code alone does not tell the cause: Garage reports a wrong key as
-/// `AccessDenied`.
-fn find_cause(response: &S3Response) -> Cause {
-    let mut log = ProbeLog::default();
-    log.add_result(&RequestResult {
-        label: RequestKind::List.log_label(),
-        endpoint: "",
-        outcome: RequestOutcome::S3Error {
-            operation: RequestKind::List.operation(),
-            status: response.status,
-            code: response.code.as_deref(),
-            message: &response.message,
-        },
-    });
-    diagnose_probe(&log).cause
 }
 
 #[cfg(test)]
@@ -106,6 +81,7 @@ mod tests {
 
     use super::*;
     use crate::redact::Redactor;
+    use crate::s3::request_kind::RequestKind;
 
     fn refuse(status: u16, code: &str, message: &str) -> RequestError {
         let body = format!("<Error><Code>{code}</Code><Message>{message}</Message></Error>");

@@ -293,7 +293,7 @@ fn a_failed_request_is_neither_damage_nor_success() {
         (
             "list-type",
             denied.clone(),
-            "the storage refuses to list the objects (403 AccessDenied)",
+            "the storage refuses to list the objects (403 AccessDenied: m)",
         ),
         (
             "list-type",

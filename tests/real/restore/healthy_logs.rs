@@ -70,7 +70,8 @@ fn diagnose(testbed: &Testbed, log: &str) -> Value {
     let folder = testbed.folder("healthy-logs");
     std::fs::write(folder.join("pod.log"), log).unwrap();
 
-    let mut leeward = testbed.leeward(&folder);
+    let mut leeward = testbed.command(env!("CARGO_BIN_EXE_leeward"));
+    leeward.current_dir(folder);
     let output = leeward
         .args(["diagnose", "pod.log", "--format=json"])
         .output()

@@ -12,24 +12,18 @@ use crate::testbed::s3_software::{READER_KEY, S3Software};
 use crate::testbed::wait::wait_until;
 
 pub(crate) fn seaweedfs_gets_the_right_causes(testbed: &Testbed) {
-    check_faults(
-        testbed,
-        "faulty SeaweedFS",
-        S3Software::Seaweed,
-        "ServerError",
-    );
+    check_faults(testbed, "faulty SeaweedFS", S3Software::Seaweed);
 }
 
 pub(crate) fn garage_gets_the_right_causes(testbed: &Testbed) {
-    check_faults(testbed, "faulty Garage", S3Software::Garage, "ServerError");
+    check_faults(testbed, "faulty Garage", S3Software::Garage);
 }
 
 pub(crate) fn ceph_gets_the_right_causes(testbed: &Testbed) {
-    check_faults(testbed, "faulty Ceph", S3Software::Ceph, "CannotTell");
+    check_faults(testbed, "faulty Ceph", S3Software::Ceph);
 }
 
-/// None of these servers says that it is full, so `cause_if_full` is only what the requests show.
-fn check_faults(testbed: &Testbed, name: &'static str, software: S3Software, cause_if_full: &str) {
+fn check_faults(testbed: &Testbed, name: &'static str, software: S3Software) {
     let options = S3Options {
         software,
         drives: Drives::Small,
@@ -52,7 +46,7 @@ fn check_faults(testbed: &Testbed, name: &'static str, software: S3Software, cau
     );
 
     for wrong_key in [[UNKNOWN_ACCESS_KEY, secret], [key, WRONG_SECRET_KEY]] {
-        let report = run_with_key(testbed, &["backups", "--verify", &url], wrong_key);
+        let report = run_with_key(testbed, &["backups", "--verify", "--url", &url], wrong_key);
         let text = report.to_string();
         assert!(
             text.contains("use a key that this storage accepts"),
@@ -68,13 +62,15 @@ fn check_faults(testbed: &Testbed, name: &'static str, software: S3Software, cau
             .ok_or("it still stores objects".to_owned())
     })
     .unwrap();
+
+    // None of these servers says that it is full, so leeward can only suggest that.
     let report = diagnose_target(testbed, &url, [key, secret], None);
-    println!(
-        "{name}, full: {} ({}): {}",
-        report["cause"], report["confidence"], report["advice"]
+    assert_refused(name, &report, "ServerError");
+    assert_eq!(report["confidence"], "likely", "{name}: {report:#}");
+    assert!(
+        report["advice"].as_str().unwrap().contains("full"),
+        "{name}: {report:#}"
     );
-    assert_refused(name, &report, cause_if_full);
-    assert_ne!(report["confidence"], "certain", "{name}: {report:#}");
 }
 
 /// Returns whether `mc` can upload new content and download it again. A full Ceph never answers.

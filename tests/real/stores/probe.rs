@@ -123,7 +123,8 @@ pub(super) fn run_with_key(testbed: &Testbed, arguments: &[&str], [key, secret]:
     )
     .unwrap();
 
-    let mut leeward = testbed.leeward(&folder);
+    let mut leeward = testbed.command(env!("CARGO_BIN_EXE_leeward"));
+    leeward.current_dir(folder);
     leeward
         .args(arguments)
         .args(["--credentials", "keys.env", "--format", "json"]);

@@ -11,6 +11,12 @@ const MODULE: &str = "mod.github.com/[a-z/]+.v[0-9][^[:space:]]*";
 /// prints.
 pub(super) fn detect_version(testbed: &Testbed, software: S3Software) -> String {
     let path = program::path(software.program()).unwrap();
+    // The build of conda-forge prints a commit instead, and is installed as `garage-VERSION/bin/garage`.
+    let prefix = path.iter().nth_back(2).and_then(|name| name.to_str());
+    if let Some(version) = prefix.and_then(|name| name.strip_prefix("garage-")) {
+        return version.to_owned();
+    }
+
     let arguments: &[&str] = match software {
         S3Software::Seaweed => &["version"],
         S3Software::Ceph => &["radosgw", "--version"],

@@ -180,9 +180,16 @@ impl S3Server {
     /// Takes all free space from a server other than MinIO. It needs [`Drives::Small`].
     pub(crate) fn fill(&self) {
         if self.options.software == S3Software::Ceph {
-            let mut ceph = program_command(&self.sandbox, "with-ceph").unwrap();
-            ceph.env("CEPH_CONF", self.drive(1).join("ceph.conf"));
-            run_checked(ceph.args(["ceph", "osd", "set-full-ratio", "0.0000001"]));
+            // An OSD raises each limit to the one before it.
+            for command in [
+                "set-nearfull-ratio",
+                "set-backfillfull-ratio",
+                "set-full-ratio",
+            ] {
+                let mut ceph = program_command(&self.sandbox, "with-ceph").unwrap();
+                ceph.env("CEPH_CONF", self.drive(1).join("ceph.conf"));
+                run_checked(ceph.args(["ceph", "osd", command, "0.0001"]));
+            }
             return;
         }
 

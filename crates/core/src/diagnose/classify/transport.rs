@@ -8,10 +8,10 @@ use crate::diagnose::parse::{Client, Step};
 use crate::diagnose::remedy::advice::Check;
 use crate::model::cause::Cause::{
     ClientTimeout, ClockSkew, ClusterWiring, DnsFailure, EndpointUnreachable, S3Dialect,
-    TlsExpired, TlsNameMismatch, TlsPlainHttp, TlsUnknownCa,
+    ServerError, TlsExpired, TlsNameMismatch, TlsPlainHttp, TlsUnknownCa,
 };
 use crate::model::cause::Confidence::{Certain, Likely, Possible};
-use crate::model::cause::Remedy::FixWiring;
+use crate::model::cause::Remedy::{Failover, FixWiring};
 use crate::model::setting::Setting;
 
 pub(super) const ADVICE_COLLECTOR_TIMEOUT: &str = "the binlog collector stopped at its own time limit, which does not show \
@@ -152,6 +152,15 @@ pub(super) static SIGNATURES: &[Signature] = &[
         "the server aborts HTTP/2 requests of this client. Upgrade the operator, or turn HTTP/2 off with \
          `GODEBUG=http2client=0`; the storage is up",
     ),
+    // A probe writes its test object, the marker, only after the server has answered a read.
+    cause("probe-write-hangs", ServerError, Likely, LIBRARIES)
+        .phrases("timeout awaiting response headers")
+        .with("marker, written")
+        .advise(
+            Failover,
+            "the server answers reads, but not an upload of 1 MiB. Check its free space and its disks, because a full Ceph \
+             behaves like this, and then the network path to it",
+        ),
     signature("closed-early", ConnectionBroke, LIBRARIES)
         .phrases("client.timeout exceeded|timeout awaiting response headers"),
     signature("closed-early", ConnectionBroke, LIBRARIES)

@@ -309,7 +309,10 @@ fn is_unknown_status_error(suspect: &Suspect, evidence: &Evidence) -> bool {
 fn decide_for_target(diagnosis: &Diagnosis) -> Decision {
     let leading = &diagnosis.leading_suspect;
     let mut advice = advice_for_weak_evidence(diagnosis).unwrap_or_else(|| leading.advice.clone());
-    if advice.remedy == Remedy::Failover {
+    if advice.remedy == Remedy::Failover && leading.cause == Cause::ServerError {
+        // This advice says what to check on the server.
+        advice.remedy = Remedy::FixWiring;
+    } else if advice.remedy == Remedy::Failover {
         advice = Advice::new(Remedy::FixWiring, UNUSABLE_TARGET);
     } else if leading.cause == Cause::CannotTell {
         advice = look_further(UNTESTED_TARGET);
