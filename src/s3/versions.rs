@@ -14,15 +14,14 @@ use crate::integrity::DeletedObjects;
 const MAX_PAGE_BYTES: usize = 4 << 20;
 
 #[derive(Deserialize)]
-#[serde(rename_all = "PascalCase")]
 struct Page {
-    is_truncated: bool,
     #[serde(rename = "$value", default)]
     entries: Vec<Entry>,
 }
 
 #[derive(Deserialize)]
 enum Entry {
+    IsTruncated(bool),
     Version(Version),
     DeleteMarker(Version),
     #[serde(other)]
@@ -65,20 +64,22 @@ fn parse_page(xml: &str) -> DeletedObjects {
 
     let mut deleted = BTreeSet::new();
     let mut stored = BTreeSet::new();
+    let mut is_complete = false;
     for entry in &page.entries {
         match entry {
-            Entry::DeleteMarker(marker) if marker.is_latest => deleted.insert(&marker.key),
-            Entry::Version(version) => stored.insert(&version.key),
-            _ => continue,
-        };
+            Entry::IsTruncated(is_truncated) => is_complete = !is_truncated,
+            Entry::DeleteMarker(marker) if marker.is_latest => deleted.extend([&marker.key]),
+            Entry::Version(version) => stored.extend([&version.key]),
+            Entry::DeleteMarker(_) | Entry::Other => {}
+        }
     }
 
     if !deleted.is_disjoint(&stored) {
         DeletedObjects::Kept
-    } else if page.is_truncated {
-        DeletedObjects::Unknown
-    } else {
+    } else if is_complete {
         DeletedObjects::Gone
+    } else {
+        DeletedObjects::Unknown
     }
 }
 

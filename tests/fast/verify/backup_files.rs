@@ -303,12 +303,12 @@ fn a_failed_request_is_neither_damage_nor_success() {
         (
             "full.md5",
             denied.clone(),
-            "the storage does not return an object (403 AccessDenied)",
+            "the storage does not return an object (403 AccessDenied: m)",
         ),
         (
             "/mysql.ibd",
             denied,
-            "the storage does not return an object (403 AccessDenied)",
+            "the storage does not return an object (403 AccessDenied: m)",
         ),
     ] {
         let store = ObjectStore::behind(FakeS3::start().on(url_contains(target), response));

@@ -186,7 +186,7 @@ fn a_denial_stays_a_denial_whatever_the_other_style_returns() {
 
         assert!(
             run.stderr
-                .contains("(403 AccessDenied)\nhint: allow `s3:ListBucket`"),
+                .contains("(403 AccessDenied: m)\nhint: allow `s3:ListBucket`"),
             "{run:?}"
         );
         assert_eq!(fixture.probe(&[])["cause"], "AccessDenied");

@@ -12,11 +12,11 @@ const FULL_STORAGE: &str = "ERROR: collect binlog files: put object binlog_1: St
 
 pub(crate) fn have_no_cause_through_restarts_and_a_restore(testbed: &Testbed) {
     let mut env = RestoreEnv::start(testbed, ["healthy-a", "healthy-b"], &serde_json::json!({}));
-    assert_logs_are_healthy(testbed, &env);
+    assert_logs_are_healthy(testbed, &mut env);
 
     env.collector.as_ref().unwrap().kill();
     env.wait_for_uploads();
-    assert_logs_are_healthy(testbed, &env);
+    assert_logs_are_healthy(testbed, &mut env);
 
     // The collector fails while the database is down.
     env.finish_writing();
@@ -30,24 +30,28 @@ pub(crate) fn have_no_cause_through_restarts_and_a_restore(testbed: &Testbed) {
     env.start_database();
     env.start_writing();
     env.wait_for_uploads();
-    assert_logs_are_healthy(testbed, &env);
+    assert_logs_are_healthy(testbed, &mut env);
 
     env.finish_writing();
     env.restore_in_place(&with_binlogs(env.manifest_for(FIRST_BACKUP), BINLOGS_ON_A));
     env.back_up("after-restore", "minio-a");
     env.start_writing();
     env.wait_for_uploads();
-    assert_logs_are_healthy(testbed, &env);
+    assert_logs_are_healthy(testbed, &mut env);
 }
 
 #[track_caller]
-fn assert_logs_are_healthy(testbed: &Testbed, env: &RestoreEnv<'_>) {
-    let pxc = &env.incident.pxc;
-    let of_all_tests = pxc.operator.read_log_from(&mut 0).unwrap();
-    let lines = of_all_tests.split_inclusive('\n');
-    let operator: String = lines
-        .filter(|line| line.contains(&pxc.log_marker()))
-        .collect();
+fn assert_logs_are_healthy(testbed: &Testbed, env: &mut RestoreEnv<'_>) {
+    let operator = env.run_pods_until(|env| {
+        let log = read_operator_log(env);
+        let is_idle = log
+            .lines()
+            .last()
+            .is_some_and(|line| line.contains("Updated PITR timelines"));
+        is_idle
+            .then_some(log)
+            .ok_or("the operator has not read the collector's state".to_owned())
+    });
     assert!(operator.contains("Backup succeeded"), "{operator}");
 
     // An upload may be under way.
@@ -64,6 +68,16 @@ fn assert_logs_are_healthy(testbed: &Testbed, env: &RestoreEnv<'_>) {
         assert_eq!(report["cause"], "StorageFull", "{report:#}");
         assert_eq!(report["confidence"], "certain", "{report:#}");
     }
+}
+
+/// Returns the lines about this cluster. The operator serves other tests too.
+fn read_operator_log(env: &RestoreEnv<'_>) -> String {
+    let pxc = &env.incident.pxc;
+    let log = pxc.operator.read_log_from(&mut 0).unwrap();
+    let lines = log.split_inclusive('\n');
+    lines
+        .filter(|line| line.contains(&pxc.log_marker()))
+        .collect()
 }
 
 fn diagnose(testbed: &Testbed, log: &str) -> Value {

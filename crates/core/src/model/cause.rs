@@ -153,7 +153,7 @@ causes! {
         "look up the quoted error in the storage's manual, and find the request in the server's log. A probe that \
          writes shows whether plain requests work";
     /// The server fails with an error that has no cause of its own.
-    ServerError: Storage, LookFurther, "{storage} is reachable, but fails to process requests",
+    ServerError: Storage, LookFurther, "{storage} is reachable, but reports an internal error or does not store uploads",
         "on your own server, read its log and check whether its disks are full or failing. At a provider, this is often \
          transient: see its status page and try again. Move the backups only if it lasts";
     /// The connection broke after the storage had accepted parts of the upload.

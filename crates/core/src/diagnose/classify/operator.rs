@@ -13,7 +13,7 @@ pub(in crate::diagnose) const BACKUP_STARTED: &str = "proceeds";
 pub(in crate::diagnose) const BACKUP_ENDED: &str = "backup-ended";
 pub(super) const COLLECTOR_RESPONDS: &str = "collector-responds";
 const BACKUP_PROCEEDS: &[&str] = &[BACKUP_STARTED, BACKUP_ENDED];
-/// The operator does each of these only while the database runs.
+/// The operator does each of these only while the database runs, and while it reaches the API server.
 pub(super) const DATABASE_RUNS: &[&str] = &[BACKUP_STARTED, BACKUP_ENDED, COLLECTOR_RESPONDS];
 pub(in crate::diagnose) const LOCK_SIGNATURE: &str = "waits-for-lock";
 /// The id of a line that is normal once, and a fault if it repeats.

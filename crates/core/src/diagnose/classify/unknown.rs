@@ -45,13 +45,16 @@ static DATABASE_NETWORK: Signature = cause("database-network", DatabaseSide, Cer
     "a database node or its sidecar cannot be reached. Check its pod, its Service, its TLS certificates and the \
      network policies; the storage is not involved",
 );
-static DATABASE_QUERY: Signature =
-    cause("collector-database", DatabaseSide, Likely, BUG_REPORTS).specificity(General);
+static DATABASE_QUERY: Signature = cause("collector-database", DatabaseSide, Likely, BUG_REPORTS)
+    .until(DATABASE_RUNS)
+    .specificity(General);
 /// Galera also logs errors when a failed upload ends its state transfer.
-static DATABASE_ERROR: Signature =
-    cause("mysqld-error", DatabaseSide, Possible, LIBRARIES).specificity(General);
+static DATABASE_ERROR: Signature = cause("mysqld-error", DatabaseSide, Possible, LIBRARIES)
+    .until(DATABASE_RUNS)
+    .specificity(General);
 
 static KUBERNETES_ERROR: Signature = signature("kubernetes-api", Failed, LIBRARIES)
+    .until(DATABASE_RUNS)
     .specificity(General)
     .advise_check(
         Check::Cluster,
