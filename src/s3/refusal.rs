@@ -58,7 +58,9 @@ pub(super) fn refusal_error(kind: ReadKind, response: &S3Response) -> RequestErr
         (_, "RequestTimeTooSkewed") => error(ErrorReason::CannotTell)
             .hint("correct the clock of this machine or of the storage"),
         (_, "AuthorizationHeaderMalformed") => {
-            error(ErrorReason::CannotTell).hint("use the region that the server expects")
+            let region = response.region.as_deref();
+            let hint = region.map(|region| format!("use the region `{region}`, which the server expects"));
+            error(ErrorReason::CannotTell).hint(hint.unwrap_or_else(|| "check the region".to_owned()))
         }
         (_, "NoSuchBucket") => error(ErrorReason::Absent).hint("check the name of the bucket"),
         (_, "InvalidObjectState") => error(ErrorReason::CannotTell).hint(

@@ -164,6 +164,36 @@ fn the_operator_is_healthy_if_its_backups_have_succeeded() {
     }
 }
 
+#[test]
+fn an_event_is_history_once_the_same_pod_has_started() {
+    let start = |pod| format!("11m  Normal  Started  pod/{pod}  Started container xtrabackup\n");
+    for (reason, message) in [
+        (
+            "FailedScheduling",
+            "0/3 nodes are available: pod has unbound immediate PersistentVolumeClaims",
+        ),
+        (
+            "FailedMount",
+            "MountVolume.SetUp failed for volume \"ssl\" : failed to sync secret cache",
+        ),
+        ("Failed", "Error: ErrImagePull"),
+    ] {
+        let warning = format!("12m  Warning  {reason}  pod/xb-db  {message}\n");
+        assert_has_no_cause(&format!("{warning}{}", start("xb-db")));
+
+        let with_other_pod = diagnose(&format!("{warning}{}", start("xb-crm"))).leading_suspect;
+        assert_eq!(with_other_pod.cause.side(), Side::Cluster, "{warning}");
+    }
+}
+
+#[test]
+fn a_backup_that_has_cleared_its_folder_and_uploads_has_no_cause() {
+    assert_has_no_cause(
+        "xbcloud: error: backup named db-full doesn't exists!\n\
+         xbcloud: successfully uploaded chunk: db-full/ibdata1.00000000000000000000, size: 31\n",
+    );
+}
+
 #[test_with::path(../shared/data/latest-reports)]
 #[test]
 fn the_logs_of_a_real_cluster_have_no_cause_and_change_no_diagnosis() {

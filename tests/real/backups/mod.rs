@@ -62,6 +62,14 @@ pub(crate) fn the_manual_recovers_a_deleted_backup(testbed: &Testbed) {
     delete_data();
     assert!(describe_damage().contains("The bucket has versioning"));
 
+    mc(&format!("rm --recursive --force it/{BUCKET}/"));
+    let output = store
+        .verify_command(env!("CARGO_BIN_EXE_leeward"), "prod")
+        .output()
+        .unwrap();
+    let error = String::from_utf8_lossy(&output.stderr);
+    assert!(error.contains("The bucket has versioning"), "{error}");
+
     let manual = include_str!("../../../docs/reference/restorability.md");
     let command = manual
         .lines()

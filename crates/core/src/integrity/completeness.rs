@@ -85,6 +85,10 @@ pub enum DeletedObjects {
     Unknown,
 }
 
+impl DeletedObjects {
+    pub const ADVICE: &str = "to get them back, remove their delete markers, as `mc undo` does";
+}
+
 /// Separates the example of a [`Damage`] from a remark on all damage of the backup.
 const REMARK_SEPARATOR: &str = ". ";
 
@@ -116,8 +120,9 @@ impl Completeness {
         };
         if let Some(last) = damage.last_mut() {
             last.example = format!(
-                "{}{REMARK_SEPARATOR}{remark}: to get them back, remove their delete markers, as `mc undo` does",
-                last.example
+                "{}{REMARK_SEPARATOR}{remark}: {}",
+                last.example,
+                DeletedObjects::ADVICE
             );
         }
     }

@@ -57,8 +57,12 @@ pub(super) fn move_to_target(
 
     // Backups that start in the same second overwrite each other if they share a location
     // (docs/internals/operator.md 12.2).
+    // An incremental backup would also take another storage's full backups as its base.
+    let has_unknown_type = affected_schedules
+        .iter()
+        .any(|schedule| schedule.unknown_type().is_some());
     let needs_separate_storages = cluster_target.supports_subfolders()
-        && can_any_coincide(&affected_schedules, subject, target.name());
+        && (has_unknown_type || can_any_coincide(&affected_schedules, subject, target.name()));
     for schedule in &affected_schedules {
         let owner = find_storage_owner(schedule, backup);
         let original_name = schedule_name::original_name(&owner.name, &subject.other_incidents);

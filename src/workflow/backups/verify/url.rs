@@ -12,8 +12,8 @@ use super::{VerificationOutcome, VerificationRequest};
 use crate::failure::{Failure, external, refused};
 use crate::files;
 use crate::integrity::{
-    Binlog, FoundBackup, FoundCluster, RestoreVersions, Unchecked, UploadTimes, backup_start_time,
-    cluster_in_name, pair_with_binlogs,
+    Binlog, DeletedObjects, FoundBackup, FoundCluster, RestoreVersions, Unchecked, UploadTimes,
+    backup_start_time, cluster_in_name, pair_with_binlogs,
 };
 use crate::model::live::{ErrorReason, RequestError};
 use crate::model::port_forward::SiteAccess;
@@ -72,7 +72,7 @@ pub(super) fn verify(
     let paths = select_cluster(found.backups, request.cluster.as_deref())?;
     let backups = read_backups(&backups_url, &paths, request.options);
     if backups.is_empty() && unchecked.is_empty() {
-        return Err(no_backup_error(request, &backups_url.location).into());
+        return Err(no_backup_error(request, &backups_url).into());
     }
 
     let mut has_unread_folders = !found.errors.is_empty();
@@ -169,8 +169,17 @@ pub(super) fn verify(
     Ok(VerificationOutcome { report, notes })
 }
 
-fn no_backup_error(request: &VerificationRequest, location: &S3Location) -> Failure {
-    let message = format!("there is no backup in `{}`", location.url());
+fn no_backup_error(request: &VerificationRequest, url: &OpenUrl) -> Failure {
+    let location = &url.location;
+    let mut message = format!("there is no backup in `{}`", location.url());
+    let deleted = url.bucket.find_deleted_objects(&location.prefix);
+    if deleted == DeletedObjects::Kept {
+        message = format!(
+            "{message}. The bucket has versioning, and still has deleted objects there: {}",
+            DeletedObjects::ADVICE
+        );
+    }
+
     let bucket = S3Location {
         prefix: String::new(),
         ..location.clone()

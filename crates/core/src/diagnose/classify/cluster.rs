@@ -1,23 +1,31 @@
 //! Errors that arise in the Kubernetes cluster, before any request reaches a storage.
 
+use crate::diagnose::classify::signature::LineMeaning::Progress;
 use crate::diagnose::classify::signature::source::{
     BUG_REPORTS, LIBRARIES, OPERATOR_CODE, OPERATOR_DOCS,
 };
-use crate::diagnose::classify::signature::{Signature, cause};
+use crate::diagnose::classify::signature::{Signature, cause, signature};
 use crate::diagnose::parse::Step;
 use crate::model::cause::Cause::{
     BufferFull, ClusterWiring, DatabaseSide, SecretKeyWrong, SecretMissing, VolumeUnschedulable,
 };
-use crate::model::cause::Confidence::{Certain, Likely};
+use crate::model::cause::Confidence::{Certain, Likely, Possible};
 use crate::model::cause::Remedy::{FixWiring, LookAtDatabase};
 use crate::model::setting::Setting;
 
+const OBJECT_READY: &str = "object-ready";
 const NOT_FOUND: &str = "not found|doesn't exist|does not exist";
 const DELETION_FAILED: &str = "failed to delete backup";
 const DISK_FULL: &str = "no space left on device|disk quota exceeded|enospc";
 
 /// The errors of the API server, the scheduler, the kubelet and the operator's validation.
 pub(super) static SIGNATURES: &[Signature] = &[
+    // Only a row of `kubectl get events` shows which object is meant.
+    signature(OBJECT_READY, Progress, LIBRARIES)
+        .phrases("started container|container started|successfully provisioned volume")
+        .with(" pod/| persistentvolumeclaim/"),
+    // Every node fails this probe while it starts.
+    cause("readiness-probe", DatabaseSide, Possible, LIBRARIES).phrases("readiness probe failed").with("mysql"),
     cause("mysqld-full", DatabaseSide, Certain, LIBRARIES)
         .phrases("errcode: 28|os errno 28")
         .without("xbstream")
@@ -56,15 +64,17 @@ pub(super) static SIGNATURES: &[Signature] = &[
         .phrases("couldn't find key|non-existent secret key|non-existent config key")
         .without("configmap"),
     cause("container-config", SecretMissing, Likely, OPERATOR_DOCS)
+        .until(&[OBJECT_READY])
         .phrases("createcontainerconfigerror")
         .without("configmap|not found|runasnonroot"),
-    cause("unschedulable", VolumeUnschedulable, Certain, OPERATOR_DOCS).phrases(
+    cause("unschedulable", VolumeUnschedulable, Certain, OPERATOR_DOCS).until(&[OBJECT_READY]).phrases(
         "failedscheduling|provisioningfailed|unbound immediate persistentvolumeclaims|no persistent volumes available|\
          available persistent volumes to bind|volume node affinity conflict|failedattachvolume|multi-attach error|\
          failedbinding|failed to provision volume|nodes are available:|pod has unbound",
     )
     .topics("storageclass.storage.k8s.io"),
     cause("mount", VolumeUnschedulable, Likely, LIBRARIES)
+        .until(&[OBJECT_READY])
         .phrases("failedmount|unable to attach or mount volumes|mountvolume.setup failed")
         .without("configmap \""),
     cause("resource-quota", VolumeUnschedulable, Certain, LIBRARIES)
@@ -125,6 +135,7 @@ pub(super) static SIGNATURES: &[Signature] = &[
              validatingwebhookconfigurations`, and exempt the object from its policy or repair its Service and certificate",
         ),
     cause("image", ClusterWiring, Certain, LIBRARIES)
+        .until(&[OBJECT_READY])
         .phrases("errimagepull|imagepullbackoff|failed to pull image|invalidimagename|exec format error|errimageneverpull")
         .advise(
             FixWiring,

@@ -51,6 +51,8 @@ pub(super) static NORMAL_LINES: &[Signature] = &[
         .phrases("warning: cache file|object does not exist|keyring_vault.conf: no such file|error: context canceled"),
     // The collector logs this whenever it changes to a node that it has not read before.
     signature("expected", FalseAlarm, OPERATOR_CODE).phrases("invalidate cache: failed to find cache for"),
+    // A node without data logs this, and then gets a full state transfer.
+    signature("expected", FalseAlarm, LIBRARIES).phrases("failed to prepare for incremental state transfer"),
     // MySQL logs this in every container without `CAP_SYS_NICE`.
     signature("expected", FalseAlarm, LIBRARIES).phrases("mbind: operation not permitted"),
     // The operator retries after a conflicting update.

@@ -11,7 +11,7 @@ use crate::diagnose::classify::signature::Signature;
 use crate::diagnose::classify::{classify, classify_job_marker};
 use crate::diagnose::parse::{ErrorFields, ParsedLine, Peer, detect_job, without_stack_trace};
 use crate::diagnose::text::line_text::{EXCERPT_BYTES, excerpt_around, unescape_quotes};
-use crate::diagnose::text::log_metadata::pod_prefix;
+use crate::diagnose::text::log_metadata::{event_object, pod_prefix};
 use crate::model::job::Job;
 use crate::redact::line::redact_line;
 
@@ -36,7 +36,7 @@ pub(crate) struct LineMatch {
     pub(crate) excerpt: String,
     pub(crate) fields: ErrorFields,
     pub(crate) subject: LineSubject,
-    /// The pod that wrote the line, if the log combines several pods.
+    /// The pod that wrote the line, if the log combines several pods, or the object of an event.
     pub(crate) writer_pod: Option<String>,
     pub(crate) is_from_collector: bool,
     pub(crate) job: Option<Job>,
@@ -79,7 +79,9 @@ impl LineMatch {
             signature,
             fields: ErrorFields::default(),
             subject: LineSubject::from_line(&excerpt),
-            writer_pod: pod_prefix(&excerpt).map(str::to_owned),
+            writer_pod: pod_prefix(&excerpt)
+                .or_else(|| event_object(&excerpt))
+                .map(str::to_owned),
             is_from_collector: false,
             job: None,
             peer: Peer::Unknown,

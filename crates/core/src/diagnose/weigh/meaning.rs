@@ -39,6 +39,8 @@ const MANUAL_CLIENT_PHRASES: &str =
 const BUCKET_HOST_ATTEMPTS: u64 = 2;
 /// The id of the signature for a gap in the binlogs, which later uploads do not close.
 const GAP_SIGNATURE: &str = "gap";
+/// The id of the signature for a backup that is not in its folder.
+const MISSING_BACKUP_SIGNATURE: &str = "backup-not-found";
 /// How often a normal line has to appear to show a loop.
 const MIN_REPETITIONS: u64 = 3;
 /// The maximum number of lines between a command and its error.
@@ -318,6 +320,7 @@ pub(crate) fn resolution(log: &Log, matched: &MatchedLines, cause: Cause) -> Res
     };
     let has_ended = matches_of(LineMeaning::Progress).any(|other| {
         matched.signature.ended_by.contains(&other.signature.id)
+            && other.writer_pod == matched.writer_pod
             && other.last_position > matched.last_position
     });
     if has_ended {
@@ -330,8 +333,10 @@ pub(crate) fn resolution(log: &Log, matched: &MatchedLines, cause: Cause) -> Res
         .collect();
     let has_succeeded = success_is_later.contains(&Some(true));
     // An error without a known cause counts as over if the upload went on.
-    let is_ended_by_uploads =
-        matches!(cause.side(), Side::Storage | Side::None) || cause == Cause::ClientTimeout;
+    // So does a missing backup, which the script reports when it clears the folder before its upload.
+    let is_ended_by_uploads = matches!(cause.side(), Side::Storage | Side::None)
+        || cause == Cause::ClientTimeout
+        || matched.signature.id == MISSING_BACKUP_SIGNATURE;
 
     if matched.is_from_collector {
         let uploads_resumed = is_upload_after(log.last_binlog_upload, matched)

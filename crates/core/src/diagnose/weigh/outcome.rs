@@ -94,7 +94,7 @@ pub(super) fn healthy_or_unknown(
     if has_only_binlogs {
         suspect.job = Some(Job::Collector);
         suspect.is_from_outside = false;
-        "the collector uploads its binlogs. Its log says nothing about full backups"
+        "the collector has no binlog left to upload. Its log says nothing about full backups"
             .clone_into(&mut suspect.advice.text);
     }
     if has_only_binlogs || (!is_healthy && !suspect.has_unknown_error) {

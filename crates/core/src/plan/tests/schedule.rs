@@ -321,6 +321,13 @@ fn a_schedule_of_an_unknown_type_stays_with_the_others_of_its_storage() {
 
     let storages = case.plan().incident.unwrap().destination.storages;
     assert_eq!(storages, ["minio-b-weekly"]);
+
+    let at_other_times =
+        PlanCase::failover().patch_manifest(&WITH_INCREMENTS.replace("0 * * * *", "30 * * * *"));
+    assert_eq!(
+        at_other_times.plan().incident.unwrap().destination.storages,
+        storages
+    );
 }
 
 #[test]

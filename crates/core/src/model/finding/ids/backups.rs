@@ -142,8 +142,8 @@ findings! {
     }
 
     SCHEDULE_TYPE_UNKNOWN = "schedule-type-unknown" {
-        meaning: "A schedule has a `type` other than `full`. Its backups may need S3, and the other \
-            backups of its storage.",
+        meaning: "A schedule has a `type` other than `full`. Its backups may depend on the others of \
+            its storage, and may work only on S3.",
         action: "Move all schedules of that storage to a target on S3.",
     }
 
