@@ -92,7 +92,7 @@ impl S3Response {
         };
         match kind {
             RequestKind::Put | RequestKind::CompleteUpload => {
-                response.version = header("x-amz-version-id")
+                response.version = header("x-amz-version-id");
             }
             RequestKind::UploadPart => response.etag = header("etag"),
             RequestKind::CreateUpload if status < 300 => {

@@ -177,12 +177,19 @@ fn an_event_is_history_once_the_same_pod_has_started() {
             "MountVolume.SetUp failed for volume \"ssl\" : failed to sync secret cache",
         ),
         ("Failed", "Error: ErrImagePull"),
+        ("Failed", "Error: secret \"keys\" not found"),
     ] {
         let warning = format!("12m  Warning  {reason}  pod/xb-db  {message}\n");
         assert_has_no_cause(&format!("{warning}{}", start("xb-db")));
 
-        let with_other_pod = diagnose(&format!("{warning}{}", start("xb-crm"))).leading_suspect;
-        assert_eq!(with_other_pod.cause.side(), Side::Cluster, "{warning}");
+        for ongoing in [
+            format!("{warning}{}", start("xb-crm")),
+            format!("{warning}{}", start("xb-db").replace("11m", "2d1h")),
+            format!("shop  {warning}stage  {}", start("xb-db")),
+        ] {
+            let cause = diagnose(&ongoing).leading_suspect.cause;
+            assert_ne!(cause.side(), Side::None, "{ongoing}");
+        }
     }
 }
 
@@ -192,6 +199,13 @@ fn a_backup_that_has_cleared_its_folder_and_uploads_has_no_cause() {
         "xbcloud: error: backup named db-full doesn't exists!\n\
          xbcloud: successfully uploaded chunk: db-full/ibdata1.00000000000000000000, size: 31\n",
     );
+}
+
+#[test]
+fn the_upload_of_another_pod_does_not_explain_a_missing_backup() {
+    let log = "[pod/restore-job-r1-db-a/xtrabackup] xbcloud: error: backup named db-full doesn't exists!\n\
+               [pod/xb-crm-b/xtrabackup] xbcloud: successfully uploaded chunk: crm-full/ibdata1.00000000000000000000\n";
+    assert_eq!(diagnose(log).leading_suspect.cause, Cause::ClusterWiring);
 }
 
 #[test_with::path(../shared/data/latest-reports)]

@@ -172,7 +172,9 @@ pub(super) fn verify(
 fn no_backup_error(request: &VerificationRequest, url: &OpenUrl) -> Failure {
     let location = &url.location;
     let mut message = format!("there is no backup in `{}`", location.url());
-    let deleted = url.bucket.find_deleted_objects(&location.prefix);
+    let deleted = url
+        .bucket
+        .find_deleted_objects(format!("{}/", location.prefix).trim_start_matches('/'));
     if deleted == DeletedObjects::Kept {
         message = format!(
             "{message}. The bucket has versioning, and still has deleted objects there: {}",

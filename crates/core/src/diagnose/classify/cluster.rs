@@ -57,10 +57,12 @@ pub(super) static SIGNATURES: &[Signature] = &[
          any data stays in the storage",
     ),
     cause("no-secret", SecretMissing, Certain, OPERATOR_DOCS)
+        .until(&[OBJECT_READY])
         .phrases("secret \"|secrets \"|secret/|secret '|: secrets ")
         .with(NOT_FOUND)
         .without("calling webhook"),
     cause("no-key", SecretMissing, Certain, OPERATOR_DOCS)
+        .until(&[OBJECT_READY])
         .phrases("couldn't find key|non-existent secret key|non-existent config key")
         .without("configmap"),
     cause("container-config", SecretMissing, Likely, OPERATOR_DOCS)

@@ -10,8 +10,9 @@ use super::triggers::find_reason;
 use crate::diagnose::classify::signature::Signature;
 use crate::diagnose::classify::{classify, classify_job_marker};
 use crate::diagnose::parse::{ErrorFields, ParsedLine, Peer, detect_job, without_stack_trace};
+use crate::diagnose::text::event_row::event_object;
 use crate::diagnose::text::line_text::{EXCERPT_BYTES, excerpt_around, unescape_quotes};
-use crate::diagnose::text::log_metadata::{event_object, pod_prefix};
+use crate::diagnose::text::log_metadata::pod_prefix;
 use crate::model::job::Job;
 use crate::redact::line::redact_line;
 
@@ -80,8 +81,8 @@ impl LineMatch {
             fields: ErrorFields::default(),
             subject: LineSubject::from_line(&excerpt),
             writer_pod: pod_prefix(&excerpt)
-                .or_else(|| event_object(&excerpt))
-                .map(str::to_owned),
+                .map(str::to_owned)
+                .or_else(|| event_object(&excerpt)),
             is_from_collector: false,
             job: None,
             peer: Peer::Unknown,

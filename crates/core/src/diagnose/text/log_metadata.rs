@@ -46,14 +46,6 @@ pub(crate) fn pod_prefix(line: &str) -> Option<&str> {
     POD_PREFIX.find(line).map(|found| found.as_str())
 }
 
-/// Returns the object of a row of `kubectl get events`, such as `pod/db-pxc-0`.
-pub(crate) fn event_object(line: &str) -> Option<&str> {
-    static EVENT: LazyLock<Regex> =
-        LazyLock::new(|| regex(r"\s(?:Normal|Warning)\s+\w+\s+([a-z]+/\S+)"));
-
-    Some(EVENT.captures(line)?.get(1)?.as_str())
-}
-
 /// Returns the line without its metadata.
 pub(crate) fn strip_metadata(line: &str) -> Cow<'_, str> {
     let message = POD_PREFIX

@@ -20,8 +20,10 @@ use crate::diagnose::parse::{Client, Step};
 use crate::diagnose::probe::results::{is_probe, max_confidence};
 use crate::diagnose::remedy::endpoint_mistakes::has_unknown_aws_region;
 use crate::diagnose::scan::line_subject::{Relevance, StorageHosts};
+use crate::diagnose::text::event_row::event_age;
 use crate::diagnose::text::line_text::regex;
 use crate::model::cause::{Cause, Confidence, Side};
+use crate::model::job::Job;
 
 /// Matches the part number of an upload, in a URL or in xbcloud's format, or the request that
 /// completes an upload.
@@ -322,6 +324,7 @@ pub(crate) fn resolution(log: &Log, matched: &MatchedLines, cause: Cause) -> Res
         matched.signature.ended_by.contains(&other.signature.id)
             && other.writer_pod == matched.writer_pod
             && other.last_position > matched.last_position
+            && event_age(&other.latest_line.text) <= event_age(&matched.latest_line.text)
     });
     if has_ended {
         return Resolution::Resolved;
@@ -332,11 +335,18 @@ pub(crate) fn resolution(log: &Log, matched: &MatchedLines, cause: Cause) -> Res
         .map(|other| is_later(other, matched))
         .collect();
     let has_succeeded = success_is_later.contains(&Some(true));
+    let is_same_pod = log.uploader_pod() == matched.writer_pod.as_ref();
+    // A backup script reports a missing backup when it clears the folder before its upload.
+    let is_from_clearing = matched.signature.id == MISSING_BACKUP_SIGNATURE
+        && is_same_pod
+        && !log
+            .sightings
+            .iter()
+            .any(|other| other.job.is_some_and(Job::is_restore));
     // An error without a known cause counts as over if the upload went on.
-    // So does a missing backup, which the script reports when it clears the folder before its upload.
     let is_ended_by_uploads = matches!(cause.side(), Side::Storage | Side::None)
         || cause == Cause::ClientTimeout
-        || matched.signature.id == MISSING_BACKUP_SIGNATURE;
+        || is_from_clearing;
 
     if matched.is_from_collector {
         let uploads_resumed = is_upload_after(log.last_binlog_upload, matched)
@@ -358,7 +368,6 @@ pub(crate) fn resolution(log: &Log, matched: &MatchedLines, cause: Cause) -> Res
     let uploads_resumed = is_ended_by_uploads
         && is_upload_after(log.last_chunk_upload, matched)
         && last_abandoned_upload.is_none_or(|position| position < matched.last_position);
-    let is_same_pod = log.uploader_pod() == matched.writer_pod.as_ref();
     let is_order_unknown = success_is_later.contains(&None) || (uploads_resumed && !is_same_pod);
 
     // xbcloud tries several forms of the address until one connects.

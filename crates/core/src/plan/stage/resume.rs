@@ -13,7 +13,7 @@
 use serde_json::{Value, json};
 
 use crate::lifecycle::has_resume_stage;
-use crate::model::backup::{BackupSpec, Storage};
+use crate::model::backup::{BackupSpec, Storage, unknown_backup_type};
 use crate::model::cluster::Cluster;
 use crate::model::finding::{Finding, ids};
 use crate::model::incident::{Action, Incident, MovedSchedule, Stage};
@@ -226,12 +226,13 @@ fn refuse_changed_binlog_storage(merged: &Incident, current: &BackupSpec) -> Res
 
 /// Points the schedules and the binlogs of a planned move at their new storages.
 fn switch_to_target(block: &mut Value, merged: &Incident, other_incidents: &[Incident]) {
-    // There is either one storage per schedule, in the same order, or a single shared one.
+    // There is either one storage per group of schedules, in the same order, or a single shared one.
+    let groups = number_groups(block, &merged.schedules);
     let storage_at = |index: usize| {
         merged
             .destination
             .storages
-            .get(index)
+            .get(groups[index])
             .or(merged.destination.storages.first())
     };
     let schedules = block
@@ -256,6 +257,36 @@ fn switch_to_target(block: &mut Value, merged: &Incident, other_incidents: &[Inc
     if merged.redirects_binlogs() {
         block["pitr"]["storageName"] = json!(merged.destination.binlog_storage);
     }
+}
+
+/// Returns the number of each schedule's group. A schedule is a group of its own, unless a schedule of
+/// its old storage has an unknown type. Those of that storage then form one group.
+fn number_groups(block: &Value, moved: &[MovedSchedule]) -> Vec<usize> {
+    let has_unknown_type = |moved: &&MovedSchedule| {
+        let mut schedules = block["schedule"].as_array().into_iter().flatten();
+        schedules.any(|schedule| {
+            schedule["name"] == moved.new_name.as_str() && unknown_backup_type(schedule).is_some()
+        })
+    };
+    let shared: Vec<&String> = moved
+        .iter()
+        .filter(has_unknown_type)
+        .map(|moved| &moved.original_storage)
+        .collect();
+
+    let mut first_members: Vec<&MovedSchedule> = Vec::new();
+    let mut numbers = Vec::new();
+    for schedule in moved {
+        let storage = &schedule.original_storage;
+        let group = first_members
+            .iter()
+            .position(|first| first.original_storage == *storage && shared.contains(&storage));
+        numbers.push(group.unwrap_or(first_members.len()));
+        if group.is_none() {
+            first_members.push(schedule);
+        }
+    }
+    numbers
 }
 
 /// Refuses if a storage that the incident added has been removed.

@@ -343,3 +343,28 @@ fn refuses_to_move_a_schedule_of_an_unknown_type_to_volumes() {
         .patch_manifest(&full)
         .assert_findings("schedule-type-unknown", "");
 }
+
+#[test]
+fn a_planned_move_keeps_each_chain_of_backups_on_a_storage_of_its_own() {
+    let resumed = PlanCase::failover()
+        .patch_manifest("storages: {archive: {s3: {endpointUrl: 'https://a:9000'}}}")
+        .patch_manifest(
+            "schedule: [{name: a, schedule: 0 1 * * *, storageName: minio-a}, {name: b, schedule: 0 2 * * *, storageName: archive}, \
+             {name: c, schedule: 0 3 * * *, storageName: minio-a, type: incremental}, \
+             {name: d, schedule: 0 4 * * *, storageName: archive, type: incremental}]",
+        )
+        .with_request(|request| request.action = Action::Move)
+        .merged()
+        .confirm_resume();
+    resumed.assert_findings("schedule-type-unknown", "");
+
+    let schedules = resumed.plan().desired_spec.schedules;
+    let storages: Vec<&str> = schedules
+        .iter()
+        .map(|schedule| schedule.storage.as_str())
+        .collect();
+    assert_eq!(
+        storages,
+        ["minio-b-a", "minio-b-b", "minio-b-a", "minio-b-b"]
+    );
+}
