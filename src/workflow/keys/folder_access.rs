@@ -191,7 +191,10 @@ impl KeyContext<'_> {
                 break;
             }
 
-            let paths: Vec<String> = locations.iter().map(S3Location::path).collect();
+            let paths: Vec<String> = locations
+                .iter()
+                .map(|location| location.resolved_path().to_string())
+                .collect();
             notes.push(format!(
                 "added `{}` to the policy of the key",
                 paths.join("`, `")
