@@ -58,7 +58,7 @@ pub(super) fn refusal_error(kind: ReadKind, response: &S3Response) -> RequestErr
         (_, "RequestTimeTooSkewed") => error(ErrorReason::CannotTell)
             .hint("correct the clock of this machine or of the storage"),
         (_, "AuthorizationHeaderMalformed") => {
-            let region = response.region.as_deref();
+            let region = response.region.as_deref().map(redact_quoted);
             let hint = region.map(|region| format!("use the region `{region}`, which the server expects"));
             error(ErrorReason::CannotTell).hint(hint.unwrap_or_else(|| "check the region".to_owned()))
         }
