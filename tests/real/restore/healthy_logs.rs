@@ -6,7 +6,7 @@ use super::environment::{BINLOGS_ON_A, FIRST_BACKUP, RestoreEnv};
 use super::jobs::with_binlogs;
 use crate::testbed::Testbed;
 
-/// What the collector logs if its storage is full.
+/// The collector's error for a full storage.
 const FULL_STORAGE: &str = "ERROR: collect binlog files: put object binlog_1: Storage backend has reached its \
      minimum free drive threshold. Please delete a few objects to proceed.\n";
 

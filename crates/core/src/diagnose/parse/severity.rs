@@ -30,7 +30,7 @@ static FAILURE_WORDING: LazyLock<Regex> = LazyLock::new(|| {
     ))
 });
 
-/// What a line says about itself, by its log level or else by its wording.
+/// The severity of a line. It comes from the log level, or from the wording if there is no level.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(in crate::diagnose) enum Severity {
     Error,
