@@ -1,4 +1,4 @@
-//! The two sites on which the guides' commands run, and the events between those commands.
+//! The two sites on which the manual's commands run, and the events between those commands.
 //!
 //! The repository is that of the demo. kustomize and Helm decide what a merge deploys. The servers
 //! are fakes, and the pages show example addresses in their place.
@@ -33,6 +33,8 @@ pub(super) struct Scenario {
     minio_b: Storage,
     /// The time up to which each folder has binlogs.
     collected_until: BTreeMap<String, Timestamp>,
+    /// Whether the next command has to end with an error.
+    expects_error: bool,
 }
 
 impl Terminal for Scenario {
@@ -55,8 +57,10 @@ impl Terminal for Scenario {
                 .env("GIT_COMMITTER_DATE", &now),
         );
         let has_error = run.stdout.lines().any(|line| line.starts_with("error:"));
-        assert!(
-            [SUCCESS, FOUND, EXTERNAL].contains(&run.code) && !has_error,
+        let has_failed = has_error || ![SUCCESS, FOUND, EXTERNAL].contains(&run.code);
+        assert_eq!(
+            has_failed,
+            std::mem::take(&mut self.expects_error),
             "{script}\n{}",
             run.stdout
         );
@@ -66,6 +70,8 @@ impl Terminal for Scenario {
 
     fn play(&mut self, event: &str) {
         match event {
+            "start again" => *self = Self::start(),
+            "the next command fails" => self.expects_error = true,
             "minio-a fails" => self.minio_a.set_fault(Some(Fault::Down)),
             "minio-a refuses the key" => self.minio_a.set_fault(Some(Fault::FirstKeyDisabled)),
             "minio-a returns" => self.minio_a.set_fault(None),
@@ -117,6 +123,7 @@ impl Scenario {
             minio_a,
             minio_b,
             collected_until: BTreeMap::new(),
+            expects_error: false,
         };
         scenario.deploy();
         scenario.run_nightly_backup();

@@ -1,15 +1,14 @@
 //! Checks that the `console` blocks of each page show what their commands print.
 //!
 //! `LEEWARD_UPDATE=1 cargo test --test long project::` regenerates the output in the pages.
+//! `LEEWARD_PAGE=reference/keys.md` limits these tests to one page.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use super::scenario::Scenario;
 use super::transcript::{Terminal, replay};
 use super::{pages, project_path, read};
 use crate::support::repo::{Run, TestRepo, env_var};
-
-const HELM_GUIDE: &str = "docs/guides/helm-release.md";
 
 impl Terminal for TestRepo {
     fn run(&mut self, script: &str) -> String {
@@ -52,40 +51,41 @@ fn assert_current(page: &Path, mut terminal: impl Terminal) {
     std::fs::write(page, replayed).unwrap();
 }
 
-fn has_session(page: &Path) -> bool {
-    read(page).contains("```console\n")
-}
+/// Returns the pages that have a `console` block and are selected by `LEEWARD_PAGE`.
+fn pages_with_sessions() -> Vec<PathBuf> {
+    let selected = env_var("LEEWARD_PAGE");
 
-#[test]
-fn the_reference_shows_the_real_output() {
     let mut pages = pages();
-    pages.retain(|page| has_session(page) && !page.starts_with(project_path("docs/guides")));
-    assert!(!pages.is_empty());
-
-    for page in pages {
-        assert_current(&page, example_repository());
-    }
+    pages.retain(|page| read(page).contains("```console\n"));
+    pages.retain(|page| selected.as_ref().is_none_or(|name| page.ends_with(name)));
+    assert!(!pages.is_empty(), "no selected page has a `console` block");
+    pages
 }
 
-#[test_with::executable(kustomize || kubectl)]
-#[test]
-fn the_guides_show_the_real_output() {
-    let mut guides = pages();
-    guides.retain(|page| has_session(page) && page.starts_with(project_path("docs/guides")));
-    guides.retain(|page| !page.ends_with(HELM_GUIDE));
-    assert!(!guides.is_empty());
+fn is_in_manual(page: &Path) -> bool {
+    page.starts_with(project_path("docs"))
+}
 
-    // With a thread for each guide, one run reports all failures.
-    std::thread::scope(|scope| {
-        for guide in &guides {
-            scope.spawn(move || assert_current(guide, Scenario::start()));
+#[test]
+fn the_readmes_show_the_real_output() {
+    for page in pages_with_sessions() {
+        if !is_in_manual(&page) {
+            assert_current(&page, example_repository());
         }
-    });
+    }
 }
 
 #[test_with::executable(kustomize || kubectl)]
 #[test_with::executable(helm)]
 #[test]
-fn the_helm_guide_shows_the_real_output() {
-    assert_current(&project_path(HELM_GUIDE), Scenario::start());
+fn the_manual_shows_the_real_output() {
+    let mut pages = pages_with_sessions();
+    pages.retain(|page| is_in_manual(page));
+
+    // With a thread for each page, one run reports all failures.
+    std::thread::scope(|scope| {
+        for page in &pages {
+            scope.spawn(move || assert_current(page, Scenario::start()));
+        }
+    });
 }
