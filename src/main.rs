@@ -2,7 +2,7 @@
 
 use std::process::ExitCode;
 
-use leeward::cli::{AddedFlags, Cli, Color, CommandLine, Format};
+use leeward::cli::{Color, CommandLine, Format};
 use leeward::commands::ErrorAdvice;
 use leeward::console::{Choice, Console, progress, to_ansi};
 use leeward::failure::{FailureKind, hint_of, kind_of};
@@ -23,25 +23,20 @@ fn main() -> ExitCode {
         Err(error) => return report_parse_error(&error),
     };
 
-    let flags = line.flags();
-    if flags.verbose {
+    if line.verbose {
         verbose::log_calls(progress::log_line);
-    } else if progress::can_redraw() && !line.reports_own_progress() {
+    } else if progress::can_redraw() && !line.command.reports_own_progress() {
         verbose::report_latest_call(progress::show_unless_downloading);
     }
 
-    let console = Console::new(flags.color);
-    for warning in &line.typed().warnings {
+    let console = Console::new(line.color);
+    for warning in &line.typed.warnings {
         console.warning(warning);
     }
-    let now = flags.now.unwrap_or_else(jiff::Timestamp::now);
-    let result = match &mut line {
-        CommandLine::Drill(args, ..) => commands::run_drill(args, flags, now, &progress::show),
-        CommandLine::Other(cli, added) => {
-            commands::apply_settings(cli);
-            run(cli, added, &console, now)
-        }
-    };
+    let now = line.now.unwrap_or_else(jiff::Timestamp::now);
+
+    commands::load_settings(&mut line);
+    let result = run(&mut line, &console, now);
     for note in commands::forward_notes() {
         console.note(&report::escaped(&note));
     }
@@ -49,7 +44,7 @@ fn main() -> ExitCode {
     match result {
         Ok(output) => print_output(&line, &console, output),
         Err(error) => {
-            print_error(&line, &console, &error, flags.format == Format::Json);
+            print_error(&line, &console, &error, line.format == Format::Json);
             ExitCode::from(kind_of(&error).exit_code())
         }
     }
@@ -59,9 +54,8 @@ fn main() -> ExitCode {
 /// a repository, it prints the help.
 fn parse_command_line() -> Result<CommandLine, clap::Error> {
     CommandLine::parse_args(std::env::args_os()).or_else(|error| {
-        Cli::parse_overview(std::env::args_os(), &error)
-            .filter(commands::has_repository)
-            .map(|cli| CommandLine::Other(cli, AddedFlags::default()))
+        CommandLine::parse_overview(std::env::args_os(), &error)
+            .filter(commands::is_in_repository)
             .ok_or(error)
     })
 }
@@ -94,7 +88,7 @@ fn print_output(
         }
         Some(failure) => {
             // Stdout must hold a single JSON document, so the error goes there only if no report did.
-            let also_as_json = line.flags().format == Format::Json && text.is_empty();
+            let also_as_json = line.format == Format::Json && text.is_empty();
             print_error(line, console, &failure.into(), also_as_json);
         }
         None => {}
@@ -130,7 +124,7 @@ fn print_error(line: &CommandLine, console: &Console, error: &anyhow::Error, als
         .map(|message| report::escaped(message))
         .collect();
     let hint = hint.map(|hint| report::escaped(&hint));
-    if line.flags().details {
+    if line.details {
         console.error(&messages, hint.as_deref());
     } else {
         console.short_error(&messages, hint.as_deref());
@@ -207,15 +201,14 @@ fn is_json_requested() -> bool {
 /// Runs the command. If it fails with [`Undecided`] because a flag is missing, asks the user at the
 /// terminal for the value and runs the command again.
 fn run(
-    cli: &mut Cli,
-    added: &AddedFlags,
+    line: &mut CommandLine,
     console: &Console,
     now: jiff::Timestamp,
 ) -> anyhow::Result<commands::CommandOutput> {
     // Without `/proc`, the executable can only be found through `PATH`.
     let program = std::env::current_exe().unwrap_or_else(|_| "leeward".into());
     loop {
-        let result = commands::run_as(&program, cli, added, now, &progress::show);
+        let result = commands::execute(&program, line, now, &progress::show);
         let undecided = result
             .as_ref()
             .err()
@@ -223,7 +216,7 @@ fn run(
         let Some(question) = undecided.and_then(|undecided| undecided.questions.first()) else {
             return result;
         };
-        if cli.format == Format::Json {
+        if line.format == Format::Json {
             return result;
         }
 
@@ -236,7 +229,7 @@ fn run(
             })
             .collect();
 
-        let Some(args) = cli.recovery_args_mut() else {
+        let Some(args) = line.recovery_args_mut() else {
             return result;
         };
         let Some(index) = console.pick(question.option.prompt(), &choices) else {

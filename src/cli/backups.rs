@@ -11,6 +11,7 @@ use clap::builder::BoolishValueParser;
 use serde::Serialize;
 
 use super::ApiServerArgs;
+use super::duration::seconds_in;
 use super::help::describe_context;
 
 /// Replaces the generic help of `--context`, a flag that several commands share.
@@ -20,7 +21,7 @@ const CONTEXT_HELP: &str =
 /// Arguments of `backups`.
 #[derive(Debug, Clone, Args, Serialize)]
 #[command(mut_args = describe_context(CONTEXT_HELP))]
-pub struct BackupsArgs {
+pub struct BackupsFlags {
     #[command(flatten)]
     #[serde(flatten)]
     pub api_server: ApiServerArgs,
@@ -86,7 +87,6 @@ pub struct BackupsArgs {
     #[arg(long, env = "LEEWARD_COPY_ENDPOINT", value_delimiter = ',')]
     #[arg(value_name = "[STORAGE=]URL", help_heading = "Copy")]
     #[serde(skip)]
-    #[doc(hidden)]
     pub copy_endpoint: Vec<String>,
 
     /// The GitOps repository, or a folder in it
@@ -103,6 +103,24 @@ pub struct BackupsArgs {
         help_heading = "Repository"
     )]
     pub base: Option<String>,
+
+    /// Time limit for each external call [default: 60]
+    #[arg(long, env = "LEEWARD_TIMEOUT", value_name = "DURATION")]
+    #[arg(value_parser = seconds_in(1..=86_400), help_heading = "Backups")]
+    #[serde(skip)]
+    pub timeout: Option<u64>,
+
+    /// Print a script that deletes the backups that are no longer needed
+    ///
+    /// These are leeward's test backups, and the Backups and binlogs on storages that the cluster
+    /// has left. The script says what stays and why. To give up Backups before their time, name
+    /// them, or use `all` with --storage. Only a check with --read-secrets releases a successful
+    /// backup.
+    // It has no variable, because giving up a backup is a choice for one command.
+    #[arg(long, value_name = "BACKUP", num_args = 0..=1, value_delimiter = ',')]
+    #[arg(help_heading = "Delete")]
+    #[serde(skip)]
+    pub delete_script: Option<Vec<String>>,
 
     /// Not a flag. The parser stores `"--copy-to"` here if the user typed it without `--context` or
     /// `--kubeconfig`. Copying must not rely on the current context, so the command then fails

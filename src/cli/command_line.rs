@@ -1,223 +1,229 @@
-//! The whole command line. [`CliCommand`] is released and cannot gain a variant, so `drill` is added
-//! around it, like the flags in [`AddedFlags`].
+//! The whole command line: the commands, and the flags that all of them have.
 
-use std::ffi::OsString;
-use std::path::Path;
-use std::time::Duration;
+use std::sync::LazyLock;
 
 use clap::builder::BoolishValueParser;
-use clap::{Arg, ArgAction, ArgMatches, Command, CommandFactory as _, FromArgMatches as _};
+use clap::{CommandFactory as _, Parser, Subcommand};
 use jiff::Timestamp;
 
-use super::duration::seconds_in;
-use super::flag_rules::is_on_command_line;
 use super::help::{self, CommandGroups as _};
-use super::parse::attach_cluster_names;
-use super::shared_variables::ignore_values_of_other_commands;
-use super::{Cli, CliCommand, Color, DrillArgs, Format, TypedCommand};
+use super::{
+    AdvanceArgs, BackupsFlags, BuildArgs, CheckArgs, Color, DemoArgs, DiagnoseArgs, DrillArgs,
+    Format, InitArgs, KeyArgs, PlanArgs, PreviewFlags, ProposeArgs, RbacArgs, SchemaArg,
+    StatusArgs, TypedCommand, VerifyArgs, WithdrawArgs,
+};
+use crate::state::RepositoryOptions;
 
-const BACKUPS: &str = "backups";
-const PREVIEW: &str = "preview";
-const DRILL: &str = "drill";
-const DELETE_SCRIPT_HELP: &str =
-    "Print a script that deletes the backups that are no longer needed";
-const DELETE_SCRIPT_DETAILS: &str = "These are leeward's test backups, and the Backups and binlogs on \
-    storages that the cluster has left. The script says what stays and why. To give up Backups before \
-    their time, name them, or use `all` with --storage. Only a check with --read-secrets releases a \
-    successful backup.";
-const FAIL_ON_RISK_HELP: &str = "Exit with 3 if a warning is about backups or deleted data";
+/// The output of `--version`. `-V` prints only the first line.
+pub(super) const VERSION: &str = concat!(
+    env!("CARGO_PKG_VERSION"),
+    "\ncommit   ",
+    env!("LEEWARD_COMMIT"),
+    "\nbuilder  built in: a subset of kustomize 5.5 to 5.8"
+);
 
-#[derive(Debug)]
-pub enum CommandLine {
-    Drill(Box<DrillArgs>, GlobalFlags, TypedCommand),
-    Other(Cli, AddedFlags),
-}
+/// Building the definition of the command line takes longer than most of a run, so it is done once.
+pub(super) static PROGRAM: LazyLock<clap::Command> = LazyLock::new(CommandLine::command);
 
-/// The flags that the released struct of their command cannot gain.
-#[derive(Debug, Clone, Default)]
-pub struct AddedFlags {
-    /// `--timeout` of `backups`.
-    pub backups_timeout: Option<Duration>,
-    /// `--delete-script` of `backups`, with its values.
-    pub delete_script: Option<Vec<String>>,
-    /// `--fail-on-risk` of `preview`.
-    pub fail_on_risk: bool,
+/// Move Percona XtraDB Cluster backups off a failed storage, by pull request
+#[derive(Debug, Parser)]
+#[command(name = "leeward", version, long_version = VERSION, propagate_version = true, arg_required_else_help = true)]
+#[command(mut_args = help::group_output_flag, mut_subcommands = help::arrange, group_commands())]
+pub struct CommandLine {
+    #[command(subcommand)]
+    pub command: CommandArgs,
+
+    /// Output format
+    #[arg(long, global = true, value_enum, default_value_t = Format::Text, env = "LEEWARD_FORMAT", hide_env = true)]
+    pub format: Format,
+
+    /// Print the full report
+    ///
+    /// It has all findings, differences, files and evidence.
+    #[arg(long, global = true, value_parser = BoolishValueParser::new(), env = "LEEWARD_DETAILS", hide_env = true)]
+    pub details: bool,
+
+    /// When to use colour
+    #[arg(long, global = true, value_enum, default_value_t = Color::Auto, env = "LEEWARD_COLOR", hide_env = true)]
+    pub color: Color,
+
+    /// Show each request, build, wait and git run on stderr, with its time
+    #[arg(short, long, global = true, value_parser = BoolishValueParser::new(), env = "LEEWARD_VERBOSE", hide_env = true)]
+    pub verbose: bool,
+
+    /// The current time, RFC 3339, so that a run can be repeated byte for byte
+    #[arg(long, global = true, env = "LEEWARD_NOW", hide = true)]
+    pub now: Option<Timestamp>,
+
+    /// Whether a flag or a variable allows or forbids reading Secrets.
+    #[arg(skip)]
+    pub has_secrets_flag: bool,
+
+    /// The command as the user has typed it, for the commands that leeward suggests.
+    #[arg(skip)]
     pub typed: TypedCommand,
 }
 
-impl AddedFlags {
-    fn add_to(program: Command) -> Command {
-        let timeout = Arg::new("timeout")
-            .long("timeout")
-            .env("LEEWARD_TIMEOUT")
-            .value_name("DURATION")
-            .value_parser(seconds_in(1..=86_400))
-            .help("Time limit for each external call [default: 60]")
-            .help_heading("Backups")
-            .hide_short_help(true)
-            .hide_env(true)
-            .display_order(usize::MAX);
-        // It has no variable, because giving up a backup is a choice for one command.
-        let delete_script = Arg::new("delete_script")
-            .long("delete-script")
-            .value_name("BACKUP")
-            .num_args(0..=1)
-            .value_delimiter(',')
-            .action(ArgAction::Append)
-            .help(DELETE_SCRIPT_HELP)
-            .long_help(format!("{DELETE_SCRIPT_HELP}\n\n{DELETE_SCRIPT_DETAILS}"))
-            .help_heading("Delete")
-            .hide_short_help(true)
-            .display_order(usize::MAX);
-        let fail_on_risk = Arg::new("fail_on_risk")
-            .long("fail-on-risk")
-            .env("LEEWARD_FAIL_ON_RISK")
-            .value_name("FAIL_ON_RISK")
-            .action(ArgAction::SetTrue)
-            .value_parser(BoolishValueParser::new())
-            .help(FAIL_ON_RISK_HELP)
-            .help_heading("Change")
-            .hide_env(true)
-            .display_order(usize::MAX);
-        program.mut_subcommands(|command| match command.get_name() {
-            BACKUPS => command.arg(timeout.clone()).arg(delete_script.clone()),
-            PREVIEW => command.arg(fail_on_risk.clone()),
-            _ => command,
-        })
-    }
-
-    fn from_matches(matches: &ArgMatches) -> Self {
-        let Some(backups) = matches.subcommand_matches(BACKUPS) else {
-            let preview = matches.subcommand_matches(PREVIEW);
-            return Self {
-                fail_on_risk: preview.is_some_and(|preview| preview.get_flag("fail_on_risk")),
-                ..Self::default()
-            };
-        };
-        let seconds = backups.get_one("timeout");
-        let given_up = backups.get_many::<String>("delete_script");
-        Self {
-            backups_timeout: seconds.copied().map(Duration::from_secs),
-            delete_script: given_up.map(|names| names.cloned().collect()),
-            ..Self::default()
-        }
-    }
-}
-
-/// The values of the flags that [`Cli`] defines for every command.
-#[derive(Debug, Clone, Copy)]
-pub struct GlobalFlags {
-    pub format: Format,
-    pub details: bool,
-    pub color: Color,
-    pub verbose: bool,
-    pub now: Option<Timestamp>,
-}
-
 impl CommandLine {
-    /// Returns the definition of all commands.
-    pub fn command() -> Command {
-        AddedFlags::add_to(Cli::command())
-            .subcommand(help::arrange(DrillArgs::command()))
-            .group_commands()
-    }
-
-    /// Like [`Cli::parse_args`], for any command.
-    pub fn parse_args(
-        args: impl IntoIterator<Item = impl Into<OsString>>,
-    ) -> Result<Self, clap::Error> {
-        Self::parse_with(
-            ignore_values_of_other_commands(Self::command()),
-            &attach_cluster_names(args.into_iter().map(Into::into)),
-        )
-    }
-
-    pub(super) fn parse_with(program: Command, args: &[OsString]) -> Result<Self, clap::Error> {
-        let matches = program.clone().try_get_matches_from(args)?;
-        let typed = TypedCommand::from_matches(&program, &matches);
-        let Some(matches) = matches.subcommand_matches(DRILL) else {
-            let cli = Cli::from_matches(program, args, &matches)?;
-            let added = AddedFlags {
-                typed,
-                ..AddedFlags::from_matches(&matches)
-            };
-            return Ok(Self::Other(cli, added));
-        };
-
-        let mut flags = GlobalFlags::from_matches(matches);
-        if !flags.format.is_common() && !is_on_command_line(matches, "format") {
-            flags.format = Format::Text;
+    /// Returns the format that `--format` and `--details` select together.
+    pub(crate) fn report_format(&self) -> Format {
+        if self.details && self.format == Format::Text {
+            Format::Details
+        } else {
+            self.format
         }
-        Ok(Self::Drill(
-            Box::new(DrillArgs::from_arg_matches(matches)?),
-            flags,
-            typed,
-        ))
     }
+}
 
-    pub fn flags(&self) -> GlobalFlags {
+#[derive(Debug, Subcommand)]
+pub enum CommandArgs {
+    /// Take the next safe step of every outage
+    Advance(Box<AdvanceArgs>),
+    /// Check that each cluster can be restored and could fail over
+    Check(Box<CheckArgs>),
+    /// Draft leeward.yaml for a repository, and write its pipeline
+    Init(Box<InitArgs>),
+    /// Print the service accounts and roles that a pipeline needs
+    Rbac(Box<RbacArgs>),
+    /// Show a whole outage, without a cluster
+    ///
+    /// The demo runs `advance` from the failure to the way back, against built-in stand-ins.
+    /// --details shows more.
+    Demo(DemoArgs),
+    /// Print a kustomization as `kustomize build` does
+    Build(BuildArgs),
+    /// Find the cause of failed backups
+    Diagnose(Box<DiagnoseArgs>),
+    /// Show what a recovery changes, its risks and its files
+    Plan(Box<PlanArgs>),
+    /// Start a recovery: commit it, and with --pr open a pull request
+    Propose(Box<ProposeArgs>),
+    /// Show what merging changes in the live cluster
+    Preview(Box<PreviewFlags>),
+    /// Check that backups succeed on the new storage after the merge
+    Verify(Box<VerifyArgs>),
+    /// List open incidents, the time left and the next command
+    Status(Box<StatusArgs>),
+    /// Close the pull request of a proposal and remove its branch
+    Withdraw(WithdrawArgs),
+    /// List or verify backups, or print a script to copy or delete them
+    Backups(Box<BackupsFlags>),
+    /// Create and test a key for a storage, or disable the old one
+    Key(Box<KeyArgs>),
+    /// Print the JSON Schema of leeward.yaml or of a command's output
+    Schema {
+        /// What the schema describes
+        #[arg(index = 1, value_name = "DOCUMENT", value_enum, default_value_t = SchemaArg::Config)]
+        of: SchemaArg,
+    },
+    /// Print a script for shell completion
+    ///
+    /// The script completes commands, flags, and the clusters, storages, targets and incidents of
+    /// the repository that you are in.
+    Completions {
+        /// The shell
+        #[arg(index = 1, value_enum)]
+        shell: clap_complete::Shell,
+    },
+    /// Print the manual page
+    Man,
+    /// Prove a backup by restoring it into a copy (experimental)
+    ///
+    /// The operator restores the newest backup and its binlogs into a one-node copy, in the namespace
+    /// that `drill` in leeward.yaml names. leeward checks the copy, records the result for `check`, and
+    /// deletes the copy. Each run takes the steps that are due, and exits.
+    ///
+    /// Drills are experimental: leeward's tests use stand-ins for XtraBackup and Galera.
+    Drill(Box<DrillArgs>),
+    /// `leeward` without a command, which shows the state of the repository and suggests a next
+    /// step.
+    #[command(skip)]
+    Overview(Box<StatusArgs>),
+}
+
+impl CommandArgs {
+    /// Returns the name of the command as the user types it. The overview counts as `status`,
+    /// whose arguments it has.
+    pub fn name(&self) -> &'static str {
         match self {
-            Self::Drill(_, flags, _) => *flags,
-            Self::Other(cli, _) => GlobalFlags::from_cli(cli),
+            Self::Advance(_) => "advance",
+            Self::Check(_) => "check",
+            Self::Init(_) => "init",
+            Self::Rbac(_) => "rbac",
+            Self::Demo(_) => "demo",
+            Self::Build(_) => "build",
+            Self::Diagnose(_) => "diagnose",
+            Self::Plan(_) => "plan",
+            Self::Propose(_) => "propose",
+            Self::Preview(_) => "preview",
+            Self::Verify(_) => "verify",
+            Self::Status(_) | Self::Overview(_) => "status",
+            Self::Withdraw(_) => "withdraw",
+            Self::Backups(_) => "backups",
+            Self::Key(_) => "key",
+            Self::Schema { .. } => "schema",
+            Self::Completions { .. } => "completions",
+            Self::Man => "man",
+            Self::Drill(_) => "drill",
         }
     }
 
     /// Returns whether the command shows what it waits for, instead of its latest request.
     pub fn reports_own_progress(&self) -> bool {
         match self {
-            Self::Drill(args, ..) => args.wait,
-            Self::Other(cli, _) => matches!(cli.command, CliCommand::Verify(_)),
+            Self::Drill(args) => args.wait,
+            Self::Verify(_) => true,
+            _ => false,
         }
     }
 
-    pub fn typed(&self) -> &TypedCommand {
+    /// Returns whether the command can print its output in `format`.
+    pub(crate) fn supports(&self, format: Format) -> bool {
         match self {
-            Self::Drill(.., typed) | Self::Other(_, AddedFlags { typed, .. }) => typed,
+            Self::Check(_) => true,
+            Self::Demo(_)
+            | Self::Build(_)
+            | Self::Rbac(_)
+            | Self::Schema { .. }
+            | Self::Completions { .. }
+            | Self::Man => format == Format::Text,
+            _ => format.is_common(),
         }
     }
 
-    pub fn name(&self) -> &'static str {
-        match self {
-            Self::Drill(..) => DRILL,
-            Self::Other(cli, _) => cli.command.name(),
-        }
-    }
+    /// Returns the values of `--repo` and `--base`, or their defaults if the command has no such
+    /// flags.
+    pub(crate) fn repository(&self) -> RepositoryOptions {
+        let (repo, base) = match self {
+            Self::Advance(args) => (&args.repo, &args.base),
+            Self::Check(args) => (&args.repository.repo, &args.repository.base),
+            Self::Init(args) => (&args.setup.repo, &args.setup.base),
+            Self::Rbac(args) => (&args.setup.repo, &args.setup.base),
+            Self::Build(args) => (&args.repo, &args.base),
+            Self::Diagnose(args) => (&args.probe.repo, &args.probe.base),
+            Self::Plan(args) => (
+                &args.recovery.repository.repo,
+                &args.recovery.repository.base,
+            ),
+            Self::Propose(args) => (
+                &args.recovery.repository.repo,
+                &args.recovery.repository.base,
+            ),
+            Self::Preview(args) => (&args.change.repo, &args.change.base),
+            Self::Verify(args) => (&args.proposal.repo, &args.proposal.base),
+            Self::Backups(args) => (&args.repo, &args.base),
+            Self::Key(args) => (&args.repo, &args.base),
+            Self::Status(args) | Self::Overview(args) => (&args.filter.repo, &args.filter.base),
+            Self::Withdraw(args) => (&args.repo, &args.base),
+            Self::Drill(args) => (&args.repo, &args.base),
+            Self::Demo(_) | Self::Schema { .. } | Self::Completions { .. } | Self::Man => {
+                return RepositoryOptions::default();
+            }
+        };
 
-    pub fn repo_and_base(&self) -> (&Path, Option<&str>) {
-        match self {
-            Self::Drill(args, ..) => (&args.repo, args.base.as_deref()),
-            Self::Other(cli, _) => cli.command.repo_and_base(),
-        }
-    }
-}
-
-impl GlobalFlags {
-    pub(crate) fn from_cli(cli: &Cli) -> Self {
-        Self {
-            format: cli.format,
-            details: cli.details,
-            color: cli.color,
-            verbose: cli.verbose,
-            now: cli.now,
-        }
-    }
-
-    fn from_matches(matches: &ArgMatches) -> Self {
-        Self {
-            format: *matches.get_one("format").expect("it has a default"),
-            details: matches.get_flag("details"),
-            color: *matches.get_one("color").expect("it has a default"),
-            verbose: matches.get_flag("verbose"),
-            now: matches.get_one("now").copied(),
-        }
-    }
-
-    /// Returns the format that `--format` and `--details` select together.
-    pub(crate) fn report_format(self) -> Format {
-        if self.details && self.format == Format::Text {
-            Format::Details
-        } else {
-            self.format
+        RepositoryOptions {
+            path: repo.clone(),
+            base: base.clone(),
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use clap::Parser;
+use clap::Args;
 use clap::builder::BoolishValueParser;
 
 use super::ApiServerArgs;
@@ -10,15 +10,8 @@ use super::build::BuilderArgs;
 use super::help::describe_context;
 use super::shared_variables::DryRunParser;
 
-/// Prove a backup by restoring it into a copy (experimental)
-///
-/// The operator restores the newest backup and its binlogs into a one-node copy, in the namespace
-/// that `drill` in leeward.yaml names. leeward checks the copy, records the result for `check`, and
-/// deletes the copy. Each run takes the steps that are due, and exits.
-///
-/// Drills are experimental: leeward's tests use stand-ins for XtraBackup and Galera.
-#[derive(Debug, Clone, Parser)]
-#[command(name = "drill")]
+/// Arguments of `drill`.
+#[derive(Debug, Clone, Args)]
 #[command(mut_args = describe_context("Drill only on the site of this kubeconfig context [default: all contexts of leeward.yaml]"))]
 pub struct DrillArgs {
     /// Drill this cluster, even if it is not due

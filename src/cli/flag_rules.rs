@@ -7,8 +7,8 @@
 
 use clap::ArgMatches;
 use clap::error::ErrorKind;
-use clap::parser::ValueSource;
 
+use super::matches::{find_on_command_line, is_on_command_line, is_set, long_name};
 use super::{renamed_flags, repair_rules, rotation_rules, shared_variables};
 
 /// Returns the pairs of flags that cannot be used together.
@@ -340,41 +340,6 @@ fn resolve_requirements(
     Ok(None)
 }
 
-/// Returns whether the command line or a variable sets a flag. `false` and `--dry-run none` count
-/// as not set.
-pub(super) fn is_set(matches: &ArgMatches, flag: &str) -> bool {
-    // The released `Cli` lacks the added flags.
-    let is_given = matches.try_contains_id(flag).is_ok()
-        && matches
-            .value_source(flag)
-            .is_some_and(|source| source != ValueSource::DefaultValue);
-    let is_false = matches
-        .try_get_one::<bool>(flag)
-        .is_ok_and(|value| value == Some(&false));
-    let is_no_dry_run = matches
-        .try_get_one(flag)
-        .is_ok_and(|value| value == Some(&super::DryRunArg::None));
-    is_given && !is_false && !is_no_dry_run
-}
-
-pub(super) fn is_on_command_line(matches: &ArgMatches, flag: &str) -> bool {
-    matches.value_source(flag) == Some(ValueSource::CommandLine)
-}
-
-pub(super) fn is_from_variable(matches: &ArgMatches, flag: &str) -> bool {
-    matches.value_source(flag) == Some(ValueSource::EnvVariable)
-}
-
-pub(super) fn find_on_command_line(
-    matches: &ArgMatches,
-    flags: &[&'static str],
-) -> Option<&'static str> {
-    flags
-        .iter()
-        .copied()
-        .find(|flag| is_on_command_line(matches, flag))
-}
-
 fn conflict_error(first: &str, second: &str) -> clap::Error {
     let message = format!(
         "the argument '{}' cannot be used with '{}'",
@@ -391,9 +356,4 @@ pub(super) fn missing_flag_error(flag: &str, needed: &str) -> clap::Error {
         long_name(needed)
     );
     clap::Error::raw(ErrorKind::MissingRequiredArgument, message)
-}
-
-/// Turns an argument id such as `no_sign` into `--no-sign`.
-pub(super) fn long_name(flag: &str) -> String {
-    format!("--{}", flag.replace('_', "-"))
 }

@@ -6,15 +6,13 @@ use std::ffi::OsString;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{ArgMatches, Command, CommandFactory as _, FromArgMatches as _};
 
-use super::flag_rules::{
-    find_on_command_line, find_variable_to_ignore, is_on_command_line, is_set, list_missing_flags,
-    long_name, missing_flag_error,
-};
+use super::flag_rules::{find_variable_to_ignore, list_missing_flags, missing_flag_error};
+use super::matches::{find_on_command_line, is_on_command_line, is_set, long_name};
 use super::settings::has_secrets_flag;
 use super::shared_variables::{ignore_values_of_other_commands, ignore_variable};
 use super::{
-    ApiServerArgs, Cli, CliCommand, DiagnoseArgs, Format, PlanArgs, ProposeArgs, RecoveryArgs,
-    TypedCommand, renamed_flags, repair_rules,
+    ApiServerArgs, CommandArgs, CommandLine, DiagnoseArgs, DryRunArg, Format, PlanArgs,
+    ProposeArgs, RecoveryArgs, TypedCommand, VerifySecretsArg, repair_rules,
 };
 use crate::model::incident::Stage;
 use crate::suggestion::{Arguments, placeholder};
@@ -22,7 +20,7 @@ use crate::suggestion::{Arguments, placeholder};
 /// The flags that select a Kubernetes API server.
 const SERVER_FLAGS: &[&str] = &["context", "kubeconfig"];
 
-impl Cli {
+impl CommandLine {
     /// Parses `args`, which start with the program's name, and the `LEEWARD_*` variables.
     ///
     /// # Errors
@@ -36,7 +34,7 @@ impl Cli {
         )
     }
 
-    /// Parses `args` as [`CliCommand::Overview`] (`leeward` without a command), if `error` from
+    /// Parses `args` as [`CommandArgs::Overview`] (`leeward` without a command), if `error` from
     /// [`Self::parse_args`] is about the missing command.
     pub fn parse_overview(
         args: impl IntoIterator<Item = impl Into<OsString>>,
@@ -50,43 +48,35 @@ impl Cli {
         }
 
         // The overview reads the same variables as `status`.
-        let mut cli = Self::parse_args(
+        let mut line = Self::parse_args(
             args.into_iter()
                 .map(Into::into)
                 .chain([OsString::from("status")]),
         )
         .ok()?;
-        if let CliCommand::Status(args) = cli.command {
-            cli.command = CliCommand::Overview(args);
+        if let CommandArgs::Status(args) = line.command {
+            line.command = CommandArgs::Overview(args);
         }
-        Some(cli)
+        Some(line)
     }
 
     /// Returns the flags of `plan` or `propose`, so that the answer to a prompt can be added.
     pub fn recovery_args_mut(&mut self) -> Option<&mut RecoveryArgs> {
         match &mut self.command {
-            CliCommand::Plan(args) => Some(&mut args.recovery),
-            CliCommand::Propose(args) => Some(&mut args.recovery),
+            CommandArgs::Plan(args) => Some(&mut args.recovery),
+            CommandArgs::Propose(args) => Some(&mut args.recovery),
             _ => None,
         }
     }
 
-    fn parse_with(program: Command, args: &[OsString]) -> Result<Self, clap::Error> {
-        let matches = program.clone().try_get_matches_from(args)?;
-        Self::from_matches(program, args, &matches)
-    }
-
-    /// Completes the parsing of `args`, for which `program` has returned `all_matches`.
-    pub(super) fn from_matches(
-        mut program: Command,
-        args: &[OsString],
-        all_matches: &ArgMatches,
-    ) -> Result<Self, clap::Error> {
-        let mut cli =
+    pub(super) fn parse_with(mut program: Command, args: &[OsString]) -> Result<Self, clap::Error> {
+        let all_matches = &program.clone().try_get_matches_from(args)?;
+        let mut line =
             Self::from_arg_matches(all_matches).map_err(|error| error.format(&mut program))?;
         let Some((name, matches)) = all_matches.subcommand() else {
-            return Ok(cli);
+            return Ok(line);
         };
+        let typed = TypedCommand::from_matches(&program, all_matches);
 
         // An environment variable may have to give way, for example to a conflicting flag.
         let overridden_flag = find_variable_to_ignore(name, matches).map_err(|error| {
@@ -97,19 +87,23 @@ impl Cli {
             // Parse again without that variable, so that the flag gets its default value.
             let program =
                 program.mut_subcommand(name, |command| command.mut_arg(flag, ignore_variable));
-            return Self::parse_with(program, args);
+            return Ok(Self {
+                typed,
+                ..Self::parse_with(program, args)?
+            });
         }
 
-        cli.has_secrets_flag = has_secrets_flag(matches);
-        resolve_flags(&mut cli.command, matches)
+        line.typed = typed;
+        line.has_secrets_flag = has_secrets_flag(matches);
+        resolve_flags(&mut line.command, matches)
             .map_err(|error| add_usage(error, &mut program, name))?;
-        renamed_flags::merge_values(&mut cli.command);
+        merge_renamed_flags(&mut line.command);
 
         // `LEEWARD_FORMAT` applies only to the commands that have that format.
-        if !cli.command.supports(cli.format) && !is_on_command_line(matches, "format") {
-            cli.format = Format::Text;
+        if !line.command.supports(line.format) && !is_on_command_line(matches, "format") {
+            line.format = Format::Text;
         }
-        Ok(cli)
+        Ok(line)
     }
 }
 
@@ -162,7 +156,7 @@ fn add_usage(error: clap::Error, program: &mut Command, command_name: &str) -> c
 
 /// Turns `--cluster -/NAME` into `--cluster=-/NAME`. Reports write an unknown namespace as `-`,
 /// which looks like a flag.
-pub(super) fn attach_cluster_names(args: impl Iterator<Item = OsString>) -> Vec<OsString> {
+fn attach_cluster_names(args: impl Iterator<Item = OsString>) -> Vec<OsString> {
     let mut attached: Vec<OsString> = Vec::new();
     for arg in args {
         match attached.last_mut() {
@@ -181,28 +175,28 @@ pub(super) fn attach_cluster_names(args: impl Iterator<Item = OsString>) -> Vec<
 }
 
 /// Fills in the fields that depend on several flags, or on where a value came from.
-fn resolve_flags(command: &mut CliCommand, matches: &ArgMatches) -> Result<(), clap::Error> {
+fn resolve_flags(command: &mut CommandArgs, matches: &ArgMatches) -> Result<(), clap::Error> {
     match command {
-        CliCommand::Plan(args) => resolve_plan(args, matches),
-        CliCommand::Propose(args) => resolve_propose(args, matches),
-        CliCommand::Backups(args) => {
+        CommandArgs::Plan(args) => resolve_plan(args, matches),
+        CommandArgs::Propose(args) => resolve_propose(args, matches),
+        CommandArgs::Backups(args) => {
             args.flag_without_context = find_flag_without_context(matches, &["copy_to"]);
             // The variable names a new storage, which must not get the keys of the old one.
             if !is_on_command_line(matches, "endpoint") {
                 args.endpoint.clear();
             }
         }
-        CliCommand::Key(args) => {
+        CommandArgs::Key(args) => {
             args.flag_without_context =
                 find_flag_without_context(matches, &["revoke", "read_secrets"]);
         }
-        CliCommand::Status(args) => {
+        CommandArgs::Status(args) => {
             // Pipelines set the variables for other commands, and may create the files later.
             let is_typed = |flag| is_on_command_line(matches, flag);
             let keys = &mut args.keys;
             keys.are_files_from_variables = !is_typed("credentials") && !is_typed("ca_file");
         }
-        CliCommand::Diagnose(args) => {
+        CommandArgs::Diagnose(args) => {
             resolve_evidence(args, matches);
             if let Some(flag) = find_unused_probe_flag(args, matches) {
                 return Err(missing_flag_error(flag, "probe"));
@@ -307,4 +301,32 @@ fn find_unused_probe_flag(args: &DiagnoseArgs, matches: &ArgMatches) -> Option<&
     }
 
     find_on_command_line(matches, &unused_flags)
+}
+
+/// Copies the value of each renamed flag to the field of its older name, which the command reads.
+fn merge_renamed_flags(command: &mut CommandArgs) {
+    match command {
+        CommandArgs::Backups(args) if args.copy_to.is_some() => {
+            args.endpoint.append(&mut args.copy_endpoint);
+        }
+        CommandArgs::Key(args) if args.local_endpoint.is_some() => {
+            args.endpoint = args.local_endpoint.take();
+        }
+        CommandArgs::Preview(args) if args.live.server_dry_run => {
+            args.live.dry_run = DryRunArg::Server;
+        }
+        CommandArgs::Status(args) => args.forge.pr |= args.forge.show_pr,
+        CommandArgs::Verify(args) => {
+            if let Some(seconds) = args.wait.wait_timeout {
+                args.wait.timeout = seconds;
+            }
+            if args.backup.test_storage.is_some() {
+                args.backup.storage = args.backup.test_storage.take();
+            }
+            if args.live.read_secrets {
+                args.live.secrets = VerifySecretsArg::Values;
+            }
+        }
+        _ => {}
+    }
 }

@@ -15,7 +15,7 @@ use crate::preview::ApplyMethod;
 
 /// Arguments of `preview`.
 #[derive(Debug, Clone, Args)]
-pub struct PreviewArgs {
+pub struct PreviewFlags {
     #[command(flatten)]
     pub change: ChangeArgs,
 
@@ -30,6 +30,11 @@ pub struct PreviewArgs {
 
     #[command(flatten)]
     pub pipeline: PipelineArgs,
+
+    /// Exit with 3 if a warning is about backups or deleted data
+    #[arg(long, env = "LEEWARD_FAIL_ON_RISK", value_parser = BoolishValueParser::new())]
+    #[arg(help_heading = "Change")]
+    pub fail_on_risk: bool,
 }
 
 /// Selects the revisions and clusters to compare.

@@ -6,8 +6,7 @@
 use clap::ArgMatches;
 use serde_json::Value;
 
-use super::flag_rules::{is_from_variable, is_on_command_line, long_name};
-use super::{CliCommand, DryRunArg, VerifySecretsArg};
+use super::matches::{is_from_variable, is_on_command_line, long_name};
 
 /// Returns the argument ids of the new and the older name of each renamed flag.
 fn renamed_flags(command: &str) -> &'static [(&'static str, &'static str)] {
@@ -46,36 +45,8 @@ pub(super) fn find_variable_to_ignore(command: &str, matches: &ArgMatches) -> Op
     None
 }
 
-/// Copies the value of each new name to the field that the command reads.
-pub(super) fn merge_values(command: &mut CliCommand) {
-    match command {
-        CliCommand::Backups(args) if args.copy_to.is_some() => {
-            args.endpoint.append(&mut args.copy_endpoint);
-        }
-        CliCommand::Key(args) if args.local_endpoint.is_some() => {
-            args.endpoint = args.local_endpoint.take();
-        }
-        CliCommand::Preview(args) if args.live.server_dry_run => {
-            args.live.dry_run = DryRunArg::Server;
-        }
-        CliCommand::Status(args) => args.forge.pr |= args.forge.show_pr,
-        CliCommand::Verify(args) => {
-            if let Some(seconds) = args.wait.wait_timeout {
-                args.wait.timeout = seconds;
-            }
-            if args.backup.test_storage.is_some() {
-                args.backup.storage = args.backup.test_storage.take();
-            }
-            if args.live.read_secrets {
-                args.live.secrets = VerifySecretsArg::Values;
-            }
-        }
-        _ => {}
-    }
-}
-
-/// Reverses [`merge_values`] in the serialized `fields` of a command, so that a suggested command
-/// has the names that the help shows.
+/// Moves each value to its new name in the serialized `fields` of a command, so that a suggested
+/// command has the names that the help shows.
 pub(super) fn use_new_names(command: &str, fields: &mut Value) {
     // With `--bucket`, the `--endpoint` of `key` defines a storage, and is not an older name.
     if command == "key" && !fields["bucket"].is_null() {

@@ -9,7 +9,7 @@ use std::sync::LazyLock;
 use clap::ArgMatches;
 use clap::error::ErrorKind;
 
-use super::flag_rules::{find_on_command_line, is_on_command_line, is_set, long_name};
+use super::matches::{find_on_command_line, is_on_command_line, is_set, long_name};
 use crate::model::incident::Action;
 use crate::model::setting::Setting;
 use crate::suggestion::{Arguments, Flag};

@@ -1,18 +1,12 @@
 //! Repeats the flags of the current run in a suggested command.
 
-use std::sync::LazyLock;
-
-use clap::CommandFactory as _;
 use serde::Serialize;
 use serde_json::Value;
 
-use super::Cli;
+use super::command_line::PROGRAM;
 use super::renamed_flags::use_new_names;
 use crate::redact;
 use crate::suggestion::{Arguments, Subcommand, placeholder};
-
-/// Building the definition of the command line takes longer than most of a run, so it is done once.
-pub(super) static PROGRAM: LazyLock<clap::Command> = LazyLock::new(Cli::command);
 
 /// Returns the flags in `args` that `subcommand` also accepts, without default values and with
 /// secrets redacted.

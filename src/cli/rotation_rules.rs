@@ -6,7 +6,7 @@
 
 use clap::ArgMatches;
 
-use super::flag_rules::{find_on_command_line, is_from_variable, is_on_command_line, is_set};
+use super::matches::{find_on_command_line, is_from_variable, is_on_command_line, is_set};
 use crate::model::incident::Action;
 
 /// The flags that name or define a target. The other parts of a definition require one of them.

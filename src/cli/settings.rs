@@ -4,11 +4,11 @@
 use clap::ArgMatches;
 use clap::parser::ValueSource;
 
-use super::{Cli, CliCommand, RecoveryArgs, VerifySecretsArg};
+use super::{CommandArgs, CommandLine, RecoveryArgs, VerifySecretsArg};
 use crate::forge::ForgeKind;
 use crate::state::settings::Settings;
 
-impl Cli {
+impl CommandLine {
     /// Applies `settings` to the flags that are not set.
     ///
     /// Most workflows resolve the default context for each cluster, so it is not copied to
@@ -25,22 +25,22 @@ impl Cli {
 
         match &mut self.command {
             // It reads the settings itself, after it has fetched the base.
-            CliCommand::Advance(args) => args.has_secrets_flag = self.has_secrets_flag,
-            CliCommand::Check(args) => {
+            CommandArgs::Advance(args) => args.has_secrets_flag = self.has_secrets_flag,
+            CommandArgs::Check(args) => {
                 args.has_contexts = has_contexts;
                 args.live.read_secrets |= reads_secrets;
             }
-            CliCommand::Diagnose(args) => {
+            CommandArgs::Diagnose(args) => {
                 let has_other_evidence = !args.evidence.log.is_empty()
                     || !args.evidence.evidence.is_empty()
                     || args.probe.probe.is_some();
                 let uses_cluster = args.live.api_server.is_explicit() || !has_other_evidence;
                 args.live.read_secrets |= reads_secrets && uses_cluster;
             }
-            CliCommand::Plan(args) if reads_secrets => {
+            CommandArgs::Plan(args) if reads_secrets => {
                 allow_secrets_if_online(&mut args.recovery, has_contexts);
             }
-            CliCommand::Propose(args) => {
+            CommandArgs::Propose(args) => {
                 args.pull.forge = args.pull.forge.or(forge);
                 if args.pull.reviewer.is_empty() {
                     args.pull.reviewer = reviewers;
@@ -50,23 +50,23 @@ impl Cli {
                 }
             }
             // A preview runs for any pull request, so only its own flag lets it read Secrets.
-            CliCommand::Preview(args) => args.comment.forge = args.comment.forge.or(forge),
-            CliCommand::Verify(args) => {
+            CommandArgs::Preview(args) => args.comment.forge = args.comment.forge.or(forge),
+            CommandArgs::Verify(args) => {
                 args.comment.forge = args.comment.forge.or(forge);
                 if reads_secrets {
                     args.live.secrets = VerifySecretsArg::Values;
                 }
             }
-            CliCommand::Status(args) | CliCommand::Overview(args) => {
+            CommandArgs::Status(args) | CommandArgs::Overview(args) => {
                 args.forge.forge = args.forge.forge.or(forge);
                 args.api_server.context = args.api_server.context.take().or(context);
                 args.keys.read_secrets |= reads_secrets && args.api_server.is_explicit();
             }
-            CliCommand::Withdraw(args) => args.forge = args.forge.or(forge),
-            CliCommand::Backups(args) => {
+            CommandArgs::Withdraw(args) => args.forge = args.forge.or(forge),
+            CommandArgs::Backups(args) => {
                 args.read_secrets |= reads_secrets && args.verification.url.is_none();
             }
-            CliCommand::Key(args) => {
+            CommandArgs::Key(args) => {
                 if args.context.is_empty() {
                     args.context.extend(context);
                 }
@@ -81,7 +81,7 @@ impl Cli {
     }
 }
 
-impl CliCommand {
+impl CommandArgs {
     /// Returns whether `leeward.yaml` has a default for any flag of the command. `init` and `rbac`
     /// read the file themselves, because it may not be committed yet.
     pub fn uses_settings(&self) -> bool {
@@ -91,6 +91,7 @@ impl CliCommand {
                 | Self::Init(_)
                 | Self::Rbac(_)
                 | Self::Build(_)
+                | Self::Drill(_)
                 | Self::Schema { .. }
                 | Self::Completions { .. }
                 | Self::Man

@@ -9,7 +9,7 @@ use clap::builder::{BoolishValueParser, PossibleValue, Resettable, TypedValuePar
 use clap::parser::ValueSource;
 use clap::{Arg, ArgMatches, Command};
 
-use super::flag_rules::is_from_variable;
+use super::matches::is_from_variable;
 use crate::state::credentials_file::CredentialsFile;
 
 /// The flags that fall back to their default if only another command accepts their variable's

@@ -1,9 +1,9 @@
 //! Checks the conventions that all flags follow.
 
-use clap::{Arg, ArgAction, Command};
+use clap::{Arg, ArgAction, Command, CommandFactory as _};
 
 use super::shared_variables::ignore_variable;
-use super::{CliCommand, CommandLine, DryRunArg, repeat_flags};
+use super::{CommandArgs, CommandLine, DryRunArg, repeat_flags};
 use crate::suggestion::{Subcommand, writing_flags};
 
 fn all_flags() -> Vec<Arg> {
@@ -86,20 +86,17 @@ pub(super) fn parse_without_variables(args: &[&str]) -> Result<CommandLine, clap
     CommandLine::parse_with(program, &args.iter().map(Into::into).collect::<Vec<_>>())
 }
 
-fn parse(line: &str) -> CliCommand {
+fn parse(line: &str) -> CommandArgs {
     let words: Vec<&str> = line.split(' ').collect();
-    match parse_without_variables(&words).unwrap() {
-        CommandLine::Other(cli, _) => cli.command,
-        CommandLine::Drill(..) => panic!("{line}"),
-    }
+    parse_without_variables(&words).unwrap().command
 }
 
 #[test]
 fn suggested_commands_repeat_a_renamed_flag_under_its_new_name() {
     let repeat = |line: &str| match parse(line) {
-        CliCommand::Backups(args) => repeat_flags(Subcommand::Backups, &args),
-        CliCommand::Key(args) => repeat_flags(Subcommand::Key, &args),
-        CliCommand::Verify(args) => repeat_flags(Subcommand::Verify, &args.live)
+        CommandArgs::Backups(args) => repeat_flags(Subcommand::Backups, &args),
+        CommandArgs::Key(args) => repeat_flags(Subcommand::Key, &args),
+        CommandArgs::Verify(args) => repeat_flags(Subcommand::Verify, &args.live)
             .append(&repeat_flags(Subcommand::Verify, &args.backup))
             .append(&repeat_flags(Subcommand::Verify, &args.wait)),
         other => panic!("{other:?}"),
@@ -128,5 +125,7 @@ fn suggested_commands_repeat_a_renamed_flag_under_its_new_name() {
 #[test]
 fn server_dry_run_selects_the_dry_run_of_a_preview() {
     let command = parse("leeward preview --server-dry-run");
-    assert!(matches!(command, CliCommand::Preview(args) if args.live.dry_run == DryRunArg::Server));
+    assert!(
+        matches!(command, CommandArgs::Preview(args) if args.live.dry_run == DryRunArg::Server)
+    );
 }

@@ -3,9 +3,9 @@
 
 use clap::{Arg, ArgMatches, Command};
 
-use super::flag_rules::{self, is_on_command_line};
-use super::renamed_flags;
-use super::repeat::PROGRAM;
+use super::command_line::PROGRAM;
+use super::matches::{is_on_command_line, long_name};
+use super::{flag_rules, renamed_flags};
 use crate::redact::{redact_url_credentials, sanitize_line};
 use crate::suggestion::{Arguments, Flag, Subcommand, SuggestedCommand};
 
@@ -97,7 +97,7 @@ impl TypedCommand {
 
         let definition = PROGRAM.find_subcommand(subcommand.name());
         for id in CARRIED_FLAGS {
-            let name = flag_rules::long_name(id);
+            let name = long_name(id);
             let mut accepted = definition.into_iter().flat_map(Command::get_arguments);
             // In other commands, `--pr` means something else.
             let is_accepted = accepted.any(|arg| arg.get_id() == id)

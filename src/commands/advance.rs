@@ -4,9 +4,10 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 
+use super::CommandOutput;
+use super::error_advice::fit_hint;
 use super::monitoring::{Job, Monitoring};
 use super::session::Session;
-use super::{CommandOutput, adapt_hint_to};
 use crate::advance::AdvanceState;
 use crate::cli::{AdvanceArgs, Format};
 use crate::errors::{error_messages, to_failure};
@@ -55,7 +56,7 @@ pub(super) fn run(
     }
     let output = match &error {
         Some(error) if format == Format::Json => {
-            CommandOutput::success(to_failure_json(args, error, &outcome))
+            CommandOutput::success(to_failure_json(&request.repository, error, &outcome))
         }
         // Without `--wait`, a scheduler starts the next run.
         None if args.mode.wait => add_next_run(
@@ -95,11 +96,15 @@ fn add_next_run(
     output.with_steps(&steps, report.state > AdvanceState::Waiting)
 }
 
-fn to_failure_json(args: &AdvanceArgs, error: &anyhow::Error, outcome: &AdvanceOutcome) -> String {
+fn to_failure_json(
+    repository: &RepositoryOptions,
+    error: &anyhow::Error,
+    outcome: &AdvanceOutcome,
+) -> String {
     let messages = error_messages(error);
     let (message, causes) = messages.split_first().expect("an error has a message");
     let hint = hint_of(error)
-        .and_then(|hint| adapt_hint_to("advance", (&args.repo, args.base.as_deref()), hint))
+        .and_then(|hint| fit_hint("advance", repository, hint))
         .map(|hint| hint.to_string());
     failure_json_with_report(
         kind_of(error),

@@ -6,7 +6,7 @@ use jiff::Timestamp;
 
 use super::CommandOutput;
 use super::context::require_configured_context;
-use crate::cli::{AddedFlags, BackupsArgs, Format, repeat_flags};
+use crate::cli::{BackupsFlags, Format, repeat_flags};
 use crate::console::progress;
 use crate::integrity::Depth;
 use crate::state::{BuildOptions, RepositoryOptions, Workspace};
@@ -19,14 +19,13 @@ use crate::workflow::backups::{self, AllOutcome, BackupsRequest};
 use crate::workflow::shared::integrity::CheckOptions;
 
 pub(super) fn run(
-    args: &BackupsArgs,
-    added: &AddedFlags,
+    args: &BackupsFlags,
     format: Format,
     now: Timestamp,
 ) -> anyhow::Result<CommandOutput> {
-    let timeout = added
-        .backups_timeout
-        .unwrap_or(BuildOptions::default().timeout);
+    let timeout = args
+        .timeout
+        .map_or(BuildOptions::default().timeout, Duration::from_secs);
     if args.verification.verify {
         let workspace = Workspace::with_timeout(&repository_options(args), timeout);
         return run_verification(&workspace, args, timeout, format, now);
@@ -40,7 +39,7 @@ pub(super) fn run(
         cluster: args.cluster.clone(),
         storages: args.storage.clone(),
         copy_to: args.copy_to.clone(),
-        delete_script: added.delete_script.clone(),
+        delete_script: args.delete_script.clone(),
         endpoints: args.endpoint.clone(),
         reads_secrets: args.read_secrets,
         access: args.api_server.to_kube_options(timeout),
@@ -68,7 +67,7 @@ pub(super) fn run(
 
 fn run_verification(
     workspace: &Workspace,
-    args: &BackupsArgs,
+    args: &BackupsFlags,
     timeout: Duration,
     format: Format,
     now: Timestamp,
@@ -134,7 +133,7 @@ fn run_verification(
     })
 }
 
-fn repository_options(args: &BackupsArgs) -> RepositoryOptions {
+fn repository_options(args: &BackupsFlags) -> RepositoryOptions {
     RepositoryOptions {
         path: args.repo.clone(),
         base: args.base.clone(),

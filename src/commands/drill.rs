@@ -2,19 +2,17 @@
 
 use jiff::Timestamp;
 
-use super::{CommandOutput, check_format};
-use crate::cli::{DrillArgs, Format, GlobalFlags};
+use super::CommandOutput;
+use crate::cli::{DrillArgs, Format};
 use crate::state::RepositoryOptions;
 use crate::workflow::drill::{self, DrillRequest};
 
-pub fn run_drill(
+pub(super) fn run(
     args: &DrillArgs,
-    flags: GlobalFlags,
+    format: Format,
     now: Timestamp,
     on_progress: &dyn Fn(&str),
 ) -> anyhow::Result<CommandOutput> {
-    check_format("drill", flags.format, Format::is_common)?;
-
     let build = args.builder.to_options();
     let request = DrillRequest {
         repository: RepositoryOptions {
@@ -32,6 +30,6 @@ pub fn run_drill(
     let report = drill::run(&request, now, on_progress)?;
     Ok(CommandOutput {
         exit_code: report.state.exit_code(),
-        ..CommandOutput::from_report(&report, flags.report_format())
+        ..CommandOutput::from_report(&report, format)
     })
 }

@@ -1,10 +1,12 @@
 //! Turns the hint of an error into advice that works as printed.
 
+use clap::CommandFactory as _;
+
 use super::session::Session;
-use super::{adapt_hint_to, to_options};
 use crate::cli::CommandLine;
 use crate::model::incident::Stage;
 use crate::next::by_hand;
+use crate::state::RepositoryOptions;
 use crate::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand};
 
 /// The advice below an error.
@@ -16,15 +18,15 @@ pub struct ErrorAdvice {
 }
 
 impl ErrorAdvice {
-    /// Like [`super::adapt_hint`], but a command also gets the site, the forge and the rights of `line`.
+    /// Like `fit_hint`, but a command also gets the site, the forge and the rights of `line`.
     pub fn new(line: &CommandLine, hint: &Hint) -> Self {
-        match adapt_hint_to(line.name(), line.repo_and_base(), hint) {
+        match fit_hint(line.command.name(), &line.command.repository(), hint) {
             Some(Hint::Flags(flags)) => Self {
                 next: apply_flags(line, &flags),
                 hint: Some(flags.into()),
             },
             Some(Hint::Command(command)) => Self {
-                hint: Some(line.typed().carry_into(*command).into()),
+                hint: Some(line.typed.carry_into(*command).into()),
                 next: None,
             },
             hint => Self { hint, next: None },
@@ -33,17 +35,40 @@ impl ErrorAdvice {
 }
 
 fn apply_flags(line: &CommandLine, flags: &Arguments) -> Option<SuggestedCommand> {
-    let command = line.typed().corrected(flags)?;
+    let command = line.typed.corrected(flags)?;
 
     // Stage resume is refused without a backup, which `advance` takes first.
-    if let CommandLine::Other(cli, _) = line
-        && command.is_leeward(Subcommand::Propose)
+    if command.is_leeward(Subcommand::Propose)
         && flags.value_of(Flag::STAGE) == Some(Stage::Resume.as_str())
     {
-        let session = Session::new(line.typed(), to_options(&cli.command), cli.command.forge());
+        let session = Session::new(line);
         if session.can_advance() {
             return Some(session.complete(by_hand::advance()));
         }
     }
     Some(command)
+}
+
+/// Fits the hint of an error to the command `name`.
+///
+/// A hint that suggests flags is dropped if the command does not accept the first of them. A hint
+/// that suggests a command gets this run's `--repo` and `--base`, if it needs the repository.
+pub(super) fn fit_hint(name: &str, repository: &RepositoryOptions, hint: &Hint) -> Option<Hint> {
+    if let Hint::Flags(flags) = hint {
+        let first_flag = flags.flag_names().next()?.strip_prefix("--");
+        let program = CommandLine::command();
+        let command_args = program
+            .find_subcommand(name)
+            .into_iter()
+            .flat_map(clap::Command::get_arguments);
+        let is_accepted = command_args
+            .chain(program.get_arguments())
+            .any(|arg| arg.get_long() == first_flag);
+        return is_accepted.then(|| hint.clone());
+    }
+
+    Some(
+        hint.clone()
+            .in_repository(&repository.path, repository.base.as_deref()),
+    )
 }

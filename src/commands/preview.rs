@@ -10,7 +10,7 @@ use super::CommandOutput;
 use super::comment::CommentStep;
 use super::outputs::{self, StepOutputs, StepResult};
 use super::session::Session;
-use crate::cli::{AddedFlags, DryRunArg, Format, PreviewArgs, SecretsArg};
+use crate::cli::{DryRunArg, Format, PreviewFlags, SecretsArg};
 use crate::report::Report as _;
 use crate::state::{RepositoryOptions, Workspace};
 use crate::workflow::preview::{self, LiveOptions, PreviewRequest, SecretAccess};
@@ -24,8 +24,7 @@ const CHANGES_FOUND: u8 = 1;
 const MAX_SUMMARY_BYTES: usize = 1_000_000;
 
 pub(super) fn run(
-    args: &PreviewArgs,
-    added: &AddedFlags,
+    args: &PreviewFlags,
     session: &Session<'_>,
     format: Format,
     now: Timestamp,
@@ -33,13 +32,12 @@ pub(super) fn run(
     outputs::finish_step(
         &args.pipeline,
         &PIPELINE_OUTPUTS,
-        preview_and_comment(args, added, session, format, now),
+        preview_and_comment(args, session, format, now),
     )
 }
 
 fn preview_and_comment(
-    args: &PreviewArgs,
-    added: &AddedFlags,
+    args: &PreviewFlags,
     session: &Session<'_>,
     format: Format,
     now: Timestamp,
@@ -49,7 +47,7 @@ fn preview_and_comment(
     workspace.enable_helm_charts()?;
     workspace.update_selectors(&mut request.clusters);
     let mut outcome = preview::execute(&workspace, &request, Some(now))?;
-    if added.fail_on_risk {
+    if args.fail_on_risk {
         outcome.fail_on_risk();
     }
 
@@ -103,15 +101,15 @@ fn preview_and_comment(
 }
 
 /// Jobs that differ in `--context`, `--cluster` or `--git-only` keep separate comments.
-fn comment_scope(args: &PreviewArgs) -> String {
+fn comment_scope(args: &PreviewFlags) -> String {
     let context = args.live.api_server.context.as_deref().unwrap_or_default();
     let clusters: BTreeSet<&str> = args.change.cluster.iter().map(String::as_str).collect();
     let mode = if args.live.git_only { "\ngit-only" } else { "" };
     format!("{context}\n{}{mode}", Vec::from_iter(clusters).join(","))
 }
 
-fn to_request(args: &PreviewArgs) -> PreviewRequest {
-    let PreviewArgs { change, live, .. } = args;
+fn to_request(args: &PreviewFlags) -> PreviewRequest {
+    let PreviewFlags { change, live, .. } = args;
     let build = args.builder.to_options();
 
     PreviewRequest {

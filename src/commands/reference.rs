@@ -1,5 +1,7 @@
 //! `leeward schema` and `leeward man`: print reference material that is generated from the code.
 
+use clap::CommandFactory as _;
+
 use super::CommandOutput;
 use crate::cli::{CommandLine, SchemaArg};
 use crate::model::config::Config;

@@ -4,7 +4,7 @@ use std::cell::OnceCell;
 use std::collections::BTreeSet;
 
 use super::CommandOutput;
-use crate::cli::{Format, TypedCommand};
+use crate::cli::{CommandLine, Format, TypedCommand};
 use crate::forge::ForgeKind;
 use crate::git::Repository;
 use crate::next::by_hand::{OpenStage, Publication, UserStep};
@@ -29,16 +29,13 @@ pub(super) struct Session<'a> {
 }
 
 impl<'a> Session<'a> {
-    pub(super) fn new(
-        typed: &'a TypedCommand,
-        options: RepositoryOptions,
-        forge: Option<ForgeKind>,
-    ) -> Self {
+    pub(super) fn new(line: &'a CommandLine) -> Self {
+        let options = line.command.repository();
         Self {
-            typed,
+            typed: &line.typed,
             workspace: Workspace::new(&options, BuildOptions::default()),
             options,
-            forge,
+            forge: line.command.forge(),
             forge_flags: OnceCell::new(),
         }
     }

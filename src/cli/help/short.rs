@@ -280,6 +280,8 @@ pub(super) const SHORT_HELP: [ShortHelp; 19] = [
 
 #[cfg(test)]
 mod tests {
+    use clap::CommandFactory as _;
+
     use super::SHORT_HELP;
     use crate::cli::CommandLine;
     use crate::cli::tests::parse_without_variables;

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use clap::CommandFactory as _;
 use clap::{Arg, value_parser};
 use leeward::cli::CommandLine;
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
+use clap::CommandFactory as _;
 use clap::{Arg, Command};
 use leeward::cli::CommandLine;
 use regex::{Captures, Regex};

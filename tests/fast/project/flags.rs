@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use clap::CommandFactory as _;
 use clap::{Arg, Command};
 use leeward::cli::CommandLine;
 use leeward::suggestion::Flag;

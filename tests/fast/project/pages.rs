@@ -7,6 +7,7 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use clap::CommandFactory as _;
 use leeward::cli::CommandLine;
 
 use crate::support::repo::env_var;

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use clap::Arg;
+use clap::CommandFactory as _;
 use leeward::cli::CommandLine;
 
 use super::{V0_1_SECOND, V0_1_THIRD, V0_2, V0_3, V0_4, fixture};

@@ -2,6 +2,7 @@
 
 use std::process::Command;
 
+use clap::CommandFactory as _;
 use clap::error::ErrorKind;
 use leeward::cli::CommandLine;
 use regex::Regex;
