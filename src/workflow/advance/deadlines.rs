@@ -4,15 +4,14 @@ use std::collections::BTreeMap;
 
 use jiff::{SignedDuration, Timestamp};
 
-use super::RunLog;
 use super::holds::find_open_pull;
+use super::run_log::RunLog;
 use super::snapshot::Snapshot;
-use super::task::Task;
+use super::task::{Deadlines, Task};
 use super::test_backups::write_records;
 use crate::advance::controller::{Deadline, Step};
 use crate::advance::{AdvanceState, Reason};
 use crate::forge::{Forge, comment_name};
-use crate::model::cluster::ClusterId;
 use crate::model::finding::ids;
 use crate::model::incident::Stage;
 use crate::report::{ClusterProgress, reminder_comment};
@@ -21,8 +20,6 @@ const COMMENT_KIND: &str = "reminder";
 
 /// The reviewers of a younger pull request have only just been notified.
 const MIN_WAIT_FOR_REMINDER: SignedDuration = SignedDuration::from_mins(30);
-
-pub(super) type Deadlines<'a> = BTreeMap<&'a ClusterId, Deadline>;
 
 /// Returns an entry for each cluster that has missed its deadline, unless a step fails the run for it.
 pub(super) fn enforce_all(

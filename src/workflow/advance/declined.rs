@@ -6,7 +6,6 @@ use jiff::{SignedDuration, Timestamp};
 
 use super::snapshot::Snapshot;
 use crate::advance::controller::Rejection;
-use crate::advance::{Progress, Reason};
 use crate::forge::{Marker, PullRequest, PullRequestState};
 use crate::model::cluster::Cluster;
 use crate::model::incident::Stage;
@@ -14,7 +13,6 @@ use crate::model::name::IncidentId;
 use crate::plan::generate_incident_id;
 use crate::report::PullRequestStatus;
 use crate::state::incidents::branch_name;
-use crate::suggestion::{Flag, SuggestedCommand};
 use crate::workflow::shared::forges::state_name;
 
 /// How many days of an outage are searched for a closed pull request whose branch is gone.
@@ -131,34 +129,6 @@ fn to_rejection(incident: &str, pull: &PullRequest) -> Rejection {
             url: pull.url.clone(),
         }),
     }
-}
-
-/// `propose` is the command that proposes the stage.
-pub(super) fn report_rejection(
-    rejection: &Rejection,
-    stage: Stage,
-    propose: &SuggestedCommand,
-) -> Progress {
-    let id = &rejection.incident;
-    let due = format!("stage {} is due", stage.as_str());
-    let reopen = propose.clone().switch(Flag::REOPEN);
-
-    let (message, hint) = match &rejection.pull_request {
-        Some(pull) if !pull.is_closed() => (
-            format!("{due}, but {} was reverted", pull.url),
-            propose.clone(),
-        ),
-        Some(pull) if stage == Stage::Protect => (
-            format!("backups fail, but {} for this outage was closed", pull.url),
-            reopen,
-        ),
-        Some(pull) => (format!("{due}, but {} was closed", pull.url), reopen),
-        None => (
-            format!("backups fail, and incident `{id}` was reverted"),
-            propose.clone(),
-        ),
-    };
-    Progress::new(Reason::Declined, message).hint(hint)
 }
 
 /// Returns a time on each UTC day from `now` back to `start`.

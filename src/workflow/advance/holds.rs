@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use super::RunLog;
+use super::run_log::RunLog;
 use super::snapshot::Snapshot;
 use super::task::Task;
 use crate::advance::Reason;

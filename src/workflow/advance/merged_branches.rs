@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::RunLog;
+use super::run_log::RunLog;
 use super::snapshot::Snapshot;
 use crate::forge::Forge;
 use crate::git::Remote;

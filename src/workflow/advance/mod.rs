@@ -2,7 +2,7 @@
 //!
 //! One run is one pass of a controller:
 //!
-//! 1. **Observe.** It fetches, and reads Git, the forge and the sites (`snapshot`, `subject`). `observer`
+//! 1. **Observe.** It fetches, and reads Git, the forge and the sites (`snapshot`, `subject`). `facts`
 //!    adds the probes, and each costly fact that the decision asks for (`verification`, `stored_data`,
 //!    `restores`, `workloads`, `targets`, `destinations`, `declined`).
 //! 2. **Decide.** [`crate::advance::controller::decide`] returns the verdict and the actions of each cluster, and
@@ -11,6 +11,8 @@
 //!    `proposals`), keeps the open ones up to date (`holds`, `open_pulls`, `obsolete_pulls`), and deletes
 //!    merged branches (`merged_branches`) and unused keys (`server_keys`). `deadlines` reports the clusters
 //!    that have been without protection for too long.
+//! 4. **Report.** Each `task` keeps its decision, and records the `outcome` of the action beside it. The
+//!    messages are written from these when the run ends.
 //!
 //! Afterwards, `unmanaged` observes and decides for the live clusters that leeward cannot change. An
 //! error that concerns one cluster becomes its entry in the report, and does not stop the others.
@@ -18,6 +20,8 @@
 mod deadlines;
 mod declined;
 mod destinations;
+mod facts;
+mod failures;
 mod holds;
 mod incident_ids;
 mod merged_branches;
@@ -25,12 +29,14 @@ mod new_incidents;
 mod observer;
 mod obsolete_pulls;
 mod open_pulls;
+mod outcome;
 mod probes;
 mod proposal_spec;
 mod proposals;
 mod refused_key;
 mod request;
 mod restores;
+mod run_log;
 mod server_keys;
 mod settings;
 mod settled_specs;
@@ -45,22 +51,19 @@ mod unmanaged;
 mod verification;
 mod workloads;
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
 
 use crate::advance::AdvanceState;
-use crate::advance::controller::Unchecked;
 use crate::errors::to_failure;
 use crate::failure::{FailureKind, kind_of, refused};
 use crate::model::finding::{Finding, ids};
-use crate::report::{
-    AdvanceOutcome, AdvanceReport, AdvanceStep, ClusterProtection, FindingReport, StepKind,
-};
+use crate::report::{AdvanceOutcome, AdvanceReport, FindingReport, StepKind};
 use crate::state::Workspace;
 use observer::Observer;
+use run_log::RunLog;
 use snapshot::Snapshot;
 use subject::Subject;
 use unmanaged::UnmanagedClusters;
@@ -69,45 +72,6 @@ pub(crate) use request::AdvanceRequest;
 
 const FIRST_PAUSE: Duration = Duration::from_secs(2);
 const MAX_PAUSE: Duration = Duration::from_secs(30);
-
-/// What a run has done and found so far.
-#[derive(Default)]
-struct RunLog {
-    protection: Vec<ClusterProtection>,
-    steps: Vec<AdvanceStep>,
-    findings: Vec<FindingReport>,
-    /// The names of the clusters for which something could not be checked.
-    unchecked: BTreeMap<Unchecked, Vec<String>>,
-}
-
-impl RunLog {
-    /// Reports an error that does not affect the backups, once.
-    fn warn(&mut self, id: &'static str, error: &anyhow::Error) {
-        let failure = to_failure(error);
-        let finding = Finding::warn(id, failure.message).optional_hint(failure.hint);
-        let report = FindingReport::new(&finding);
-        if !self.findings.contains(&report) {
-            self.findings.push(report);
-        }
-    }
-
-    fn add_unchecked(&mut self, name: &str, parts: Vec<Unchecked>) {
-        for part in parts {
-            self.unchecked
-                .entry(part)
-                .or_default()
-                .push(name.to_owned());
-        }
-    }
-
-    fn into_findings(mut self) -> Vec<FindingReport> {
-        for (part, names) in self.unchecked {
-            self.findings
-                .push(FindingReport::new(&part.to_finding(&names)));
-        }
-        self.findings
-    }
-}
 
 /// Runs once, or with `request.wait` until nothing is left to wait for. Between two runs,
 /// `on_progress` receives the awaited event.
@@ -258,7 +222,7 @@ fn run_once(
         .map(|cluster| Subject::from_git(&snapshot, cluster))
         .collect();
     let mut observer = Observer::new(&snapshot);
-    let (decisions, pulls) = observer.decide(&subjects);
+    let (decisions, pulls) = facts::read_and_decide(&mut observer, &subjects);
     if let Some(error) = observer.forge_error.take() {
         return Ok((run_without_forge(request, now, &error)?, None));
     }

@@ -2,19 +2,19 @@
 
 use std::collections::BTreeSet;
 
-use super::RunLog;
-use super::declined::report_rejection;
 use super::incident_ids::IncidentIds;
 use super::observer::Observer;
+use super::outcome::Outcome;
 use super::proposal_spec::{ProbedTarget, ProposalSpec, RescueSpec};
-use super::proposals::{self, finish_all, report_refusal};
+use super::proposals::{self, record_all};
+use super::run_log::RunLog;
 use super::snapshot::Snapshot;
-use super::task::{Task, report_error, report_failure};
+use super::task::Task;
+use crate::advance::KeyState;
 use crate::advance::controller::{
     ChosenTarget, DiagnosisRef, IncidentChoice, IncidentPlan, NewIncident, RescueGroup, Review,
     Step, recommend_move,
 };
-use crate::advance::{KeyState, Progress, buffer_flags};
 use crate::model::duration::format_time;
 use crate::model::incident::Stage;
 use crate::readiness::TargetObstacle;
@@ -53,7 +53,7 @@ pub(super) fn open_all(
     } in groups
     {
         // The replacement of a key may have covered some of them.
-        members.retain(|&index| matches!(tasks[index].step, Step::OpenIncident(_)));
+        members.retain(|&index| matches!(tasks[index].pending_step(), Some(Step::OpenIncident(_))));
         if members.is_empty() {
             continue;
         }
@@ -97,26 +97,30 @@ pub(super) fn open_all(
                     // The action follows from the target.
                     command = command.without(&[Flag::ACTION]).flag(Flag::TO, target);
                 }
-                let progress = report_rejection(rejection, Stage::Protect, &command);
-                finish_all(
+                let outcome = Outcome::Declined {
+                    rejection: rejection.clone(),
+                    stage: Stage::Protect,
+                    command,
+                };
+                record_all(
                     tasks,
                     &group.members,
-                    &progress,
+                    &outcome,
                     rejection.pull_request.as_ref(),
                 );
                 Ok(())
             }
             IncidentPlan::Blocked(obstacle) => {
-                let progress = report_obstacle(obstacle, group.command_with_id(&mut ids, tasks));
-                finish_all(tasks, &group.members, &progress, None);
+                let outcome = to_outcome(obstacle, group.command_with_id(&mut ids, tasks));
+                record_all(tasks, &group.members, &outcome, None);
                 Ok(())
             }
             IncidentPlan::Manual => unreachable!("the clusters of other tools have no task"),
         };
 
         if let Err(error) = result {
-            let progress = report_error(&error, &group.command(tasks));
-            finish_all(tasks, &group.members, &progress, None);
+            let outcome = Outcome::from_error(&error, group.command(tasks));
+            record_all(tasks, &group.members, &outcome, None);
         }
     }
 }
@@ -152,19 +156,22 @@ fn describe_diagnosis(observer: &Observer<'_>, reference: &DiagnosisRef) -> Opti
     })
 }
 
-fn report_obstacle(obstacle: &TargetObstacle, command: SuggestedCommand) -> Progress {
+fn to_outcome(obstacle: &TargetObstacle, command: SuggestedCommand) -> Outcome {
     // The action follows from the target that the person chooses.
     let command = command.without(&[Flag::ACTION]);
     match obstacle {
-        TargetObstacle::PlanFailed(failure) => report_failure(failure, &command),
-        TargetObstacle::PlanRefused(findings) => report_refusal(findings, &command),
-        TargetObstacle::TargetUnusable(findings) => {
-            let mut progress = report_refusal(findings, &command);
-            progress
-                .message
-                .push_str(". As an alternative, the last command proposes a buffer");
-            progress.hint(command.append(&buffer_flags()))
-        }
+        TargetObstacle::PlanFailed(failure) => Outcome::Failed {
+            failure: failure.clone(),
+            command,
+        },
+        TargetObstacle::PlanRefused(findings) => Outcome::Refused {
+            findings: findings.clone(),
+            command,
+        },
+        TargetObstacle::TargetUnusable(findings) => Outcome::TargetUnusable {
+            findings: findings.clone(),
+            command,
+        },
     }
 }
 
@@ -180,7 +187,7 @@ impl Group<'_> {
     fn probe_findings(&self, tasks: &[Task<'_>]) -> ClusterFindings {
         let mut findings = ClusterFindings::new();
         for task in self.members.iter().map(|&index| &tasks[index]) {
-            if let Step::OpenIncident(new) = &task.step
+            if let Some(Step::OpenIncident(new)) = task.pending_step()
                 && let IncidentPlan::Move(target) = &new.plan
             {
                 findings.insert(task.cluster.id.clone(), target.findings.clone());

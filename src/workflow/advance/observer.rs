@@ -1,25 +1,16 @@
-//! Reads the facts that the controller asks for, until it can decide for every cluster.
+//! Holds what a run has read about its clusters. `facts` and its readers fill it in.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::declined::RejectionReader;
-use super::settled_specs::read_settled_specs;
 use super::snapshot::Snapshot;
 use super::subject::Subject;
-use super::task::report_error;
-use super::{destinations, probes, restores, stored_data, targets, verification, workloads};
-use crate::advance::Reason;
-use crate::advance::controller::{
-    Commands as _, Decision, Diagnosed, DiagnosisRef, Fact, ObservedCluster, PullRequests, Request,
-    Run, decide,
-};
-use crate::model::backup::Storage;
+use crate::advance::controller::{DiagnosisRef, ObservedCluster};
 use crate::report::DiagnosisReport;
 use crate::state::ProbeCache;
-use crate::suggestion::Subcommand;
-use crate::workflow::diagnose::{ClusterDiagnosis, SharedReads};
-use crate::workflow::shared::probes::{RunClock, map_by_server, partition_by_server};
+use crate::workflow::diagnose::SharedReads;
+use crate::workflow::shared::probes::RunClock;
 
 /// The clusters of a run, with everything that was read for them.
 pub(super) struct Observer<'a> {
@@ -33,10 +24,10 @@ pub(super) struct Observer<'a> {
     pub(super) clock: RunClock,
     /// Set if a rescue is due, and the forge cannot be read.
     pub(super) forge_error: Option<anyhow::Error>,
-    shared: SharedReads<'a>,
-    rejections: RejectionReader<'a>,
+    pub(super) shared: SharedReads<'a>,
+    pub(super) rejections: RejectionReader<'a>,
     /// The endpoints of the clusters that were diagnosed.
-    diagnosed_servers: BTreeSet<String>,
+    pub(super) diagnosed_servers: BTreeSet<String>,
 }
 
 impl<'a> Observer<'a> {
@@ -53,159 +44,6 @@ impl<'a> Observer<'a> {
             forge_error: None,
             rejections: RejectionReader::new(snapshot),
             diagnosed_servers: BTreeSet::new(),
-        }
-    }
-
-    /// Adds `subjects` to the run, and returns their decisions and the pull requests of the whole run.
-    pub(super) fn decide(&mut self, subjects: &'a [Subject<'a>]) -> (Vec<Decision>, PullRequests) {
-        let first = self.clusters.len();
-        self.subjects.extend(subjects);
-        self.clusters
-            .extend(subjects.iter().map(Subject::to_observed));
-        probes::probe_storages(self, first);
-
-        let run = Run {
-            now: self.snapshot.now,
-            config: self.snapshot.config(),
-            reads_secrets: self.snapshot.reads_secrets(),
-            orphans: &self.snapshot.list_orphans(),
-        };
-        loop {
-            match decide(&run, &Vec::from_iter(&self.clusters)) {
-                Ok((mut decisions, pulls)) => return (decisions.split_off(first), pulls),
-                Err(requests) => self.read(requests),
-            }
-        }
-    }
-
-    fn read(&mut self, requests: Vec<Request>) {
-        let mut stages = Vec::new();
-        let mut diagnoses = Vec::new();
-        let mut buckets = Vec::new();
-        let mut settings = Vec::new();
-        let mut restored = Vec::new();
-        let mut jobs = Vec::new();
-        let mut collectors = Vec::new();
-        let mut queries = Vec::new();
-        let mut branches = Vec::new();
-
-        for Request { cluster, fact } in requests {
-            let facts = &mut self.clusters[cluster].facts;
-            let subject = self.subjects[cluster];
-            match fact {
-                Fact::Verification(incident) => stages.push((cluster, incident)),
-                Fact::Diagnosis(storage) => diagnoses.push(DiagnosisRef { cluster, storage }),
-                Fact::StoredData(backup) => buckets.push((cluster, backup)),
-                Fact::Restores => restored.push(cluster),
-                Fact::FailedPods => jobs.push(cluster),
-                Fact::CollectorEndpoint => collectors.push(cluster),
-                Fact::SettledSpec => settings.push(cluster),
-                Fact::Targets(query) => queries.push((cluster, query)),
-                Fact::Destination(incident) => branches.push((cluster, incident)),
-                Fact::ClosedRescues { storage, since } => {
-                    let found = self.rejections.list_closed_rescues(&storage, since);
-                    let found = found.map_err(|error| {
-                        let command = subject.fail_over(&storage, &[&subject.cluster.id]);
-                        let progress = report_error(&error, &command);
-                        if progress.reason == Reason::RequestFailed {
-                            self.forge_error = Some(error);
-                        }
-                        progress
-                    });
-                    facts.closed_rescues.insert((storage, since), found);
-                }
-                Fact::StageRejection { incident, stage } => {
-                    let found = self
-                        .rejections
-                        .find_stage(subject.cluster, &incident, stage);
-                    let found = found
-                        .map_err(|error| report_error(&error, &subject.propose(&incident, stage)));
-                    facts
-                        .stage_rejections
-                        .insert((incident, stage.as_str()), found);
-                }
-            }
-        }
-
-        verification::verify_stages(self, stages);
-        restores::list_restores(self, restored);
-        workloads::count_failed_pods(self, &jobs);
-        workloads::read_collector_endpoints(self, &collectors);
-        self.diagnose(diagnoses);
-        stored_data::read_buckets(self, &buckets);
-        self.read_settled_specs(&settings);
-        targets::rehearse_and_probe(self, queries);
-        destinations::test_branches(self, branches);
-    }
-
-    /// Diagnoses one cluster of each new server, if there is any, because that may cover the others.
-    fn diagnose(&mut self, jobs: Vec<DiagnosisRef>) {
-        let subjects = &self.subjects;
-        let storages = |job: &DiagnosisRef| subjects[job.cluster].cluster.backup.storages.values();
-        let (mut first, rest) = partition_by_server(jobs, storages);
-        let is_new = |job: &DiagnosisRef| {
-            storages(job).any(|storage| !self.diagnosed_servers.contains(&storage.endpoint()))
-        };
-        if !first.iter().any(is_new) {
-            first.extend(rest);
-        }
-
-        let snapshot = self.snapshot;
-        let diagnoses: Vec<ClusterDiagnosis<'_>> = first
-            .iter()
-            .map(|job| ClusterDiagnosis {
-                cluster: subjects[job.cluster].cluster,
-                access: subjects[job.cluster].access.clone(),
-                storage: job.storage.clone(),
-                reads_secrets: snapshot.reads_secrets(),
-                may_write: snapshot.may_write_probe(),
-                timeout: snapshot.request.build.timeout,
-                repository: &snapshot.fetched,
-            })
-            .collect();
-        let (shared, now) = (&self.shared, snapshot.now);
-        let reports = map_by_server(
-            &diagnoses,
-            |diagnosis| diagnosis.cluster.backup.storages.values(),
-            |diagnosis| diagnosis.run(shared, now),
-        );
-
-        for (job, report) in first.into_iter().zip(reports) {
-            let subject = subjects[job.cluster];
-            let endpoints = storages(&job).map(Storage::endpoint);
-            self.diagnosed_servers.extend(endpoints);
-
-            let diagnosed = match &report {
-                Ok(report) => Ok(Diagnosed::from_report(
-                    report,
-                    &subject.cluster.backup,
-                    snapshot.may_write_probe(),
-                )),
-                Err(error) => Err(report_error(error, &subject.diagnose())),
-            };
-            let facts = &mut self.clusters[job.cluster].facts;
-            facts.diagnoses.insert(job.storage.clone(), diagnosed);
-            self.diagnoses.extend(report.map(|report| (job, report)));
-        }
-    }
-
-    fn read_settled_specs(&mut self, clusters: &[usize]) {
-        if clusters.is_empty() {
-            return;
-        }
-        let declared: Vec<_> = clusters
-            .iter()
-            .map(|&index| self.subjects[index].cluster)
-            .collect();
-        let specs = read_settled_specs(self.snapshot, &declared);
-        let status = self.snapshot.command(Subcommand::Status);
-
-        for &index in clusters {
-            let cluster = &mut self.clusters[index];
-            cluster.facts.settled_spec = Some(match &specs {
-                Ok(specs) => Ok(specs.get(cluster.id).cloned()),
-                Err(error) => Err(report_error(error, &status)),
-            });
         }
     }
 }

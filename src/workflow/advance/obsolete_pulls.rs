@@ -1,9 +1,10 @@
 //! Closes the failovers that are no longer needed, unless a person has reviewed or edited them.
 
+use super::holds;
+use super::outcome::Outcome;
+use super::run_log::RunLog;
 use super::snapshot::Snapshot;
 use super::task::Task;
-use super::{RunLog, holds};
-use crate::advance::{Progress, Reason};
 use crate::forge::Marker;
 use crate::git::Remote;
 use crate::model::finding::ids;
@@ -46,7 +47,7 @@ pub(super) fn close_all(
         });
         for &index in members {
             tasks[index].incident = None;
-            tasks[index].finish(Progress::new(Reason::NoFailure, "no failed backup"), None);
+            tasks[index].record_proposal(Outcome::ClosedAsObsolete, None);
         }
     }
 }

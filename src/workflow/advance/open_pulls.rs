@@ -4,13 +4,15 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Context as _;
 
-use super::RunLog;
+use super::failures::standalone_hint;
 use super::holds::{self, Obstacle};
+use super::outcome::Outcome;
 use super::proposal_spec::ProposalSpec;
+use super::run_log::RunLog;
 use super::snapshot::Snapshot;
 use super::task::Task;
-use crate::advance::controller::{Review, Step};
-use crate::advance::{Progress, Reason};
+use crate::advance::Reason;
+use crate::advance::controller::Review;
 use crate::errors::to_failure;
 use crate::failure::{Failure, FailureKind, refused};
 use crate::forge::{Forge, Marker};
@@ -21,7 +23,6 @@ use crate::model::incident::Stage;
 use crate::model::name::IncidentId;
 use crate::report::{AdvanceStep, FindingReport, PullRequestStatus, StepKind};
 use crate::state::incidents::{branch_name, parse_branch_name};
-use crate::suggestion::Hint;
 use crate::workflow::propose::{OpenProposal, Replanned};
 use crate::workflow::shared::new_plan::announce_new_plan;
 
@@ -294,7 +295,12 @@ impl PullRefresh<'_> {
 
         if let PullState::Blocked(failure) | PullState::Conflicting(failure) = state {
             for &index in members {
-                tasks[index].step = Step::Report(self.report_blocked(failure));
+                tasks[index].record(Outcome::Outdated {
+                    url: self.pull.url.clone(),
+                    branch: self.branch(),
+                    base_branch: self.snapshot.base_branch.clone(),
+                    failure: failure.clone(),
+                });
             }
         }
     }
@@ -303,34 +309,10 @@ impl PullRefresh<'_> {
         holds::update_obstacle(self.snapshot, self.pull.number, obstacle, reason, log);
     }
 
-    fn report_blocked(&self, failure: &Failure) -> Progress {
-        let message = format!("{} needs an update: {}", self.pull.url, failure.message);
-        let hint = standalone_hint(failure);
-        if failure.kind == FailureKind::External {
-            return Progress::new(Reason::RequestFailed, message).hints(hint);
-        }
-        let merge = format!(
-            "merge `{}` into `{}` by hand, and push the result",
-            self.snapshot.base_branch,
-            self.branch()
-        );
-        Progress::new(Reason::Refused, message)
-            .hints(hint)
-            .hint(merge)
-    }
-
     fn warn(&self, result: &str, failure: &Failure, log: &mut RunLog) {
         let message = format!("{} {result}: {}", self.pull.url, failure.message);
         let finding =
             Finding::warn(ids::PULL_REQUEST_STALE, message).optional_hint(standalone_hint(failure));
         log.findings.push(FindingReport::new(&finding));
     }
-}
-
-/// Leaves out flags, which work only with the command that made the proposal.
-fn standalone_hint(failure: &Failure) -> Option<Hint> {
-    failure
-        .hint
-        .clone()
-        .filter(|hint| !matches!(hint, Hint::Flags(_)))
 }

@@ -1,17 +1,17 @@
 //! Opens the pull requests that are due, with `propose`. A cluster whose plan fails or is refused
 //! is left out, so that it does not hold up the others.
 
-use super::RunLog;
-use super::declined::report_rejection;
+use super::outcome::Outcome;
 use super::proposal_spec::ProposalSpec;
+use super::run_log::RunLog;
 use super::snapshot::Snapshot;
-use super::task::{Task, complete_hint, report_error, report_failure};
-use crate::advance::controller::{Rejection, StageGroup, Step, await_approval};
-use crate::advance::{Progress, Reason};
+use super::task::Task;
+use crate::advance::controller::{Rejection, StageGroup, Step};
+use crate::errors::to_failure;
+use crate::failure::FailureKind;
 use crate::model::cluster::Cluster;
-use crate::model::finding::{Finding, Level, ids};
+use crate::model::finding::ids;
 use crate::report::{AdvanceStep, ClusterReport, PlanReport, PullRequestStatus, StepKind};
-use crate::suggestion::SuggestedCommand;
 use crate::workflow::recovery::RecoveryOutcome;
 use crate::workflow::shared::new_plan::announce_new_plan;
 
@@ -32,7 +32,12 @@ pub(super) fn propose_all(
     } in groups
     {
         // A new key or a failed request may have ended a task since the decision.
-        members.retain(|&index| matches!(tasks[index].step, Step::Propose(_) | Step::Declined(..)));
+        members.retain(|&index| {
+            matches!(
+                tasks[index].pending_step(),
+                Some(Step::Propose(_) | Step::Declined(..))
+            )
+        });
         if members.is_empty() {
             continue;
         }
@@ -47,20 +52,28 @@ pub(super) fn propose_all(
             rescue: None,
         };
 
-        match (&tasks[members[0]].step, conflicting) {
-            (Step::Declined(_, rejection), _) => {
+        match (tasks[members[0]].pending_step(), conflicting) {
+            (Some(Step::Declined(_, rejection)), _) => {
                 let command =
                     spec.command(snapshot, members.iter().map(|&index| tasks[index].cluster));
-                let progress = report_rejection(rejection, stage, &command);
+                let outcome = Outcome::Declined {
+                    rejection: rejection.clone(),
+                    stage,
+                    command,
+                };
                 let closed = rejection
                     .pull_request
                     .clone()
                     .filter(PullRequestStatus::is_closed);
-                finish_all(tasks, &members, &progress, closed.as_ref());
+                record_all(tasks, &members, &outcome, closed.as_ref());
             }
             (_, Some(pull)) => {
                 for index in members {
-                    tasks[index].step = Step::Report(await_approval(summary(&tasks[index]), &pull));
+                    let summary = summary(&tasks[index]);
+                    tasks[index].record(Outcome::Proposed {
+                        summary,
+                        pull: pull.clone(),
+                    });
                 }
             }
             (_, None) => {
@@ -73,20 +86,21 @@ pub(super) fn propose_all(
 }
 
 fn summary(task: &Task<'_>) -> String {
-    match &task.step {
-        Step::Propose(next) => next.summary.clone(),
+    match task.pending_step() {
+        Some(Step::Propose(next)) => next.summary.clone(),
         _ => String::new(),
     }
 }
 
-pub(super) fn finish_all(
+/// Records the same result of a proposal for the tasks with the indices `members`.
+pub(super) fn record_all(
     tasks: &mut [Task<'_>],
     members: &[usize],
-    progress: &Progress,
+    outcome: &Outcome,
     pull: Option<&PullRequestStatus>,
 ) {
     for index in members {
-        tasks[*index].finish(progress.clone(), pull);
+        tasks[*index].record_proposal(outcome.clone(), pull);
     }
 }
 
@@ -100,22 +114,21 @@ pub(super) fn propose(
 ) {
     let clusters: Vec<&Cluster> = members.iter().map(|index| tasks[*index].cluster).collect();
     let command = spec.command(snapshot, clusters.iter().copied());
-    let outcome = match spec.run(snapshot, &clusters) {
-        Ok(outcome) => outcome,
+    let recovery = match spec.run(snapshot, &clusters) {
+        Ok(recovery) => recovery,
         Err(error) => {
-            let progress = report_error(&error, &command);
             // A remote or a site that is down would only be waited for again.
-            if progress.reason == Reason::Refused && members.len() > 1 {
+            if to_failure(&error).kind != FailureKind::External && members.len() > 1 {
                 let plannable = leave_out_failing_plans(snapshot, spec, tasks, members);
                 if (1..members.len()).contains(&plannable.len()) {
                     return propose(snapshot, spec, tasks, &plannable, log);
                 }
             }
-            return finish_all(tasks, members, &progress, None);
+            return record_all(tasks, members, &Outcome::from_error(&error, command), None);
         }
     };
 
-    let refused: Vec<&ClusterReport> = (outcome.report.clusters.iter())
+    let refused: Vec<&ClusterReport> = (recovery.report.clusters.iter())
         .filter(|cluster| cluster.is_refused)
         .collect();
     let mut accepted = Vec::new();
@@ -124,14 +137,15 @@ pub(super) fn propose(
         match (refused.iter()).find(|report| cluster.id.matches_selector(&report.cluster)) {
             Some(report) => {
                 let command = spec.command(snapshot, [cluster]);
-                tasks[index].finish(report_refusal(&report.findings, &command), None);
+                let findings = report.findings.clone();
+                tasks[index].record_proposal(Outcome::Refused { findings, command }, None);
             }
             None => accepted.push(index),
         }
     }
 
     if accepted.len() == members.len() {
-        record_outcome(snapshot, spec, &outcome, tasks, members, log);
+        record_outcome(snapshot, spec, &recovery, tasks, members, log);
     } else if !accepted.is_empty() {
         propose(snapshot, spec, tasks, &accepted, log);
     }
@@ -152,29 +166,11 @@ fn leave_out_failing_plans(
             Ok(_) => plannable.push(index),
             Err(error) => {
                 let command = spec.command(snapshot, [cluster]);
-                tasks[index].finish(report_error(&error, &command), None);
+                tasks[index].record_proposal(Outcome::from_error(&error, command), None);
             }
         }
     }
     plannable
-}
-
-pub(super) fn report_refusal(findings: &[Finding], command: &SuggestedCommand) -> Progress {
-    let refusals = || {
-        findings
-            .iter()
-            .filter(|finding| finding.level == Level::Refuse)
-    };
-    let messages: Vec<&str> = refusals().map(|finding| finding.message.as_str()).collect();
-    let hints = refusals().map(|finding| complete_hint(finding.hint.as_ref(), command));
-
-    // Only time has to pass, and the backups work meanwhile.
-    if !messages.is_empty() && refusals().all(|finding| finding.id == ids::RESTORE_POINTS_KEPT) {
-        return Progress::new(Reason::Backup, messages.join("; "))
-            .waiting_for(Progress::END_OF_RETENTION)
-            .hints(hints);
-    }
-    Progress::new(Reason::Refused, messages.join("; ")).hints(hints)
 }
 
 /// Asks for a new review if the proposal has added a commit to a pull request that was open already.
@@ -195,15 +191,15 @@ fn announce_if_changed(snapshot: &Snapshot<'_>, report: &PlanReport, log: &mut R
 pub(super) fn record_outcome(
     snapshot: &Snapshot<'_>,
     spec: &ProposalSpec<'_>,
-    outcome: &RecoveryOutcome,
+    recovery: &RecoveryOutcome,
     tasks: &mut [Task<'_>],
     members: &[usize],
     log: &mut RunLog,
 ) {
-    let report = &outcome.report;
+    let report = &recovery.report;
     let command = spec.command(snapshot, members.iter().map(|index| tasks[*index].cluster));
-    if let Some(failure) = &outcome.failure {
-        return finish_all(tasks, members, &report_failure(failure, &command), None);
+    if let Some(failure) = recovery.failure.clone() {
+        return record_all(tasks, members, &Outcome::Failed { failure, command }, None);
     }
 
     let result = (report.proposal.as_ref()).and_then(|proposal| proposal.pull_request.as_ref());
@@ -221,14 +217,15 @@ pub(super) fn record_outcome(
                 is_obsolete: false,
                 pull_request: Some(pull.clone()),
             };
-            let progress = report_rejection(&rejection, spec.stage, &command);
-            return finish_all(tasks, members, &progress, Some(pull));
+            let outcome = Outcome::Declined {
+                rejection,
+                stage: spec.stage,
+                command,
+            };
+            return record_all(tasks, members, &outcome, Some(pull));
         }
-        // Another run has proposed the stage, and a person has merged it meanwhile.
         _ if report.files.is_empty() || pull.as_ref().is_some_and(|pull| !pull.is_open()) => {
-            let message = format!("stage {} is already merged", spec.stage.as_str());
-            let progress = Progress::new(Reason::Rollout, message).waiting_for("the next run");
-            return finish_all(tasks, members, &progress, None);
+            return record_all(tasks, members, &Outcome::AlreadyMerged(spec.stage), None);
         }
         (Some(result), _) => match result.operation.as_str() {
             "created" => Some(format!("Opened {}: {title}", result.url)),
@@ -245,7 +242,7 @@ pub(super) fn record_outcome(
     log.steps.extend(message.map(|message| {
         AdvanceStep {
             kind: StepKind::PullRequest,
-            message: [std::slice::from_ref(&message), &outcome.notes]
+            message: [std::slice::from_ref(&message), &recovery.notes]
                 .concat()
                 .join("; "),
             clusters: (members.iter())
@@ -255,13 +252,12 @@ pub(super) fn record_outcome(
     }));
     for index in members {
         let task = &mut tasks[*index];
-        let progress = match &pull {
-            Some(pull) => await_approval(summary(task), pull),
-            None => {
-                Progress::new(Reason::DryRun, summary(task)).waiting_for("a run without --dry-run")
-            }
+        let summary = summary(task);
+        let outcome = match pull.clone() {
+            Some(pull) => Outcome::Proposed { summary, pull },
+            None => Outcome::Skipped(summary),
         };
-        task.finish(progress, pull.as_ref());
+        task.record_proposal(outcome, pull.as_ref());
         task.new_incident = spec.rescue.map(|_| report.incident.clone());
     }
 }

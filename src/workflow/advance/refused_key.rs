@@ -1,18 +1,18 @@
 //! Replaces a refused key as `leeward key --pr` does.
 
-use super::RunLog;
-use super::declined::report_rejection;
 use super::incident_ids::IncidentIds;
 use super::new_incidents::Group;
 use super::observer::Observer;
-use super::proposals::{finish_all, record_outcome};
+use super::outcome::Outcome;
+use super::proposals::{record_all, record_outcome};
+use super::run_log::RunLog;
 use super::snapshot::Snapshot;
-use super::task::{Task, report_error};
+use super::task::Task;
+use crate::advance::Reason;
 use crate::advance::controller::{IncidentPlan, OpenIncident};
-use crate::advance::{Progress, Reason};
+use crate::errors::to_failure;
 use crate::lifecycle::Rollout;
 use crate::model::cluster::{Cluster, ClusterId};
-use crate::model::incident::Stage;
 use crate::suggestion::{Flag, Subcommand};
 use crate::workflow::keys::{
     KeyAction, KeyHolders, KeyReplacement, KeySettings, RecentChange, RotationOptions,
@@ -32,24 +32,25 @@ impl Group<'_> {
             return;
         };
 
-        let refusal = format!("{} refuses the key", self.incident.storage);
-        let progress = if let Some(change) = error.downcast_ref::<RecentChange>() {
-            Progress::new(Reason::Rollout, format!("{refusal}, but {change}"))
-                .waiting_for("that change to reach its Secret")
+        let storage = self.incident.storage.clone();
+        let outcome = if let Some(change) = error.downcast_ref::<RecentChange>() {
+            Outcome::KeyChangePending {
+                storage,
+                change: change.to_string(),
+            }
         } else {
             let mut clusters = observer.clusters.iter();
             let command = clusters
                 .find(|cluster| *cluster.id == failing.id)
                 .expect("each task has an observed cluster")
                 .new_key_command(&observer.clusters, &self.incident.storage);
-            let mut progress = report_error(&error, &command);
-            progress.message = format!(
-                "{refusal}, and no new key was proposed: {}",
-                progress.message
-            );
-            progress
+            Outcome::KeyNotReplaced {
+                storage,
+                failure: to_failure(&error),
+                command,
+            }
         };
-        finish_all(tasks, &self.members, &progress, None);
+        record_all(tasks, &self.members, &outcome, None);
     }
 
     fn try_replace_key(
@@ -89,29 +90,30 @@ impl Group<'_> {
                 .append(&Flag::CLUSTER.with_each(&users))
                 .append(&snapshot.access_flags())
                 .switch(Flag::PR);
-            let mut progress = report_rejection(rejection, Stage::Protect, &reopen);
-            progress.hints = vec![reopen.into()];
-            finish_all(
+            let outcome = Outcome::KeyDeclined {
+                rejection: rejection.clone(),
+                command: reopen,
+            };
+            record_all(
                 tasks,
                 &self.members,
-                &progress,
+                &outcome,
                 rejection.pull_request.as_ref(),
             );
             return Ok(());
         }
         if snapshot.request.is_dry_run {
-            let progress = Progress::new(Reason::DryRun, "a new key is due")
-                .waiting_for("a run without --dry-run");
-            finish_all(tasks, &self.members, &progress, None);
+            let outcome = Outcome::Skipped("a new key is due".to_owned());
+            record_all(tasks, &self.members, &outcome, None);
             return Ok(());
         }
 
         let needs_id = has_other_rotation || !self.incident.earlier_ids.is_empty();
         let id = needs_id.then(|| ids.reserve(&self.incident)).transpose()?;
         let replacement = self.to_key_replacement(id, &users);
-        let outcome = replacement.run(snapshot.workspace, snapshot.now)?;
-        let Some(rotation) = &outcome.rotation else {
-            return Err(outcome.into_failure().into());
+        let result = replacement.run(snapshot.workspace, snapshot.now)?;
+        let Some(rotation) = &result.rotation else {
+            return Err(result.into_failure().into());
         };
 
         record_outcome(

@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use super::RunLog;
 use super::holds::{self, Obstacle};
 use super::observer::Observer;
+use super::outcome::{KEY_GONE, Outcome};
+use super::run_log::RunLog;
 use super::snapshot::Snapshot;
-use super::task::{Task, report_error};
-use crate::advance::controller::{OpenIncident, Step};
-use crate::advance::{Progress, Reason};
+use super::task::Task;
+use crate::advance::Reason;
+use crate::advance::controller::OpenIncident;
 use crate::errors::to_failure;
 use crate::failure::{Failure, FailureKind, refused};
 use crate::git::Remote;
@@ -21,12 +22,10 @@ use crate::state::sites::access_for;
 use crate::suggestion::Subcommand;
 use crate::workflow::keys::OwnedKeys;
 
-const KEY_GONE: &str = "the new key was deleted or disabled on the storage";
-
 /// Changes the result of each task whose pull request would deliver a key that no longer works.
 pub(super) fn check_proposed(snapshot: &Snapshot<'_>, tasks: &mut [Task<'_>], log: &mut RunLog) {
     // By the number of the pull request.
-    let mut results: BTreeMap<u64, Option<Progress>> = BTreeMap::new();
+    let mut results: BTreeMap<u64, Option<Outcome>> = BTreeMap::new();
     for task in tasks {
         let (Some(open), Some((_, pull))) = (task.incident, holds::find_open_pull(task)) else {
             continue;
@@ -49,15 +48,19 @@ pub(super) fn check_proposed(snapshot: &Snapshot<'_>, tasks: &mut [Task<'_>], lo
                         Some(KEY_GONE),
                         log,
                     );
-                    let message = format!("{KEY_GONE}: do not merge {}", pull.url);
                     let withdraw = snapshot.command(Subcommand::Withdraw);
-                    let hint = withdraw.operand(&open.incident.id);
-                    return Some(Progress::new(Reason::Refused, message).hint(hint));
+                    return Some(Outcome::KeyGone {
+                        url: pull.url.clone(),
+                        withdraw: withdraw.operand(&open.incident.id),
+                    });
                 }
                 Ok(ProposedKeyState::Unknown) => "another user has created it".to_owned(),
                 Err(error) if to_failure(&error).kind == FailureKind::External => {
                     let error = error.context(format!("failed to check the key of {}", pull.url));
-                    return Some(report_error(&error, &snapshot.command(Subcommand::Advance)));
+                    return Some(Outcome::from_error(
+                        &error,
+                        snapshot.command(Subcommand::Advance),
+                    ));
                 }
                 Err(error) => to_failure(&error).message,
             };
@@ -66,8 +69,8 @@ pub(super) fn check_proposed(snapshot: &Snapshot<'_>, tasks: &mut [Task<'_>], lo
             log.findings.push(FindingReport::new(&finding));
             None
         });
-        if let Some(progress) = result {
-            task.step = Step::Report(progress.clone());
+        if let Some(outcome) = result {
+            task.record(outcome.clone());
         }
     }
 }

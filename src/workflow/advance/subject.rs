@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use super::failures::complete_hint;
 use super::snapshot::{NotRead, Snapshot};
-use super::task::complete_hint;
 use crate::advance::controller::{ClusterObjects, Commands, Facts, ObservedCluster, UnreadCluster};
 use crate::advance::{Progress, Reason};
 use crate::kubernetes::KubeOptions;

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use super::failures::{report_error, report_failure};
 use super::observer::Observer;
 use super::proposal_spec::ProposalSpec;
 use super::subject::Subject;
-use super::task::{report_error, report_failure};
 use crate::advance::controller::{Commands as _, TargetQuery, Targets};
 use crate::failure::refused;
 use crate::model::backup::Storage;

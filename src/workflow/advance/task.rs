@@ -1,19 +1,21 @@
 //! The work of one run for one cluster and incident.
 
 use std::cell::LazyCell;
+use std::collections::BTreeMap;
 
-use super::RunLog;
-use super::deadlines::Deadlines;
+use super::outcome::Outcome;
+use super::run_log::RunLog;
 use super::snapshot::Snapshot;
 use super::subject::Subject;
-use crate::advance::controller::{Decision, NewBackup, OpenIncident, ProbeRecord, Review, Step};
+use crate::advance::controller::{
+    Deadline, Decision, NewBackup, OpenIncident, ProbeRecord, Review, Step,
+};
 use crate::advance::{Progress, Reason};
-use crate::errors::to_failure;
-use crate::failure::{Failure, FailureKind, external};
-use crate::model::cluster::Cluster;
-use crate::model::live::RequestError;
+use crate::model::cluster::{Cluster, ClusterId};
 use crate::report::{ClusterProgress, ClusterProtection, PullRequestStatus};
-use crate::suggestion::{Hint, SuggestedCommand};
+use crate::suggestion::SuggestedCommand;
+
+pub(super) type Deadlines<'a> = BTreeMap<&'a ClusterId, Deadline>;
 
 pub(super) struct Task<'a> {
     pub(super) subject: &'a Subject<'a>,
@@ -21,7 +23,10 @@ pub(super) struct Task<'a> {
     /// Whether its site was read. If not, it stays in its open pull request, and keeps its report.
     pub(super) is_read: bool,
     pub(super) incident: Option<&'a OpenIncident>,
-    pub(super) step: Step,
+    /// What the controller has decided.
+    step: Step,
+    /// What the run has achieved. `None` if it has not acted for this task.
+    outcome: Option<Outcome>,
     pub(super) review: Option<Review>,
     /// The way to move the backups if the pull request cannot be opened.
     pub(super) direct_failover: Option<SuggestedCommand>,
@@ -83,6 +88,7 @@ impl<'a> Task<'a> {
             is_read: subject.live.is_some(),
             incident: None,
             step,
+            outcome: None,
             review: None,
             direct_failover: None,
             backup: None,
@@ -92,56 +98,80 @@ impl<'a> Task<'a> {
         }
     }
 
-    /// Records the result of a proposal.
-    pub(super) fn finish(&mut self, progress: Progress, pull: Option<&PullRequestStatus>) {
+    /// Returns the decided step, unless the run has already acted for this task.
+    pub(super) fn pending_step(&self) -> Option<&Step> {
+        self.outcome.is_none().then_some(&self.step)
+    }
+
+    pub(super) fn record(&mut self, outcome: Outcome) {
+        self.outcome = Some(outcome);
+    }
+
+    /// Records the result of a proposal, and the pull request that the report shows.
+    pub(super) fn record_proposal(&mut self, outcome: Outcome, pull: Option<&PullRequestStatus>) {
         if self.is_read {
-            self.step = Step::Report(progress);
+            self.record(outcome);
             self.pull_request = pull.cloned();
         }
     }
 
     /// Returns `None` while a step is still to be taken.
     pub(super) fn reason(&self) -> Option<Reason> {
-        self.step.reason()
+        match &self.outcome {
+            Some(outcome) => Some(outcome.to_progress().reason),
+            None => self.step.reason(),
+        }
+    }
+
+    /// Returns the state of the cluster after the action, or else the one that was decided.
+    fn result(&self, uses_forge: bool) -> Progress {
+        match (&self.outcome, &self.step) {
+            (Some(Outcome::Skipped(_)), _) if !uses_forge => {
+                Progress::new(Reason::RequestFailed, "the next step needs the forge")
+            }
+            (Some(outcome), _) => outcome.to_progress(),
+            (None, Step::Report(progress)) => progress.clone(),
+            (None, _) => Progress::new(Reason::RequestFailed, "the next step was not taken"),
+        }
+    }
+
+    /// Adds the advice that applies to the result, and makes each command work outside the job.
+    fn to_progress(&self, snapshot: &Snapshot<'_>) -> Progress {
+        let result = self.result(snapshot.request.uses_forge);
+        let direct_failover =
+            (self.direct_failover.clone()).filter(|_| result.reason == Reason::RequestFailed);
+        let revocation = (self.incident)
+            .filter(|open| result.reason == Reason::Approval && open.may_revoke_old_key())
+            .map(|open| snapshot.revoke_command(&open.incident));
+
+        let advice = if direct_failover.is_some() {
+            "; `plan --direct` prints a script that moves the backups without Git"
+        } else if revocation.is_some() {
+            "; disable the old key if it still works"
+        } else {
+            ""
+        };
+
+        let site = LazyCell::new(|| self.subject.access.with_named_context().to_flags());
+        let hints = (result.hints.into_iter())
+            .chain(direct_failover.map(Into::into))
+            .map(|hint| snapshot.restore_base(hint).on_site(&site))
+            .chain(revocation.map(Into::into));
+        Progress {
+            message: format!("{}{advice}", result.message),
+            hints: hints.collect(),
+            ..result
+        }
     }
 
     pub(super) fn into_report(self, snapshot: &Snapshot<'_>) -> ClusterProgress {
-        let Step::Report(mut progress) = self.step else {
-            unreachable!("a run takes every step before it reports");
-        };
-        if !snapshot.request.uses_forge && progress.reason == Reason::DryRun {
-            progress = Progress::new(Reason::RequestFailed, "the next step needs the forge");
-        }
-        if progress.reason == Reason::RequestFailed
-            && let Some(command) = self.direct_failover
-        {
-            progress
-                .message
-                .push_str("; `plan --direct` prints a script that moves the backups without Git");
-            progress = progress.hint(command);
-        }
-
-        let access = &self.subject.access;
-        let site = LazyCell::new(|| access.with_named_context().to_flags());
-        progress.hints = (progress.hints.into_iter())
-            .map(|hint| snapshot.restore_base(hint).on_site(&site))
-            .collect();
-        if let Some(open) = self.incident.filter(|open| open.may_revoke_old_key())
-            && progress.reason == Reason::Approval
-        {
-            progress
-                .message
-                .push_str("; disable the old key if it still works");
-            progress
-                .hints
-                .push(snapshot.revoke_command(&open.incident).into());
-        }
+        let progress = self.to_progress(snapshot);
         let continued = self.incident.filter(|_| self.new_incident.is_none());
 
         ClusterProgress {
             cluster: self.cluster.id.to_string(),
             name: self.subject.name.clone(),
-            context: access.context.clone(),
+            context: self.subject.access.context.clone(),
             stage: (continued.filter(|open| open.is_merged())).map(|open| open.incident.stage),
             incident: (continued.map(|open| open.incident.id.clone())).or(self.new_incident),
             state: progress.reason.state(),
@@ -149,32 +179,5 @@ impl<'a> Task<'a> {
             pull_request: self.pull_request,
             manual: None,
         }
-    }
-}
-
-pub(super) fn request_failure(error: RequestError) -> Failure {
-    external(error.message).optional_hint(error.hint)
-}
-
-/// Reports that another workflow has failed for a cluster. `command` repeats what was tried.
-pub(super) fn report_error(error: &anyhow::Error, command: &SuggestedCommand) -> Progress {
-    report_failure(&to_failure(error), command)
-}
-
-pub(super) fn report_failure(failure: &Failure, command: &SuggestedCommand) -> Progress {
-    let reason = match failure.kind {
-        FailureKind::External => Reason::RequestFailed,
-        FailureKind::Refused | FailureKind::Usage => Reason::Refused,
-    };
-    Progress::new(reason, &failure.message).hint(complete_hint(failure.hint.as_ref(), command))
-}
-
-/// Turns a hint of another command into one that works by itself. Flags belong to `command`, not to
-/// `advance`.
-pub(super) fn complete_hint(hint: Option<&Hint>, command: &SuggestedCommand) -> Hint {
-    match hint {
-        Some(Hint::Flags(flags)) => command.clone().replace_flags(flags).into(),
-        Some(hint) => hint.clone(),
-        None => command.clone().into(),
     }
 }

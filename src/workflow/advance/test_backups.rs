@@ -2,20 +2,22 @@
 
 use std::collections::BTreeMap;
 
-use super::RunLog;
+use super::failures::{complete_hint, request_failure};
+use super::outcome::Outcome;
+use super::run_log::RunLog;
 use super::snapshot::Snapshot;
 use super::subject::Subject;
-use super::task::{Task, complete_hint, report_error, report_failure, request_failure};
+use super::task::Task;
 use super::verification::run_verify;
+use crate::advance::Reason;
 use crate::advance::controller::{Commands as _, NewBackup, OpenIncident, ProbeRecord, Step};
-use crate::advance::{Progress, Reason};
 use crate::failure::external;
 use crate::kubernetes::CreateOutcome;
 use crate::model::incident::Stage;
 use crate::model::object::{BACKUP_KIND, ObjectId, PXC_GROUP};
 use crate::report::{AdvanceStep, StepKind, VerdictReport, abbreviate_list};
 use crate::suggestion::{Flag, Subcommand, SuggestedCommand};
-use crate::verify::{Outcome, ProofCriteria, TestBackup};
+use crate::verify::{ProofCriteria, TestBackup};
 use crate::workflow::verify::BackupSelection;
 
 pub(super) fn start_all(snapshot: &Snapshot<'_>, tasks: &mut [Task<'_>], log: &mut RunLog) {
@@ -27,23 +29,27 @@ pub(super) fn start_all(snapshot: &Snapshot<'_>, tasks: &mut [Task<'_>], log: &m
         let backup = task.backup.take();
         if snapshot.request.is_dry_run {
             let is_awaited = backup.is_some() && task.reason() == Some(Reason::Backup);
-            let is_stage_test = matches!(task.step, Step::TestStage(_));
+            let is_stage_test = matches!(task.pending_step(), Some(Step::TestStage(_)));
             started.extend((backup.is_some() || is_stage_test).then_some(task.subject));
             if is_awaited || is_stage_test {
-                let progress = Progress::new(Reason::DryRun, "a test backup is due");
-                task.step = Step::Report(progress.waiting_for("a run without --dry-run"));
+                task.record(Outcome::Skipped("a test backup is due".to_owned()));
             }
         } else if let Err(error) = write_records(snapshot, task.subject, &task.records) {
-            task.step = Step::Report(report_error(&error, &snapshot.command(Subcommand::Advance)));
+            task.record(Outcome::from_error(
+                &error,
+                snapshot.command(Subcommand::Advance),
+            ));
             task.review = None;
         } else if let Some(backup) = backup {
             match create(snapshot, task.subject, &backup) {
                 Ok(is_new) => started.extend(is_new.then_some(task.subject)),
                 Err(error) => {
-                    task.step = Step::Report(report_error(&error, &task.subject.diagnose()));
+                    task.record(Outcome::from_error(&error, task.subject.diagnose()));
                 }
             }
-        } else if let (Step::TestStage(storage), Some(open)) = (&task.step, task.incident) {
+        } else if let (Some(Step::TestStage(storage)), Some(open)) =
+            (task.pending_step(), task.incident)
+        {
             let key = (open.incident.id.as_str(), storage.clone());
             stages.entry(key).or_default().push(index);
         }
@@ -63,12 +69,15 @@ pub(super) fn start_all(snapshot: &Snapshot<'_>, tasks: &mut [Task<'_>], log: &m
                 .verify(incident)
                 .switch(Flag::TEST_BACKUP)
                 .optional_flag(Flag::TEST_STORAGE, storage);
-            let result = report
-                .map_err(|failure| report_failure(&failure, &command))
-                .and_then(|report| find_started_backup(subject, &report, &command));
+            let outcome = match report {
+                Ok(report) => to_outcome(subject, &report, &command),
+                Err(failure) => Outcome::Failed { failure, command },
+            };
 
-            started.extend(result.is_ok().then_some(subject));
-            tasks[index].step = Step::Report(result.unwrap_or_else(|progress| progress));
+            if matches!(outcome, Outcome::BackupStarted { .. }) {
+                started.push(subject);
+            }
+            tasks[index].record(outcome);
         }
     }
 
@@ -154,30 +163,27 @@ pub(super) fn write_records(
     Ok(())
 }
 
-/// Reads from a verdict whether `command` has started a backup. The error says why it has not.
-fn find_started_backup(
+/// Reads from a verdict whether `command` has started a backup.
+fn to_outcome(
     subject: &Subject<'_>,
     report: &VerdictReport,
     command: &SuggestedCommand,
-) -> Result<Progress, Progress> {
+) -> Outcome {
     let existed = |name: &str| {
         let mut backups = subject.live.iter().flat_map(|live| &live.backups);
         backups.any(|backup| backup.meta.name == name)
     };
     if let Some(backup) = (report.backup.as_ref()).filter(|backup| !existed(&backup.name)) {
-        let message = format!("`{}` is starting on {}", backup.name, backup.storage);
-        return Ok(Progress::new(Reason::Backup, message).waiting_for("a backup"));
+        return Outcome::BackupStarted {
+            name: backup.name.clone(),
+            storage: backup.storage.clone(),
+        };
     }
 
     let worst = report.checks.iter().max_by_key(|check| check.outcome);
-    let message = worst.map_or("", |check| &check.message);
-    let hint = complete_hint(worst.and_then(|check| check.hint.as_ref()), command);
-    Err(match report.verdict {
-        Outcome::Waiting => Progress::new(Reason::Backup, message).waiting_for("a backup"),
-        Outcome::CannotTell => Progress::new(Reason::RequestFailed, message).hint(hint),
-        Outcome::Failed | Outcome::Passed => {
-            let message = format!("no test backup was started: {message}");
-            Progress::new(Reason::Verification, message).hint(hint)
-        }
-    })
+    Outcome::BackupNotStarted {
+        verdict: report.verdict,
+        message: worst.map_or_default(|check| check.message.clone()),
+        hint: complete_hint(worst.and_then(|check| check.hint.as_ref()), command),
+    }
 }

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use jiff::Timestamp;
 
+use super::failures::report_error;
 use super::observer::Observer;
 use super::snapshot::Snapshot;
 use super::subject::Subject;
-use super::task::report_error;
 use crate::advance::controller::{Commands as _, OpenIncident, Verification};
 use crate::failure::Failure;
 use crate::git::ChangeStatus;

@@ -16,9 +16,9 @@ use crate::readiness::{
 };
 use crate::report::{DiagnosisReport, FindingReport, ManualChange};
 use crate::suggestion::{Arguments, Flag, Hint, Subcommand, SuggestedCommand};
-use crate::workflow::advance::RunLog;
 use crate::workflow::advance::observer::Observer;
 use crate::workflow::advance::proposal_spec::{ProposalSpec, RescueSpec};
+use crate::workflow::advance::run_log::RunLog;
 use crate::workflow::advance::subject::Subject;
 use crate::workflow::advance::targets::probe_targets;
 use crate::workflow::recovery::{
@@ -48,20 +48,19 @@ impl ChangePlanner<'_> {
         let may_write = self.observer.snapshot.may_write_probe();
         let diagnosed =
             Diagnosed::from_report(self.report, &self.subject.cluster.backup, may_write);
-        let mut progress = Progress::new(Reason::Diagnosis, diagnosed.describe_cause());
+        let cause = diagnosed.describe_cause();
         // The planner would give this cluster the folder of its namesake.
         if watched.namesake.is_some() {
+            let progress = Progress::new(Reason::Diagnosis, cause);
             return (progress.hints(watched.source_hint()), None);
         }
 
         let targets = self.list_targets();
-        let planned = match self.choose(&targets) {
-            Ok(planned) => Some(planned),
-            Err(obstacle) => {
-                progress.message = format!("{}; {}", progress.message, describe(obstacle));
-                None
-            }
+        let (planned, message) = match self.choose(&targets) {
+            Ok(planned) => (Some(planned), cause),
+            Err(obstacle) => (None, format!("{cause}; {}", describe(obstacle))),
         };
+        let progress = Progress::new(Reason::Diagnosis, message);
 
         let destination = planned
             .as_ref()
@@ -78,7 +77,7 @@ impl ChangePlanner<'_> {
             return (progress.hint(advice), None);
         }
 
-        progress = progress.hints(watched.source_hint());
+        let progress = progress.hints(watched.source_hint());
         let Some(mut planned) = planned else {
             let mut commands: Vec<Hint> = targets
                 .iter()
@@ -90,14 +89,16 @@ impl ChangePlanner<'_> {
             return (progress.hints(commands), None);
         };
 
-        for mut finding in planned.findings {
+        for finding in planned.findings {
             // Nobody approves this change, so a Secret that was not checked is a warning too.
             if finding.level == Level::Warn || finding.id == ids::SECRET_DECLARED {
-                finding.level = Level::Warn;
-                // `advance` lacks the flags of `plan`.
-                finding.hint.take_if(|hint| matches!(hint, Hint::Flags(_)));
-                finding.message = format!("{}: {}", watched.display_name(), finding.message);
-                log.findings.push(FindingReport::new(&finding));
+                log.findings.push(FindingReport::new(&Finding {
+                    level: Level::Warn,
+                    message: format!("{}: {}", watched.display_name(), finding.message),
+                    // `advance` lacks the flags of `plan`.
+                    hint: finding.hint.filter(|hint| !matches!(hint, Hint::Flags(_))),
+                    ..finding
+                }));
             }
         }
         planned.change.cluster = watched.display_name();

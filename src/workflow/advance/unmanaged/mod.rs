@@ -6,11 +6,12 @@ mod listing;
 
 use std::collections::BTreeMap;
 
-use super::RunLog;
+use super::facts::read_and_decide;
+use super::failures::report_error;
 use super::observer::Observer;
+use super::run_log::RunLog;
 use super::snapshot::Snapshot;
 use super::subject::Subject;
-use super::task::report_error;
 use crate::advance::controller::{Decision, Step};
 use crate::advance::{AdvanceState, Progress, Protection, ProtectionState, Reason, has_symptoms};
 use crate::model::cluster::Cluster;
@@ -81,7 +82,7 @@ pub(super) fn watch(
     if !subjects.is_empty() {
         // The new binding may borrow `subjects`, which the caller's observer outlives.
         let mut observer = observer;
-        let (decisions, _) = observer.decide(&subjects);
+        let (decisions, _) = read_and_decide(&mut observer, &subjects);
         for ((found, subject), decision) in parsed.iter().zip(&subjects).zip(decisions) {
             verdicts.insert(
                 (subject.access.context.clone(), subject.name.clone()),
@@ -233,12 +234,19 @@ impl ParsedCluster<'_> {
     }
 }
 
-fn to_entry(watched: &WatchedCluster, mut progress: Progress) -> ClusterProgress {
-    let state = progress.reason.state();
-    if state == AdvanceState::NeedsPerson {
-        let problem = progress.message.trim_end_matches('.');
-        progress.message = format!("{problem}; {}", watched.describe_source());
-    }
+/// If a person has to act, the entry also says which tool deploys the cluster.
+fn to_entry(watched: &WatchedCluster, result: Progress) -> ClusterProgress {
+    let state = result.reason.state();
+    let progress = if state == AdvanceState::NeedsPerson {
+        let problem = result.message.trim_end_matches('.');
+        Progress {
+            message: format!("{problem}; {}", watched.describe_source()),
+            ..result
+        }
+    } else {
+        result
+    };
+
     ClusterProgress {
         cluster: watched.id.namespaced_name(),
         name: watched.display_name(),

@@ -1,0 +1,42 @@
+//! Turns the failure of another workflow into the state of a cluster.
+
+use crate::advance::{Progress, Reason};
+use crate::errors::to_failure;
+use crate::failure::{Failure, FailureKind, external};
+use crate::model::live::RequestError;
+use crate::suggestion::{Hint, SuggestedCommand};
+
+pub(super) fn request_failure(error: RequestError) -> Failure {
+    external(error.message).optional_hint(error.hint)
+}
+
+/// Reports that another workflow has failed for a cluster. `command` repeats what was tried.
+pub(super) fn report_error(error: &anyhow::Error, command: &SuggestedCommand) -> Progress {
+    report_failure(&to_failure(error), command)
+}
+
+pub(super) fn report_failure(failure: &Failure, command: &SuggestedCommand) -> Progress {
+    let reason = match failure.kind {
+        FailureKind::External => Reason::RequestFailed,
+        FailureKind::Refused | FailureKind::Usage => Reason::Refused,
+    };
+    Progress::new(reason, &failure.message).hint(complete_hint(failure.hint.as_ref(), command))
+}
+
+/// Turns a hint of another command into one that works by itself. Flags belong to `command`, not to
+/// `advance`.
+pub(super) fn complete_hint(hint: Option<&Hint>, command: &SuggestedCommand) -> Hint {
+    match hint {
+        Some(Hint::Flags(flags)) => command.clone().replace_flags(flags).into(),
+        Some(hint) => hint.clone(),
+        None => command.clone().into(),
+    }
+}
+
+/// Leaves out flags, which work only with the command that made the proposal.
+pub(super) fn standalone_hint(failure: &Failure) -> Option<Hint> {
+    failure
+        .hint
+        .clone()
+        .filter(|hint| !matches!(hint, Hint::Flags(_)))
+}
