@@ -11,6 +11,10 @@ use crate::plan::selection::list_unmanaged;
 use crate::suggestion::{ArgumentValue, Flag, Hint, SuggestedCommand};
 use crate::workflow::recovery::base::PlanContext;
 
+const WITHOUT_CONTEXT: &str =
+    "Without a context, see docs/reference/repositories.md#fail-over-by-hand";
+const WITHOUT_CONFIG: &str = "A new leeward.yaml starts with `version: 1`, and has to be committed";
+
 /// Returns the refusal for clusters that leeward cannot change, or `None` if there are none.
 pub(crate) fn refuse_unmanaged(
     state: &PlanContext,
@@ -26,42 +30,51 @@ pub(crate) fn refuse_unmanaged(
         return None;
     }
 
-    let mut message = format!("leeward cannot change {}", list_unmanaged(&clusters));
-    // In this case the hint has only the command.
-    if clusters.iter().any(|cluster| cluster.needs_manual_plan()) {
-        message = format!("{message}: {}", list_advice(&clusters));
-        if state.request.access.is_none() {
-            message.push_str(
-                ". Without a context, see docs/reference/repositories.md#fail-over-by-hand",
-            );
-        }
-    }
-    let mut findings = state.findings.iter();
-    if let Some(ignored) = findings.find(|finding| finding.id == ids::CONFIG_UNCOMMITTED) {
-        message = format!("{}; {message}", ignored.message);
-    } else if state.config == Config::default() {
-        message.push_str(". A new leeward.yaml starts with `version: 1`, and has to be committed");
-    }
-    Some(refused(message).hint(manual_change_advice(state, &clusters)))
+    let hint = manual_change_advice(state, &clusters);
+    Some(refused(describe_unmanaged(state, &clusters)).hint(hint))
 }
 
-/// Adds what leeward has not read or cannot change to a failure to select clusters: the user may
-/// mean a cluster from there.
-pub(crate) fn mention_unmanaged(state: &PlanContext, mut failure: Failure) -> Failure {
+/// Says which clusters leeward cannot change, and what is missing in order to change them.
+fn describe_unmanaged(state: &PlanContext, clusters: &[&UnmanagedCluster]) -> String {
+    let mut findings = state.findings.iter();
+    let uncommitted = findings.find(|finding| finding.id == ids::CONFIG_UNCOMMITTED);
+    let needs_manual_plan = clusters.iter().any(|cluster| cluster.needs_manual_plan());
+
+    let reason = uncommitted.map_or_default(|finding| format!("{}; ", finding.message));
+    let names = list_unmanaged(clusters);
+    // The hint has either the command of a manual plan or this advice.
+    let advice = needs_manual_plan.then(|| format!(": {}", list_advice(clusters)));
+    let advice = advice.unwrap_or_default();
+
+    let mut sentences = vec![format!("{reason}leeward cannot change {names}{advice}")];
+    if needs_manual_plan && state.request.access.is_none() {
+        sentences.push(WITHOUT_CONTEXT.to_owned());
+    }
+    if uncommitted.is_none() && state.config == Config::default() {
+        sentences.push(WITHOUT_CONFIG.to_owned());
+    }
+    sentences.join(". ")
+}
+
+/// Explains a `failure` to select clusters with what leeward has not read or cannot change, because
+/// the user may mean a cluster from there.
+pub(crate) fn mention_unmanaged(state: &PlanContext, failure: Failure) -> Failure {
     let unread = unreadable_suffix(state);
-    if !unread.is_empty() {
-        failure.message.push_str(&unread);
-        if !matches!(failure.hint, Some(Hint::Flags(_))) {
-            failure.hint = Some(live_plan_command(state).into());
-        }
+    let refusal = refuse_unmanaged(state, |_| true);
+    let unmanaged = (refusal.as_ref()).map_or_default(|refusal| format!("; {}", refusal.message));
+
+    let hint = match (failure.hint, refusal) {
+        (Some(flags @ Hint::Flags(_)), _) => Some(flags),
+        _ if !unread.is_empty() => Some(live_plan_command(state).into()),
+        // The advice of `failure` would concern only the clusters that leeward can change.
+        (Some(Hint::Advice(_)) | None, Some(refusal)) => refusal.hint,
+        (hint, _) => hint,
+    };
+    Failure {
+        message: format!("{}{unread}{unmanaged}", failure.message),
+        hint,
+        ..failure
     }
-    if let Some(refusal) = refuse_unmanaged(state, |_| true) {
-        failure.message = format!("{}; {}", failure.message, refusal.message);
-        // A flag corrects the request, but advice would concern only the clusters that were read.
-        let flags = failure.hint.filter(|hint| !matches!(hint, Hint::Advice(_)));
-        failure.hint = flags.or(refusal.hint);
-    }
-    failure
 }
 
 /// Lists the unreadable folders and files, which may hide clusters, for the end of an error message.

@@ -86,18 +86,27 @@ impl VerifyRun<'_> {
     }
 
     fn verify_whole_incident(&self, others: &[&Incident]) -> SuggestedCommand {
-        let command = self
-            .without_access()
-            .command(&Step::Verify(self.repetition()))
-            .without(&[Flag::CLUSTER, Flag::BACKUP, Flag::RESTORE_MANIFEST]);
-
+        // The manifest would be that of one cluster.
+        let mut left_out = vec![Flag::RESTORE_MANIFEST.name()];
         // `--context` would leave out the clusters of other configured sites.
         let are_configured = others.iter().all(|other| self.has_context(other));
         if self.fleet.config().has_own_contexts() && are_configured {
-            command.without(&[Flag::CONTEXT])
-        } else {
-            command
+            left_out.push(Flag::CONTEXT.name());
         }
+
+        let invocation = Invocation {
+            verify_flags: self.invocation.verify_flags.clone().without(&left_out),
+            ..self.without_access()
+        };
+        let verification = Verification {
+            cluster: None,
+            backup: match self.backup {
+                BackupChoice::Test => BackupChoice::Test,
+                BackupChoice::Existing | BackupChoice::Named(_) => BackupChoice::Existing,
+            },
+            ..self.repetition()
+        };
+        invocation.command(&Step::Verify(verification))
     }
 
     /// Returns the names that select the ready clusters in `plan` and `propose`.
