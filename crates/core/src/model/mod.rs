@@ -81,6 +81,7 @@ pub mod server_key;
 pub mod service;
 pub mod setting;
 pub mod shell;
+pub(crate) mod storage_field;
 pub mod stored_object;
 pub mod substitution;
 pub(crate) mod symptoms;

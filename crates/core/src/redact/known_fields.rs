@@ -8,17 +8,17 @@ use serde_json::Value;
 use super::REDACTED;
 use super::names::{compile, may_be_secret};
 use crate::model::object::child_pointer;
+use crate::model::storage_field::{Content, StorageField};
 
-/// The known fields, as patterns for the end of a [field pointer](visit_scalars) below `/spec`.
-/// docs/reference/security.md lists them too.
-const KNOWN_FIELDS: [&str; 12] = [
+/// The known fields besides those of a storage, as patterns for the end of a
+/// [field pointer](visit_scalars) below `/spec`. docs/reference/security.md lists them too.
+const KNOWN_FIELDS: [&str; 11] = [
     "/(?:crVersion|image|initImage|imagePullPolicy)",
     "/resources/(?:requests|limits)/[^/]+",
     "/(?:storageClassName|accessModes)",
     "/schedule(?:/name|/schedule|/retention/type)?",
     "/(?:storageName|pxcCluster|backupName)",
     "/storages/[^/]+/type",
-    "/(?:s3|azure)/(?:bucket|container|prefix|endpointUrl|region|storageClass|credentialsSecret|checksumAlgorithm)",
     "/(?:caBundle|secretKeyRef|configMapKeyRef)/(?:name|key)",
     "/(?:containers|initContainers|sidecars|env|ports|volumes)/name",
     "/ports/protocol",
@@ -30,8 +30,14 @@ const FREE_MAPS: &str = "/(?:annotations|labels|nodeSelector|data|stringData|sub
 
 /// Returns whether the field at `pointer` is one of the known fields.
 pub(crate) fn is_known_field(pointer: &str) -> bool {
-    static KNOWN: LazyLock<Regex> =
-        LazyLock::new(|| compile(&format!("^/spec(?:/.*)?(?:{})$", KNOWN_FIELDS.join("|"))));
+    static KNOWN: LazyLock<Regex> = LazyLock::new(|| {
+        let of_storage =
+            StorageField::names_with(&[Content::Address, Content::PlainText]).join("|");
+        let others = KNOWN_FIELDS.join("|");
+        compile(&format!(
+            "^/spec(?:/.*)?(?:/(?:s3|azure)/(?:{of_storage})|{others})$"
+        ))
+    });
     static FREE: LazyLock<Regex> = LazyLock::new(|| compile(FREE_MAPS));
     KNOWN.is_match(pointer.as_bytes()) && !FREE.is_match(pointer.as_bytes())
 }

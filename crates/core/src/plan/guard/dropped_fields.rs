@@ -8,31 +8,8 @@ use super::GuardContext;
 use crate::model::backup::Storage;
 use crate::model::finding::{Finding, ids};
 use crate::model::incident::Stage;
+use crate::model::storage_field::{Purpose, StorageField};
 use crate::plan::POD_FIELDS;
-
-/// The fields that locate a storage and its key. The target replaces them.
-const LOCATION_FIELDS: [&str; 8] = [
-    "type",
-    "volume",
-    "bucket",
-    "container",
-    "prefix",
-    "region",
-    "endpointUrl",
-    "credentialsSecret",
-];
-
-/// The fields that adapt the clients to one server.
-const SERVER_FIELDS: [&str; 8] = [
-    "verifyTLS",
-    "caBundle",
-    "forcePathStyle",
-    "checksumAlgorithm",
-    "skipBucketExistsCheck",
-    "blockSize",
-    "concurrency",
-    "storageClass",
-];
 
 pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
     if context.request.stage != Stage::Protect {
@@ -64,7 +41,7 @@ pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
 fn report_dropped_fields(old: &Storage, new: &Storage) -> Option<Finding> {
     let kept = list_fields(new);
     let mut dropped = list_fields(old);
-    dropped.retain(|field| !kept.contains(field) && !LOCATION_FIELDS.contains(field));
+    dropped.retain(|field| !kept.contains(field) && !is_location(field));
     // Volumes have no server.
     if new.is_volume() {
         dropped.remove("verifyTLS");
@@ -83,7 +60,7 @@ fn report_dropped_fields(old: &Storage, new: &Storage) -> Option<Finding> {
         names.join(", "),
         old.name
     );
-    let is_known = |field: &&str| POD_FIELDS.contains(field) || SERVER_FIELDS.contains(field);
+    let is_known = |field: &&str| POD_FIELDS.contains(field) || StorageField::find(field).is_some();
     if dropped.iter().all(is_known) {
         return Some(Finding::note(ids::FIELD_DROPPED, message));
     }
@@ -92,6 +69,10 @@ fn report_dropped_fields(old: &Storage, new: &Storage) -> Option<Finding> {
     let hint =
         "if they do, add a storage with these settings to the cluster, and name it with --to";
     Some(Finding::warn(ids::FIELD_DROPPED, message).hint(hint))
+}
+
+fn is_location(name: &str) -> bool {
+    StorageField::find(name).is_some_and(|field| field.purpose == Purpose::Location)
 }
 
 /// Returns the names of the fields that are set in a storage, or in its block `s3` or `azure`.
