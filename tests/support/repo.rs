@@ -392,6 +392,24 @@ pub(crate) fn kustomize_build(folder: &Path) -> String {
     run_kustomize(folder).success().stdout
 }
 
+/// Returns what a controller deploys from a folder. Without `kustomize` and `kubectl`, it uses
+/// leeward's builder, so that `cargo test` needs neither. `.ci/run` installs both.
+pub(crate) fn deployed_manifests(folder: &Path) -> String {
+    if programs::find("kustomize")
+        .or_else(|| programs::find("kubectl"))
+        .is_some()
+    {
+        return kustomize_build(folder);
+    }
+
+    let output = Command::new(LEEWARD)
+        .args(["build", "--builder", "builtin", "."])
+        .current_dir(folder)
+        .env_clear()
+        .output();
+    Run::from_output(output.unwrap()).success().stdout
+}
+
 /// Like [`kustomize_build`], for a build that may fail.
 pub(crate) fn run_kustomize(folder: &Path) -> Run {
     let (program, subcommand) = if programs::find("kustomize").is_some() {

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
-use crate::support::repo::{TestRepo, kustomize_build};
+use crate::support::repo::{TestRepo, deployed_manifests};
 
 pub(crate) const SITES: [&str; 2] = ["eu", "us"];
 
@@ -143,10 +143,10 @@ impl TwoSites {
         run.stdout
     }
 
-    /// Builds a site with the `kustomize` program and returns `spec.backup` of its only cluster.
+    /// Builds a site, and returns `spec.backup` of its only cluster.
     pub(crate) fn build_spec(&self, site: &str) -> Value {
         let mut cluster: Value =
-            serde_yaml::from_str(&kustomize_build(&self.repo.path().join(site))).unwrap();
+            serde_yaml::from_str(&deployed_manifests(&self.repo.path().join(site))).unwrap();
         cluster["spec"]["backup"].take()
     }
 

@@ -5,7 +5,6 @@ use std::fmt::Write as _;
 use crate::support::advance::world::World;
 use crate::support::two_sites::MANIFEST;
 
-#[test_with::executable(kustomize || kubectl)]
 #[test]
 fn an_outage_ends_with_the_original_files() {
     let mut world = World::healthy_with(|repo| {
@@ -59,7 +58,6 @@ fn an_outage_ends_with_the_original_files() {
     assert_eq!(world.pulls().len(), 4);
 }
 
-#[test_with::executable(kustomize || kubectl)]
 #[test]
 fn a_dry_run_changes_nothing() {
     let mut world = World::in_outage();
@@ -86,7 +84,6 @@ fn a_dry_run_changes_nothing() {
     }
 }
 
-#[test_with::executable(kustomize || kubectl)]
 #[test]
 fn ends_a_rotation_with_the_revocation_and_respects_a_reverted_cleanup() {
     let mut world = World::healthy();

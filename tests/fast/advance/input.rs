@@ -11,7 +11,6 @@ use crate::support::http::Response;
 use crate::support::repo::Run;
 use crate::support::two_sites::CONTEXTS;
 
-#[test_with::executable(kustomize || kubectl)]
 #[test]
 fn a_context_limits_the_run_to_its_site() {
     let mut world = World::in_outage();
@@ -23,7 +22,6 @@ fn a_context_limits_the_run_to_its_site() {
     assert_eq!(world.sites[1].scheduled_storage(), "new");
 }
 
-#[test_with::executable(kustomize || kubectl)]
 #[test]
 fn an_unknown_context_is_refused() {
     let mut world = World::in_outage();
@@ -34,7 +32,6 @@ fn an_unknown_context_is_refused() {
     assert!(world.pulls().is_empty());
 }
 
-#[test_with::executable(kustomize || kubectl)]
 #[test]
 fn a_cluster_without_any_context_points_to_the_config() {
     let mut world = World::healthy_with(|repo| {
@@ -59,7 +56,6 @@ fn a_cluster_without_any_context_points_to_the_config() {
     );
 }
 
-#[test_with::executable(kustomize || kubectl)]
 #[test]
 fn a_missing_token_fails_even_if_all_is_well() {
     let mut world = World::healthy();
@@ -76,7 +72,6 @@ fn a_missing_token_fails_even_if_all_is_well() {
     assert!(run.stdout.contains("forge-not-read"), "{run:?}");
 }
 
-#[test_with::executable(kustomize || kubectl)]
 #[test]
 fn a_stale_clone_is_fetched_and_an_unreachable_remote_stops_the_run() {
     let mut world = World::in_outage();
@@ -106,7 +101,6 @@ fn a_stale_clone_is_fetched_and_an_unreachable_remote_stops_the_run() {
     assert!(run.stdout.contains("Started a test backup"), "{run:?}");
 }
 
-#[test_with::executable(kustomize || kubectl)]
 #[test]
 fn a_forge_that_fails_is_not_taken_for_one_without_pull_requests() {
     let mut world = World::with_open_failover();
@@ -119,7 +113,6 @@ fn a_forge_that_fails_is_not_taken_for_one_without_pull_requests() {
     assert_eq!(world.contents(), contents);
 }
 
-#[test_with::executable(kustomize || kubectl)]
 #[test]
 fn a_root_that_does_not_build_is_not_reported_as_healthy() {
     let mut world = World::healthy();
@@ -144,7 +137,6 @@ fn a_root_that_does_not_build_is_not_reported_as_healthy() {
     assert_eq!(world.advance().reasons(), ["approval"]);
 }
 
-#[test_with::executable(kustomize || kubectl)]
 #[test]
 fn settings_come_from_the_base() {
     let mut world = World::healthy_with(|repo| repo.append("leeward.yaml", "reviewers: [dba]\n"));
@@ -168,7 +160,6 @@ fn settings_come_from_the_base() {
     }
 }
 
-#[test_with::executable(kustomize || kubectl)]
 #[test]
 fn the_config_can_lift_the_load_restrictor() {
     let mut world = World::healthy();
@@ -196,7 +187,6 @@ fn the_config_can_lift_the_load_restrictor() {
     world.advance().assert_reasons(["rollout"; 2]);
 }
 
-#[test_with::executable(kustomize || kubectl)]
 #[test]
 fn a_config_that_is_not_pushed_is_refused() {
     let mut world = World::healthy();
@@ -213,7 +203,6 @@ fn a_config_that_is_not_pushed_is_refused() {
     assert!(run.stderr.contains("is not in `origin/main`"), "{run:?}");
 }
 
-#[test_with::executable(kustomize || kubectl)]
 #[test]
 fn a_mistyped_key_and_a_mistyped_context_point_to_the_config() {
     let mut world = World::healthy_with(|repo| {
@@ -235,7 +224,6 @@ fn a_mistyped_key_and_a_mistyped_context_point_to_the_config() {
     );
 }
 
-#[test_with::executable(kustomize || kubectl)]
 #[test]
 fn diagnose_reads_all_sites_if_stdin_is_an_empty_pipe() {
     let mut world = World::in_outage();
@@ -249,7 +237,6 @@ fn diagnose_reads_all_sites_if_stdin_is_an_empty_pipe() {
     );
 }
 
-#[test_with::executable(kustomize || kubectl)]
 #[test]
 fn the_overview_suggests_the_commands_for_all_clusters() {
     let mut world = World::in_outage();

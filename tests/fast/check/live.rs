@@ -13,7 +13,6 @@ use crate::support::two_sites::SITES;
 
 const CLUSTER_PATH: &str = "/apis/pxc.percona.com/v1/namespaces/shop/perconaxtradbclusters/db";
 
-#[test_with::executable(kustomize || kubectl)]
 #[test]
 fn a_healthy_setup_is_ready_and_nothing_is_written() {
     let stored = healthy_sites();
@@ -33,7 +32,6 @@ fn a_healthy_setup_is_ready_and_nothing_is_written() {
     );
 }
 
-#[test_with::executable(kustomize || kubectl)]
 #[test]
 fn without_keys_no_cluster_is_ready() {
     let stored = healthy_sites();
@@ -51,7 +49,6 @@ fn without_keys_no_cluster_is_ready() {
     assert_eq!(stored.new.s3.count_requests(is_signed), 0);
 }
 
-#[test_with::executable(kustomize || kubectl)]
 #[test]
 fn a_failed_read_is_not_a_missing_object() {
     for (verb, resource) in [
@@ -70,7 +67,6 @@ fn a_failed_read_is_not_a_missing_object() {
     }
 }
 
-#[test_with::executable(kustomize || kubectl)]
 #[test]
 fn each_site_answers_for_its_own_service() {
     let stored = healthy_sites();
@@ -97,7 +93,6 @@ fn each_site_answers_for_its_own_service() {
     );
 }
 
-#[test_with::executable(kustomize || kubectl)]
 #[test]
 fn a_new_backup_turns_damage_into_a_warning() {
     let stored = healthy_sites();
@@ -119,7 +114,6 @@ fn a_new_backup_turns_damage_into_a_warning() {
     );
 }
 
-#[test_with::executable(kustomize || kubectl)]
 #[test]
 fn binlogs_get_one_upload_interval_to_reach_a_new_backup() {
     let stored = healthy_sites();
@@ -137,7 +131,6 @@ fn binlogs_get_one_upload_interval_to_reach_a_new_backup() {
     );
 }
 
-#[test_with::executable(kustomize || kubectl)]
 #[test]
 fn the_live_cluster_can_put_continuous_binlogs_in_doubt() {
     let stored = healthy_sites();
@@ -157,7 +150,6 @@ fn the_live_cluster_can_put_continuous_binlogs_in_doubt() {
     assert_eq!(problems(site_entry(&report, "us")), ["binlogs-paused"]);
 }
 
-#[test_with::executable(kustomize || kubectl)]
 #[test]
 fn problems_come_first_with_their_fixes() {
     let stored = healthy_sites();
@@ -174,7 +166,6 @@ fn problems_come_first_with_their_fixes() {
     insta::assert_snapshot!(run.stdout.replace(&address, "127.0.0.1:PORT"));
 }
 
-#[test_with::executable(kustomize || kubectl)]
 #[test]
 fn verifies_the_backups_of_a_cluster_from_terraform() {
     let stored = healthy_sites();
@@ -199,7 +190,6 @@ fn verifies_the_backups_of_a_cluster_from_terraform() {
     assert_eq!(report["clusters"].as_array().unwrap().len(), 3);
 }
 
-#[test_with::executable(kustomize || kubectl)]
 #[test]
 fn a_readable_backup_does_not_hide_that_the_next_one_would_fail() {
     let stored = healthy_sites();
@@ -227,7 +217,6 @@ fn a_readable_backup_does_not_hide_that_the_next_one_would_fail() {
     );
 }
 
-#[test_with::executable(kustomize || kubectl)]
 #[test]
 fn a_hanging_restore_blocks_only_its_own_site() {
     let stored = healthy_sites();
@@ -242,7 +231,6 @@ fn a_hanging_restore_blocks_only_its_own_site() {
     assert_eq!(site_entry(&report, "eu")["state"], "ready");
 }
 
-#[test_with::executable(kustomize || kubectl)]
 #[test]
 fn a_key_with_a_session_token_is_ready_only_where_backups_send_the_token() {
     let mut stored = healthy_sites();

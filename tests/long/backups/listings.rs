@@ -1,5 +1,7 @@
 //! Listings are retried, and work in both versions of `ListObjects` and both addressing styles.
 
+use std::sync::mpsc;
+
 use serde_json::json;
 
 use crate::support::exit_code::{EXTERNAL, SUCCESS};
@@ -45,26 +47,44 @@ fn a_throttled_download_is_retried_while_others_succeed() {
     let fixture = Fixture::healthy();
     let mut throttled_path = None;
     let mut refusals = 0..3;
+    let (sender, throttled) = mpsc::channel();
     fixture.store.s3.server.intercept(move |request| {
         let is_throttled = request.path.ends_with("-gtid-set")
             && *throttled_path.get_or_insert_with(|| request.path.clone()) == request.path
             && refusals.next().is_some();
+        sender.send(is_throttled).unwrap();
         is_throttled.then(|| s3_error(429, "SlowDown").with_header("retry-after", "1"))
     });
 
     fixture.report("pxc", &[], SUCCESS);
+    assert_eq!(
+        throttled
+            .try_iter()
+            .filter(|is_throttled| *is_throttled)
+            .count(),
+        3
+    );
 }
 
 #[test]
 fn a_throttled_listing_is_retried_although_no_other_request_runs() {
     let fixture = Fixture::healthy();
     let mut request_numbers = 1..;
+    let (sender, throttled) = mpsc::channel();
     fixture.store.s3.server.intercept(move |_| {
         let is_throttled = matches!(request_numbers.next(), Some(2..=5));
+        sender.send(is_throttled).unwrap();
         is_throttled.then(|| s3_error(503, "SlowDown").with_header("retry-after", "0"))
     });
 
     fixture.report("pxc", &[], SUCCESS);
+    assert_eq!(
+        throttled
+            .try_iter()
+            .filter(|is_throttled| *is_throttled)
+            .count(),
+        4
+    );
 }
 
 #[test]

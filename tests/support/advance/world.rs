@@ -16,7 +16,7 @@ use crate::support::forge::fake::state::StoredPull;
 use crate::support::forge::hosted_repo::{HostedRepo, run_without_leak};
 use crate::support::helm_chart;
 use crate::support::http::{Request, Response, Server};
-use crate::support::repo::{LONG_AGO, NOW, Run, TestRepo, kustomize_build};
+use crate::support::repo::{LONG_AGO, NOW, Run, TestRepo, deployed_manifests};
 use crate::support::s3::{EMPTY_LIST, is_signed, minio_header_error};
 use crate::support::suggestions::parse_leeward_args;
 use crate::support::two_sites::{CONTEXTS, SITES, files, merge_kubeconfigs};
@@ -534,7 +534,7 @@ impl World {
                 continue;
             }
 
-            for document in self.fill_in(kustomize_build(&folder)).split("\n---\n") {
+            for document in self.fill_in(deployed_manifests(&folder)).split("\n---\n") {
                 let object: Value = serde_yaml::from_str(document).unwrap();
                 if object["kind"] == "HelmRelease" {
                     site.apply(self.render_chart(&object["spec"]["values"].to_string()));
