@@ -2,72 +2,19 @@
 //!
 //! Generated values may be secret, so error messages never include them.
 
-use std::collections::BTreeMap;
-
-use base64::Engine as _;
-use serde::Deserialize;
-
 use super::accumulate::{Accumulator, BuildTarget};
 use super::budget::string_cost;
 use super::collection::ObjectCollection;
 use super::error::{Result, invalid};
 use super::field_write::{lookup_or_create_map, string_node};
 use super::generator_behavior::{Behavior, add_generated};
-use super::generator_data::{self, DataPair};
+use super::generator_data::{self, DataPair, base64_lines};
+use super::generator_entry::Generator;
 use super::node::{Map, Node, Scalar, Style, Tag};
 use super::object::{BEHAVIOR, ENABLED, NEEDS_HASH, Object, StringMap};
 
-const BASE64_LINE_LENGTH: usize = 70;
-
 /// This many bytes of a generated value count as one node against the size limit of a build.
 const VALUE_BYTES_PER_NODE: usize = 64;
-
-/// The field `generatorOptions`, or the `options` of one generator.
-#[derive(Debug, Clone, Default, Deserialize)]
-#[serde(rename_all = "camelCase", default)]
-pub(super) struct GeneratorOptions {
-    labels: BTreeMap<String, String>,
-    annotations: BTreeMap<String, String>,
-    disable_name_suffix_hash: bool,
-    immutable: bool,
-}
-
-/// An entry of `configMapGenerator` or `secretGenerator`.
-#[derive(Debug, Clone, Default, Deserialize)]
-#[serde(rename_all = "camelCase", default)]
-pub(super) struct Generator {
-    pub(super) name: String,
-    pub(super) namespace: String,
-    behavior: String,
-    /// The type of a Secret.
-    pub(super) r#type: String,
-    /// Entries of the form `key=value`.
-    pub(super) literals: Vec<String>,
-    /// Entries of the form `[key=]path`.
-    pub(super) files: Vec<String>,
-    /// Paths of files with one `key=value` per line.
-    pub(super) envs: Vec<String>,
-    /// The old form of `envs`, with a single path.
-    pub(super) env: String,
-    pub(super) options: GeneratorOptions,
-}
-
-impl GeneratorOptions {
-    /// Merges in the kustomization's `generatorOptions`. Own labels and annotations win. A flag is
-    /// on if either sets it.
-    pub(super) fn inherit(&mut self, shared: &Self) {
-        for (entries, shared) in [
-            (&mut self.labels, &shared.labels),
-            (&mut self.annotations, &shared.annotations),
-        ] {
-            for (key, value) in shared {
-                entries.entry(key.clone()).or_insert_with(|| value.clone());
-            }
-        }
-        self.disable_name_suffix_hash |= shared.disable_name_suffix_hash;
-        self.immutable |= shared.immutable;
-    }
-}
 
 impl Accumulator<'_> {
     /// Generates a `ConfigMap` or a `Secret` and adds it to the collection.
@@ -187,18 +134,4 @@ impl Generator {
         object.set_metadata_map("annotations", &annotations)?;
         Ok(object)
     }
-}
-
-/// Encodes bytes as base64, wrapped as kustomize wraps it.
-pub(super) fn base64_lines(bytes: &[u8]) -> String {
-    let text = base64::engine::general_purpose::STANDARD.encode(bytes);
-    if text.len() < BASE64_LINE_LENGTH {
-        return text;
-    }
-    text.as_bytes()
-        .chunks(BASE64_LINE_LENGTH)
-        .flat_map(|line| [line, b"\n".as_slice()])
-        .flatten()
-        .map(|byte| char::from(*byte))
-        .collect()
 }

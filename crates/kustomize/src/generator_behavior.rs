@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use super::collection::ObjectCollection;
 use super::error::{Result, invalid};
-use super::generator::base64_lines;
+use super::generator_data::base64_lines;
 use super::node::{Node, Scalar};
 use super::object::{NEEDS_HASH, Object, StringMap, string_map_node};
 use super::version::{Version, VersionTracker};

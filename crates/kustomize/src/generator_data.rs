@@ -1,17 +1,21 @@
-//! Reads the data of a generator from env files, literals and files, in that order.
+//! Reads the data of a generator from env files, literals and files, in that order, and encodes it.
 //!
 //! Error messages include neither values nor keys, because a malformed entry can put a secret in
 //! the key.
 
+use base64::Engine as _;
+
 use super::accumulate::BuildTarget;
 use super::error::{Result, invalid, unsupported};
-use super::generator::Generator;
+use super::generator_entry::Generator;
 use super::load::Loader;
 use super::resolve::{Dialect, ResolvedScalar, resolve};
 
 /// The longest supported line of an env file. kustomize silently drops the rest of the file at a
 /// line of 64 KiB.
 const MAX_LINE_BYTES: usize = 60_000;
+
+const BASE64_LINE_LENGTH: usize = 70;
 
 /// A key and its value.
 pub(super) type DataPair = (String, Vec<u8>);
@@ -144,6 +148,20 @@ fn base_name(path: &str) -> &str {
         Some("") | None => "/",
         Some(name) => name,
     }
+}
+
+/// Encodes bytes as base64, wrapped as kustomize wraps it.
+pub(super) fn base64_lines(bytes: &[u8]) -> String {
+    let text = base64::engine::general_purpose::STANDARD.encode(bytes);
+    if text.len() < BASE64_LINE_LENGTH {
+        return text;
+    }
+    text.as_bytes()
+        .chunks(BASE64_LINE_LENGTH)
+        .flat_map(|line| [line, b"\n".as_slice()])
+        .flatten()
+        .map(|byte| char::from(*byte))
+        .collect()
 }
 
 #[cfg(test)]

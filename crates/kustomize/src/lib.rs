@@ -20,9 +20,9 @@
 //! | Objects | `node`, `json`, `object`, `id`, `collection`, `index` |
 //! | Selecting objects | `selector`, `label_selector`, `pattern` |
 //! | Fields | `field_path`, `field_match`, `field_spec`, `field_write` |
-//! | Generators | `generator`, `generator_behavior`, `generator_data` |
+//! | Generators | `generator`, `generator_entry`, `generator_behavior`, `generator_data` |
 //! | Transformers | `transform`, `plugin`, `affix`, `image`, `label`, `namespace`, `replacement`, `replica` |
-//! | Patches | `patch`, `json_patch`, `strategic_merge`, `merge_directive`, `merge_list`, `schema`, `schema_comment` |
+//! | Patches | `patch`, `patch_entry`, `json_patch`, `strategic_merge`, `merge_directive`, `merge_list`, `list_element`, `schema`, `schema_comment` |
 //! | Writing | `key_order`, `number`, `scalar_form` |
 //!
 //! ```
@@ -63,6 +63,7 @@ mod folded;
 mod generator;
 mod generator_behavior;
 mod generator_data;
+mod generator_entry;
 mod hash;
 mod id;
 mod image;
@@ -73,6 +74,7 @@ mod key_order;
 mod kustomization;
 mod label;
 mod label_selector;
+mod list_element;
 mod load;
 mod manifest;
 mod merge_directive;
@@ -87,6 +89,7 @@ mod options;
 mod order;
 mod parse;
 mod patch;
+mod patch_entry;
 mod pattern;
 mod plugin;
 mod remote;

@@ -3,7 +3,7 @@
 //! Reading a directive removes it from the patch, as in kustomize.
 
 use super::error::{Result, unsupported};
-use super::merge_list::remove_elements;
+use super::list_element::remove_elements;
 use super::node::{Map, Node};
 
 const DIRECTIVE_KEY: &str = "$patch";

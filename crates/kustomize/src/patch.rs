@@ -7,8 +7,6 @@
 
 use std::collections::BTreeMap;
 
-use serde::Deserialize;
-
 use super::accumulate::{Accumulator, BuildTarget};
 use super::budget::NodeBudget;
 use super::collection::ObjectCollection;
@@ -18,50 +16,15 @@ use super::field_write::set_text;
 use super::json_patch::JsonPatch;
 use super::node::Node;
 use super::object::{ENABLED, Object};
+use super::patch_entry::{OPTIONS, PatchEntry};
 use super::resource_file::{self, ParsedResources, parse_resource_text};
 use super::selector::ObjectSelector;
 use super::strategic_merge;
 use super::version::Version;
 
-/// Each option of a patch, and the build annotation that records it.
-const OPTIONS: [(&str, &str); 2] = [
-    (
-        "allowNameChange",
-        "internal.config.kubernetes.io/allowNameChange",
-    ),
-    (
-        "allowKindChange",
-        "internal.config.kubernetes.io/allowKindChange",
-    ),
-];
-
-/// An entry of `patches` or `patchesJson6902`.
-#[derive(Debug, Clone, Default, Deserialize)]
-#[serde(default)]
-pub(super) struct PatchEntry {
-    path: String,
-    #[serde(rename = "patch")]
-    text: String,
-    target: Option<ObjectSelector>,
-    options: BTreeMap<String, bool>,
-}
-
 /// A patch that is ready to apply. All patches of a kustomization are loaded before the first is
 /// applied.
 pub(super) type LoadedPatch<'a> = Box<dyn Fn(&mut ObjectCollection) -> Result<()> + 'a>;
-
-impl PatchEntry {
-    pub(super) fn check(&self) -> Result<()> {
-        match self
-            .options
-            .keys()
-            .find(|key| OPTIONS.iter().all(|(name, _)| name != key))
-        {
-            Some(key) => Err(unsupported(format!("patches.options.{key}"))),
-            None => Ok(()),
-        }
-    }
-}
 
 impl Accumulator<'_> {
     /// Returns the text of a patch and the path of the file that contains it.

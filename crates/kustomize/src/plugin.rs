@@ -15,12 +15,13 @@ use super::configuration::TransformerConfiguration;
 use super::decode::decode_lenient;
 use super::error::{Result, invalid, unsupported};
 use super::field_spec::FieldSpec;
-use super::generator::Generator;
+use super::generator_entry::Generator;
 use super::image::ImageEntry;
 use super::json::{self, RoundTrip};
 use super::kustomization::KustomizationFile;
 use super::object::Object;
-use super::patch::{PatchEntry, into_objects};
+use super::patch::into_objects;
+use super::patch_entry::PatchEntry;
 use super::replacement::Replacement;
 use super::replica::Replica;
 
