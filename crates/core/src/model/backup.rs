@@ -10,9 +10,9 @@ use jiff::{SignedDuration, Timestamp};
 use serde::Serialize;
 use serde_json::Value;
 
-use super::incident::EXPIRY_ANNOTATION;
 use super::location::{canonical_endpoint, canonical_endpoint_in_region};
 use super::placeholder::{find_delimiter, has_placeholder, split_first_folder};
+use super::storage_annotation::EXPIRY_ANNOTATION;
 use super::substitution::{has_ciphertext, has_variable_or_placeholder};
 use crate::failure::{Failure, refused};
 use crate::model::json_fields::non_empty;

@@ -4,20 +4,16 @@
 //! The setting can also come from outside the custom resource, so the result records whether it is
 //! only a default.
 
-use std::collections::BTreeMap;
-
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::server::split_image;
+use super::server_options::{is_off, parse_server_options};
 
 /// The default of `MySQL` 8.0 and newer: 30 days.
 const DEFAULT_SECONDS: u64 = 2_592_000;
 const SECONDS_PER_DAY: u64 = 86_400;
-/// The option file groups that the server reads, in addition to versioned ones such as
-/// `mysqld-8.0`.
-const SERVER_GROUPS: [&str; 2] = ["mysqld", "server"];
 /// Options that turn off purging regardless of the expiry.
 const DISABLE_PURGE_OPTIONS: [&str; 2] = [
     "skip_binlog_expire_logs_auto_purge",
@@ -128,46 +124,6 @@ pub(super) fn is_mysql_57_image(image: &str) -> bool {
     })
 }
 
-/// Parses the server's options from a `my.cnf`. If an option is repeated, the last value wins.
-pub(super) fn parse_server_options(text: &str) -> BTreeMap<String, &str> {
-    let mut options = BTreeMap::new();
-    let mut is_server_group = false;
-    for line in text.lines().map(str::trim) {
-        if let Some(group) = line
-            .strip_prefix('[')
-            .and_then(|rest| rest.split(']').next())
-        {
-            is_server_group = SERVER_GROUPS.contains(&group) || group.starts_with("mysqld-");
-            continue;
-        }
-
-        // `#` and `;` start comments, and `!` starts a directive such as `!include`.
-        if !is_server_group || line.starts_with(['#', ';', '!']) {
-            continue;
-        }
-
-        let (name, value) = line.split_once('=').unwrap_or((line, ""));
-
-        // MySQL treats `-` and `_` alike. The prefix `loose_` only makes an unknown option
-        // harmless.
-        let name = name.trim().replace('-', "_");
-        options.insert(
-            name.strip_prefix("loose_").unwrap_or(&name).to_owned(),
-            strip_comment_and_quotes(value),
-        );
-    }
-
-    options
-}
-
-fn strip_comment_and_quotes(value: &str) -> &str {
-    let value = value.split(" #").next().unwrap_or_default().trim();
-    let quoted = ['"', '\'']
-        .iter()
-        .find_map(|quote| value.strip_prefix(*quote)?.strip_suffix(*quote));
-    quoted.unwrap_or(value)
-}
-
 /// Parses a number with an optional suffix `K`, `M` or `G`.
 fn parse_number(value: &str) -> Option<u64> {
     let (digits, factor) = match value.chars().last()?.to_ascii_uppercase() {
@@ -177,10 +133,6 @@ fn parse_number(value: &str) -> Option<u64> {
         _ => (value, 1),
     };
     digits.parse::<u64>().ok()?.checked_mul(factor)
-}
-
-pub(super) fn is_off(value: &str) -> bool {
-    matches!(value.to_ascii_uppercase().as_str(), "OFF" | "0" | "FALSE")
 }
 
 #[cfg(test)]

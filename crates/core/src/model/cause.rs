@@ -6,7 +6,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::incident::Action;
+use super::action::Action;
 
 /// The part of the system that a cause belongs to.
 #[derive(

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::cluster::ClusterId;
+use super::cluster_id::ClusterId;
 use super::config::Config;
 use super::selector::Selector;
 

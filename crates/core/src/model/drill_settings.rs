@@ -8,7 +8,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::backup::Storage;
-use super::cluster::ClusterId;
+use super::cluster_id::ClusterId;
 use super::drill_copy::CopyOverrides;
 use super::duration::format_duration;
 use super::former_ids::FormerIds;

@@ -9,7 +9,8 @@
 
 use std::collections::BTreeMap;
 
-use super::cluster::{Cluster, ClusterId};
+use super::cluster::Cluster;
+use super::cluster_id::ClusterId;
 use super::incident::Incident;
 
 /// The former id of each cluster whose id has changed, by its current id.

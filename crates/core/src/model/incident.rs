@@ -9,6 +9,9 @@
 
 mod parse;
 
+pub use super::action::Action;
+pub use super::storage_annotation::{EXPIRY_ANNOTATION, REVISION_ANNOTATION};
+
 use std::collections::BTreeSet;
 
 use clap::ValueEnum;
@@ -17,45 +20,11 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::backup::BackupSpec;
-use super::cluster::ClusterId;
+use super::cluster_id::ClusterId;
 use super::new_key::NewKey;
 use super::path::RepoPath;
 use super::repair::RepairedSetting;
 use super::selector::Selector;
-
-/// Changing this annotation restarts the binlog collector (docs/internals/operator.md 12.18). Its
-/// value is the incident id.
-pub const REVISION_ANNOTATION: &str = "leeward/credentials-revision";
-/// The storage annotation with the date on which the access key expires.
-pub const EXPIRY_ANNOTATION: &str = "leeward/key-expires";
-
-/// The kind of recovery.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema, ValueEnum)]
-#[serde(rename_all = "lowercase")]
-pub enum Action {
-    /// Backups go to another S3 location.
-    Failover,
-    /// Backups go to volumes.
-    Buffer,
-    /// The keys change, and the location stays.
-    Rotate,
-    /// A planned migration from a healthy storage to another S3 location.
-    Move,
-    /// A setting of the storage or of the binlog collector changes, and the location stays.
-    Repair,
-}
-
-impl Action {
-    /// Returns whether the action responds to a failed storage.
-    pub fn is_outage(self) -> bool {
-        matches!(self, Self::Failover | Self::Buffer)
-    }
-
-    /// Returns whether the action edits existing storages, so that backups stay where they are.
-    pub fn is_in_place(self) -> bool {
-        matches!(self, Self::Rotate | Self::Repair)
-    }
-}
 
 /// A step of an incident.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema, ValueEnum)]
@@ -86,8 +55,6 @@ impl Stage {
         self.position() >= other.position()
     }
 }
-
-impl_as_str!(Action: Failover "failover", Buffer "buffer", Rotate "rotate", Move "move", Repair "repair");
 
 impl_as_str!(Stage: Protect "protect", Resume "resume", Failback "failback", Cleanup "cleanup");
 

@@ -2,8 +2,8 @@
 
 use serde_json::Value;
 
-use super::binlog::{is_off, parse_server_options};
 use super::json_fields::items;
+use super::server_options::{is_off, parse_server_options};
 
 /// The options of MySQL that turn on encryption with a keyring.
 const ENCRYPTION_OPTIONS: [&str; 6] = [

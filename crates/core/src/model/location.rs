@@ -5,7 +5,7 @@
 
 use serde::Serialize;
 
-use super::location_template::lowercase_literals;
+use super::location_variable::lowercase_literals;
 use super::placeholder::{find_delimiter, has_placeholder};
 use super::port_forward::{ServicePort, SiteAccess};
 use super::service;

@@ -3,6 +3,7 @@
 //!
 //! Input is validated when it is parsed into these types, so later steps can rely on it.
 
+mod action;
 pub(crate) mod argo;
 pub mod backup;
 pub(crate) mod backup_destination;
@@ -10,6 +11,7 @@ pub mod backup_source;
 pub mod binlog;
 pub(crate) mod cause;
 pub mod cluster;
+mod cluster_id;
 pub mod config;
 mod configured_roots;
 pub(crate) mod container_options;
@@ -45,6 +47,7 @@ pub mod live;
 pub mod location;
 #[doc(hidden)]
 pub mod location_template;
+mod location_variable;
 pub mod name;
 #[doc(hidden)]
 pub mod new_key;
@@ -77,11 +80,13 @@ pub mod server;
 pub mod server_id;
 #[doc(hidden)]
 pub mod server_key;
+mod server_options;
 #[doc(hidden)]
 pub mod service;
 pub mod setting;
 pub mod shell;
 pub(crate) mod storage_field;
+mod storage_annotation;
 pub mod stored_object;
 pub mod substitution;
 pub(crate) mod symptoms;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::cluster::ClusterId;
+use super::cluster_id::ClusterId;
 use super::path::RepoPath;
 use super::selector::Selector;
 

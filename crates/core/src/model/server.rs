@@ -2,8 +2,8 @@
 
 use serde_json::Value;
 
-use super::binlog::{is_off, parse_server_options};
 use super::keyring::Keyring;
+use super::server_options::{is_off, parse_server_options};
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ServerSettings {
