@@ -5,7 +5,8 @@
 
 use super::desired::DesiredState;
 use super::request::{PlanSubject, StageRequest};
-use super::{check_cluster, stage};
+use super::stage;
+use super::stage_checks::check_cluster;
 use crate::model::finding::{Finding, Level, ids};
 use crate::model::incident::Stage;
 

@@ -15,9 +15,9 @@ pub use evidence::{BinlogEvidence, CacheFile, ClusterHistory, FinishedRestore, L
 
 use cache::Freshness;
 
+use super::failback_proof::{must_pause_pitr, proof_command};
 use super::guard::find_different_setting;
 use super::request::PlanSubject;
-use super::stage::failback::{must_pause_pitr, proof_command};
 use crate::backups::{ClusterSite, delete_file_command};
 use crate::model::backup::Storage;
 use crate::model::finding::{Finding, Level, ids};

@@ -7,9 +7,9 @@ use super::GuardContext;
 use crate::integrity::{CheckedBackup, Continuity, Restorability, RestoreVersions};
 use crate::model::finding::{Finding, Level, ids};
 use crate::model::incident::{Action, Stage};
+use crate::plan::failback_proof::proof_command;
 use crate::plan::hints::test_backup_command;
 use crate::plan::request::BackupProof;
-use crate::plan::stage::failback::proof_command;
 use crate::suggestion::{Arguments, Flag, Hint, placeholder};
 
 pub(in crate::plan) fn check(context: &GuardContext) -> Vec<Finding> {

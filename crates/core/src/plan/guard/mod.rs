@@ -4,6 +4,7 @@
 //! A condition that only the API server could confirm is reported as not checked.
 
 mod cluster;
+mod context;
 mod dropped_fields;
 mod encryption;
 pub(super) mod installations;
@@ -12,6 +13,7 @@ mod merged_incident;
 pub(super) mod missing_location;
 mod operator;
 mod pitr;
+mod plan_finding;
 pub(super) mod release;
 mod repair;
 mod repair_address;
@@ -28,52 +30,15 @@ pub(super) mod storage;
 mod unread_settings;
 mod volume;
 
+pub(super) use context::GuardContext;
 pub(super) use pitr::{check_failback, find_different_setting, narrow_binlog_hints};
+pub(super) use plan_finding::PlanFinding;
 pub(super) use repair::check as check_repair;
 
 use super::ClusterPlan;
-use super::desired::DesiredState;
-use super::request::{PlanSubject, StageRequest};
-use crate::model::backup::Storage;
 use crate::model::cluster::Cluster;
 use crate::model::finding::Finding;
 use crate::model::target::Target;
-
-/// The input and the result of planning one cluster.
-pub(super) struct GuardContext<'a> {
-    pub request: &'a StageRequest,
-    pub subject: &'a PlanSubject,
-    pub desired: &'a DesiredState,
-}
-
-impl GuardContext<'_> {
-    /// Returns the storages that this incident sends backups or binlogs to.
-    fn target_storages(&self) -> impl Iterator<Item = &Storage> {
-        let destination = &self.desired.incident.destination;
-        let names = destination
-            .storages
-            .iter()
-            .chain([&destination.binlog_storage]);
-        names.filter_map(|name| self.desired.backup.storages.get(name))
-    }
-
-    /// Returns whether the plan adds this storage.
-    fn is_new(&self, storage: &str) -> bool {
-        !self
-            .subject
-            .without_overlay
-            .backup
-            .storages
-            .contains_key(storage)
-    }
-}
-
-/// A finding from a check across clusters.
-pub(super) struct PlanFinding {
-    /// The index of the plan that the finding belongs to.
-    pub plan_index: usize,
-    pub finding: Finding,
-}
 
 /// Checks the planned clusters against each other and the repository's `others`. `targets` has one
 /// item per plan.

@@ -2,6 +2,7 @@
 //! `repair_address` checks a new endpoint, and `repair_backups` the existing Backups.
 
 use super::GuardContext;
+use super::context::changed_storages;
 use crate::model::backup::Storage;
 use crate::model::finding::{Finding, ids};
 use crate::model::incident::{Action, Stage};
@@ -33,25 +34,6 @@ pub(in crate::plan) fn check(context: &GuardContext) -> Vec<Finding> {
     findings.extend(check_binlogs_left_out(context));
     findings.extend(super::repair_address::check(context));
     findings
-}
-
-/// Returns each storage whose settings the merge changes, as it is before and after.
-pub(super) fn changed_storages<'a>(
-    context: &'a GuardContext,
-) -> impl Iterator<Item = (&'a Storage, &'a Storage)> {
-    let current = &context.subject.current.backup;
-    context
-        .desired
-        .affected
-        .storages
-        .iter()
-        .filter_map(|name| {
-            Some((
-                current.storages.get(name)?,
-                context.desired.backup.storages.get(name)?,
-            ))
-        })
-        .filter(|(before, after)| before != after)
 }
 
 /// Refuses a change after which a storage means another bucket or folder. `forcePathStyle` does that

@@ -5,7 +5,7 @@
 //! a move, which add a second storage.
 
 use super::GuardContext;
-use super::repair::changed_storages;
+use super::context::changed_storages;
 use crate::model::backup::Storage;
 use crate::model::finding::{Finding, ids};
 use crate::model::incident::Stage;

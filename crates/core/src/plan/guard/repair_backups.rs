@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use serde_json::{Map, Value, json};
 
 use super::GuardContext;
-use super::repair::changed_storages;
+use super::context::changed_storages;
 use crate::model::backup::Storage;
 use crate::model::finding::{Finding, ids};
 use crate::model::incident::Stage;
