@@ -5,7 +5,10 @@ use std::io::{self, Read};
 use lz4_flex::frame::FrameDecoder;
 use ruzstd::decoding::StreamingDecoder;
 
-use super::{FormatError, MAX_METADATA_BYTES};
+use super::FormatError;
+
+/// The limit for a metadata file, before and after decompression.
+pub const MAX_METADATA_BYTES: usize = 1 << 20;
 
 pub(super) fn decompress_lz4(input: &[u8]) -> Result<Vec<u8>, FormatError> {
     decompress_frames(input, |input, output| {

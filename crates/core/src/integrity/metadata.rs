@@ -10,8 +10,6 @@ use super::layout::parse_utc;
 use super::{FormatError, chunk};
 use crate::model::stored_object::StoredObject;
 
-/// The limit for a metadata file, before and after decompression.
-pub const MAX_METADATA_BYTES: usize = 1 << 20;
 /// The sidecar always passes this to xtrabackup. A backup Job gets a temporary folder instead.
 const SIDECAR_ARGUMENT: &str = "--target-dir=/backup/";
 const TABLE_FILTERS: [&str; 6] = [

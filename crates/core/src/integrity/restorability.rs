@@ -6,9 +6,9 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::completeness::describe_damage;
+use super::unchecked::Unchecked;
 use super::{Completeness, Continuity, ReplayObstacle};
-use crate::model::live::{ErrorReason, RequestError};
-use crate::suggestion::Hint;
+use crate::model::live::ErrorReason;
 
 /// Whether a backup can be restored, and up to which time.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -42,34 +42,6 @@ pub struct BinlogCheck {
     /// The result.
     #[serde(flatten)]
     pub continuity: Continuity,
-}
-
-/// The reason why something was not checked.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct Unchecked {
-    /// The kind of obstacle.
-    pub reason: ErrorReason,
-    /// The obstacle, for people.
-    #[serde(rename = "fact")]
-    pub message: String,
-    /// A flag or right that makes the check possible.
-    pub hint: Option<Hint>,
-}
-
-impl Unchecked {
-    pub fn new(reason: ErrorReason, message: impl Into<String>) -> Self {
-        RequestError::new(reason, message).into()
-    }
-}
-
-impl From<RequestError> for Unchecked {
-    fn from(error: RequestError) -> Self {
-        Self {
-            reason: error.reason,
-            message: error.message,
-            hint: error.hint,
-        }
-    }
 }
 
 impl Restorability {

@@ -95,7 +95,7 @@ fn recognizes_sensitive_keys_in_any_spelling() {
 
 #[test]
 fn encodings_include_escaped_forms_and_single_lines() {
-    let found = crate::redact::encodings("it's a: \"sec\"\nsecond line\nx");
+    let found = crate::redact::encoding::encodings("it's a: \"sec\"\nsecond line\nx");
     for form in ["it''s a: \"sec\"", "it's a: \\\"sec\\\"", "second line"] {
         assert!(found.contains(&form.to_owned()), "{form}: {found:?}");
     }
