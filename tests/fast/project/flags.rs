@@ -27,7 +27,7 @@ const FOREIGN_ARGUMENTS: &[(&str, &[&str])] = &[
     // sops and kubeseal
     ("keys/encrypt.rs", &["--config", "--format"]),
     // kubectl
-    ("keys/delivery/mod.rs", &["--context", "--kubeconfig"]),
+    ("keys/delivery/request.rs", &["--context", "--kubeconfig"]),
     ("command/diagnosis.rs", &["--context", "--prefix"]),
     ("direct_script/kubectl.rs", &["--context", "--kubeconfig"]),
     ("guard/repair_backups.rs", &["--context"]),

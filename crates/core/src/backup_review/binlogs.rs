@@ -1,6 +1,6 @@
 //! Finds the changes that end or interrupt point-in-time recovery (docs/internals/operator.md 9).
 
-use super::Edit;
+use super::edit::Edit;
 use super::place::{Place, move_command, warn_about_unknown_place};
 use crate::model::backup::{Schedule, Storage};
 use crate::model::cluster::Cluster;

@@ -196,3 +196,10 @@ fn mark_replacement(same_root: &mut [ClusterChange]) {
         new.replaced = Some(old.clone());
     }
 }
+
+/// One value for each side of a change.
+#[derive(Debug, Clone, Default)]
+pub struct BeforeAndAfter<T> {
+    pub before: T,
+    pub after: T,
+}

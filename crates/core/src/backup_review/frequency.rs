@@ -2,7 +2,7 @@
 
 use jiff::Timestamp;
 
-use super::Edit;
+use super::edit::Edit;
 use crate::model::backup::Schedule;
 use crate::model::cluster::Cluster;
 use crate::model::cron::Cron;

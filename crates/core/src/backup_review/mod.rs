@@ -8,6 +8,8 @@
 
 mod binlogs;
 mod change;
+mod edit;
+mod facts;
 mod frequency;
 mod intent;
 mod neighbours;
@@ -21,47 +23,17 @@ mod storages;
 mod tests;
 mod unmanaged;
 
-pub use change::ClusterChange;
+pub use change::{BeforeAndAfter, ClusterChange};
+pub use facts::ReviewFacts;
 pub use neighbours::Neighbours;
 pub use settings::OperatorInUse;
 pub use unmanaged::warn_about_unmanaged_clusters;
 
-use crate::model::cluster::Cluster;
 use crate::model::finding::{Finding, ids};
-use crate::model::incident::Incident;
-use crate::model::live::{LiveData, RequestError};
-use crate::model::observed::BackupObject;
-use crate::preview::{DeclaredSecrets, RootPreview, SharedPreviewData};
+use crate::preview::{RootPreview, SharedPreviewData};
+use edit::Edit;
 use intent::Intent;
 use stake::Stake;
-
-/// One value for each side of a change.
-#[derive(Debug, Clone, Default)]
-pub struct BeforeAndAfter<T> {
-    pub before: T,
-    pub after: T,
-}
-
-/// What a review knows besides the settings of the cluster.
-pub struct ReviewFacts<'a> {
-    pub operator: BeforeAndAfter<OperatorInUse>,
-    /// The cluster's Backups. `None` if they were not requested.
-    pub backups: Option<Result<Vec<BackupObject>, RequestError>>,
-    /// The clusters of the whole repository. `None` if the change needs no comparison with them.
-    pub neighbours: Option<&'a BeforeAndAfter<Neighbours>>,
-    pub secrets: &'a DeclaredSecrets,
-    /// The records, from both revisions, of the incidents for which leeward has proposed the change.
-    pub incidents: &'a [Incident],
-    pub live: &'a LiveData,
-}
-
-/// A cluster that exists on both sides of a change.
-struct Edit<'a> {
-    before: &'a Cluster,
-    after: &'a Cluster,
-    intent: &'a Intent,
-    stake: Stake<'a>,
-}
 
 impl ClusterChange {
     /// Adds the findings of the review to the cluster's object in `previews`.

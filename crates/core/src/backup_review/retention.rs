@@ -3,7 +3,7 @@
 //! The operator prunes the Backups of a schedule by its name, on whichever storage they are
 //! (docs/internals/operator.md 5).
 
-use super::Edit;
+use super::edit::Edit;
 use super::frequency::average_interval;
 use super::place::{Place, move_command, warn_about_unknown_place};
 use super::stake::describe_backups;

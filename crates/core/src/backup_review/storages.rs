@@ -1,7 +1,7 @@
 //! Finds the changes of storages that make existing backups harder to restore
 //! (docs/internals/operator.md 5).
 
-use super::Edit;
+use super::edit::Edit;
 use super::place::{Place, move_command, warn_about_unknown_place};
 use super::stake::describe_backups;
 use crate::model::backup::Storage;

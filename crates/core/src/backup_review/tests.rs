@@ -1,13 +1,15 @@
 use serde_json::{Value, json};
 
 use super::*;
+use crate::model::cluster::Cluster;
 use crate::model::finding::Level;
-use crate::model::incident::Action;
-use crate::model::live::{Absence, ErrorReason, ReadResult};
+use crate::model::incident::{Action, Incident};
+use crate::model::live::{Absence, ErrorReason, LiveData, ReadResult, RequestError};
 use crate::model::object::{Object, ObjectId};
+use crate::model::observed::BackupObject;
 use crate::model::path::RepoPath;
 use crate::model::version::Version;
-use crate::preview::BackupEffect;
+use crate::preview::{BackupEffect, DeclaredSecrets};
 
 fn storage(host: &str, bucket: &str) -> Value {
     let s3 = json!({

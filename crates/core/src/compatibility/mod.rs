@@ -9,6 +9,7 @@ mod condition;
 mod crd;
 mod images;
 mod operator;
+mod setup;
 #[cfg(test)]
 mod tests;
 
@@ -16,25 +17,13 @@ pub use bugs::{KnownBug, known_bugs};
 pub use crd::Crds;
 pub use images::Series;
 pub use operator::{DeclaredOperator, may_declare_operator};
+pub use setup::Setup;
 
 use crate::integrity::RestoreVersions;
-use crate::model::backup::BackupSpec;
 use crate::model::cluster::Cluster;
 use crate::model::finding::Finding;
 use crate::model::server::ServerSettings;
 use crate::model::version::Version;
-
-/// A cluster, and the operator that runs it.
-#[derive(Clone, Copy)]
-pub struct Setup<'a> {
-    pub name: &'a str,
-    pub server: &'a ServerSettings,
-    pub backup: &'a BackupSpec,
-    pub versions: RestoreVersions,
-    pub crds: &'a Crds,
-    /// Whether the site has a cluster of the same name in another namespace.
-    pub has_namesake: bool,
-}
 
 impl Setup<'_> {
     /// Compares the versions of the parts with each other.

@@ -1,6 +1,7 @@
 use serde_json::{Value, json};
 
 use super::*;
+use crate::model::backup::BackupSpec;
 use crate::model::finding::Level;
 
 /// Returns the refusals and warnings for a cluster as text. `changes` are pointers into its `spec`.

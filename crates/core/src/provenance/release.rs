@@ -2,30 +2,13 @@
 
 use super::Source;
 use super::evidence::LiveEvidence;
+use super::live_release::LiveRelease;
 use crate::model::config::HelmValuesEntry;
 use crate::model::deployer::Deployer;
 use crate::model::finding::{Finding, ids};
 use crate::model::helm::chart::CHART_NAME;
 use crate::model::name::abbreviate_list;
 use crate::model::observed::ClusterState;
-
-/// A live Helm release whose cluster has the storages of a values file.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct LiveRelease {
-    pub entry: HelmValuesEntry,
-    pub cluster_name: String,
-    /// The UID of its cluster, which is the same in all contexts for one site.
-    pub cluster_uid: String,
-}
-
-impl LiveRelease {
-    pub fn describe(&self) -> String {
-        format!(
-            "the live Helm release `{}/{}` has its storages",
-            self.entry.namespace, self.entry.release
-        )
-    }
-}
 
 pub(super) fn examine(source: &Source<'_>, candidates: &[&ClusterState]) -> LiveEvidence {
     let name = |live: &&ClusterState| format!("`{}/{}`", live.meta.namespace, live.meta.name);

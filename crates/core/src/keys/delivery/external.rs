@@ -10,8 +10,11 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
+use super::DeliveryRequest;
+use super::quoting::quote_name;
+use super::request::{SECRET_KEY, SESSION_TOKEN};
+use super::steps::DeliverySteps;
 use super::store::{self, RemoteRef};
-use super::{DeliveryRequest, DeliverySteps, SECRET_KEY, SESSION_TOKEN, quote_name};
 use crate::model::object::Object;
 use crate::suggestion::quoted;
 

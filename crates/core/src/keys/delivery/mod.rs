@@ -9,29 +9,26 @@
 
 mod encryption;
 mod external;
+mod quoting;
+mod request;
 mod sealed;
 mod sops;
+mod steps;
 mod store;
 
 use serde::Serialize;
 
-use crate::discovery::{Sealing, SecretForm, SecretLookup, SecretSource};
-use crate::model::location_template::has_variable;
+use crate::discovery::{SecretForm, SecretLookup, SecretSource};
 use crate::model::path::RepoPath;
-use crate::model::shell::quoted_operand;
-use crate::suggestion::quoted;
 pub use encryption::{Encryption, SopsValue};
+use quoting::require_literal_name;
+pub use request::{DeliveryRequest, KEY_FIELDS, KubeContext};
+use steps::DeliverySteps;
 
-/// The fields of a Secret that the operator reads (docs/internals/operator.md 8).
-pub const KEY_FIELDS: [&str; 3] = ["AWS_ACCESS_KEY_ID", SECRET_KEY, SESSION_TOKEN];
-const SECRET_KEY: &str = "AWS_SECRET_ACCESS_KEY";
-const SESSION_TOKEN: &str = "AWS_SESSION_TOKEN";
 /// The most files that a note lists as possible sources of a Secret.
 const MAX_LISTED_PATHS: usize = 5;
 
 const PLAIN_TEXT_ADVICE: &str = "everybody who reads the repository knows its keys: encrypt it with SOPS before you write new ones";
-const UNKNOWN_CONTEXT: &str =
-    "the cluster's context is not known: set its `context` in leeward.yaml";
 
 /// The way in which a Secret is managed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
@@ -118,70 +115,6 @@ impl Delivery {
         self.commands.clear();
         self.encryption = None;
         self.note = Some(reason);
-    }
-}
-
-/// The kubeconfig context that reaches a cluster.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum KubeContext<'a> {
-    Named(&'a str),
-    /// No context is named, but there seems to be only one site, so the current context will do.
-    Current,
-    /// The cluster may run on any of several sites.
-    Unknown,
-}
-
-/// A Secret that needs the new key.
-pub struct DeliveryRequest<'a> {
-    pub root: &'a RepoPath,
-    pub namespace: Option<&'a str>,
-    pub secret: &'a str,
-    /// The key file. It has exactly one line `NAME=VALUE` for each field, and no value needs
-    /// escaping.
-    pub key_file: &'a str,
-    /// Whether the key has a session token.
-    pub has_token: bool,
-    pub context: KubeContext<'a>,
-    pub kubeconfig: Option<&'a str>,
-    /// The Sealed Secrets certificate and controller that Git shows for the site.
-    pub sealing: &'a Sealing,
-    /// The source of another Secret of the cluster: a new Secret is encrypted in the same way.
-    pub model_source: Option<&'a SecretSource>,
-    /// Returns whether the repository has a file.
-    pub file_exists: &'a dyn Fn(&RepoPath) -> bool,
-}
-
-/// Commands, with a remark about them.
-#[derive(Default)]
-struct DeliverySteps {
-    commands: Vec<String>,
-    note: Option<String>,
-    encryption: Option<Encryption>,
-}
-
-impl DeliverySteps {
-    fn single(command: String) -> Self {
-        Self {
-            commands: vec![command],
-            ..Self::default()
-        }
-    }
-
-    fn with_encryption(self, encryption: Encryption) -> Self {
-        Self {
-            encryption: Some(encryption),
-            ..self
-        }
-    }
-
-    fn with_note(self, note: &str) -> Self {
-        let note = self
-            .note
-            .map_or_else(|| note.to_owned(), |first| format!("{first}; {note}"));
-        Self {
-            note: Some(note),
-            ..self
-        }
     }
 }
 
@@ -334,69 +267,6 @@ impl DeliveryRequest<'_> {
             encryption: steps.encryption,
         }
     }
-
-    /// Returns the fields of the new key: all of them, or all but the session token, which is last.
-    fn fields(&self) -> &'static [&'static str] {
-        if self.has_token {
-            &KEY_FIELDS
-        } else {
-            &KEY_FIELDS[..2]
-        }
-    }
-
-    fn require_namespace(&self) -> Result<&str, String> {
-        self.namespace
-            .ok_or_else(|| "Git does not show the cluster's namespace".to_owned())
-    }
-
-    /// Returns the flags with which `kubectl` and `kubeseal` reach the cluster, each after a space.
-    fn connection_flags(&self) -> Result<String, String> {
-        Ok(quote_flags(&self.connection_arguments()?))
-    }
-
-    fn connection_arguments(&self) -> Result<Vec<String>, String> {
-        let mut arguments = match self.context {
-            KubeContext::Named(name) => vec!["--context", name],
-            KubeContext::Current => Vec::new(),
-            KubeContext::Unknown => return Err(UNKNOWN_CONTEXT.to_owned()),
-        };
-        if let Some(file) = self.kubeconfig {
-            arguments.extend(["--kubeconfig", file]);
-        }
-        Ok(arguments.into_iter().map(str::to_owned).collect())
-    }
-
-    /// Returns the pipeline that prints a Secret with the key. `flags` are passed to `kubectl`.
-    fn print_manifest(
-        &self,
-        name: &str,
-        namespace: Option<&str>,
-        flags: &str,
-    ) -> Result<String, String> {
-        let namespace = namespace.map_or_default(|name| format!(" -n {}", quoted(name)));
-        Ok(format!(
-            "{} && grep -E '^({})=' {} | kubectl{flags} create secret generic {}{namespace} --from-env-file=/dev/stdin --dry-run=client -o yaml",
-            self.check_key_file(),
-            self.fields().join("|"),
-            quoted(self.key_file),
-            quote_name(name)?,
-        ))
-    }
-
-    /// Returns the pipeline that prints one field of the key, without a line break.
-    fn print_value(&self, field: &str) -> String {
-        format!(
-            "{} && sed -n 's/^{field}=//p' {} | tr -d '\\n'",
-            self.check_key_file(),
-            quoted(self.key_file)
-        )
-    }
-
-    /// Returns the command that fails if the key file is gone or empty. A pipeline would go on and
-    /// store an empty key.
-    fn check_key_file(&self) -> String {
-        format!("grep -q {SECRET_KEY} {}", quoted(self.key_file))
-    }
 }
 
 /// Identifies where a source stores the secret key. Secrets with the same identifier always get the
@@ -412,33 +282,4 @@ pub fn source_id(source: &SecretSource) -> String {
             format!("{} {}", source.file, source.object.id.name)
         }
     }
-}
-
-/// Formats arguments for a shell, each after a space.
-fn quote_flags(flags: &[String]) -> String {
-    let words: Vec<String> = flags
-        .iter()
-        .map(|flag| format!(" {}", quoted(flag)))
-        .collect();
-    words.concat()
-}
-
-/// Rejects the name of a Secret that only Flux can complete, for a command that needs the live name.
-fn require_literal_name(name: &str) -> Result<(), String> {
-    if has_variable(name) {
-        return Err(format!(
-            "the name `{name}` has a variable, so store the key yourself"
-        ));
-    }
-    Ok(())
-}
-
-/// Quotes a name for use as an operand.
-fn quote_name(name: &str) -> Result<String, String> {
-    quoted_operand(name).ok_or_else(|| format!("a command would take `{name}` for an option"))
-}
-
-/// Quotes a path for use as an operand.
-fn quote_path(path: &RepoPath) -> String {
-    quoted_operand(path.as_str()).unwrap_or_else(|| quoted(&format!("./{path}")))
 }

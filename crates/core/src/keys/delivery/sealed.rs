@@ -3,10 +3,10 @@
 //! Each site (Kubernetes cluster) has its own sealing certificate. Sealing with the wrong one gives
 //! no error, so the commands never rely on the current kubeconfig context.
 
-use super::{
-    DeliveryRequest, DeliverySteps, Encryption, KEY_FIELDS, KubeContext, SESSION_TOKEN,
-    UNKNOWN_CONTEXT, quote_flags, quote_path,
-};
+use super::quoting::{quote_flags, quote_path};
+use super::request::{SESSION_TOKEN, UNKNOWN_CONTEXT};
+use super::steps::DeliverySteps;
+use super::{DeliveryRequest, Encryption, KEY_FIELDS, KubeContext};
 use crate::discovery::SecretSource;
 use crate::model::object::Object;
 use crate::model::path::RepoPath;

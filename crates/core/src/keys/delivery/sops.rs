@@ -6,10 +6,10 @@
 use regex::Regex;
 use serde_json::Value;
 
-use super::{
-    DeliveryRequest, DeliverySteps, Encryption, KEY_FIELDS, SECRET_KEY, SopsValue, quote_flags,
-    quote_path,
-};
+use super::quoting::{quote_flags, quote_path};
+use super::request::SECRET_KEY;
+use super::steps::DeliverySteps;
+use super::{DeliveryRequest, Encryption, KEY_FIELDS, SopsValue};
 use crate::discovery::SecretSource;
 use crate::model::object::Object;
 use crate::model::path::RepoPath;

@@ -5,7 +5,7 @@ use std::fmt;
 
 use serde_json::Value;
 
-use super::quote_name;
+use super::quoting::quote_name;
 use crate::model::location::Endpoint;
 
 /// A value in a store, as an `ExternalSecret` refers to it.
