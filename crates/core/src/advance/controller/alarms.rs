@@ -1,8 +1,9 @@
 //! Fails the run before the deadline, for a risk that nothing under way will remove.
 
 use super::incidents::await_backup;
+use super::reconciler::Reconciler;
 use super::risk::Risk;
-use super::{Entry, OpenIncident, Reconciler, Step};
+use super::{Entry, OpenIncident, Step};
 use crate::advance::{AdvanceState, Progress, Reason};
 use crate::model::observed::RestoreObject;
 use crate::suggestion::Flag;

@@ -4,7 +4,7 @@
 
 use jiff::Timestamp;
 
-use super::Reconciler;
+use super::reconciler::Reconciler;
 use super::risk::Risk;
 use crate::advance::hung_backups::find_hung_backup;
 use crate::model::backup::{Schedule, Storage};

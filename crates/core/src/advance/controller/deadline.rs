@@ -5,23 +5,14 @@
 
 use jiff::Timestamp;
 
+use super::reconciler::Reconciler;
 use super::risk::Risk;
-use super::{Entry, Fact, OpenIncident, Presence, ProbeRecord, Reconciler, Step};
+use super::{Entry, Fact, OpenIncident, Presence, ProbeRecord, Step};
 use crate::advance::{Progress, ProtectionState, Reason};
 use crate::model::duration::{format_duration, format_time};
 use crate::model::incident::{Action, Stage};
 use crate::model::observed::{BackupObject, BackupState, RestoreObject, UNPROTECTED_ANNOTATION};
 use crate::suggestion::{Flag, Hint};
-
-/// The result of the deadline for one cluster. It leaves the cluster's steps as they are.
-#[derive(Default)]
-pub struct Deadline {
-    /// Whether the cluster has been without protection for too long, even if an exception applies.
-    pub has_passed: bool,
-    /// The result that fails the run, unless a step of the cluster does.
-    pub alarm: Option<Progress>,
-    pub records: Vec<ProbeRecord>,
-}
 
 impl Reconciler<'_> {
     /// Adds to the verdict since when it has held and when the last backup ended, and records the former.

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 
-use super::{Deadline, Rejection};
+use super::Rejection;
 use crate::advance::{Progress, Protection, Reason};
 use crate::model::backup::Storage;
 use crate::model::finding::{Finding, Level, ids};
@@ -25,6 +25,16 @@ pub struct Decision {
     pub records: Vec<ProbeRecord>,
     pub unchecked: Vec<Unchecked>,
     pub deadline: Deadline,
+}
+
+/// The result of the deadline for one cluster. It leaves the cluster's steps as they are.
+#[derive(Default)]
+pub struct Deadline {
+    /// Whether the cluster has been without protection for too long, even if an exception applies.
+    pub has_passed: bool,
+    /// The result that fails the run, unless a step of the cluster does.
+    pub alarm: Option<Progress>,
+    pub records: Vec<ProbeRecord>,
 }
 
 pub struct Entry {

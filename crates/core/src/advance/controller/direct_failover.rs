@@ -1,6 +1,7 @@
 //! Recognizes a failover that was applied without Git, as by `plan --direct`, and says how to finish it.
 
-use super::{Entry, ObservedCluster, Reconciler, Step};
+use super::reconciler::Reconciler;
+use super::{Entry, ObservedCluster, Step};
 use crate::advance::{Progress, Reason};
 use crate::lifecycle::Rollout;
 use crate::model::name::IncidentId;

@@ -4,9 +4,10 @@ use std::collections::BTreeSet;
 
 use jiff::Timestamp;
 
+use super::OpenIncident;
 use super::fleet::{KnownOutage, OutageEvidence};
 use super::observed::needs_write_probe;
-use super::{OpenIncident, Reconciler};
+use super::reconciler::Reconciler;
 use crate::diagnose::Cause;
 use crate::lifecycle::Rollout;
 use crate::model::backup::Storage;

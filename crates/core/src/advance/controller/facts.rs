@@ -4,20 +4,22 @@ use std::collections::BTreeMap;
 
 use jiff::Timestamp;
 
-use super::observed::WRITE_FAULTS;
-use super::{Interrupt, Reconciler};
 use crate::advance::{KeyState, Progress, Rescue, RescueEvidence};
 use crate::diagnose::{Cause, Confidence, Mismatch, ProbeSummary, Remedy, TrackRecord};
 use crate::integrity::Restorability;
 use crate::model::backup::BackupSpec;
-use crate::model::finding::{Finding, Level};
+use crate::model::finding::Finding;
 use crate::model::incident::{Action, Stage};
-use crate::model::observed::{BackupObject, RestoreObject};
+use crate::model::observed::RestoreObject;
 use crate::model::setting::SuggestedSetting;
 use crate::readiness::{OutageRehearsal, TargetCandidate};
 use crate::report::{DiagnosisReport, PullRequestStatus};
 use crate::suggestion::Hint;
 use crate::verify::Verdict;
+
+/// A storage with one of these faults can still be read.
+pub(super) const WRITE_FAULTS: [Cause; 3] =
+    [Cause::StorageFull, Cause::QuotaExceeded, Cause::QuorumLost];
 
 /// A fact, or the cluster's result if it could not be read.
 pub type Read<T> = Result<T, Progress>;
@@ -321,86 +323,5 @@ impl Targets {
                 probe: self.probes.get(&rehearsal.target),
             })
             .collect()
-    }
-}
-
-fn require<T>(known: Option<&Read<T>>, fact: impl FnOnce() -> Fact) -> Result<&T, Interrupt> {
-    match known {
-        Some(Ok(value)) => Ok(value),
-        Some(Err(progress)) => Err(Interrupt::Unread(progress.clone())),
-        None => Err(Interrupt::Missing(fact())),
-    }
-}
-
-impl<'a> Reconciler<'a> {
-    pub(super) fn verification(&self, incident: &str) -> Result<&'a Verification, Interrupt> {
-        let known = self.cluster.facts.verifications.get(incident);
-        require(known, || Fact::Verification(incident.to_owned()))
-    }
-
-    pub(super) fn diagnosis(&self, storage: Option<String>) -> Result<&'a Diagnosed, Interrupt> {
-        let known = self.cluster.facts.diagnoses.get(&storage);
-        require(known, || Fact::Diagnosis(storage))
-    }
-
-    /// Returns how many attempts of an unfinished Backup have failed, or `None` if that is unknown.
-    pub(super) fn count_failed_pods(&self, backup: &BackupObject) -> Result<Option<u32>, Fact> {
-        if !backup.has_active_job() {
-            return Ok(Some(0));
-        }
-        let known = self.cluster.facts.failed_pods.as_ref();
-        let counts = known.ok_or(Fact::FailedPods)?.as_ref().ok();
-        Ok(counts.map(|counts| counts.get(&backup.meta.name).copied().unwrap_or_default()))
-    }
-
-    /// Warns about the Jobs and the Deployment that a rule has asked for, and that could not be read.
-    pub(super) fn name_unread_workloads(&mut self) {
-        let facts = &self.cluster.facts;
-        if let Some(Err(reason)) = &facts.failed_pods {
-            self.name_unchecked(Level::Warn, "the Jobs of the running Backups", reason);
-        }
-        if let Some(Err(reason)) = &facts.collector_endpoint {
-            self.name_unchecked(Level::Warn, "the address of the binlog collector", reason);
-        }
-    }
-
-    pub(super) fn settled_spec(&self) -> Result<Option<&'a BackupSpec>, Interrupt> {
-        let known = self.cluster.facts.settled_spec.as_ref();
-        require(known, || Fact::SettledSpec).map(Option::as_ref)
-    }
-
-    pub(super) fn closed_rescues(
-        &self,
-        storage: &str,
-        since: Option<Timestamp>,
-    ) -> Result<&'a Vec<Rejection>, Interrupt> {
-        let storage = storage.to_owned();
-        let known = &self.cluster.facts.closed_rescues;
-        require(known.get(&(storage.clone(), since)), || {
-            Fact::ClosedRescues { storage, since }
-        })
-    }
-
-    pub(super) fn stage_rejection(
-        &self,
-        incident: &str,
-        stage: Stage,
-    ) -> Result<Option<&'a Rejection>, Interrupt> {
-        let incident = incident.to_owned();
-        let known = &self.cluster.facts.stage_rejections;
-        let known = known.get(&(incident.clone(), stage.as_str()));
-        require(known, || Fact::StageRejection { incident, stage }).map(Option::as_ref)
-    }
-
-    pub(super) fn destination(&self, incident: &str) -> Result<Option<&'a Finding>, Interrupt> {
-        let known = self.cluster.facts.destinations.get(incident);
-        known
-            .map(Option::as_ref)
-            .ok_or_else(|| Interrupt::Missing(Fact::Destination(incident.to_owned())))
-    }
-
-    pub(super) fn targets(&self, query: TargetQuery) -> Result<&'a Targets, Interrupt> {
-        let known = self.cluster.facts.targets.get(&query);
-        require(known, || Fact::Targets(query))
     }
 }

@@ -7,12 +7,10 @@ use super::exposure::{Exposure, Reach};
 use super::facts::is_outage;
 use super::fleet::{OutageEvidence, find_blamed_storage};
 use super::probe_backups::CATCH_UP_PURPOSE;
+use super::reconciler::{Interrupt, Reconciler};
 use super::symptoms::Symptom;
 use super::way_out::FailedStorage;
-use super::{
-    Diagnosed, DiagnosisRef, Fact, IncidentPlan, Interrupt, NewIncident, ObservedCluster,
-    Reconciler, Step,
-};
+use super::{Diagnosed, DiagnosisRef, Fact, IncidentPlan, NewIncident, ObservedCluster, Step};
 use crate::advance::refused_key::needs_collector_restart;
 use crate::advance::{AdvanceState, KeyState, Progress, Reason, Rescue};
 use crate::diagnose::{Cause, Remedy};

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 
 use super::facts::{is_bucket_fault, is_outage};
-use super::probe_backups::can_take_backup;
+use super::observed::can_take_backup;
 use super::{Diagnosed, DiagnosisRef, ObservedCluster, OpenIncident};
 use crate::diagnose::{Cause, Confidence, TrackRecord};
 use crate::lifecycle::{NextStep, Rollout};

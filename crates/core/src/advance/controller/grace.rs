@@ -1,45 +1,21 @@
 //! Gives restarts, rollouts and restores a bounded time to pass before they count as failures.
 
-use jiff::{RoundMode, SignedDuration, Timestamp, TimestampRound, Unit};
+use jiff::{SignedDuration, Timestamp};
 
+use super::Step;
+use super::grace_period::GracePeriod;
+use super::reconciler::Reconciler;
 use super::risk::Risk;
-use super::{Reconciler, Step};
 use crate::advance::{MAX_ROLLOUT_TIME, Progress, Reason};
 use crate::lifecycle::Rollout;
 use crate::model::cause::Cause;
-use crate::model::duration::format_time;
 use crate::readiness::Health;
-use crate::suggestion::{Flag, SuggestedCommand};
+use crate::suggestion::Flag;
 
 const MAX_RESTORE_TIME: SignedDuration = SignedDuration::from_hours(24);
 
 /// The longest time for which the kubelet delays the restart of a crashed container.
 const MAX_RESTART_DELAY: SignedDuration = SignedDuration::from_mins(5);
-
-/// A condition that is normal until a deadline.
-#[derive(Clone)]
-pub(super) struct GracePeriod {
-    reason: Reason,
-    /// The event that should end it.
-    event: String,
-    deadline: Timestamp,
-    /// The command for a person who does not want to wait.
-    hint: Option<SuggestedCommand>,
-}
-
-impl GracePeriod {
-    pub(super) fn to_progress(&self, message: impl Into<String>) -> Progress {
-        // The time is shown without seconds, and must not seem to have passed.
-        let next_minute = TimestampRound::new()
-            .smallest(Unit::Minute)
-            .mode(RoundMode::Ceil);
-        let deadline = self.deadline.round(next_minute).unwrap_or(self.deadline);
-        let event = format!("{}, until {}", self.event, format_time(deadline));
-        Progress::new(self.reason, message)
-            .waiting_for(event)
-            .hints(self.hint.clone())
-    }
-}
 
 impl Reconciler<'_> {
     /// Returns `None` once `limit` has passed, or if the beginning is unknown.

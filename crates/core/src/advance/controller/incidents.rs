@@ -1,10 +1,8 @@
 //! Finds the next step of each open incident of a cluster, and judges its open pull request.
 
 use super::facts::is_outage;
-use super::{
-    Entry, Fact, Interrupt, NextStage, OpenIncident, Reconciler, Review, Step, Unchecked,
-    Verification,
-};
+use super::reconciler::{Interrupt, Reconciler};
+use super::{Entry, Fact, NextStage, OpenIncident, Review, Step, Unchecked, Verification};
 use crate::advance::{MergedStage, Progress, Reason, StageStep};
 use crate::lifecycle::{NextStep, Rollout};
 use crate::model::backup::Storage;

@@ -3,7 +3,7 @@
 //! [`decide`] is a pure function from [`ObservedCluster`] values to [`Decision`] values. If it needs
 //! a costly fact, it returns a [`Request`]. The caller adds the fact and calls it again.
 //!
-//! For each cluster:
+//! The rules are methods of the `Reconciler` in `reconciler`. For each cluster:
 //!
 //! 1. `verdict` lists its risks, and `grace` decides which of them may still pass by themselves.
 //! 2. `incidents` and `original` find the next step of each open incident.
@@ -28,6 +28,7 @@ mod facts;
 mod failure;
 mod fleet;
 mod grace;
+mod grace_period;
 mod incidents;
 mod observed;
 mod open_rescue;
@@ -35,6 +36,7 @@ mod original;
 mod probe_backups;
 mod protection;
 mod pull_requests;
+mod reconciler;
 mod risk;
 mod symptoms;
 mod verdict;
@@ -42,15 +44,12 @@ mod way_out;
 
 use crate::advance::{AdvanceState, Progress, Protection, ProtectionState, Reason};
 use crate::lifecycle::Rollout;
-use crate::model::symptoms::BackupClock;
 use fleet::Fleet;
-use grace::GracePeriod;
-use risk::Risk;
+use reconciler::{Interrupt, Reconciler};
 
-pub use deadline::Deadline;
 pub use decision::{
-    ChosenTarget, Decision, DiagnosisRef, Entry, IncidentPlan, NewBackup, NewIncident, NextStage,
-    ProbeRecord, Review, Step, Unchecked,
+    ChosenTarget, Deadline, Decision, DiagnosisRef, Entry, IncidentPlan, NewBackup, NewIncident,
+    NextStage, ProbeRecord, Review, Step, Unchecked,
 };
 pub use facts::{
     Diagnosed, Fact, Facts, Presence, Read, Rejection, Request, StoredData, TargetQuery, Targets,
@@ -139,43 +138,6 @@ fn report_unread(cluster: &ObservedCluster<'_>) -> Result<Decision, Fact> {
         entries: vec![Entry::new(current, Step::Report(progress))],
         ..Decision::default()
     })
-}
-
-/// Builds the decision for one cluster.
-struct Reconciler<'a> {
-    run: &'a Run<'a>,
-    fleet: &'a Fleet<'a>,
-    /// The cluster's position in the fleet.
-    index: usize,
-    cluster: &'a ObservedCluster<'a>,
-    live: ClusterObjects<'a>,
-    clock: BackupClock,
-    risks: Vec<Risk<'a>>,
-    /// Set while the cluster need not be able to take a backup.
-    cluster_grace: Option<GracePeriod>,
-    decision: Decision,
-}
-
-/// The reason why a rule ends early.
-enum Interrupt {
-    Missing(Fact),
-    /// A fact could not be read, which becomes the cluster's result.
-    Unread(Progress),
-}
-
-impl From<Fact> for Interrupt {
-    fn from(fact: Fact) -> Self {
-        Self::Missing(fact)
-    }
-}
-
-impl Interrupt {
-    fn into_step(self) -> Result<Step, Fact> {
-        match self {
-            Self::Missing(fact) => Err(fact),
-            Self::Unread(progress) => Ok(Step::Report(progress)),
-        }
-    }
 }
 
 impl Reconciler<'_> {

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use jiff::{SignedDuration, Timestamp};
 
 use super::Facts;
+use super::facts::WRITE_FAULTS;
 use crate::advance::{DEFAULT_STABLE_PERIOD, Progress};
 use crate::diagnose::Cause;
 use crate::lifecycle::{BackupEvidence, IncidentState, NextStep, Rollout, next_step};
@@ -20,10 +21,6 @@ use crate::model::symptoms::BackupClock;
 use crate::readiness::Health;
 use crate::report::{ProposalStatus, PullRequestStatus};
 use crate::suggestion::{Arguments, Subcommand, SuggestedCommand};
-
-/// A storage with one of these faults can still be read.
-pub(super) const WRITE_FAULTS: [Cause; 3] =
-    [Cause::StorageFull, Cause::QuotaExceeded, Cause::QuorumLost];
 
 const DEFAULT_FAILOVER_MINUTES: u32 = 10;
 const DEFAULT_ALARM_MINUTES: u32 = 180;
@@ -258,6 +255,24 @@ impl<'a> ObservedCluster<'a> {
                     || destination.storages.iter().any(|name| name == storage))
         })
     }
+}
+
+/// Returns whether a new Backup would start, and show something about the settings in Git.
+pub(super) fn can_take_backup(cluster: &ObservedCluster<'_>, now: Timestamp) -> bool {
+    cluster.live.is_some_and(|live| {
+        let clock = live.clock(now);
+        let mut scheduled = cluster.scheduled_storages();
+        let mut restores = cluster.facts.restores.iter().flatten().flatten();
+        cluster.is_managed
+            && live.state.is_ready()
+            && !live.state.is_paused
+            && !restores.any(|restore| !restore.is_finished())
+            && scheduled.all(|storage| live.spec.uses(&storage.name))
+            && !live
+                .backups
+                .iter()
+                .any(|backup| clock.is_in_progress(backup))
+    })
 }
 
 /// One incident of one cluster.

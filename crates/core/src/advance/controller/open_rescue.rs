@@ -2,8 +2,9 @@
 
 use super::fleet::OutageEvidence;
 use super::observed::needs_write_probe;
+use super::reconciler::{Interrupt, Reconciler};
 use super::risk::Risk;
-use super::{Interrupt, OpenIncident, Reconciler, Review, Step};
+use super::{OpenIncident, Review, Step};
 use crate::advance::{AdvanceState, Progress, Reason};
 use crate::lifecycle::Rollout;
 use crate::model::backup::Storage;

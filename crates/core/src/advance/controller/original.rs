@@ -5,7 +5,8 @@
 use jiff::{SignedDuration, Timestamp};
 
 use super::fleet::Route;
-use super::{NextStage, OpenIncident, ProbeRecord, Reconciler, Step, Verification};
+use super::reconciler::Reconciler;
+use super::{NextStage, OpenIncident, ProbeRecord, Step, Verification};
 use crate::advance::{FailbackStep, OriginalStorage, Progress, Reason};
 use crate::diagnose::{Cause, Remedy};
 use crate::model::duration::format_time;

@@ -7,9 +7,10 @@
 use jiff::{SignedDuration, Timestamp};
 
 use super::fleet::{Doubt, Route};
-use super::grace::GracePeriod;
+use super::grace_period::GracePeriod;
+use super::reconciler::Reconciler;
 use super::risk::Risk;
-use super::{Fact, NewBackup, ObservedCluster, ProbeRecord, Reconciler, Step};
+use super::{Fact, NewBackup, ProbeRecord, Step};
 use crate::advance::{Attempts, Progress, Reason};
 use crate::diagnose::Cause;
 use crate::model::backup::Storage;
@@ -30,24 +31,6 @@ const MAX_DOUBT_TIME: SignedDuration = SignedDuration::from_hours(1);
 const CONFIRMING_PODS: u32 = 2;
 /// Keeps the name of a test backup within what old operators use for its Job.
 const DIGEST_CHARS: usize = 8;
-
-/// Returns whether a new Backup would start, and show something about the settings in Git.
-pub(super) fn can_take_backup(cluster: &ObservedCluster<'_>, now: Timestamp) -> bool {
-    cluster.live.is_some_and(|live| {
-        let clock = live.clock(now);
-        let mut scheduled = cluster.scheduled_storages();
-        let mut restores = cluster.facts.restores.iter().flatten().flatten();
-        cluster.is_managed
-            && live.state.is_ready()
-            && !live.state.is_paused
-            && !restores.any(|restore| !restore.is_finished())
-            && scheduled.all(|storage| live.spec.uses(&storage.name))
-            && !live
-                .backups
-                .iter()
-                .any(|backup| clock.is_in_progress(backup))
-    })
-}
 
 impl Doubt<'_> {
     /// Returns whether a probe backup can start, or has started only recently.

@@ -1,8 +1,9 @@
 //! Checks the conditions of a protected cluster that leave no failed object behind, and names those
 //! that could not be checked.
 
+use super::reconciler::{Interrupt, Reconciler};
 use super::risk::Risk;
-use super::{Fact, Interrupt, OpenIncident, Reconciler, Step, StoredData, Unchecked};
+use super::{Fact, OpenIncident, Step, StoredData, Unchecked};
 use crate::advance::{AdvanceState, MAX_ROLLOUT_TIME, Progress, Reason};
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::finding::Level;

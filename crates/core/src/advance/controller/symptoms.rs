@@ -2,7 +2,7 @@
 
 use jiff::Timestamp;
 
-use super::{Interrupt, Reconciler};
+use super::reconciler::{Interrupt, Reconciler};
 use crate::integrity::OPERATOR_SELECTOR;
 use crate::model::backup::Storage;
 use crate::model::observed::BackupState;

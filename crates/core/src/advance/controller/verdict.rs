@@ -3,8 +3,9 @@
 use jiff::SignedDuration;
 
 use super::protection::describe_difference;
+use super::reconciler::Reconciler;
 use super::risk::Risk;
-use super::{Fact, Presence, Reconciler};
+use super::{Fact, Presence};
 use crate::diagnose::Cause;
 use crate::integrity::Restorability;
 use crate::lifecycle::Rollout;

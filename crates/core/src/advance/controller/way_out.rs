@@ -10,9 +10,10 @@ use jiff::{SignedDuration, Timestamp};
 use super::incidents::{await_approval, hold_merge};
 use super::observed::needs_write_probe;
 use super::original::Original;
+use super::reconciler::{Interrupt, Reconciler};
 use super::{
-    ChosenTarget, DiagnosisRef, IncidentPlan, Interrupt, NewIncident, NextStage, OpenIncident,
-    Reconciler, Rejection, Step, TargetQuery, Targets,
+    ChosenTarget, DiagnosisRef, IncidentPlan, NewIncident, NextStage, OpenIncident, Rejection,
+    Step, TargetQuery, Targets,
 };
 use crate::advance::{Attempts, Reason, buffer_flags};
 use crate::failure::refused;
